@@ -45,7 +45,8 @@ impl FormatVersion {
     ///    the key/value store are corrected.
     /// 7. The store has the other data commands of Redis 7. Chat messages can be edited and deleted. The shop lists the
     ///    orders of each customer. The work queue ends delays in time that began before it knew the time of day.
-    pub const LATEST: Self = Self(7);
+    /// 8. The store empties and swaps large databases in constant time.
+    pub const LATEST: Self = Self(8);
 
     /// The format that the group writes, according to its tables.
     ///

@@ -2,13 +2,14 @@
 
 use alloc::collections::BTreeMap;
 
-use kernel::{FatalError, ReadView, Wire, tables::each_row};
+use kernel::{FatalError, ReadView, tables::each_row};
 
 use crate::{
     broadcast_log::BroadcastLog,
+    keyspace::decode_row,
     tables::{GARBAGE, KEYS, NODES, StoreTables, TIMERS},
     timers,
-    value::{StoredValue, Value},
+    value::Value,
 };
 
 /// Stores with more keys are not checked, since that reads everything.
@@ -39,10 +40,10 @@ pub(crate) fn check(view: &ReadView) -> Result<(), FatalError> {
     if tables.metadata.keys.iter().sum::<u64>() > KEYS_MAX {
         return Ok(());
     }
+    let namespaces = &tables.metadata.namespaces;
     let (mut keys, mut expiring, mut objects) = ([0; 16], 0_u64, BTreeMap::new());
     each_row(view, KEYS, (&[], None), |name, row| {
-        let stored = StoredValue::from_bytes(row)
-            .map_err(|error| FatalError::Corrupt(alloc::format!("{error}")))?;
+        let stored = decode_row(row)?;
         let key = &name[9..];
         assert_eq!(
             name[1..9],
@@ -50,7 +51,12 @@ pub(crate) fn check(view: &ReadView) -> Result<(), FatalError> {
             "a key has the right scan position"
         );
         assert!(!stored.value.is_empty(), "an empty collection is not stored");
-        keys[usize::from(name[0])] += 1;
+        match namespaces.database_of(name[0]) {
+            Some(database) => keys[usize::from(database)] += 1,
+            None => {
+                assert!(namespaces.dropped().contains(&name[0]), "an unused namespace is empty");
+            }
+        }
         if let Some(expiry) = stored.expires {
             expiring += 1;
             let timer = timers::expiry_key(expiry, name[0], key);
@@ -94,6 +100,10 @@ pub(crate) fn check(view: &ReadView) -> Result<(), FatalError> {
         Ok::<_, FatalError>(())
     })?;
     assert_eq!(timer_count, expiring, "each expiry timer belongs to a key");
+    check_broadcast_logs(view, &tables)
+}
+
+fn check_broadcast_logs(view: &ReadView, tables: &StoreTables<'_>) -> Result<(), FatalError> {
     for log in BroadcastLog::ALL {
         let (mut entries, (first, end)) = (0, log.retained(&tables.metadata));
         each_row(view, log.table(), (&[], None), |_, _| {

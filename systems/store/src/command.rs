@@ -135,7 +135,10 @@ impl Command {
     /// Encodes batches of several clients as one command, without copying them.
     #[must_use]
     pub fn encode_batches(batches: &[Batch]) -> Bytes {
-        let mut writer = Writer::default();
+        // Without the capacity, the arguments would be copied each time that the buffer grows.
+        const HEAD_BYTES: usize = 24;
+        let bytes: usize = batches.iter().map(|batch| HEAD_BYTES + batch.args_bytes()).sum();
+        let mut writer = Writer::with_capacity(bytes);
         match batches {
             [single] => {
                 writer.put_u8(1);
@@ -198,6 +201,14 @@ impl Wire for Command {
             7 => Ok(Self::Report(NodeReport::decode(reader)?)),
             _ => Err(DecodeError("a known kind of command")),
         }
+    }
+}
+
+impl Batch {
+    /// The size of the arguments of all commands with their lengths, in bytes.
+    #[must_use]
+    pub fn args_bytes(&self) -> usize {
+        self.commands.iter().flat_map(|command| &command.0).map(|arg| arg.len() + 4).sum()
     }
 }
 

@@ -35,7 +35,7 @@ pub(crate) fn make_room(keyspace: &mut Keyspace<'_>, rng: &mut Rng) -> Result<bo
         // Deleted keys may still have nodes.
         while collects_garbage_first
             && collected < GARBAGE_MAX
-            && keyspace.tables.metadata.garbage_objects > 0
+            && keyspace.tables.metadata.has_garbage()
             && used_bytes(keyspace)? > max
         {
             keyspace.tables.collect_garbage(GARBAGE_PER_STEP)?;
@@ -50,8 +50,9 @@ pub(crate) fn make_room(keyspace: &mut Keyspace<'_>, rng: &mut Rng) -> Result<bo
         }
     }
     keyspace.database = original_database;
-    // Evicted keys may still have nodes, which will be deleted.
+    // Flushed databases may still have rows, and evicted keys nodes. Both will be deleted.
     Ok(used_bytes(keyspace)? <= max
+        || !keyspace.tables.metadata.namespaces.dropped().is_empty()
         || eviction != Eviction::None && keyspace.tables.metadata.garbage_objects > 0)
 }
 

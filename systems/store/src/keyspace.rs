@@ -120,13 +120,14 @@ impl<'t> Keyspace<'t> {
 
     /// The value under a key. A key that has expired is deleted if the tables can be written.
     pub(crate) fn find(&mut self, key: &[u8]) -> Result<Option<StoredValue>, FatalError> {
-        let Some(row) = self.tables.get(KEYS, &row_key(self.database, key))? else {
+        let Some(row) = self.tables.get(KEYS, &row_key(self.namespace(), key))? else {
             self.lookups.misses += 1;
             return Ok(None);
         };
-        let stored = read(row)?;
+        let mut stored = decode_row(row)?;
         if !self.has_expired(stored.expires)? {
             self.lookups.hits += 1;
+            stored.revision = stored.revision.max(self.replaced_at());
             return Ok(Some(stored));
         }
         self.lookups.misses += 1;
@@ -178,15 +179,11 @@ impl<'t> Keyspace<'t> {
             PreviousEntry::Key { expires } => expires,
         };
         if previous_expiry != expires {
-            timers::change_expiry(
-                &mut self.tables,
-                self.database,
-                key,
-                (previous_expiry, expires),
-            )?;
+            let namespace = self.namespace();
+            timers::change_expiry(&mut self.tables, namespace, key, (previous_expiry, expires))?;
         }
         self.changed_keys.add(self.database, key);
-        let (row_key, row) = (row_key(self.database, key), stored.to_bytes());
+        let (row_key, row) = (row_key(self.namespace(), key), stored.to_bytes());
         if stored.value.is_collection() {
             self.tables.put_key(row_key, row)
         } else {
@@ -201,7 +198,7 @@ impl<'t> Keyspace<'t> {
         key: &[u8],
         stored: &StoredValue,
     ) -> Result<(), FatalError> {
-        self.tables.put_key(row_key(self.database, key), stored.to_bytes())
+        self.tables.put_key(row_key(self.namespace(), key), stored.to_bytes())
     }
 
     /// Stores a value under a key, whatever was there.
@@ -226,7 +223,7 @@ impl<'t> Keyspace<'t> {
         let value = repair::ensure_intact(&mut self.tables, value)?;
         let previous = match old {
             Some(old) => {
-                self.mark_value_garbage(&old.value)?;
+                self.tables.mark_value_garbage(&old.value)?;
                 old.previous()
             }
             None => PreviousEntry::Nothing,
@@ -245,12 +242,12 @@ impl<'t> Keyspace<'t> {
 
     /// Deletes a key, expired or not, without an event.
     pub(crate) fn remove_silently(&mut self, key: &[u8]) -> Result<(), FatalError> {
-        let row = self.tables.get(KEYS, &row_key(self.database, key))?;
-        self.remove_stored(key, &read(row.expect("the key was found by a scan"))?)
+        let row = self.tables.get(KEYS, &row_key(self.namespace(), key))?;
+        self.remove_stored(key, &decode_row(row.expect("the key was found by a scan"))?)
     }
 
     fn remove_stored(&mut self, key: &[u8], stored: &StoredValue) -> Result<(), FatalError> {
-        self.mark_value_garbage(&stored.value)?;
+        self.tables.mark_value_garbage(&stored.value)?;
         self.remove_row(key, stored.expires)
     }
 
@@ -262,14 +259,11 @@ impl<'t> Keyspace<'t> {
     ) -> Result<(), FatalError> {
         self.changed_keys.add(self.database, key);
         self.removed_keys.add(&self.tables, self.database, key);
-        timers::change_expiry(&mut self.tables, self.database, key, (expires, None))?;
-        self.tables.delete(KEYS, &row_key(self.database, key))?;
+        let namespace = self.namespace();
+        timers::change_expiry(&mut self.tables, namespace, key, (expires, None))?;
+        self.tables.delete(KEYS, &row_key(namespace, key))?;
         self.tables.metadata.keys[usize::from(self.database)] -= 1;
         Ok(())
-    }
-
-    fn mark_value_garbage(&mut self, value: &Value) -> Result<(), FatalError> {
-        value.objects().into_iter().try_for_each(|object| self.tables.mark_garbage(object))
     }
 
     /// Some keys from a scan position on, in that order, and the position after them if there are more.
@@ -284,11 +278,11 @@ impl<'t> Keyspace<'t> {
         limit: usize,
         zero_bits: u32,
     ) -> Result<KeyPage, FatalError> {
-        let omitted = (1 << zero_bits) - 1;
+        let (omitted, namespace) = ((1 << zero_bits) - 1, self.namespace());
         let (mut keys, mut from) =
-            (Vec::new(), [&[self.database][..], &position.to_be_bytes()].concat());
+            (Vec::new(), [&[namespace][..], &position.to_be_bytes()].concat());
         loop {
-            let rows = self.tables.scan(KEYS, (&from, Some(&[self.database + 1])), limit.max(1))?;
+            let rows = self.tables.scan(KEYS, (&from, Some(&[namespace + 1])), limit.max(1))?;
             let Some((last, _)) = rows.last() else {
                 return Ok((keys, None));
             };
@@ -298,7 +292,7 @@ impl<'t> Keyspace<'t> {
             from = kernel::tables::successor(last).to_vec();
             let is_end = rows.len() < limit;
             for (row_key, row) in rows {
-                let stored = read(row)?;
+                let stored = decode_row(row)?;
                 if !self.has_expired(stored.expires)? {
                     keys.push((row_key.slice(9..), stored));
                 }
@@ -307,7 +301,7 @@ impl<'t> Keyspace<'t> {
                 return Ok((keys, None));
             }
             // Keys with the same position stay in one page, since the next page begins behind it.
-            let next_row = self.tables.scan(KEYS, (&from, Some(&[self.database + 1])), 1)?;
+            let next_row = self.tables.scan(KEYS, (&from, Some(&[namespace + 1])), 1)?;
             if next_row.first().is_none_or(|(row_key, _)| position_of(row_key) >= next) {
                 return Ok((keys, (!next_row.is_empty()).then_some(next)));
             }
@@ -324,27 +318,38 @@ impl<'t> Keyspace<'t> {
         Now::new(self.reported_time, self.tables.metadata.wall_ahead_ns)
     }
 
+    /// The first byte of the rows of this database.
+    pub(crate) const fn namespace(&self) -> u8 {
+        self.tables.metadata.namespaces.of(self.database)
+    }
+
+    /// The last entry that has changed all keys of this database at once; 0 if there was none.
+    pub(crate) const fn replaced_at(&self) -> u64 {
+        self.tables.metadata.namespaces.replaced_at(self.database)
+    }
+
     pub(crate) const fn len(&self) -> u64 {
         self.tables.metadata.keys[self.database as usize]
     }
 }
 
-/// The name of a key's row: its database, its scan position, then the key.
-pub(crate) fn row_key(database: u8, key: &[u8]) -> Vec<u8> {
+/// The name of a key's row: its namespace, its scan position, then the key.
+pub(crate) fn row_key(namespace: u8, key: &[u8]) -> Vec<u8> {
     let mut row_key = Vec::with_capacity(9 + key.len());
-    row_key.push(database);
+    row_key.push(namespace);
     row_key.extend_from_slice(&scan_position(key).to_be_bytes());
     row_key.extend_from_slice(key);
     row_key
 }
 
-fn position_of(row_key: &[u8]) -> u64 {
+/// The scan position in the name of a key's row.
+pub(crate) fn position_of(row_key: &[u8]) -> u64 {
     u64::from_be_bytes(
         *row_key[1..].first_chunk().expect("a key's row begins with its scan position"),
     )
 }
 
-fn read(row: Bytes) -> Result<StoredValue, FatalError> {
+pub(crate) fn decode_row(row: Bytes) -> Result<StoredValue, FatalError> {
     StoredValue::from_bytes(row)
         .map_err(|error| FatalError::Corrupt(alloc::format!("the row of a key: {error}")))
 }

@@ -7,6 +7,7 @@
 //!
 //!   commands/                a table of all commands, and a function for each
 //!     └▶ keyspace.rs         the keys of a database, without expired ones
+//!          ├▶ namespaces.rs  which rows belong to which database
 //!          ├▶ tree/          B-trees that store all collections
 //!          │    └▶ dirty_nodes.rs    their changed nodes, until the end of the entry
 //!          ├▶ strings.rs     strings, long ones in parts
@@ -43,6 +44,7 @@ mod keyspace;
 mod memory;
 mod metadata;
 pub mod model;
+mod namespaces;
 mod node_reports;
 mod payload;
 mod permissions;

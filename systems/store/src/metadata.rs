@@ -4,7 +4,7 @@ use alloc::vec::Vec;
 
 use kernel::{ClusterTime, DecodeError, FatalError, Reader, Wire, Writer, tables::ReadTables};
 
-use crate::tables::METADATA;
+use crate::{namespaces::Namespaces, tables::METADATA};
 
 /// The number of databases.
 pub const DATABASES: u8 = 16;
@@ -35,6 +35,8 @@ pub(crate) struct StoreMetadata {
     pub(crate) repair_progress: (u8, u64),
     /// How many keys have expired and how many were evicted, since format 7.
     pub(crate) removed_keys: (u64, u64),
+    /// Which rows belong to which database, since format 8.
+    pub(crate) namespaces: Namespaces,
 }
 
 /// The settings of the whole store.
@@ -129,6 +131,11 @@ impl Eviction {
 }
 
 impl StoreMetadata {
+    /// True if there are rows that no key needs any more.
+    pub(crate) fn has_garbage(&self) -> bool {
+        self.garbage_objects > 0 || !self.namespaces.dropped().is_empty()
+    }
+
     pub(crate) fn of(view: &impl ReadTables) -> Result<Self, FatalError> {
         let Some(row) = view.get(METADATA, &[])? else {
             return Ok(Self::default());
@@ -155,13 +162,19 @@ impl Wire for StoreMetadata {
         let used = self.keys.iter().rposition(|count| *count > 0).map_or(0, |last| last + 1);
         writer.put_count(used);
         self.keys[..used].iter().for_each(|count| writer.put_u64(*count));
-        if (self.repair_progress, self.removed_keys) != ((0, 0), (0, 0)) {
+        // The fields of later formats are left out from the end while they have their initial values.
+        let has_namespaces = self.namespaces != Namespaces::default();
+        let has_removed_keys = has_namespaces || self.removed_keys != (0, 0);
+        if has_removed_keys || self.repair_progress != (0, 0) {
             writer.put_u8(self.repair_progress.0);
             writer.put_u64(self.repair_progress.1);
         }
-        if self.removed_keys != (0, 0) {
+        if has_removed_keys {
             writer.put_u64(self.removed_keys.0);
             writer.put_u64(self.removed_keys.1);
+        }
+        if has_namespaces {
+            self.namespaces.encode(writer);
         }
     }
 
@@ -181,6 +194,7 @@ impl Wire for StoreMetadata {
             keys: Default::default(),
             repair_progress: (0, 0),
             removed_keys: (0, 0),
+            namespaces: Namespaces::default(),
         };
         let used = reader.take_u32()? as usize;
         let counts: Vec<u64> = (0..used).map(|_| reader.take_u64()).collect::<Result<_, _>>()?;
@@ -194,6 +208,9 @@ impl Wire for StoreMetadata {
         }
         if reader.remaining() > 0 {
             metadata.removed_keys = (reader.take_u64()?, reader.take_u64()?);
+        }
+        if reader.remaining() > 0 {
+            metadata.namespaces = Namespaces::decode(reader)?;
         }
         Ok(metadata)
     }

@@ -114,8 +114,7 @@ pub fn list_keys(
     now: ClusterTime,
     is_wanted: impl Fn(&ListedKey) -> bool,
 ) -> Result<KeyList, FatalError> {
-    let mut keyspace = Keyspace::read_only(view, database)?;
-    keyspace.reported_time = now.max(keyspace.now.cluster_time);
+    let mut keyspace = keyspace_at(view, database, now)?;
     let now = keyspace.reported_now();
     let (mut keys, mut searched) = (Vec::new(), 0);
     loop {
@@ -141,10 +140,20 @@ pub fn find_key(
     key: &Bytes,
     now: ClusterTime,
 ) -> Result<Option<ListedKey>, FatalError> {
-    let mut keyspace = Keyspace::read_only(view, database)?;
-    keyspace.reported_time = now.max(keyspace.now.cluster_time);
+    let mut keyspace = keyspace_at(view, database, now)?;
     let found = keyspace.find(key)?;
     Ok(found.map(|stored| listed_key(keyspace.reported_now(), key.clone(), &stored)))
+}
+
+/// A database whose expiry times are reported as of `now`.
+fn keyspace_at(
+    view: &ReadView,
+    database: u8,
+    now: ClusterTime,
+) -> Result<Keyspace<'_>, FatalError> {
+    let mut keyspace = Keyspace::read_only(view, database)?;
+    keyspace.reported_time = now.max(keyspace.now.cluster_time);
+    Ok(keyspace)
 }
 
 fn listed_key(now: Now, key: Bytes, stored: &StoredValue) -> ListedKey {

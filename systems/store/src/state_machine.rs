@@ -161,7 +161,7 @@ impl StateMachine for StoreMachine {
 
     fn deadline(&self, view: &ReadView) -> Result<Option<ClusterTime>, FatalError> {
         let tables = StoreTables::read_only(view)?;
-        if tables.metadata.garbage_objects > 0 || repair::is_pending(view, &tables.metadata)? {
+        if tables.metadata.has_garbage() || repair::is_pending(view, &tables.metadata)? {
             return Ok(Some(view.meta().cluster_time));
         }
         let now = view.meta().cluster_time;

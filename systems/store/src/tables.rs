@@ -1,7 +1,7 @@
 //! [`StoreTables`]: the tables as commands see them, read-only or writable.
 //!
 //! ```text
-//! 50 KEYS           database u8 | scan position u64 | key    a value: value.rs, slots.rs
+//! 50 KEYS           namespace u8 | scan position u64 | key   a value: value.rs, slots.rs, namespaces.rs
 //! 51 NODES          object u64 | number u32                  a tree node, a part of a long string, or a chunk
 //! 52 TIMERS         kind u8 | time u64 | ...                 when keys and chunks expire: timers.rs
 //! 53 GARBAGE        object u64                               its nodes can be deleted
@@ -25,6 +25,7 @@ use crate::{
     metadata::StoreMetadata,
     reply::Reply,
     tree::TreeError,
+    value::Value,
 };
 
 pub(crate) const KEYS: TableId = TableId(50);
@@ -41,6 +42,9 @@ pub(crate) const NODE_REPORTS: TableId = TableId(60);
 
 /// Since this format garbage is deleted before keys are evicted.
 const COLLECTS_GARBAGE_FIRST: FormatVersion = FormatVersion(4);
+
+/// Deleting a key with its timer is as much work as deleting this many nodes.
+const NODES_PER_KEY: usize = 4;
 
 /// How much work a search in a tree is, in rows that are read.
 const SEARCH_WORK: u64 = 4;
@@ -360,8 +364,16 @@ impl<'t> StoreTables<'t> {
         Ok(())
     }
 
-    /// Deletes up to `limit` nodes of garbage objects.
+    /// Marks all objects of a value as garbage.
+    pub(crate) fn mark_value_garbage(&mut self, value: &Value) -> Result<(), FatalError> {
+        value.objects().into_iter().try_for_each(|object| self.mark_garbage(object))
+    }
+
+    /// Deletes up to `limit` nodes of garbage objects. If there are none, deletes keys of a dropped namespace.
     pub(crate) fn collect_garbage(&mut self, mut limit: usize) -> Result<(), FatalError> {
+        if self.metadata.garbage_objects == 0 {
+            return self.collect_dropped_keys(limit.div_ceil(NODES_PER_KEY));
+        }
         while self.metadata.garbage_objects > 0 && limit > 0 {
             limit = limit.saturating_sub(self.collect_object(limit)?.max(1));
             if !self.collects_garbage_first() {

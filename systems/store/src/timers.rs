@@ -1,8 +1,8 @@
 //! Timers: when keys expire, and when chunks do that no batch has used.
 //!
 //! ```text
-//! 1 u8 | cluster time in nanoseconds u64 | database u8 | key
-//! 2 u8 | milliseconds since 1970 u64     | database u8 | key
+//! 1 u8 | cluster time in nanoseconds u64 | namespace u8 | key
+//! 2 u8 | milliseconds since 1970 u64     | namespace u8 | key
 //! 3 u8 | cluster time in nanoseconds u64 | object u64           chunks that no batch has used
 //! ```
 //! The metadata has a time for each kind, before which no timer is due. So an entry compares three numbers to see that
@@ -54,20 +54,20 @@ fn insert(tables: &mut StoreTables<'_>, timer: &[u8]) -> Result<(), FatalError> 
 /// Replaces the timer of a key whose expiry has changed.
 pub(crate) fn change_expiry(
     tables: &mut StoreTables<'_>,
-    database: u8,
+    namespace: u8,
     key: &[u8],
     (previous, new): (Option<Expiry>, Option<Expiry>),
 ) -> Result<(), FatalError> {
     if let Some(expiry) = previous {
-        tables.delete(TIMERS, &expiry_key(expiry, database, key))?;
+        tables.delete(TIMERS, &expiry_key(expiry, namespace, key))?;
     }
     if let Some(expiry) = new {
-        insert(tables, &expiry_key(expiry, database, key))?;
+        insert(tables, &expiry_key(expiry, namespace, key))?;
     }
     Ok(())
 }
 
-pub(crate) fn expiry_key(expiry: Expiry, database: u8, key: &[u8]) -> Vec<u8> {
+pub(crate) fn expiry_key(expiry: Expiry, namespace: u8, key: &[u8]) -> Vec<u8> {
     let (kind, time) = match expiry {
         Expiry::Cluster(cluster_time) => (CLUSTER_EXPIRY, cluster_time.0),
         Expiry::Wall { ms } => (WALL_EXPIRY, ms),
@@ -75,7 +75,7 @@ pub(crate) fn expiry_key(expiry: Expiry, database: u8, key: &[u8]) -> Vec<u8> {
     let mut timer = Vec::with_capacity(10 + key.len());
     timer.push(kind);
     timer.extend_from_slice(&time.to_be_bytes());
-    timer.push(database);
+    timer.push(namespace);
     timer.extend_from_slice(key);
     timer
 }
@@ -119,9 +119,13 @@ fn fire(keyspace: &mut Keyspace<'_>, kind: u8, timer: &[u8]) -> Result<(), Fatal
         // A batch may have used them already, and their nodes may be deleted.
         return keyspace.tables.mark_garbage(u64::from_be_bytes(*object));
     }
-    keyspace.database = timer[9];
+    let (namespace, key) = (timer[9], &timer[10..]);
+    let Some(database) = keyspace.tables.metadata.namespaces.database_of(namespace) else {
+        return keyspace.tables.delete_dropped_key(namespace, key);
+    };
+    keyspace.database = database;
     // Finding an expired key deletes it.
-    let found = keyspace.find(&timer[10..])?;
+    let found = keyspace.find(key)?;
     assert!(found.is_none(), "a key has expired when its timer fires");
     Ok(())
 }
@@ -140,15 +144,19 @@ pub struct ExpiringKeys {
 /// # Errors
 /// A [`FatalError`] if the tables cannot be read.
 pub fn expiring_keys(view: &ReadView) -> Result<[ExpiringKeys; DATABASES as usize], FatalError> {
-    let now = Now::new(view.meta().cluster_time, StoreMetadata::of(view)?.wall_ahead_ns);
+    let metadata = StoreMetadata::of(view)?;
+    let now = Now::new(view.meta().cluster_time, metadata.wall_ahead_ns);
     let mut found = [ExpiringKeys::default(); DATABASES as usize];
     each_row(view, TIMERS, (&[CLUSTER_EXPIRY], Some(&[CHUNK_EXPIRY])), |timer, _| {
+        let Some(database) = metadata.namespaces.database_of(timer[9]) else {
+            return Ok(());
+        };
         let remaining_ms = if timer[0] == CLUSTER_EXPIRY {
             time_of(&timer).saturating_sub(now.cluster_time.0) / NS_PER_MS
         } else {
             time_of(&timer).saturating_sub(now.wall_ms)
         };
-        let of_database = &mut found[usize::from(timer[9])];
+        let of_database = &mut found[usize::from(database)];
         of_database.count += 1;
         of_database.remaining_ms = of_database.remaining_ms.saturating_add(remaining_ms);
         Ok::<_, FatalError>(())

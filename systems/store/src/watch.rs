@@ -12,6 +12,7 @@ use kernel::{FatalError, FormatVersion, ReadView, tables::pair_hash};
 use crate::{
     command::WatchedKey,
     keyspace::Keyspace,
+    metadata::DATABASES,
     tables::{REMOVALS, StoreTables},
 };
 
@@ -57,7 +58,7 @@ pub(crate) fn are_unchanged(
     for WatchedKey { database, key, revision } in watched {
         let is_absent =
             database & WatchedKey::ABSENT != 0 && keyspace.tables.writes_format(RECORDS_REMOVALS);
-        keyspace.database = if is_absent { database & !WatchedKey::ABSENT } else { *database };
+        keyspace.database = (database & !WatchedKey::ABSENT) % DATABASES;
         let found = keyspace.find(key)?.map_or(0, |stored| stored.revision);
         let is_changed = if is_absent {
             found > 0 || last_removal(keyspace, key)? != *revision
@@ -71,14 +72,15 @@ pub(crate) fn are_unchanged(
     Ok(true)
 }
 
-/// The last entry that deleted a key of the same bucket; 0 if there was none.
+/// The last entry that deleted a key of the same bucket, or all keys of the database; 0 if there was none.
 fn last_removal(keyspace: &Keyspace<'_>, key: &[u8]) -> Result<u64, FatalError> {
     let bucket = bucket(keyspace.database, key);
     if keyspace.removed_keys.0.contains(&bucket) {
         return Ok(keyspace.revision);
     }
     keyspace.tables.with_value(REMOVALS, &bucket.to_be_bytes(), |row| {
-        row.and_then(|row| row.first_chunk()).map_or(0, |entry| u64::from_le_bytes(*entry))
+        let removal = row.and_then(|row| row.first_chunk()).map(|it| u64::from_le_bytes(*it));
+        removal.unwrap_or(0).max(keyspace.replaced_at())
     })
 }
 

@@ -95,7 +95,10 @@ pub(crate) fn fill_queue(address: &str) -> Vec<&'static str> {
 /// One value of each type, some of them larger than a tree node.
 pub(crate) fn fill_store(address: &str) -> Vec<&'static str> {
     request(address, r#"PUT /key/text {"n":1,"text":"Grüße"}"#);
-    let mut lines = String::new();
+    // These databases are large enough to change their namespaces.
+    let many: String = (0..600).map(|number| format!(" k{number} v")).collect();
+    let mut lines = format!("select 1\r\nmset{many}\r\nflushdb\r\nmset{many}\r\nselect 0\r\n");
+    lines += "move text 1\r\nswapdb 0 1\r\n";
     for number in 0..400 {
         lines += &format!(
             "rpush list {number}\r\nhset hash f{number} v{number}\r\nsadd set m{number}\r\n"
@@ -123,6 +126,7 @@ pub(crate) fn fill_store(address: &str) -> Vec<&'static str> {
     talk(address, REDIS, &lines);
     vec![
         "GET /key/text",
+        "REDIS get k599",
         "REDIS strlen m:04999",
         "REDIS lrange list 0 -1",
         "REDIS hget hash f399",

@@ -233,7 +233,7 @@ fn table_encodings_never_change() {
 /// The same for the rows that format 7 added.
 #[test]
 fn table_encodings_of_format_7_never_change() {
-    let mut store = Store::new();
+    let mut store = Store::of_format(FormatVersion(7));
     for (name, address) in [(USER, "192.0.2.1"), (TEXT, "2001:db8::1")] {
         let address = Some(address.parse().unwrap());
         let Command::ClaimNick(claim) = claim() else { unreachable!() };

@@ -323,7 +323,7 @@ pub(super) fn swapdb(context: &mut CommandContext<'_, '_>) -> CommandResult {
     let keys = keyspace.tables.metadata.keys;
     let is_smaller = keys[usize::from(one)] <= keys[usize::from(other)];
     let (small, large) = if is_smaller { (one, other) } else { (other, one) };
-    if small != large {
+    if small != large && !keyspace.swap_namespaces(small, large) {
         // The rows of the smaller database are in memory until there is room for them in the other one.
         let mut waiting = Vec::new();
         take_keys(keyspace, small, |_, key, stored| {
@@ -332,7 +332,8 @@ pub(super) fn swapdb(context: &mut CommandContext<'_, '_>) -> CommandResult {
         })?;
         let put = |keyspace: &mut Keyspace<'_>, database, key: Bytes, stored: StoredValue| {
             keyspace.database = database;
-            keyspace.replace(&key, None, stored.value, stored.expires)
+            // The database may still have an expired key of this name, with a timer.
+            keyspace.overwrite(&key, stored.value, stored.expires)
         };
         take_keys(keyspace, large, |keyspace, key, stored| put(keyspace, small, key, stored))?;
         for (key, stored) in waiting {
@@ -386,23 +387,27 @@ pub(super) fn flush(context: &mut CommandContext<'_, '_>) -> CommandResult {
     context.keyspace.changed_keys.add_all();
     for database in databases {
         context.keyspace.database = database;
-        // The scan continues behind the last key: from the beginning it would pass all deleted rows.
-        let mut from = Bytes::copy_from_slice(&[database]);
-        while context.keyspace.len() > 0 {
-            let rows = context.keyspace.tables.scan(
-                KEYS,
-                (&from, Some(&[database + 1])),
-                KEYS_PER_STEP,
-            )?;
-            let (last, _) = rows.last().expect("the number of keys is right");
-            from = last.clone();
-            for (name, _) in rows {
-                context.keyspace.remove_silently(&name[9..])?;
-            }
+        if !context.keyspace.drop_namespace() {
+            remove_each_key(context.keyspace)?;
         }
     }
     context.keyspace.database = original_database;
     context.reply.ok();
+    Ok(())
+}
+
+fn remove_each_key(keyspace: &mut Keyspace<'_>) -> Result<(), FatalError> {
+    let namespace = keyspace.namespace();
+    // The scan continues behind the last key: from the beginning it would pass all deleted rows.
+    let mut from = Bytes::copy_from_slice(&[namespace]);
+    while keyspace.len() > 0 {
+        let rows = keyspace.tables.scan(KEYS, (&from, Some(&[namespace + 1])), KEYS_PER_STEP)?;
+        let (last, _) = rows.last().expect("the number of keys is right");
+        from = last.clone();
+        for (name, _) in rows {
+            keyspace.remove_silently(&name[9..])?;
+        }
+    }
     Ok(())
 }
 

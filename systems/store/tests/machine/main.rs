@@ -6,6 +6,7 @@ mod extra_args;
 mod full_memory;
 mod functions;
 mod large_collections;
+mod large_databases;
 mod model;
 mod node_reports;
 mod payloads;
