@@ -39,9 +39,9 @@ impl Kind {
 /// How many nodes take part in a request.
 #[derive(Args, Clone, Copy, Debug)]
 pub(super) struct QuorumOptions {
-    /// How many nodes must take part. Default: a majority of those that store the key.
+    /// How many nodes must take part: r for a read, w for a write. Default: a majority of those that store the key.
     #[arg(long, value_name = "COUNT", value_parser = clap::value_parser!(u8).range(1..))]
-    nodes: Option<u8>,
+    pub(super) nodes: Option<u8>,
 
     /// Count only nodes that store the key. Without it, others stand in for those that do not respond.
     #[arg(long)]
@@ -64,6 +64,10 @@ pub(super) async fn send(cluster: &Cluster, request: &Request<'_>) -> CommandRes
     let mut reasons = Vec::new();
     for address in cluster.addresses() {
         match cluster.ask_one(address, request, cluster.patience()).await {
+            // A node that stops or has left has done nothing, so the next one can be asked.
+            Ok(reply) if reply.body["code"] == "stopping" => {
+                reasons.push(format!("{address}: {}", escape_line(reply.error())));
+            }
             Ok(reply) => return Ok(reply),
             Err(NoAnswer::Lost(reason)) if request.method != "GET" => {
                 let message = format!(

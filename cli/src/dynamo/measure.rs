@@ -12,14 +12,14 @@ use std::{
 use clap::Args;
 use client::{Cluster, Request};
 use serde_json::{Value, json};
-use tokio::{
-    task::JoinSet,
-    time::{Instant, sleep},
-};
+use tokio::{task::JoinSet, time::Instant};
 
-use super::own_nodes::{NODES, OwnNodes, SYSTEMS, by_system, start_error, with_folder};
+use super::{
+    own_nodes::{NODES, OwnNodes, SYSTEMS, by_system, start_error, with_folder},
+    repair::{self, AWAY, Repair},
+};
 use crate::{
-    exit::{CommandResult, Exit},
+    exit::{CommandError, CommandResult, Exit},
     progress::Progress,
     table::{Table, print_json},
 };
@@ -32,15 +32,6 @@ const RESPONSE_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// How long each message from and to the slow node takes.
 const DELAY: Duration = Duration::from_millis(50);
-
-/// The node that is away during the writes that it must then get.
-const AWAY: u16 = NODES - 1;
-
-/// A node that has applied nothing for this time has everything.
-const QUIET: Duration = Duration::from_secs(4);
-
-/// The longest time of a repair.
-const REPAIR_TIMEOUT: Duration = Duration::from_secs(600);
 
 /// Measure the store without a leader beside the replicated store.
 ///
@@ -76,8 +67,7 @@ struct Speed {
 struct SystemResult {
     /// Writes and reads, then the same with a slow node.
     speeds: [Speed; 4],
-    repair: Duration,
-    repair_bytes: u64,
+    repair: Repair,
 }
 
 const SPEED_NAMES: [&str; 4] =
@@ -114,13 +104,11 @@ async fn measure_all(options: &MeasureOptions, folder: &Path) -> CommandResult<V
         let mut nodes = OwnNodes::start(system, folder, |_, _| false).await?;
         let speeds = measure(&nodes.cluster(), duration).await;
         show("while a node is away");
-        let (repair, repair_bytes) = measure_repair(&mut nodes, options.writes).await?;
+        write_while_away(&mut nodes, options.writes).await?;
+        show("while it is repaired");
+        let repair = repair::measure(&mut nodes).await?;
         let ([writes, reads], [slow_writes, slow_reads]) = (speeds, slow_speeds);
-        results.push(SystemResult {
-            speeds: [writes, reads, slow_writes, slow_reads],
-            repair,
-            repair_bytes,
-        });
+        results.push(SystemResult { speeds: [writes, reads, slow_writes, slow_reads], repair });
     }
     progress.clear();
     Ok(results)
@@ -177,40 +165,26 @@ async fn load(
     Speed { per_second: times.len() as f64 / elapsed, p99_ms: p99.as_secs_f64() * 1000.0, failed }
 }
 
-/// Kills a node, writes keys, starts the node again, and waits until it has everything. Returns how long that took, and
-/// how many bytes the node received.
-async fn measure_repair(nodes: &mut OwnNodes, writes: u32) -> CommandResult<(Duration, u64)> {
+/// Kills a node, and writes new keys until the others have acknowledged so many writes.
+async fn write_while_away(nodes: &mut OwnNodes, writes: u32) -> CommandResult<()> {
     nodes.kill(AWAY);
     let others = Cluster::new((0..AWAY).map(|node| nodes.address(node)).collect());
-    let next = Arc::new(AtomicU32::new(0));
-    load(&others, ("PUT", "missed"), &next, (writes, Duration::MAX)).await;
-    nodes.restart(AWAY).map_err(start_error)?;
-    let started = Instant::now();
-    let node = Cluster::new(vec![nodes.address(AWAY)]);
-    let (mut applied, mut bytes, mut changed) = (0, 0, started);
-    while started.elapsed() < REPAIR_TIMEOUT && changed.elapsed() < QUIET {
-        if let Some((now_applied, now_bytes)) = counters(&node).await
-            && now_applied != applied
-        {
-            (applied, bytes, changed) = (now_applied, now_bytes, Instant::now());
+    let (mut sent, mut missing, mut last_success) = (0, writes, Instant::now());
+    // Writes fail for a moment if the node was the leader, or if they were forwarded to it.
+    while missing > 0 {
+        let next = Arc::new(AtomicU32::new(sent));
+        sent += missing;
+        let failed = load(&others, ("PUT", "missed"), &next, (sent, Duration::MAX)).await.failed;
+        let failed = u32::try_from(failed).expect("at most all of them have failed");
+        if failed < missing {
+            last_success = Instant::now();
+        } else if last_success.elapsed() > RESPONSE_TIMEOUT {
+            let message = "Four of five nodes accept no writes. Is the disk full?";
+            return Err(CommandError::new(Exit::Unavailable, message));
         }
-        sleep(Duration::from_millis(50)).await;
+        missing = failed;
     }
-    Ok((changed - started, bytes))
-}
-
-/// How many entries a node has applied since its start, and how many bytes it has received from other nodes.
-async fn counters(node: &Cluster) -> Option<(u64, u64)> {
-    let (_, text) = node.ask_exactly(&Request::get("/metrics")).await.ok()?;
-    let text = String::from_utf8(text).ok()?;
-    let find = |name: &str| {
-        let mut lines = text.lines();
-        lines.find_map(|line| line.strip_prefix(name)?.trim().parse().ok())
-    };
-    Some((
-        find("archipel_entries_applied_total ")?,
-        find("archipel_message_bytes_received_total ")?,
-    ))
+    Ok(())
 }
 
 impl SystemResult {
@@ -223,7 +197,7 @@ impl SystemResult {
         });
         json!({
             "speeds": speeds.collect::<Vec<Value>>(),
-            "repairMs": self.repair.as_secs_f64() * 1000.0, "repairBytes": self.repair_bytes,
+            "repairMs": self.repair.time.as_secs_f64() * 1000.0, "repairBytes": self.repair.bytes,
         })
     }
 }
@@ -237,8 +211,8 @@ fn print(writes: u32, results: &[SystemResult]) {
         add(format!("{name}: per second"), &|it| format!("{:.0}", it.speeds[index].per_second));
         add(format!("{name}: p99"), &|it| format!("{:.1} ms", it.speeds[index].p99_ms));
     }
-    add("repair: time".to_owned(), &|it| format!("{:.1} s", it.repair.as_secs_f64()));
-    add("repair: received".to_owned(), &|it| format!("{:.1} MB", it.repair_bytes as f64 / 1e6));
+    add("repair: time".to_owned(), &|it| format!("{:.1} s", it.repair.time.as_secs_f64()));
+    add("repair: received".to_owned(), &|it| format!("{:.1} MB", it.repair.bytes as f64 / 1e6));
     table.print();
     println!(
         "\nMessages to and from the slow node take {} ms longer. In the store, it is the leader.\n\

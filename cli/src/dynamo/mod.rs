@@ -5,6 +5,7 @@
 //!   ring                                     which node has what
 //!   remove  bucket ─▶ settings               a node leaves; what happens to concurrent writes
 //!   compare  measure ─▶ own_nodes ─▶ links   the same requests to two systems, with nodes that are cut off or slow
+//!            measure ─▶ repair               how long a node takes to get what it has missed
 //! ```
 
 mod change;
@@ -16,6 +17,7 @@ mod links;
 mod measure;
 mod own_nodes;
 mod put;
+mod repair;
 mod ring;
 mod settings;
 

@@ -39,7 +39,11 @@ pub(super) async fn run(options: &PutOptions) -> CommandResult {
     let path = Kind::Register.path(&options.key);
     let mut context = options.context.as_deref().into();
     if options.context.is_none() && !options.blind {
-        let reply = send(&cluster, &Request::get(&path)).await?;
+        let mut reply = send(&cluster, &Request::get(&path)).await?;
+        // If fewer nodes than a majority are enough for the write, they are enough for this read too.
+        if reply.body["code"] == "too_few_nodes" && options.quorum.nodes == Some(1) {
+            reply = send(&cluster, &Request::get(&format!("{path}?r=1"))).await?;
+        }
         // A key that does not exist has a context too, if it was deleted.
         let reply = if reply.status == 404 { reply } else { reply.done()? };
         context = reply.body["context"].clone();

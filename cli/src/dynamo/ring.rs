@@ -20,12 +20,15 @@ const MARKS: [char; PARTITIONS_PER_MARK + 1] = ['·', '░', '▒', '▓', '█'
 /// Show which node stores what.
 ///
 /// The keys are divided into 256 partitions. Each is stored on several nodes, which follow from the positions of the
-/// nodes on a ring (consistent hashing).
+/// nodes on a ring (consistent hashing). While nodes join or leave, the command also shows the next ring, and how far
+/// the keys have moved. With --add and --remove it shows the same in advance, and changes nothing.
 #[derive(Args, Debug)]
 #[command(after_help = "\
 Examples:
   archipel dynamo ring
-  archipel dynamo ring --key cart --kind map")]
+  archipel dynamo ring --key cart --kind map
+  archipel dynamo ring --add 1
+  archipel dynamo ring --remove node2")]
 pub(crate) struct RingOptions {
     /// Also show which nodes store this key.
     #[arg(long)]
@@ -33,36 +36,39 @@ pub(crate) struct RingOptions {
     /// The kind of its value.
     #[arg(long, value_enum, default_value_t, requires = "key")]
     kind: Kind,
+    /// Also show what would move if so many nodes joined.
+    #[arg(long, value_name = "COUNT", value_parser = clap::value_parser!(u8).range(1..=16))]
+    add: Option<u8>,
+    /// Also show what would move if this node left. It can be given several times.
+    #[arg(long, value_name = "NODE")]
+    remove: Vec<String>,
     #[command(flatten)]
     cluster: ClusterOptions,
 }
 
+impl RingOptions {
+    fn path(&self) -> String {
+        let kind = format!("{:?}", self.kind).to_lowercase();
+        let key = self.key.as_deref().map(|key| format!("key={}&kind={kind}", encode(key)));
+        let add = self.add.map(|count| format!("add={count}"));
+        let remove = self.remove.iter().map(|node| format!("remove={}", encode(node)));
+        let query: Vec<String> = key.into_iter().chain(add).chain(remove).collect();
+        if query.is_empty() { "/ring".to_owned() } else { format!("/ring?{}", query.join("&")) }
+    }
+}
+
 pub(super) async fn run(options: &RingOptions) -> CommandResult {
-    let kind = format!("{:?}", options.kind).to_lowercase();
-    let query = options.key.as_deref().map(|key| format!("?key={}&kind={kind}", encode(key)));
-    let path = format!("/ring{}", query.unwrap_or_default());
+    let path = options.path();
     let body = send(&options.cluster.cluster()?, &Request::get(&path)).await?.done()?.body;
     if options.cluster.json {
         print_json(&body);
         return Ok(Exit::Success);
     }
     let members = body["members"].as_array().map_or(&[][..], Vec::as_slice);
-    let partitions: Vec<Vec<usize>> = items(&body["partitions"]).map(positions).collect();
-    let mut table = Table::new(&["node", "stores", "partitions 0 to 255", ""]);
-    for (position, member) in members.iter().enumerate() {
-        let stored = partitions.iter().filter(|nodes| nodes.contains(&position)).count();
-        let share = 100 * stored / partitions.len().max(1);
-        let state = if member["suspected"] == true { "does not respond" } else { "" };
-        table.add_row(vec![
-            name(member),
-            format!("{share} %"),
-            draw(&partitions, position),
-            state.to_owned(),
-        ]);
-    }
-    table.print();
+    let partitions = partitions_of(&body);
+    print_ring(members, &partitions);
     println!("\nEach key is stored on {} of {} nodes.", body["replicas"], members.len());
-    for line in describe_changes(&body) {
+    for line in describe_state(&body) {
         println!("{line}");
     }
     if let (Some(key), Some(partition)) = (&options.key, body["partition"].as_u64()) {
@@ -72,40 +78,73 @@ pub(super) async fn run(options: &RingOptions) -> CommandResult {
         let key = escape_line(key);
         println!("{key} is in partition {partition}, on {}.", names.join(", "));
     }
+    if let Some(movement) = body.get("movement") {
+        println!("\n{} The next ring:\n", describe_movement(movement));
+        print_ring(members, &partitions_of(movement));
+    }
+    if let Some(plan) = body.get("plan") {
+        let about = if options.add.is_some() { "about " } else { "" };
+        println!("\nWith this change, {about}{} % of the data would move:\n", moved_percent(plan));
+        print_ring(members, &partitions_of(plan));
+    }
     Ok(Exit::Success)
 }
 
-/// What is going on in the ring, a sentence each.
-fn describe_changes(body: &Value) -> Vec<String> {
-    let names = |list: &Value| {
-        let names: Vec<String> = items(list).filter_map(Value::as_str).map(escape_line).collect();
-        names.join(", ")
-    };
-    let mut lines = Vec::new();
-    if let Some(movement) = body.get("movement") {
-        let mut who = Vec::new();
-        for (list, verb) in [("joining", "joins"), ("leaving", "leaves")] {
-            who.extend(
-                items(&movement[list])
-                    .filter_map(Value::as_str)
-                    .map(|name| format!("{} {verb}", escape_line(name))),
-            );
-        }
-        lines.push(format!(
-            "{}: {} of 256 partitions move; {} of {} copies have arrived.",
-            who.join(", "),
-            movement["moving"],
-            movement["copied"],
-            movement["needed"]
-        ));
+/// Prints a line for each member, and for each new node of a plan.
+fn print_ring(members: &[Value], partitions: &[Vec<usize>]) {
+    let count = partitions.iter().flatten().map(|position| position + 1).max().unwrap_or_default();
+    let mut table = Table::new(&["node", "stores", "partitions 0 to 255", ""]);
+    for position in 0..count.max(members.len()) {
+        let member = members.get(position);
+        let stored = partitions.iter().filter(|nodes| nodes.contains(&position)).count();
+        let share = 100 * stored / partitions.len().max(1);
+        let is_suspected = member.is_some_and(|member| member["suspected"] == true);
+        table.add_row(vec![
+            member.map_or_else(|| "(new)".to_owned(), name),
+            format!("{share} %"),
+            draw(partitions, position),
+            if is_suspected { "does not respond" } else { "" }.to_owned(),
+        ]);
     }
-    let waits_for = names(&body["waitsFor"]);
+    table.print();
+}
+
+/// Who comes and goes, how much moves, and how much of that has arrived.
+fn describe_movement(movement: &Value) -> String {
+    let mut who = Vec::new();
+    for (list, verb) in [("joining", "joins"), ("leaving", "leaves")] {
+        let names = items(&movement[list]).filter_map(Value::as_str);
+        who.extend(names.map(|name| format!("{} {verb}", escape_line(name))));
+    }
+    let count = |name: &str| movement[name].as_u64().unwrap_or_default();
+    let arrived = (100 * count("copied")).checked_div(count("needed")).unwrap_or(100);
+    let (who, moved) = (who.join(", "), moved_percent(movement));
+    format!("{who}: {moved} % of the data moves, and {arrived} % of that has arrived.")
+}
+
+/// The part of all replicas of all partitions that are new after a change.
+fn moved_percent(change: &Value) -> u64 {
+    let all = items(&change["partitions"]).flat_map(items).count() as u64;
+    let new = change["newReplicas"].as_u64().unwrap_or_default();
+    (100 * new + all / 2).checked_div(all).unwrap_or_default()
+}
+
+/// The nodes that hold up the ring, and the buckets with settings, a sentence each.
+fn describe_state(body: &Value) -> Vec<String> {
+    let mut lines = Vec::new();
+    let waits_for = items(&body["waitsFor"]).filter_map(Value::as_str).map(escape_line);
+    let waits_for = waits_for.collect::<Vec<String>>().join(", ");
     if !waits_for.is_empty() {
         lines.push(format!(
-            "The ring cannot change further until {waits_for} responds. A node that will never return must be removed."
+            "The ring cannot change further without {waits_for}. A node that will never return must be removed."
         ));
     }
-    let buckets = names(&body["lastWriteWins"]);
+    let bucket = |name: &str| match name {
+        "" => "keys without a slash".to_owned(),
+        name => escape_line(name),
+    };
+    let buckets = items(&body["lastWriteWins"]).filter_map(Value::as_str).map(bucket);
+    let buckets = buckets.collect::<Vec<String>>().join(", ");
     if !buckets.is_empty() {
         lines.push(format!("The last write wins in {buckets}."));
     }
@@ -127,13 +166,30 @@ fn items(value: &Value) -> impl Iterator<Item = &Value> {
     value.as_array().into_iter().flatten()
 }
 
+/// For each partition the positions of its replicas among the members.
+fn partitions_of(ring: &Value) -> Vec<Vec<usize>> {
+    items(&ring["partitions"]).map(positions).collect()
+}
+
 fn positions(nodes: &Value) -> Vec<usize> {
     items(nodes).filter_map(Value::as_u64).filter_map(|it| usize::try_from(it).ok()).collect()
 }
 
 #[cfg(test)]
 mod tests {
-    use super::draw;
+    use serde_json::json;
+
+    use super::{describe_movement, draw};
+
+    #[test]
+    fn what_moves_is_a_part_of_all_replicas() {
+        let movement = json!({
+            "joining": ["node6"], "leaving": [], "copied": 1, "needed": 3, "moving": 1, "newReplicas": 1,
+            "partitions": [[0, 1, 5], [2, 3, 4]],
+        });
+        let expected = "node6 joins: 17 % of the data moves, and 33 % of that has arrived.";
+        assert_eq!(describe_movement(&movement), expected);
+    }
 
     #[test]
     fn a_partition_is_darker_where_the_node_stores_more() {

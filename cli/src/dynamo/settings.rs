@@ -7,7 +7,7 @@ use serde_json::json;
 use super::exchange::send;
 use crate::{
     cluster::ClusterOptions,
-    exit::{CommandResult, Exit},
+    exit::{CommandError, CommandResult, Exit},
     table::{escape_line, print_json},
 };
 
@@ -39,7 +39,7 @@ Examples:
   archipel dynamo bucket sessions --last-write-wins true
   archipel dynamo put sessions/ann 12")]
 pub(crate) struct BucketOptions {
-    /// The name of the bucket, without the slash.
+    /// The name of the bucket, without the slash. The empty name stands for all keys without a slash.
     bucket: String,
     /// True if only the last one of concurrent writes remains.
     #[arg(long, value_name = "BOOL", action = clap::ArgAction::Set)]
@@ -52,7 +52,17 @@ pub(super) async fn remove(options: &RemoveOptions) -> CommandResult {
     let query = if options.lost { "?lost=true" } else { "" };
     let path = format!("/members/{}{query}", encode(&options.node));
     let request = Request { method: "DELETE", path: &path, body: "" };
-    let body = send(&options.cluster.cluster()?, &request).await?.done()?.body;
+    let reply = send(&options.cluster.cluster()?, &request).await?;
+    // The node's own message names a parameter of HTTP.
+    if reply.body["code"] == "does_not_respond" {
+        let message = format!(
+            "{} does not respond, so it cannot give others what only it has stored. Start it again. If it will never \
+             return, remove it with --lost.",
+            escape_line(&options.node)
+        );
+        return Err(CommandError::new(Exit::Refused, message));
+    }
+    let body = reply.done()?.body;
     if options.cluster.json {
         print_json(&body);
         return Ok(Exit::Success);
@@ -75,11 +85,14 @@ pub(super) async fn change_bucket(options: &BucketOptions) -> CommandResult {
         print_json(&body);
         return Ok(Exit::Success);
     }
-    let bucket = escape_line(&options.bucket);
+    let keys = match options.bucket.as_str() {
+        "" => "of keys without a slash".to_owned(),
+        bucket => format!("in {}/", escape_line(bucket)),
+    };
     if options.last_write_wins {
-        println!("Of concurrent writes in {bucket}/, only the last one remains.");
+        println!("Of concurrent writes {keys}, only the last one remains.");
     } else {
-        println!("Concurrent writes in {bucket}/ remain as siblings.");
+        println!("Concurrent writes {keys} remain as siblings.");
     }
     Ok(Exit::Success)
 }

@@ -9,6 +9,8 @@
 //! DELETE /key/{key}      {context?}               200 {key, deleted, ...}
 //!        ?n=&w=&r=&strict=                        503 if fewer nodes respond, with their number
 //! GET    /ring           ?key=&kind=              200 which node stores what, and what moves
+//!                        ?add=&remove=            200 also what would move
+//! GET    /hashes                                  200 the hash of each partition on this node
 //! POST   /members        {name, ...}              200 a node joins, or replaces one
 //! DELETE /members/{name} ?lost=                   200 a node leaves
 //! PUT    /bucket/{name}  {lastWriteWins}          200 concurrent writes there leave no siblings
@@ -24,6 +26,7 @@ mod metrics;
 mod node;
 mod quorum;
 mod requests;
+mod ring;
 mod service;
 mod status;
 mod table;

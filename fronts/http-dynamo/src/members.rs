@@ -12,7 +12,7 @@ use front::{
     response::ApiResponse,
 };
 use hyper::StatusCode;
-use kernel::Member;
+use kernel::{Member, Membership};
 use serde_json::{Value, json};
 
 use super::service::LeaderlessStore;
@@ -69,10 +69,18 @@ pub(super) async fn add(front: &Front, request: &ApiRequest) -> Result<ApiRespon
 /// `DELETE /members/{member}?lost=`.
 pub(super) async fn remove(front: &Front, request: &ApiRequest) -> Result<ApiResponse, ApiError> {
     let status = front.system::<LeaderlessStore>().node.status();
-    let node = find(&front.node.membership(), &request.path_parameter)?;
+    let members = status.members.iter().map(|member| (member.node, described(member)));
+    let node = find(&Membership::of_voters(members.collect()), &request.path_parameter)?;
     let member = status.members.iter().find(|member| member.node == node);
     let member = member.expect("it was found among them");
-    let is_lost = request.query.get("lost").is_some_and(|lost| lost == "true");
+    let is_lost = match request.query.get("lost") {
+        None | Some("false") => false,
+        Some("true") => true,
+        Some(_) => {
+            let message = "The parameter \"lost\" is true or false.";
+            return Err(ApiError::bad_request("bad_query", message));
+        }
+    };
     if member.is_suspected && !is_lost {
         let message = format!(
             "{} does not respond, so it cannot give others what only it has stored. Start it again. If it will never \

@@ -1,9 +1,7 @@
 //! Metrics of the store.
 
-use dynamo::{DynamoMachine, Query, QueryResult};
+use dynamo::{Query, QueryResult};
 use front::{BoxFuture, Front, MetricsPage};
-
-use kernel::{StateMachine as _, Wire as _};
 
 use super::service::LeaderlessStore;
 
@@ -32,7 +30,7 @@ pub fn write<'a>(front: &'a Front, page: &'a mut MetricsPage) -> BoxFuture<'a, (
         );
         if let Some(discarded) = discarded_writes(store).await {
             page.counter(
-                "dynamo_writes_discarded",
+                "dynamo_writes_discarded_total",
                 "Concurrent writes that this node has discarded, because the last write wins in their bucket.",
                 discarded,
             );
@@ -42,9 +40,7 @@ pub fn write<'a>(front: &'a Front, page: &'a mut MetricsPage) -> BoxFuture<'a, (
 
 /// The number of discarded writes in all buckets; `None` if the tables cannot be read.
 async fn discarded_writes(store: &LeaderlessStore) -> Option<u64> {
-    let view = store.node.read_local().await.ok()?;
-    let result = DynamoMachine::query(&view, Query::Discarded.to_bytes()).ok()?;
-    match QueryResult::from_bytes(result) {
+    match store.query(Query::Discarded).await {
         Ok(QueryResult::Counts(counts)) => Some(counts.into_iter().map(|(_, count)| count).sum()),
         _ => None,
     }

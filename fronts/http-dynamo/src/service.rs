@@ -3,7 +3,7 @@
 use std::{any::Any, sync::Arc};
 
 use bytes::Bytes;
-use dynamo::{Key, Request, Response};
+use dynamo::{Key, Query, QueryResult, Request, Response};
 use front::{
     BoxFuture, Front, NodeHandle, SystemService,
     access::{self, Access, UserStore, Users, user_store_of},
@@ -13,7 +13,7 @@ use front::{
 };
 use host::{Handle, RequestError};
 use hyper::StatusCode;
-use kernel::{FatalError, Wire};
+use kernel::{FatalError, Refusal, Wire};
 
 use super::node::{ServedNode, StoreNode};
 
@@ -45,12 +45,26 @@ impl LeaderlessStore {
         let is_change = matches!(request, Request::Change { .. });
         let response = self.node.request(request).await.map_err(|error| match error {
             RequestError::Unknown if is_change => unknown_outcome(),
+            // The reason says what to do. It is not always about members, as it is in the systems with a leader.
+            RequestError::Refused(Refusal::InvalidChange(reason)) => {
+                ApiError::bad_request("bad_change", format!("Not done: {reason}."))
+            }
+            RequestError::Refused(Refusal::Stopping) if self.node.status().has_left => {
+                let message = "This node is no member of its cluster any more, and can be stopped. Use another one.";
+                ApiError::unavailable("stopping", message)
+            }
             error => outcome::read_error(error),
         })?;
         Response::from_bytes(response).map_err(|error| {
             let what = format!("the response of the node cannot be decoded: {error}");
             outcome::storage_error(&FatalError::Corrupt(what))
         })
+    }
+
+    /// Reads the tables of this node.
+    pub(super) async fn query(&self, query: Query) -> Result<QueryResult, ApiError> {
+        let result = self.node.request(Request::Query(query)).await.map_err(outcome::read_error)?;
+        Ok(QueryResult::from_bytes(result).expect("the node has decoded the same result"))
     }
 }
 

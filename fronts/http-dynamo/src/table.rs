@@ -14,7 +14,7 @@ use front::{
     },
 };
 
-use super::{REPLICAS, members, requests, status};
+use super::{REPLICAS, members, requests, ring, status};
 
 /// The handler of a route.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -24,6 +24,7 @@ enum Action {
     Delete(Kind),
     Status,
     Ring,
+    Hashes,
     Members,
     AddMember,
     RemoveMember,
@@ -42,7 +43,8 @@ impl route::Action for Action {
                 Self::Change(kind) => requests::change(front, request, kind).await,
                 Self::Delete(kind) => requests::delete(front, request, kind).await,
                 Self::Status => Ok(status::status(front)),
-                Self::Ring => status::ring(front, request),
+                Self::Ring => ring::ring(front, request),
+                Self::Hashes => ring::hashes(front).await,
                 Self::Members => Ok(members::list(front)),
                 Self::AddMember => members::add(front, request).await,
                 Self::RemoveMember => members::remove(front, request).await,
@@ -56,7 +58,7 @@ impl route::Action for Action {
     }
 
     fn requires_root(&self) -> bool {
-        matches!(self, Self::AddMember | Self::RemoveMember | Self::SetBucket)
+        matches!(self, Self::Hashes | Self::AddMember | Self::RemoveMember | Self::SetBucket)
     }
 
     /// No node has seen all earlier requests, so none can tell whether one is repeated.
@@ -110,8 +112,25 @@ pub const ROUTES: &[Route] = &[
         .query(&[
             Field::optional("key", Text, "Also say in which partition this key is."),
             Field::optional("kind", Enum(&["register", "counter", "set", "map"]), "Its kind."),
+            Field::optional(
+                "add",
+                Integer(0, ring::PLANNED_NODES_MAX),
+                "Also say what would move if so many nodes joined. Nothing is changed.",
+            ),
+            Field::optional(
+                "remove",
+                Text,
+                "Also say what would move if the member with this name or id left. It may be repeated.",
+            ),
         ])
-        .responses(&[ResponseSpec::ok(RING)]),
+        .responses(&[ResponseSpec::ok(RING)])
+        .refusals(&[404]),
+    Route::get("/hashes", &Action::Hashes, "Show the hash of each partition on this node")
+        .responses(&[ResponseSpec::ok(Object(&[Field::new(
+            "hashes",
+            Array(&Nullable(&Text)),
+            "One for each partition, null if it is empty. Replicas with equal hashes have the same data.",
+        )]))]),
     Route::get("/members", &Action::Members, "List the members")
         .responses(&[ResponseSpec::ok(LISTED_MEMBERS)]),
     Route::new(RouteMethod::Post, "/members", &Action::AddMember, "Let a node join")
@@ -301,6 +320,15 @@ const STATUS: Schema = Object(&[
     Field::new("machine", Map(&Any), "Its disk, clock and certificate."),
 ]);
 
+const MOVING: Field = Field::new("moving", COUNT, "How many partitions get other replicas.");
+const NEW_REPLICAS: Field =
+    Field::new("newReplicas", COUNT, "How many new replicas these partitions get in all.");
+const NEXT_PARTITIONS: Field = Field::new(
+    "partitions",
+    Array(&Array(&COUNT)),
+    "For each partition the nodes that store it afterwards. The new nodes of a plan follow the members.",
+);
+
 const RING: Schema = Object(&[
     Field::new("replicas", COUNT, "N: how many nodes store each key."),
     Field::new("members", MEMBERS, ""),
@@ -315,11 +343,18 @@ const RING: Schema = Object(&[
         Object(&[
             Field::new("joining", Array(&Text), "The nodes that will store something."),
             Field::new("leaving", Array(&Text), "The nodes that will store nothing."),
-            Field::new("moving", COUNT, "How many partitions get other replicas."),
+            MOVING,
+            NEW_REPLICAS,
+            NEXT_PARTITIONS,
             Field::new("copied", COUNT, "How many copies of partitions the new replicas have."),
             Field::new("needed", COUNT, "How many they need before reads use them."),
         ]),
         "How far the keys have moved, while nodes join, leave or are replaced.",
+    ),
+    Field::optional(
+        "plan",
+        Object(&[MOVING, NEW_REPLICAS, NEXT_PARTITIONS]),
+        "What would move after `add` and `remove`. For new nodes it is an estimate, because their ids are random.",
     ),
     Field::new("waitsFor", Array(&Text), "Members without the last change of the ring."),
     Field::new("lastWriteWins", Array(&Text), "The buckets in which only the last write remains."),

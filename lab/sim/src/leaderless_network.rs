@@ -68,6 +68,9 @@ pub struct LeaderlessNetwork<N: Node, S> {
     now_ns: u64,
     events: EventQueue<PlannedEvent<N::Message>>,
     links: Network,
+    /// The nodes that lose the messages for which `is_lost` is true.
+    lossy_receivers: Vec<NodeId>,
+    is_lost: fn(&N::Message) -> bool,
     rngs: RngStreams,
     computers: BTreeMap<NodeId, Computer<N, S>>,
     boot: fn(LeaderlessBoot) -> N,
@@ -135,6 +138,8 @@ struct Process<N: Node, S> {
     /// Writes that are not durable yet, and how many of them are being written.
     writes: VecDeque<(PersistNumber, Vec<Record>)>,
     in_flight: usize,
+    /// A write that begins before this time ends after it, in nanoseconds.
+    hangs_until_ns: u64,
     flush: Option<Flush>,
     wakes_ns: Option<u64>,
 }
@@ -155,6 +160,8 @@ impl<N: Node, S: StateMachine + Default> LeaderlessNetwork<N, S> {
             now_ns: 0,
             events: EventQueue::new(),
             links: Network::new(links, None),
+            lossy_receivers: Vec::new(),
+            is_lost: |_| false,
             rngs: RngStreams::new(seed),
             computers: BTreeMap::new(),
             boot,
@@ -249,6 +256,7 @@ impl<N: Node, S: StateMachine + Default> LeaderlessNetwork<N, S> {
             gate: DurabilityGate::new(),
             writes: VecDeque::new(),
             in_flight: 0,
+            hangs_until_ns: 0,
             flush: None,
             wakes_ns: None,
         }));
@@ -267,6 +275,13 @@ impl<N: Node, S: StateMachine + Default> LeaderlessNetwork<N, S> {
             computer.write(records);
         }
         self.report(|| TraceEvent::Crashed { node });
+    }
+
+    /// Lets the next write of a node's log hang for so many nanoseconds, or until the node crashes.
+    pub fn hang_disk(&mut self, node: NodeId, time_ns: u64) {
+        if let Some(process) = self.computers.get_mut(&node).and_then(|it| it.process.as_mut()) {
+            process.hangs_until_ns = self.now_ns + time_ns;
+        }
     }
 
     /// True if the node runs.
@@ -336,9 +351,15 @@ impl<N: Node, S: StateMachine + Default> LeaderlessNetwork<N, S> {
         )
     }
 
+    /// From now on, the messages to `receivers` for which `is_lost` is true are lost. That replaces the last such rule.
+    pub fn lose_messages(&mut self, receivers: Vec<NodeId>, is_lost: fn(&N::Message) -> bool) {
+        (self.lossy_receivers, self.is_lost) = (receivers, is_lost);
+    }
+
     /// Ends all faults of the links.
     pub fn heal(&mut self) {
         self.links.heal();
+        self.lossy_receivers.clear();
     }
 
     /// Runs until `end_ns`, or until a request ends, which is returned.
@@ -490,7 +511,10 @@ impl<N: Node, S: StateMachine + Default> LeaderlessNetwork<N, S> {
 
     fn send(&mut self, from: PeerId, to: NodeId, message: N::Message) {
         let (rng, counters) = (&mut self.rngs.network, &mut self.counters);
-        let transit = self.links.send((from.node, to), self.now_ns, rng, counters);
+        let mut transit = self.links.send((from.node, to), self.now_ns, rng, counters);
+        if self.lossy_receivers.contains(&to) && (self.is_lost)(&message) {
+            transit = Transit::Arrives([None, None]);
+        }
         let (id, describe) = (self.counters.messages, self.describe);
         self.report(|| {
             let ((kind, text), fate) = (describe(&message), transit.for_observer());
@@ -506,11 +530,12 @@ impl<N: Node, S: StateMachine + Default> LeaderlessNetwork<N, S> {
 
     /// Writes everything that waits, in one batch, unless a batch is being written.
     fn start_write(&mut self, me: PeerId) {
-        let wait = wait_ns(&mut self.rngs.disk, 0, WRITE_MEAN_NS);
+        let (now_ns, wait) = (self.now_ns, wait_ns(&mut self.rngs.disk, 0, WRITE_MEAN_NS));
         let process = self.process(me).expect("the node runs");
         if process.in_flight == 0 && !process.writes.is_empty() {
             process.in_flight = process.writes.len();
-            self.events.plan(self.now_ns + wait, PlannedEvent::Written(me));
+            let at_ns = now_ns.max(process.hangs_until_ns) + wait;
+            self.events.plan(at_ns, PlannedEvent::Written(me));
         }
     }
 

@@ -5,7 +5,8 @@ use alloc::vec::Vec;
 use kernel::{DecodeError, NodeId, Reader, Wire, Writer};
 
 use crate::{
-    admin::AdminRequest, key::Key, object::Object, value::Change, version_vector::VersionVector,
+    admin::AdminRequest, key::Key, object::Object, query::Query, value::Change,
+    version_vector::VersionVector,
 };
 
 /// How many nodes must take part in a request.
@@ -41,6 +42,9 @@ pub enum Request {
     },
     /// Changes the members or a bucket.
     Admin(AdminRequest),
+    /// Reads the tables of this node alone, for metrics and operators. The response is a
+    /// [`QueryResult`](crate::QueryResult), not a [`Response`].
+    Query(Query),
 }
 
 /// The response to a [`Request`].
@@ -81,7 +85,7 @@ impl Request {
     pub const fn key(&self) -> Option<&Key> {
         match self {
             Self::Read { key, .. } | Self::Change { key, .. } => Some(key),
-            Self::Admin(_) => None,
+            Self::Admin(_) | Self::Query(_) => None,
         }
     }
 }
@@ -116,6 +120,10 @@ impl Wire for Request {
                 writer.put_u8(3);
                 request.encode(writer);
             }
+            Self::Query(query) => {
+                writer.put_u8(4);
+                query.encode(writer);
+            }
         }
     }
 
@@ -129,7 +137,8 @@ impl Wire for Request {
                 quorum: Quorum::decode(reader)?,
             },
             3 => Self::Admin(AdminRequest::decode(reader)?),
-            _ => return Err(DecodeError("a kind of request from 1 to 3")),
+            4 => Self::Query(Query::decode(reader)?),
+            _ => return Err(DecodeError("a kind of request from 1 to 4")),
         })
     }
 }

@@ -125,10 +125,14 @@ fn read_hash(row: Option<&[u8]>) -> Result<u128, FatalError> {
 /// The hashes of all partitions that are not empty.
 pub(crate) fn partition_hashes(view: &impl ReadTables) -> Result<Vec<(u8, u128)>, FatalError> {
     let mut hashes = Vec::new();
-    for partition in Partition::all() {
-        let hash = read_hash(view.get(HASHES, &[partition.0])?.as_deref())?;
-        if hash != 0 {
-            hashes.push((partition.0, hash));
+    let mut next = Some(0u8);
+    while let Some(partition) = next {
+        next = partition.checked_add(1);
+        if let Some(hash) = view.get(HASHES, &[partition])? {
+            hashes.push((partition, read_hash(Some(&hash))?));
+        } else if let Some(from) = next {
+            // One scan skips all empty partitions that follow.
+            next = view.scan(HASHES, &[from], None, 1)?.first().map(|(at, _)| at[0]);
         }
     }
     Ok(hashes)

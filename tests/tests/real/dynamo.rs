@@ -55,8 +55,9 @@ struct Customers {
 }
 
 impl Customers {
-    /// `name` is the start of their items' names.
+    /// `name` is the start of their items' names. `ARCHIPEL_PAUSE_MS` is the time between two items of a customer.
     fn start(name: &'static str, ports: &[u16], count: u64) -> Self {
+        let pause = Duration::from_millis(number("ARCHIPEL_PAUSE_MS", 5));
         let (acknowledged, is_over) = (Arc::default(), Arc::new(AtomicBool::new(false)));
         let numbers = Arc::new(AtomicU64::new(0));
         let customer = |seed| {
@@ -76,7 +77,7 @@ impl Customers {
                     ) {
                         acknowledged.lock().unwrap().insert((cart, item));
                     }
-                    thread::sleep(Duration::from_millis(5));
+                    thread::sleep(pause);
                 }
             })
         };
@@ -128,10 +129,13 @@ fn nodes_join_leave_and_are_replaced_while_carts_are_filled() {
     wait_for_ring(&mut client, &[&names[..], &["new"]].concat());
     customers.wait_for(100);
 
+    let plan = client.get(&format!("/ring?remove={}", names[2])).unwrap().json();
     let response = client.delete(&format!("/members/{}", names[2])).unwrap();
     assert_eq!((response.status, &response.json()["part"]), (200, &json!("leaving")));
     let stay = [names[0], names[1], names[3], names[4], "new"];
     wait_for_ring(&mut client, &stay);
+    let ring = client.get("/ring").unwrap().json();
+    assert_eq!(replicas(&plan, &plan["plan"]), replicas(&ring, &ring), "the plan was exact");
     cluster.nodes[2].kill();
 
     // The disk of this one is lost. A node with its name takes its place.
@@ -158,6 +162,14 @@ fn nodes_join_leave_and_are_replaced_while_carts_are_filled() {
     }
     let lost: Vec<_> = acknowledged.difference(&found).collect();
     assert!(lost.is_empty(), "{} of {} items are lost: {lost:?}", lost.len(), acknowledged.len());
+}
+
+/// The names of the replicas of all partitions in `ring`, which is `response` or a part of it.
+fn replicas<'a>(response: &'a Value, ring: &Value) -> Vec<&'a Value> {
+    let partitions = ring["partitions"].as_array().unwrap().iter();
+    let positions = partitions.flat_map(|nodes| nodes.as_array().unwrap());
+    let positions = positions.map(|position| usize::try_from(position.as_u64().unwrap()).unwrap());
+    positions.map(|position| &response["members"][position]["name"]).collect()
 }
 
 /// The carts with these items.
@@ -230,19 +242,19 @@ impl Faults {
     }
 }
 
-/// `ARCHIPEL_KILLS` is the number of kills, and `ARCHIPEL_SECONDS` ends the test before that.
+/// The test continues until there were `ARCHIPEL_KILLS` kills and `ARCHIPEL_SECONDS` have passed.
 #[test]
 #[ignore = "long: `cargo xtask ci --only real` runs it"]
 fn no_acknowledged_item_is_lost_from_a_cart_after_kills() {
     let kills = number("ARCHIPEL_KILLS", 12);
-    let seconds = number("ARCHIPEL_SECONDS", 24 * 60 * 60);
+    let seconds = number("ARCHIPEL_SECONDS", 0);
     let seed = number("ARCHIPEL_SEED", u64::from(std::process::id()));
     let mut random = Rng::new(seed);
     let options = &["--system", "dynamo", "--segment-mib", "8"];
     let mut cluster = Cluster::start_with_network("dynamo-kills", NODES, options);
     let customers = Customers::start("item", &cluster.client_ports(), 4);
     let (start, mut faults) = (Instant::now(), Faults::default());
-    while faults.kills < kills && start.elapsed().as_secs() < seconds {
+    while faults.kills < kills || start.elapsed().as_secs() < seconds {
         customers.wait_for(20);
         faults.inject(&mut cluster, &mut random);
         cluster.network().heal();
@@ -302,6 +314,24 @@ fn both_sides_of_a_cut_accept_writes_and_later_have_all_of_them() {
 
 #[test]
 #[ignore = "long: `cargo xtask ci --only real` runs it"]
+fn the_metrics_count_writes_that_are_discarded_where_the_last_one_wins() {
+    let cluster = Cluster::start_with_options("dynamo-discarded", 1, &["--system", "dynamo"]);
+    let mut client = cluster.client_without_retries(0);
+    let mut put = |path: &str, body: Value| {
+        let response = client.request("PUT", path, &[], body.to_string().as_bytes()).unwrap();
+        assert_eq!(response.status, 200, "{}", response.text());
+        response.json()
+    };
+    put("/bucket/sessions", json!({ "lastWriteWins": true }));
+    for value in ["first", "second", "third"] {
+        assert_eq!(put("/key/sessions/ann", json!({ "value": value }))["value"], value);
+    }
+    let metrics = client.get("/metrics").unwrap().text();
+    assert!(metrics.contains("\narchipel_dynamo_writes_discarded_total 2\n"), "{metrics}");
+}
+
+#[test]
+#[ignore = "long: `cargo xtask ci --only real` runs it"]
 fn a_node_that_was_away_gets_what_it_missed() {
     const KEYS: usize = 200;
     const AWAY: usize = 4;
@@ -328,16 +358,18 @@ fn a_node_that_was_away_gets_what_it_missed() {
     assert!(own.len() > KEYS / 3, "a node stores three keys of five: {}", own.len());
     cluster.nodes[AWAY].start();
     // Nobody has read the keys, so only the exchange between the nodes can bring them.
-    let mut metrics = cluster.client_without_retries(AWAY);
-    let mut last = (String::new(), Instant::now());
-    wait_for("the end of the exchange", || {
-        let text = metrics.get("/metrics").ok()?.text();
-        let applied =
-            text.lines().find(|line| line.starts_with("archipel_entries_applied_total "))?;
-        if applied != last.0 {
-            last = (applied.to_owned(), Instant::now());
-        }
-        (last.1.elapsed() > Duration::from_secs(5)).then_some(())
+    let hashes = |index: usize| {
+        let response = cluster.client_without_retries(index).get("/hashes").ok()?;
+        (response.status == 200).then(|| response.json()["hashes"].clone())
+    };
+    wait_for("equal hashes on all replicas", || {
+        let hashes: Vec<Value> = (0..NODES).map(hashes).collect::<Option<_>>()?;
+        let is_equal = |(partition, nodes): (usize, &Value)| {
+            let has = |index: &usize| nodes.as_array().unwrap().contains(&json!(index));
+            let replicas = (0..NODES).filter(has).map(|index| hashes[index][partition].as_str());
+            replicas.collect::<BTreeSet<_>>().len() == 1
+        };
+        ring["partitions"].as_array()?.iter().enumerate().all(is_equal).then_some(())
     });
     (0..AWAY).for_each(|index| cluster.nodes[index].kill());
     let mut alone = cluster.client_without_retries(AWAY);

@@ -3,8 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use dynamo::{
-    Change, Key, Kind, OBJECT_BYTES_MAX, Object, Partition, Quorum, Request, Response,
-    VersionVector,
+    Change, Field, Key, Kind, OBJECT_BYTES_MAX, Object, Participant, Partition, Quorum, Request,
+    Response, VersionVector,
 };
 use kernel::{Bytes, Node, NodeId, Rng, Ticket, Wire};
 use sim::{ClientSettings, Finding, OperationResult, Tally, TraceEvent};
@@ -44,6 +44,8 @@ pub(super) struct Clients {
     /// Scripted requests have their own generator, so that the other requests stay the same.
     action_rng: Rng,
     clients: Vec<Client>,
+    /// The probes that have no response yet.
+    pub(super) probes: Vec<Pending>,
     /// True in a run that people watch: requests are those that most programs send.
     is_calm: bool,
     /// True if clients only do what scripted actions say.
@@ -71,13 +73,14 @@ struct Client {
     next_ns: u64,
 }
 
+/// A request that has no response yet.
 #[derive(Debug)]
-struct Pending {
-    ticket: Ticket,
-    key: Key,
-    began_ns: u64,
-    quorum: Quorum,
-    change: Option<ChangeId>,
+pub(super) struct Pending {
+    pub(super) ticket: Ticket,
+    pub(super) key: Key,
+    pub(super) began_ns: u64,
+    pub(super) quorum: Quorum,
+    pub(super) change: Option<ChangeId>,
 }
 
 impl Clients {
@@ -97,6 +100,7 @@ impl Clients {
             are_idle: settings.are_idle,
             on_caption: None,
             clients: (0..settings.count).map(|_| Client::default()).collect(),
+            probes: Vec::new(),
             history: History::default(),
             keys,
             value_bytes,
@@ -144,31 +148,18 @@ impl Clients {
         }
         let mut replaced = match key.kind {
             Kind::Register => seen.unwrap_or_default(),
-            Kind::Set => seen.into_iter().flatten().take(2).collect(),
-            Kind::Counter | Kind::Map => BTreeSet::new(),
+            Kind::Set | Kind::Map => seen.into_iter().flatten().take(2).collect(),
+            Kind::Counter => BTreeSet::new(),
         };
         // Without having seen anything, there is nothing to remove.
         let adds = replaced.is_empty() || self.is_calm || self.rng.ratio(3, 4);
         if adds && key.kind != Kind::Register {
             replaced.clear();
         }
-        let value = |id: ChangeId| Bytes::copy_from_slice(&id.to_le_bytes());
-        let register = |id: ChangeId| {
-            let mut bytes = id.to_le_bytes().to_vec();
-            bytes.resize(self.value_bytes, 0);
-            Bytes::from(bytes)
-        };
-        let removed: Vec<Bytes> = replaced.iter().map(|id| value(*id)).collect();
+        let removal = removal(key.kind, &replaced);
         let sent = SentChange { key: key.clone(), replaced, adds, sent_ns, acknowledged: None };
         let id = self.history.send(sent);
-        let change = match key.kind {
-            Kind::Register if adds => Change::Write(register(id)),
-            Kind::Counter => Change::Add(id.cast_signed()),
-            Kind::Set if adds => Change::Insert(vec![value(id)]),
-            Kind::Set => Change::Remove(removed),
-            Kind::Register | Kind::Map => Change::Delete,
-        };
-        (change, id)
+        (if adds { addition(key.kind, id, self.value_bytes) } else { removal }, id)
     }
 
     fn report(&self, make: impl FnOnce() -> ClientCaption) {
@@ -181,15 +172,16 @@ impl Clients {
         if self.is_calm {
             return Quorum { nodes: 2, is_strict: false };
         }
-        let is_strict = self.rng.ratio(1, 2);
-        let nodes = match (is_strict, is_read) {
-            (true, true) => self.strict.1,
-            (true, false) => self.strict.0,
-            (false, _) => {
-                u8::try_from(self.rng.between(1, u64::from(REPLICAS))).expect("a small number")
-            }
-        };
-        Quorum { nodes, is_strict }
+        if self.rng.ratio(1, 2) {
+            return self.strict_quorum(is_read);
+        }
+        let nodes = u8::try_from(self.rng.between(1, u64::from(REPLICAS))).expect("a small number");
+        Quorum { nodes, is_strict: false }
+    }
+
+    /// The strict quorum of this run for reads or for changes.
+    pub(super) const fn strict_quorum(&self, is_read: bool) -> Quorum {
+        Quorum { nodes: if is_read { self.strict.1 } else { self.strict.0 }, is_strict: true }
     }
 }
 
@@ -247,9 +239,8 @@ impl Trial {
             let node = *self.clients.rng.pick(&self.nodes).expect("there are nodes");
             let (replaced, acknowledged) = (BTreeSet::new(), None);
             let sent = SentChange { key: key.clone(), replaced, adds: true, sent_ns, acknowledged };
-            let mut value = self.clients.history.send(sent).to_le_bytes().to_vec();
-            value.resize(BURST_VALUE_BYTES, 0);
-            let (key, change) = (key.clone(), Change::Write(value.into()));
+            let id = self.clients.history.send(sent);
+            let (key, change) = (key.clone(), addition(key.kind, id, BURST_VALUE_BYTES));
             let quorum = Quorum { nodes: 1, is_strict: false };
             self.network.request(node, Request::Change { key, change, seen: None, quorum });
         }
@@ -308,13 +299,14 @@ impl Trial {
         ticket: Ticket,
         response: Option<Bytes>,
     ) -> Result<(), Finding> {
-        let now_ns = self.network.now_ns();
+        let response = response.map(|response| Response::from_bytes(response).expect("a response"));
         let clients = &mut self.clients;
         let is_asked =
             |client: &Client| client.pending.as_ref().is_some_and(|it| it.ticket == ticket);
-        let Some(number) = clients.clients.iter().position(is_asked) else { return Ok(()) };
+        let Some(number) = clients.clients.iter().position(is_asked) else {
+            return self.take_probe_response(ticket, response);
+        };
         let pending = clients.clients[number].pending.take().expect("it waits for the response");
-        let response = response.map(|response| Response::from_bytes(response).expect("a response"));
         if let Some(Response::TooLarge(limit)) = response {
             assert_eq!(limit, OBJECT_BYTES_MAX);
             clients.refused += 1;
@@ -329,6 +321,24 @@ impl Trial {
         };
         let object = object.unwrap_or_else(|| Object::new(pending.key.kind));
         let shown = History::seen(&object);
+        self.check_response(&pending, &shown, &nodes)?;
+        let clients = &mut self.clients;
+        let is_change = pending.change.is_some();
+        clients.report(|| ClientCaption::Response(caption::caption_response(is_change, &shown)));
+        let text = format!("{} shows {shown:?}", name(&pending.key));
+        clients.clients[number].seen.insert(pending.key, (object.included, shown));
+        self.report_end(number, OperationResult::Done, text);
+        Ok(())
+    }
+
+    /// Records that a change was acknowledged, or checks what a read shows.
+    pub(super) fn check_response(
+        &mut self,
+        pending: &Pending,
+        shown: &BTreeSet<ChangeId>,
+        nodes: &[Participant],
+    ) -> Result<(), Finding> {
+        let (clients, now_ns) = (&mut self.clients, self.network.now_ns());
         assert!(nodes.len() >= usize::from(pending.quorum.nodes), "a quorum took part");
         clients.siblings += u64::from(pending.key.kind == Kind::Register && shown.len() > 1);
         let is_strict = pending.quorum.is_strict;
@@ -341,19 +351,47 @@ impl Trial {
         } else if is_strict && pending.key.kind != Kind::Counter && !keeps_last_write(&pending.key)
         {
             let (key, lost) = (&pending.key, &self.operator.lost);
-            clients.history.check_strict_read(key, pending.began_ns, &shown, lost)?;
+            clients.history.check_strict_read(key, pending.began_ns, shown, lost)?;
         }
-        let is_change = pending.change.is_some();
-        clients.report(|| ClientCaption::Response(caption::caption_response(is_change, &shown)));
-        let text = format!("{} shows {shown:?}", name(&pending.key));
-        clients.clients[number].seen.insert(pending.key, (object.included, shown));
-        self.report_end(number, OperationResult::Done, text);
         Ok(())
     }
 
     fn report_end(&mut self, client: usize, outcome: OperationResult, text: String) {
         self.network.report(|| TraceEvent::OperationEnded { client, outcome, text });
     }
+}
+
+/// The change that adds its own number to a value. A register gets `value_bytes` bytes that begin with the number.
+pub(super) fn addition(kind: Kind, id: ChangeId, value_bytes: usize) -> Change {
+    match kind {
+        Kind::Register => {
+            let mut bytes = id.to_le_bytes().to_vec();
+            bytes.resize(value_bytes, 0);
+            Change::Write(bytes.into())
+        }
+        Kind::Counter => Change::Add(id.cast_signed()),
+        Kind::Set => Change::Insert(vec![element(id)]),
+        Kind::Map => Change::Fields(vec![(field(id), Change::Insert(vec![element(id)]))]),
+    }
+}
+
+/// The change that removes what these changes have added. Of a register, that is all that its client has seen.
+fn removal(kind: Kind, ids: &BTreeSet<ChangeId>) -> Change {
+    let of_field = |id: &ChangeId| (field(*id), Change::Remove(vec![element(*id)]));
+    match kind {
+        Kind::Register | Kind::Counter => Change::Delete,
+        Kind::Set => Change::Remove(ids.iter().copied().map(element).collect()),
+        Kind::Map => Change::Fields(ids.iter().map(of_field).collect()),
+    }
+}
+
+fn element(id: ChangeId) -> Bytes {
+    Bytes::copy_from_slice(&id.to_le_bytes())
+}
+
+/// The field of a map to which a change adds its number: one of three sets.
+fn field(id: ChangeId) -> Field {
+    Field { name: element(id % 3), kind: Kind::Set }
 }
 
 /// Keys for a run that people watch.
@@ -364,7 +402,7 @@ fn calm_keys(count: u64) -> Vec<Key> {
 
 /// `count` keys of each kind, all of them in one partition if there is one.
 fn keys(count: u64, partition: Option<Partition>) -> Vec<Key> {
-    let kinds = [Kind::Register, Kind::Register, Kind::Set, Kind::Counter];
+    let kinds = [Kind::Register, Kind::Register, Kind::Set, Kind::Counter, Kind::Map];
     let mut keys = Vec::new();
     for (at, kind) in kinds.into_iter().enumerate() {
         let bucket = if at == 0 { format!("{LAST_WRITE_WINS}/") } else { String::new() };

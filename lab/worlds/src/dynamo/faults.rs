@@ -78,10 +78,16 @@ impl Trial {
         }
         self.faults.injected += 1;
         let node = *self.faults.rng.pick(&self.nodes).expect("there are nodes");
-        match self.faults.rng.below(4) {
-            0 if self.network.is_running(node) => self.stop(node),
-            1 => self.partition(),
-            2 => self.heal_links(),
+        match self.faults.rng.below(9) {
+            0 | 1 if self.network.is_running(node) => self.stop(node),
+            2 | 3 => {
+                let rng = &mut self.faults.rng;
+                let (left, right): (Vec<NodeId>, Vec<NodeId>) =
+                    self.nodes.iter().partition(|_| rng.ratio(1, 2));
+                self.partition(&left, &right);
+            }
+            4 | 5 => self.heal_links(),
+            6 => self.start_hanging_disk(node),
             _ => self.start_all(),
         }
     }
@@ -115,7 +121,7 @@ impl Trial {
         }
     }
 
-    fn start(&mut self, node: NodeId) {
+    pub(super) fn start(&mut self, node: NodeId) {
         let is_absent = self.faults.absent == Some(node);
         if self.nodes.contains(&node) && !self.network.is_running(node) && !is_absent {
             self.network.start(node);
@@ -123,21 +129,20 @@ impl Trial {
     }
 
     /// Cuts the cluster in two. Both sides continue to accept changes.
-    fn partition(&mut self) {
+    pub(super) fn partition(&mut self, left: &[NodeId], right: &[NodeId]) {
         self.heal_links();
-        let rng = &mut self.faults.rng;
-        let (left, right): (Vec<NodeId>, Vec<NodeId>) =
-            self.nodes.iter().partition(|_| rng.ratio(1, 2));
         let pairs = left.iter().flat_map(|a| right.iter().map(move |b| (*a, *b)));
         self.faults.cut = pairs.flat_map(|(a, b)| [(a, b), (b, a)]).collect();
         self.network.act_on_links(LinkAction::Cut, &self.faults.cut);
         let names =
             |nodes: &[NodeId]| nodes.iter().map(ToString::to_string).collect::<Vec<_>>().join(" ");
-        let text = format!("{} | {}", names(&left), names(&right));
+        let text = format!("{} | {}", names(left), names(right));
         self.report_fault("partition", self.nodes.clone(), text);
     }
 
-    fn heal_links(&mut self) {
+    /// Ends the partition, and the loss of gossip.
+    pub(super) fn heal_links(&mut self) {
+        self.network.lose_messages(Vec::new(), |_| false);
         let cut = std::mem::take(&mut self.faults.cut);
         self.network.act_on_links(LinkAction::Restore, &cut);
     }

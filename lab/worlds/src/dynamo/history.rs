@@ -80,15 +80,20 @@ impl History {
 
     /// The changes that an object shows.
     pub(super) fn seen(object: &Object) -> BTreeSet<ChangeId> {
+        Self::seen_in(&object.value)
+    }
+
+    fn seen_in(value: &Value) -> BTreeSet<ChangeId> {
         let number = |bytes: &[u8]| {
             u64::from_le_bytes(
                 *bytes.first_chunk().expect("all values in this run begin with a number"),
             )
         };
-        match &object.value {
+        match value {
             Value::Register(siblings) => siblings.values().map(|value| number(value)).collect(),
             Value::Set(elements) => elements.keys().map(|element| number(element)).collect(),
-            Value::Counter(_) | Value::Map(_) => BTreeSet::new(),
+            Value::Map(fields) => fields.values().flat_map(Self::seen_in).collect(),
+            Value::Counter(_) => BTreeSet::new(),
         }
     }
 

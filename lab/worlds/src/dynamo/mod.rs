@@ -4,6 +4,7 @@
 //!   Trial      a cluster, its faults and the checks at the end     trial, faults
 //!   Operator   lets nodes join and leave, and replaces lost disks  operator
 //!   Clients    reads and changes with random quorums               clients
+//!   Sequences  faults and requests at the worst moments            sequences, probes
 //!   History    what must be there in the end                       history
 //! ```
 //! There is no log that all replicas share, so the checks of [`RaftCluster`](crate::RaftCluster) do not apply. Here,
@@ -15,6 +16,8 @@ mod clients;
 mod faults;
 mod history;
 mod operator;
+mod probes;
+mod sequences;
 #[cfg(test)]
 mod tests;
 mod trial;
@@ -35,6 +38,9 @@ const NEVER_NS: u64 = u64::MAX / 4;
 /// One in so many runs has no faults, so that every request must succeed while nodes join and leave.
 const STEADY_ONE_IN: u64 = 6;
 
+/// As many runs have only one fault in this time, so that most changes of the ring end while there are faults.
+const RARE_FAULTS_NS: u64 = 4 * SECOND;
+
 /// N: how many nodes store each key.
 const REPLICAS: u8 = 3;
 
@@ -50,6 +56,9 @@ pub(crate) fn adjust(settings: &mut Settings, is_calm: bool) {
             settings.fault_every_ns = NEVER_NS;
             (settings.network.loss_per_mille, settings.network.hold_per_mille) = (0, 0);
             // Nothing else slows the clients down.
+            settings.clients.think_ns = settings.clients.think_ns.max(80 * MILLISECOND);
+        } else if settings.seed % STEADY_ONE_IN == 2 {
+            settings.fault_every_ns = RARE_FAULTS_NS;
             settings.clients.think_ns = settings.clients.think_ns.max(80 * MILLISECOND);
         }
     }

@@ -199,13 +199,12 @@ impl Trial {
     }
 
     /// Starts the nodes that were removed and still have their disks. They must not bring back what was deleted
-    /// meanwhile.
-    pub(super) fn start_removed_nodes(&mut self) {
-        for node in self.operator.returning.clone() {
-            if self.operator.decisions.is_empty() && !self.network.is_running(node) {
-                self.network.start(node);
-            }
-        }
+    /// meanwhile. Returns those that it has started.
+    pub(super) fn start_removed_nodes(&mut self) -> Vec<NodeId> {
+        let mut nodes = self.operator.returning.clone();
+        nodes.retain(|node| self.operator.decisions.is_empty() && !self.network.is_running(*node));
+        nodes.iter().for_each(|node| self.network.start(*node));
+        nodes
     }
 
     /// How many writes were discarded in all.

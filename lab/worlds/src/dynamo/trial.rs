@@ -22,6 +22,7 @@ use super::{
     clients::{self, Clients},
     faults::Faults,
     operator::{self, Operator},
+    sequences::{self, Sequences},
 };
 use crate::Scenario;
 
@@ -44,6 +45,7 @@ pub struct Trial {
     pub(super) is_steady: bool,
     pub(super) clients: Clients,
     pub(super) faults: Faults,
+    pub(super) sequences: Sequences,
     pub(super) operator: Operator,
     /// When the clients, the operator or the faults act next, in nanoseconds.
     acts_ns: u64,
@@ -70,8 +72,19 @@ impl Trial {
         let faults = Faults::new(rng.fork(), &settings, is_calm);
         let operator = Operator::new(rng.fork(), settings.nodes, settings.chaos_ns, is_calm);
         let is_steady = !is_calm && settings.fault_every_ns == NEVER_NS;
-        let acts_ns = 0;
-        Self { network, nodes, settings, is_calm, is_steady, clients, faults, operator, acts_ns }
+        let (sequences, acts_ns) = (Sequences::new(is_calm), 0);
+        Self {
+            network,
+            nodes,
+            settings,
+            is_calm,
+            is_steady,
+            clients,
+            faults,
+            sequences,
+            operator,
+            acts_ns,
+        }
     }
 
     /// Runs until the next event, before the faults have ended.
@@ -81,15 +94,20 @@ impl Trial {
     pub fn step(&mut self) -> Result<(), Finding> {
         if self.acts_ns <= self.network.now_ns() {
             self.run_faults();
+            self.run_sequences();
             self.run_operator();
             self.send_requests();
             let next_ns = self.clients.next_ns().unwrap_or(u64::MAX).min(self.faults.next_at_ns());
+            let next_ns = next_ns.min(self.sequences.next_at_ns());
             self.acts_ns = next_ns.min(self.operator.next_at_ns()).min(self.settings.chaos_ns);
             return Ok(());
         }
         if let NetworkStep::Ended((ticket, response)) = self.network.step(self.acts_ns) {
             self.acts_ns = self.network.now_ns();
             self.take_response(ticket, response)?;
+        }
+        if !self.is_calm && !self.is_steady && self.isolate_ring_step() {
+            self.acts_ns = self.network.now_ns();
         }
         Ok(())
     }
@@ -104,10 +122,8 @@ impl Trial {
         }
         self.end_faults();
         self.is_calm = true;
-        if self.faults.absent.is_some() {
-            self.delete_keys()?;
-        }
         if self.faults.absent.is_some() || !self.operator.returned().is_empty() {
+            self.delete_keys()?;
             self.run_without_clients(ABSENCE_NS)?;
         }
         self.faults.absent = None;
@@ -121,7 +137,7 @@ impl Trial {
         self.check_keys()
     }
 
-    fn run_without_clients(&mut self, time_ns: u64) -> Result<(), Finding> {
+    pub(super) fn run_without_clients(&mut self, time_ns: u64) -> Result<(), Finding> {
         let end_ns = self.network.now_ns() + time_ns;
         while self.network.now_ns() < end_ns {
             self.run_operator();
@@ -133,7 +149,8 @@ impl Trial {
     fn wait_for_convergence(&mut self) -> Result<(), Finding> {
         let end_ns = self.network.now_ns() + CONVERGENCE_NS;
         loop {
-            self.start_removed_nodes();
+            let removed = self.start_removed_nodes();
+            self.keep_uninformed(removed)?;
             self.run_without_clients(2 * SECOND)?;
             match self.check_convergence() {
                 Ok(()) => return Ok(()),
@@ -278,7 +295,7 @@ impl Trial {
     fn check_keys(&mut self) -> Result<(), Finding> {
         let ring = self.ring();
         let mut missing = 0;
-        for key in self.clients.keys.clone() {
+        for key in self.clients.keys.clone().into_iter().chain([sequences::timed_key()]) {
             let replica = ring.replicas(key.partition(), 1)[0];
             let object = self.object(replica, &key);
             let (object, history) = (object.as_ref(), &self.clients.history);

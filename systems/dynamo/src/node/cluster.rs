@@ -182,7 +182,7 @@ impl Dynamo {
     }
 
     /// What people call a member.
-    fn name_of(&self, node: NodeId) -> String {
+    pub(super) fn name_of(&self, node: NodeId) -> String {
         let row = self.members.state().members.get(&node);
         let name = row.map(|row| row.member.name.clone()).filter(|name| !name.is_empty());
         name.unwrap_or_else(|| format!("node {node}"))

@@ -54,6 +54,10 @@ impl Dynamo {
                 self.handle_admin(now, ticket, request, effects);
                 return;
             }
+            Request::Query(query) => {
+                self.handle_query(ticket, &query, effects);
+                return;
+            }
             Request::Change { key, change, seen, quorum } => (key, change, seen, quorum),
         };
         if seen.as_ref().is_some_and(|seen| !seen.is_plausible()) {

@@ -55,6 +55,7 @@ pub use self::{
 use crate::{
     cluster_state::ClusterState,
     key::{Key, Leaf, Partition},
+    layout::Layout,
     message::{Message, OperationId},
     query::{Query, QueryResult},
     request::{Request, Response},
@@ -121,6 +122,8 @@ enum Question {
     Tombstones,
     /// Whether this node has another version of tombstones that a node wants to remove.
     Review(NodeId, OperationId),
+    /// What a client has asked with [`Request::Query`].
+    Client(Ticket),
 }
 
 /// A node of the store.
@@ -217,6 +220,12 @@ impl Dynamo {
         }
     }
 
+    /// The layout of the ring on this node.
+    #[must_use]
+    pub const fn layout(&self) -> &Layout {
+        &self.members.state().layout
+    }
+
     /// A number that this node never uses again, even after a restart.
     fn next_number(&mut self) -> u64 {
         self.last_number = self.last_number.checked_add(1).expect("a node restarts before that");
@@ -241,6 +250,15 @@ impl Dynamo {
         let id = QueryId(self.next_number());
         self.questions.insert(id, question);
         effects.push(Effect::Query { id, query: query.to_bytes() });
+    }
+
+    /// Reads the own tables for a client. That needs no other node, so it also works before one has sent a message.
+    fn handle_query(&mut self, ticket: Ticket, query: &Query, effects: &mut Effects<Message>) {
+        if self.is_ready {
+            self.ask(query, Question::Client(ticket), effects);
+        } else {
+            effects.push(Effect::Refused { ticket, refusal: Refusal::Busy });
+        }
     }
 
     fn handle_result(
@@ -299,6 +317,9 @@ impl Dynamo {
             (Question::Review(from, id), QueryResult::Keys(own)) => {
                 self.finish_review(now, (from, id), &own, effects);
             }
+            (Question::Client(ticket), result) => {
+                effects.push(Effect::Response { ticket, response: result.to_bytes() });
+            }
             (question, result) => panic!("the tables respond to {question:?} with {result:?}"),
         }
     }
@@ -341,7 +362,7 @@ impl Dynamo {
         while let Some((_, ticket, request, _)) = self.waiting_requests.pop_front_if(is_late) {
             let needed = match request {
                 Request::Read { quorum, .. } | Request::Change { quorum, .. } => quorum.nodes,
-                Request::Admin(_) => 1,
+                Request::Admin(_) | Request::Query(_) => 1,
             };
             let response = Response::TooFewNodes { needed, nodes: Vec::new() }.to_bytes();
             effects.push(Effect::Response { ticket, response });
@@ -422,6 +443,9 @@ impl Node for Dynamo {
         self.last_input_at = now;
         match input {
             Input::Message { from, message } => self.handle_message(now, from, message, effects),
+            Input::Request { ticket, request: Request::Query(query), .. } => {
+                self.handle_query(ticket, &query, effects);
+            }
             Input::Request { ticket, .. }
                 if self.operations.len().max(self.waiting_requests.len()) >= OPERATIONS_MAX =>
             {

@@ -2,11 +2,11 @@
 
 use alloc::vec;
 
-use kernel::{Effect, Effects, Instant, PeerId, Wire};
+use kernel::{Effect, Effects, Instant, NodeId, PeerId, Wire};
 
 use super::{Dynamo, Question, coordinate::PendingChange, operation::Requester};
 use crate::{
-    cluster_state::ClusterState,
+    cluster_state::{ClusterState, MemberState},
     command::Command,
     message::{Heartbeat, Message, OperationId},
     query::Query,
@@ -29,7 +29,8 @@ impl Dynamo {
             return;
         }
         self.members.hear_from(now, from.node);
-        if !self.has_contact {
+        // The first message may be the one that says that this node was removed. What it stores is then outdated.
+        if !self.has_contact && !says_removed(&message, self.me.node) {
             self.has_contact = true;
             self.serve_waiting_requests(now, effects);
         }
@@ -143,4 +144,10 @@ impl Dynamo {
             effects.push(Effect::Response { ticket, response });
         }
     }
+}
+
+/// True if the message is gossip in which this node is removed.
+fn says_removed(message: &Message, node: NodeId) -> bool {
+    let Message::Gossip(state, _) = message else { return false };
+    state.members_in(MemberState::Removed).any(|removed| removed == node)
 }

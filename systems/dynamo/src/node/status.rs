@@ -44,6 +44,10 @@ pub struct Movement {
     pub before: Ring,
     /// The nodes of the ring after it. [`Ring::moves_to`] lists what moves.
     pub after: Ring,
+    /// The names of the nodes that are only in the ring after the change.
+    pub joining: Vec<String>,
+    /// The names of those that are only in the ring before it. They may have been removed from the members already.
+    pub leaving: Vec<String>,
     /// How many copies of partitions the new replicas have received, of `needed` ones. Each old replica of a partition
     /// sends one, so that nothing is missing that only one of them had.
     pub copied: usize,
@@ -105,6 +109,11 @@ impl Dynamo {
         let is_switching = matches!(layout.stage, Stage::Switching { .. });
         let copied = if is_switching { needed } else { copied };
         let before = Ring::new(layout.nodes.iter().copied());
-        Some(Movement { before, after, copied, needed, is_switching })
+        let only_in = |ring: &Ring, other: &Ring| {
+            let nodes = ring.nodes().iter().filter(|node| !other.nodes().contains(node));
+            nodes.map(|node| self.name_of(*node)).collect()
+        };
+        let (joining, leaving) = (only_in(&after, &before), only_in(&before, &after));
+        Some(Movement { before, after, joining, leaving, copied, needed, is_switching })
     }
 }

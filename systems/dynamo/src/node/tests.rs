@@ -1,6 +1,6 @@
 //! One node gets requests of its administrator. What several nodes do together is tested in the simulator.
 
-use alloc::{collections::BTreeMap, format, string::String, vec, vec::Vec};
+use alloc::{format, string::String, vec, vec::Vec};
 use core::time::Duration;
 
 use bytes::Bytes;
@@ -12,11 +12,11 @@ use kernel::{
 use super::{Boot, Dynamo};
 use crate::{
     admin::AdminRequest,
-    cluster_state::ClusterState,
+    cluster_state::{ClusterState, MemberRow, MemberState},
     key::Key,
     layout::{Layout, Stage},
     message::{Heartbeat, Message, Progress},
-    query::QueryResult,
+    query::{Query, QueryResult},
     request::{Quorum, Request, Response},
     value::{Change, Kind},
     version_vector::{Actor, RowNumber, VersionVector},
@@ -29,9 +29,14 @@ struct SingleNode {
 
 impl SingleNode {
     fn start() -> Self {
+        Self::start_as_first_of(1)
+    }
+
+    /// Starts one of so many members. None of the others has sent a message.
+    fn start_as_first_of(count: u64) -> Self {
         let me = PeerId { node: NodeId(1), incarnation: Incarnation(1) };
         let now = Instant(0);
-        let members = BTreeMap::from([(me.node, Member::default())]);
+        let members = (1..=count).map(|node| (NodeId(node), Member::default())).collect();
         let (base, applied) = (EntryId::default(), Index::default());
         let membership = Membership::of_voters(members);
         let boot =
@@ -105,6 +110,32 @@ fn only_a_silent_node_is_removed_and_its_id_is_never_used_again() {
     assert!(refused.starts_with("node 2 was removed"), "{refused}");
     let refused = single.administrate(AdminRequest::Leave { node: NodeId(1) }).unwrap_err();
     assert!(refused.starts_with("node 1 is the last one"), "{refused}");
+}
+
+#[test]
+fn a_node_that_was_removed_while_it_was_away_reads_nothing_for_waiting_clients() {
+    let mut single = SingleNode::start_as_first_of(3);
+    let key = Key { kind: Kind::Register, name: Bytes::from_static(b"milk") };
+    let request = Request::Read { key, quorum: Quorum { nodes: 1, is_strict: true } };
+    assert!(single.handle(Input::Request { ticket: Ticket(1), request, wall_ms: 0 }).is_empty());
+    let (node, member) = (NodeId(1), Member::default());
+    let row = MemberRow { node, version: 1, state: MemberState::Removed, member };
+    let state = ClusterState { members: [(node, row)].into(), ..ClusterState::default() };
+    let from = PeerId { node: NodeId(2), incarnation: Incarnation(1) };
+    let effects = single.handle(Input::Message { from, message: Message::Gossip(state, vec![]) });
+    assert!(!effects.iter().any(|effect| matches!(effect, Effect::Query { .. })), "{effects:?}");
+    assert!(single.node.status().has_left);
+}
+
+#[test]
+fn the_own_tables_can_be_read_without_any_other_node() {
+    let mut single = SingleNode::start_as_first_of(3);
+    let (ticket, request) = (Ticket(1), Request::Query(Query::Discarded));
+    let asked = single.handle(Input::Request { ticket, request, wall_ms: 0 });
+    let [Effect::Query { id, .. }] = asked[..] else { panic!("it reads its tables: {asked:?}") };
+    let result = QueryResult::Counts(vec![(Bytes::from_static(b"sessions"), 2)]).to_bytes();
+    let effects = single.handle(Input::Queried { id, result: result.clone() });
+    assert!(matches!(&effects[..], [Effect::Response { response, .. }] if *response == result));
 }
 
 #[test]

@@ -1,0 +1,115 @@
+//! `GET /ring` and `GET /hashes`: which nodes store what, what moves when nodes come and go, and what this node has.
+
+use bytes::Bytes;
+use dynamo::{Key, Kind, MemberState, Movement, Partition, Query, QueryResult, Ring, Status};
+use front::{
+    Front, api_request::ApiRequest, error::ApiError, members::find, response::ApiResponse,
+};
+use kernel::NodeId;
+use serde_json::{Value, json};
+
+use super::{
+    change::kind_of,
+    service::LeaderlessStore,
+    status::{members, sorted_members},
+};
+
+/// The most new nodes in a plan.
+pub(super) const PLANNED_NODES_MAX: u64 = 16;
+
+/// Which nodes store each partition, or a certain key.
+pub(super) fn ring(front: &Front, request: &ApiRequest) -> Result<ApiResponse, ApiError> {
+    let status = front.system::<LeaderlessStore>().node.status();
+    let buckets = status.last_write_wins.iter().map(|bucket| String::from_utf8_lossy(bucket));
+    let mut body = json!({
+        "replicas": status.replicas.min(status.members.len()),
+        "members": members(&status),
+        "partitions": partitions(&status, &status.ring, &[]),
+        "waitsFor": status.waits_for.iter().map(|node| name_of(&status, *node)).collect::<Vec<_>>(),
+        "lastWriteWins": buckets.collect::<Vec<_>>(),
+    });
+    if let Some(movement) = &status.movement {
+        body["movement"] = describe_movement(&status, movement);
+    }
+    if let Some(plan) = plan(front, request, &status)? {
+        body["plan"] = plan;
+    }
+    if let Some(name) = request.query.get("key") {
+        let kind = request.query.get("kind").map_or(Some(Kind::Register), kind_of);
+        let kind = kind.ok_or_else(|| {
+            let message = "The parameter \"kind\" is register, counter, set or map.";
+            ApiError::bad_request("bad_query", message)
+        })?;
+        let name = Bytes::copy_from_slice(name.as_bytes());
+        body["partition"] = Key { kind, name }.partition().0.into();
+    }
+    Ok(ApiResponse::ok(&body))
+}
+
+/// The top of this node's Merkle tree. Replicas with the same hash of a partition have the same objects in it.
+pub(super) async fn hashes(front: &Front) -> Result<ApiResponse, ApiError> {
+    let result = front.system::<LeaderlessStore>().query(Query::Partitions).await?;
+    let QueryResult::Hashes(own) = result else { panic!("partitions have hashes, not {result:?}") };
+    let mut hashes = vec![Value::Null; Partition::COUNT];
+    for (partition, hash) in own {
+        hashes[usize::from(partition)] = format!("{hash:032x}").into();
+    }
+    Ok(ApiResponse::ok(&json!({ "hashes": hashes })))
+}
+
+/// What would move if nodes joined or left as the request says; nothing if it does not ask.
+fn plan(front: &Front, request: &ApiRequest, status: &Status) -> Result<Option<Value>, ApiError> {
+    let count = request.query.number("add", PLANNED_NODES_MAX)?;
+    let membership = front.node.membership();
+    let removed = request.query.all("remove").map(|name| find(&membership, name));
+    let removed: Vec<NodeId> = removed.collect::<Result<_, _>>()?;
+    if count.is_none() && removed.is_empty() {
+        return Ok(None);
+    }
+    // A node draws its id when it first starts, and its positions follow from that. These ids are examples.
+    let is_unused = |node: &NodeId| !membership.contains(*node);
+    let count = usize::try_from(count.unwrap_or_default()).expect("it was checked");
+    let added: Vec<NodeId> = (1..).map(NodeId).filter(is_unused).take(count).collect();
+    let active = status.members.iter().filter(|member| member.state == MemberState::Active);
+    let staying = active.map(|member| member.node).filter(|node| !removed.contains(node));
+    let after = Ring::new(staying.chain(added.iter().copied()));
+    if after.nodes().is_empty() {
+        let message = "No node would remain. Remove fewer nodes, or add one.";
+        return Err(ApiError::bad_request("bad_query", message));
+    }
+    Ok(Some(describe_change(status, &status.ring, &after, &added)))
+}
+
+/// For each partition its replicas, as positions in the list of members. The nodes in `added` follow the members.
+fn partitions(status: &Status, ring: &Ring, added: &[NodeId]) -> Vec<Vec<usize>> {
+    let members = sorted_members(status).into_iter().map(|member| member.node);
+    let nodes: Vec<NodeId> = members.chain(added.iter().copied()).collect();
+    let position = |node: &NodeId| nodes.iter().position(|other| other == node);
+    let replicas = |partition| ring.replicas(partition, status.replicas).iter();
+    Partition::all().map(|partition| replicas(partition).filter_map(position).collect()).collect()
+}
+
+/// What moves if one ring replaces another.
+fn describe_change(status: &Status, before: &Ring, after: &Ring, added: &[NodeId]) -> Value {
+    let moves = before.moves_to(after, status.replicas);
+    json!({
+        "moving": moves.len(),
+        "newReplicas": moves.iter().map(|it| it.to.len()).sum::<usize>(),
+        "partitions": partitions(status, after, added),
+    })
+}
+
+/// How far the keys are while the ring changes.
+fn describe_movement(status: &Status, movement: &Movement) -> Value {
+    let mut described = describe_change(status, &movement.before, &movement.after, &[]);
+    described["joining"] = json!(movement.joining);
+    described["leaving"] = json!(movement.leaving);
+    described["copied"] = movement.copied.into();
+    described["needed"] = movement.needed.into();
+    described
+}
+
+fn name_of(status: &Status, node: NodeId) -> String {
+    let member = status.members.iter().find(|member| member.node == node);
+    member.map_or_else(|| node.to_string(), |member| member.name.clone())
+}
