@@ -11,6 +11,7 @@ use kernel::NodeId;
 use play::PlaySession;
 use serde_json::{Value, json};
 use tls::Credentials;
+use tokio::task::spawn_blocking;
 
 use super::{CollectedRecordings, MemberAddress, members_of};
 use crate::{cluster::node_entry, play::SessionThread};
@@ -55,7 +56,9 @@ impl ClusterReplay {
         }
         *self.viewer() = None;
         let collected = self.collect(front, request).await?;
-        let recording = collected.decode().map_err(|error| error.message)?;
+        // Decoding some megabytes here would delay the node's other clients.
+        let decoded = spawn_blocking(|| collected.decode()).await.expect("decoding does not panic");
+        let recording = decoded.map_err(|error| error.message)?;
         let make_session = || {
             host::lower_priority();
             PlaySession::with_recording(recording)
@@ -74,14 +77,17 @@ impl ClusterReplay {
         let me: NodeId = front.node.me().node;
         let (own, others): (Vec<MemberAddress>, Vec<MemberAddress>) =
             members_of(&front.node.membership()).into_iter().partition(|member| member.id == me);
-        let mut collected = if others.is_empty() {
-            CollectedRecordings::default()
-        } else {
+        let entry = self.entry(request)?;
+        let request_others = async {
+            if others.is_empty() {
+                return CollectedRecordings::default();
+            }
             let addresses = others.iter().map(|member| member.address.clone()).collect();
-            let cluster = Cluster::new(addresses).with_entry(self.entry(request)?);
-            CollectedRecordings::request(&cluster, others).await
+            CollectedRecordings::request(&Cluster::new(addresses).with_entry(entry), others).await
         };
-        let bytes = front.node.last_inputs().await;
+        // All recordings must end at about the same time. Under load they cover only seconds, so one that is taken
+        // after the others have arrived shares few events with them.
+        let (mut collected, bytes) = tokio::join!(request_others, front.node.last_inputs());
         let bytes = bytes.map_err(|_| "This node stops, so it has no recording.".to_owned())?;
         let (name, address) = (front.name.clone(), String::new());
         let own = own.into_iter().next().unwrap_or(MemberAddress { id: me, name, address });

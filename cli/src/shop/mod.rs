@@ -185,6 +185,7 @@ fn up_options(
         native_port: None,
         tls: false,
         forward_links: false,
+        controls: None,
         origins: options.origins.clone(),
         node_options: Vec::new(),
     }

@@ -63,6 +63,7 @@ impl OwnCluster {
             native_port: None,
             tls: false,
             forward_links: false,
+            controls: None,
             origins: OriginOptions::default(),
             node_options: options.collect(),
         };

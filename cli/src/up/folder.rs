@@ -369,6 +369,7 @@ mod tests {
             native_port: None,
             tls: false,
             forward_links: false,
+            controls: None,
             origins: crate::node::OriginOptions::default(),
             node_options: Vec::new(),
         }

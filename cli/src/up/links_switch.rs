@@ -7,7 +7,7 @@ use client::{Cluster, Request};
 use front::doctor::LEADERLESS_ROLE;
 use serde_json::json;
 
-use super::{controls::Order, supervisor::Supervisor};
+use super::{controls::ActionRequest, supervisor::Supervisor};
 
 /// How long the first leader may take to lead again after the restarts.
 const TRANSFER_TIMEOUT: Duration = Duration::from_secs(2);
@@ -22,38 +22,38 @@ pub(super) struct LinksSwitch {
     /// The name of the leader, which leads again at the end: people choose a link by the roles that they see.
     leader: Option<String>,
     /// What is carried out afterwards.
-    orders: Vec<Order>,
+    action_requests: Vec<ActionRequest>,
 }
 
 impl Supervisor {
-    /// Carries out an order, at once or after the nodes have restarted for it.
-    pub(super) fn handle_order(&mut self, order: Order) {
-        let needs_forwarding = order.action.kind.needs_forwarding() && self.processes.len() > 1;
+    /// Carries out an action, at once or after the nodes have restarted for it.
+    pub(super) fn handle_action_request(&mut self, request: ActionRequest) {
+        let needs_forwarding = request.action.kind.needs_forwarding() && self.processes.len() > 1;
         if needs_forwarding && let Some(switch) = &mut self.links_switch {
-            switch.orders.push(order);
+            switch.action_requests.push(request);
             return;
         }
         let result = match self.processes.iter().find(|process| process.is_paused()) {
-            _ if !needs_forwarding || self.forwards_links => self.carry_out(&order.action),
+            _ if !needs_forwarding || self.forwards_links => self.carry_out(&request.action),
             Some(paused) => Err(format!(
                 "{} is paused. Continue it first: the nodes must restart once before links can be cut.",
                 paused.name
             )),
-            None => return self.begin_links_switch(order),
+            None => return self.begin_links_switch(request),
         };
         self.show();
         // The sender may have gone.
-        let _ = order.response.send(result);
+        let _ = request.response.send(result);
     }
 
-    fn begin_links_switch(&mut self, order: Order) {
+    fn begin_links_switch(&mut self, request: ActionRequest) {
         self.event("The nodes restart one after the other, so that their links can be cut.");
         self.forwards_links = true;
         let leader = self.leader.as_ref().map(|(name, _)| name.clone());
         let mut left: Vec<usize> = (0..self.processes.len()).collect();
         left.sort_by_key(|node| Some(&self.processes[*node].name) == leader.as_ref());
-        let (left, orders) = (left.into(), vec![order]);
-        self.links_switch = Some(LinksSwitch { left, restarting: None, leader, orders });
+        let (left, action_requests) = (left.into(), vec![request]);
+        self.links_switch = Some(LinksSwitch { left, restarting: None, leader, action_requests });
     }
 
     /// True if a node has ended because it restarts for its links.
@@ -86,8 +86,8 @@ impl Supervisor {
         if let Some(leader) = switch.leader {
             self.transfer_leadership(&leader).await;
         }
-        for order in switch.orders {
-            self.handle_order(order);
+        for request in switch.action_requests {
+            self.handle_action_request(request);
         }
     }
 

@@ -1,6 +1,9 @@
 //! The options of `archipel up`.
 
-use std::path::PathBuf;
+use std::{
+    net::{Ipv4Addr, SocketAddrV4},
+    path::PathBuf,
+};
 
 use clap::Args;
 
@@ -71,6 +74,12 @@ pub(crate) struct UpOptions {
     #[arg(long)]
     pub(crate) forward_links: bool,
 
+    /// Where the controls for faults listen: 127.0.0.1:PORT, or 0.0.0.0:PORT in a container, which then publishes this
+    /// port under the same number. They always require the token in the address of the page. Default: a free port of
+    /// 127.0.0.1.
+    #[arg(long, value_name = "ADDRESS:PORT", value_parser = parse_controls_address)]
+    pub(crate) controls: Option<SocketAddrV4>,
+
     #[command(flatten)]
     pub(crate) origins: OriginOptions,
 
@@ -83,5 +92,29 @@ impl UpOptions {
     /// The arguments that all nodes have in common.
     pub(super) fn common_node_args(&self) -> Vec<String> {
         self.origins.args().chain(self.node_options.iter().cloned()).collect()
+    }
+}
+
+/// The page and `archipel fault` connect to 127.0.0.1, so the address must include that one.
+fn parse_controls_address(text: &str) -> Result<SocketAddrV4, String> {
+    let is_reachable = |address: &SocketAddrV4| {
+        [Ipv4Addr::LOCALHOST, Ipv4Addr::UNSPECIFIED].contains(address.ip())
+    };
+    let address = text.parse().ok().filter(is_reachable);
+    address.ok_or_else(|| "write 127.0.0.1:PORT, or 0.0.0.0:PORT in a container".to_owned())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::parse_controls_address;
+
+    #[test]
+    fn the_controls_listen_where_the_page_reaches_them() {
+        for address in ["127.0.0.1:3000", "0.0.0.0:3000"] {
+            assert_eq!(parse_controls_address(address).unwrap().to_string(), address);
+        }
+        for address in ["3000", "0.0.0.0", "192.0.2.1:3000", "[::1]:3000"] {
+            assert!(parse_controls_address(address).is_err(), "{address}");
+        }
     }
 }

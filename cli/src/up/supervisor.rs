@@ -2,7 +2,7 @@
 
 use std::{
     io,
-    net::{Ipv4Addr, TcpListener},
+    net::{Ipv4Addr, SocketAddrV4, TcpListener},
     sync::Arc,
     time::{Duration, Instant},
 };
@@ -14,7 +14,7 @@ use tokio::{
 
 use super::{
     certificates::Certificates,
-    controls::{Board, Controls},
+    controls::{ClusterState, Controls},
     folder::{ClusterFolder, ClusterPorts},
     health::{self, Health},
     links::Links,
@@ -34,6 +34,8 @@ const POLL_INTERVAL: Duration = Duration::from_millis(100);
 const POLLS_PER_HEALTH_CHECK: u32 = 4;
 /// How long the nodes may take to stop before they are killed.
 const STOP_TIMEOUT: Duration = Duration::from_secs(15);
+/// Where the controls listen by default: at a free port that only this machine reaches.
+const CONTROLS_ADDRESS: SocketAddrV4 = SocketAddrV4::new(Ipv4Addr::LOCALHOST, 0);
 
 /// Runs the nodes of one cluster.
 pub(super) struct Supervisor {
@@ -70,7 +72,7 @@ impl Supervisor {
         let links = Arc::new(Links::new(processes.len()));
         // A single node has no links.
         let forwards_links = folder.nodes() > 1 && options.forward_links;
-        let controls = start_controls(&folder, &links, certificates.as_ref())?;
+        let controls = start_controls(options.controls, &folder, &links, certificates.as_ref())?;
         let authority = certificates.as_ref().map(Certificates::authority_file);
         let view = View::new(&folder, authority.as_deref(), &controls.access);
         let new = Self {
@@ -128,8 +130,8 @@ impl Supervisor {
         for poll in 0u32.. {
             tokio::select! {
                 _ = stop_signals.next() => return Ok(()),
-                Some(order) = self.controls.orders.recv() => {
-                    self.handle_order(order);
+                Some(request) = self.controls.action_requests.recv() => {
+                    self.handle_action_request(request);
                     continue;
                 }
                 _ = ticks.tick() => {}
@@ -166,15 +168,15 @@ impl Supervisor {
 
     /// Reports an event on the terminal and on the page.
     pub(super) fn event(&mut self, sentence: &str) {
-        self.controls.board.add_event(sentence);
+        self.controls.cluster_state.add_event(sentence);
         self.view.event(sentence);
     }
 
     /// Shows the current state on the terminal and on the page.
     pub(super) fn show(&mut self) {
         let rows = self.rows();
-        self.controls.board.set_rows(&rows);
-        self.view.show(&rows, &self.controls.board.cut_links());
+        self.controls.cluster_state.set_rows(&rows);
+        self.view.show(&rows, &self.controls.cluster_state.cut_links());
     }
 
     /// Stops all nodes and waits for them. A second Ctrl-C kills them.
@@ -430,16 +432,18 @@ impl Supervisor {
 
 /// Serves the controls for the page and for `archipel fault`.
 fn start_controls(
+    address: Option<SocketAddrV4>,
     folder: &ClusterFolder,
     links: &Arc<Links>,
     certificates: Option<&Certificates>,
 ) -> CommandResult<Controls> {
     let names = (1..=folder.nodes()).map(|number| format!("node{number}")).collect();
-    let board = Board::new(folder.system().to_string(), names, Arc::clone(links));
+    let cluster_state = ClusterState::new(folder.system().to_string(), names, Arc::clone(links));
     let ports = (0..folder.nodes()).map(|it| folder.ports().of_node(it).client).collect();
     let entry = certificates.map(|it| it.entry.clone()).unwrap_or_default();
-    Controls::start(folder.path(), board, ports, entry).map_err(|error| {
-        let message = format!("The controls for faults cannot be started: {error}.");
+    let address = address.unwrap_or(CONTROLS_ADDRESS);
+    Controls::start(address, folder.path(), cluster_state, ports, entry).map_err(|error| {
+        let message = format!("The controls for faults cannot be started at {address}: {error}.");
         CommandError::from_io_error(&error, message)
     })
 }

@@ -27,7 +27,7 @@ const CONTENT: &str = "(() => { const body = document.body.cloneNode(true);
     const isBelow = (one) => one.getBoundingClientRect().top > innerHeight;
     const below = [...document.querySelectorAll('figure')].map(isBelow);
     [...body.querySelectorAll('figure')].forEach((one, index) => { if (below[index]) one.remove(); });
-    for (const one of body.querySelectorAll('script, noscript, dialog')) one.remove();
+    for (const one of body.querySelectorAll('script, noscript, dialog, #panel')) one.remove();
     return new XMLSerializer().serializeToString(body); })()";
 
 /// A cluster that `archipel up` runs.
@@ -153,9 +153,13 @@ fn the_page_shows_how_another_node_takes_over() {
         .stdout(Stdio::null())
         .spawn()
         .unwrap();
-    nodes.open(&mut browser, watched);
+    let access = fs::read_to_string(nodes.folder.join("controls")).unwrap();
+    browser.open("about:blank");
+    let port = nodes.port + watched;
+    browser.open(&format!("http://127.0.0.1:{port}/cluster/#up={}", access.trim()));
+    browser.wait_for("!!document.querySelector('#stage [data-names]')");
     browser.wait_for(
-        "+(document.querySelector('figure b')?.textContent ?? '').replace(/\\D/g, '') > 0",
+        "+(document.querySelector('figure:not([hidden]) b')?.textContent ?? '').replace(/\\D/g, '') > 0",
     );
     let pause = if env::var_os("ARCHIPEL_PICTURES").is_some() { 20 } else { 0 };
     thread::sleep(Duration::from_secs(pause));

@@ -3,26 +3,34 @@
 use std::{
     env, fs,
     io::{BufRead, BufReader},
-    path::PathBuf,
+    path::{Path, PathBuf},
     process::{Child, Command, Stdio},
 };
 
+use serde_json::Value;
+
 use crate::{browser::Browser, ports};
 
+/// The text beside the picture.
+const CONTROLS: &str = "(document.querySelector('#controls')?.innerText ?? '')";
+
 /// A cluster of three nodes, and the address of its page.
-struct Cluster {
+pub(crate) struct Cluster {
     process: Child,
     folder: PathBuf,
-    page: String,
+    pub(crate) page: String,
 }
 
 impl Cluster {
-    fn start(test: &str) -> Self {
+    /// Starts the cluster with options of `archipel up` that may refer to files in its folder.
+    pub(crate) fn start(test: &str, options: impl FnOnce(&Path) -> Vec<String>) -> Self {
         let folder = env::temp_dir().join(format!("archipel-page-{test}-{}", std::process::id()));
         let _ = fs::remove_dir_all(&folder);
+        fs::create_dir_all(&folder).unwrap();
         let port = ports::free_ports(3).to_string();
         let mut command = Command::new(env!("CARGO_BIN_EXE_archipel"));
-        command.args(["up", "--port", &port, "--dir"]).arg(&folder).stdout(Stdio::piped());
+        command.args(["up", "--port", &port, "--dir"]).arg(folder.join("data"));
+        command.args(options(&folder)).stdout(Stdio::piped());
         let mut process = command.spawn().unwrap();
         let mut lines =
             BufReader::new(process.stdout.take().unwrap()).lines().map_while(Result::ok);
@@ -45,7 +53,7 @@ impl Drop for Cluster {
 /// Presses a button of the controls, and agrees.
 fn press(browser: &mut Browser, label: &str) {
     let find = format!(
-        "[...document.querySelectorAll('#controls button')].find(it => it.textContent === '{label}')"
+        "[...document.querySelectorAll('main button')].find(it => it.textContent === '{label}')"
     );
     browser.wait_for(&format!("Boolean({find})"));
     browser.evaluate(&format!("{find}.click()"));
@@ -73,11 +81,14 @@ fn wait_for_label(browser: &mut Browser, names: &str, text: &str) {
 #[test]
 #[ignore = "needs Chromium: `cargo xtask ci --only play` runs it"]
 fn a_learner_cuts_a_link_and_stops_a_node_and_sees_clients_notice() {
-    let cluster = Cluster::start("controls");
+    let port = ports::free_ports(1);
+    let cluster = Cluster::start("controls", |_| vec![format!("--controls=127.0.0.1:{port}")]);
+    assert!(cluster.page.contains(&format!("#up={port}-")), "{}", cluster.page);
     let mut browser = Browser::start("controls");
     browser.resize(1280, 1000);
     browser.open(&cluster.page);
-    browser.wait_for("document.querySelectorAll('#controls .node').length === 3");
+    browser.wait_for("document.querySelectorAll('.node[role=button]').length === 3");
+    assert_eq!(browser.evaluate("document.querySelectorAll('.node').length"), 3, "one picture");
     assert_eq!(browser.evaluate("location.hash"), "", "the token is not in the address");
     press(&mut browser, "Start clients");
     browser.wait_for("document.querySelectorAll('.clients td i.done').length > 10");
@@ -89,9 +100,12 @@ fn a_learner_cuts_a_link_and_stops_a_node_and_sees_clients_notice() {
     press(&mut browser, "Restore the link");
     wait_for_label(&mut browser, "node1 node2", "works");
 
-    choose(&mut browser, "node3");
+    // The picture stays current without the node that serves the page, and the pages of the others get the controls.
+    choose(&mut browser, "node1");
     press(&mut browser, "Kill");
-    wait_for_label(&mut browser, "node3", "stopped");
+    wait_for_label(&mut browser, "node1", "stopped");
+    browser.wait_for("!!document.querySelector('.outdated #stage.current .leader')");
+    browser.wait_for("document.querySelector('#findings a').href.includes('#up=')");
     browser.wait_for("document.querySelectorAll('.clients td i.refused').length > 0");
     browser.wait_for("document.querySelector('.clients').innerText.includes('so far')");
     for scheme in ["light", "dark"] {
@@ -108,7 +122,13 @@ fn a_learner_cuts_a_link_and_stops_a_node_and_sees_clients_notice() {
 
     // Without the token there are no controls.
     browser.evaluate("sessionStorage.clear()");
-    browser.open(cluster.page.split('#').next().unwrap());
-    browser.wait_for("document.querySelector('#summary')?.textContent.includes('kv')");
-    assert_eq!(browser.evaluate("document.getElementById('controls').hidden"), true);
+    let address = cluster.page.split('#').next().unwrap();
+    browser.open(address);
+    browser.wait_for(&format!("{CONTROLS}.includes('open the address that it prints')"));
+    assert_eq!(browser.evaluate("document.querySelector('[data-names]')"), Value::Null);
+
+    // Nothing listens at this port, as with a container that does not publish it.
+    browser.open("about:blank");
+    browser.open(&format!("{address}#up={}-token", ports::free_ports(1)));
+    browser.wait_for(&format!("{CONTROLS}.includes('If it runs in a container')"));
 }

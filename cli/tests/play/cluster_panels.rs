@@ -12,7 +12,11 @@ use std::{
 
 use serde_json::Value;
 
-use crate::{browser::Browser, ports};
+use crate::{
+    browser::Browser,
+    cluster_recording::{expect_refusal, wait_for_entry},
+    ports,
+};
 
 const PASSWORD: &str = "a long password";
 
@@ -30,11 +34,10 @@ impl Cluster {
 
     /// Starts the cluster with options for its node that may refer to files in its folder.
     fn start_with(system: &str, options: impl FnOnce(&Path) -> Vec<String>) -> Self {
-        let folder =
-            env::temp_dir().join(format!("archipel-panel-{system}-{}", std::process::id()));
+        let port = ports::free_ports(1);
+        let folder = env::temp_dir().join(format!("archipel-panel-{port}-{}", std::process::id()));
         let _ = fs::remove_dir_all(&folder);
         fs::create_dir_all(&folder).unwrap();
-        let port = ports::free_ports(1);
         let mut command = Command::new(env!("CARGO_BIN_EXE_archipel"));
         command.args(["up", "--system", system, "--nodes", "1", "--port", &port.to_string()]);
         command.arg("--dir").arg(folder.join("data")).arg("--").args(options(&folder));
@@ -70,7 +73,13 @@ fn request(browser: &mut Browser, method: &str, path: &str, body: &str) -> Value
 }
 
 /// The same with a password.
-fn request_as(browser: &mut Browser, user: &str, method: &str, path: &str, body: &str) -> Value {
+pub(crate) fn request_as(
+    browser: &mut Browser,
+    user: &str,
+    method: &str,
+    path: &str,
+    body: &str,
+) -> Value {
     let login = format!("'Basic ' + btoa('{user}:{PASSWORD}')");
     let headers = if user.is_empty() { String::new() } else { format!("Authorization: {login}") };
     let body = if body.is_empty() { String::new() } else { format!("body: {body:?},") };
@@ -122,7 +131,7 @@ fn has_control(browser: &mut Browser, text: &str) -> bool {
 }
 
 /// Logs in when the page asks for it.
-fn log_in(browser: &mut Browser, user: &str) {
+pub(crate) fn log_in(browser: &mut Browser, user: &str) {
     browser.wait_for("!!document.querySelector('dialog[open] [name=password]')");
     browser.evaluate(&format!(
         "(() => {{ const form = document.querySelector('dialog[open] form');
@@ -154,6 +163,8 @@ fn a_key_is_found_changed_and_deleted() {
     browser.wait_for(&format!("{PANEL}.querySelectorAll('.list .scroll tbody tr').length === 100"));
     click(&mut browser, "bytes");
     wait_for_text(&mut browser, "Binary, 3 bytes");
+    crate::click(&mut browser, "[data-prefix='users/']");
+    browser.wait_for(&format!("!({}) && !!({})", control("bytes"), control("↑ all keys")));
     fill(&mut browser, "input[type=search]", "users/12");
     browser.wait_for(&format!("{PANEL}.querySelectorAll('.list .scroll tbody tr').length === 10"));
     click(&mut browser, "Changes as they happen");
@@ -214,7 +225,7 @@ fn a_user_who_may_only_read_sees_no_controls_for_keys() {
 }
 
 /// Ann may read the queue or the keys `mail*`, and root may do everything.
-fn with_users_file(folder: &Path) -> Vec<String> {
+pub(crate) fn with_users_file(folder: &Path) -> Vec<String> {
     let file = folder.join("users").display().to_string();
     for arguments in [
         &["role", "readers", "read:mail*"][..],
@@ -264,6 +275,11 @@ fn a_dead_letter_is_retried_by_those_who_may() {
     click_and_confirm(&mut browser, "Retry");
     wait_for_text(&mut browser, "No task has failed for good.");
     wait_for_text(&mut browser, "Ready (40)");
+    browser.evaluate(&format!(
+        "void fetch('/dequeue?queue=empty&wait=20', {{ method: 'POST',
+            headers: {{ Authorization: 'Basic ' + btoa('root:{PASSWORD}') }} }})"
+    ));
+    wait_for_text(&mut browser, "1 consumer waits");
 }
 
 /// Runs Redis commands without spaces in their arguments.
@@ -297,7 +313,8 @@ fn values_of_every_type_are_readable() {
             "set other 1",
         ],
     );
-    fill(&mut browser, "input[type=search]", "user:");
+    click(&mut browser, "Refresh");
+    crate::click(&mut browser, "[data-prefix='user:']");
     browser.wait_for(&format!("{PANEL}.querySelectorAll('.list .scroll tbody tr').length === 6"));
     let expected = [
         ("user:1", "<i>Ann</i>"),
@@ -314,6 +331,11 @@ fn values_of_every_type_are_readable() {
     }
     click_and_confirm(&mut browser, "Delete");
     browser.wait_for(&format!("{PANEL}.querySelectorAll('.list .scroll tbody tr').length === 5"));
+    browser.wait_for("document.querySelector('#metrics').innerText.includes('Redis commands')");
+    // The recording shows the beginning of a long command, and its size.
+    run_redis(cluster.port, &[&format!("rpush long{}", " é".repeat(500))]);
+    crate::click(&mut browser, "#what-happened");
+    wait_for_entry(&mut browser, " bytes)");
 }
 
 #[test]
@@ -352,6 +374,8 @@ fn a_room_shows_who_is_there_and_what_they_say() {
     browser.evaluate("says({ type: 'message', room: 'general', content: 'and now' })");
     wait_for_text(&mut browser, "and now");
     browser.save_screenshot("panel-chat");
+    crate::click(&mut browser, "#what-happened");
+    wait_for_entry(&mut browser, "say(general:and");
 }
 
 #[test]
@@ -381,6 +405,14 @@ fn orders_and_accounts_are_listed() {
     wait_for_text(&mut browser, "… 4242");
     wait_for_text(&mut browser, "379.50");
     browser.save_screenshot("panel-shop");
+    // Everybody administers a shop without root, but nobody gets the data of its customers in a recording.
+    expect_refusal(&mut browser, "has no user root yet");
+    assert_eq!(browser.evaluate("fetch('/recording').then((it) => it.status)"), 403);
+    let root = format!(r#"{{"name":"root","password":"{PASSWORD}"}}"#);
+    request(&mut browser, "POST", "/customers", &root);
+    crate::click(&mut browser, "dialog button");
+    log_in(&mut browser, "root");
+    wait_for_entry(&mut browser, "join(root)");
 }
 
 #[test]
@@ -402,4 +434,5 @@ fn siblings_are_shown_and_replaced_by_the_next_write() {
     click_and_confirm(&mut browser, "Write");
     browser.wait_for(&format!("!{PANEL}.innerText.includes('coffee')"));
     wait_for_text(&mut browser, "water");
+    expect_refusal(&mut browser, "There is no recording");
 }

@@ -2,15 +2,22 @@
 
 use std::{
     env, fs,
+    net::TcpStream,
     path::PathBuf,
     process::{Child, Command, Stdio},
     thread::sleep,
     time::{Duration, Instant},
 };
 
-use serde_json::Value;
+use serde_json::{Value, json};
 
-use crate::{PlayServer, browser::Browser, click, ports};
+use crate::{
+    PlayServer,
+    browser::Browser,
+    click, cluster_controls,
+    cluster_panels::{log_in, request_as, with_users_file},
+    ports,
+};
 
 /// A cluster of three nodes of the key/value store: `node1` to `node3`.
 struct Cluster {
@@ -57,13 +64,14 @@ impl Drop for Cluster {
 /// Opens a page of a node that may not listen yet.
 fn open(browser: &mut Browser, address: &str) {
     let started_at = Instant::now();
-    browser.open(address);
-    while browser.evaluate("document.querySelector('#what-happened') !== null") != true {
+    let authority = address.split('/').nth(2).unwrap();
+    while TcpStream::connect(authority).is_err() {
         assert!(started_at.elapsed() < Duration::from_secs(60), "{address} does not respond");
-        sleep(Duration::from_millis(200));
-        browser.open(address);
-        sleep(Duration::from_millis(300));
+        sleep(Duration::from_millis(50));
     }
+    browser.open("about:blank");
+    browser.open(address);
+    browser.wait_for("document.querySelector('#what-happened') !== null");
 }
 
 /// Waits until the node that serves the page follows a leader other than `former`, and returns its name.
@@ -79,6 +87,21 @@ fn leader(browser: &mut Browser, former: &str) -> String {
 fn text_of(browser: &mut Browser, selector: &str) -> String {
     let text = browser.evaluate(&format!("document.querySelector({selector:?}).innerText"));
     text.as_str().unwrap_or_default().to_owned()
+}
+
+/// Waits for the replay, whose logs must contain `text`.
+pub(crate) fn wait_for_entry(browser: &mut Browser, text: &str) {
+    browser.wait_for("!!document.body?.classList.contains('ready')");
+    let logs = browser.evaluate("document.querySelector('#logs').textContent");
+    assert!(logs.as_str().unwrap().contains(text), "{logs}");
+}
+
+/// Clicks "What just happened?", which must be refused with this text.
+pub(crate) fn expect_refusal(browser: &mut Browser, text: &str) {
+    click(browser, "#what-happened");
+    browser.wait_for(&format!(
+        "!!document.querySelector('dialog[open]')?.innerText.includes({text:?})"
+    ));
 }
 
 /// The recording must show that the leader fell silent, and then the election.
@@ -176,4 +199,26 @@ fn a_second_viewer_ends_the_replay_of_the_first() {
     assert_eq!(ask("b", step)["step"], 0);
     ask("b/close", "");
     assert!(ask("b", step)["error"].is_string());
+}
+
+#[test]
+#[ignore = "needs Chromium: `cargo xtask ci --only play` runs it"]
+fn with_tls_and_users_only_root_opens_the_recordings_of_all_nodes() {
+    let cluster = cluster_controls::Cluster::start("tls", |folder| {
+        let options = ["--system=queue", "--tls", "--"].map(str::to_owned);
+        [options.to_vec(), with_users_file(folder)].concat()
+    });
+    let mut browser = Browser::start("recording-tls");
+    browser.call("Security.setIgnoreCertificateErrors", json!({ "ignore": true }));
+    browser.open(&cluster.page);
+    log_in(&mut browser, "ann");
+    let task = json!({ "type": "mail", "queue": "mail", "payload": "x".repeat(5000) });
+    request_as(&mut browser, "root", "POST", "/task", &task.to_string());
+    expect_refusal(&mut browser, "Only root may");
+    click(&mut browser, "dialog button");
+    log_in(&mut browser, "root");
+    wait_for_entry(&mut browser, "put(mail:");
+    assert_eq!(browser.evaluate("document.querySelector('#recording .missing')"), Value::Null);
+    click(&mut browser, "#back-to-cluster");
+    browser.wait_for("document.querySelector('#log-out')?.innerText === 'Log out root'");
 }

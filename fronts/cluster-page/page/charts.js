@@ -20,16 +20,19 @@ const bytes = (value) => `${+(value / 1024 ** unitOf(value)).toPrecision(3)} ${U
 const percent = (permille) => `${Math.round(permille / 10)} %`;
 
 const CHARTS = [
+  { name: "redisCommands", title: "Redis commands per second", format: number, isOptional: true },
   { name: "requests", title: "Requests per second", format: number },
   { name: "failed", title: "Failed requests per second", format: number },
   { name: "p50Us", title: "Latency, median", format: time },
   { name: "p99Us", title: "Latency, 99th percentile", format: time },
-  { name: "lag", title: "Replication lag in entries", format: number },
+  { name: "lag", title: "Replication lag in entries", format: number, isOptional: true },
   { name: "flushUs", title: "Flush of the log to disk", format: time },
   { name: "cpuPermille", title: "Processor", format: percent },
   { name: "memoryBytes", title: "Memory", format: bytes, isBytes: true },
   { name: "freeBytes", title: "Free disk space", format: bytes, isBytes: true },
   { name: "connections", title: "Open connections", format: number },
+  { name: "waiting", title: "Requests in progress", format: number },
+  { name: "waitingConsumers", title: "Consumers that wait for a task", format: number, isOptional: true },
 ];
 
 /** The samples of each node, as `{ atS, requests, … }`. */
@@ -103,8 +106,8 @@ function path(samples, name, x, y) {
 }
 
 class Chart {
-  constructor({ name, title, format, isBytes }, onPoint) {
-    Object.assign(this, { name, format, isBytes });
+  constructor({ name, title, format, isBytes, isOptional = false }, onPoint) {
+    Object.assign(this, { name, format, isBytes, isOptional });
     this.max = element("span", { class: "max" });
     this.values = element("div", { class: "values" });
     this.lines = svgElement("g");
@@ -125,8 +128,8 @@ class Chart {
     const nodes = [...history.nodes.values()];
     const all = nodes.flatMap(({ samples }) => samples.map((sample) => sample[this.name] ?? null));
     const highest = all.reduce((max, value) => (value === null ? max : Math.max(max ?? 0, value)), null);
-    // A system without a log has no replication lag.
-    this.element.hidden = highest === null && ["lag"].includes(this.name);
+    // Not every system has a log, consumers or Redis clients.
+    this.element.hidden = highest === null && this.isOptional;
     const max = roundMax(highest ?? 0, this.isBytes);
     const x = (atS) => (WIDTH * (atS - history.firstS)) / (history.lastS - history.firstS);
     const y = (value) => HEIGHT - 2 - ((HEIGHT - 4) * value) / max;

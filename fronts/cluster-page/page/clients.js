@@ -2,7 +2,6 @@
 
 import { button, element } from "./elements.js";
 
-const LOGIN_KEY = "archipel-token";
 /** The height of a bar in pixels: short for fast requests, and full from this many milliseconds on. */
 const [BAR_MIN, BAR_MAX, SLOW_MS] = [5, 30, 2000];
 
@@ -42,26 +41,24 @@ function drawClient({ node, experience: { requests, interruptions } }) {
 /** Adds the clients to `section`. Returns a function that shows what they have experienced; null if none runs. */
 export function openClients(section, { start, stop, confirm }) {
   const rows = element("tbody");
-  const about = element("p", { class: "soft" });
-  const sign = (state, text) => [element("i", { class: state }), text];
+  const about = element("span", { class: "soft" }, "See what clients experience while you break the cluster.");
+  const sign = (state, text) => element("span", {}, element("i", { class: state }), text);
   const legend = element("p", { class: "soft legend" }, "Each bar is a request. A high one took long.",
-    ...sign("done", "done"), ...sign("waiting", "waiting"), ...sign("refused", "refused"),
-    ...sign("unknown", "unknown outcome"));
+    sign("done", "done"), sign("waiting", "waiting"), sign("refused", "refused"), sign("unknown", "unknown outcome"));
   const toggle = button("", async () => {
     if (isRunning) return stop();
     const question = "One client for each node will send it four requests a second. The clients use keys of their " +
       "own, and remove them when you stop them.";
     if (!await confirm(question, "Start clients")) return undefined;
-    const login = JSON.parse(sessionStorage.getItem(LOGIN_KEY));
-    return start(login ? `Bearer ${login.token}` : undefined);
+    return start();
   });
   let isRunning = false;
   const table = element("table", {}, rows);
-  section.replaceChildren(element("h2", {}, "Clients"), about, toggle, table, legend);
+  section.replaceChildren(element("div", { class: "title" }, element("h2", {}, "Clients"), toggle, about), table,
+    legend);
   return (clients) => {
     isRunning = clients !== null;
     toggle.textContent = isRunning ? "Stop clients" : "Start clients";
-    about.textContent = "See what clients experience while you break the cluster.";
     table.hidden = legend.hidden = !isRunning;
     rows.replaceChildren(...(clients ?? []).map(drawClient));
   };

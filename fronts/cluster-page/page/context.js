@@ -21,9 +21,21 @@ const basicAuthorization = (user, password) => {
   return `Basic ${btoa(String.fromCharCode(...bytes))}`;
 };
 
+/**
+ * Sends a request that may be refused for a missing or wrong password. The browser then shows a login of its own,
+ * unless it may not send credentials. The Fetch standard counts a client certificate among those, so if the connection
+ * fails, the request is sent again with them.
+ */
+function sendWithoutPrompt(path, options) {
+  const send = (credentials) => fetch(path, { ...options, credentials, signal: AbortSignal.timeout(TIMEOUT_MS) });
+  return send("omit").catch((error) => (error instanceof TypeError ? send("same-origin") : Promise.reject(error)));
+}
+
 export class Context {
   /** The latest report, or null. main.js sets it. */
   report = null;
+  /** True while the node does not respond, so that the latest report is old. */
+  isOutdated = false;
   #listeners = new Set();
   #dialog;
   #login = null;
@@ -35,6 +47,12 @@ export class Context {
   /** The user who has logged in, or null. */
   get user() {
     return JSON.parse(sessionStorage.getItem(TOKEN_KEY))?.user ?? null;
+  }
+
+  /** The header with which requests are sent for this user; empty without a login. */
+  get authorization() {
+    const token = JSON.parse(sessionStorage.getItem(TOKEN_KEY))?.token;
+    return token ? { Authorization: `Bearer ${token}` } : {};
   }
 
   logOut() {
@@ -50,7 +68,7 @@ export class Context {
   }
 
   publish(report) {
-    this.report = report;
+    [this.report, this.isOutdated] = [report, false];
     for (const listener of this.#listeners) listener(report);
   }
 
@@ -70,24 +88,27 @@ export class Context {
   }
 
   #send(method, path, body) {
-    const token = JSON.parse(sessionStorage.getItem(TOKEN_KEY))?.token;
-    const headers = {};
-    if (token) headers.Authorization = `Bearer ${token}`;
+    const headers = this.authorization;
     if (body !== undefined) headers["Content-Type"] = "application/json";
     return fetch(path, { method, headers, body: body === undefined ? undefined : JSON.stringify(body),
       signal: AbortSignal.timeout(TIMEOUT_MS) });
   }
 
-  /** Asks for name and password. True once the user has logged in. */
-  logIn() {
-    this.#login ??= this.#askForLogin().finally(() => { this.#login = null; });
+  /** True if the node refuses requests until the user logs in. */
+  async needsLogin() {
+    return (await sendWithoutPrompt("/access", { headers: this.authorization })).status === 401;
+  }
+
+  /** Asks for name and password, and gives `reason` for it. True once the user has logged in. */
+  logIn(reason = "") {
+    this.#login ??= this.#askForLogin(reason).finally(() => { this.#login = null; });
     return this.#login;
   }
 
-  #askForLogin() {
+  #askForLogin(reason) {
     const problem = element("p", { class: "bad", role: "alert" });
     const form = element("form", {},
-      element("h2", {}, "This cluster asks who you are"),
+      element("h2", {}, "This cluster asks who you are"), reason ? element("p", {}, reason) : null,
       element("label", {}, "Name ", element("input", { name: "user", autocomplete: "username", required: true })), " ",
       element("label", {}, "Password ", element("input", { name: "password", type: "password",
         autocomplete: "current-password", required: true })),
@@ -95,9 +116,9 @@ export class Context {
     return this.#ask(form, async () => {
       const { user, password } = Object.fromEntries(new FormData(form));
       const headers = { Authorization: basicAuthorization(user, password) };
-      const response = await fetch("/token", { method: "POST", headers, signal: AbortSignal.timeout(TIMEOUT_MS) });
-      const content = await response.json();
-      if (response.ok) {
+      const response = await sendWithoutPrompt("/token", { method: "POST", headers }).catch(() => null);
+      const content = await response?.json() ?? { error: "The node does not respond. Try again." };
+      if (response?.ok) {
         sessionStorage.setItem(TOKEN_KEY, JSON.stringify(content));
         return true;
       }
@@ -124,7 +145,8 @@ export class Context {
       });
       form.append(button("Cancel", () => dialog.close()));
       dialog.replaceChildren(form);
-      dialog.addEventListener("close", () => resolve(false), { once: true });
+      // The event of a dialog that was closed just before arrives when this one is open already.
+      dialog.onclose = () => { if (!dialog.open) resolve(false); };
       dialog.showModal();
     });
   }

@@ -2,13 +2,13 @@
 // `up` serves these controls on a port of its own. Its address is in the address of the page: #up=PORT-TOKEN.
 
 import { openClients } from "./clients.js";
-import { button, element, svgElement } from "./elements.js";
+import { button, element } from "./elements.js";
 
 const ACCESS_KEY = "archipel-up";
 const POLL_INTERVAL_MS = 500;
-/** How long `up` may take to respond, in milliseconds. Before the first link is cut, all nodes restart. */
-const TIMEOUT_MS = 60000;
-const EVENTS_SHOWN = 6;
+/** How long `up` may take to send its state, and to act. Before the first link is cut, all nodes restart. */
+const [STATE_TIMEOUT_MS, ACTION_TIMEOUT_MS] = [5000, 60000];
+const EVENTS_SHOWN = 4;
 
 /** Takes the port and the token out of the address of the page, so that nobody copies them with it. */
 function findAccess() {
@@ -27,8 +27,9 @@ function findAccess() {
 async function ask({ port, token }, method, path, body) {
   const headers = { Authorization: `Bearer ${token}` };
   if (body !== undefined) headers["Content-Type"] = "application/json";
+  const signal = AbortSignal.timeout(method === "GET" ? STATE_TIMEOUT_MS : ACTION_TIMEOUT_MS);
   const response = await fetch(`http://localhost:${port}${path}`, { method, headers, cache: "no-store",
-    body: body === undefined ? undefined : JSON.stringify(body), signal: AbortSignal.timeout(TIMEOUT_MS) });
+    body: body === undefined ? undefined : JSON.stringify(body), signal });
   const content = await response.json();
   if (response.ok) return content;
   const error = new Error(content.error);
@@ -36,7 +37,6 @@ async function ask({ port, token }, method, path, body) {
   throw error;
 }
 
-const sameLink = (one, two) => one.length === 2 && one.every((name) => two.includes(name));
 const list = (names) => names.join(" and ");
 
 /** The node and link actions that make sense now: label, action, question. */
@@ -82,65 +82,50 @@ function actionsFor({ nodes, cutLinks }, selection) {
   ].filter(Boolean);
 }
 
-/** A picture of the nodes and links. `choose` is called with the names of a node, or of the two nodes of a link. */
-function drawPicture({ nodes, cutLinks }, selection, choose) {
-  const place = (index) => {
-    const angle = (index / nodes.length) * 2 * Math.PI - Math.PI / 2;
-    const radius = nodes.length === 1 ? 0 : 105;
-    return [180 + 1.2 * radius * Math.cos(angle), 150 + radius * Math.sin(angle)];
-  };
-  const places = new Map(nodes.map(({ name }, index) => [name, place(index)]));
-  const isCut = (from, to) => cutLinks.some((link) => link.from === from && link.to === to);
-  const control = (names, label, kind, ...children) => {
-    const onkeydown = (event) => {
-      if (event.key !== "Enter" && event.key !== " ") return;
-      event.preventDefault();
-      choose(names);
-    };
-    const isChosen = sameLink(names, selection) || (names.length === 1 && selection.length === 1 &&
-      names[0] === selection[0]);
-    return svgElement("g", { class: `${kind}${isChosen ? " chosen" : ""}`, tabindex: 0, role: "button",
-      "aria-label": label, "aria-pressed": String(isChosen), "data-names": names.join(" "),
-      onclick: () => choose(names), onkeydown }, ...children);
-  };
-  const links = nodes.flatMap(({ name: one }, index) => nodes.slice(index + 1).map(({ name: two }) => {
-    const [[x1, y1], [x2, y2]] = [places.get(one), places.get(two)];
-    const [there, back] = [isCut(one, two), isCut(two, one)];
-    const way = there ? `cut from ${one} to ${two}` : `cut from ${two} to ${one}`;
-    const state = there && back ? "cut" : there || back ? way : "works";
-    const kind = there && back ? "link cut" : there || back ? "link one-way" : "link";
-    const sign = there && back ? "✕" : there || back ? arrow(there ? [x2, y2, x1, y1] : [x1, y1, x2, y2]) : null;
-    const line = { x1, y1, x2, y2 };
-    return control([one, two], `Link between ${one} and ${two}: ${state}`, kind,
-      svgElement("line", { ...line, class: "target" }), svgElement("line", { ...line, class: "line" }),
-      sign && svgElement("text", { x: (x1 + x2) / 2, y: (y1 + y2) / 2 + 6 }, sign));
-  }));
-  const circles = nodes.map(({ name, state, role }) => {
-    const [x, y] = places.get(name);
-    const text = state === "running" ? role : state;
-    return control([name], `${name}: ${text}`, `node ${state} ${role ?? ""}`,
-      svgElement("circle", { cx: x, cy: y, r: 43 }),
-      svgElement("text", { x, y: y - 1, class: "name" }, name), svgElement("text", { x, y: y + 15 }, text));
+/** True if the nodes have the names and addresses that `archipel up` gives them. */
+const looksLikeUp = ({ nodes }) =>
+  nodes.every(({ name, address }) => /^node\d$/.test(name) && address.startsWith("127.0.0.1:"));
+
+/** Says where the controls are, on a page that was opened without their token. */
+function showHint(section, context) {
+  const hint = element("p", { class: "note" }, "If ", element("code", {}, "archipel up"),
+    " runs this cluster, open the address that it prints: there you can stop nodes and cut links.");
+  context.onReport((report) => {
+    if (looksLikeUp(report) !== hint.isConnected) section.replaceChildren(...(hint.isConnected ? [] : [hint]));
   });
-  return svgElement("svg", { viewBox: "0 0 360 300", role: "group", "aria-label": "Nodes and links" },
-    ...links, ...circles);
 }
 
-/** The arrow for the direction that still works. */
-function arrow([fromX, fromY, toX, toY]) {
-  const angle = Math.atan2(toY - fromY, toX - fromX);
-  return ["→", "↘", "↓", "↙", "←", "↖", "↑", "↗"][(Math.round(angle / (Math.PI / 4)) + 8) % 8];
+/** Why the controls do not respond, and what to do. */
+function explainSilence({ port }, hasResponded) {
+  const code = (text) => element("code", {}, text);
+  const start = [code("archipel up"), ` does not respond at localhost:${port}, so this page cannot cause faults. `,
+    "If it was started again, open the address that it prints now."];
+  return hasResponded ? start : [...start, " If it runs in a container, start it with ",
+    code("--controls 0.0.0.0:3000"), ", and publish this port and those of the nodes under the same numbers. ",
+    code("archipel fault"), " works inside the container without that."];
 }
 
-/** Shows the controls in `section` if the cluster has them. */
-export function openControls(section, context) {
+/** The end of an address that gives the page of another node the controls too; empty without them. */
+export function accessFragment() {
+  const stored = sessionStorage.getItem(ACCESS_KEY);
+  return stored ? `#up=${stored}` : "";
+}
+
+/**
+ * Shows the controls in `section` and the clients in `clients`, if the cluster has them. `showInPicture` adds the state
+ * of `archipel up` to the picture of the nodes.
+ */
+export function openControls(section, clients, showInPicture, context) {
+  // An address that differs only in its fragment does not load the page again.
+  addEventListener("hashchange", () => { if (location.hash.startsWith("#up=")) location.reload(); });
   const access = findAccess();
-  if (!access) return;
-  const [picture, choices, events] = [element("div", { class: "picture" }), element("div", { class: "choices" }),
-    element("ol", { class: "events" })];
+  if (!access) {
+    showHint(section, context);
+    return;
+  }
+  const [choices, events] = [element("div", { class: "choices" }), element("ol", { class: "events" })];
   const problem = element("p", { class: "bad", role: "alert" });
-  const clients = element("section", { class: "clients" });
-  let [state, selection, drawn] = [null, [], ""];
+  let [state, selection, drawn, isLost] = [null, [], "", false];
 
   async function act({ label, question, action, nodes, oneWay }) {
     const restarts = !state.forwardsLinks && ["cut", "isolate", "reset"].includes(action);
@@ -171,59 +156,58 @@ export function openControls(section, context) {
     const title = selection.length === 2 ? `Link between ${list(selection)}` : node && `${node.name}: ${node.state}`;
     const heal = { label: "Restore all links", action: "heal", nodes: [],
       question: "All nodes will reach each other again." };
-    const hint = state.nodes.length > 1 ? "Choose a node or a link, and break it." : "Choose the node, and break it.";
+    const hint = state.nodes.length > 1 ? "Choose a node or a link in the picture, and break it."
+      : "Choose the node in the picture, and break it.";
     const buttons = actions.map((it) => button(it.label, () => act(it)));
-    choices.replaceChildren(element("h3", {}, title ?? hint), element("p", {}, ...buttons),
-      state.cutLinks.length > 0 ? element("p", {}, button(heal.label, () => act(heal))) : "");
+    if (state.cutLinks.length > 0) buttons.push(button(heal.label, () => act(heal)));
+    choices.replaceChildren(element("h2", {}, title ?? hint), element("p", {}, ...buttons));
   }
 
   function drawEvents() {
     const time = (atMs) => new Date(atMs).toLocaleTimeString();
     const last = state.events.slice(-EVENTS_SHOWN).reverse();
     const row = ({ atMs, text }) => element("li", {}, element("time", {}, time(atMs)), " ", text);
-    events.replaceChildren(...last.map(row));
+    if (events.dataset.last !== String(last[0]?.number)) events.replaceChildren(...last.map(row));
+    events.dataset.last = last[0]?.number;
   }
 
   function show(now) {
     state = now;
-    section.hidden = false;
+    choices.hidden = clients.hidden = false;
+    showInPicture({ faults: state, selection, choose });
     // Drawing takes the focus away, so only changes are drawn.
-    const { nodes, cutLinks, events: happened } = state;
-    const key = JSON.stringify([nodes, cutLinks, selection, happened.at(-1)?.number]);
-    if (key !== drawn) {
-      drawn = key;
-      const focused = document.activeElement?.dataset.names;
-      picture.replaceChildren(drawPicture(state, selection, choose));
-      if (focused) picture.querySelector(`[data-names="${focused}"]`)?.focus();
-      drawChoices();
-      drawEvents();
-    }
+    const key = JSON.stringify([state.nodes.map((node) => node.state), state.cutLinks, selection]);
+    if (key !== drawn) drawChoices();
+    drawn = key;
+    drawEvents();
     showClients(state.clients);
   }
 
   async function refresh() {
     try {
       show(await ask(access, "GET", "/"));
-      if (problem.dataset.isLost) problem.textContent = "";
-      delete problem.dataset.isLost;
+      if (isLost) problem.textContent = "";
+      isLost = false;
     } catch (error) {
+      choices.hidden = clients.hidden = true;
+      showInPicture(null);
       if (error.isForeign) {
         sessionStorage.removeItem(ACCESS_KEY);
-        section.hidden = true;
+        problem.textContent = error.message;
         return;
       }
-      problem.dataset.isLost = "true";
-      problem.textContent = "`archipel up` does not respond. If it was started again, open the address that it shows.";
+      if (!isLost) problem.replaceChildren(...explainSilence(access, state !== null));
+      isLost = true;
     }
     setTimeout(refresh, POLL_INTERVAL_MS);
   }
 
   const showClients = openClients(clients, {
-    start: (authorization) => run(() => ask(access, "POST", "/clients", { authorization })),
+    start: () => run(() => ask(access, "POST", "/clients", { authorization: context.authorization.Authorization })),
     stop: () => run(() => ask(access, "DELETE", "/clients")),
     confirm: (question, label) => context.confirm(question, label),
   });
-  section.replaceChildren(element("h2", {}, "Faults"), problem,
-    element("div", { class: "faults" }, picture, element("div", {}, choices, events)), clients);
+  clients.hidden = true;
+  section.replaceChildren(problem, choices, events);
   refresh();
 }

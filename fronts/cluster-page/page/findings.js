@@ -1,10 +1,15 @@
 // What is wrong with the cluster and what to do, in the words of `archipel doctor`.
 
+import { accessFragment } from "./controls.js";
 import { element } from "./elements.js";
 import { duration } from "./nodes.js";
 
 /** A link to the page of another node. Its address may be valid only for the nodes themselves. */
-const pageLink = ({ name, address }) => element("a", { href: `${location.protocol}//${address}/cluster/` }, name);
+function pageLink({ name, address }) {
+  // The token of the controls stays on this machine.
+  const fragment = address.startsWith("127.0.0.1:") ? accessFragment() : "";
+  return element("a", { href: `${location.protocol}//${address}/cluster/${fragment}` }, name);
+}
 
 /** A list in a sentence: "a, b and c". */
 const list = (items) => items.flatMap((item, index) =>
@@ -55,7 +60,7 @@ export function openFindings(section, context) {
     const own = report ? `${report.node}, which serves this page,` : "The node that serves this page";
     section.replaceChildren(element("article", { class: "wrong" },
       element("p", {}, element("strong", {}, `${own} does not respond: ${reasonOf(error)}.`)),
-      element("p", {}, report ? `Everything below is ${duration(silentMs)} old. ` : "",
+      element("p", {}, report ? `What is grey below is ${duration(silentMs)} old. ` : "",
         "The other nodes may well serve clients.",
         ...(others.length > 0 ? [" Look at the page of ", ...list(others.map(pageLink)), "."] : []))));
   };

@@ -38,7 +38,9 @@ async function refresh() {
     document.body.classList.remove("outdated");
     context.publish(report);
   } catch (error) {
+    context.isOutdated = true;
     document.body.classList.add("outdated");
+    document.title = `⚠ archipel ${context.report?.system ?? "cluster"}`;
     byId("summary").textContent = "This node does not respond";
     showSilence(context.report, Date.now() - respondedAt, error);
   }
@@ -51,10 +53,15 @@ context.onReport((report) => {
   const isWrong = report.findings.some((finding) => finding.isWrong);
   document.title = `${isWrong ? "⚠ " : ""}archipel ${report.system}`;
 });
-openNodes(byId("nodes"), context);
+const showInPicture = openNodes(byId("stage"), byId("logs"), context);
 openCharts(byId("metrics"), context);
-openControls(byId("controls"), context);
-openPanel(byId("panel"), context);
+openControls(byId("controls"), byId("clients"), showInPicture, context);
+openPanel(byId("panel"), byId("menu"), context);
 openRecording(byId("menu"), context);
-if (context.user) byId("menu").append(button(`Log out ${context.user}`, () => context.logOut()));
+const logOut = button("", () => context.logOut(), { id: "log-out", hidden: true });
+byId("menu").append(logOut);
+context.onReport(() => {
+  logOut.hidden = context.user === null;
+  logOut.textContent = `Log out ${context.user}`;
+});
 refresh();

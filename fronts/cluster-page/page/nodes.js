@@ -1,11 +1,7 @@
-// The nodes as a picture, and a table with their logs. The picture is drawn like that of `archipel play`: the colour of
-// a node is its role, and a line between two nodes is their connection.
+// The nodes with their roles and connections, and a table with their logs.
 
-import { element, svgElement } from "./elements.js";
-
-const WIDTH = 640, RADIUS = 34;
-/** The longest name that fits into a node. */
-const NAME_LENGTH_MAX = 7;
+import { element } from "./elements.js";
+import { Picture } from "./picture.js";
 
 const ROLES = {
   leader: "leader", follower: "follower", candidate: "candidate", "pre-candidate": "wants an election",
@@ -41,19 +37,6 @@ export const silence = ({ silentMs }) =>
 export const leaderOf = ({ nodes }) => nodes.filter(({ status }) => status?.role === "leader")
   .reduce((latest, node) => (!latest || node.status.term > latest.status.term ? node : latest), null);
 
-/** Names that fit into a node: what all names begin with is left out. */
-function shortNames(nodes) {
-  const names = nodes.map(({ name }) => name);
-  if (names.every(({ length }) => length <= NAME_LENGTH_MAX)) return names;
-  const isShared = (length) => names.every((name) => name.slice(0, length) === names[0].slice(0, length));
-  let shared = 0;
-  while (shared < Math.min(...names.map(({ length }) => length)) - 1 && isShared(shared + 1)) shared += 1;
-  return names.map((name) => {
-    const rest = name.slice(shared);
-    return rest.length < NAME_LENGTH_MAX ? `…${rest}` : `${rest.slice(0, NAME_LENGTH_MAX - 1)}…`;
-  });
-}
-
 /** After so many milliseconds of silence, the connections of a node count as those of one that is down. */
 const SILENCE_MIN_MS = 3000;
 const isDown = ({ status, silentMs }) => !status && (silentMs === null || silentMs > SILENCE_MIN_MS);
@@ -69,75 +52,63 @@ function isConnected(from, to) {
   return ["candidate", "pre-candidate"].includes(from.status.role) ? false : null;
 }
 
-/** The state of a line: connected, cut, one-way, or missing because a node is down. */
-function linkState(one, other) {
-  if (isDown(one) || isDown(other)) return "missing";
+/** A link as its two nodes report it. */
+function reportedLink(one, other) {
+  if (isDown(one) || isDown(other)) return { kind: "missing", text: "a node does not respond" };
   const ends = [isConnected(one, other), isConnected(other, one)];
-  if (!ends.includes(false)) return "";
-  return ends.includes(true) ? "cut one-way" : "cut";
+  if (!ends.includes(false)) return { kind: "", text: "works" };
+  return ends.includes(true) ? { kind: "cut one-way", text: "not connected in one direction", sign: "✕" }
+    : { kind: "cut", text: "not connected", sign: "✕" };
 }
 
-class Picture {
-  constructor(host) {
-    this.links = svgElement("g");
-    this.nodes = svgElement("g");
-    this.svg = svgElement("svg", { role: "group" }, this.links, this.nodes);
-    host.append(this.svg);
+/** A link between two processes of `archipel up`, which has cut `cutLinks`. */
+function controlledLink(one, other, cutLinks) {
+  const isCut = (from, to) => cutLinks.some((link) => link.from === from.name && link.to === to.name);
+  const [there, back] = [isCut(one, other), isCut(other, one)];
+  if (there && back) return { kind: "cut", text: "cut", sign: "✕" };
+  if (there || back) {
+    const [from, to] = there ? [one, other] : [other, one];
+    return { kind: "cut one-way directed", text: `cut from ${from.name} to ${to.name}`, sign: "→", isReversed: there };
   }
+  return { kind: one.state === "running" && other.state === "running" ? "" : "missing", text: "works" };
+}
 
-  /** Places the nodes on a ring. */
-  place(nodes) {
-    const point = (index) => {
-      const angle = (index / nodes.length) * 2 * Math.PI - Math.PI / 2;
-      return nodes.length === 1 ? [WIDTH / 2, 60]
-        : [WIDTH / 2 + 215 * Math.cos(angle), 175 + 135 * Math.sin(angle)];
-    };
-    this.points = nodes.map((_, index) => point(index));
-    const height = Math.max(...this.points.map(([, y]) => y)) + RADIUS + 30;
-    this.svg.setAttribute("viewBox", `0 0 ${WIDTH} ${height}`);
-    this.shapes = this.points.map(([x, y]) => {
-      const shapes = {
-        name: svgElement("text", { class: "name", y: 3 }), term: svgElement("text", { class: "term", y: 18 }),
-        role: svgElement("text", { class: "role", y: RADIUS + 21 }), title: svgElement("title"),
-      };
-      shapes.node = svgElement("g", { transform: `translate(${x} ${y})`, role: "img" }, shapes.title,
-        svgElement("circle", { class: "body", r: RADIUS }), shapes.name, shapes.term, shapes.role);
-      return shapes;
-    });
-    this.nodes.replaceChildren(...this.shapes.map(({ node }) => node));
-  }
+/** A node as it reports itself. */
+function reportedNode(node) {
+  const role = roleOf(node);
+  return { kind: node.status?.role ?? "down", role, term: node.status?.term,
+    text: node.status ? role : `${role}, ${silence(node)}` };
+}
 
-  show({ nodes }) {
-    const layout = nodes.map(({ id }) => id).join();
-    if (layout !== this.layout) this.place(nodes);
-    this.layout = layout;
-    const names = shortNames(nodes);
-    nodes.forEach((node, index) => {
-      const shapes = this.shapes[index];
-      const role = roleOf(node);
-      const { status } = node;
-      const text = `${node.name}: ${role}${status ? "" : `, ${silence(node)}`}`;
-      shapes.node.setAttribute("class", `node ${status ? status.role : "down"}`);
-      shapes.node.setAttribute("aria-label", text);
-      shapes.title.textContent = text;
-      shapes.name.textContent = names[index];
-      shapes.term.textContent = status?.term === undefined ? "" : `term ${status.term}`;
-      shapes.role.textContent = role;
-    });
-    this.links.replaceChildren(...nodes.flatMap((one, index) =>
-      nodes.slice(index + 1).flatMap((other, offset) => this.drawLink(one, other, index, index + 1 + offset))));
+/** A process of `archipel up`, for a node without a current report. */
+function controlledNode({ state, role, term }) {
+  if (state === "running") {
+    const text = ROLES[role] ?? role;
+    return { kind: role, role: text, term: term || undefined, text };
   }
+  // `up` cannot tell a node that starts from one that hangs.
+  const text = state === "starting" ? "no response" : state;
+  return { kind: state === "paused" ? "paused" : "down", role: text, text };
+}
 
-  drawLink(one, other, oneIndex, otherIndex) {
-    const [[x1, y1], [x2, y2]] = [this.points[oneIndex], this.points[otherIndex]];
-    const state = linkState(one, other);
-    const line = svgElement("line", { x1, y1, x2, y2, class: `link ${state}` });
-    if (!state.startsWith("cut")) return [line];
-    const label = `${one.name} and ${other.name} are not connected${state === "cut" ? "" : " in one direction"}`;
-    const sign = svgElement("text", { class: "fault-sign", x: (x1 + x2) / 2, y: (y1 + y2) / 2 + 6 }, "✕",
-      svgElement("title", {}, label));
-    return [line, sign];
-  }
+/**
+ * What the picture shows. `faults` is the state of `archipel up`, or null. It has the processes and the cut links, and
+ * stays current when the node that serves this page is stopped.
+ */
+function sceneOf({ nodes }, isOutdated, faults) {
+  const processOf = ({ name }) => faults?.nodes.find((process) => process.name === name);
+  const node = (one) => {
+    const process = processOf(one);
+    const isReported = !process || (!isOutdated && one.status && ["running", "starting"].includes(process.state));
+    return { name: one.name, canBeChosen: Boolean(process),
+      ...(isReported ? reportedNode(one) : controlledNode(process)) };
+  };
+  const link = (oneIndex, otherIndex) => {
+    const [one, other] = [nodes[oneIndex], nodes[otherIndex]];
+    return processOf(one) && processOf(other) ? controlledLink(processOf(one), processOf(other), faults.cutLinks)
+      : reportedLink(one, other);
+  };
+  return { nodes: nodes.map(node), link };
 }
 
 const count = (number) => number.toLocaleString("en");
@@ -202,16 +173,26 @@ function replicaTable({ nodes }) {
   return [element("table", {}, element("thead", {}, element("tr", {}, ...head)), element("tbody", {}, ...rows))];
 }
 
-/** Shows the picture and the table in `section`. */
-export function openNodes(section, context) {
-  const stage = element("div", { id: "stage" });
-  const logs = element("div", { id: "logs" });
-  section.append(stage, logs);
-  const picture = new Picture(stage);
+/**
+ * Shows the picture in `stage` and the table in `logs`. Returns a function with which the controls add the state of
+ * `archipel up` to the picture: it takes `{ faults, selection, choose }`, or null if there is none.
+ */
+export function openNodes(stage, logs, context) {
+  let controls = null;
+  const picture = new Picture(stage, (names) => controls?.choose(names));
+  const draw = () => {
+    if (!context.report) return;
+    stage.classList.toggle("current", controls !== null);
+    picture.show(sceneOf(context.report, context.isOutdated, controls?.faults), controls?.selection ?? []);
+  };
   context.onReport((report) => {
-    picture.show(report);
+    draw();
     const hasLogs = report.nodes.some(({ status }) => status?.log);
     const hasStatus = report.nodes.some(({ status }) => status);
     logs.replaceChildren(...(hasLogs || !hasStatus ? logTable(report) : replicaTable(report)));
   });
+  return (current) => {
+    controls = current;
+    draw();
+  };
 }

@@ -2,11 +2,14 @@
 
 import { button, element } from "./elements.js";
 import {
-  PagedTable, accessTo, changeButton, count, facts, link, messageLine, problemOf, searchField, shortValue, size,
-  twoColumns, valueView,
+  PagedTable, accessTo, changeButton, count, facts, link, messageLine, problemOf, searchField, searchFor, shortValue,
+  size, twoColumns, valueView,
 } from "./panel-parts.js";
+import { Prefixes, prefixOf } from "./prefixes.js";
 
 const PAGE_KEYS = 50;
+/** How many keys a request reads to find prefixes, and how many such requests are sent. */
+const [SAMPLE_KEYS, SAMPLE_REQUESTS_MAX] = [100, 12];
 /** How long a request waits for a change, in seconds. */
 const WAIT_S = 3;
 /** How many changes are shown. */
@@ -19,7 +22,9 @@ const keyQuery = ({ key, keyBase64 }) => keyBase64 === undefined
 export async function open(section, context) {
   let prefix = "";
   const detail = element("div", { class: "detail" });
-  const show = (item) => showKey(detail, context, item, () => keys.reload());
+  const reload = () => Promise.all([keys.reload(), prefixes.show(prefix)]);
+  const show = (item) => showKey(detail, context, item, reload);
+  const prefixes = new Prefixes((parent) => sampleKeys(context, parent), (chosen) => searchFor(search, chosen));
   const keys = new PagedTable({
     columns: ["Key", "Size", "Writes", "Revision"],
     empty: "No key begins with this.",
@@ -38,18 +43,37 @@ export async function open(section, context) {
   });
   const search = searchField("Keys that begin with", "users/", (text) => {
     prefix = text;
-    keys.reload();
+    reload();
     changes.restart();
   });
   const changes = new Changes(context, () => prefix, show);
   const controls = element("p", {});
-  const refresh = button("Refresh", () => keys.reload());
-  section.replaceChildren(twoColumns("Keys", [search, controls, changes.element, keys.element], detail));
+  const refresh = button("Refresh", reload);
+  const list = [search, prefixes.element, controls, changes.element, keys.element];
+  section.replaceChildren(twoColumns("Keys", list, detail));
   controls.append(refresh);
-  await keys.reload();
+  await reload();
   if ((await accessTo(context)).write) {
-    controls.append(" ", button("New key", () => editKey(detail, context, null, () => keys.reload())));
+    controls.append(" ", button("New key", () => editKey(detail, context, null, reload)));
   }
+}
+
+/** Keys for the list of prefixes. They come in order, so the rest of a prefix that fills a page is skipped. */
+async function sampleKeys(context, parent) {
+  const [keys, partial] = [[], []];
+  let after = {};
+  for (let requests = 0; after !== null && requests < SAMPLE_REQUESTS_MAX; requests += 1) {
+    const parameters = new URLSearchParams({ prefix: parent, limit: SAMPLE_KEYS, ...after });
+    const page = await context.request("GET", `/keys?${parameters}`, undefined, { quiet: true });
+    const names = page.items.filter(({ keyBase64 }) => keyBase64 === undefined).map(({ key }) => key);
+    keys.push(...names);
+    const first = prefixOf(names[0] ?? "", parent);
+    const isSkipped = page.after !== null && !page.afterBase64 && first !== null && page.after.startsWith(first);
+    if (isSkipped) partial.push(first);
+    after = page.after === null ? null : page.afterBase64 ? { afterBase64: page.afterBase64 }
+      : { after: isSkipped ? `${first}\u{10FFFF}` : page.after };
+  }
+  return { keys, partial, isComplete: after === null };
 }
 
 async function showKey(detail, context, item, changed) {

@@ -46,8 +46,7 @@ export function ago(ms) {
 export function problemOf(error) {
   if (error.name === "TimeoutError") return "The node has not responded in time. Try again.";
   if (error instanceof TypeError) return "The node does not respond. Try again, or open the page of another node.";
-  // Nodes send the sentence for people in the field `error`, and the stable name in `code`.
-  return error.code?.includes(" ") ? error.code : error.message;
+  return error.message;
 }
 
 const bytesOf = (base64) => Uint8Array.from(atob(base64), (character) => character.charCodeAt(0));
@@ -219,6 +218,12 @@ export function searchField(label, placeholder, search) {
     search(input.value);
   } }, element("label", {}, `${label} `, input));
   return form;
+}
+
+/** Enters `text` into a field of `searchField`, and searches for it. */
+export function searchFor(form, text) {
+  form.querySelector("input").value = text;
+  form.requestSubmit();
 }
 
 /** What the user may do with a key or a queue; with any of them if `name` is undefined. */

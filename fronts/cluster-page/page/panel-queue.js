@@ -58,7 +58,9 @@ export async function open(section, context) {
     queues.reload();
   });
   const controls = element("p");
-  const panel = twoColumns("Queues", [search, controls, queues.element], detail);
+  const consumers = element("p", { class: "note" });
+  context.onReport((report) => { consumers.textContent = describeConsumers(report); });
+  const panel = twoColumns("Queues", [search, controls, queues.element, consumers], detail);
   panel.classList.add("wide-detail");
   section.replaceChildren(panel);
   await queues.reload();
@@ -76,6 +78,16 @@ export async function open(section, context) {
     if (queues.pages === 1) await queues.reload();
     await selected?.refreshNumbers();
   });
+}
+
+/** How many consumers wait for a task of any queue, and at which nodes. */
+function describeConsumers({ nodes }) {
+  const counts = nodes.filter(({ status }) => status)
+    .map(({ name, metrics }) => [name, metrics.waitingConsumers?.at(-1) ?? 0]).filter(([, waiting]) => waiting > 0);
+  const total = counts.reduce((sum, [, waiting]) => sum + waiting, 0);
+  if (total === 0) return "No consumer waits for a task.";
+  const places = counts.map(([name, waiting]) => `${count(waiting)} at ${name}`).join(", ");
+  return `${plural(total, "consumer waits", "consumers wait")} for a task of any queue: ${places}.`;
 }
 
 /** The numbers of each queue since the page was opened, for up to a minute. */

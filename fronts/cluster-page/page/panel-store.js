@@ -2,12 +2,15 @@
 
 import { button, element } from "./elements.js";
 import {
-  PagedTable, accessTo, changeButton, count, duration, facts, link, messageLine, plural, searchField, size, twoColumns,
-  valueView,
+  PagedTable, accessTo, changeButton, count, duration, facts, link, messageLine, plural, searchField, searchFor, size,
+  twoColumns, valueView,
 } from "./panel-parts.js";
+import { Prefixes } from "./prefixes.js";
 
 const PAGE_KEYS = 50;
 const PAGE_ITEMS = 50;
+/** How many keys are read to find prefixes. */
+const SAMPLE_KEYS = 1000;
 
 const TYPES = { string: "string", list: "list", hash: "hash", set: "set", zset: "sorted set", stream: "stream" };
 const COLUMNS = {
@@ -18,12 +21,22 @@ const COLUMNS = {
 const lengthOf = ({ type, length }) => type === "string" ? size(length) : plural(length, "item");
 const expiryOf = ({ expiresInMs }) => expiresInMs === null ? "" : duration(expiresInMs);
 
+const isPattern = (text) => /[*?[\\]/.test(text);
 /** Text without special characters finds the keys that begin with it. */
-const patternOf = (text) => /[*?[\\]/.test(text) ? text : `${text}*`;
+const patternOf = (text) => isPattern(text) ? text : `${text}*`;
 
 export async function open(section, context) {
   let [text, pattern] = ["", "*"];
-  const type = element("select", { onchange: () => keys.reload() }, element("option", { value: "" }, "all types"),
+  const reload = () => Promise.all([keys.reload(), prefixes.show(isPattern(text) ? "" : text)]);
+  const sample = async () => {
+    const parameters = new URLSearchParams({ pattern, limit: SAMPLE_KEYS, ...(type.value && { type: type.value }) });
+    const page = await context.request("GET", `/entries?${parameters}`, undefined, { quiet: true });
+    const keys = page.keys.filter(({ keyBase64 }) => keyBase64 === undefined).map(({ key }) => key);
+    // The search would take such a prefix for a pattern.
+    return { keys: keys.filter((key) => !isPattern(key)), isComplete: page.after === null && !keys.some(isPattern) };
+  };
+  const prefixes = new Prefixes(sample, (chosen) => searchFor(search, chosen));
+  const type = element("select", { onchange: reload }, element("option", { value: "" }, "all types"),
     ...Object.entries(TYPES).map(([value, label]) => element("option", { value }, label)));
   let exactKey = null;
   const total = element("p", { class: "note" });
@@ -41,16 +54,16 @@ export async function open(section, context) {
       exactKey = exact[0]?.key ?? exactKey;
       return { items: [...exact, ...page.keys.filter(({ key }) => key !== exactKey)], after: page.after };
     },
-    row: (item) => [link(item.key, () => showKey(detail, context, item, () => keys.reload())), TYPES[item.type],
+    row: (item) => [link(item.key, () => showKey(detail, context, item, reload)), TYPES[item.type],
       lengthOf(item), expiryOf(item)],
   });
   const search = searchField("Find", "user: or *:profile", (entered) => {
     [text, pattern, exactKey] = [entered, patternOf(entered), null];
-    keys.reload();
+    reload();
   });
-  const refresh = element("p", {}, element("label", {}, "Type ", type), " ", button("Refresh", () => keys.reload()));
-  section.replaceChildren(twoColumns("Keys", [search, refresh, total, keys.element], detail));
-  await keys.reload();
+  const refresh = element("p", {}, element("label", {}, "Type ", type), " ", button("Refresh", reload));
+  section.replaceChildren(twoColumns("Keys", [search, prefixes.element, refresh, total, keys.element], detail));
+  await reload();
 }
 
 /** The key with exactly this name comes first, because finding it among a million others takes a while. */

@@ -14,34 +14,34 @@ const PANELS = {
   dynamo: () => import("./panel-dynamo.js"),
 };
 
-/** Shows the panel of the system in `section`, once a report says which one runs. */
-export function openPanel(section, context) {
+const TITLES = { queue: "Queues", chat: "Rooms", shop: "Orders", market: "Orders", bank: "Payments" };
+
+/** Shows the panel of the system in `section` and a link to it in `menu`, once a report says which one runs. */
+export function openPanel(section, menu, context) {
+  const openOrExplain = (system) => open(section, context, system).catch((error) => section.replaceChildren(
+    element("p", { class: "bad" }, problemOf(error), " ", button("Try again", () => openOrExplain(system)))));
+  let user = context.user;
   context.onReport(({ system }) => {
-    if (section.dataset.system || !(system in PANELS)) return;
+    if (!(system in PANELS)) return;
+    // A login in another part of the page changes what the panel may show.
+    if (section.dataset.isWaitingForLogin && context.user !== user) openOrExplain(system);
+    user = context.user;
+    if (section.dataset.system) return;
     section.dataset.system = system;
-    open(section, context, system)
-      .catch((error) => section.replaceChildren(element("p", { class: "bad" }, problemOf(error))));
+    menu.prepend(element("a", { href: `#${section.id}` }, `${TITLES[system] ?? "Keys"} ↓`));
+    openOrExplain(system);
   });
 }
 
 async function open(section, context, system) {
+  delete section.dataset.isWaitingForLogin;
   // Everybody may read the public rooms of a chat.
-  if (system !== "chat" && await needsLogin() && !await context.logIn()) {
+  if (system !== "chat" && await context.needsLogin() && !await context.logIn()) {
+    section.dataset.isWaitingForLogin = "true";
     section.replaceChildren(element("p", {}, "Log in to see what this cluster has stored. ",
       button("Log in", () => open(section, context, system))));
     return;
   }
   const panel = await PANELS[system]();
   await panel.open(section, context, system);
-}
-
-/**
- * True if the node refuses requests without a user. The browser would show a login of its own for such a request,
- * unless it may not send credentials. So this is found out first.
- */
-async function needsLogin() {
-  const token = JSON.parse(sessionStorage.getItem("archipel-token"))?.token;
-  const headers = token ? { Authorization: `Bearer ${token}` } : {};
-  const response = await fetch("/access", { credentials: "omit", headers, signal: AbortSignal.timeout(5000) });
-  return response.status === 401;
 }

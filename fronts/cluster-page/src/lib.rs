@@ -3,10 +3,10 @@
 //! ```text
 //!   main.js ── context.js ─▶ the node: requests, login, confirmation, the latest report
 //!      ├─ findings.js    what is wrong, and what to do
-//!      ├─ nodes.js       the nodes, their connections and their logs
+//!      ├─ nodes.js       the nodes, their connections and their logs; picture.js draws them
 //!      ├─ charts.js      the metrics of the last quarter of an hour
 //!      ├─ panels.js      what the system has stored
-//!      ├─ controls.js    faults, on a cluster of `archipel up`
+//!      ├─ controls.js    faults, on a cluster of `archipel up`: they are chosen in the same picture
 //!      └─ recording.js   the last inputs of all nodes
 //! ```
 //! The page has no framework. `elements.js` and `palette.css` are those of `archipel play`; the program adds them.
@@ -48,6 +48,8 @@ pub const FILES: &[PageFile] = files! {
     "panel-store.js": SCRIPT;
     "panels.css": CSS;
     "panels.js": SCRIPT;
+    "picture.js": SCRIPT;
+    "prefixes.js": SCRIPT;
     "recording.js": SCRIPT;
 };
 

@@ -2,6 +2,7 @@
 
 use std::{borrow::Cow, collections::BTreeMap, sync::Arc};
 
+use base64::{Engine, prelude::BASE64_STANDARD};
 use bytes::Bytes;
 use hyper::HeaderMap;
 use kernel::{ClientId, Session};
@@ -36,6 +37,22 @@ pub struct ApiRequest {
 }
 
 impl ApiRequest {
+    /// The key that the query names, which may be any bytes: the parameter `key`, or `keyBase64`.
+    pub fn key(&self) -> Result<Bytes, ApiError> {
+        match (self.query.get("key"), self.query.get("keyBase64")) {
+            (Some(key), None) => Ok(Bytes::copy_from_slice(key.as_bytes())),
+            (None, Some(key)) => BASE64_STANDARD.decode(key).map(Bytes::from).map_err(|error| {
+                let message =
+                    format!("The parameter \"keyBase64\" must be base64 with padding: {error}.");
+                ApiError::bad_request("bad_query", message)
+            }),
+            _ => {
+                let message = "Name the key as \"key\" or as \"keyBase64\".";
+                Err(ApiError::bad_request("bad_query", message))
+            }
+        }
+    }
+
     /// Parses the body as a JSON object and refuses unknown fields: a misspelt `expect` must not turn a conditional
     /// write into an unconditional one. An empty body counts as an empty object if no field is required.
     pub fn object(&self) -> Result<Map<String, Value>, ApiError> {

@@ -45,6 +45,11 @@ pub trait SystemService: Any + Debug + Send + Sync {
     ) -> BoxFuture<'a, Result<Vec<&'static str>, ApiError>> {
         Box::pin(async { Ok(Vec::new()) })
     }
+
+    /// How many consumers wait for a task at this node; `None` if the system has no tasks.
+    fn waiting_consumers(&self) -> Option<usize> {
+        None
+    }
 }
 
 #[cfg(test)]

@@ -1,6 +1,5 @@
 //! `GET /history`: the changes of a key, the latest first.
 
-use bytes::Bytes;
 use front::{Front, api_request::ApiRequest, error::ApiError, outcome, response::ApiResponse};
 use kv::{
     Event, KeyRange,
@@ -21,7 +20,7 @@ pub(super) const CHANGES_MAX: u64 = 100;
 const CHANGES: u64 = 20;
 
 pub(super) async fn history(front: &Front, request: &ApiRequest) -> Result<ApiResponse, ApiError> {
-    let key = parse_key(request)?;
+    let key = request.key()?;
     let before = request.query.number("before", REVISION_MAX)?;
     let limit = request.query.number("limit", CHANGES_MAX)?.unwrap_or(CHANGES).max(1);
     let limit = usize::try_from(limit).expect("the limit of a page is small");
@@ -46,16 +45,6 @@ pub(super) async fn history(front: &Front, request: &ApiRequest) -> Result<ApiRe
     };
     let read = tokio::task::spawn_blocking(read).await.expect("reading does not panic");
     read.map_err(|error| outcome::storage_error(&error))
-}
-
-fn parse_key(request: &ApiRequest) -> Result<Bytes, ApiError> {
-    match (request.query.get("key"), request.query.get("keyBase64")) {
-        (Some(key), None) => Ok(Bytes::copy_from_slice(key.as_bytes())),
-        (None, Some(key)) => json::decode_base64(key, "keyBase64", "bad_query"),
-        _ => {
-            Err(ApiError::bad_request("bad_query", "Name the key as \"key\" or as \"keyBase64\"."))
-        }
-    }
 }
 
 fn change_json(event: &Event, ttl_seconds: Option<u64>) -> Value {

@@ -26,4 +26,8 @@ impl SystemService for WorkQueue {
     ) -> BoxFuture<'a, Result<Box<dyn UserStore>, ApiError>> {
         Box::pin(async { Ok(user_store_of(self.users.as_ref())) })
     }
+
+    fn waiting_consumers(&self) -> Option<usize> {
+        Some(self.service.waiting())
+    }
 }

@@ -1,7 +1,6 @@
 //! `GET /entries` and `GET /entry`: keys of all types with their sizes, and parts of their values, for people who look
 //! into the store.
 
-use base64::{Engine, prelude::BASE64_STANDARD};
 use bytes::Bytes;
 use front::{
     Front,
@@ -75,7 +74,7 @@ pub(super) async fn get(
     request: &ApiRequest,
     caller: Option<AuthenticatedUser>,
 ) -> Result<ApiResponse, ApiError> {
-    let key = key_of(request)?;
+    let key = request.key()?;
     let after = Cursor::parse(request.query.get("after"))?;
     let limit = limit(request)?;
     let now = front.system::<ReplicatedStore>().service.cluster_time();
@@ -117,26 +116,10 @@ fn read_part(
         store::run_read_only_within(view, 0, &[args], conditions, (&mut reply, limits))?;
         // Long items leave room for few of them.
         if reply.bytes.starts_with(b"-OOM") && count > 1 {
-            count /= 8;
-            count = count.max(1);
+            count = (count / 8).max(1);
             continue;
         }
         return Ok(Some((listed, reply.bytes.into())));
-    }
-}
-
-/// The key that a request names, which may be any bytes.
-pub(super) fn key_of(request: &ApiRequest) -> Result<Bytes, ApiError> {
-    match (request.query.get("key"), request.query.get("keyBase64")) {
-        (Some(key), None) => Ok(Bytes::copy_from_slice(key.as_bytes())),
-        (None, Some(key)) => BASE64_STANDARD.decode(key).map(Bytes::from).map_err(|error| {
-            let message =
-                format!("The parameter \"keyBase64\" must be base64 with padding: {error}.");
-            ApiError::bad_request("bad_query", message)
-        }),
-        _ => {
-            Err(ApiError::bad_request("bad_query", "Name the key as \"key\" or as \"keyBase64\"."))
-        }
     }
 }
 

@@ -14,7 +14,7 @@ use store::{
     commands::{CommandSpec, lookup_command},
 };
 
-use super::{ReplicatedStore, entries, table::Action};
+use super::{ReplicatedStore, table::Action};
 
 /// True if a user may run a command. Commands inside scripts are checked when the script runs them.
 #[must_use]
@@ -58,7 +58,7 @@ pub(super) async fn check(
     };
     let caller = access::authenticate(front, request).await?.ok_or_else(access::unauthenticated)?;
     let key = match action {
-        Action::Entry => entries::key_of(request)?,
+        Action::Entry => request.key()?,
         _ => Bytes::copy_from_slice(request.path_parameter.as_bytes()),
     };
     let name: &[u8] = match action {

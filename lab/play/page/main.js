@@ -273,7 +273,9 @@ async function copyLink({ target }) {
 /** The buttons for simulated clusters, or for recordings. */
 function menuButtons() {
   if (showsRecording(location)) {
-    return [button(texts().reload, () => location.reload(), { id: "reload", class: "main" })];
+    const reload = button(texts().reload, () => location.reload(), { id: "reload", class: "main" });
+    const back = button(texts().backToCluster, () => location.assign("../"), { id: "back-to-cluster" });
+    return location.pathname.endsWith("/cluster/replay/") ? [back, reload] : [reload];
   }
   return [button(texts().stories, chooseStory, { id: "stories", class: "main" }),
     button(texts().newCluster, configureCluster), button(texts().fullRun, showFullRun, { id: "full-run" }),
@@ -353,6 +355,7 @@ async function loadRecording() {
 /** Shows the latest event of the recording. */
 async function openRecording() {
   showMessage(texts().collecting);
+  byId("faults").hidden = true;
   document.title = texts().whatHappened;
   const { about: opened, progress } = await loadRecording();
   await player.showRun(opened, progress, progress.steps - 1);
@@ -388,4 +391,5 @@ addEventListener("popstate", () => {
   showUndo();
   openAddress(location.hash);
 });
-start().catch((error) => showMessage(`${texts().startFailed} ${error.message}`));
+start().catch((error) =>
+  showMessage(`${showsRecording(location) ? texts().recordingFailed : texts().startFailed} ${error.message}`));

@@ -32,6 +32,6 @@ export function drawRecording(host, { about, turningPoints }, onStep) {
   host.replaceChildren(element("h2", {}, texts().whatHappened),
     points.length === 0 ? element("p", { class: "soft" }, texts().nothingHappened) : element("ol", {}, ...points),
     element("details", { open: about.recording.members.some(({ reach }) => !reach) },
-      element("summary", {}, texts().recordedNodes),
+      element("summary", {}, texts().recordedNodes(formatDuration(about.end - about.recording.begins))),
       element("ul", {}, ...about.recording.members.map((member) => drawMember(member, about)))));
 }

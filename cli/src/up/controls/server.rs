@@ -10,7 +10,7 @@
 use std::{
     convert::Infallible,
     io,
-    net::{Ipv4Addr, TcpListener},
+    net::{SocketAddrV4, TcpListener},
     path::Path,
     sync::Arc,
     thread,
@@ -38,7 +38,7 @@ use tokio::{
 };
 
 use super::{
-    Access, AccessFile, Action, Board,
+    Access, AccessFile, Action, ClusterState,
     access::{Sender, sender},
     clients::Clients,
 };
@@ -50,7 +50,7 @@ const CLIENTS_STOP_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// An action that the supervisor carries out. It responds with a sentence: what it has done, or why that is impossible.
 #[derive(Debug)]
-pub(in crate::up) struct Order {
+pub(in crate::up) struct ActionRequest {
     pub(in crate::up) action: Action<usize>,
     pub(in crate::up) response: oneshot::Sender<Result<String, String>>,
 }
@@ -58,8 +58,8 @@ pub(in crate::up) struct Order {
 /// The running server, which ends with this value.
 pub(in crate::up) struct Controls {
     pub(in crate::up) access: Access,
-    pub(in crate::up) board: Arc<Board>,
-    pub(in crate::up) orders: mpsc::Receiver<Order>,
+    pub(in crate::up) cluster_state: Arc<ClusterState>,
+    pub(in crate::up) action_requests: mpsc::Receiver<ActionRequest>,
     clients: Arc<Clients>,
     _file: AccessFile,
     _stop: oneshot::Sender<()>,
@@ -70,37 +70,38 @@ struct Server {
     access: Access,
     /// The ports at which the nodes serve the page.
     client_ports: Vec<u16>,
-    board: Arc<Board>,
-    orders: mpsc::Sender<Order>,
+    cluster_state: Arc<ClusterState>,
+    action_requests: mpsc::Sender<ActionRequest>,
     clients: Arc<Clients>,
 }
 
 impl Controls {
-    /// Serves the controls of the cluster in `folder`. `entry` is for clients of the nodes.
+    /// Serves the controls of the cluster in `folder` at `address`. `entry` is for clients of the nodes.
     ///
     /// # Errors
-    /// If no port is free, or the folder cannot be written.
+    /// If the port is in use, or the folder cannot be written.
     pub(in crate::up) fn start(
+        address: SocketAddrV4,
         folder: &Path,
-        board: Board,
+        cluster_state: ClusterState,
         client_ports: Vec<u16>,
         entry: Entry,
     ) -> io::Result<Self> {
-        let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0))?;
+        let listener = TcpListener::bind(address)?;
         listener.set_nonblocking(true)?;
         let access = Access::new(listener.local_addr()?.port());
         let file = AccessFile::create(folder, &access)?;
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
         let (stop, stopped) = oneshot::channel();
-        let (order, orders) = mpsc::channel(1);
-        let board = Arc::new(board);
-        let clients = Arc::new(Clients::new(&board, &client_ports, entry));
+        let (request, action_requests) = mpsc::channel(1);
+        let cluster_state = Arc::new(cluster_state);
+        let clients = Arc::new(Clients::new(&cluster_state, &client_ports, entry));
         let server = Server {
             access: access.clone(),
             clients: Arc::clone(&clients),
             client_ports,
-            board: Arc::clone(&board),
-            orders: order,
+            cluster_state: Arc::clone(&cluster_state),
+            action_requests: request,
         };
         thread::Builder::new().name("controls".to_owned()).spawn(move || {
             runtime.block_on(async {
@@ -110,7 +111,7 @@ impl Controls {
                 let _ = stopped.await;
             });
         })?;
-        Ok(Self { access, board, orders, clients, _file: file, _stop: stop })
+        Ok(Self { access, cluster_state, action_requests, clients, _file: file, _stop: stop })
     }
 
     /// Stops the clients, which then remove their keys. Waits for that, but not for long.
@@ -173,7 +174,7 @@ impl Server {
         let body: Value = serde_json::from_slice(&body.to_bytes()).unwrap_or_default();
         let done = match (head.method, head.uri.path()) {
             (Method::GET, "/") => Ok(None),
-            (Method::POST, "/actions") => self.order(&body).await.map(Some),
+            (Method::POST, "/actions") => self.request_action(&body).await.map(Some),
             (Method::POST, "/clients") => {
                 self.clients.start(body["authorization"].as_str()).map(|()| None)
             }
@@ -185,7 +186,7 @@ impl Server {
         };
         match done {
             Ok(done) => {
-                let mut state = self.board.to_json();
+                let mut state = self.cluster_state.to_json();
                 state["done"] = done.into();
                 state["clients"] = self.clients.to_json();
                 (StatusCode::OK, state)
@@ -195,11 +196,14 @@ impl Server {
     }
 
     /// Passes an action to the supervisor and waits until it is done. Returns what it says.
-    async fn order(&self, body: &Value) -> Result<String, String> {
-        let action = Action::parse(body, &self.board.names)?;
+    async fn request_action(&self, body: &Value) -> Result<String, String> {
+        let action = Action::parse(body, &self.cluster_state.names)?;
         let (response, done) = oneshot::channel();
         let stopping = || "The cluster is stopping.".to_owned();
-        self.orders.send(Order { action, response }).await.map_err(|_| stopping())?;
+        self.action_requests
+            .send(ActionRequest { action, response })
+            .await
+            .map_err(|_| stopping())?;
         done.await.map_err(|_| stopping())?
     }
 }

@@ -139,6 +139,7 @@ const OF_DYNAMO: &[Row] = &[
     ("delete", "/map/{key}", "/map/mail", "", "wnyy"),
     ("get", "/status", "/status", "", "yyyy"),
     ("get", "/ring", "/ring", "", "yyyy"),
+    ("get", "/hashes", "/hashes", "", "wnny"),
     ("get", "/members", "/members", "", "yyyy"),
     ("post", "/members", "/members", "{}", "wnny"),
     ("delete", "/members/{member}", "/members/x", "", "wnny"),

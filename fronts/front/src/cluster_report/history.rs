@@ -8,8 +8,11 @@ use serde_json::{Map, Value};
 const SAMPLES_MAX: usize = 15 * 60;
 
 /// The metrics of a sample, with their descriptions.
-pub(crate) const COLUMNS: [(&str, &str); 14] = [
-    ("requests", "Requests per second, of all protocols."),
+pub(crate) const COLUMNS: [(&str, &str); 16] = [
+    (
+        "requests",
+        "Requests per second, of all protocols. Commands that the store combines count as one.",
+    ),
     ("failed", "Requests per second that were refused or have an unknown outcome."),
     ("p50Us", "Half of the requests took at most this long, in microseconds."),
     ("p99Us", "99 % of the requests took at most this long, in microseconds."),
@@ -23,6 +26,8 @@ pub(crate) const COLUMNS: [(&str, &str); 14] = [
     ("waiting", "Requests that wait for their response."),
     ("term", "The current term."),
     ("leads", "1 if the node is the leader."),
+    ("waitingConsumers", "Consumers that wait for a task at the node, if it runs a work queue."),
+    ("redisCommands", "Commands of Redis clients per second, once the node has received one."),
 ];
 
 /// The metrics of one second. Those that the node does not have are `None`.

@@ -32,12 +32,14 @@ struct Counters {
     read_at: Instant,
     host: HostMetrics,
     processor_ms: Option<u64>,
+    redis_commands: u64,
 }
 
 impl Counters {
     fn read(front: &Front) -> Self {
         let (host, processor_ms) = (front.node.metrics(), processor_ms());
-        Self { read_at: Instant::now(), host, processor_ms }
+        let redis_commands = front.traffic.redis_commands.load(Ordering::Relaxed);
+        Self { read_at: Instant::now(), host, processor_ms, redis_commands }
     }
 }
 
@@ -71,6 +73,8 @@ fn sample(front: &Front, previous: &Counters, now: &Counters) -> [Option<u64>; C
         Some(host.requests_waiting),
         status.as_ref().map(|status| status.term.0),
         status.as_ref().map(|status| u64::from(status.leader == Some(status.me.node))),
+        front.system.waiting_consumers().and_then(|count| u64::try_from(count).ok()),
+        (now.redis_commands > 0).then(|| per_second(now.redis_commands - previous.redis_commands)),
     ]
 }
 

@@ -76,7 +76,7 @@ impl super::Action for Action {
                 Self::Transfer => members::transfer(front, request).await,
                 Self::Recording => recording::recording(front).await,
                 Self::Replay => recording::replay(front, request).await,
-                Self::CloseReplay => recording::close(front, request),
+                Self::CloseReplay => recording::close(front, request).await,
             }
         })
     }

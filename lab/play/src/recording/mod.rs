@@ -26,6 +26,9 @@ use worlds::{Chat, Kv, Market, System, WorkQueue};
 
 pub(crate) use replay::RecordedCluster;
 
+/// How many characters of a command the page shows.
+const COMMAND_CHARS_MAX: usize = 100;
+
 /// The last inputs of one node, with the node before them.
 #[derive(Clone, Debug)]
 pub struct NodeRecording {
@@ -80,12 +83,32 @@ pub(crate) struct RecordedMember {
 /// The printer for the commands of a system, given its name. The shop and the bank have that of the market.
 #[must_use]
 pub fn printer_for(system: &str) -> Printer {
-    match system {
-        "queue" => WorkQueue::PRINTER,
-        "chat" => Chat::PRINTER,
-        "market" | "shop" | "bank" => Market::PRINTER,
+    printer_with_limit::<{ usize::MAX }>(system)
+}
+
+/// The same for the page. Real values are long, and under load one entry of the store has hundreds of commands. In
+/// full, they are unreadable, and their copies in all events take hundreds of megabytes.
+fn short_printer_for(system: &str) -> Printer {
+    printer_with_limit::<COMMAND_CHARS_MAX>(system)
+}
+
+fn printer_with_limit<const CHARS_MAX: usize>(system: &str) -> Printer {
+    let command = match system {
+        "queue" => describe_command::<WorkQueue, CHARS_MAX>,
+        "chat" => describe_command::<Chat, CHARS_MAX>,
+        "market" | "shop" | "bank" => describe_command::<Market, CHARS_MAX>,
         #[cfg(feature = "store")]
-        "store" => worlds::Store::PRINTER,
-        _ => Kv::PRINTER,
+        "store" => describe_command::<worlds::Store, CHARS_MAX>,
+        _ => describe_command::<Kv, CHARS_MAX>,
+    };
+    Printer { command }
+}
+
+/// Describes a command. Of a long one, this gives the beginning and the size.
+fn describe_command<S: System, const CHARS_MAX: usize>(data: &[u8]) -> String {
+    let text = (S::PRINTER.command)(data);
+    match text.char_indices().nth(CHARS_MAX) {
+        Some((end, _)) => format!("{}… ({} bytes)", &text[..end], data.len()),
+        None => text,
     }
 }

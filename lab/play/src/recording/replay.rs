@@ -14,8 +14,8 @@ use worlds::{RaftNode, catch_panic, trace::Lane};
 use super::{
     NodeRecording, RecordedMember, Recording, messages,
     numbers::MemberNumbers,
-    printer_for,
     schedule::{Event, Fate, Schedule},
+    short_printer_for,
 };
 use crate::{
     explanation::{Explanation, Importance, Sentence},
@@ -121,7 +121,7 @@ impl RecordedCluster {
             next: 0,
             now_ns: 0,
             numbers,
-            printer: printer_for(&system),
+            printer: short_printer_for(&system),
             event_log: EventLog::disabled(),
             messages: 0,
             members,

@@ -7,8 +7,6 @@ use std::{
 
 use serde_json::{Value, json};
 
-use crate::up::controls::board::unix_ms;
-
 /// How many of the last requests are kept.
 const REQUESTS_MAX: usize = 60;
 /// How many of the last interruptions are kept.
@@ -101,7 +99,7 @@ impl Experience {
         if self.interruptions.len() == INTERRUPTIONS_MAX {
             self.interruptions.pop_front();
         }
-        let started_ms = unix_ms().saturating_sub(millis(started_at.elapsed()));
+        let started_ms = host::wall_ms().saturating_sub(millis(started_at.elapsed()));
         self.interruptions.push_back(Interruption { started_ms, started_at, lasted: None });
     }
 

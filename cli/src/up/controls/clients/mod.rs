@@ -18,7 +18,7 @@ use tokio::{
     time::{MissedTickBehavior, interval, sleep, timeout},
 };
 
-use super::Board;
+use super::ClusterState;
 use experience::{Experience, Outcome};
 use requests::{ClientRequest, Workload};
 
@@ -61,9 +61,9 @@ struct SteadyClient {
 
 impl Clients {
     /// Clients of the nodes at these ports.
-    pub(super) fn new(board: &Board, ports: &[u16], entry: Entry) -> Self {
-        let nodes = board.names.iter().cloned().zip(ports.iter().copied()).collect();
-        Self { system: board.system.clone(), nodes, entry, running: Mutex::default() }
+    pub(super) fn new(cluster_state: &ClusterState, ports: &[u16], entry: Entry) -> Self {
+        let nodes = cluster_state.names.iter().cloned().zip(ports.iter().copied()).collect();
+        Self { system: cluster_state.system.clone(), nodes, entry, running: Mutex::default() }
     }
 
     /// Starts the clients, unless they run. `authorization` is what the page sends to the nodes, if it has logged in.

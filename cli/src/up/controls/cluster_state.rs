@@ -3,7 +3,6 @@
 use std::{
     collections::VecDeque,
     sync::{Arc, Mutex, MutexGuard, PoisonError},
-    time::{SystemTime, UNIX_EPOCH},
 };
 
 use serde_json::{Value, json};
@@ -15,7 +14,7 @@ const EVENTS_MAX: usize = 50;
 
 /// The state of the nodes and links, and the last events. The supervisor updates it.
 #[derive(Debug)]
-pub(in crate::up) struct Board {
+pub(in crate::up) struct ClusterState {
     pub(super) system: String,
     pub(super) names: Vec<String>,
     pub(super) links: Arc<Links>,
@@ -30,7 +29,7 @@ struct Changing {
     count: u64,
 }
 
-impl Board {
+impl ClusterState {
     pub(in crate::up) fn new(system: String, names: Vec<String>, links: Arc<Links>) -> Self {
         Self { system, names, links, changing: Mutex::default() }
     }
@@ -48,7 +47,7 @@ impl Board {
         }
         changing.count += 1;
         let number = changing.count;
-        let event = json!({ "number": number, "atMs": unix_ms(), "text": sentence });
+        let event = json!({ "number": number, "atMs": host::wall_ms(), "text": sentence });
         changing.events.push_back(event);
     }
 
@@ -69,6 +68,7 @@ impl Board {
                 "address": row.address,
                 "state": row.state(),
                 "role": row.running().map(|health| &health.role),
+                "term": row.running().map(|health| health.term),
                 "processId": row.process_id,
             })
         });
@@ -84,10 +84,4 @@ impl Board {
     fn changing(&self) -> MutexGuard<'_, Changing> {
         self.changing.lock().unwrap_or_else(PoisonError::into_inner)
     }
-}
-
-/// The time of day in milliseconds since 1970.
-pub(super) fn unix_ms() -> u64 {
-    let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
-    u64::try_from(now.as_millis()).unwrap_or(u64::MAX)
 }
