@@ -206,14 +206,15 @@ impl Client {
         }
     }
 
-    /// Waits until other users can see what the client has done.
+    /// Waits until other users can see what the client has done, and this node has applied what they have done.
     async fn settle(&mut self) {
         if std::mem::take(&mut self.has_changed_presence) {
             self.session.service.wait_until_reported().await;
         }
+        self.session.service.wait_until_current().await;
     }
 
-    /// Answers a `PING`. Before that, the client gets all events that this node has applied when the `PING` arrives.
+    /// Answers a `PING`. Before that, the client gets all events that any node has confirmed when the `PING` arrives.
     async fn answer_ping(&mut self, token: &str) -> ServeResult {
         if self.is_registered {
             self.settle().await;
@@ -301,7 +302,7 @@ impl Client {
         }
         let changes_presence = ["AWAY", "JOIN", "PART"].contains(&message.command.as_str());
         if !changes_presence && !MESSAGE_COMMANDS.contains(&message.command.as_str()) {
-            // The client sees its own changes in the response.
+            // The response includes the client's own changes, and those that others have made before.
             self.settle().await;
         }
         self.has_changed_presence |= changes_presence;

@@ -57,6 +57,7 @@ impl Client {
     async fn send_to(&mut self, message: &Message, target: &str) -> Result<(), ApiError> {
         let room = self.room_of_target(target);
         if target.starts_with('#') && !self.channels.contains_key(&room) {
+            self.session.service.wait_until_current().await;
             let is_open = self.session.local_room_details(&room).await.is_ok() && {
                 let view = self.session.service.local_view().await?;
                 let modes = channel::room_modes(&view, &room).map_err(storage_error)?;

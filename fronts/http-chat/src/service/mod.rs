@@ -65,7 +65,7 @@ const ADMISSION_WAIT_MAX: Duration = Duration::from_secs(5);
 /// How long a command is retried: longer than an election takes.
 const COMMAND_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// How long a client waits at most until others can see what it has done.
+/// How long a client waits at most until others can see what it has done, or it can see what they have done.
 const SYNC_MAX: Duration = Duration::from_secs(1);
 
 /// A node's side of the chat.
@@ -185,6 +185,12 @@ impl ChatService {
             retry_on_leadership_change(|| self.node.read(Request::Read), is_leadership_change)
                 .await;
         view.map_err(outcome::read_error)
+    }
+
+    /// Read barrier: waits until this node has applied all that any node has confirmed, at most for a second.
+    pub async fn wait_until_current(&self) {
+        // Without a leader, the client gets what this node has.
+        let _ = timeout(SYNC_MAX, self.current_view()).await;
     }
 
     /// Waits until all that this node has applied was sent to the subscribers, at most for a second.

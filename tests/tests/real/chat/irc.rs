@@ -81,6 +81,17 @@ impl IrcClient {
 pub(super) fn start(test: &str) -> (Cluster, Vec<u16>) {
     let mut cluster = Cluster::new(test, 3, MachineLock::shared());
     cluster.set_peer_addresses(None);
+    start_with_irc(cluster)
+}
+
+/// Like [`start`], with a network whose links can be slowed down.
+pub(super) fn start_with_network(test: &str) -> (Cluster, Vec<u16>) {
+    let mut cluster = Cluster::new(test, 3, MachineLock::shared());
+    cluster.add_network();
+    start_with_irc(cluster)
+}
+
+fn start_with_irc(mut cluster: Cluster) -> (Cluster, Vec<u16>) {
     cluster.add_options(&SYSTEM);
     let ports: Vec<u16> = cluster.nodes.iter().map(|_| free_port()).collect();
     for (node, port) in cluster.nodes.iter_mut().zip(&ports) {

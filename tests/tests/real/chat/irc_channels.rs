@@ -1,6 +1,8 @@
 //! What IRC users do with channels every day: modes, bans, invitations and reasons, on several nodes.
 
-use super::irc::{IrcClient, start};
+use std::time::Duration;
+
+use super::irc::{IrcClient, start, start_with_network};
 use crate::cluster::wait_for;
 
 impl IrcClient {
@@ -111,6 +113,29 @@ fn outsiders_do_not_see_who_is_in_a_secret_channel() {
     assert!(!vic.ask("WHO an*").contains(" 352 ") && vic.ask("WHO anna").contains(" 352 "));
     assert!(bo.ask("WHO an*").contains(" 352 "));
     assert!(bo.ask("WHO #den").contains(" 352 bo #den anna user-anna "));
+}
+
+#[test]
+fn a_node_that_is_behind_answers_with_what_other_nodes_have_confirmed() {
+    let (cluster, ports) = start_with_network("chat-irc-behind");
+    let leader = cluster.wait_for_leader();
+    let behind = (leader + 1) % ports.len();
+    let mut anna = IrcClient::connect_as(ports[leader], "anna");
+    let mut vic = IrcClient::connect_as(ports[behind], "vic");
+    anna.join("#den");
+    vic.join("#den");
+    cluster.network().slow_down(behind, Duration::from_millis(30));
+
+    anna.ask("PRIVMSG #den :before the ping");
+    assert!(vic.ask("TIME").contains("before the ping"));
+    anna.ask("TOPIC #den :soup");
+    assert!(vic.ask("TOPIC #den").contains(" 332 vic #den :soup"));
+    anna.ask("JOIN #attic");
+    assert!(vic.ask("WHO #attic").contains(" #attic anna"));
+    anna.ask("MODE #attic -n");
+    assert!(!vic.ask("PRIVMSG #attic :from outside").contains(" 404 "));
+    anna.ask("MODE #attic +s");
+    assert!(!vic.ask("WHO #attic").contains(" #attic anna"));
 }
 
 #[test]

@@ -103,12 +103,17 @@ impl Cluster {
     pub(crate) fn start_with_network(test: &str, count: usize, options: &[&str]) -> Self {
         let mut cluster = Self::new(test, count, MachineLock::shared());
         cluster.add_options(options);
-        let ports: Vec<u16> = cluster.nodes.iter().map(|node| node.peer_port).collect();
-        let network = Network::new(&ports);
-        cluster.set_peer_addresses(Some(&network));
-        cluster.network = Some(network);
+        cluster.add_network();
         cluster.start_all();
         cluster
+    }
+
+    /// Lets the nodes reach each other through links that can be cut or slowed down.
+    pub(crate) fn add_network(&mut self) {
+        let ports: Vec<u16> = self.nodes.iter().map(|node| node.peer_port).collect();
+        let network = Network::new(&ports);
+        self.set_peer_addresses(Some(&network));
+        self.network = Some(network);
     }
 
     /// Creates nodes that do not know each other yet and are not running.
