@@ -13,7 +13,7 @@ use rustix::mount::{MountFlags, UnmountFlags, mount, unmount};
 
 use crate::{
     client::Response,
-    cluster::{Cluster, MachineLock, SHORT_REQUEST_TIMEOUT, archipel, run_to_completion, wait_for},
+    cluster::{Cluster, MachineLock, SHORT_REQUEST_TIMEOUT, archipel, wait_for},
     report::report,
 };
 
@@ -176,8 +176,12 @@ pub(crate) fn start_on_a_full_disk(cluster: &mut Cluster) -> bool {
         (read.status == 200).then_some(false)
     });
     if is_refused {
-        cluster.nodes[0].wait_for_end(Duration::from_secs(1));
-        run_to_completion(cluster.nodes[0].command()).expect(RETRY_LATER, "no free disk space");
+        // Another start may succeed, because file systems free blocks in the background.
+        let node = &mut cluster.nodes[0];
+        let (status, lines) = (node.wait_for_end(Duration::from_secs(1)), node.lines());
+        assert_eq!(status.code(), Some(RETRY_LATER), "{}", node.last_lines());
+        let last_line = lines.lines().last().unwrap_or_default();
+        assert!(last_line.contains("no free disk space"), "{}", node.last_lines());
     }
     is_refused
 }

@@ -325,6 +325,9 @@ fn an_interrupted_import_continues_where_it_was() {
         return;
     }
     let (redis, archipel) = (Server::redis(), Server::archipel(1));
+    // By default the source keeps about a second of these changes, and the import may be further behind.
+    let backlog = ["config", "set", "repl-backlog-size", "1gb"];
+    assert_eq!(Connection::open(redis.ports[0]).unwrap().execute(&backlog).unwrap(), ok());
     let writer = Writer::start(redis.ports[0]);
     let port = archipel.ports[0];
     let length = || {

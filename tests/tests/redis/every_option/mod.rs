@@ -13,8 +13,11 @@ use crate::{
     servers::Server,
 };
 
-/// The number of clients, each with a database of its own. The last databases are destinations of other requests.
+/// The number of clients. Each has a database of its own, from 1 on.
 const CLIENTS: usize = 12;
+
+/// Commands that can write to the databases 0 and 15. One client sends them, so both servers get them in one order.
+const SHARE_DATABASES: [&str; 2] = ["copy", "move"];
 
 /// The values that every request finds.
 const VALUES: &str = "flushdb|set str hello-world|set num 42|rpush list a b c a|hset hash a 1 b 2|sadd set a b c\
@@ -100,13 +103,16 @@ fn every_option_gets_the_replies_of_redis() {
     let is_same = |request: &Request| !DIFFERENCES.iter().any(|(differs, _)| differs(request));
     let all: Vec<Request> = calls::all(&described).into_iter().filter(is_same).collect();
     assert!(all.len() > 3000, "only {} requests were made", all.len());
+    let mut parts = vec![Vec::new(); CLIENTS];
+    for (number, request) in all.into_iter().enumerate() {
+        let client = if SHARE_DATABASES.contains(&&request[0][..]) { 0 } else { number % CLIENTS };
+        parts[client].push(request);
+    }
     let found: String = thread::scope(|scope| {
-        let part = |number: usize| all.iter().skip(number).step_by(CLIENTS).cloned().collect();
-        let start = |number| {
-            let requests: Vec<Request> = part(number);
-            scope.spawn(move || compare(ports, number, &requests))
+        let start = |(database, requests): (usize, Vec<Request>)| {
+            scope.spawn(move || compare(ports, database, &requests))
         };
-        let clients: Vec<_> = (0..CLIENTS).map(start).collect();
+        let clients: Vec<_> = (1..).zip(parts).map(start).collect();
         clients.into_iter().map(|client| client.join().unwrap()).collect()
     });
     assert!(found.is_empty(), "{found}");
