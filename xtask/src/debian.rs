@@ -47,12 +47,32 @@ pub(crate) fn install(packages: &[&str]) -> Result<(), String> {
 /// # Errors
 /// If they cannot be downloaded.
 pub(crate) fn source(folder: &Path, package: &str) -> Result<PathBuf, String> {
-    let failed = |error: std::io::Error| format!("{}: {error}", folder.display());
-    fs::create_dir_all(folder.join("lists/partial")).map_err(failed)?;
-    let release = fs::read_to_string("/etc/os-release").map_err(failed)?;
+    let release = fs::read_to_string("/etc/os-release").unwrap_or_default();
     let codename = release.lines().find_map(|line| line.strip_prefix("VERSION_CODENAME="));
     let codename = codename.ok_or("only Debian has sources of its packages")?;
-    let line = format!("deb-src http://deb.debian.org/debian {codename} main\n");
+    let action = ["source", "--download-only", package];
+    download(folder, ("deb-src", codename), &action, ".orig.tar")
+}
+
+/// Unpacks the newest version of a package, that of Debian's unstable suite, into `folder`. Nothing is installed.
+///
+/// # Errors
+/// If it cannot be downloaded.
+pub(crate) fn unpack_newest(folder: &Path, package: &str) -> Result<(), String> {
+    let file = download(folder, ("deb", "sid"), &["download", package], ".deb")?;
+    succeed(Command::new("dpkg-deb").arg("--extract").arg(file).arg(folder))
+}
+
+/// Runs `apt-get` in `folder` with only one source, and returns the file whose name contains `name_part`.
+fn download(
+    folder: &Path,
+    (kind, suite): (&str, &str),
+    action: &[&str],
+    name_part: &str,
+) -> Result<PathBuf, String> {
+    let failed = |error: std::io::Error| format!("{}: {error}", folder.display());
+    fs::create_dir_all(folder.join("lists/partial")).map_err(failed)?;
+    let line = format!("{kind} http://deb.debian.org/debian {suite} main\n");
     fs::write(folder.join("sources.list"), line).map_err(failed)?;
     let folder = folder.canonicalize().map_err(failed)?;
     let option = |name: &str, path: &str| format!("-oDir::{name}={}", folder.join(path).display());
@@ -61,15 +81,15 @@ pub(crate) fn source(folder: &Path, package: &str) -> Result<PathBuf, String> {
         "-oDir::Etc::sourceparts=-".to_owned(),
         option("State::lists", "lists"),
     ];
-    for action in [&["update"][..], &["source", "--download-only", package]] {
+    for action in [&["update"], action] {
         let mut command = Command::new("apt-get");
         command.args(&options).args(action).current_dir(&folder);
         succeed(command.stdout(Stdio::null()).stderr(Stdio::null()))?;
     }
-    let files = fs::read_dir(&folder).map_err(failed)?.filter_map(Result::ok);
-    let is_original = |path: &PathBuf| path.to_string_lossy().contains(".orig.tar");
-    let archive = files.map(|file| file.path()).find(is_original);
-    archive.ok_or_else(|| format!("Debian has no original sources of {package}"))
+    let mut files = fs::read_dir(&folder).map_err(failed)?.filter_map(Result::ok);
+    let is_wanted = |file: &fs::DirEntry| file.file_name().to_string_lossy().contains(name_part);
+    let file = files.find(is_wanted).map(|file| file.path());
+    file.ok_or_else(|| format!("`apt-get {}` has found no {name_part} file", action.join(" ")))
 }
 
 /// Stops the server that a package starts on systems with systemd. Tests start their own.

@@ -69,6 +69,8 @@ Development tasks of this project.
                                --clients A,B, --tests A,B, --json; see --help
   cargo xtask versus chat      benchmark our chat, ngircd and Redis' publish/subscribe, in turns: --people N,
                                --room N, --json; see --help
+  cargo xtask versus growth    time and memory with ten times the keys, members, connections, watchers and rooms:
+                               --only A,B, --divide N, --json; see --help
   cargo xtask play             build the cluster of `archipel play` for browsers; programs that are built
                                afterwards include it
   cargo xtask book             check the course, and build it with mdBook
@@ -97,6 +99,7 @@ fn main() -> ExitCode {
         ["versus", "queue", rest @ ..] => versus::queue(&root, rest),
         ["versus", "redis", rest @ ..] => versus::redis(&root, rest),
         ["versus", "chat", rest @ ..] => versus::chat(&root, rest),
+        ["versus", "growth", rest @ ..] => versus::growth(&root, rest),
         ["versus", rest @ ..] => versus::all(&root, rest),
         ["play"] => play::build(&root),
         ["book"] => book::run(&root),

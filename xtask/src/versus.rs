@@ -1,5 +1,4 @@
-//! `cargo xtask versus`, `versus etcd`, `versus queue`, `versus redis` and `versus chat`: builds our program, installs
-//! the others, and runs benchmarks.
+//! `cargo xtask versus` and its variants: builds our program, installs the others, and runs benchmarks.
 //!
 //! The benchmarks are a separate program, `archipel-versus`, because they need gRPC, which xtask should not.
 
@@ -12,8 +11,8 @@ use crate::{debian, foreign, succeed::succeed};
 /// # Errors
 /// As for [`etcd`].
 pub(crate) fn all(root: &Path, args: &[&str]) -> Result<(), String> {
-    debian::install(&["etcd-server", "redis-server", "redis-tools", "beanstalkd", "ngircd"])?;
-    run(root, &["all"], args)
+    debian::install(&["redis-server", "redis-tools", "beanstalkd", "ngircd"])?;
+    run(root, &["all", "--etcd", &newest_etcd(root)?], args)
 }
 
 /// Runs `versus etcd` with these arguments; `archipel-versus --help` explains them.
@@ -21,8 +20,17 @@ pub(crate) fn all(root: &Path, args: &[&str]) -> Result<(), String> {
 /// # Errors
 /// If a build fails, or a benchmark returns wrong data.
 pub(crate) fn etcd(root: &Path, args: &[&str]) -> Result<(), String> {
-    debian::install(&["etcd-server"])?;
-    run(root, &[], args)
+    run(root, &["--etcd", &newest_etcd(root)?], args)
+}
+
+/// The path of the newest etcd that Debian has.
+fn newest_etcd(root: &Path) -> Result<String, String> {
+    let folder = crate::target_folder(root).join("foreign/newest-etcd");
+    let program = folder.join("usr/bin/etcd");
+    if !program.exists() {
+        debian::unpack_newest(&folder, "etcd-server")?;
+    }
+    Ok(program.to_string_lossy().into_owned())
 }
 
 /// Runs `versus queue` with these arguments; `archipel-versus queue --help` explains them.
@@ -54,6 +62,14 @@ pub(crate) fn redis(root: &Path, args: &[&str]) -> Result<(), String> {
 pub(crate) fn chat(root: &Path, args: &[&str]) -> Result<(), String> {
     debian::install(&["ngircd", "redis-server"])?;
     run(root, &["chat"], args)
+}
+
+/// Runs `versus growth` with these arguments; `archipel-versus growth --help` explains them.
+///
+/// # Errors
+/// As for [`etcd`].
+pub(crate) fn growth(root: &Path, args: &[&str]) -> Result<(), String> {
+    run(root, &["growth"], args)
 }
 
 fn run(root: &Path, what: &[&str], arguments: &[&str]) -> Result<(), String> {

@@ -30,8 +30,8 @@ pub(super) fn backup(folders: &[PathBuf], file: &Path) -> CommandResult<Finished
         HostConfig::new(folder, identity.node, StartMode::Resume)
     };
     let configs: Vec<HostConfig> = folders.iter().zip(&identities).map(config).collect();
-    let stopped =
-        host::read_stopped_nodes(&configs, kv::KvMachine).map_err(|error| folder_error(&error))?;
+    let stopped = host::read_stopped_nodes(&configs, kv::KvMachine::default())
+        .map_err(|error| folder_error(&error))?;
     let result = host::create_private_file(&part_file(file)).and_then(|mut part| {
         front_etcd::save_snapshot(&stopped.view, &mut part)?;
         part.sync_all()

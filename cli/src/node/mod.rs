@@ -75,6 +75,9 @@ pub(crate) fn run(options: &NodeOptions, matches: &ArgMatches) -> CommandResult 
         return Ok(Exit::Success);
     }
     log_lines::init(options.log, options.log_level);
+    // The first use of a transparent huge page stops its thread for milliseconds. A node also works if this fails.
+    #[cfg(target_os = "linux")]
+    let _ = rustix::thread::disable_transparent_huge_pages(true);
     let threads = usize::try_from(options.client_threads).expect("checked to be at most 256");
     let runtime = tokio::runtime::Builder::new_multi_thread()
         .worker_threads(threads)

@@ -203,7 +203,7 @@ pub(crate) struct NodeOptions {
     )]
     pub(crate) memory_mib: Option<u64>,
 
-    /// Memory for caching pages of the tables, in MiB.
+    /// Memory for caching pages of the tables, in MiB. A filter of their keys can take half as much again.
     #[arg(
         long,
         value_name = "MIB",

@@ -63,10 +63,7 @@ pub(crate) async fn run(
     let front = if protected.is_some() { front.closed() } else { front };
     let scheme = if security.credentials.is_some() { "https" } else { "http" };
     // A signal that comes while the process begins to listen is lost, so it listens before anybody hears that it runs.
-    let stop_signals = match stop_signals {
-        Some(signals) => signals,
-        None => StopSignals::listen()?,
-    };
+    let stop_signals = stop_signals.map_or_else(StopSignals::listen, Ok)?;
     tracing::info!(
         "{}, a node of {}, is ready for clients at {scheme}://{} and for other nodes at {}. Its data is in {}.",
         options.name,

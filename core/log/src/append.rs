@@ -112,11 +112,11 @@ impl Log {
             "a batch is within its size limit"
         );
         let operations = if self.fits(body.len()) {
-            self.write(&body, records).to_vec()
+            self.write(body, records).to_vec()
         } else {
             let prepared_segment = self.prepared_segment.ok_or(NeedsSegment)?;
             let body = batch::encode_body(Some(&self.start_record()), records);
-            self.start_next_segment(prepared_segment, &body, records)
+            self.start_next_segment(prepared_segment, body, records)
         };
         self.in_flight = true;
         Ok(operations)
@@ -234,7 +234,7 @@ impl Log {
     pub(crate) fn start_next_segment(
         &mut self,
         next: SegmentNumber,
-        body: &[u8],
+        body: batch::Body,
         records: &[(GroupId, Record)],
     ) -> Vec<DiskOperation> {
         let Tail { segment, segment_bytes, .. } = self.tail;
@@ -255,11 +255,11 @@ impl Log {
     /// Writes a batch that contains only the state of the log. Each segment and each incarnation starts with one.
     pub(crate) fn start_batch(&mut self) -> [DiskOperation; 2] {
         let body = self.start_body();
-        self.write(&body, &[])
+        self.write(body, &[])
     }
 
     /// The body of that batch.
-    pub(crate) fn start_body(&self) -> Vec<u8> {
+    pub(crate) fn start_body(&self) -> batch::Body {
         batch::encode_body(Some(&self.start_record()), &[])
     }
 
@@ -269,7 +269,7 @@ impl Log {
         self.tail.offset + bytes_len <= self.tail.segment_bytes - SEAL_BYTES
     }
 
-    fn write(&mut self, body: &[u8], records: &[(GroupId, Record)]) -> [DiskOperation; 2] {
+    fn write(&mut self, body: batch::Body, records: &[(GroupId, Record)]) -> [DiskOperation; 2] {
         let sectors = batch::sectors_of(body.len());
         let Tail { segment, offset, .. } = self.tail;
         assert!(self.fits(body.len()), "a batch fits before the seal");

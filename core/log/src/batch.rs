@@ -141,14 +141,14 @@ pub(crate) fn unverified_numbers(payload: &[u8]) -> (u64, u64) {
 }
 
 /// Encodes a batch as sectors. Also returns the link to the next batch.
-pub(crate) fn encode(head: &BatchHead, body: &[u8], chain: u128, salt: u64) -> (Vec<u8>, Link) {
+pub(crate) fn encode(head: &BatchHead, body: Body, chain: u128, salt: u64) -> (Vec<u8>, Link) {
     assert_eq!(head.body_bytes as usize, body.len(), "the head contains the body's length");
-    let mut writer = Writer::with_capacity(HEAD_BYTES + body.len());
+    let mut writer = Writer::with_capacity(HEAD_BYTES);
     writer.put_u128(chain);
     head.encode(&mut writer);
     assert_eq!(writer.len(), HEAD_BYTES, "every head has the same size");
-    writer.put_raw(body);
-    let mut payload = writer.into_vec();
+    let Body(mut payload) = body;
+    payload[..HEAD_BYTES].copy_from_slice(writer.as_mut_slice());
     let after = xxh3_128(&payload);
     payload[..CHAIN_BYTES].copy_from_slice(&after.to_le_bytes());
     let sectors = sector::write_sectors(&payload, salt, head.number);
@@ -182,9 +182,28 @@ pub(crate) fn read_body(head: &BatchHead, sectors: &[u8]) -> Bytes {
     payload.slice(HEAD_BYTES..HEAD_BYTES + head.body_bytes as usize)
 }
 
+/// The encoded body of a batch, after room for its head.
+#[derive(Debug)]
+pub(crate) struct Body(Vec<u8>);
+
+impl Body {
+    /// The length in bytes, without the head.
+    pub(crate) const fn len(&self) -> usize {
+        self.0.len() - HEAD_BYTES
+    }
+}
+
 /// Encodes the body of a batch.
-pub(crate) fn encode_body(start: Option<&BatchRecord>, records: &[(GroupId, Record)]) -> Vec<u8> {
-    let mut writer = Writer::with_capacity(512);
+pub(crate) fn encode_body(start: Option<&BatchRecord>, records: &[(GroupId, Record)]) -> Body {
+    /// About the size of a record without its entries, in bytes.
+    const RECORD_BYTES: usize = 64;
+    let size = |(_, record): &(GroupId, Record)| match record {
+        Record::Entries(entries) => entries.iter().map(|it| 4 + it.frame().len()).sum(),
+        _ => 0,
+    };
+    let entry_bytes: usize = records.iter().map(size).sum();
+    let mut writer = Writer::with_capacity(HEAD_BYTES + RECORD_BYTES * records.len() + entry_bytes);
+    writer.put_raw(&[0; HEAD_BYTES]);
     writer.put_count(records.len() + usize::from(start.is_some()));
     if let Some(start) = start {
         put_record(&mut writer, start);
@@ -192,7 +211,7 @@ pub(crate) fn encode_body(start: Option<&BatchRecord>, records: &[(GroupId, Reco
     for (group, record) in records {
         put_group(&mut writer, *group, record);
     }
-    writer.into_vec()
+    Body(writer.into_vec())
 }
 
 /// Decodes the records of a body.

@@ -89,6 +89,6 @@ fn start_incarnation(
     }
     let next = log.tail.segment.next();
     let mut operations = vec![create(next, &log.limits)];
-    operations.extend(log.start_next_segment(next, &body, &[]));
+    operations.extend(log.start_next_segment(next, body, &[]));
     operations
 }

@@ -1,6 +1,7 @@
 //! A durable base in memory, for the tests of this crate.
 
 use alloc::{collections::BTreeMap, sync::Arc, vec::Vec};
+use core::sync::atomic::{AtomicU64, Ordering};
 
 use bytes::Bytes;
 use kernel::{DurableView, FatalError, ReadView, TableId, TablesMeta, tables::Flush};
@@ -10,6 +11,8 @@ use kernel::{DurableView, FatalError, ReadView, TableId, TablesMeta, tables::Flu
 pub(crate) struct MapBase {
     pub(crate) pairs: BTreeMap<Bytes, Bytes>,
     pub(crate) meta: TablesMeta,
+    /// How often the base and its views were scanned.
+    pub(crate) scans: Arc<AtomicU64>,
 }
 
 impl MapBase {
@@ -22,7 +25,7 @@ impl MapBase {
                 pairs.insert(kernel::tables::full_key(TableId(table), &key), value);
             }
         }
-        Self { pairs, meta: view.meta().clone() }
+        Self { pairs, meta: view.meta().clone(), scans: Arc::default() }
     }
 
     /// Stores a flush in one transaction.
@@ -53,6 +56,7 @@ impl DurableView for MapBase {
         to: &[u8],
         limit: usize,
     ) -> Result<Vec<(Bytes, Bytes)>, FatalError> {
+        self.scans.fetch_add(1, Ordering::Relaxed);
         let range = self.pairs.range(Bytes::copy_from_slice(from)..Bytes::copy_from_slice(to));
         Ok(range.take(limit).map(|(key, value)| (key.clone(), value.clone())).collect())
     }

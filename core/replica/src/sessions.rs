@@ -194,10 +194,12 @@ impl Sessions {
         now: ClusterTime,
         tables: &mut Tables,
     ) -> Result<(), FatalError> {
-        if self.next_expiry.is_none_or(|next| now < next) {
+        let Some(next) = self.next_expiry.filter(|next| *next <= now) else {
             return Ok(());
-        }
-        let rows = tables.scan(EXPIRIES, &[], None, EXPIRIES_PER_ENTRY)?;
+        };
+        // A scan from the beginning would pass all rows that were deleted since the last flush.
+        let from = next.0.to_be_bytes();
+        let rows = tables.scan(EXPIRIES, &from, None, EXPIRIES_PER_ENTRY)?;
         for (key, _) in &rows {
             let (expires_at, client) = decode_expiry(key)?;
             if now < expires_at {
@@ -206,7 +208,7 @@ impl Sessions {
             tables.delete(EXPIRIES, key)?;
             self.expire_client(client, now, tables)?;
         }
-        self.next_expiry = first_expiry(&tables.scan(EXPIRIES, &[], None, 1)?)?;
+        self.next_expiry = first_expiry(&tables.scan(EXPIRIES, &from, None, 1)?)?;
         Ok(())
     }
 
@@ -324,13 +326,36 @@ pub fn stored_response(view: &ReadView, session: Session) -> Result<Option<Bytes
 #[cfg(test)]
 mod tests {
     use alloc::vec::Vec;
+    use core::sync::atomic::Ordering;
 
     use bytes::Bytes;
-    use kernel::{ClientId, ClusterTime, Session};
+    use kernel::{ClientId, ClusterTime, Session, Tables, TablesMeta};
 
     use super::{
-        RESPONSE_BYTES_MAX, StoredResponse, decode_expiry, row, session_of_user, slot_key,
+        LIFETIME, RESPONSE_BYTES_MAX, Sessions, StoredResponse, decode_expiry, row,
+        session_of_user, slot_key,
     };
+    use crate::map_base::MapBase;
+
+    #[test]
+    fn an_expiry_does_not_read_the_clients_that_have_expired_before() {
+        const CLIENTS: u64 = 1_000;
+        let open = |base: &MapBase| Tables::new(base.read_view(), TablesMeta::default());
+        let mut tables = open(&MapBase::default());
+        let mut sessions = Sessions::rebuild(&tables.read_view()).unwrap();
+        for number in 0..CLIENTS {
+            let session = Session::new(ClientId(number.into()), 1);
+            sessions.record(session, (None, ClusterTime(number)), &mut tables).unwrap();
+        }
+        let base = MapBase::of(&tables.read_view());
+        let mut tables = open(&base);
+        for number in 0..CLIENTS {
+            sessions.expire(ClusterTime(number).after(LIFETIME), &mut tables).unwrap();
+        }
+        let scans = base.scans.load(Ordering::Relaxed);
+        assert!(scans < 10 * CLIENTS, "{scans} scans");
+        assert!(MapBase::of(&tables.read_view()).pairs.is_empty(), "all clients have expired");
+    }
 
     /// Lines may be added here, but never changed.
     #[test]

@@ -1,14 +1,13 @@
 //! etcd's v3 API: gRPC, on the same port as HTTP/1.1.
 //!
 //! ```text
-//! connection ─▶ server ──▶ kv  lease  watch  cluster  maintenance  auth  lock  election  health
-//!            └▶ gateway ─┘  └ convert: etcd's messages ◀─▶ the store's      errors: in etcd's words
+//! connection ─▶ http2 ─▶ server ──▶ kv  lease  watch  cluster  maintenance  auth  lock  election  health
+//!            └─────────▶ gateway ─┘  └ convert: etcd's messages ◀─▶ the store's      errors: in etcd's words
 //! ```
 //! Like every front it contains no rules: a request becomes a command or a query of the store, and its response a
 //! message.
 
 mod auth;
-mod authority;
 mod auto_compaction;
 mod cluster;
 mod convert;
@@ -16,7 +15,7 @@ mod election;
 mod errors;
 mod gateway;
 mod health;
-mod hpack;
+mod http2;
 mod import;
 mod kv;
 mod lease;
@@ -129,8 +128,11 @@ impl EtcdService {
                 Some(caller) => host::session_of_user(session, &caller.user),
                 None => session,
             });
-            let command = command.clone().by(caller);
-            let request = Request::Command { data: command.to_bytes(), session: user_session };
+            let data = match caller {
+                Some(_) => command.clone().by(caller).to_bytes(),
+                None => command.to_bytes(),
+            };
+            let request = Request::Command { data, session: user_session };
             let response = self.front.request(&request).await.map_err(errors::write_error)?;
             let response = KvResponse::from_bytes(response)
                 .map_err(|_| errors::internal_error("a response cannot be decoded"))?;

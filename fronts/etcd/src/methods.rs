@@ -97,6 +97,12 @@ impl CallInFlight {
         Self { calls, kind, started_at, code: Code::Cancelled }
     }
 
+    /// Ends a unary call.
+    pub(super) fn track_outcome<T>(mut self, outcome: Result<T, Status>) -> Result<T, Status> {
+        self.code = outcome.as_ref().map_or_else(Status::code, |_| Code::Ok);
+        outcome
+    }
+
     /// Notes the status code, if the response has one by now. A stream goes on, and has it in its trailers.
     pub(super) fn track_response(mut self, response: Response<Body>) -> Response<Body> {
         if let Some(code) = status_code(response.headers()) {

@@ -9,7 +9,7 @@ use http::HeaderMap;
 use tokio::time::{Instant, sleep};
 use tonic::Status;
 
-use super::EtcdService;
+use super::{EtcdService, errors::no_leader};
 
 const METADATA_KEY: &str = "hasleader";
 
@@ -25,8 +25,13 @@ pub(super) fn is_required(headers: &HeaderMap) -> bool {
 }
 
 impl EtcdService {
-    pub(super) fn has_leader(&self) -> bool {
+    fn has_leader(&self) -> bool {
         self.front.node.status().leader.is_some()
+    }
+
+    /// Refuses a request that requires a leader if there is none.
+    pub(super) fn check_leader(&self) -> Result<(), Status> {
+        if self.requires_leader && !self.has_leader() { Err(no_leader()) } else { Ok(()) }
     }
 
     /// Waits until there has been no leader for too long, and returns the error for the client. Never returns if the
@@ -44,9 +49,4 @@ impl EtcdService {
         }
         no_leader()
     }
-}
-
-/// etcd's error for a cluster without a leader.
-pub(super) fn no_leader() -> Status {
-    Status::unavailable("etcdserver: no leader")
 }

@@ -1,11 +1,8 @@
 //! The gRPC server on one connection. A request's path names a service and a method.
 
-use std::{
-    convert::Infallible,
-    sync::Arc,
-    task::{Context, Poll},
-};
+use std::{convert::Infallible, future::poll_fn, pin::pin, sync::Arc};
 
+use bytes::Bytes;
 use etcd::{
     etcdserverpb::{
         auth_server::AuthServer,
@@ -18,20 +15,23 @@ use etcd::{
     v3electionpb::election_server::ElectionServer,
     v3lockpb::lock_server::LockServer,
 };
-use http::{HeaderMap, Request, Response, header::CONTENT_TYPE};
+use http::{Request, Response, header::CONTENT_TYPE};
 use http_body_util::Full;
-use hyper::{body::Incoming, server::conn::http2, service::service_fn};
+use hyper::{body::Incoming, server::conn::http2::Builder, service::service_fn};
 use hyper_util::rt::{TokioExecutor, TokioIo, TokioTimer};
-use tokio::{sync::watch, time::timeout};
+use tokio::{io::DuplexStream, sync::watch};
 use tonic::{Status, body::Body, codegen::Service};
 
 use super::{
-    EtcdService, authority::AuthorityFix, errors::too_many_requests, methods::CallInFlight,
-    require_leader::no_leader, unary,
+    EtcdService,
+    errors::too_many_requests,
+    http2::{self, DirectService, ResponseFuture},
+    methods::CallInFlight,
+    unary::{self, RequestBody},
 };
 use front::{
     SharedPortProtocol,
-    origin::check_origin,
+    origin::{check_origin, needs_origin_check},
     server::wait_for_stop,
     stalled_responses::StalledResponses,
     stream::Stream,
@@ -45,6 +45,11 @@ const STREAMS_MAX: u32 = 4096;
 /// client renews all its leases at once when it reconnects.
 const CONNECTION_BYTES_MAX: u32 = 8 << 20;
 
+const RANGE: &str = "/etcdserverpb.KV/Range";
+const PUT: &str = "/etcdserverpb.KV/Put";
+const DELETE_RANGE: &str = "/etcdserverpb.KV/DeleteRange";
+const TXN: &str = "/etcdserverpb.KV/Txn";
+
 /// Methods with a stream of requests.
 const BIDI_METHODS: [&str; 2] = ["/etcdserverpb.Watch/Watch", "/etcdserverpb.Lease/LeaseKeepAlive"];
 
@@ -52,47 +57,36 @@ const BIDI_METHODS: [&str; 2] = ["/etcdserverpb.Watch/Watch", "/etcdserverpb.Lea
 const STREAM_MESSAGE_BYTES_MAX: usize = 64 << 10;
 
 /// Serves a connection until the client disconnects or `stop` becomes true.
-pub(crate) async fn serve(stream: Stream, etcd: EtcdService, mut stop: watch::Receiver<bool>) {
+pub(crate) async fn serve(stream: Stream, etcd: EtcdService, stop: watch::Receiver<bool>) {
+    let (front, (pipe, hypers_end)) = (Arc::clone(&etcd.front), http2::pipe());
+    // A task of its own, so that direct calls do not poll it. It ends with the pipe.
+    tokio::spawn(serve_with_hyper(hypers_end, etcd.clone(), stop));
+    http2::serve((stream, pipe), etcd, &front.traffic.bytes, front.limits.client_timeout).await;
+}
+
+async fn serve_with_hyper(pipe: DuplexStream, etcd: EtcdService, mut stop: watch::Receiver<bool>) {
     let client_timeout = etcd.front.limits.client_timeout;
     let stalled_responses = StalledResponses::default();
     let (responses, watch_hub) = (stalled_responses.clone(), Arc::clone(&etcd.watch_hub));
-    let byte_counters = Arc::clone(&etcd.front.traffic.bytes);
     let service = service_fn(move |request: Request<Incoming>| {
         let (etcd, responses) = (etcd.clone(), responses.clone());
-        let rate_limiter = etcd.client.rate_limiter.as_ref();
-        let is_rate_limited = rate_limiter.is_some_and(|limiter| limiter.try_acquire().is_err());
-        async move {
-            if is_rate_limited {
-                return Ok(too_many_requests().into_http());
-            }
-            let front = Arc::clone(&etcd.front);
-            let response =
-                check_origin(&front, request, Body::new, |request| etcd.respond_http2(request));
-            response.await.map(|response| responses.watch(response, Body::new))
-        }
+        // Boxed, because hyper moves the future several times, and it has many kilobytes.
+        Box::pin(async move {
+            let response = etcd.respond_http2(request).await;
+            Ok::<_, Infallible>(responses.watch(response, Body::new))
+        })
     });
-    let stream = AuthorityFix::new(stream, byte_counters);
-    let mut first_frame = stream.first_frame();
     // Idle connections are checked with HTTP/2 pings.
-    let connection = http2::Builder::new(TokioExecutor::new())
+    let connection = Builder::new(TokioExecutor::new())
         .timer(TokioTimer::new())
         .keep_alive_interval(client_timeout)
         .keep_alive_timeout(client_timeout)
         .max_concurrent_streams(STREAMS_MAX)
         .initial_connection_window_size(CONNECTION_BYTES_MAX)
-        .serve_connection(TokioIo::new(stream), service);
+        .serve_connection(TokioIo::new(pipe), service);
     tokio::pin!(connection);
-    let no_first_frame = async move {
-        let is_silent = timeout(client_timeout, first_frame.wait_for(|is_received| *is_received))
-            .await
-            .is_err();
-        if !is_silent {
-            std::future::pending::<()>().await;
-        }
-    };
     tokio::select! {
         _ = connection.as_mut() => return,
-        () = no_first_frame => return,
         () = stalled_responses.wait_for_stall(client_timeout, || watch_hub.is_short_of_memory()) => return,
         () = wait_for_stop(&mut stop) => {}
     }
@@ -100,21 +94,62 @@ pub(crate) async fn serve(stream: Stream, etcd: EtcdService, mut stop: watch::Re
     let _ = connection.await;
 }
 
-/// False for other requests over HTTP/2.
-fn is_grpc(headers: &HeaderMap) -> bool {
-    let kind = headers.get(CONTENT_TYPE);
-    kind.is_some_and(|kind| kind.as_bytes().starts_with(b"application/grpc"))
+impl DirectService for EtcdService {
+    const PATHS: &'static [&'static str] = &[RANGE, PUT, DELETE_RANGE, TXN];
+
+    fn start(&self, request: Request<Bytes>) -> Option<ResponseFuture> {
+        let (head, body) = request.into_parts();
+        if needs_origin_check(&head) {
+            return None;
+        }
+        let (etcd, trace) = (self.clone().for_request(&head.headers), from_headers(&head.headers));
+        let uri = head.uri;
+        Some(Box::pin(async move {
+            etcd.check_rate()?;
+            let call = CallInFlight::new(&etcd.front.traffic.calls, uri.path());
+            let respond = pin!(async {
+                etcd.check_leader()?;
+                etcd.respond_kv(uri.path(), unary::admit_body(&etcd.front, body)?).await
+            });
+            call.track_outcome(trace_context::in_trace(trace, respond).await)
+        }))
+    }
 }
 
 impl EtcdService {
-    async fn respond_http2(self, request: Request<Incoming>) -> Result<Response<Body>, Infallible> {
-        if !is_grpc(request.headers()) {
-            return Ok(self.respond_http(request).await);
+    /// Refuses a call of a client that exceeds its rate.
+    fn check_rate(&self) -> Result<(), Status> {
+        let limiter = self.client.rate_limiter.as_ref();
+        limiter.map_or(Ok(()), |limiter| limiter.try_acquire().map_err(|_| too_many_requests()))
+    }
+
+    /// Responds to a request that hyper has received, unless the client exceeds its rate or is a foreign web page.
+    async fn respond_http2(self, request: Request<Incoming>) -> Response<Body> {
+        if let Err(status) = self.check_rate() {
+            return status.into_http();
         }
-        let caller = from_headers(request.headers());
+        let front = Arc::clone(&self.front);
+        let respond = |request: Request<Incoming>| async move {
+            let content_type = request.headers().get(CONTENT_TYPE);
+            if content_type.is_some_and(|it| unary::is_grpc(it.as_bytes())) {
+                Ok(self.respond_grpc(request).await)
+            } else {
+                Ok(self.respond_http(request).await)
+            }
+        };
+        let Ok(response) = check_origin(&front, request, Body::new, respond).await;
+        response
+    }
+
+    /// Responds with the caller's identity and trace, and counts the call.
+    async fn respond_grpc(self, request: Request<Incoming>) -> Response<Body> {
         let call = CallInFlight::new(&self.front.traffic.calls, request.uri().path());
-        let response = trace_context::in_trace(caller, self.respond(request)).await;
-        response.map(|response| call.track_response(response))
+        let (etcd, trace) = (self.for_request(request.headers()), from_headers(request.headers()));
+        if let Err(status) = etcd.check_leader() {
+            return call.track_response(status.into_http());
+        }
+        let response = pin!(etcd.dispatch(request));
+        call.track_response(trace_context::in_trace(trace, response).await)
     }
 
     /// Responds to a request that is no gRPC, as over HTTP/1.1.
@@ -127,86 +162,63 @@ impl EtcdService {
         response.map(Body::new)
     }
 
-    async fn respond(self, request: Request<Incoming>) -> Result<Response<Body>, Infallible> {
-        let etcd = self.for_request(request.headers());
-        if etcd.requires_leader && !etcd.has_leader() {
-            return Ok(no_leader().into_http());
-        }
-        let path = request.uri().path();
-        let service = path.split('/').nth(1).unwrap_or_default().to_owned();
-        if service == "etcdserverpb.KV" {
-            return etcd.respond_kv(request).await;
-        }
+    /// Passes a call to its service.
+    async fn dispatch(self, request: Request<Incoming>) -> Response<Body> {
+        let (head, body) = request.into_parts();
+        let path = head.uri.path();
         // A single request message is received whole, within the limits of time and memory. Streams have small messages
         // only.
         let is_bidi = BIDI_METHODS.contains(&path);
-        let (request, _permit) = if is_bidi {
-            (request.map(Body::new), None)
+        let (body, _permit) = if is_bidi {
+            (Body::new(body), None)
         } else {
-            let (head, body) = request.into_parts();
-            match unary::receive_body(&etcd.front, body).await {
-                Ok((bytes, permit)) => {
-                    (Request::from_parts(head, Body::new(Full::new(bytes))), permit)
+            match unary::receive_body(&self.front, body).await {
+                Ok(body) if Self::PATHS.contains(&path) => {
+                    return unary::into_response(self.respond_kv(path, body).await);
                 }
-                Err(status) => return Ok(status.into_http()),
+                Ok((bytes, permit)) => (Body::new(Full::new(bytes)), permit),
+                Err(status) => return status.into_http(),
             }
         };
+        let service = path.split('/').nth(1).unwrap_or_default().to_owned();
+        let request = Request::from_parts(head, body);
         match service.as_str() {
             "etcdserverpb.Watch" if is_bidi => {
-                Ok(etcd.watch_by_grpc(request.into_body(), STREAM_MESSAGE_BYTES_MAX))
+                self.watch_by_grpc(request.into_body(), STREAM_MESSAGE_BYTES_MAX)
             }
             "etcdserverpb.Lease" => {
                 let lease =
-                    LeaseServer::new(etcd).max_decoding_message_size(STREAM_MESSAGE_BYTES_MAX);
+                    LeaseServer::new(self).max_decoding_message_size(STREAM_MESSAGE_BYTES_MAX);
                 call_service(lease, request).await
             }
-            "etcdserverpb.Auth" => call_service(AuthServer::new(etcd), request).await,
-            "etcdserverpb.Cluster" => call_service(ClusterServer::new(etcd), request).await,
-            "etcdserverpb.Maintenance" => call_service(MaintenanceServer::new(etcd), request).await,
-            "v3lockpb.Lock" => call_service(LockServer::new(etcd), request).await,
-            "v3electionpb.Election" => call_service(ElectionServer::new(etcd), request).await,
-            "grpc.health.v1.Health" => call_service(HealthServer::new(etcd), request).await,
-            other => {
-                let status = Status::unimplemented(format!("unknown service {other}"));
-                Ok(status.into_http())
-            }
+            "etcdserverpb.KV" => call_service(KvServer::new(self), request).await,
+            "etcdserverpb.Auth" => call_service(AuthServer::new(self), request).await,
+            "etcdserverpb.Cluster" => call_service(ClusterServer::new(self), request).await,
+            "etcdserverpb.Maintenance" => call_service(MaintenanceServer::new(self), request).await,
+            "v3lockpb.Lock" => call_service(LockServer::new(self), request).await,
+            "v3electionpb.Election" => call_service(ElectionServer::new(self), request).await,
+            "grpc.health.v1.Health" => call_service(HealthServer::new(self), request).await,
+            other => Status::unimplemented(format!("unknown service {other}")).into_http(),
         }
     }
 
-    /// Responds to a call of the service KV. Nearly all calls are its, so they take a short path.
-    async fn respond_kv(self, request: Request<Incoming>) -> Result<Response<Body>, Infallible> {
-        let front = &self.front;
-        Ok(match request.uri().path().rsplit('/').next().unwrap_or_default() {
-            "Range" => unary::respond_to_read(front, request, |request| self.range(request)).await,
-            "Put" => unary::respond(front, request, |request| self.put(request)).await,
-            "DeleteRange" => {
-                unary::respond(front, request, |request| self.delete_range(request)).await
-            }
-            "Txn" => unary::respond(front, request, |request| self.txn(request)).await,
-            _ => {
-                let (head, body) = request.into_parts();
-                match unary::receive_body(front, body).await {
-                    Ok((bytes, _permit)) => {
-                        let request = Request::from_parts(head, Body::new(Full::new(bytes)));
-                        return call_service(KvServer::new(self), request).await;
-                    }
-                    Err(status) => status.into_http(),
-                }
-            }
-        })
+    /// Responds to one of the frequent calls of the service KV, without tonic's server.
+    async fn respond_kv(&self, path: &str, body: RequestBody) -> Result<Bytes, Status> {
+        match path {
+            RANGE => unary::respond_to_read(&self.front, body, |it| self.range(it)).await,
+            PUT => unary::respond(body, |request| self.put(request)).await,
+            DELETE_RANGE => unary::respond(body, |request| self.delete_range(request)).await,
+            TXN => unary::respond(body, |request| self.txn(request)).await,
+            _ => unreachable!("the caller has found the path in `PATHS`"),
+        }
     }
 }
 
-async fn call_service<S>(
-    mut service: S,
-    request: Request<Body>,
-) -> Result<Response<Body>, Infallible>
+async fn call_service<S>(mut service: S, request: Request<Body>) -> Response<Body>
 where
     S: Service<Request<Body>, Response = Response<Body>, Error = Infallible>,
 {
-    std::future::poll_fn(|context: &mut Context<'_>| -> Poll<Result<(), Infallible>> {
-        service.poll_ready(context)
-    })
-    .await?;
-    service.call(request).await
+    let Ok(()) = poll_fn(|context| service.poll_ready(context)).await;
+    let Ok(response) = service.call(request).await;
+    response
 }

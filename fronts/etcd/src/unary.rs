@@ -11,8 +11,8 @@ use std::{
     task::{Context, Poll},
 };
 
-use bytes::{BufMut, Bytes, BytesMut};
-use http::{HeaderMap, HeaderValue, Request, Response, header::CONTENT_TYPE};
+use bytes::{Buf, BufMut, Bytes, BytesMut};
+use http::{HeaderMap, HeaderValue, Response, header::CONTENT_TYPE};
 use http_body_util::BodyExt;
 use hyper::body::{Body as HttpBody, Frame, Incoming, SizeHint};
 use prost::Message;
@@ -30,72 +30,65 @@ pub(super) const PREFIX_BYTES: usize = 5;
 /// Messages up to this size need no memory permit, in bytes. A connection may have thousands in flight.
 const SMALL_BYTES_MAX: usize = 1 << 10;
 
+/// The whole body of a call, with its share of the memory for all requests.
+pub(super) type RequestBody = (Bytes, Option<OwnedSemaphorePermit>);
+
 /// Responds to a call that changes nothing, like [`respond`]. If there is no memory for the response, the call is
 /// refused, and the client can repeat it.
 pub(super) async fn respond_to_read<Req, Resp, Fut>(
     front: &Front,
-    request: Request<Incoming>,
+    (bytes, _permit): RequestBody,
     handle: impl FnOnce(tonic::Request<Req>) -> Fut,
-) -> Response<Body>
+) -> Result<Bytes, Status>
 where
     Req: Message + Default,
     Resp: Message,
     Fut: Future<Output = Result<tonic::Response<Resp>, Status>>,
 {
-    let response = match receive_message(front, request.into_body()).await {
-        Ok((message, _permit)) => handle(tonic::Request::new(message)).await,
-        Err(status) => Err(status),
-    };
-    let response = response.and_then(|response| {
-        let response = response.into_inner();
-        // A response above the whole limit is sent alone, since etcd's protocol has no paging.
-        let length = response.encoded_len().min(front.limits.responses_bytes_max as usize);
-        let permit = reserve_memory(length, &front.response_memory)?;
-        Ok(ok_response(&response, permit))
-    });
-    response.unwrap_or_else(Status::into_http)
+    let response = handle(tonic::Request::new(decode_message(bytes)?)).await?.into_inner();
+    // A response above the whole limit is sent alone, since etcd's protocol has no paging.
+    let length = response.encoded_len().min(front.limits.responses_bytes_max as usize);
+    Ok(encode_message(&response, reserve_memory(length, &front.response_memory)?))
 }
 
 /// Responds to a call with the result of `handle`. A write has been executed by then, so its response needs no memory
 /// permit.
 pub(super) async fn respond<Req, Resp, Fut>(
-    front: &Front,
-    request: Request<Incoming>,
+    (bytes, permit): RequestBody,
     handle: impl FnOnce(tonic::Request<Req>) -> Fut,
-) -> Response<Body>
+) -> Result<Bytes, Status>
 where
     Req: Message + Default,
     Resp: Message,
     Fut: Future<Output = Result<tonic::Response<Resp>, Status>>,
 {
-    match receive_message(front, request.into_body()).await {
-        Ok((message, permit)) => match handle(tonic::Request::new(message)).await {
-            Ok(response) => ok_response(&response.into_inner(), permit),
-            Err(status) => status.into_http(),
-        },
-        Err(status) => status.into_http(),
-    }
+    let response = handle(tonic::Request::new(decode_message(bytes)?)).await?;
+    Ok(encode_message(response.get_ref(), permit))
 }
 
-/// Receives the request message, with its share of the memory for all requests.
-async fn receive_message<M: Message + Default>(
-    front: &Front,
-    body: Incoming,
-) -> Result<(M, Option<OwnedSemaphorePermit>), Status> {
-    let (bytes, permit) = receive_body(front, body).await?;
+/// False for the content types of other requests over HTTP/2.
+pub(super) fn is_grpc(content_type: &[u8]) -> bool {
+    content_type.starts_with(b"application/grpc")
+}
+
+fn decode_message<M: Message + Default>(mut bytes: Bytes) -> Result<M, Status> {
     if message_length(&bytes).is_none_or(|length| bytes.len() < PREFIX_BYTES + length) {
         return Err(Status::internal("one message was expected, and it is incomplete"));
     }
-    let message = M::decode(bytes.slice(PREFIX_BYTES..));
-    Ok((message.map_err(|error| Status::internal(error.to_string()))?, permit))
+    bytes.advance(PREFIX_BYTES);
+    M::decode(bytes).map_err(|error| Status::internal(error.to_string()))
+}
+
+/// Checks a body that has already arrived, and takes its share of the memory for all requests.
+pub(super) fn admit_body(front: &Front, bytes: Bytes) -> Result<RequestBody, Status> {
+    check_prefix(&bytes)?;
+    let permit = reserve_memory(bytes.len(), &front.request_memory)?;
+    Ok((bytes, permit))
 }
 
 /// Receives the whole body of a unary call, with its share of the memory for all requests. A client that is too slow
 /// gets an error.
-pub(super) async fn receive_body(
-    front: &Front,
-    body: Incoming,
-) -> Result<(Bytes, Option<OwnedSemaphorePermit>), Status> {
+pub(super) async fn receive_body(front: &Front, body: Incoming) -> Result<RequestBody, Status> {
     let mut permit = MemoryPermit::new(Arc::clone(&front.request_memory), SMALL_BYTES_MAX);
     let collected = timeout(front.limits.client_timeout, collect(body, &mut permit)).await;
     let bytes = collected
@@ -103,7 +96,7 @@ pub(super) async fn receive_body(
     Ok((bytes, permit.into_permit()))
 }
 
-/// Reserves memory for a response of this length. Small ones need none.
+/// Reserves memory for a message of this length. Small ones need none.
 fn reserve_memory(
     length: usize,
     room: &Arc<Semaphore>,
@@ -160,18 +153,24 @@ fn message_length(bytes: &[u8]) -> Option<usize> {
     Some(usize::try_from(u32::from_be_bytes(*length)).expect("a length fits the memory"))
 }
 
-/// Makes a successful response. `permit` is held until the client has received it.
-fn ok_response(message: &impl Message, permit: Option<OwnedSemaphorePermit>) -> Response<Body> {
+/// Encodes a message with its prefix. `permit` is held until the client has received it.
+fn encode_message(message: &impl Message, permit: Option<OwnedSemaphorePermit>) -> Bytes {
     let length = message.encoded_len();
     let mut bytes = BytesMut::with_capacity(PREFIX_BYTES + length);
     put_prefix(&mut bytes, length);
     message.encode(&mut bytes).expect("the buffer has the encoded length");
     let bytes = bytes.freeze();
-    let bytes = match permit {
+    match permit {
         Some(permit) => with_permit(bytes, permit),
         None => bytes,
-    };
-    grpc_response(Body::new(ResponseBody::Message(bytes)))
+    }
+}
+
+/// The outcome of a call as a response for hyper.
+pub(super) fn into_response(outcome: Result<Bytes, Status>) -> Response<Body> {
+    outcome.map_or_else(Status::into_http, |message| {
+        grpc_response(Body::new(ResponseBody::Message(message)))
+    })
 }
 
 /// Writes the prefix of a message of this length.

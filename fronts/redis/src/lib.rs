@@ -146,6 +146,7 @@ impl Server {
         // Each argument has a length and two line ends around it.
         let bytes: usize = args.iter().map(|arg| arg.len() + 6).sum();
         self.stats.command_count.fetch_add(1, Ordering::Relaxed);
+        self.front.traffic.redis_commands.fetch_add(1, Ordering::Relaxed);
         self.stats.input_bytes.fetch_add(bytes as u64, Ordering::Relaxed);
     }
 

@@ -30,6 +30,9 @@ pub trait DatabaseFile: Debug + Send + Sync + 'static {
     /// A [`FatalError`] if that fails.
     fn after_commit(&self) -> Result<(), FatalError>;
 
+    /// Called before each write of a flush, so that other threads can get the processor.
+    fn yield_if_due(&self) {}
+
     /// Reports an error of the file. The caller also gets it, but may be a reader that cannot stop the node.
     fn report_error(&self, _error: &FatalError) {}
 

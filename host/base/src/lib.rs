@@ -15,6 +15,7 @@
 mod catch_panics;
 mod data_size;
 mod database_file;
+mod key_filter;
 mod read_transaction;
 mod tables_database;
 mod verify;

@@ -41,6 +41,9 @@ impl<P: DatabaseFile> fmt::Debug for ReadTransaction<P> {
 
 impl<P: DatabaseFile> DurableView for ReadTransaction<P> {
     fn get(&self, key: &[u8]) -> Result<Option<Bytes>, FatalError> {
+        if self.database.filter.excludes(key) {
+            return Ok(None);
+        }
         catch_panics(self.database.file(), || {
             let value = self.pairs.get(key).map_err(fatal_error)?;
             Ok(value.map(|value| Bytes::copy_from_slice(value.value())))

@@ -23,6 +23,7 @@ use crate::{
     catch_panics::{Guarded, catch_panics},
     data_size::{self, DataSize},
     fatal_error,
+    key_filter::KeyFilter,
 };
 
 /// One open generation of the tables. It is closed when its last reader is dropped.
@@ -30,6 +31,7 @@ pub struct TablesDatabase<P: DatabaseFile> {
     /// Declared before the database so that it is dropped first.
     file: Arc<P>,
     pub(crate) size: Arc<DataSize>,
+    pub(crate) filter: Arc<KeyFilter>,
     pub(crate) database: Guarded<Database, P>,
 }
 
@@ -49,7 +51,9 @@ impl<P: DatabaseFile> TablesDatabase<P> {
         let file = Arc::new(file);
         let database = catch_panics(&*file, || open_database(file.create()?, cache_bytes))?;
         let database = Guarded::new(database, &file);
-        Ok(Self { file, size: Arc::default(), database })
+        let filter = new_filter(cache_bytes);
+        filter.set_complete();
+        Ok(Self { file, size: Arc::default(), filter, database })
     }
 
     /// Opens an existing generation.
@@ -70,7 +74,8 @@ impl<P: DatabaseFile> TablesDatabase<P> {
             drop(transaction);
             Ok((database, size))
         })?;
-        Ok(Arc::new(Self { file, size: Arc::new(size), database }))
+        let filter = new_filter(cache_bytes);
+        Ok(Arc::new(Self { file, size: Arc::new(size), filter, database }))
     }
 
     /// Copies this generation into a new file without unused space. Once the copy is durable, `move_into_place` moves
@@ -97,7 +102,7 @@ impl<P: DatabaseFile> TablesDatabase<P> {
         *copy.size.grown() = grown;
         let file = Arc::new(move_into_place()?);
         let database = Guarded::new(copy.database.into_inner(), &file);
-        Ok(Arc::new(Self { file, size: copy.size, database }))
+        Ok(Arc::new(Self { file, size: copy.size, filter: copy.filter, database }))
     }
 
     fn copy_pairs(&self, copy: &Self) -> Result<(), FatalError> {
@@ -112,7 +117,7 @@ impl<P: DatabaseFile> TablesDatabase<P> {
                 let (key, value) = pair.map_err(fatal_error)?;
                 let (key, value) = (key.value(), value.value());
                 digest = digest.wrapping_add(pair_hash(key, value));
-                bulk_load.count_bytes(key, value);
+                bulk_load.record_pair(key, value);
                 table.insert(key, value).map_err(fatal_error)?;
             }
             Ok((meta, digest))
@@ -158,10 +163,17 @@ impl<P: DatabaseFile> TablesDatabase<P> {
         catch_panics(&*self.file, || {
             let mut pairs = bulk_load.transaction.open_table(PAIRS).map_err(fatal_error)?;
             for write in flush.changes.iter() {
-                match write.value() {
-                    Some(value) => pairs.insert(write.key(), value).map_err(fatal_error)?,
-                    None => pairs.remove(write.key()).map_err(fatal_error)?,
+                self.file.yield_if_due();
+                let key = write.key();
+                let old = match write.value() {
+                    Some(value) => pairs.insert(key, value).map_err(fatal_error)?,
+                    None if self.filter.excludes(key) => None,
+                    None => pairs.remove(key).map_err(fatal_error)?,
                 };
+                // Earlier read transactions still have a deleted key, and a verification will not find it.
+                if write.value().is_some() || old.is_some() {
+                    self.filter.add(key);
+                }
             }
             Ok(())
         })?;
@@ -184,7 +196,8 @@ impl<P: DatabaseFile> TablesDatabase<P> {
             Ok(transaction)
         })?;
         let (file, size) = (Arc::clone(&self.file), Arc::clone(&self.size));
-        Ok(BulkLoad { transaction, file, size, bytes: AtomicU64::new(0) })
+        let filter = Arc::clone(&self.filter);
+        Ok(BulkLoad { transaction, file, size, filter, bytes: AtomicU64::new(0) })
     }
 }
 
@@ -199,6 +212,7 @@ pub struct BulkLoad<P: DatabaseFile> {
     transaction: Guarded<WriteTransaction, P>,
     file: Arc<P>,
     size: Arc<DataSize>,
+    filter: Arc<KeyFilter>,
     /// Size of the pairs loaded so far.
     bytes: AtomicU64,
 }
@@ -213,13 +227,14 @@ impl<P: DatabaseFile> BulkLoad<P> {
             let mut table = self.transaction.open_table(PAIRS).map_err(fatal_error)?;
             for (key, value) in pairs {
                 table.insert(key.as_ref(), value.as_ref()).map_err(fatal_error)?;
-                self.count_bytes(key, value);
+                self.record_pair(key, value);
             }
             Ok(())
         })
     }
 
-    fn count_bytes(&self, key: &[u8], value: &[u8]) {
+    fn record_pair(&self, key: &[u8], value: &[u8]) {
+        self.filter.add(key);
         self.bytes.fetch_add(pair_bytes(key, value), Ordering::Relaxed);
     }
 
@@ -255,6 +270,11 @@ impl<P: DatabaseFile> fmt::Debug for BulkLoad<P> {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         formatter.write_str("BulkLoad")
     }
+}
+
+/// The filter of the keys may use half as much memory as the cache, in addition to it.
+fn new_filter(cache_bytes: usize) -> Arc<KeyFilter> {
+    Arc::new(KeyFilter::new(cache_bytes / 2))
 }
 
 fn open_database(backend: impl StorageBackend, cache_bytes: usize) -> Result<Database, FatalError> {

@@ -7,7 +7,7 @@ use std::{
 };
 
 use bytes::Bytes;
-use kernel::{EntryId, FatalError, Index, Rng, TableId, Tables, TablesMeta, Term};
+use kernel::{EntryId, FatalError, Index, ReadView, Rng, TableId, Tables, TablesMeta, Term};
 
 use crate::{DatabaseFile, StorageBackend, TablesDatabase, fatal_error};
 
@@ -84,6 +84,33 @@ fn flushed_writes_are_there_after_a_reopen() {
     assert_eq!(database.meta().unwrap(), meta);
     let tables = Tables::new(database.begin_read().unwrap(), meta);
     assert_eq!(tables.get(TABLE, b"b").unwrap(), Some(Bytes::from_static(b"2")));
+}
+
+#[test]
+fn the_key_filter_hides_no_key_from_any_read_transaction() {
+    let database = TablesDatabase::open(filled_storage(), CACHE_BYTES).unwrap();
+    let mut tables = Tables::new(database.begin_read().unwrap(), database.meta().unwrap());
+    let key = |number: u32| number.to_be_bytes();
+    let found = |view: &ReadView| -> Vec<u32> {
+        (0..20_000).filter(|number| view.get(TABLE, &key(*number)).unwrap().is_some()).collect()
+    };
+    let oldest = tables.read_view();
+    // The first flush is before the filter is complete, the second one after that.
+    for (index, deleted, added) in [(2, 0..100, 400..5_000), (3, 100..200, 5_000..15_000)] {
+        deleted.for_each(|number| assert!(tables.delete(TABLE, &key(number)).unwrap()));
+        added.for_each(|number| tables.put(TABLE, &key(number), b"new").unwrap());
+        tables.advance(EntryId::new(Term(1), Index(index)), kernel::ClusterTime(index));
+        database.commit(&tables.start_flush()).unwrap();
+        tables.finish_flush(database.begin_read().unwrap());
+        assert!(database.verify(|| true).unwrap());
+    }
+    assert!(database.filter.excludes(b"another key"));
+    assert_eq!(found(&oldest), Vec::from_iter(0..400));
+    assert_eq!(found(&tables.read_view()), Vec::from_iter(200..15_000));
+    let copy = Memory::default();
+    let copy = database.copy(copy.clone(), CACHE_BYTES, || Ok(copy)).unwrap();
+    let tables = Tables::new(copy.begin_read().unwrap(), copy.meta().unwrap());
+    assert_eq!(found(&tables.read_view()), Vec::from_iter(200..15_000));
 }
 
 /// A closed database with 400 pairs on several pages.

@@ -17,7 +17,7 @@ const PAIRS_PER_CHECK: usize = 1024;
 
 impl<P: DatabaseFile> TablesDatabase<P> {
     /// Reads all pairs in one transaction and compares their digest with the stored one. Calls `should_continue`
-    /// regularly, and returns false if that ended the check early.
+    /// regularly, and returns false if that ended the check early. A complete check also fills the filter of the keys.
     ///
     /// # Errors
     /// [`FatalError::Corrupt`] if the digest differs or a page is invalid, [`FatalError::Storage`] if a page cannot be
@@ -40,10 +40,12 @@ impl<P: DatabaseFile> TablesDatabase<P> {
             }
             let (key, value) = pair.map_err(fatal_error)?;
             digest = digest.wrapping_add(pair_hash(key.value(), value.value()));
+            self.filter.add(key.value());
             bytes += pair_bytes(key.value(), value.value());
         }
         if digest == meta.digest {
             self.size.set(bytes.saturating_add_signed(-grown));
+            self.filter.set_complete();
             return Ok(true);
         }
         Err(self.digest_mismatch())

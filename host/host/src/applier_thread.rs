@@ -22,6 +22,7 @@ use crate::{
     running::broken_invariant,
     shared::Shared,
     snapshot_thread::SnapshotWork,
+    write_delay::write_delay,
 };
 
 /// Work for the applier thread, done in the order in which it arrives.
@@ -52,6 +53,12 @@ pub(crate) enum ApplierWork {
 /// How many minimum-size flushes of writes may collect while another flush runs.
 const BACKLOG_FLUSHES: u64 = 4;
 
+/// Writes are delayed as if a flush took at least this long.
+const FLUSH_TIME_MIN: Duration = Duration::from_millis(500);
+
+/// The longest wait for a flush before the thread checks whether the node stops.
+const FLUSH_POLL: Duration = Duration::from_secs(1);
+
 /// Progress is reported to the consensus thread at once after this many bytes of entries. It must be less than the
 /// bytes that the consensus thread sends without hearing of progress.
 const REPORT_BYTES: u64 = 1 << 20;
@@ -75,6 +82,8 @@ pub(crate) struct ApplierThread<N: Node, S> {
     pub(crate) database: Arc<FileDatabase>,
     /// The next flush also rewrites the file.
     pub(crate) should_rewrite: bool,
+    /// When the last flush began.
+    pub(crate) flush_start: Instant,
     pub(crate) outputs: Vec<ApplierOutput>,
     pub(crate) last_report: LastReport,
     /// The entry at which an earlier process stopped, until this one has applied it.
@@ -152,7 +161,7 @@ impl<N: Node, S: StateMachine> ApplierThread<N, S> {
         self.shared.queues.applier.is_receiver_idle()
             && self.fatal_index.is_none()
             && self.panic.is_none()
-            && !self.has_flush_backlog()
+            && !self.is_flush_behind()
             && !self.shared.has_failed.load(Ordering::Acquire)
             && self.shared.log_disk.is_responsive(self.shared.clock)
     }
@@ -260,13 +269,15 @@ impl<N: Node, S: StateMachine> ApplierThread<N, S> {
 
     fn apply(&mut self, entries: &[Entry]) -> Result<(), FatalError> {
         let start = self.shared.traces.is_some().then(SystemTime::now);
+        let bytes_before = self.applier.active_bytes();
         let result = self.try_apply(entries);
         self.record_applied(entries, start);
         // Responses are sent after each batch of entries, not after the whole queue.
         self.deliver_outputs();
         result?;
         self.begin_flush(false);
-        self.wait_for_flush()
+        self.delay_writes(bytes_before)?;
+        self.stall_writes()
     }
 
     /// Counts entries that were applied since `start`.
@@ -359,24 +370,49 @@ impl<N: Node, S: StateMachine> ApplierThread<N, S> {
             let (database, rewrite) =
                 (Arc::clone(&self.database), std::mem::take(&mut self.should_rewrite));
             self.shared.queues.flushes.push(FlushWork { database, flush, rewrite });
+            self.flush_start = Instant::now();
         }
         self.shared.has_held_flush.store(self.applier.has_waiting_flush(), Ordering::Relaxed);
     }
 
-    /// Backpressure: waits while writes collect faster than they can be flushed. Memory stays bounded, the applier's
+    /// Write delay: while the flush is behind, waits in proportion to what was written since `bytes_before`.
+    fn delay_writes(&mut self, bytes_before: u64) -> Result<(), FatalError> {
+        if !self.is_flush_behind() || self.shared.queues.applier.is_closed() {
+            return Ok(());
+        }
+        let written_bytes = self.applier.active_bytes().saturating_sub(bytes_before);
+        let room_bytes = backlog_bytes_max(&self.shared.limits).saturating_sub(bytes_before);
+        let last_flush = Duration::from_millis(self.shared.metrics.table_flush_ms_last.get());
+        let flush_time = last_flush.max(self.flush_start.elapsed()).max(FLUSH_TIME_MIN);
+        let delay = write_delay(written_bytes, room_bytes, flush_time);
+        self.finish_flushes_within(delay.min(FLUSH_POLL))
+    }
+
+    /// Write stall: waits while writes collect faster than they can be flushed. Memory stays bounded, the applier's
     /// queue grows, and new requests are refused.
-    fn wait_for_flush(&mut self) -> Result<(), FatalError> {
-        while self.has_flush_backlog() && !self.shared.queues.applier.closes_within(Duration::ZERO)
+    fn stall_writes(&mut self) -> Result<(), FatalError> {
+        while self.must_stall_writes() && !self.shared.queues.applier.closes_within(Duration::ZERO)
         {
-            let mut flushed = Vec::new();
-            self.shared.queues.flushed.take_within(&mut flushed, Duration::from_secs(1));
-            self.finish_flushes(flushed)?;
+            self.finish_flushes_within(FLUSH_POLL)?;
         }
         Ok(())
     }
 
+    /// Waits for the end of a flush, at most for `wait`.
+    fn finish_flushes_within(&mut self, wait: Duration) -> Result<(), FatalError> {
+        let mut flushed = Vec::new();
+        self.shared.queues.flushed.take_within(&mut flushed, wait);
+        self.finish_flushes(flushed)
+    }
+
+    /// True while half of the writes that may collect wait for a flush.
+    fn is_flush_behind(&self) -> bool {
+        self.applier.is_flushing()
+            && self.applier.active_bytes() > backlog_bytes_max(&self.shared.limits) / 2
+    }
+
     /// True while more writes wait for a flush than may collect.
-    fn has_flush_backlog(&self) -> bool {
+    fn must_stall_writes(&self) -> bool {
         self.applier.is_flushing()
             && self.applier.active_bytes() > backlog_bytes_max(&self.shared.limits)
     }
@@ -385,6 +421,7 @@ impl<N: Node, S: StateMachine> ApplierThread<N, S> {
     fn deliver_outputs(&mut self) {
         let used = self.database.bytes_after(self.applier.growth_bytes());
         self.shared.metrics.tables_used_bytes.set(used.unwrap_or(u64::MAX));
+        self.shared.metrics.is_flush_behind.set(u64::from(self.is_flush_behind()));
         for output in self.outputs.drain(..) {
             match output {
                 ApplierOutput::Response { ticket, response } => {
@@ -459,7 +496,8 @@ fn backlog_bytes_max(limits: &Limits) -> u64 {
     (BACKLOG_FLUSHES * limits.flush_bytes).max(2 * limits.flush_bytes_max)
 }
 
-fn bytes_of(entries: &[Entry]) -> u64 {
+/// The size of entries that wait to be applied.
+pub(crate) fn bytes_of(entries: &[Entry]) -> u64 {
     entries.iter().map(Entry::size).sum()
 }
 

@@ -11,20 +11,21 @@ use std::{
 
 use bytes::Bytes;
 use kernel::{
-    Effect, Effects, Entry, FatalError, Generation, Input, Instant, LogDiskStatus, Node, NodeId,
+    Effect, Effects, FatalError, Generation, Input, Instant, LogDiskStatus, Node, NodeId,
     PersistNumber, Role, Term, Wire,
 };
 use mio::{Events, Poll};
 use replica::{DurabilityGate, Envelope};
 
 use crate::{
-    applier_thread::ApplierWork,
+    applier_thread::{ApplierWork, bytes_of},
     blocking_tasks::BlockingTasks,
+    busy_poll::BusyPoll,
     clock::wall_ms,
+    event_handler::ScheduledHandler,
     inbox::{Arrivals, Event},
     last_inputs::FlightRecorder,
     log_thread::{LogWork, records_bytes},
-    loop_guest::GuestTurns,
     mailbox::lock,
     metrics::RoleInfo,
     shared::Shared,
@@ -58,8 +59,8 @@ pub(crate) struct ConsensusThread<N: Node> {
     pub(crate) added_latency: Duration,
     /// Messages that are still being delayed, in order of arrival.
     pub(crate) delayed: VecDeque<(Instant, Received)>,
-    /// The clients that this thread serves itself.
-    pub(crate) guest: Option<GuestTurns>,
+    /// Serves clients on this thread.
+    pub(crate) event_handler: Option<ScheduledHandler>,
     pub(crate) state: LoopState<N>,
 }
 
@@ -113,23 +114,24 @@ impl<N: Hosted> ConsensusThread<N> {
     pub(crate) fn run(&mut self) -> End {
         let mut events = Events::with_capacity(EVENTS_MAX);
         let mut arrivals = Arrivals::default();
-        let mut has_more = false;
+        let (mut busy_poll, mut has_more) = (BusyPoll::default(), false);
         loop {
-            let loop_start = self.shared.clock.now();
+            let (loop_start, earlier_deadline) = (self.shared.clock.now(), self.node.deadline());
             let is_paused = self.is_paused();
             let wait = if has_more || !self.shared.inbox.try_sleep() {
                 Some(Duration::ZERO)
             } else {
                 self.wait_time(loop_start, is_paused)
             };
-            if let Err(error) = self.poll.poll(&mut events, wait)
+            if let Err(error) =
+                busy_poll.wait((&mut self.poll, &mut events), wait, self.shared.clock)
                 && error.kind() != io::ErrorKind::Interrupted
             {
                 return End::Failed(FatalError::Storage(format!("waiting for sockets: {error}")));
             }
             let now = self.shared.clock.now();
             // Its requests are among the arrivals.
-            self.serve_guest(now, &events);
+            self.run_event_handler(now, &events);
             self.shared.inbox.take(&mut arrivals);
             for event in events.iter().filter(|event| event.token() != WAKER) {
                 self.transport.ready(event, now);
@@ -141,31 +143,37 @@ impl<N: Hosted> ConsensusThread<N> {
             self.handle_requests(now, &mut arrivals);
             self.copy_recording(&mut arrivals);
             self.report_unreachable(now);
-            // The node has received everything that had arrived by `loop_start`, so its timeout is genuine.
-            let is_due = self.node.deadline().is_some_and(|deadline| deadline <= loop_start);
+            // A timer that ran out during the poll may be one for the silence of other nodes, whose messages may have
+            // arrived since. It waits for another poll. Work that the node has just scheduled need not.
+            let has_run_out = earlier_deadline.is_some_and(|at| loop_start < at && at <= now);
+            let due_by = if has_run_out { loop_start } else { now };
+            let is_due = self.node.deadline().is_some_and(|deadline| deadline <= due_by);
             if is_due && !has_more && !is_paused {
                 self.handle_input(now, Input::Timeout);
             }
             if let Some(end) = self.finish_iteration(now) {
                 return end;
             }
-            if self.guest.is_some() && self.shared.inbox.awake() {
-                self.call_guest(|guest| guest.serve_ended(now));
+            if self.event_handler.is_some() && self.shared.inbox.awake() {
+                self.call_event_handler(|handler| handler.serve_ended(now));
             }
         }
     }
 
-    fn serve_guest(&mut self, now: Instant, events: &Events) {
-        if self.guest.is_some() {
+    fn run_event_handler(&mut self, now: Instant, events: &Events) {
+        if self.event_handler.is_some() {
             let is_notified = self.shared.inbox.awake();
-            self.call_guest(|guest| guest.serve(now, events, is_notified));
+            self.call_event_handler(|handler| handler.serve(now, events, is_notified));
         }
     }
 
-    /// Calls the guest, and forgets it once it has no more clients.
-    fn call_guest(&mut self, call: impl FnOnce(&mut GuestTurns) -> Result<bool, FatalError>) {
-        match self.guest.as_mut().map(call) {
-            Some(Ok(false)) => self.guest = None,
+    /// Calls the event handler, and drops it once it has no more clients.
+    fn call_event_handler(
+        &mut self,
+        call: impl FnOnce(&mut ScheduledHandler) -> Result<bool, FatalError>,
+    ) {
+        match self.event_handler.as_mut().map(call) {
+            Some(Ok(false)) => self.event_handler = None,
             Some(Err(error)) => self.state.end = Some(End::Failed(error)),
             Some(Ok(true)) | None => {}
         }
@@ -193,7 +201,7 @@ impl<N: Hosted> ConsensusThread<N> {
             self.state.publish_at,
             delayed_stop,
             self.delayed.front().map(|(at, _)| *at),
-            self.guest.as_ref().and_then(GuestTurns::deadline),
+            self.event_handler.as_ref().and_then(ScheduledHandler::deadline),
         ];
         deadlines.into_iter().flatten().min().map(|deadline| deadline.since(now))
     }
@@ -230,8 +238,8 @@ impl<N: Hosted> ConsensusThread<N> {
             Event::SendSnapshot { to, message } => {
                 self.transport.send(to, &Envelope::<N::Message>::Snapshot(message));
             }
-            Event::ServeGuest(guest) => match GuestTurns::begin(guest, &self.poll) {
-                Ok(guest) => self.guest = Some(guest),
+            Event::AddEventHandler(handler) => match ScheduledHandler::begin(handler, &self.poll) {
+                Ok(handler) => self.event_handler = Some(handler),
                 Err(error) => {
                     let text = format!("serving clients: {error}");
                     self.state.end = Some(End::Failed(FatalError::Storage(text)));
@@ -354,7 +362,7 @@ impl<N: Hosted> ConsensusThread<N> {
                 }
             }
             Effect::Apply { entries } => {
-                self.shared.metrics.apply_queue_bytes.add(entries.iter().map(Entry::size).sum());
+                self.shared.metrics.apply_queue_bytes.add(bytes_of(&entries));
                 state.applier_work.push(ApplierWork::Apply(entries));
             }
             Effect::AllowFlush { through } => {

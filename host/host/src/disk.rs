@@ -18,11 +18,13 @@ use rustix::fs::FallocateFlags;
 
 use crate::{
     folder::{Layout, flush_folder},
+    paced_sync::PacedSync,
     private_files::create_private_file,
 };
 
-/// New segments are written and flushed in chunks of this size, so that flushes of the log never wait long.
-const CHUNK_BYTES: usize = 1 << 20;
+/// The zeros are written in pieces of this size. Linux caches a file in folios as large as the writes that created
+/// them, and each later write and flush visits every block of its folio.
+const PIECE_BYTES: usize = 16 << 10;
 
 /// The segments of a log. Each file is opened on first use.
 #[derive(Debug)]
@@ -109,14 +111,14 @@ fn fill_with_zeros(path: &Path, bytes_len: u64, reserved_bytes: u64) -> io::Resu
     let file = create_private_file(path)?;
     allocate(&file, bytes_len + reserved_bytes)?;
     file.set_len(bytes_len)?;
-    let zeros = vec![0; CHUNK_BYTES];
-    let mut offset = 0;
-    while offset < bytes_len {
-        let chunk = (bytes_len - offset).min(CHUNK_BYTES as u64);
-        let length = usize::try_from(chunk).expect("a piece is at most 1 MiB");
+    let (zeros, mut sync) = ([0; PIECE_BYTES], PacedSync::default());
+    for offset in (0..bytes_len).step_by(PIECE_BYTES) {
+        let length = usize::try_from(bytes_len - offset).unwrap_or(usize::MAX).min(PIECE_BYTES);
         file.write_all_at(&zeros[..length], offset)?;
-        file.sync_data()?;
-        offset += chunk;
+        sync.add(length);
+        if sync.is_due() {
+            sync.flush(|| file.sync_data())?;
+        }
     }
     file.sync_all()
 }

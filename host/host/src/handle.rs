@@ -12,8 +12,8 @@ use tokio::{
 
 use crate::{
     applier_thread::ApplierWork,
+    event_handler::{EventHandler, HandlerWaker},
     inbox::Event,
-    loop_guest::{GuestWaker, LoopGuest},
     metrics::HostMetrics,
     request_error::RequestError,
     shared::Shared,
@@ -150,15 +150,15 @@ impl<N: Hosted> Handle<N> {
         receiver.await.unwrap_or(Err(RequestError::Stopped))
     }
 
-    /// Lets the consensus thread serve these clients, as long as the node runs. A node has at most one guest.
-    pub fn serve_guest(&self, guest: Box<dyn LoopGuest>) {
-        self.shared.inbox.push(Event::ServeGuest(guest));
+    /// Lets the consensus thread call this handler, as long as the node runs. A node has at most one.
+    pub fn add_event_handler(&self, handler: Box<dyn EventHandler>) {
+        self.shared.inbox.push(Event::AddEventHandler(handler));
     }
 
-    /// Wakes the guest when one of its requests can continue.
+    /// Calls the event handler when one of its requests can continue.
     #[must_use]
-    pub fn guest_waker(&self) -> Waker {
-        Waker::from(Arc::new(GuestWaker(Arc::clone(&self.shared))))
+    pub fn event_handler_waker(&self) -> Waker {
+        Waker::from(Arc::new(HandlerWaker(Arc::clone(&self.shared))))
     }
 
     /// The last entry that this node has applied. Callers can wait for changes.

@@ -123,7 +123,7 @@ impl HostParts {
             blocking_tasks,
             added_latency: config.added_latency,
             delayed: VecDeque::new(),
-            guest: None,
+            event_handler: None,
             state: LoopState::default(),
         };
         let mut threads = HostThreads::new(Arc::clone(&shared), folder);
@@ -172,6 +172,7 @@ where
         applier,
         database: tables,
         should_rewrite: false,
+        flush_start: std::time::Instant::now(),
         outputs: Vec::new(),
         last_report: LastReport::default(),
         fatal_index: None,

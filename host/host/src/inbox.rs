@@ -9,7 +9,7 @@ use kernel::{
 use replica::SnapshotMessage;
 use tokio::sync::oneshot;
 
-use crate::{last_inputs::RecordingCopy, loop_guest::LoopGuest, mailbox::lock};
+use crate::{event_handler::EventHandler, last_inputs::RecordingCopy, mailbox::lock};
 
 /// An event that another thread reports to the consensus thread.
 #[derive(Debug)]
@@ -32,8 +32,8 @@ pub(crate) enum Event {
     SnapshotInstalled { index: Index },
     /// Send a message of a snapshot to a node.
     SendSnapshot { to: NodeId, message: SnapshotMessage },
-    /// Serve these clients on the consensus thread.
-    ServeGuest(Box<dyn LoopGuest>),
+    /// Let this handler serve clients on the consensus thread.
+    AddEventHandler(Box<dyn EventHandler>),
     /// A DNS lookup has finished.
     Resolved { node: NodeId, addresses: Vec<SocketAddr> },
     /// The node must stop because of an error.
@@ -49,6 +49,8 @@ pub(crate) struct Arrivals<N: Node> {
     pub(crate) requests: Vec<(Ticket, N::Request)>,
     /// Those who wait for a copy of the recording.
     pub(crate) recording_requests: Vec<oneshot::Sender<RecordingCopy<N>>>,
+    /// The last progress of the applier that can wait until the thread wakes up for another reason.
+    quiet_progress: Option<Event>,
 }
 
 impl<N: Node> Default for Arrivals<N> {
@@ -59,11 +61,30 @@ impl<N: Node> Default for Arrivals<N> {
 
 impl<N: Node> Arrivals<N> {
     const fn new() -> Self {
-        Self { events: Vec::new(), requests: Vec::new(), recording_requests: Vec::new() }
+        Self {
+            events: Vec::new(),
+            requests: Vec::new(),
+            recording_requests: Vec::new(),
+            quiet_progress: None,
+        }
     }
 
+    /// True if the consensus thread has nothing to do.
     pub(crate) const fn is_empty(&self) -> bool {
         self.events.is_empty() && self.requests.is_empty() && self.recording_requests.is_empty()
+    }
+
+    /// Appends an event. Progress reports replace a directly preceding one of the same kind, and what was reported
+    /// quietly.
+    fn add(&mut self, event: Event) {
+        if matches!(event, Event::Applied { .. }) {
+            self.quiet_progress = None;
+        }
+        match (self.events.last_mut(), &event) {
+            (Some(previous @ Event::Durable(_)), Event::Durable(_))
+            | (Some(previous @ Event::Applied { .. }), Event::Applied { .. }) => *previous = event,
+            _ => self.events.push(event),
+        }
     }
 }
 
@@ -77,10 +98,8 @@ pub(crate) struct Inbox<N: Node> {
 #[derive(Debug)]
 struct State<N: Node> {
     arrivals: Arrivals<N>,
-    /// The last progress of the applier that can wait until the thread wakes up for another reason.
-    quiet_progress: Option<Event>,
-    /// True if a guest's request has ended.
-    is_guest_notified: bool,
+    /// True if a request of the event handler has ended.
+    is_handler_notified: bool,
     /// The most severe error reported so far, even after the consensus thread has ended.
     error: Option<FatalError>,
     is_sleeping: bool,
@@ -91,8 +110,7 @@ impl<N: Node> Inbox<N> {
     pub(crate) const fn new(waker: mio::Waker) -> Self {
         let state = State {
             arrivals: Arrivals::new(),
-            quiet_progress: None,
-            is_guest_notified: false,
+            is_handler_notified: false,
             error: None,
             is_sleeping: false,
             is_closed: false,
@@ -106,23 +124,19 @@ impl<N: Node> Inbox<N> {
             let mut state = lock(&self.state);
             state.error = most_severe(state.error.take(), Some(error.clone()));
         }
-        if matches!(event, Event::Applied { .. }) {
-            // It contains the progress that was reported quietly.
-            lock(&self.state).quiet_progress = None;
-        }
-        self.update(true, |arrivals| add(&mut arrivals.events, event));
+        self.update(true, |arrivals| arrivals.add(event));
     }
 
     /// Reports progress of the applier without waking the thread. It sees this at its next wake-up, at the latest with
     /// the next heartbeat.
     pub(crate) fn push_quietly(&self, progress: Event) {
-        lock(&self.state).quiet_progress = Some(progress);
+        self.update(false, |arrivals| arrivals.quiet_progress = Some(progress));
     }
 
-    /// Wakes the consensus thread if it sleeps, because a guest's request has ended.
-    pub(crate) fn notify_guest(&self) {
+    /// Wakes the consensus thread if it sleeps, because a request of its event handler has ended.
+    pub(crate) fn notify_handler(&self) {
         let mut state = lock(&self.state);
-        state.is_guest_notified = true;
+        state.is_handler_notified = true;
         let wake = std::mem::take(&mut state.is_sleeping);
         drop(state);
         if wake {
@@ -130,12 +144,12 @@ impl<N: Node> Inbox<N> {
         }
     }
 
-    /// Records that the consensus thread is awake, so that nothing it does itself wakes it. True if a guest's request
-    /// has ended since the last call.
+    /// Records that the consensus thread is awake, so that nothing it does itself wakes it. True if a request of its
+    /// event handler has ended since the last call.
     pub(crate) fn awake(&self) -> bool {
         let mut state = lock(&self.state);
         state.is_sleeping = false;
-        std::mem::take(&mut state.is_guest_notified)
+        std::mem::take(&mut state.is_handler_notified)
     }
 
     fn wake_thread(&self) {
@@ -179,14 +193,14 @@ impl<N: Node> Inbox<N> {
         let mut state = lock(&self.state);
         state.is_sleeping = false;
         std::mem::swap(&mut state.arrivals, into);
-        into.events.extend(state.quiet_progress.take());
+        into.events.extend(into.quiet_progress.take());
     }
 
     /// Records that the consensus thread is about to sleep. Returns false if something has arrived, so that it must
     /// not.
     pub(crate) fn try_sleep(&self) -> bool {
         let mut state = lock(&self.state);
-        state.is_sleeping = state.arrivals.is_empty() && !state.is_guest_notified;
+        state.is_sleeping = state.arrivals.is_empty() && !state.is_handler_notified;
         state.is_sleeping
     }
 
@@ -212,14 +226,5 @@ pub(crate) fn most_severe(
         (Some(FatalError::Corrupt(_)), _) | (Some(_), None) => first,
         (Some(_), Some(FatalError::Corrupt(_))) | (None, _) => second,
         (Some(_), Some(_)) => first,
-    }
-}
-
-/// Appends an event. Progress reports replace a directly preceding one of the same kind.
-fn add(events: &mut Vec<Event>, event: Event) {
-    match (events.last_mut(), &event) {
-        (Some(previous @ Event::Durable(_)), Event::Durable(_))
-        | (Some(previous @ Event::Applied { .. }), Event::Applied { .. }) => *previous = event,
-        _ => events.push(event),
     }
 }

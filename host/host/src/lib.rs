@@ -12,7 +12,7 @@
 //!                                         verify thread (checks the database in the background)
 //! ```
 //! Threads pass whole queues to each other, with one wake-up per batch. The consensus thread never writes to a disk. It
-//! applies short entries itself (`short_work.rs`), and serves clients that need nothing else (`loop_guest.rs`).
+//! applies short entries itself (`short_work.rs`), and serves clients that need nothing else (`event_handler.rs`).
 //! This crate contains no consensus rules: the node's effects say which writes must be durable before a message may be
 //! sent, and the [`DurabilityGate`](replica::DurabilityGate) enforces it.
 //!
@@ -22,6 +22,7 @@
 
 mod applier_thread;
 mod blocking_tasks;
+mod busy_poll;
 mod clock;
 mod config;
 mod consensus_thread;
@@ -29,6 +30,7 @@ mod database;
 mod datagram;
 mod disk;
 mod entropy;
+mod event_handler;
 mod fatal_entry;
 mod folder;
 mod generations;
@@ -40,10 +42,10 @@ mod joining;
 mod last_inputs;
 mod latencies;
 mod log_thread;
-mod loop_guest;
 mod mailbox;
 mod metrics;
 mod orphaned_files;
+mod paced_sync;
 mod private_files;
 mod recover;
 mod request_error;
@@ -61,12 +63,14 @@ mod tickets;
 mod timing;
 mod traces;
 mod transport;
+mod write_delay;
 
 pub use ::base::catches_panics;
 pub use clock::wall_ms;
 pub use config::{HostConfig, Limits, NoticeSink, StartMode};
 pub use datagram::{DatagramHost, DatagramResponse, DatagramSocket};
 pub use entropy::{random_client_id, random_cluster_id, random_secret, random_u64};
+pub use event_handler::{EventHandler, HandlerSockets, NextServe, ReadySocket, ready_socket};
 pub use fatal_entry::{FatalEntry, fatal_entry, refuse_fatal_entry};
 pub use folder::read_identity;
 pub use handle::Handle;
@@ -74,7 +78,6 @@ pub use identity::FolderIdentity;
 pub use joining::{may_ask_to_join, record_joined};
 pub use last_inputs::{FlightRecorder, LastInputs, LastInputsError, RecordedNode};
 pub use latencies::LatencyCounts;
-pub use loop_guest::{GuestSockets, LoopGuest, NextServe, ReadySocket, ready_socket};
 pub use metrics::{HostMetrics, Quantiles};
 pub use orphaned_files::{OrphanedFiles, find_orphaned_files};
 pub use private_files::{

@@ -16,6 +16,7 @@ use replica::LogWriter;
 
 use crate::{
     GROUP,
+    applier_thread::bytes_of,
     disk::{Disk, free_bytes, is_full},
     inbox::Event,
     segment_thread::SegmentOutcome,
@@ -310,7 +311,7 @@ impl<N: Node> LogThread<N> {
 pub(crate) fn records_bytes(records: &[Record]) -> u64 {
     const OTHER_BYTES: u64 = 64;
     let size_of = |record: &Record| match record {
-        Record::Entries(entries) => entries.iter().map(Entry::size).sum(),
+        Record::Entries(entries) => bytes_of(entries),
         _ => OTHER_BYTES,
     };
     records.iter().map(size_of).sum()

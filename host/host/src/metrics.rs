@@ -137,6 +137,8 @@ pub struct HostMetrics {
     pub disk_full: bool,
     /// True while there is no disk space to flush the tables.
     pub tables_lack_space: bool,
+    /// True while writes are delayed because the flush of the tables is behind.
+    pub is_flush_behind: bool,
     /// Snapshots delivered to other nodes.
     pub snapshots_sent: u64,
     /// Snapshots received completely.
@@ -192,6 +194,7 @@ pub(crate) struct Metrics {
     pub(crate) leaderships: Counter,
     pub(crate) disk_full: Counter,
     pub(crate) tables_lack_space: Counter,
+    pub(crate) is_flush_behind: Counter,
     pub(crate) snapshots_sent: Counter,
     pub(crate) snapshots_received: Counter,
 }
@@ -278,6 +281,7 @@ impl Metrics {
             leader: role_info.leader,
             disk_full: self.disk_full.get() != 0,
             tables_lack_space: self.tables_lack_space.get() != 0,
+            is_flush_behind: self.is_flush_behind.get() != 0,
             snapshots_sent: self.snapshots_sent.get(),
             snapshots_received: self.snapshots_received.get(),
         }

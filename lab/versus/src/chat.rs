@@ -151,7 +151,7 @@ pub(crate) fn rows(args: &[String]) -> Result<Vec<Row>, String> {
         ours: speed("one", step),
         theirs: speed("ngircd", step),
     };
-    Ok([(0, "messages, full load"), (1, "half of ours")].into_iter().map(row).collect())
+    Ok([(0, "messages, full load"), (1, "messages, half load")].into_iter().map(row).collect())
 }
 
 fn measure(plan: &Plan, name: &str) -> Result<Value, String> {

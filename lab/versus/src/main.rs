@@ -8,11 +8,13 @@
 //! ```
 //! `cargo xtask versus etcd` builds what is needed and runs this program. The same works with `queue` for work queues
 //! (`queue/`), `redis` for the replicated store (`store/`) and `chat` for the chat (`chat.rs`). Without a name, it
-//! prints one table of all of them (`summary.rs`). The null server uses
-//! the same gRPC library, flushes each batch of puts, and does nothing else. No server with this library can be faster.
+//! prints one table of all of them (`summary.rs`), and `growth` measures ours at two sizes (`growth/`). The null server
+//! uses the same gRPC library, flushes each batch of puts, and does nothing else.
 
 mod chat;
 mod contestant;
+mod growth;
+mod line_connection;
 mod load;
 mod null_server;
 mod outcome;
@@ -29,6 +31,10 @@ use std::process::ExitCode;
 
 use plan::{Command, Plan};
 
+/// The clients share the processors with the servers, so they should use as little of them as they can.
+#[global_allocator]
+static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
+
 fn main() -> ExitCode {
     let args: Vec<String> = std::env::args().skip(1).collect();
     match args.split_first() {
@@ -36,6 +42,7 @@ fn main() -> ExitCode {
         Some((subcommand, rest)) if subcommand == "queue" => return exit_code(queue::run(rest)),
         Some((subcommand, rest)) if subcommand == "store" => return exit_code(store::run(rest)),
         Some((subcommand, rest)) if subcommand == "chat" => return exit_code(chat::run(rest)),
+        Some((subcommand, rest)) if subcommand == "growth" => return exit_code(growth::run(rest)),
         _ => {}
     }
     let result = match plan::read(&args) {

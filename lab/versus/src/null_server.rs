@@ -1,6 +1,6 @@
 //! The null server. It writes puts to a file, flushes all that have arrived together, and then responds. It responds to
-//! ranges at once. It has no Raft and no index and stores nothing in memory, so no server with this gRPC library can be
-//! faster.
+//! ranges and renewals at once. It has no Raft and no index and stores nothing in memory, so no server with this gRPC
+//! library can be faster.
 
 use std::{
     fs::File,
@@ -17,10 +17,13 @@ use std::{
 
 use etcd::{
     etcdserverpb::{
-        CompactionRequest, CompactionResponse, DeleteRangeRequest, DeleteRangeResponse, PutRequest,
-        PutResponse, RangeRequest, RangeResponse, ResponseHeader, TxnRequest, TxnResponse,
-        WatchRequest, WatchResponse,
+        CompactionRequest, CompactionResponse, DeleteRangeRequest, DeleteRangeResponse,
+        LeaseGrantRequest, LeaseGrantResponse, LeaseKeepAliveRequest, LeaseKeepAliveResponse,
+        LeaseLeasesRequest, LeaseLeasesResponse, LeaseRevokeRequest, LeaseRevokeResponse,
+        LeaseTimeToLiveRequest, LeaseTimeToLiveResponse, PutRequest, PutResponse, RangeRequest,
+        RangeResponse, ResponseHeader, TxnRequest, TxnResponse, WatchRequest, WatchResponse,
         kv_server::{Kv, KvServer},
+        lease_server::{Lease, LeaseServer},
         watch_request::RequestUnion,
         watch_server::{Watch, WatchServer},
     },
@@ -32,6 +35,8 @@ use tonic::{Request, Response, Status, Streaming, transport::Server};
 
 /// How many events a slow watcher may be behind.
 const EVENTS_MAX: usize = 65_536;
+
+const NO_LEASES: &str = "the null server stores no leases";
 
 /// Serves until the process ends.
 ///
@@ -47,6 +52,7 @@ pub(crate) fn serve(port: u16, file: &Path) -> Result<(), String> {
     let runtime = tokio::runtime::Runtime::new().map_err(|error| error.to_string())?;
     let served = Server::builder()
         .add_service(KvServer::new(service.clone()))
+        .add_service(LeaseServer::new(service.clone()))
         .add_service(WatchServer::new(service))
         .serve(([127, 0, 0, 1], port).into());
     runtime.block_on(served).map_err(|error| format!("port {port}: {error}"))
@@ -173,5 +179,55 @@ impl Watch for NullServer {
             })
         });
         Ok(Response::new(Box::pin(created.merge(events))))
+    }
+}
+
+#[tonic::async_trait]
+impl Lease for NullServer {
+    type LeaseKeepAliveStream =
+        Pin<Box<dyn Stream<Item = Result<LeaseKeepAliveResponse, Status>> + Send>>;
+
+    async fn lease_grant(
+        &self,
+        request: Request<LeaseGrantRequest>,
+    ) -> Result<Response<LeaseGrantResponse>, Status> {
+        let ttl = request.get_ref().ttl;
+        Ok(Response::new(LeaseGrantResponse {
+            header: header(1),
+            id: 1,
+            ttl,
+            ..Default::default()
+        }))
+    }
+
+    async fn lease_keep_alive(
+        &self,
+        request: Request<Streaming<LeaseKeepAliveRequest>>,
+    ) -> Result<Response<Self::LeaseKeepAliveStream>, Status> {
+        let renewed = request.into_inner().map(|request| {
+            Ok(LeaseKeepAliveResponse { header: header(1), id: request?.id, ttl: 1 })
+        });
+        Ok(Response::new(Box::pin(renewed)))
+    }
+
+    async fn lease_revoke(
+        &self,
+        _: Request<LeaseRevokeRequest>,
+    ) -> Result<Response<LeaseRevokeResponse>, Status> {
+        Err(Status::unimplemented(NO_LEASES))
+    }
+
+    async fn lease_time_to_live(
+        &self,
+        _: Request<LeaseTimeToLiveRequest>,
+    ) -> Result<Response<LeaseTimeToLiveResponse>, Status> {
+        Err(Status::unimplemented(NO_LEASES))
+    }
+
+    async fn lease_leases(
+        &self,
+        _: Request<LeaseLeasesRequest>,
+    ) -> Result<Response<LeaseLeasesResponse>, Status> {
+        Err(Status::unimplemented(NO_LEASES))
     }
 }

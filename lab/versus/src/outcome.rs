@@ -43,7 +43,7 @@ impl LoadResult {
     }
 
     fn per_request_us(&self, time: Duration) -> f64 {
-        time.as_secs_f64() * 1e6 / self.measured.requests.max(1) as f64
+        time.as_secs_f64() * 1e6 / self.measured.all_requests.max(1) as f64
     }
 
     fn add(&mut self, other: &Self) {

@@ -4,7 +4,6 @@ use std::{path::PathBuf, time::Duration};
 
 use crate::{
     contestant::ContestantKind,
-    load::LoadKind,
     outcome::LoadResult,
     rounds,
     summary::{Row, Speed},
@@ -126,8 +125,7 @@ pub(crate) fn rows(args: &[String]) -> Result<Vec<Row>, String> {
         cpu_us: result.cpu_us_per_request(),
     };
     let row = |(ours, theirs): (&LoadResult, &LoadResult)| {
-        let what = if ours.load.kind == LoadKind::Puts { "put" } else { "get" };
-        let load = format!("{what}, {} clients", ours.load.clients);
+        let load = format!("{}, {} clients", ours.load.kind.name(), ours.load.clients);
         Row { system: "kv", peer: "etcd", load, ours: speed(ours), theirs: speed(theirs) }
     };
     Ok(ours.loads.iter().zip(&theirs.loads).map(row).collect())

@@ -4,7 +4,6 @@ use std::fmt::Write;
 
 use crate::{
     contestant::ContestantKind,
-    load::LoadKind,
     outcome::{ContestantResult, Outcome},
 };
 
@@ -38,10 +37,7 @@ fn draw_group(svg: &mut String, outcome: &Outcome, load_index: usize, mut y: f64
     let rate = |result: &ContestantResult| result.loads[load_index].rate();
     let longest = outcome.results.iter().map(rate).fold(1.0, f64::max);
     let load = outcome.results[0].loads[load_index].load;
-    let load_name = match load.kind {
-        LoadKind::Puts => "puts",
-        LoadKind::Reads => "reads",
-    };
+    let load_name = load.kind.name();
     write(
         svg,
         format_args!("<text x=\"16\" y=\"{}\">{load_name}, {}</text>\n", y + 14.0, load.clients),

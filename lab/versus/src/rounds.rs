@@ -18,11 +18,12 @@ const ELECTION_TIMEOUT: Duration = Duration::from_secs(30);
 const SETTLE_TIME: Duration = Duration::from_secs(3);
 
 /// The loads, in the order in which they are measured.
-pub(crate) const LOADS: [Load; 4] = [
+pub(crate) const LOADS: [Load; 5] = [
     Load { kind: LoadKind::Puts, clients: 1 },
     Load { kind: LoadKind::Puts, clients: 64 },
     Load { kind: LoadKind::Puts, clients: 256 },
     Load { kind: LoadKind::Reads, clients: 64 },
+    Load { kind: LoadKind::Renewals, clients: 64 },
 ];
 
 /// Measures everything in the plan.
@@ -30,7 +31,7 @@ pub(crate) const LOADS: [Load; 4] = [
 /// # Errors
 /// If a contestant cannot be measured.
 pub(crate) fn run(plan: &Plan) -> Result<Outcome, String> {
-    let runtime = Runtime::new().map_err(|error| format!("no runtime: {error}"))?;
+    let runtime = load::runtime()?;
     let mut outcome = Outcome::new(&plan.contestants);
     for round in 1..=plan.rounds {
         for (kind, result) in plan.contestants.iter().zip(&mut outcome.results) {
@@ -85,7 +86,7 @@ fn measure_contestant(
 }
 
 /// The terms, as soon as all members know the leader.
-fn terms_after_start(
+pub(crate) fn terms_after_start(
     runtime: &Runtime,
     contestant: &Contestant,
 ) -> Result<Vec<(u64, u64)>, String> {

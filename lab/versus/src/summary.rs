@@ -87,6 +87,8 @@ fn measure(plan: &Plan, system: &str) -> Result<Vec<Row>, String> {
             store::rows(&with(&[
                 "--contestants",
                 "redis,one",
+                "--clients",
+                "1,64,256",
                 "--pipelines",
                 "1",
                 "--tests",
@@ -98,7 +100,8 @@ fn measure(plan: &Plan, system: &str) -> Result<Vec<Row>, String> {
             queue::rows(&with(&[&options[..], &["--seconds", seconds]].concat()))
         }
         _ => {
-            let people = ["--people", "1000", "--room", "200", "--speakers", "20"];
+            // So many speak that their rate limits do not decide the result.
+            let people = ["--people", "1000", "--room", "200", "--speakers", "200"];
             chat::rows(&with(
                 &[&people[..], &["--contestants", "ngircd,one", "--seconds", seconds]].concat(),
             ))

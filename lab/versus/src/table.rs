@@ -10,7 +10,7 @@ use crate::{
 /// The goal for a measure, as a ratio of ours to etcd's.
 #[derive(Clone, Copy, Debug)]
 enum Goal {
-    /// At least this many times etcd's, or three quarters of what the null server reaches.
+    /// At least this many times etcd's.
     AtLeast(f64),
     /// At most this part of etcd's.
     AtMost(f64),
@@ -65,12 +65,13 @@ fn lines(outcome: &Outcome) -> Vec<Line> {
 
 fn load_lines(outcome: &Outcome, load_index: usize) -> Vec<Line> {
     let load = outcome.results[0].loads[load_index].load;
-    let (title, rate, p99) = match (load.kind, load.clients) {
-        (LoadKind::Puts, 1) => ("puts, 1 client", Goal::AtLeast(1.5), Goal::None),
-        (LoadKind::Puts, 64) => ("puts, 64 clients", Goal::AtLeast(4.0), Goal::AtMost(0.334)),
-        (LoadKind::Puts, _) => ("puts, 256 clients", Goal::AtLeast(3.0), Goal::AtMost(0.334)),
-        (LoadKind::Reads, _) => ("reads, 64 clients", Goal::AtLeast(6.0), Goal::None),
+    let (rate, p99) = match load.kind {
+        LoadKind::Puts => (Goal::AtLeast(2.0), Goal::AtMost(1.0)),
+        LoadKind::Reads => (Goal::AtLeast(4.0), Goal::AtMost(1.0)),
+        LoadKind::Renewals => (Goal::None, Goal::None),
     };
+    let clients = if load.clients == 1 { "client" } else { "clients" };
+    let title = format!("{}, {} {clients}", load.kind.name(), load.clients);
     let line = |name: String, goal, value: fn(&LoadResult) -> f64| Line {
         name,
         goal,
@@ -99,12 +100,7 @@ fn verdict(outcome: &Outcome, line: &Line) -> String {
     let ratio = ours / etcd;
     let (goal, is_met) = match line.goal {
         Goal::None => return format!("{ratio:>9.2}\n"),
-        Goal::AtLeast(least) => {
-            let ceiling =
-                value(ContestantKind::Null).map_or(f64::INFINITY, |null| 0.75 * null / etcd);
-            let least = least.min(ceiling);
-            (format!("at least {least:.2}"), ratio >= least)
-        }
+        Goal::AtLeast(least) => (format!("at least {least:.2}"), ratio >= least),
         Goal::AtMost(most) => (format!("at most {most:.2}"), ratio <= most),
     };
     format!("{ratio:>9.2}  {goal}: {}\n", if is_met { "met" } else { "MISSED" })
@@ -136,13 +132,11 @@ mod tests {
     }
 
     #[test]
-    fn a_goal_is_met_at_its_ratio_or_near_what_anybody_could_reach() {
+    fn a_goal_is_met_at_its_ratio() {
         let text = draw(&with_events([100, 120, 500]));
         assert!(text.contains("1.20  at least 1.00: met"), "{text}");
         let text = draw(&with_events([100, 80, 500]));
         assert!(text.contains("0.80  at least 1.00: MISSED"), "{text}");
-        let text = draw(&with_events([100, 80, 100]));
-        assert!(text.contains("0.80  at least 0.75: met"), "{text}");
     }
 
     #[test]

@@ -22,7 +22,15 @@ pub(super) struct Layers<'a> {
 
 impl Layers<'_> {
     pub(super) fn get(self, key: &[u8]) -> Result<Option<Bytes>, FatalError> {
-        match self.active.get(key).or_else(|| self.older_write(key)) {
+        match self.active.get(key) {
+            Some(write) => Ok(write.shared_value()),
+            None => self.get_below_active(key),
+        }
+    }
+
+    /// Like [`Layers::get`], but ignores the active writes.
+    pub(super) fn get_below_active(self, key: &[u8]) -> Result<Option<Bytes>, FatalError> {
+        match self.older_write(key) {
             Some(write) => Ok(write.shared_value()),
             None if self.pinned.contains_table(table_of(key)) => Ok(None),
             None => self.base.get(key),

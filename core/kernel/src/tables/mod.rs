@@ -16,6 +16,7 @@
 //! [`FatalError::TooMuchWork`], and the entry must be rolled back.
 
 mod key;
+mod last_read;
 mod memtable;
 mod merge;
 mod read_tables;
@@ -40,6 +41,7 @@ use crate::{
 };
 
 pub use key::{Key, KeyRef};
+use last_read::LastRead;
 pub use memtable::{Flush, MemTable};
 pub use read_tables::{ReadTables, each_row};
 pub use read_view::ReadView;
@@ -98,6 +100,7 @@ pub struct Tables {
     /// What the writes of the current entry have replaced.
     undo: UndoLog,
     work: Meter,
+    last_read: LastRead,
 }
 
 /// The state of the tables within an entry, to roll back to.
@@ -130,6 +133,7 @@ impl Tables {
             growth_bytes: 0,
             undo,
             work,
+            last_read: LastRead::default(),
         }
     }
 
@@ -160,7 +164,10 @@ impl Tables {
     /// # Errors
     /// A [`FatalError`] if the base cannot be read, or [`FatalError::TooMuchWork`]. This holds for all functions below.
     pub fn get(&self, table: TableId, key: &[u8]) -> Result<Option<Bytes>, FatalError> {
-        let value = with_full_key(table, key, |full_key| self.layers().get(full_key))?;
+        let value = with_full_key(table, key, |full_key| match self.active.get(full_key) {
+            Some(write) => Ok(write.shared_value()),
+            None => self.last_read.get(self.layers(), full_key),
+        })?;
         self.work.read(value.as_ref().map_or(0, Bytes::len))?;
         Ok(value)
     }
@@ -193,9 +200,10 @@ impl Tables {
             let before = self.active.set(full_key, Write::put(full_key, value));
             let old = match &before {
                 Some(before) => before.value().map(|value| pair_totals(full_key, value)),
-                None => self.layers().with_value_below_active(full_key, |value| {
-                    value.map(|value| pair_totals(full_key, value))
-                })?,
+                None => {
+                    let old = self.last_read.get(self.layers(), full_key)?;
+                    old.map(|value| pair_totals(full_key, &value))
+                }
             };
             self.undo.record(full_key, before, &self.active);
             self.replace_totals(Some(new), old);
@@ -411,6 +419,7 @@ impl Tables {
     pub fn start_flush(&mut self) -> Flush {
         assert!(self.frozen.is_none(), "only one flush is in progress at a time");
         self.undo.end();
+        self.last_read.clear();
         let changes = core::mem::take(&mut self.active);
         self.frozen = Some(changes.clone());
         Flush { changes, meta: TablesMeta::clone(&self.meta), growth_bytes: self.growth_bytes }

@@ -118,6 +118,11 @@ fn host_metrics(front: &Front, page: &mut MetricsPage) {
         "Index of the last entry in the durable tables.",
         host.durable_index,
     );
+    page.gauge(
+        "tables_flush_behind",
+        "1 while writes are delayed because the flush of the tables is behind.",
+        u64::from(host.is_flush_behind),
+    );
     page.counter("tables_flushes_total", "Flushes of the tables.", host.table_flushes);
     page.counter(
         "tables_verified_total",

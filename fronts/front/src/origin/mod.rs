@@ -21,7 +21,7 @@ use std::{collections::BTreeSet, convert::Infallible, fmt, str::FromStr};
 
 use bytes::Bytes;
 use http_body_util::Full;
-use hyper::{Method, Request, Response, body::Incoming, header::HeaderValue, http::request::Parts};
+use hyper::{Method, Request, Response, header::HeaderValue, http::request::Parts};
 
 use crate::{error::ApiError, front::Front, response::ApiResponse, route::find};
 
@@ -130,16 +130,22 @@ impl Origins {
     }
 }
 
+/// False if [`check_origin`] would allow a request and add nothing to its response, whatever the node's options are.
+#[must_use]
+pub fn needs_origin_check(head: &Parts) -> bool {
+    host::requested_host(head).is_some() || page::foreign_origin(head).is_some()
+}
+
 /// Checks a request, handles it if it is allowed, and adds CORS headers. Every HTTP request to a node passes through
-/// this function first.
+/// this function or [`needs_origin_check`] first.
 ///
 /// # Errors
 /// Never.
-pub async fn check_origin<B, F>(
+pub async fn check_origin<R, B, F>(
     front: &Front,
-    request: Request<Incoming>,
+    request: Request<R>,
     into_body: impl FnOnce(Full<Bytes>) -> B,
-    handle: impl FnOnce(Request<Incoming>) -> F,
+    handle: impl FnOnce(Request<R>) -> F,
 ) -> Result<Response<B>, Infallible>
 where
     F: Future<Output = Result<Response<B>, Infallible>>,

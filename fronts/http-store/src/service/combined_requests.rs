@@ -29,7 +29,7 @@ pub(super) async fn run_reads(node: NodeHandle, batcher: Arc<Batcher<(), ReadVie
 /// Writes all waiting batches in one entry. Each is applied separately and has its own response.
 pub(super) async fn run_writes(service: Arc<StoreService>) {
     let fits =
-        |waiting: &[(Batch, _)]| count_fitting(waiting.iter().map(|(batch, _)| bytes_of(batch)));
+        |waiting: &[(Batch, _)]| count_fitting(waiting.iter().map(|(batch, _)| batch.args_bytes()));
     let batcher = Arc::clone(&service.write_batcher);
     batcher.run(fits, |batches| service.submit_batches(&batches)).await;
 }
@@ -90,8 +90,4 @@ fn split_responses(responses: Bytes, count: usize) -> Vec<Result<Bytes, RequestE
     // The response comes from this program, so it is well-formed.
     let _ = reader.take_u32();
     (0..count).map(|_| reader.take_bytes().map_err(|_| RequestError::Unknown)).collect()
-}
-
-fn bytes_of(batch: &Batch) -> usize {
-    batch.commands.iter().flat_map(|command| &command.0).map(|arg| arg.len() + 4).sum::<usize>()
 }

@@ -1,7 +1,7 @@
-//! Combines the requests of an event loop's clients. At most one batch of reads and one of writes is in flight.
+//! Combines the requests of an event loop's clients. Reads and writes form separate batches.
 
 use std::{
-    collections::HashMap,
+    collections::{HashMap, VecDeque},
     future::ready,
     panic::{AssertUnwindSafe, catch_unwind},
     pin::Pin,
@@ -18,6 +18,12 @@ use store::{Batch, CommandArgs, Reply};
 use super::loop_client::LoopClient;
 use crate::{client::Client, limits::SMALL_BYTES_MAX, pipeline::read_now};
 
+/// A batch of fewer writes is not worth a flush of its own while another one is in flight.
+const LARGE_BATCH_MIN: usize = 16;
+
+/// One batch is flushed while the clients of the other one are served.
+const IN_FLIGHT_MAX: usize = 2;
+
 /// The outcome of a client's requests.
 pub(super) enum Outcome {
     /// The replies, and the requests.
@@ -28,35 +34,42 @@ pub(super) enum Outcome {
     Unknown,
 }
 
-/// A batch in flight, and the clients that wait for the next one.
-pub(super) struct InFlightBatch<T> {
+/// The batches in flight, and the clients that wait for the next one.
+pub(super) struct BatchQueue<T> {
     /// The clients of the next batch.
     pub(super) waiting: Vec<usize>,
-    in_flight: Option<(Vec<usize>, BoxedFuture<T>)>,
+    /// Oldest first.
+    in_flight: VecDeque<(Vec<usize>, BoxedFuture<T>)>,
 }
 
 type BoxedFuture<T> = Pin<Box<dyn Future<Output = T> + Send>>;
 
 /// Reads, which share a read view.
-pub(super) type Reads = InFlightBatch<Result<ReadView, RequestError>>;
+pub(super) type Reads = BatchQueue<Result<ReadView, RequestError>>;
 /// Writes, which share a log entry and have separate responses.
-pub(super) type Writes = InFlightBatch<(Vec<Result<Bytes, RequestError>>, Vec<Batch>)>;
+pub(super) type Writes = BatchQueue<(Vec<Result<Bytes, RequestError>>, Vec<Batch>)>;
 
-impl<T> Default for InFlightBatch<T> {
+impl<T> Default for BatchQueue<T> {
     fn default() -> Self {
-        Self { waiting: Vec::new(), in_flight: None }
+        Self { waiting: Vec::new(), in_flight: VecDeque::new() }
     }
 }
 
-impl<T: Send + 'static> InFlightBatch<T> {
+impl<T: Send + 'static> BatchQueue<T> {
     /// How many clients wait for a reply.
     pub(super) fn count(&self) -> usize {
-        self.waiting.len() + self.in_flight.as_ref().map_or(0, |(numbers, _)| numbers.len())
+        self.waiting.len() + self.in_flight.iter().map(|(numbers, _)| numbers.len()).sum::<usize>()
     }
 
     /// True if clients are waiting and no batch is in flight.
-    pub(super) const fn can_start(&self) -> bool {
-        self.in_flight.is_none() && !self.waiting.is_empty()
+    pub(super) fn can_start(&self) -> bool {
+        self.in_flight.is_empty() && !self.waiting.is_empty()
+    }
+
+    /// True if half of the loop's clients wait. Their batch can be flushed while the other half is served.
+    pub(super) fn has_half_of(&self, clients: usize) -> bool {
+        self.waiting.len() >= clients.div_ceil(IN_FLIGHT_MAX).max(LARGE_BATCH_MIN)
+            && self.in_flight.len() < IN_FLIGHT_MAX
     }
 
     fn start(
@@ -74,14 +87,14 @@ impl<T: Send + 'static> InFlightBatch<T> {
             future = Box::pin(ready(result));
             waker.wake_by_ref();
         }
-        self.in_flight = Some((numbers, future));
+        self.in_flight.push_back((numbers, future));
     }
 
-    /// Returns the clients of the batch and its result, if it has ended.
+    /// Returns the clients of the oldest batch and its result, if it has ended.
     pub(super) fn try_finish(&mut self, waker: &Waker) -> Option<(Vec<usize>, T)> {
-        let (_, future) = self.in_flight.as_mut()?;
+        let (_, future) = self.in_flight.front_mut()?;
         let result = poll_once(future, waker)?;
-        let (numbers, _) = self.in_flight.take()?;
+        let (numbers, _) = self.in_flight.pop_front()?;
         Some((numbers, result))
     }
 }
@@ -101,9 +114,6 @@ pub(super) fn start_writes(
     clients: &mut HashMap<usize, LoopClient>,
     waker: &Waker,
 ) {
-    if !writes.can_start() {
-        return;
-    }
     let count = count_fitting(
         writes.waiting.iter().map(|number| clients[number].connection.client.pipeline.bytes),
     );
@@ -128,16 +138,14 @@ pub(super) fn start_writes(
 }
 
 /// Returns the outcomes of the writes, if their batch has ended.
-pub(super) fn finish_writes(writes: &mut Writes, waker: &Waker) -> Vec<(usize, Outcome)> {
-    let Some((numbers, (outcomes, batches))) = writes.try_finish(waker) else {
-        return Vec::new();
-    };
+pub(super) fn finish_writes(writes: &mut Writes, waker: &Waker) -> Option<Vec<(usize, Outcome)>> {
+    let (numbers, (outcomes, batches)) = writes.try_finish(waker)?;
     let outcome = |(outcome, batch): (Result<Bytes, RequestError>, Batch)| match outcome {
         Ok(reply) => Outcome::Done(reply, batch.commands),
         Err(RequestError::Unknown) => Outcome::Unknown,
         Err(_) => Outcome::NotDone(batch.commands),
     };
-    numbers.into_iter().zip(outcomes.into_iter().zip(batches).map(outcome)).collect()
+    Some(numbers.into_iter().zip(outcomes.into_iter().zip(batches).map(outcome)).collect())
 }
 
 /// Requests a read view for the waiting reads.
@@ -187,14 +195,14 @@ mod tests {
 
     use mio::Events;
 
-    use super::InFlightBatch;
+    use super::BatchQueue;
     use crate::event_loop::waker::LoopWaker;
 
     #[test]
     fn a_request_that_ends_at_once_wakes_the_loop() {
         let mut poll = mio::Poll::new().unwrap();
         let waker = Arc::new(LoopWaker::new(&poll).unwrap());
-        let mut batch = InFlightBatch::default();
+        let mut batch = BatchQueue::default();
         batch.start(vec![1, 2], ready("refused"), &Waker::from(Arc::clone(&waker)));
         // If the loop were not woken, the clients would wait forever.
         let thread = std::thread::spawn(move || {

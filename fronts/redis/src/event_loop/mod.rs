@@ -24,7 +24,7 @@ use std::{
 };
 
 use front::{server::wait_for_stop, supervise_thread};
-use host::{GuestSockets, LoopGuest, NextServe, ReadySocket, ready_socket};
+use host::{EventHandler, HandlerSockets, NextServe, ReadySocket, ready_socket};
 use http_store::StoreService;
 use kernel::{FatalError, ReadView};
 use mio::{Events, Poll};
@@ -102,8 +102,9 @@ impl EventLoop {
 
     /// Starts a loop on the node's own thread: a request of its clients wakes no other one.
     fn start_on_node(service: &Arc<StoreService>) -> Self {
-        let event_loop = Self { arrivals: Arc::default(), waker: service.node.guest_waker() };
-        service.node.serve_guest(Box::new(LoopState::new(service, &event_loop)));
+        let event_loop =
+            Self { arrivals: Arc::default(), waker: service.node.event_handler_waker() };
+        service.node.add_event_handler(Box::new(LoopState::new(service, &event_loop)));
         event_loop
     }
 
@@ -113,7 +114,7 @@ impl EventLoop {
         let waker = Arc::new(LoopWaker::new(&poll)?);
         let event_loop = Self { arrivals: Arc::default(), waker: Waker::from(Arc::clone(&waker)) };
         let mut state = LoopState::new(service, &event_loop);
-        state.begin(GuestSockets::of(&poll)?);
+        state.begin(HandlerSockets::of(&poll)?);
         let what = "the event loop for Redis clients";
         supervise_thread(&service.node, what, "clients", move || run(&mut state, poll, &waker))?;
         Ok(event_loop)
@@ -179,7 +180,7 @@ struct LoopState {
     service: Arc<StoreService>,
     event_loop: EventLoop,
     /// Where the clients' sockets are registered, once the loop runs.
-    sockets: Option<GuestSockets>,
+    sockets: Option<HandlerSockets>,
     clients: HashMap<usize, LoopClient>,
     /// The number of the next client.
     next_number: usize,
@@ -200,8 +201,8 @@ impl fmt::Debug for LoopState {
     }
 }
 
-impl LoopGuest for LoopState {
-    fn begin(&mut self, sockets: GuestSockets) {
+impl EventHandler for LoopState {
+    fn begin(&mut self, sockets: HandlerSockets) {
         self.sockets = Some(sockets);
     }
 
@@ -360,9 +361,9 @@ impl LoopState {
 
     /// Writes the replies of the writes that have ended.
     fn finish_writes(&mut self, is_quiet: &mut bool) {
-        for (number, outcome) in finish_writes(&mut self.writes, &self.event_loop.waker) {
+        while let Some(outcomes) = finish_writes(&mut self.writes, &self.event_loop.waker) {
             *is_quiet = false;
-            self.respond(number, outcome);
+            outcomes.into_iter().for_each(|(number, outcome)| self.respond(number, outcome));
         }
     }
 
@@ -390,25 +391,20 @@ impl LoopState {
         }
     }
 
-    /// Starts the next batches. A client that has just got a reply often sends its next request at once, and a batch
-    /// costs the same for any number of clients. So a batch starts when a poll brings no more requests, or when all
-    /// clients are waiting. Returns true if a poll has to find that out.
+    /// Starts the next batches. A client that has just got a reply often sends its next request at once, and a flush
+    /// costs the same for any number of clients. So writes start when a poll brings no more requests, or when all
+    /// clients are waiting, or half of many. Returns true if a poll has to find that out. Reads start at once.
     fn start_batches(&mut self, is_quiet: bool) -> bool {
         if self.readable.is_some() {
             return true;
         }
-        if is_quiet || self.reads.count() + self.writes.count() == self.clients.len() {
-            start_writes(
-                &mut self.writes,
-                &self.service,
-                &mut self.clients,
-                &self.event_loop.waker,
-            );
-            start_reads(&mut self.reads, &self.service, &self.event_loop.waker);
-            false
-        } else {
-            self.reads.can_start() || self.writes.can_start()
+        let (waker, clients) = (&self.event_loop.waker, self.clients.len());
+        let is_complete = is_quiet || self.reads.count() + self.writes.count() == clients;
+        if is_complete && self.writes.can_start() || self.writes.has_half_of(clients) {
+            start_writes(&mut self.writes, &self.service, &mut self.clients, waker);
         }
+        start_reads(&mut self.reads, &self.service, waker);
+        self.writes.can_start()
     }
 
     fn respond(&mut self, number: usize, outcome: Outcome) {

@@ -21,6 +21,9 @@ pub(crate) trait FileOwner: Send + Sync {
 
     /// Called when the disk is full. Waits until another attempt makes sense; false if the node stops.
     fn wait_for_space(&self) -> bool;
+
+    /// True while writes are delayed because the flush is behind.
+    fn is_flush_behind(&self) -> bool;
 }
 
 /// The owner of a file, if it has one. A snapshot being received has none, nor has a file that a command inspects.
@@ -60,6 +63,10 @@ impl<N: Hosted> FileOwner for NodeOwner<N> {
 
     fn wait_for_space(&self) -> bool {
         self.0.upgrade().is_some_and(|shared| shared.wait_for_space())
+    }
+
+    fn is_flush_behind(&self) -> bool {
+        self.0.upgrade().is_some_and(|shared| shared.metrics.is_flush_behind.get() != 0)
     }
 }
 

@@ -17,6 +17,7 @@ use kernel::{FatalError, TablesMeta};
 use super::{
     file_owner::{FileOwner, OwnerCell},
     paced_file::PacedFile,
+    yielding::yield_if_due,
 };
 use crate::{disk::free_bytes, folder::flush_folder, private_files::private_options};
 
@@ -179,6 +180,10 @@ impl DatabaseFile for TablesFile {
         let folder = self.folder();
         flush_folder(folder)
             .map_err(|error| FatalError::Storage(format!("{}: {error}", folder.display())))
+    }
+
+    fn yield_if_due(&self) {
+        yield_if_due();
     }
 
     fn report_error(&self, error: &FatalError) {

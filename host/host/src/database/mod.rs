@@ -7,6 +7,7 @@ mod flush_thread;
 mod generation_file;
 mod paced_file;
 mod verify_thread;
+mod yielding;
 
 pub(crate) use file_owner::{FileOwner, NodeOwner};
 pub(crate) use flush_thread::{FlushOutcome, FlushThread, FlushWork, flush_space};

@@ -16,11 +16,8 @@ use std::{
 
 use ::base::{BackendError, FileBackend, StorageBackend};
 
-use super::{block_checksums::BlockChecksums, file_owner::OwnerCell};
-use crate::{disk::is_full, mailbox::lock};
-
-/// Bytes to write between two fsyncs: a few milliseconds on a slow disk.
-const FLUSH_BYTES: usize = 1 << 20;
+use super::{block_checksums::BlockChecksums, file_owner::OwnerCell, yielding::yield_if_due};
+use crate::{disk::is_full, mailbox::lock, paced_sync::PacedSync};
 
 /// A file that is flushed while it is written.
 #[derive(Debug)]
@@ -35,12 +32,17 @@ pub(crate) struct PacedFile {
 #[derive(Debug, Default)]
 struct Unflushed {
     writes: Vec<(u64, Vec<u8>)>,
-    bytes: usize,
+    sync: PacedSync,
 }
 
 impl PacedFile {
     pub(super) fn new(file: FileBackend, owner: Arc<OwnerCell>) -> Self {
         Self { file, checksums: BlockChecksums::default(), owner, unflushed: Mutex::default() }
+    }
+
+    /// True if somebody waits for the file. One without an owner is a snapshot, a rewrite or the work of a command.
+    fn is_urgent(&self) -> bool {
+        self.owner.get().is_none_or(|owner| owner.is_flush_behind())
     }
 
     /// Repeats an operation until there is disk space, or the node stops.
@@ -68,9 +70,9 @@ impl PacedFile {
                     self.file.write(*offset, data)?;
                 }
             }
-            self.file.sync_data()
+            unflushed.sync.flush(|| self.file.sync_data())
         })?;
-        *unflushed = Unflushed::default();
+        unflushed.writes.clear();
         Ok(())
     }
 }
@@ -104,8 +106,12 @@ impl StorageBackend for PacedFile {
         self.retry_when_full(|| self.file.write(offset, data))?;
         let mut unflushed = lock(&self.unflushed);
         unflushed.writes.push((offset, data.to_vec()));
-        unflushed.bytes += data.len();
-        if unflushed.bytes < FLUSH_BYTES { Ok(()) } else { self.flush(&mut unflushed) }
+        yield_if_due();
+        unflushed.sync.add(data.len());
+        if unflushed.sync.is_overdue() || unflushed.sync.is_due() && !self.is_urgent() {
+            self.flush(&mut unflushed)?;
+        }
+        Ok(())
     }
 
     fn close(&self) -> io::Result<()> {

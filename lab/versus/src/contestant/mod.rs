@@ -99,6 +99,24 @@ impl Contestant {
         Ok(contestant)
     }
 
+    /// Starts one node of ours with a system and the option of its second protocol, as for [`archipel_commands`].
+    ///
+    /// # Errors
+    /// If it cannot be started.
+    pub(crate) fn start_system(
+        plan: &Plan,
+        system: [&str; 2],
+        options: &[&str],
+    ) -> Result<Self, String> {
+        let folder = create_empty_folder(&plan.folder, system[0])?;
+        let (members, program) = (vec![new_member(&folder, 1)?], plan.archipel.clone());
+        let mut commands = archipel_commands(&program, &members, system)?;
+        commands[0].args(options);
+        let mut node = Self { kind: ContestantKind::Archipel, members, program, folder };
+        start_members(&mut node.members, commands, system[0])?;
+        Ok(node)
+    }
+
     /// Starts all members and waits until they accept connections.
     ///
     /// # Errors

@@ -2,6 +2,7 @@
 
 mod keys;
 mod rates;
+mod renewals;
 mod status;
 mod watchers;
 
@@ -10,10 +11,27 @@ pub(crate) use rates::{Load, LoadKind, Measurement, run};
 pub(crate) use status::terms;
 pub(crate) use watchers::{WatchResult, measure_watchers};
 
+use std::{num::NonZero, thread};
+
+use tokio::runtime::{Builder, Runtime};
 use tonic::transport::{Channel, Endpoint};
 
 /// The size of a value.
 pub(crate) const VALUE_BYTES: usize = 256;
+
+/// The runtime of the clients. It has half of the processors, because the servers run on the same machine.
+///
+/// # Errors
+/// If its threads cannot be started.
+pub(crate) fn runtime() -> Result<Runtime, String> {
+    let threads = thread::available_parallelism().map_or(1, NonZero::get) / 2;
+    let runtime = match threads {
+        0 | 1 => Builder::new_current_thread().enable_all().build(),
+        _ => Builder::new_multi_thread().worker_threads(threads).enable_all().build(),
+    };
+    runtime.map_err(|error| format!("no runtime: {error}"))
+}
+
 /// Opens `count` connections, distributed evenly over the members.
 ///
 /// # Errors

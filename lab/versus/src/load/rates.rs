@@ -1,4 +1,4 @@
-//! Measures the rate and the latency of puts and reads.
+//! Measures the rate and the latency of puts, reads and renewals.
 
 use std::time::{Duration, Instant};
 
@@ -8,7 +8,7 @@ use hdrhistogram::Histogram;
 use tokio::task::JoinSet;
 use tonic::{Status, transport::Channel};
 
-use super::{VALUE_BYTES, connect};
+use super::{VALUE_BYTES, connect, renewals::RenewedLease};
 use crate::plan::Plan;
 
 /// The number of keys that are written and read in turn.
@@ -23,6 +23,19 @@ pub(crate) enum LoadKind {
     Puts,
     /// Linearizable ranges of one key each.
     Reads,
+    /// Renewals of a lease, on one stream for each client.
+    Renewals,
+}
+
+impl LoadKind {
+    /// The name of one request.
+    pub(crate) const fn name(self) -> &'static str {
+        match self {
+            Self::Puts => "put",
+            Self::Reads => "get",
+            Self::Renewals => "renewal",
+        }
+    }
 }
 
 /// The load on a cluster.
@@ -37,6 +50,8 @@ pub(crate) struct Load {
 #[derive(Clone, Debug)]
 pub(crate) struct Measurement {
     pub(crate) requests: u64,
+    /// The requests including those of the warm-up, which use CPU time too.
+    pub(crate) all_requests: u64,
     pub(crate) errors: u64,
     pub(crate) duration: Duration,
     /// Microseconds from request to response.
@@ -46,7 +61,7 @@ pub(crate) struct Measurement {
 impl Measurement {
     fn new() -> Self {
         let latency_us = Histogram::new(3).expect("three digits are allowed");
-        Self { requests: 0, errors: 0, duration: Duration::ZERO, latency_us }
+        Self { requests: 0, all_requests: 0, errors: 0, duration: Duration::ZERO, latency_us }
     }
 
     fn record(&mut self, latency: Duration) {
@@ -59,6 +74,7 @@ impl Measurement {
     /// Adds the results of another client or round.
     pub(crate) fn add(&mut self, other: &Self) {
         self.requests += other.requests;
+        self.all_requests += other.all_requests;
         self.errors += other.errors;
         self.latency_us.add(&other.latency_us).expect("a histogram that grows takes every value");
     }
@@ -83,6 +99,8 @@ pub(crate) async fn run(
         let group = &channels[first..first + members];
         let client = LoadClient {
             members: group.iter().cloned().map(KvClient::new).collect(),
+            lease_member: group[number % members].clone(),
+            lease: None,
             kind: load.kind,
             next: number * 7919,
             value: Bytes::from(vec![b'v'; VALUE_BYTES]),
@@ -106,6 +124,9 @@ pub(crate) async fn run(
 /// A client. It uses the members in turn, as etcd's own client does.
 struct LoadClient {
     members: Vec<KvClient<Channel>>,
+    /// The member at which the client renews its lease. The first renewal grants it.
+    lease_member: Channel,
+    lease: Option<RenewedLease>,
     kind: LoadKind,
     next: usize,
     value: Bytes,
@@ -121,6 +142,7 @@ impl LoadClient {
                 return measured;
             }
             let result = self.send_request().await;
+            measured.all_requests += 1;
             if sent_at < from {
                 continue;
             }
@@ -145,6 +167,13 @@ impl LoadClient {
                 let range = RangeRequest { key, ..RangeRequest::default() };
                 kv.range(range).await.map(drop)
             }
+            LoadKind::Renewals => match &mut self.lease {
+                Some(lease) => lease.renew().await,
+                None => {
+                    self.lease = Some(RenewedLease::grant(self.lease_member.clone()).await?);
+                    Ok(())
+                }
+            },
         }
     }
 }

@@ -1,8 +1,6 @@
 //! Runs `redis-benchmark`, and measures what it cannot: writes with a `WAIT` after each, and a million different keys.
 
 use std::{
-    io::{BufRead, BufReader, Read, Write},
-    net::TcpStream,
     process::Command,
     thread,
     time::{Duration, Instant},
@@ -11,6 +9,7 @@ use std::{
 use hdrhistogram::Histogram;
 
 use super::server::Server;
+use crate::line_connection::LineConnection;
 
 /// The size of a value, in bytes.
 const VALUE_BYTES: usize = 256;
@@ -18,8 +17,6 @@ const VALUE_BYTES: usize = 256;
 const KEYS: u64 = 1_000_000;
 /// How long writes with `WAIT` are measured.
 const WAIT_DURATION: Duration = Duration::from_secs(3);
-/// How many keys are sent at a time to fill a server.
-const FILL_BATCH_KEYS: u64 = 500;
 
 /// A test, and the number of clients.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -110,7 +107,7 @@ fn write_and_wait(port: u16, clients: usize) -> Result<Speed, String> {
     let client = |number: usize| {
         move || -> Result<Histogram<u64>, String> {
             let mut client_latencies = Histogram::new(3).map_err(|error| error.to_string())?;
-            let mut connection = Connection::open(port)?;
+            let mut connection = LineConnection::open(port)?;
             let (started, value) = (Instant::now(), "x".repeat(VALUE_BYTES));
             for count in 0u64.. {
                 if started.elapsed() > WAIT_DURATION {
@@ -147,49 +144,17 @@ fn write_and_wait(port: u16, clients: usize) -> Result<Speed, String> {
 
 /// Writes `keys` different keys.
 pub(super) fn fill(port: u16, keys: u64) -> Result<(), String> {
-    let (mut connection, value) = (Connection::open(port)?, "x".repeat(VALUE_BYTES));
+    let (mut connection, value) = (LineConnection::open(port)?, "x".repeat(VALUE_BYTES));
     connection.send("flushall\r\n")?;
     connection.read()?;
-    for first in (0..keys).step_by(usize::try_from(FILL_BATCH_KEYS).unwrap_or(1)) {
-        let batch = first..keys.min(first + FILL_BATCH_KEYS);
-        let text: String =
-            batch.clone().map(|key| format!("set key:{key:012} {value}\r\n")).collect();
-        connection.send(&text)?;
-        for _ in batch {
-            connection.read()?;
-        }
-    }
-    Ok(())
+    connection.pipeline(keys, |key| format!("set key:{key:012} {value}"))
 }
 
 /// Sends one command and returns the reply.
 pub(super) fn send_command(port: u16, command: &str) -> Result<String, String> {
-    let mut connection = Connection::open(port)?;
+    let mut connection = LineConnection::open(port)?;
     connection.send(&format!("{command}\r\n"))?;
     let first = connection.read()?;
     let length = first.strip_prefix('$').and_then(|length| length.parse().ok()).unwrap_or(0);
-    let mut text = vec![0; length];
-    connection.0.read_exact(&mut text).map_err(|error| error.to_string())?;
-    Ok(first + &String::from_utf8_lossy(&text))
-}
-
-/// A connection for inline commands.
-struct Connection(BufReader<TcpStream>);
-
-impl Connection {
-    fn open(port: u16) -> Result<Self, String> {
-        let stream = TcpStream::connect(("127.0.0.1", port)).map_err(|error| error.to_string())?;
-        stream.set_nodelay(true).map_err(|error| error.to_string())?;
-        Ok(Self(BufReader::new(stream)))
-    }
-
-    fn send(&mut self, text: &str) -> Result<(), String> {
-        self.0.get_mut().write_all(text.as_bytes()).map_err(|error| error.to_string())
-    }
-
-    fn read(&mut self) -> Result<String, String> {
-        let mut line = String::new();
-        self.0.read_line(&mut line).map_err(|error| error.to_string())?;
-        Ok(line.trim_end().to_owned())
-    }
+    Ok(first + &connection.read_exactly(length)?)
 }

@@ -5,6 +5,7 @@
 //! lease comes due, so that a new term needs no work.
 
 use alloc::vec::Vec;
+use core::cell::Cell;
 
 use kernel::{ClusterTime, FatalError, FormatVersion, Tables, tables::WORK_MAX};
 
@@ -113,8 +114,12 @@ pub(super) fn time_left(
 
 /// Ends the leases that have expired at `cluster_time`, as far as the limits of a tick allow. The others follow with
 /// the next tick.
-pub(super) fn expire(cluster_time: ClusterTime, tables: &mut Tables) -> Result<(), FatalError> {
-    let timers = tables.scan(LEASE_TIMERS, &[], None, TIMERS_PER_TICK)?;
+pub(super) fn expire(
+    cluster_time: ClusterTime,
+    first: &FirstTimer,
+    tables: &mut Tables,
+) -> Result<(), FatalError> {
+    let timers = tables.scan(LEASE_TIMERS, &first.key(), None, TIMERS_PER_TICK)?;
     for (timer, _) in timers {
         let (fires_at, id) = leases::decode_timer(&timer)?;
         if fires_at > cluster_time {
@@ -139,13 +144,29 @@ pub(super) fn expire(cluster_time: ClusterTime, tables: &mut Tables) -> Result<(
     Ok(())
 }
 
-/// When the first lease timer fires. The lease may have been renewed since.
-pub(super) fn next_deadline(view: &impl ReadTables) -> Result<Option<ClusterTime>, FatalError> {
-    let timers = view.scan(LEASE_TIMERS, &[], None, 1)?;
-    timers
-        .first()
-        .map(|(timer, _)| leases::decode_timer(timer).map(|(deadline, _)| deadline))
-        .transpose()
+/// A time before which no lease has a timer. Each renewal deletes a timer, and a scan from the beginning would pass all
+/// that were deleted since the last flush.
+#[derive(Clone, Debug, Default)]
+pub(super) struct FirstTimer(Cell<ClusterTime>);
+
+impl FirstTimer {
+    /// Notes the timer of a lease that was granted. Other timers only become later.
+    pub(super) fn add(&mut self, granted_at: ClusterTime, seconds: u64) {
+        self.0.set(self.0.get().min(add_seconds(granted_at, seconds)));
+    }
+
+    /// When the first timer fires. Its lease may have been renewed since.
+    pub(super) fn find(&self, view: &impl ReadTables) -> Result<Option<ClusterTime>, FatalError> {
+        let timers = view.scan(LEASE_TIMERS, &self.key(), None, 1)?;
+        let first = timers.first().map(|(timer, _)| leases::decode_timer(timer)).transpose()?;
+        let fires_at = first.map(|(fires_at, _)| fires_at);
+        self.0.set(fires_at.unwrap_or(ClusterTime(u64::MAX)));
+        Ok(fires_at)
+    }
+
+    fn key(&self) -> [u8; 8] {
+        self.0.get().0.to_be_bytes()
+    }
 }
 
 /// When a lease expires, with the start of the current term taken into account.

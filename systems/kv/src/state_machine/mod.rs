@@ -34,11 +34,14 @@ use crate::{
     store::{self, COUNTERS, TERM_START},
 };
 
+use lease::FirstTimer;
 pub(crate) use transact::read_txn;
 
 /// The state machine of the key/value store.
-#[derive(Clone, Copy, Debug, Default)]
-pub struct KvMachine;
+#[derive(Clone, Debug, Default)]
+pub struct KvMachine {
+    first_timer: FirstTimer,
+}
 
 impl KvMachine {
     /// Asserts all invariants for all data, however long that takes.
@@ -65,7 +68,7 @@ impl StateMachine for KvMachine {
                 return store::set_counter(tables, TERM_START, entry.cluster_time().0);
             }
             EntryKind::Tick => {
-                lease::expire(entry.cluster_time(), tables)?;
+                lease::expire(entry.cluster_time(), &self.first_timer, tables)?;
                 return compact::remove_old_rows(entry.cluster_time(), tables);
             }
             EntryKind::Configuration | EntryKind::Format => return Ok(()),
@@ -74,6 +77,9 @@ impl StateMachine for KvMachine {
             Ok(command) => execute(&command, entry.cluster_time(), tables)?,
             Err(_) => reject_malformed(entry)?,
         };
+        if let Response::Granted { seconds: seconds @ 1.., .. } = response {
+            self.first_timer.add(entry.cluster_time(), seconds);
+        }
         if let Some(origin) = entry.origin() {
             responses.respond(origin, response.to_bytes());
         }
@@ -98,8 +104,13 @@ impl StateMachine for KvMachine {
 
     /// The time of the next tick: when the first lease may expire or compacted rows can be removed.
     fn deadline(&self, view: &ReadView) -> Result<Option<ClusterTime>, FatalError> {
-        let deadlines = [lease::next_deadline(view)?, compact::next_deadline(view)?];
+        let deadlines = [self.first_timer.find(view)?, compact::next_deadline(view)?];
         Ok(deadlines.into_iter().flatten().min())
+    }
+
+    fn rebuild(&mut self, _: &ReadView) -> Result<(), FatalError> {
+        self.first_timer = FirstTimer::default();
+        Ok(())
     }
 
     fn check(&self, view: &ReadView) -> Result<(), FatalError> {

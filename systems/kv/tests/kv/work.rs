@@ -2,7 +2,7 @@
 //! memory.
 
 use bytes::Bytes;
-use kernel::tables::WORK_MAX;
+use kernel::{ClusterTime, tables::WORK_MAX};
 use kv::{Command, Delete, KeyRange, LeaseId, Operation, Put, Range, Transaction};
 
 use crate::store::Store;
@@ -58,4 +58,25 @@ fn a_response_is_bounded() {
         "{} for {response_bytes} bytes",
         store.tables.work()
     );
+}
+
+#[test]
+fn a_renewal_does_not_read_the_timers_of_earlier_ones() {
+    const LEASES: i64 = 1_000;
+    let mut store = Store::new();
+    for id in 1..=LEASES {
+        store.wait_ms(1);
+        store.apply(&Command::Grant { lease: LeaseId(id), seconds: 60 });
+    }
+    store.flush();
+    for id in 1..=LEASES {
+        store.wait_ms(1);
+        let before = store.reads();
+        store.apply(&Command::KeepAlive { lease: LeaseId(id) });
+        assert_eq!(store.deadline(), Some(ClusterTime((60_001 + id.cast_unsigned()) * 1_000_000)));
+        assert!(store.reads() - before < 30, "{} reads", store.reads() - before);
+    }
+    // A shorter lease has its timer before all others.
+    store.apply(&Command::Grant { lease: LeaseId(-1), seconds: 5 });
+    assert_eq!(store.deadline(), Some(ClusterTime(7_000_000_000)));
 }

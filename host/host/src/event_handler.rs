@@ -1,5 +1,5 @@
-//! [`LoopGuest`]: clients that the consensus thread serves itself. Their requests reach the node without waking another
-//! thread, and so do the responses.
+//! [`EventHandler`]: serves clients on the consensus thread (reactor pattern). Their requests reach the node without
+//! waking another thread, and so do the responses.
 //!
 //! ```text
 //!   poll ─▶ serve: read requests, submit them ─▶ the node's inputs and effects ─▶ short entries are applied
@@ -22,13 +22,13 @@ use mio::{Events, Interest, Poll, Registry, Token, event::Event, unix::SourceFd}
 
 use crate::{running::broken_invariant, shared::Shared};
 
-/// The tokens from this one on belong to the guest's sockets.
+/// The tokens from this one on belong to the handler's sockets.
 const FIRST_TOKEN: usize = 1 << (usize::BITS - 1);
 
 /// Serves clients on the consensus thread, in turns with the node.
-pub trait LoopGuest: Debug + Send {
-    /// Receives the registry for the clients' sockets, before the first call of [`LoopGuest::serve`].
-    fn begin(&mut self, sockets: GuestSockets);
+pub trait EventHandler: Debug + Send {
+    /// Receives the registry for the clients' sockets, before the first call of [`EventHandler::serve`].
+    fn begin(&mut self, sockets: HandlerSockets);
 
     /// Serves the clients whose sockets are ready or whose requests have ended. Must return within a few milliseconds,
     /// because the node sends no heartbeats meanwhile. Returns when it must be called again.
@@ -44,7 +44,7 @@ pub struct ReadySocket {
     pub is_read_closed: bool,
 }
 
-/// When a guest must be called next, besides when a socket is ready or a request has ended.
+/// When a handler must be called next, besides when a socket is ready or a request has ended.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum NextServe {
     /// Once the sockets have been polled again.
@@ -57,11 +57,11 @@ pub enum NextServe {
     Never,
 }
 
-/// Registers the sockets of a guest's clients.
+/// Registers the sockets of a handler's clients.
 #[derive(Debug)]
-pub struct GuestSockets(Registry);
+pub struct HandlerSockets(Registry);
 
-impl GuestSockets {
+impl HandlerSockets {
     /// The sockets that `poll` reports.
     ///
     /// # Errors
@@ -86,49 +86,49 @@ impl GuestSockets {
     }
 }
 
-/// The guest's socket that an event is about, if it is one of them.
+/// The handler's socket that an event is about, if it is one of them.
 #[must_use]
 pub fn ready_socket(event: &Event) -> Option<ReadySocket> {
     let number = event.token().0.checked_sub(FIRST_TOKEN)?;
     Some(ReadySocket { number, is_read_closed: event.is_read_closed() })
 }
 
-/// Notifies the consensus thread that a request of its guest has ended.
+/// Notifies the consensus thread that a request of its event handler has ended.
 #[derive(Debug)]
-pub(crate) struct GuestWaker<N: Node>(pub(crate) Arc<Shared<N>>);
+pub(crate) struct HandlerWaker<N: Node>(pub(crate) Arc<Shared<N>>);
 
-impl<N: Node<Message: Send, Request: Send, Status: Send + Sync>> Wake for GuestWaker<N> {
+impl<N: Node<Message: Send, Request: Send, Status: Send + Sync>> Wake for HandlerWaker<N> {
     fn wake(self: Arc<Self>) {
-        self.0.inbox.notify_guest();
+        self.0.inbox.notify_handler();
     }
 
     fn wake_by_ref(self: &Arc<Self>) {
-        self.0.inbox.notify_guest();
+        self.0.inbox.notify_handler();
     }
 }
 
-/// The guest of a consensus thread, and when it must be called next.
+/// An event handler, and when it must be called next.
 #[derive(Debug)]
-pub(crate) struct GuestTurns {
-    guest: Box<dyn LoopGuest>,
+pub(crate) struct ScheduledHandler {
+    handler: Box<dyn EventHandler>,
     /// `None` if it need not be called unless something happens.
     next_at: Option<Instant>,
     ready: Vec<ReadySocket>,
 }
 
-impl GuestTurns {
-    pub(crate) fn begin(mut guest: Box<dyn LoopGuest>, poll: &Poll) -> io::Result<Self> {
-        guest.begin(GuestSockets::of(poll)?);
-        Ok(Self { guest, next_at: Some(Instant(0)), ready: Vec::new() })
+impl ScheduledHandler {
+    pub(crate) fn begin(mut handler: Box<dyn EventHandler>, poll: &Poll) -> io::Result<Self> {
+        handler.begin(HandlerSockets::of(poll)?);
+        Ok(Self { handler, next_at: Some(Instant(0)), ready: Vec::new() })
     }
 
-    /// When the guest must be called next.
+    /// When the handler must be called next.
     pub(crate) const fn deadline(&self) -> Option<Instant> {
         self.next_at
     }
 
-    /// Calls the guest if one of its sockets is ready, a request has ended or its time has come. Returns false once it
-    /// has no more clients.
+    /// Calls the handler if one of its sockets is ready, a request has ended or its time has come.
+    /// Returns false once it has no more clients.
     pub(crate) fn serve(
         &mut self,
         now: Instant,
@@ -144,14 +144,14 @@ impl GuestTurns {
         self.call(now)
     }
 
-    /// Calls the guest because requests have ended.
+    /// Calls the handler because requests have ended.
     pub(crate) fn serve_ended(&mut self, now: Instant) -> Result<bool, FatalError> {
         self.ready.clear();
         self.call(now)
     }
 
     fn call(&mut self, now: Instant) -> Result<bool, FatalError> {
-        let serve = AssertUnwindSafe(|| self.guest.serve(&self.ready));
+        let serve = AssertUnwindSafe(|| self.handler.serve(&self.ready));
         let next = catch_unwind(serve).map_err(|payload| broken_invariant(&*payload))?;
         self.next_at = match next {
             NextServe::AfterPoll => Some(now),

@@ -1,0 +1,146 @@
+//! [`Calls`]: the direct calls of a connection. They run in the connection's own task.
+
+use std::{
+    collections::BTreeMap,
+    pin::Pin,
+    sync::Arc,
+    task::{Context, Poll},
+};
+
+use bytes::Bytes;
+use futures_util::{
+    FutureExt, StreamExt,
+    future::{AbortHandle, Abortable, BoxFuture, abortable},
+    stream::FuturesUnordered,
+};
+use http::{HeaderName, HeaderValue, Method, Request, Uri, Version};
+use tonic::Status;
+
+use super::{
+    hpack::{Field, put_field},
+    router::DirectCalls,
+    sender::DirectResponse,
+};
+use crate::unary::is_grpc;
+
+/// `:status: 200`, by its index in HPACK's static table.
+const STATUS_OK: u8 = 0x88;
+
+/// The header blocks before and after the message of a successful call. Entry 31 of the static table is `content-type`.
+const OK_HEAD: &[u8] = b"\x88\x0f\x10\x10application/grpc";
+const OK_TRAILERS: &[u8] = b"\x00\x0bgrpc-status\x010";
+
+/// Headers that gRPC clients send with every call and that no service reads. Most calls have no others, so their map of
+/// headers needs no memory.
+const UNREAD_HEADERS: [&str; 5] =
+    ["content-type", "te", "user-agent", "grpc-timeout", "grpc-accept-encoding"];
+
+/// The outcome of a direct call: the response's message with its prefix, or an error.
+pub(crate) type ResponseFuture = BoxFuture<'static, Result<Bytes, Status>>;
+
+/// Decides which calls are direct, and executes them.
+pub(crate) trait DirectService {
+    /// The paths of those methods.
+    const PATHS: &'static [&'static str];
+
+    /// Starts a call of one of these paths; `None` leaves it to hyper.
+    fn start(&self, request: Request<Bytes>) -> Option<ResponseFuture>;
+}
+
+pub(super) struct Calls<S> {
+    service: S,
+    /// The parsed [`DirectService::PATHS`].
+    uris: Vec<Uri>,
+    running: FuturesUnordered<Call>,
+    by_stream: BTreeMap<u32, AbortHandle>,
+}
+
+/// A running call and its stream.
+struct Call(u32, Abortable<ResponseFuture>);
+
+impl Future for Call {
+    type Output = (u32, Option<Result<Bytes, Status>>);
+
+    fn poll(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<Self::Output> {
+        self.1.poll_unpin(context).map(|response| (self.0, response.ok()))
+    }
+}
+
+impl<S: DirectService> Calls<S> {
+    pub(super) fn new(service: S) -> Self {
+        let uris = S::PATHS.iter().map(|path| Uri::from_static(path)).collect();
+        Self { service, uris, running: FuturesUnordered::new(), by_stream: BTreeMap::new() }
+    }
+
+    /// The next call that has ended, if there is one.
+    pub(super) fn next_ended(
+        &mut self,
+        context: &mut Context<'_>,
+    ) -> Option<(u32, DirectResponse)> {
+        while let Poll::Ready(Some((stream, response))) = self.running.poll_next_unpin(context) {
+            self.by_stream.remove(&stream);
+            if let Some(response) = response {
+                return Some((stream, encode_response(response)));
+            }
+        }
+        None
+    }
+
+    /// The path of a gRPC call, if it is that of a direct method.
+    fn uri(&self, fields: &[Arc<Field>]) -> Option<&Uri> {
+        let value_of = |name: &str| Some(&fields.iter().find(|field| field.name == name)?.value);
+        let is_call = value_of(":method")? == "POST" && is_grpc(value_of("content-type")?);
+        let path = value_of(":path").filter(|_| is_call)?;
+        self.uris.iter().find(|uri| uri.path() == path)
+    }
+
+    /// The request, if it is valid. Hyper responds to all others.
+    fn request(&self, fields: &[Arc<Field>], body: Bytes) -> Option<Request<Bytes>> {
+        let mut request = Request::new(body);
+        (*request.method_mut(), *request.version_mut()) = (Method::POST, Version::HTTP_2);
+        *request.uri_mut() = self.uri(fields)?.clone();
+        let headers = fields.iter().skip_while(|field| field.name.starts_with(b":"));
+        for field in headers.filter(|field| UNREAD_HEADERS.iter().all(|name| field.name != name)) {
+            let name = HeaderName::from_lowercase(&field.name).ok()?;
+            let value = HeaderValue::from_maybe_shared(field.value.clone()).ok()?;
+            request.headers_mut().append(name, value);
+        }
+        Some(request)
+    }
+}
+
+impl<S: DirectService> DirectCalls for Calls<S> {
+    fn is_direct(&self, fields: &[Arc<Field>]) -> bool {
+        self.uri(fields).is_some()
+    }
+
+    fn start(&mut self, stream: u32, fields: &[Arc<Field>], body: Bytes) -> bool {
+        let response = self.request(fields, body).and_then(|request| self.service.start(request));
+        let Some((response, abort)) = response.map(abortable) else {
+            return false;
+        };
+        self.running.push(Call(stream, response));
+        self.by_stream.insert(stream, abort);
+        true
+    }
+
+    fn cancel(&mut self, stream: u32) {
+        if let Some(call) = self.by_stream.remove(&stream) {
+            call.abort();
+        }
+    }
+}
+
+fn encode_response(outcome: Result<Bytes, Status>) -> DirectResponse {
+    match outcome {
+        Ok(data) => DirectResponse { head: Some(OK_HEAD), data, trailers: OK_TRAILERS.into() },
+        // The status of an error is in the only header block.
+        Err(status) => {
+            let mut block = vec![STATUS_OK];
+            for (name, value) in status.into_http::<()>().headers() {
+                put_field(&mut block, name.as_str().as_bytes(), value.as_bytes());
+            }
+            DirectResponse { head: None, data: Bytes::new(), trailers: block.into() }
+        }
+    }
+}

@@ -1,0 +1,113 @@
+//! [`BusyPoll`]: while events follow each other closely, the consensus thread polls for a moment before it sleeps.
+//!
+//! Waking a sleeping thread takes longer than serving a read, above all in a virtual machine. Polling costs processor
+//! time instead. So it begins only after several short waits, yields to every other thread, and pauses when one of them
+//! has kept the processor. An idle node never polls.
+
+use std::{io, thread, time::Duration};
+
+use kernel::Instant;
+use mio::{Events, Poll};
+
+use crate::clock::Clock;
+
+/// How long the thread polls: a round trip to a near client, or a flush of a fast disk.
+const POLL_TIME: Duration = Duration::from_micros(300);
+
+/// After this many waits in a row within that time, the next one is probably short too.
+const SHORT_WAITS_MIN: u32 = 8;
+
+/// If polling takes this long, other threads need the processor. A thread that has yielded to them gets it back later
+/// than one that is woken.
+const CONTENDED_TIME: Duration = Duration::from_millis(2);
+
+/// How long the thread does not poll after that.
+const PAUSE: Duration = Duration::from_secs(1);
+
+/// Decides from the last waits whether polling is worthwhile.
+#[derive(Debug, Default)]
+pub(crate) struct BusyPoll {
+    short_waits: u32,
+    paused_until: Instant,
+}
+
+impl BusyPoll {
+    /// Waits for events like [`Poll::poll`].
+    pub(crate) fn wait(
+        &mut self,
+        (poll, events): (&mut Poll, &mut Events),
+        timeout: Option<Duration>,
+        clock: Clock,
+    ) -> io::Result<()> {
+        if timeout == Some(Duration::ZERO) {
+            return poll.poll(events, timeout);
+        }
+        let start = clock.now();
+        events.clear();
+        if self.should_poll(start) {
+            while clock.now().since(start) < POLL_TIME {
+                poll.poll(events, Some(Duration::ZERO))?;
+                if !events.is_empty() {
+                    break;
+                }
+                thread::yield_now();
+            }
+            self.record_polling(start, clock.now());
+        }
+        if events.is_empty() {
+            let elapsed = clock.now().since(start);
+            poll.poll(events, timeout.map(|timeout| timeout.saturating_sub(elapsed)))?;
+        }
+        self.record_wait(clock.now().since(start));
+        Ok(())
+    }
+
+    fn should_poll(&self, now: Instant) -> bool {
+        self.short_waits >= SHORT_WAITS_MIN && self.paused_until <= now
+    }
+
+    fn record_polling(&mut self, start: Instant, end: Instant) {
+        if end.since(start) >= CONTENDED_TIME {
+            self.paused_until = end.after(PAUSE);
+        }
+    }
+
+    fn record_wait(&mut self, time: Duration) {
+        self.short_waits = if time <= POLL_TIME { self.short_waits.saturating_add(1) } else { 0 };
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use kernel::Instant;
+
+    use super::{BusyPoll, CONTENDED_TIME, PAUSE, POLL_TIME, SHORT_WAITS_MIN};
+
+    const START: Instant = Instant(0);
+
+    fn after_short_waits(count: u32) -> BusyPoll {
+        let mut busy_poll = BusyPoll::default();
+        (0..count).for_each(|_| busy_poll.record_wait(POLL_TIME / 2));
+        busy_poll
+    }
+
+    #[test]
+    fn the_thread_polls_only_while_waits_are_short() {
+        assert!(!after_short_waits(SHORT_WAITS_MIN - 1).should_poll(START));
+        let mut busy_poll = after_short_waits(SHORT_WAITS_MIN);
+        assert!(busy_poll.should_poll(START));
+        busy_poll.record_wait(POLL_TIME * 2);
+        assert!(!busy_poll.should_poll(START));
+    }
+
+    #[test]
+    fn polling_pauses_while_other_threads_need_the_processor() {
+        let (mut busy_poll, end) =
+            (after_short_waits(SHORT_WAITS_MIN), START.after(CONTENDED_TIME));
+        busy_poll.record_polling(START, START.after(POLL_TIME));
+        assert!(busy_poll.should_poll(end));
+        busy_poll.record_polling(START, end);
+        assert!(!busy_poll.should_poll(end.after(PAUSE / 2)));
+        assert!(busy_poll.should_poll(end.after(PAUSE)));
+    }
+}
