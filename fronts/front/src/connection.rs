@@ -4,7 +4,10 @@ use std::{
     convert::Infallible,
     future::poll_fn,
     pin::Pin,
-    sync::{Arc, Mutex, PoisonError},
+    sync::{
+        Arc, Mutex, PoisonError,
+        atomic::{AtomicU64, Ordering},
+    },
     time::Duration,
 };
 
@@ -23,6 +26,7 @@ use tokio::{
     io::AsyncWriteExt,
     net::TcpStream,
     sync::watch,
+    task::yield_now,
     time::{sleep, timeout},
 };
 
@@ -146,10 +150,18 @@ async fn converse(
     mut stop: watch::Receiver<bool>,
 ) {
     let upgrade = Mutex::new(None);
+    let stream = CountingStream::new(stream);
+    let (bytes_read, read_at_last_request) = (stream.bytes_read(), AtomicU64::new(0));
     // Boxed, so that an idle connection keeps no memory for a request.
     let service = service_fn(|request: Request<Incoming>| {
         let (client, upgrade) = (&client, &upgrade);
+        let bytes_read = bytes_read.load(Ordering::Relaxed);
+        let is_pipelined = read_at_last_request.swap(bytes_read, Ordering::Relaxed) == bytes_read;
         Box::pin(async move {
+            // Otherwise the runtime would serve about a thousand of them before it polls other sockets and timers.
+            if is_pipelined {
+                yield_now().await;
+            }
             if let Some(Err(wait)) = client.rate_limiter.as_deref().map(RateLimiter::try_acquire) {
                 front.traffic.count(StatusCode::TOO_MANY_REQUESTS);
                 return Ok(too_many_requests(wait)
@@ -169,7 +181,6 @@ async fn converse(
             Ok::<_, Infallible>(response)
         })
     });
-    let stream = CountingStream::new(stream);
     let mut connection = http1::Builder::new()
         .timer(HeadTimer(stream.bytes_read()))
         .header_read_timeout(front.limits.client_timeout)

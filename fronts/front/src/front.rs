@@ -4,7 +4,7 @@ use std::{
     any::Any,
     convert::Infallible,
     sync::{
-        Arc,
+        Arc, OnceLock,
         atomic::{AtomicBool, AtomicU64, Ordering},
     },
 };
@@ -37,7 +37,7 @@ use crate::{
     rate_limiter::RateLimiters,
     recording::ReplayService,
     response::ApiResponse,
-    route::{RouteMatch, RouteMethod, find},
+    route::{RouteMatch, RouteMethod, document, find},
     system::{HttpApi, SystemService},
     trace_context::{self, from_headers},
 };
@@ -85,6 +85,8 @@ pub struct Front {
     /// The `host:port` at which clients reach the port of the system's other protocol, if it was set.
     pub advertised: Option<String>,
     pub(crate) reports: ClusterReports,
+    /// The OpenAPI document, once it was requested.
+    openapi: OnceLock<Bytes>,
     /// Pages for browsers.
     pub(crate) pages: Vec<PageFolder>,
     /// Replays recordings for the page that shows them.
@@ -149,6 +151,7 @@ impl Front {
             rate_limiters: RateLimiters::default(),
             advertised: None,
             reports: ClusterReports::default(),
+            openapi: OnceLock::new(),
             pages: Vec::new(),
             replay_service: None,
             is_open: AtomicBool::new(true),
@@ -213,6 +216,12 @@ impl Front {
     ) -> Self {
         self.pages.push(PageFolder { path: REPLAY_PATH, files, policy: None });
         Self { replay_service: Some(service), ..self }
+    }
+
+    /// The response with the OpenAPI document. It is generated only once, because that takes milliseconds.
+    pub(crate) fn openapi(&self) -> ApiResponse {
+        let generate = || ApiResponse::ok(&document(self.api)).into_bytes();
+        ApiResponse::json_bytes(self.openapi.get_or_init(generate).clone())
     }
 
     /// True if the program contains the simulated cluster.

@@ -38,6 +38,7 @@ mod memory;
 mod openapi;
 mod partition;
 mod persistence;
+mod pipelining;
 mod queue;
 mod shop;
 mod sizes;

@@ -8,7 +8,6 @@ use super::{
         self, Any, AnyOf, Array, Boolean, Enum, IntegerText, Map, Named, Nullable, Object, Text,
         TextWithLength,
     },
-    document,
 };
 use crate::{
     access,
@@ -55,7 +54,7 @@ impl super::Action for Action {
         Box::pin(async move {
             match self {
                 Self::Index => Ok(observe::index(front.api, front.has_play_page())),
-                Self::Document => Ok(response::ApiResponse::ok(&document(front.api))),
+                Self::Document => Ok(front.openapi()),
                 // Without parameters it only checks that the process is alive, as in earlier versions.
                 Self::Health if request.query.is_empty() => observe::health(front),
                 Self::Health => observe::health_with_parameters(front, request).await,
