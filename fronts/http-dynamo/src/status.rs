@@ -2,7 +2,10 @@
 
 use dynamo::{MemberStatus, Status};
 use front::{
-    Front, add_link, doctor::LEADERLESS_ROLE, machine_json, node_json, response::ApiResponse,
+    Front, add_link,
+    doctor::{LEADERLESS_ROLE, STARTING_ROLE},
+    machine_json, node_json,
+    response::ApiResponse,
 };
 use serde_json::{Value, json};
 
@@ -20,7 +23,7 @@ pub(super) fn status(front: &Front) -> ApiResponse {
         "node": node_json(front, status.me),
         "system": "dynamo",
         "cluster": format!("{:032x}", front.cluster.0),
-        "role": if status.is_ready { LEADERLESS_ROLE } else { "starting" },
+        "role": if status.is_ready { LEADERLESS_ROLE } else { STARTING_ROLE },
         "replicas": status.replicas,
         "operations": status.operations,
         "keptPartitions": status.kept_partitions,

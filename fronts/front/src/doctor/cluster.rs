@@ -5,8 +5,8 @@ use std::collections::BTreeSet;
 use serde_json::Value;
 
 use super::{
-    LEADERLESS_ROLE,
     finding::{Finding, Severity},
+    leaderless,
     node_report::NodeReport,
 };
 
@@ -15,8 +15,10 @@ pub(super) fn check(reports: &[NodeReport]) -> Vec<Finding> {
     let Some(reference) = reference(reports) else {
         return vec![no_response(reports)];
     };
-    if reference.status["role"] == LEADERLESS_ROLE {
-        return check_leaderless(reports, reference);
+    if leaderless::is_leaderless(reference) {
+        let mut findings = leaderless::check(reports, reference);
+        findings.extend(other_clusters(reports, reference));
+        return findings;
     }
     let mut findings = unreachable_members(reports, reference);
     findings.extend(refused_nodes(reports, reference));
@@ -54,7 +56,10 @@ fn no_response(reports: &[NodeReport]) -> Finding {
 }
 
 /// Members that `reference` knows, but that did not respond.
-fn unresponsive_members<'a>(reports: &[NodeReport], reference: &'a NodeReport) -> Vec<&'a Value> {
+pub(super) fn unresponsive_members<'a>(
+    reports: &[NodeReport],
+    reference: &'a NodeReport,
+) -> Vec<&'a Value> {
     let responding: BTreeSet<&str> =
         reports.iter().filter_map(|report| report.status["node"]["id"].as_str()).collect();
     let is_unresponsive =
@@ -83,32 +88,6 @@ fn unreachable_member(member: &Value) -> Finding {
          on its machine say why. If the machine is lost for good, replace the node: `archipel docs replace-node` has \
          the commands.",
     )
-}
-
-/// A cluster without a leader needs no majority. Two nodes are enough for the default quorums.
-fn check_leaderless(reports: &[NodeReport], reference: &NodeReport) -> Vec<Finding> {
-    let down = unresponsive_members(reports, reference);
-    let left = reference.members().len() - down.len();
-    let names: Vec<String> = down.iter().map(|member| member_text(member, "name")).collect();
-    let is_unavailable = left < 2 && !down.is_empty();
-    let consequence = if is_unavailable {
-        "Only requests with r=1 or w=1 succeed."
-    } else {
-        "The others stand in for what is down, and return what it misses."
-    };
-    let finding = Finding::problem(
-        "unreachable",
-        format!(
-            "{} of {} nodes respond, without {}. {consequence}",
-            left,
-            left + down.len(),
-            names.join(", ")
-        ),
-        "Start the missing processes again, with their data. If they stop, their logs say why.",
-    );
-    let finding = if is_unavailable { finding.with(Severity::Unavailable) } else { finding };
-    let missing = (!down.is_empty()).then_some(finding);
-    missing.into_iter().chain(other_clusters(reports, reference)).collect()
 }
 
 /// Nodes that refuse each other's connections, with the reason that is also in their logs. Both nodes report the same.
@@ -326,7 +305,7 @@ fn check_versions(reports: &[NodeReport]) -> Vec<Finding> {
     vec![Finding::problem("versions", problem, advice).with(Severity::Hint)]
 }
 
-fn member_text(member: &Value, name: &str) -> String {
+pub(super) fn member_text(member: &Value, name: &str) -> String {
     member[name].as_str().unwrap_or("a member").to_owned()
 }
 

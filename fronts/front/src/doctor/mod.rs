@@ -8,6 +8,7 @@
 
 mod cluster;
 mod finding;
+mod leaderless;
 mod node;
 mod node_report;
 
@@ -18,6 +19,8 @@ pub use node_report::NodeReport;
 
 /// The role of each node in a system without a leader, once it serves clients.
 pub const LEADERLESS_ROLE: &str = "replica";
+/// Its role before that.
+pub const STARTING_ROLE: &str = "starting";
 
 /// Checks the nodes of a cluster, and the cluster as a whole.
 #[must_use]

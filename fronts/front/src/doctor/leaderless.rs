@@ -1,0 +1,157 @@
+//! Problems of a cluster without a leader: missing nodes, a network partition, a node that waits for the others.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use serde_json::Value;
+
+use super::{
+    LEADERLESS_ROLE, STARTING_ROLE,
+    cluster::{member_text, unresponsive_members},
+    finding::{Finding, Severity},
+    node_report::NodeReport,
+};
+
+/// The names of some nodes.
+type Names = BTreeSet<String>;
+
+/// True if the report is from a node of a system without a leader.
+pub(super) fn is_leaderless(report: &NodeReport) -> bool {
+    report.status["role"] == LEADERLESS_ROLE || is_starting(report)
+}
+
+/// Checks all reports together.
+pub(super) fn check(reports: &[NodeReport], reference: &NodeReport) -> Vec<Finding> {
+    let is_of_cluster = |it: &&NodeReport| it.status["cluster"] == reference.status["cluster"];
+    let (starting, serving): (Vec<_>, Vec<_>) =
+        reports.iter().filter(is_of_cluster).partition(|report| is_starting(report));
+    let mut findings = Vec::from_iter(missing_nodes(reports, reference));
+    findings.extend(starting.into_iter().map(starting_node));
+    findings.extend(partitions(&serving));
+    findings
+}
+
+fn is_starting(report: &NodeReport) -> bool {
+    report.status["role"] == STARTING_ROLE
+}
+
+/// No majority is needed. Two nodes are enough for the default quorums.
+fn missing_nodes(reports: &[NodeReport], reference: &NodeReport) -> Option<Finding> {
+    let down: Names = unresponsive_members(reports, reference).into_iter().map(name_of).collect();
+    if down.is_empty() {
+        return None;
+    }
+    let members = reference.members().len();
+    let left = members - down.len();
+    let (severity, consequence) = if left < 2 {
+        (Severity::Unavailable, "Only requests with r=1 or w=1 succeed.")
+    } else {
+        (Severity::Problem, "The others stand in for what is down, and return what it misses.")
+    };
+    let finding = Finding::problem(
+        "unreachable",
+        format!("{left} of {members} nodes respond, without {}. {consequence}", list(&down)),
+        "Start the missing processes again, with their data. If they stop, their logs say why.",
+    );
+    Some(finding.with(severity))
+}
+
+fn starting_node(report: &NodeReport) -> Finding {
+    Finding::problem(
+        "starting",
+        format!("{} has started, but does not serve requests yet.", report.name()),
+        "It reads its tables, and then waits for a message from another member. If this lasts, start another member, \
+         or check the network between their ports for other nodes.",
+    )
+}
+
+/// Nodes that respond here but suspect each other. Those that suspect the same nodes are one side of a partition.
+fn partitions(serving: &[&NodeReport]) -> Vec<Finding> {
+    let is_serving =
+        |member: &&Value| serving.iter().any(|it| it.status["node"]["id"] == member["id"]);
+    let mut sides: BTreeMap<Names, Names> = BTreeMap::new();
+    for report in serving {
+        let suspected = report.members().iter().filter(|member| member["suspected"] == true);
+        let suspected: Names = suspected.filter(is_serving).map(name_of).collect();
+        if !suspected.is_empty() {
+            sides.entry(suspected).or_default().insert(report.name().to_owned());
+        }
+    }
+    // Usually both sides report the same partition.
+    let pairs: BTreeSet<_> = sides.iter().map(|(a, b)| (a.min(b), a.max(b))).collect();
+    pairs.into_iter().map(|(one, other)| partition(one, other)).collect()
+}
+
+fn partition(one: &Names, other: &Names) -> Finding {
+    Finding::problem(
+        "cut-off",
+        format!(
+            "The network is partitioned between {} on one side and {} on the other.",
+            list(one),
+            list(other)
+        ),
+        "Check the network between their ports for other nodes. Meanwhile each side with at least two nodes accepts \
+         writes, which reads on the other side may miss. They are merged once the sides are connected again.",
+    )
+}
+
+fn name_of(member: &Value) -> String {
+    member_text(member, "name")
+}
+
+fn list(names: &Names) -> String {
+    Vec::from_iter(names.iter().map(String::as_str)).join(", ")
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use crate::doctor::{LEADERLESS_ROLE, NodeReport, STARTING_ROLE, cluster::check};
+
+    /// The report of one of five nodes, which suspects these.
+    fn node(id: u8, suspected: &[u8]) -> NodeReport {
+        let member = |id: u8| json!({ "id": id.to_string(), "name": format!("n{id}"), "suspected": suspected.contains(&id) });
+        let members = Vec::from_iter((1..=5).map(member));
+        let status = json!({ "node": member(id), "cluster": "c", "role": LEADERLESS_ROLE, "members": members });
+        NodeReport { status, ..NodeReport::default() }
+    }
+
+    fn problems(reports: &[NodeReport]) -> Vec<String> {
+        check(reports).into_iter().map(|finding| finding.problem).collect()
+    }
+
+    #[test]
+    fn a_healthy_cluster_has_no_findings() {
+        assert_eq!(problems(&[1, 2, 3, 4, 5].map(|id| node(id, &[]))), [""; 0]);
+    }
+
+    #[test]
+    fn a_partition_is_reported_once_and_beside_a_node_that_is_down() {
+        let reports = [
+            node(1, &[2, 3, 4, 5]),
+            node(2, &[1, 5]),
+            node(3, &[1, 5]),
+            node(4, &[1, 5]),
+            NodeReport::default(),
+        ];
+        let expected = [
+            "4 of 5 nodes respond, without n5. The others stand in for what is down, and return what it misses.",
+            "The network is partitioned between n1 on one side and n2, n3, n4 on the other.",
+        ];
+        assert_eq!(problems(&reports), expected);
+    }
+
+    #[test]
+    fn a_link_that_fails_in_one_direction_is_reported() {
+        let reports = [1, 2, 3, 4, 5].map(|id| node(id, if id == 4 { &[2] } else { &[] }));
+        let expected = "The network is partitioned between n2 on one side and n4 on the other.";
+        assert_eq!(problems(&reports), [expected]);
+    }
+
+    #[test]
+    fn a_starting_node_is_not_taken_for_one_that_needs_a_leader() {
+        let mut reports = [1, 2, 3, 4, 5].map(|id| node(id, if id == 5 { &[] } else { &[5] }));
+        reports[4].status["role"] = STARTING_ROLE.into();
+        assert_eq!(problems(&reports), ["n5 has started, but does not serve requests yet."]);
+    }
+}
