@@ -138,7 +138,10 @@ function logBar({ status: { log, applied, commit } }, position) {
 /** The table with the logs of all nodes. */
 function logTable({ nodes }) {
   const responding = nodes.filter(({ status }) => status);
-  const commit = Math.max(0, ...responding.map(({ status }) => status.commit));
+  // The nodes respond at different moments, so a follower may report a later commit index than its leader did.
+  const term = Math.max(0, ...responding.map(({ status }) => status.term));
+  const leader = responding.find(({ status }) => status.role === "leader" && status.term === term);
+  const commit = leader?.status.commit ?? Math.max(0, ...responding.map(({ status }) => status.commit));
   const position = responding.length > 0 ? scale(responding) : null;
   const head = ["node", "log", "applied", "behind"].map((text) => element("th", { scope: "col" }, text));
   const rows = nodes.map((node) => {
