@@ -116,10 +116,10 @@ pub(super) fn time_left(
 /// the next tick.
 pub(super) fn expire(
     cluster_time: ClusterTime,
-    first: &FirstTimer,
+    scan_start: &TimerScanStart,
     tables: &mut Tables,
 ) -> Result<(), FatalError> {
-    let timers = tables.scan(LEASE_TIMERS, &first.key(), None, TIMERS_PER_TICK)?;
+    let timers = tables.scan(LEASE_TIMERS, &scan_start.key(), None, TIMERS_PER_TICK)?;
     for (timer, _) in timers {
         let (fires_at, id) = leases::decode_timer(&timer)?;
         if fires_at > cluster_time {
@@ -144,24 +144,34 @@ pub(super) fn expire(
     Ok(())
 }
 
-/// A time before which no lease has a timer. Each renewal deletes a timer, and a scan from the beginning would pass all
-/// that were deleted since the last flush.
+/// Where scans of the lease timers start: a lower bound of their times. Each renewal deletes a timer, and a scan from
+/// the beginning would pass all that were deleted since the last flush.
 #[derive(Clone, Debug, Default)]
-pub(super) struct FirstTimer(Cell<ClusterTime>);
+pub(super) struct TimerScanStart(Cell<ClusterTime>);
 
-impl FirstTimer {
-    /// Notes the timer of a lease that was granted. Other timers only become later.
-    pub(super) fn add(&mut self, granted_at: ClusterTime, seconds: u64) {
+impl TimerScanStart {
+    /// Lowers the bound for the timer of a lease that was granted. Other timers only become later.
+    pub(super) fn lower(&mut self, granted_at: ClusterTime, seconds: u64) {
         self.0.set(self.0.get().min(add_seconds(granted_at, seconds)));
     }
 
-    /// When the first timer fires. Its lease may have been renewed since.
-    pub(super) fn find(&self, view: &impl ReadTables) -> Result<Option<ClusterTime>, FatalError> {
+    /// Raises the bound to the first timer, and returns when that fires. Its lease may have been renewed since.
+    pub(super) fn advance(
+        &self,
+        view: &impl ReadTables,
+    ) -> Result<Option<ClusterTime>, FatalError> {
         let timers = view.scan(LEASE_TIMERS, &self.key(), None, 1)?;
         let first = timers.first().map(|(timer, _)| leases::decode_timer(timer)).transpose()?;
         let fires_at = first.map(|(fires_at, _)| fires_at);
         self.0.set(fires_at.unwrap_or(ClusterTime(u64::MAX)));
         Ok(fires_at)
+    }
+
+    /// Asserts that no timer is before the bound, where it would never fire.
+    pub(super) fn check(&self, view: &impl ReadTables) -> Result<(), FatalError> {
+        let skipped = view.scan(LEASE_TIMERS, &[], Some(&self.key()), 1)?;
+        assert!(skipped.is_empty(), "no lease timer is before the start of their scans");
+        Ok(())
     }
 
     fn key(&self) -> [u8; 8] {

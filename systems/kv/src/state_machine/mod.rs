@@ -34,13 +34,13 @@ use crate::{
     store::{self, COUNTERS, TERM_START},
 };
 
-use lease::FirstTimer;
+use lease::TimerScanStart;
 pub(crate) use transact::read_txn;
 
 /// The state machine of the key/value store.
 #[derive(Clone, Debug, Default)]
 pub struct KvMachine {
-    first_timer: FirstTimer,
+    scan_start: TimerScanStart,
 }
 
 impl KvMachine {
@@ -68,7 +68,7 @@ impl StateMachine for KvMachine {
                 return store::set_counter(tables, TERM_START, entry.cluster_time().0);
             }
             EntryKind::Tick => {
-                lease::expire(entry.cluster_time(), &self.first_timer, tables)?;
+                lease::expire(entry.cluster_time(), &self.scan_start, tables)?;
                 return compact::remove_old_rows(entry.cluster_time(), tables);
             }
             EntryKind::Configuration | EntryKind::Format => return Ok(()),
@@ -78,7 +78,7 @@ impl StateMachine for KvMachine {
             Err(_) => reject_malformed(entry)?,
         };
         if let Response::Granted { seconds: seconds @ 1.., .. } = response {
-            self.first_timer.add(entry.cluster_time(), seconds);
+            self.scan_start.lower(entry.cluster_time(), seconds);
         }
         if let Some(origin) = entry.origin() {
             responses.respond(origin, response.to_bytes());
@@ -104,16 +104,17 @@ impl StateMachine for KvMachine {
 
     /// The time of the next tick: when the first lease may expire or compacted rows can be removed.
     fn deadline(&self, view: &ReadView) -> Result<Option<ClusterTime>, FatalError> {
-        let deadlines = [self.first_timer.find(view)?, compact::next_deadline(view)?];
+        let deadlines = [self.scan_start.advance(view)?, compact::next_deadline(view)?];
         Ok(deadlines.into_iter().flatten().min())
     }
 
     fn rebuild(&mut self, _: &ReadView) -> Result<(), FatalError> {
-        self.first_timer = FirstTimer::default();
+        self.scan_start = TimerScanStart::default();
         Ok(())
     }
 
     fn check(&self, view: &ReadView) -> Result<(), FatalError> {
+        self.scan_start.check(view)?;
         check::check(view)
     }
 }
