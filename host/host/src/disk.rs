@@ -116,7 +116,7 @@ fn fill_with_zeros(path: &Path, bytes_len: u64, reserved_bytes: u64) -> io::Resu
         let length = usize::try_from(bytes_len - offset).unwrap_or(usize::MAX).min(PIECE_BYTES);
         file.write_all_at(&zeros[..length], offset)?;
         sync.add(length);
-        if sync.is_due() {
+        if sync.has_portion() {
             sync.flush(|| file.sync_data())?;
         }
     }

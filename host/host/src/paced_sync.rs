@@ -24,13 +24,13 @@ impl PacedSync {
         self.unflushed_bytes += bytes;
     }
 
-    /// True if it is time to flush.
-    pub(crate) fn is_due(&self) -> bool {
+    /// True if a portion is complete and should be flushed.
+    pub(crate) fn has_portion(&self) -> bool {
         self.unflushed_bytes >= self.portion_bytes()
     }
 
-    /// True if it is time to flush even for urgent work, which is done in the largest portions.
-    pub(crate) const fn is_overdue(&self) -> bool {
+    /// True if the largest portion is complete. Urgent work flushes only then.
+    pub(crate) const fn has_largest_portion(&self) -> bool {
         self.unflushed_bytes >= PORTION_BYTES_MAX
     }
 
@@ -63,11 +63,11 @@ mod tests {
 
     /// Writes a portion and flushes it in this time. Returns its size.
     fn write_portion(sync: &mut PacedSync, flush_us: u64) -> usize {
-        while !sync.is_due() {
+        while !sync.has_portion() {
             sync.add(1 << 10);
         }
         let bytes = sync.unflushed_bytes;
-        assert_eq!(sync.is_overdue(), bytes == PORTION_BYTES_MAX);
+        assert_eq!(sync.has_largest_portion(), bytes == PORTION_BYTES_MAX);
         sync.record_flush(Duration::from_micros(flush_us));
         bytes
     }

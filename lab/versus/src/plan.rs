@@ -6,7 +6,7 @@ use crate::{
     contestant::ContestantKind,
     outcome::LoadResult,
     rounds,
-    summary::{Row, Speed},
+    summary::{Row, Speed, load_name},
 };
 
 const HELP: &str = "\
@@ -125,7 +125,7 @@ pub(crate) fn rows(args: &[String]) -> Result<Vec<Row>, String> {
         cpu_us: result.cpu_us_per_request(),
     };
     let row = |(ours, theirs): (&LoadResult, &LoadResult)| {
-        let load = format!("{}, {} clients", ours.load.kind.name(), ours.load.clients);
+        let load = load_name(ours.load.kind.name(), ours.load.clients);
         Row { system: "kv", peer: "etcd", load, ours: speed(ours), theirs: speed(theirs) }
     };
     Ok(ours.loads.iter().zip(&theirs.loads).map(row).collect())

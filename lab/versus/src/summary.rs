@@ -32,6 +32,11 @@ pub(crate) struct Row {
     pub(crate) theirs: Speed,
 }
 
+/// The name of a load in which this many clients do `what`.
+pub(crate) fn load_name(what: &str, clients: usize) -> String {
+    format!("{what}, {clients} {}", if clients == 1 { "client" } else { "clients" })
+}
+
 /// How a server handles a load.
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct Speed {

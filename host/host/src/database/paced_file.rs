@@ -108,7 +108,8 @@ impl StorageBackend for PacedFile {
         unflushed.writes.push((offset, data.to_vec()));
         yield_if_due();
         unflushed.sync.add(data.len());
-        if unflushed.sync.is_overdue() || unflushed.sync.is_due() && !self.is_urgent() {
+        if unflushed.sync.has_largest_portion() || unflushed.sync.has_portion() && !self.is_urgent()
+        {
             self.flush(&mut unflushed)?;
         }
         Ok(())

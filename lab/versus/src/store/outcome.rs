@@ -85,7 +85,7 @@ impl Outcome {
             Some(Row {
                 system: "store",
                 peer: "Redis",
-                load: format!("{test}, {clients} clients"),
+                load: summary::load_name(test, *clients),
                 ours: median_speed(speeds.get(&ServerKind::One)?),
                 theirs: median_speed(speeds.get(&ServerKind::Redis)?),
             })
