@@ -43,6 +43,7 @@ use super::{
     limits::{ResourceUsage, SMALL_BYTES_MAX},
     pipeline::Pipeline,
     stats::index_of,
+    time_slice::TimeSlice,
     tracking::Tracking,
     transaction::Transaction,
 };
@@ -341,6 +342,7 @@ impl Client {
         output: &mut WriteHalf,
         stop: &mut watch::Receiver<bool>,
     ) -> io::Result<NextStep> {
+        let mut time_slice = TimeSlice::begin();
         loop {
             if self.reply.bytes.len() > REPLY_BUFFER_BYTES {
                 self.send(decoder, input, output).await?;
@@ -400,6 +402,7 @@ impl Client {
             if next_step == NextStep::Close {
                 return Ok(NextStep::Close);
             }
+            time_slice.yield_if_used().await;
         }
     }
 

@@ -36,6 +36,7 @@ mod sentinel;
 mod slow_log;
 mod stats;
 mod supervision;
+mod time_slice;
 mod tracking;
 mod transaction;
 

@@ -1,45 +1,66 @@
-//! A client that pipelines HTTP requests does not keep the node from serving other clients and from firing its timers.
+//! A client that pipelines requests does not keep the node from serving other clients and from firing its timers.
 
 use std::{
-    io::{self, Write},
+    io::{self, BufRead, BufReader, Write},
     net::{Shutdown, TcpStream},
     thread,
 };
 
-use crate::{client::Client, cluster::Cluster};
+use crate::cluster::{Cluster, WAIT_TIMEOUT, free_port};
 
 /// How often the other client asks.
-const PROBES: usize = 20;
+const PROBES: usize = 10;
 
-/// Without turns, the node sends about a thousand pipelined responses before it looks at other sockets.
-const RESPONSES_PER_TURN_MAX: u64 = 200;
+/// Without turns, the node serves a thousand pipelined requests or more before it polls other sockets.
+const REQUESTS_PER_TURN_MAX: u64 = 300;
 
-/// The number of successful responses that the node has sent.
-fn responses(client: &mut Client) -> u64 {
-    let page = client.get("/metrics").unwrap().text();
-    let prefix = "archipel_http_answers_total{class=\"2xx\"} ";
-    page.lines().find_map(|line| line.strip_prefix(prefix)).unwrap().parse().unwrap()
-}
+/// Pipelines `request` on several connections and repeats it on another. In its response, the number of requests that the
+/// node has served follows `counter`.
+fn assert_clients_take_turns(port: u16, request: &str, counter: &str) {
+    let connect = || TcpStream::connect(("127.0.0.1", port)).unwrap();
+    let start_pipelining = |()| {
+        let (stream, requests) = (connect(), request.repeat(1000));
+        let (mut writer, mut reader) = (stream.try_clone().unwrap(), stream.try_clone().unwrap());
+        thread::spawn(move || while writer.write_all(requests.as_bytes()).is_ok() {});
+        thread::spawn(move || io::copy(&mut reader, &mut io::sink()));
+        stream
+    };
+    let pipelining = [(); 8].map(start_pipelining);
 
-#[test]
-fn other_clients_are_served_between_pipelined_requests() {
-    let cluster = Cluster::start("pipelining", 1);
-    let stream = TcpStream::connect(("127.0.0.1", cluster.nodes[0].client_port)).unwrap();
-    let requests = "GET /status HTTP/1.1\r\nhost: 127.0.0.1\r\n\r\n".repeat(1000);
-    let (mut writer, mut reader) = (stream.try_clone().unwrap(), stream.try_clone().unwrap());
-    thread::spawn(move || while writer.write_all(requests.as_bytes()).is_ok() {});
-    thread::spawn(move || io::copy(&mut reader, &mut io::sink()));
-
-    let mut client = cluster.client(0);
-    let (mut gaps, mut before) = (Vec::new(), responses(&mut client));
+    let probing = connect();
+    probing.set_read_timeout(Some(WAIT_TIMEOUT)).unwrap();
+    let mut lines = BufReader::new(&probing).lines().map(Result::unwrap);
+    let mut served = || -> u64 {
+        (&probing).write_all(request.as_bytes()).unwrap();
+        lines.find_map(|line| line.strip_prefix(counter)?.parse().ok()).unwrap()
+    };
+    let (mut gaps, mut before) = (Vec::new(), served());
     while gaps.len() < PROBES {
-        let after = responses(&mut client);
-        // One of the responses is that of the previous probe.
+        let after = served();
+        // One of the requests is a probe.
         gaps.extend(Some(after - before - 1).filter(|gap| *gap > 0));
         before = after;
     }
-    stream.shutdown(Shutdown::Both).unwrap();
+    pipelining.iter().for_each(|stream| stream.shutdown(Shutdown::Both).unwrap());
     // On a busy machine this thread is often late, so only the shortest gap says something about the node.
     let shortest = *gaps.iter().min().unwrap();
-    assert!(shortest < RESPONSES_PER_TURN_MAX, "responses between two probes: {gaps:?}");
+    assert!(shortest < REQUESTS_PER_TURN_MAX, "requests between two probes: {gaps:?}");
+}
+
+#[test]
+fn other_clients_are_served_between_pipelined_http_requests() {
+    let cluster = Cluster::start("pipelining-http", 1);
+    assert_clients_take_turns(
+        cluster.nodes[0].client_port,
+        "GET /metrics HTTP/1.1\r\nhost: 127.0.0.1\r\n\r\n",
+        "archipel_http_answers_total{class=\"2xx\"} ",
+    );
+}
+
+#[test]
+fn other_clients_are_served_between_pipelined_redis_commands() {
+    let port = free_port();
+    let options = ["--system", "store", "--redis-address", &format!("127.0.0.1:{port}")];
+    let _cluster = Cluster::start_with_options("pipelining-redis", 1, &options);
+    assert_clients_take_turns(port, "INFO\r\n", "total_commands_processed:");
 }

@@ -1,0 +1,29 @@
+//! [`TimeSlice`]: lets other clients and timers run between the pipelined commands of one client.
+//!
+//! The runtime interrupts a task only after many socket operations. A client that pipelines commands such as `INFO`
+//! causes few of them, and would have the thread for seconds.
+
+use std::time::{Duration, Instant};
+
+use tokio::task::yield_now;
+
+const LENGTH: Duration = Duration::from_millis(1);
+
+/// The time since a client's task has last yielded.
+pub(crate) struct TimeSlice {
+    began_at: Instant,
+}
+
+impl TimeSlice {
+    pub(crate) fn begin() -> Self {
+        Self { began_at: Instant::now() }
+    }
+
+    /// Yields to the runtime and begins a new slice if this one has ended.
+    pub(crate) async fn yield_if_used(&mut self) {
+        if self.began_at.elapsed() >= LENGTH {
+            yield_now().await;
+            *self = Self::begin();
+        }
+    }
+}
