@@ -14,8 +14,8 @@ const PROBES: usize = 10;
 /// Without turns, the node serves a thousand pipelined requests or more before it polls other sockets.
 const REQUESTS_PER_TURN_MAX: u64 = 300;
 
-/// Pipelines `request` on several connections and repeats it on another. In its response, the number of requests that the
-/// node has served follows `counter`.
+/// Pipelines `request` on several connections and repeats it on another. In its response, the number of requests that
+/// the node has served follows `counter`.
 fn assert_clients_take_turns(port: u16, request: &str, counter: &str) {
     let connect = || TcpStream::connect(("127.0.0.1", port)).unwrap();
     let start_pipelining = |()| {

@@ -110,7 +110,10 @@ mod tests {
 
     /// The report of one of five nodes, which suspects these.
     fn node(id: u8, suspected: &[u8]) -> NodeReport {
-        let member = |id: u8| json!({ "id": id.to_string(), "name": format!("n{id}"), "suspected": suspected.contains(&id) });
+        let member = |id: u8| {
+            let name = format!("n{id}");
+            json!({ "id": id.to_string(), "name": name, "suspected": suspected.contains(&id) })
+        };
         let members = Vec::from_iter((1..=5).map(member));
         let status = json!({ "node": member(id), "cluster": "c", "role": LEADERLESS_ROLE, "members": members });
         NodeReport { status, ..NodeReport::default() }
