@@ -240,7 +240,7 @@ impl ChatService {
                 // The first subscriber may have read its rooms before messages that were not broadcast, because nobody
                 // was subscribed. So it reads them again.
                 None => {
-                    self.subscribers().mark_all_lagged();
+                    self.subscribers().request_catch_up();
                     feed::next_event(&view)?
                 }
             };

@@ -45,6 +45,9 @@ pub enum SubscriptionEvent {
 #[derive(Debug, Default)]
 struct Lagged {
     notice: Notify,
+    /// True from the first dropped event until the connection catches up. Later events are dropped too, or a message
+    /// could reach a user whose ban was among the dropped ones.
+    is_dropping: AtomicBool,
     /// True if the nickname's password may have changed.
     must_check_password: AtomicBool,
     /// The first missed message of each direct conversation. The connection may not know a conversation that another
@@ -62,7 +65,23 @@ impl Lagged {
                 self.direct_rooms().entry(room.clone()).or_insert(cursor);
             }
         }
+        self.begin_dropping();
+    }
+
+    fn begin_dropping(&self) {
+        self.is_dropping.store(true, Ordering::Release);
         self.notice.notify_one();
+    }
+
+    /// What the connection must do after a notice.
+    fn take_notice(&self) -> SubscriptionEvent {
+        if self.must_check_password.swap(false, Ordering::AcqRel) {
+            // Events may have been dropped as well.
+            self.notice.notify_one();
+            return SubscriptionEvent::PasswordChanged;
+        }
+        self.is_dropping.store(false, Ordering::Release);
+        SubscriptionEvent::Lagged
     }
 
     fn direct_rooms(&self) -> MutexGuard<'_, BTreeMap<Bytes, ReadCursor>> {
@@ -83,7 +102,8 @@ struct Subscriber {
 
 impl Subscriber {
     fn send(&self, events: &Arc<[RoomEvent]>) {
-        if self.events.try_send(Arc::clone(events)).is_err() {
+        let is_dropping = self.lagged.is_dropping.load(Ordering::Acquire);
+        if is_dropping || self.events.try_send(Arc::clone(events)).is_err() {
             self.lagged.record(events);
         }
     }
@@ -161,8 +181,14 @@ impl Subscribers {
         }
     }
 
-    pub(super) fn mark_all_lagged(&self) {
+    /// Asks all connections to read their rooms again.
+    pub(super) fn request_catch_up(&self) {
         self.all.values().for_each(|subscriber| subscriber.lagged.notice.notify_one());
+    }
+
+    /// Records that all connections have missed events.
+    pub(super) fn mark_all_lagged(&self) {
+        self.all.values().for_each(|subscriber| subscriber.lagged.begin_dropping());
     }
 }
 
@@ -205,15 +231,7 @@ impl Subscription {
                 Some(events) => SubscriptionEvent::Events(events),
                 None => std::future::pending().await,
             },
-            () = self.lagged.notice.notified() => {
-                if self.lagged.must_check_password.swap(false, Ordering::AcqRel) {
-                    // Events may have been dropped as well.
-                    self.lagged.notice.notify_one();
-                    SubscriptionEvent::PasswordChanged
-                } else {
-                    SubscriptionEvent::Lagged
-                }
-            }
+            () = self.lagged.notice.notified() => self.lagged.take_notice(),
         }
     }
 
@@ -292,7 +310,7 @@ impl Drop for Subscription {
 
 #[cfg(test)]
 mod tests {
-    use super::{Arc, Bytes, HashSet, Lagged, ReadCursor, RoomEvent, Subscriber, mpsc};
+    use super::{Arc, Bytes, HashSet, ReadCursor, RoomEvent, Subscriber, SubscriptionEvent, mpsc};
     use chat::{ChatMessage, MessageKind, names::direct_room};
     use kernel::ClusterTime;
 
@@ -312,20 +330,37 @@ mod tests {
         [RoomEvent::message(room.clone(), 7, number, line)].into()
     }
 
+    fn subscriber_with_one_slot() -> (Subscriber, mpsc::Receiver<Arc<[RoomEvent]>>) {
+        let (events, received) = mpsc::channel(1);
+        let (name, password, rooms) = (Bytes::from("anna"), Bytes::new(), HashSet::new());
+        (Subscriber { name, password, rooms, events, lagged: Arc::default() }, received)
+    }
+
     #[test]
     fn a_full_queue_records_the_first_missed_message_of_each_direct_room() {
-        let (events, mut received) = mpsc::channel(1);
-        let lagged = Arc::<Lagged>::default();
-        let (name, rooms) = (Bytes::from("anna"), HashSet::new());
-        let password = Bytes::new();
-        let subscriber = Subscriber { name, password, rooms, events, lagged: Arc::clone(&lagged) };
+        let (subscriber, mut received) = subscriber_with_one_slot();
         let (channel, direct) = (Bytes::from("den"), direct_room(b"anna", b"bo"));
         for (room, number) in [(&direct, 1), (&channel, 4), (&direct, 2), (&direct, 3)] {
             subscriber.send(&message_event(room, number));
         }
         received.try_recv().unwrap();
         subscriber.send(&message_event(&direct, 4));
-        let recorded: Vec<_> = lagged.direct_rooms().clone().into_iter().collect();
+        let recorded: Vec<_> = subscriber.lagged.direct_rooms().clone().into_iter().collect();
         assert_eq!(recorded, [(direct, ReadCursor::after(7, 1))]);
+    }
+
+    #[test]
+    fn no_message_overtakes_a_ban_that_was_dropped() {
+        let (subscriber, mut received) = subscriber_with_one_slot();
+        let room = Bytes::from("den");
+        subscriber.send(&message_event(&room, 1));
+        subscriber.send(&[RoomEvent::SettingsChanged { room: room.clone() }].into());
+        received.try_recv().unwrap();
+        subscriber.send(&message_event(&room, 2));
+        assert!(received.is_empty(), "the connection must first check that it may stay");
+
+        assert!(matches!(subscriber.lagged.take_notice(), SubscriptionEvent::Lagged));
+        subscriber.send(&message_event(&room, 3));
+        assert_eq!(received.len(), 1, "events are queued again once it catches up");
     }
 }
