@@ -63,6 +63,8 @@ impl Raft {
     fn on_earlier_term(&mut self, from: PeerId, body: MessageBody) {
         let to_incarnation = from.incarnation;
         match body {
+            // The sender has asked again in the current term, and would take a rejection for the response to that.
+            MessageBody::Vote { .. } if self.hard_state.vote == Some(from.node) => {}
             MessageBody::Vote { .. } => {
                 self.send_after_persist(
                     from.node,

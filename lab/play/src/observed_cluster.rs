@@ -377,6 +377,10 @@ mod tests {
                 Some(granted) => {
                     assert_eq!(granted, decision == VoteDecision::Granted, "{handled:?}");
                 }
+                None if decision == VoteDecision::EarlierTerm => assert!(
+                    matches!(&handled.input, Input::Message { from, .. } if handled.before.vote == Some(from.node)),
+                    "only the node that has the vote gets no rejection: {handled:?}"
+                ),
                 None => assert_eq!(decision, VoteDecision::LeaderActive, "{handled:?}"),
             }
         }
