@@ -2,11 +2,13 @@
 
 use std::{
     io::{BufRead as _, BufReader},
-    net::UdpSocket,
     process::{Child, Stdio},
 };
 
-use crate::cluster::{Folder, Running, archipel, run};
+use crate::{
+    cluster::{Folder, Running, archipel, run},
+    ports::free_ports,
+};
 
 /// Several of our nodes in one process, which is stopped with the test.
 pub(crate) struct Nodes {
@@ -14,14 +16,9 @@ pub(crate) struct Nodes {
     port: u16,
 }
 
-pub(crate) fn free_port() -> u16 {
-    let socket = UdpSocket::bind("127.0.0.1:0").expect("there are free ports");
-    socket.local_addr().expect("it is bound").port().min(60_000)
-}
-
 impl Nodes {
     fn up(count: u16) -> Self {
-        Self::up_at(free_port(), count)
+        Self::up_at(free_ports(count), count)
     }
 
     /// The other nodes use the ports after the first one.

@@ -11,7 +11,8 @@ use serde_json::Value;
 
 use crate::{
     cluster::{Folder, Running, archipel, run, wait_until},
-    dht::{Nodes, free_port},
+    dht::Nodes,
+    ports::{free_port, free_ports},
 };
 
 const MIB: usize = 1 << 20;
@@ -231,7 +232,7 @@ fn a_source_without_a_length_cannot_be_shared() {
 fn a_file_shared_before_the_network_exists_is_found_later() {
     let folder = Folder::new("files-early");
     let whole = file(&folder, "whole", 5);
-    let port = free_port();
+    let port = free_ports(12);
     let sharer = Sharer::start(&[&whole], &["--node", &format!("127.0.0.1:{port}")]);
     let nodes = Nodes::up_at(port, 12);
     let output = folder.path().join("output");

@@ -24,7 +24,7 @@ mod origins;
 #[expect(unreachable_pub, reason = "as above")]
 #[path = "../../../tests/src/paused_process.rs"]
 mod paused_process;
-#[expect(dead_code, unreachable_pub, reason = "the tests of whole clusters have it too")]
+#[expect(unreachable_pub, reason = "the tests of whole clusters have it too")]
 #[path = "../../../tests/src/ports.rs"]
 mod ports;
 mod probes;
