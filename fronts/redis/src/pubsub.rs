@@ -124,6 +124,8 @@ impl Client {
             b"shardchannels" | b"shardnumsub" => SubscriptionKind::Shard,
             _ => SubscriptionKind::Channel,
         };
+        // The reply includes the subscriptions that other nodes have confirmed to their clients.
+        self.server.service.wait_until_current().await;
         if matches!(&subcommand[..], b"numsub" | b"shardnumsub") {
             return self.count_subscribers(kind, &args[2..]).await;
         }

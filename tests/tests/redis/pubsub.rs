@@ -72,3 +72,23 @@ fn subscribers_of_all_nodes_are_counted() {
         thread::sleep(Duration::from_millis(100));
     }
 }
+
+#[test]
+fn every_node_counts_a_subscription_as_soon_as_it_is_confirmed() {
+    let server = Server::archipel(3);
+    let mut counters = [0, 1, 2].map(|node| open(&server, node));
+    let mut subscribers = [0, 1, 2].map(|node| open(&server, node));
+    for round in 0..30 {
+        let channel = format!("channel{round}");
+        subscribers[round % 3].execute(&["subscribe", &channel]).unwrap();
+        for counter in &mut counters {
+            counter.send(&["pubsub", "numsub", &channel]).unwrap();
+        }
+        for counter in &mut counters {
+            assert_eq!(
+                counter.read().unwrap(),
+                Reply::List(vec![text(&channel), Reply::Integer(1)])
+            );
+        }
+    }
+}

@@ -54,6 +54,9 @@ pub use subscribers::{ChannelFilter, PushedMessage, Subscription};
 /// The pause before a refused request is tried again.
 const RETRY_PAUSE: Duration = Duration::from_millis(20);
 
+/// The time limit of [`StoreService::wait_until_current`].
+const READ_BARRIER_TIMEOUT: Duration = Duration::from_secs(1);
+
 /// A node's side of the store.
 #[derive(Debug)]
 pub struct StoreService {
@@ -348,6 +351,14 @@ impl StoreService {
     pub async fn wait_until_reported(&self) {
         if self.has_leader() {
             self.reporter.wait_until_reported().await;
+        }
+    }
+
+    /// Read barrier: waits until this node has applied all that any node has confirmed, at most for a second.
+    pub async fn wait_until_current(&self) {
+        if self.has_leader() {
+            // Without a majority, the client gets what this node has.
+            let _ = timeout(READ_BARRIER_TIMEOUT, self.read_view(READ_BARRIER_TIMEOUT)).await;
         }
     }
 
