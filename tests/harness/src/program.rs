@@ -1,0 +1,73 @@
+//! Finds the program under test.
+
+use std::{
+    env,
+    path::{Path, PathBuf},
+    process::Command,
+    sync::OnceLock,
+};
+
+use crate::process::command;
+
+/// Returns the path of the binary `archipel`, and builds it first if it is missing or out of date. `ARCHIPEL_PROGRAM`
+/// names another binary.
+///
+/// # Panics
+/// If the build fails.
+pub fn program() -> &'static Path {
+    static PROGRAM: OnceLock<PathBuf> = OnceLock::new();
+    PROGRAM.get_or_init(|| {
+        let named = env::var_os("ARCHIPEL_PROGRAM").map(PathBuf::from);
+        named.unwrap_or_else(build)
+    })
+}
+
+/// Returns a command for [`program`].
+#[must_use]
+pub fn archipel() -> Command {
+    command(program())
+}
+
+/// Returns the path of an example of the client library, which is built with [`program`].
+#[must_use]
+pub fn example(name: &str) -> PathBuf {
+    program().with_file_name("examples").join(name)
+}
+
+/// The target folder of the Cargo profile that these tests were built with.
+fn profile_folder() -> PathBuf {
+    let own = env::current_exe().expect("a test knows where it is");
+    let folder = own.parent().and_then(Path::parent).expect("tests are in deps, below the profile");
+    folder.to_path_buf()
+}
+
+/// Cargo's target folder.
+pub(crate) fn target_folder() -> PathBuf {
+    profile_folder().parent().expect("a profile's folder is in the target folder").to_path_buf()
+}
+
+/// Builds the program and the examples. Cargo is always called, because `cargo test --test NAME` does not build the
+/// programs of other packages, and only Cargo knows whether they are up to date.
+fn build() -> PathBuf {
+    let folder = profile_folder();
+    let profile = match folder.file_name().and_then(|name| name.to_str()) {
+        // The profiles `dev` and `test` share this folder. `cargo test` has built the latter.
+        Some("debug") | None => "test",
+        Some(other) => other,
+    };
+    let mut cargo = Command::new(env::var_os("CARGO").unwrap_or_else(|| "cargo".into()));
+    // Like `cargo test`, this names no package. Dependencies then have the same features and are not rebuilt.
+    cargo.args(["build", "--quiet", "--examples", "--bin", "archipel", "--profile", profile]);
+    cargo.arg("--target-dir").arg(target_folder());
+    cargo.current_dir(Path::new(env!("CARGO_MANIFEST_DIR")).join("../.."));
+    // Cargo sets these variables for a test. Some dependencies are rebuilt when the variables change.
+    for (name, _) in env::vars_os() {
+        let text = name.to_string_lossy();
+        if text.starts_with("CARGO_PKG_") || text.starts_with("CARGO_MANIFEST_") {
+            cargo.env_remove(name);
+        }
+    }
+    let status = cargo.status().expect("Cargo runs, since it started these tests");
+    assert!(status.success(), "the build of archipel failed");
+    folder.join("archipel")
+}
