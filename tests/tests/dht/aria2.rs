@@ -1,21 +1,22 @@
 //! Tests with Debian's aria2.
 
-use std::{net::TcpListener, process::Command};
+use std::net::TcpListener;
 
-use archipel_tests::{free_port, is_installed};
+use harness::{Folder, Process, command, free_port, require_program, wait_until};
 
-use crate::network::{Folder, Network, Process, wait_until};
+use crate::network::Network;
 
 const HASH: &str = "89abcdef0123456789abcdef0123456789abcdef";
 
 /// Starts aria2 with a magnet link, so that it finds peers only through the hash table.
 fn aria2(folder: &Folder, node: u16, port: u16) -> Process {
-    let mut command = Command::new("aria2c");
+    require_program("aria2c");
+    let mut command = command("aria2c");
     command
-        .current_dir(&folder.0)
+        .current_dir(folder.path())
         .arg(format!("magnet:?xt=urn:btih:{HASH}"))
         .arg(format!("--dht-entry-point=127.0.0.1:{node}"))
-        .arg(format!("--dht-file-path={}", folder.0.join("dht.dat").display()))
+        .arg(format!("--dht-file-path={}", folder.join("dht.dat").display()))
         .args([format!("--listen-port={port}"), format!("--dht-listen-port={}", free_port())])
         .args([
             "--no-conf=true",
@@ -24,15 +25,13 @@ fn aria2(folder: &Folder, node: u16, port: u16) -> Process {
             "--enable-dht=true",
         ])
         .args(["--bt-enable-lpd=false", "--enable-peer-exchange=false", "--summary-interval=1"]);
-    Process::start(&mut command)
+    Process::watch(&mut command)
 }
 
 #[test]
+#[ignore = "needs aria2c: `cargo xtask ci --only foreign` runs it"]
 fn aria2_contacts_the_announced_peer_and_its_announcement_is_found() {
-    if !is_installed("aria2c") {
-        return;
-    }
-    let (network, folder, port) = (Network::up(10), Folder::new(), free_port());
+    let (network, folder, port) = (Network::up(10), Folder::new("aria2"), free_port());
     let peer = TcpListener::bind("127.0.0.1:0").unwrap();
     peer.set_nonblocking(true).unwrap();
     network.run_dht(2, &["announce", HASH, &peer.local_addr().unwrap().port().to_string()]);

@@ -3,7 +3,7 @@
 //! ```text
 //!   network   nodes and sharers of ours, and commands that ask them      libtorrent   aria2   mainline
 //! ```
-//! Tests that need a program which is not installed print so and pass. `cargo xtask foreign` installs all of them.
+//! Tests that need a third-party program are ignored. `cargo xtask ci --only foreign` runs them.
 #![expect(clippy::unwrap_used, reason = "what a test cannot have fails it")]
 
 mod aria2;

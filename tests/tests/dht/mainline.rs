@@ -1,27 +1,22 @@
-//! The crate mainline: its clients with our nodes, and our clients with its nodes. `cargo xtask foreign` builds it in
-//! `target/foreign` and passes the folder in `ARCHIPEL_FOREIGN`.
+//! The crate mainline: its clients with our nodes, and our clients with its nodes.
 
-use std::{env, path::PathBuf, process::Command};
+use std::process::{Command, Stdio};
 
-use crate::network::{Network, Process, run, run_dht};
+use harness::{Process, command, foreign};
+
+use crate::network::{Network, output, run_dht};
 
 const SECRET: &str = "0202020202020202020202020202020202020202020202020202020202020202";
 const PUBLIC: &str = "8139770ea87d175f56a35466c34c7ecccb8d8a91b4ee37a25df60f5b8fc9b394";
 const HASH: &str = "0123456789abcdef0123456789abcdef01234567";
 
-fn mainline() -> Option<Command> {
-    let folder = env::var_os("ARCHIPEL_FOREIGN").map(PathBuf::from);
-    let path = folder.map(|folder| folder.join("mainline/debug/mainline-calls"));
-    let path = path.filter(|path| path.exists());
-    if path.is_none() {
-        eprintln!("Skipped: mainline is not installed. Run `cargo xtask foreign`.");
-    }
-    path.map(Command::new)
+fn mainline() -> Command {
+    command(foreign("mainline/debug/mainline-calls"))
 }
 
 /// Each client finds at `node` what the other has stored.
 fn check_both_directions(node: &str) {
-    let mainline_client = |arguments: &[&str]| run(mainline().unwrap().arg(node).args(arguments));
+    let mainline_client = |arguments: &[&str]| output(mainline().arg(node).args(arguments));
     let archipel_client = |arguments: &[&str]| run_dht(node, arguments);
 
     assert_eq!(
@@ -47,17 +42,16 @@ fn check_both_directions(node: &str) {
 }
 
 #[test]
+#[ignore = "needs the crate mainline: `cargo xtask ci --only foreign` runs it"]
 fn on_archipel_nodes() {
-    if mainline().is_some() {
-        let network = Network::up(10);
-        check_both_directions(&format!("127.0.0.1:{}", network.port(4)));
-    }
+    let network = Network::up(10);
+    check_both_directions(&format!("127.0.0.1:{}", network.port(4)));
 }
 
 #[test]
+#[ignore = "needs the crate mainline: `cargo xtask ci --only foreign` runs it"]
 fn on_mainline_nodes() {
-    if let Some(mut nodes) = mainline() {
-        let nodes = Process::start(nodes.args(["nodes", "10"]));
-        check_both_directions(&nodes.first_line);
-    }
+    // The nodes end with their standard input.
+    let nodes = Process::watch(mainline().args(["nodes", "10"]).stdin(Stdio::piped()));
+    check_both_directions(&nodes.wait_for_line("127.0.0.1:"));
 }

@@ -1,36 +1,14 @@
 //! Blocked pops: no other client sees an item that was pushed for a client that waits at the same node.
 
-use std::{
-    thread,
-    time::{Duration, Instant},
-};
-
 use crate::{
-    resp::{Connection, Reply, text},
-    servers::{Server, WAIT_TIMEOUT},
+    resp::{Reply, text},
+    servers::Server,
 };
-
-/// Waits until this many clients are blocked at the node of `client`.
-fn wait_until_blocked(client: &mut Connection, count: usize) {
-    let (wanted, deadline) =
-        (format!("blocked_clients:{count}\r\n"), Instant::now() + WAIT_TIMEOUT);
-    while !matches!(
-        client.execute(&["info", "clients"]).unwrap(),
-        Reply::Bulk(info) if info.contains(&wanted)
-    ) {
-        assert!(Instant::now() < deadline, "{count} clients are blocked soon");
-        thread::sleep(Duration::from_millis(1));
-    }
-}
-
-fn open(server: &Server, node: usize) -> Connection {
-    Connection::open(server.ports[node]).unwrap()
-}
 
 #[test]
 fn a_pushed_item_belongs_to_the_client_that_waits_for_it() {
     let server = Server::archipel(1);
-    let [mut waiting, mut pushing, mut other, mut control] = [(); 4].map(|()| open(&server, 0));
+    let [mut waiting, mut pushing, mut other, mut control] = [(); 4].map(|()| server.open(0));
     for round in 0..60 {
         // Every other client is served by an event loop.
         for _ in 0..if round == 30 { 20 } else { 0 } {
@@ -38,7 +16,7 @@ fn a_pushed_item_belongs_to_the_client_that_waits_for_it() {
             other.execute(&["set", "a", "1"]).unwrap();
         }
         waiting.send(&["blpop", "other", "q", "0"]).unwrap();
-        wait_until_blocked(&mut control, 1);
+        control.wait_until_blocked(1);
         assert_eq!(pushing.execute(&["rpush", "q", "x"]).unwrap(), Reply::Integer(1));
         assert_eq!(other.execute(&["lpop", "q"]).unwrap(), Reply::Nothing, "round {round}");
         assert_eq!(other.execute(&["llen", "q"]).unwrap(), Reply::Integer(0));
@@ -49,7 +27,7 @@ fn a_pushed_item_belongs_to_the_client_that_waits_for_it() {
 #[test]
 fn waiting_clients_are_served_in_their_order_and_pass_items_on() {
     let server = Server::archipel(1);
-    let (mut clients, mut other) = ([(); 4].map(|()| open(&server, 0)), open(&server, 0));
+    let (mut clients, mut other) = ([(); 4].map(|()| server.open(0)), server.open(0));
     let requests: [&[&str]; 4] = [
         &["blmove", "q", "done", "left", "right", "0"],
         &["blpop", "done", "0"],
@@ -58,7 +36,7 @@ fn waiting_clients_are_served_in_their_order_and_pass_items_on() {
     ];
     for (index, (client, request)) in clients.iter_mut().zip(requests).enumerate() {
         client.send(request).unwrap();
-        wait_until_blocked(&mut other, index + 1);
+        other.wait_until_blocked(index + 1);
     }
     assert_eq!(other.execute(&["multi"]).unwrap(), Reply::Status("OK".to_owned()));
     other.execute(&["rpush", "q", "a", "b", "c"]).unwrap();
@@ -82,9 +60,9 @@ fn waiting_clients_are_served_in_their_order_and_pass_items_on() {
 #[test]
 fn an_item_from_another_node_reaches_a_waiting_client() {
     let server = Server::archipel(3);
-    let (mut waiting, mut other) = (open(&server, 0), open(&server, 1));
+    let (mut waiting, mut other) = (server.open(0), server.open(1));
     waiting.send(&["blpop", "q", "0"]).unwrap();
-    wait_until_blocked(&mut open(&server, 0), 1);
+    server.open(0).wait_until_blocked(1);
     assert_eq!(other.execute(&["rpush", "q", "x"]).unwrap(), Reply::Integer(1));
     assert_eq!(waiting.read().unwrap(), Reply::List(vec![text("q"), text("x")]));
     // After a timeout nobody waits any more.

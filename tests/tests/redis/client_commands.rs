@@ -1,9 +1,8 @@
 //! `CLIENT`, `MONITOR` and other commands about connections, also inside transactions.
 
-use std::{
-    thread,
-    time::{Duration, Instant},
-};
+use std::time::{Duration, Instant};
+
+use harness::holds_for;
 
 use crate::{
     resp::{Connection, Reply, ok, text},
@@ -14,13 +13,6 @@ fn open(server: &Server) -> Connection {
     Connection::open(server.ports[0]).unwrap()
 }
 
-fn integer(reply: Reply) -> i64 {
-    match reply {
-        Reply::Integer(number) => number,
-        other => panic!("{other:?}"),
-    }
-}
-
 fn bulk(reply: Reply) -> String {
     match reply {
         Reply::Bulk(text) => text,
@@ -28,28 +20,11 @@ fn bulk(reply: Reply) -> String {
     }
 }
 
-fn id(client: &mut Connection) -> String {
-    integer(client.execute(&["client", "id"]).unwrap()).to_string()
-}
-
-/// Waits until a line of `CLIENT LIST` has this text.
-fn wait_until_listed(client: &mut Connection, id: &str, wanted: &str) {
-    let deadline = Instant::now() + Duration::from_secs(10);
-    loop {
-        let line = bulk(client.execute(&["client", "list", "id", id]).unwrap());
-        if line.contains(wanted) {
-            return;
-        }
-        assert!(Instant::now() < deadline, "{wanted} is not in {line}");
-        thread::sleep(Duration::from_millis(5));
-    }
-}
-
 #[test]
 fn clients_can_be_listed_and_disconnected() {
     let server = Server::archipel(1);
     let (mut client, mut subscriber, mut busy) = (open(&server), open(&server), open(&server));
-    let ids = [id(&mut subscriber), id(&mut busy)];
+    let ids = [subscriber.id(), busy.id()];
     subscriber.execute(&["subscribe", "news"]).unwrap();
     // This client is served by an event loop.
     for _ in 0..20 {
@@ -85,7 +60,7 @@ fn clients_can_be_listed_and_disconnected() {
 fn a_blocked_client_can_be_unblocked() {
     let server = Server::archipel(1);
     let (mut client, mut blocked) = (open(&server), open(&server));
-    let blocked_id = id(&mut blocked);
+    let blocked_id = blocked.id();
     let unblock = ["client", "unblock", &blocked_id];
     assert_eq!(client.execute(&unblock).unwrap(), Reply::Integer(0), "it is not blocked");
     let commands: [&[&str]; 2] =
@@ -96,7 +71,7 @@ fn a_blocked_client_can_be_unblocked() {
             ("error", Reply::Error("UNBLOCKED client unblocked via CLIENT UNBLOCK".to_owned())),
         ] {
             blocked.send(command).unwrap();
-            wait_until_listed(&mut client, &blocked_id, " flags=b ");
+            client.wait_until_listed(&blocked_id, " flags=b ");
             let info = bulk(client.execute(&["info", "clients"]).unwrap());
             assert!(info.contains("blocked_clients:1\r\n"), "{info}");
             let args = [&unblock[..], &[how]].concat();
@@ -113,11 +88,12 @@ fn paused_clients_wait() {
     for _ in 0..20 {
         paused.execute(&["set", "a", "1"]).unwrap();
     }
-    assert_eq!(client.execute(&["client", "pause", "60000", "write"]).unwrap(), ok());
+    assert_eq!(client.execute(&["client", "pause", "3600000", "write"]).unwrap(), ok());
     assert_eq!(paused.execute(&["get", "a"]).unwrap(), text("1"), "only writes wait");
     paused.send(&["set", "a", "2"]).unwrap();
-    thread::sleep(Duration::from_millis(200));
-    assert_eq!(client.execute(&["get", "a"]).unwrap(), text("1"));
+    holds_for(Duration::from_millis(200), "the write waits", || {
+        client.execute(&["get", "a"]).unwrap() == text("1")
+    });
     assert_eq!(client.execute(&["client", "unpause"]).unwrap(), ok());
     assert_eq!(paused.read().unwrap(), ok());
     let begin = Instant::now();
@@ -130,7 +106,7 @@ fn paused_clients_wait() {
 fn invalidations_can_be_redirected_to_a_client_of_the_older_protocol() {
     let server = Server::archipel(1);
     let [mut reader, mut receiver, mut writer] = [(); 3].map(|()| open(&server));
-    let receiver_id = id(&mut receiver);
+    let receiver_id = receiver.id();
     receiver.execute(&["subscribe", "__redis__:invalidate"]).unwrap();
     let args = ["client", "tracking", "on", "redirect", &receiver_id];
     assert_eq!(reader.execute(&args).unwrap(), ok());
@@ -238,7 +214,7 @@ fn programs_that_monitor_redis_find_their_fields() {
     let server = Server::archipel(1);
     let mut client = open(&server);
     assert_eq!(client.execute(&["config", "resetstat"]).unwrap(), ok());
-    client.execute(&["set", "a", "1", "ex", "100"]).unwrap();
+    client.execute(&["set", "a", "1", "ex", "95000"]).unwrap();
     client.execute(&["set", "b", "1"]).unwrap();
     client.execute(&["get", "a"]).unwrap();
     client.execute(&["get", "nothing"]).unwrap();

@@ -1,10 +1,12 @@
 //! The state of a connection: client-side caching, suppressed replies, transactions, and clients that send without
 //! reading.
 
-use std::{thread, time::Duration};
+use std::time::Duration;
+
+use harness::holds_for;
 
 use crate::{
-    resp::{Connection, Reply, ok, text},
+    resp::{Connection, Reply, encode, ok, text},
     servers::Server,
 };
 
@@ -28,7 +30,7 @@ fn a_blocked_client_receives_pushed_messages() {
         (tracking(&server, "bcast"), Connection::open(server.ports[0]).unwrap());
     client.execute(&["subscribe", "news"]).unwrap();
     client.send(&["blpop", "list", "0"]).unwrap();
-    thread::sleep(Duration::from_millis(50));
+    other.wait_until_blocked(1);
     assert_eq!(other.execute(&["set", "a", "1"]).unwrap(), ok());
     assert_eq!(client.read().unwrap(), forget("a"));
     assert_eq!(other.execute(&["publish", "news", "hello"]).unwrap(), Reply::Integer(1));
@@ -123,20 +125,25 @@ fn a_transaction_may_be_of_any_length() {
 
 #[test]
 fn a_disconnected_clients_commands_are_not_read() {
-    let server = Server::archipel(1);
+    let mut server = Server::archipel(1);
     let mut client = Connection::open(server.ports[0]).unwrap();
     let mut all = vec!["mset".to_owned()];
     all.extend((0..30_000).flat_map(|number| [format!("key{number}"), "x".to_owned()]));
     assert_eq!(client.execute(&all).unwrap(), ok());
-    for _ in 0..1000 {
-        client.send(&["keys", "other*"]).unwrap();
-    }
+    // The node finds the requests and the end of the connection together.
+    server.cluster().nodes[0].pause();
+    client.send_raw(&encode(&["keys", "other*"]).unwrap().repeat(1000)).unwrap();
     drop(client);
-    thread::sleep(Duration::from_secs(1));
-    let before = server.cpu_ticks(0);
-    thread::sleep(Duration::from_secs(2));
-    let work = server.cpu_ticks(0) - before;
-    assert!(work < 50, "{work} hundredths of a second of CPU time in two seconds, without clients");
+    server.cluster().nodes[0].resume();
+    let mut other = server.open(0);
+    other.wait_for_clients("connected_clients", 1);
+    let mut calls = || {
+        let Some(stats) = other.info("commandstats", "cmdstat_keys") else { return 0 };
+        stats.split(['=', ',']).nth(1).unwrap().parse::<u32>().unwrap()
+    };
+    let executed = calls();
+    assert!(executed < 500, "{executed} of 1000 commands were executed");
+    holds_for(Duration::from_millis(300), "no more are executed", || calls() == executed);
 }
 
 #[test]

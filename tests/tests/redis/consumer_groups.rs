@@ -1,13 +1,10 @@
 //! Consumer groups across nodes: waiting consumers, and a consumer whose node dies.
 
-use std::{
-    thread,
-    time::{Duration, Instant},
-};
+use harness::wait_until;
 
 use crate::{
     resp::{Connection, Reply, ok, text},
-    servers::{Server, WAIT_TIMEOUT},
+    servers::Server,
 };
 
 /// The reply to `XREADGROUP` or `XREAD` with one entry.
@@ -32,7 +29,7 @@ fn each_entry_goes_to_one_of_the_waiting_consumers() {
         .map(|number| {
             let mut consumer = Connection::open(server.ports[0]).unwrap();
             consumer.send(&read_group(&format!("consumer{number}"))).unwrap();
-            thread::sleep(Duration::from_millis(50));
+            producer.wait_until_blocked(number + 1);
             consumer
         })
         .collect();
@@ -42,9 +39,10 @@ fn each_entry_goes_to_one_of_the_waiting_consumers() {
         assert_eq!(producer.execute(&["xadd", "jobs", &id, "f", "v"]).unwrap(), text(&id));
         assert_eq!(consumer.read().unwrap(), entry(&id));
     }
+    producer.wait_until_blocked(0);
     let mut waiting = Connection::open(server.ports[0]).unwrap();
     waiting.send(&read_group("late")).unwrap();
-    thread::sleep(Duration::from_millis(50));
+    producer.wait_until_blocked(1);
     assert_eq!(producer.execute(&["del", "jobs"]).unwrap(), Reply::Integer(1));
     let Reply::Error(error) = waiting.read().unwrap() else { panic!("the group is gone") };
     assert!(error.starts_with("NOGROUP"), "{error}");
@@ -63,18 +61,16 @@ fn entries_of_a_consumer_on_a_dead_node_stay_pending() {
     let claim = ["xautoclaim", "jobs", "workers", "survivor", "0", "0", "justid"];
     let claimed =
         Reply::List(vec![text("0-0"), Reply::List(vec![text("1-0")]), Reply::List(Vec::new())]);
-    let deadline = Instant::now() + WAIT_TIMEOUT;
-    loop {
+    wait_until("the entry is claimed", || {
         match survivor.execute(&claim) {
-            Ok(reply) if reply == claimed => break,
+            Ok(reply) if reply == claimed => return true,
             // Without a leader the request is refused, or its outcome is unknown and the connection closed.
             Ok(Reply::Error(_)) => {}
             Ok(reply) => panic!("{reply:?}"),
             Err(_) => survivor = Connection::open(server.ports[0]).unwrap(),
         }
-        assert!(Instant::now() < deadline, "the entry can be claimed");
-        thread::sleep(Duration::from_millis(20));
-    }
+        false
+    });
 }
 
 /// `block` is the name of a stream here, and a command that does not block replies at once.

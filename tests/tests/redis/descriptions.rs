@@ -2,8 +2,6 @@
 
 use std::collections::BTreeMap;
 
-use archipel_tests::is_installed;
-
 use crate::{
     resp::{Connection, Reply},
     servers::Server,
@@ -49,10 +47,8 @@ fn descriptions(server: &Server) -> BTreeMap<String, Reply> {
 }
 
 #[test]
+#[ignore = "needs redis-server: `cargo xtask ci --only foreign` runs it"]
 fn every_command_is_described_as_in_redis() {
-    if !is_installed("redis-server") {
-        return;
-    }
     let (redis, archipel) = (Server::redis(), Server::archipel(1));
     let (redis, archipel) = (descriptions(&redis), descriptions(&archipel));
     for (name, description) in &redis {

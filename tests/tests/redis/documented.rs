@@ -2,8 +2,6 @@
 
 use std::collections::BTreeSet;
 
-use archipel_tests::is_installed;
-
 use crate::{
     resp::{Connection, Reply},
     servers::Server,
@@ -121,16 +119,18 @@ fn every_refused_command_is_documented() {
 }
 
 #[test]
-fn every_documented_difference_exists() {
+fn every_documented_difference_is_known() {
     let mut known: Vec<&str> = VISIBLE.iter().map(|(row, _)| *row).collect();
     known.extend(OTHERS);
     let mut documented = first_cells("\n| | Redis | this store |");
     known.sort_unstable();
     documented.sort_unstable();
     assert_eq!(known, documented, "each difference needs requests that show it");
-    if !is_installed("redis-server") {
-        return;
-    }
+}
+
+#[test]
+#[ignore = "needs redis-server: `cargo xtask ci --only foreign` runs it"]
+fn every_documented_difference_exists() {
     let (redis, archipel) = (Server::redis(), Server::archipel(1));
     for (row, requests) in VISIBLE {
         let replies = [&redis, &archipel].map(|server| {

@@ -2,14 +2,15 @@
 //! difference.
 
 use std::{
+    collections::VecDeque,
     io::{Read, Write},
     net::TcpStream,
-    thread,
-    time::Duration,
 };
 
+use harness::{wait_for, wait_until};
+
 use crate::{
-    resp::{Connection, Reply, ok, text},
+    resp::{Connection, Reply, encode, ok, text},
     servers::Server,
 };
 
@@ -17,10 +18,19 @@ use crate::{
 const ENTER_AFTER: i64 = 20;
 
 /// Sends key commands until the event loop serves the client.
-fn enter_event_loop(client: &mut Connection) {
+pub(crate) fn enter_event_loop(client: &mut Connection) {
     for number in 0..ENTER_AFTER {
         assert_eq!(client.execute(&["set", "settled", &number.to_string()]).unwrap(), ok());
     }
+}
+
+/// Returns a connection that the event loop of the first node serves. With a short timeout, requests may fail before.
+pub(crate) fn connect_to_event_loop(server: &Server) -> Connection {
+    wait_for("the event loop serves a client", || {
+        let mut client = server.open(0);
+        let mut set = || client.execute(&["set", "settled", "1"]).is_ok_and(|reply| reply == ok());
+        (0..ENTER_AFTER).all(|_| set()).then_some(client)
+    })
 }
 
 #[test]
@@ -39,7 +49,7 @@ fn a_client_can_mix_all_kinds_of_commands() {
         );
         enter_event_loop(&mut client);
         client.send(&["blpop", "list", "0"]).unwrap();
-        thread::sleep(Duration::from_millis(20));
+        other.wait_until_blocked(1);
         enter_event_loop(&mut other);
         assert_eq!(other.execute(&["rpush", "list", "x"]).unwrap(), Reply::Integer(1));
         assert_eq!(client.read().unwrap(), Reply::List(vec![text("list"), text("x")]));
@@ -63,28 +73,28 @@ fn split_and_pipelined_requests_get_replies_in_order() {
     let server = Server::archipel(1);
     let mut client = Connection::open(server.ports[0]).unwrap();
     enter_event_loop(&mut client);
-    let mut all = Vec::new();
+    // Each reply, with the number of bytes up to the end of its request.
+    let (mut all, mut replies) = (Vec::new(), VecDeque::new());
+    let mut add = |args: &[&str], reply| {
+        all.extend(encode(args).unwrap());
+        replies.push_back((all.len(), reply));
+    };
     for number in 0..300 {
-        let arg = format!("{number}");
-        let (set, get) = (["set", "a", &arg], ["get", "a"]);
-        for args in [&set[..], &get[..]] {
-            write!(all, "*{}\r\n", args.len()).unwrap();
-            args.iter().for_each(|arg| write!(all, "${}\r\n{arg}\r\n", arg.len()).unwrap());
-        }
+        add(&["set", "a", &number.to_string()], ok());
+        add(&["get", "a"], text(&number.to_string()));
         // Sometimes a command that needs a task.
         if number % 100 == 50 {
-            all.extend_from_slice(b"*1\r\n$4\r\nPING\r\n");
+            add(&["PING"], Reply::Status("PONG".to_owned()));
         }
     }
+    let mut sent = 0;
     for piece in all.chunks(1009) {
         client.send_raw(piece).unwrap();
-        thread::sleep(Duration::from_millis(1));
-    }
-    for number in 0..300 {
-        assert_eq!(client.read().unwrap(), ok());
-        assert_eq!(client.read().unwrap(), text(&number.to_string()));
-        if number % 100 == 50 {
-            assert_eq!(client.read().unwrap(), Reply::Status("PONG".to_owned()));
+        sent += piece.len();
+        // After these replies the node has read the piece, so it gets the next one separately.
+        let complete = replies.partition_point(|(end, _)| *end <= sent);
+        for (_, reply) in replies.drain(..complete) {
+            assert_eq!(client.read().unwrap(), reply);
         }
     }
 }
@@ -133,22 +143,15 @@ fn clients_that_disconnect_within_a_request_are_removed() {
         Reply::Bulk(text) => text.lines().count(),
         other => panic!("{other:?}"),
     };
-    let mut left = usize::MAX;
-    for _ in 0..200 {
-        left = connected(other.execute(&["client", "list"]).unwrap());
-        if left == 1 {
-            break;
-        }
-        thread::sleep(Duration::from_millis(10));
-    }
-    assert_eq!(left, 1, "only the one who asks is there");
+    wait_until("only the client that asks is listed", || {
+        connected(other.execute(&["client", "list"]).unwrap()) == 1
+    });
 }
 
 #[test]
 fn clients_of_a_node_without_a_majority_get_an_error() {
     let mut server = Server::archipel_with(3, &["--request-timeout-ms", "500"]);
-    let mut client = Connection::open(server.ports[0]).unwrap();
-    enter_event_loop(&mut client);
+    let mut client = connect_to_event_loop(&server);
     server.kill(1);
     server.kill(2);
     let refused = |reply: std::io::Result<Reply>| match reply {

@@ -1,9 +1,8 @@
 //! Data of a real Redis in our store: payloads in both directions, and `archipel import` while clients write.
 
 use std::{
-    collections::BTreeMap,
-    io::Read as _,
-    process::{Child, Command, Stdio},
+    io,
+    process::Stdio,
     sync::{
         Arc,
         atomic::{AtomicBool, Ordering},
@@ -12,13 +11,13 @@ use std::{
     time::{Duration, Instant},
 };
 
-use archipel_tests::{is_installed, program};
+use harness::{Process, Signal, holds_for, wait_for, wait_until};
 use kernel::Rng;
 use serde_json::Value;
 
 use crate::{
     resp::{Connection, Reply, ok},
-    servers::{Server, WAIT_TIMEOUT},
+    servers::Server,
 };
 
 /// How the content of each type is read completely.
@@ -105,10 +104,8 @@ fn content(server: &mut Connection, key: &str) -> Reply {
 }
 
 #[test]
+#[ignore = "needs redis-server: `cargo xtask ci --only foreign` runs it"]
 fn payloads_travel_to_our_store_and_back() {
-    if !is_installed("redis-server") {
-        return;
-    }
     let (redis, archipel) = (Server::redis(), Server::archipel(1));
     let mut theirs = Connection::open(redis.ports[0]).unwrap();
     let mut ours = Connection::open(archipel.ports[0]).unwrap();
@@ -141,7 +138,7 @@ fn payloads_travel_to_our_store_and_back() {
 /// A client that writes to the source until it is told to switch.
 struct Writer {
     has_switched: Arc<AtomicBool>,
-    thread: thread::JoinHandle<BTreeMap<String, i64>>,
+    thread: thread::JoinHandle<i64>,
 }
 
 /// A script that writes several keys.
@@ -156,7 +153,6 @@ impl Writer {
             let mut client = Connection::open(port).unwrap();
             let group = ["xgroup", "create", "stream", "readers", "0", "mkstream"];
             assert_eq!(client.execute(&group).unwrap(), ok());
-            let mut counts = BTreeMap::new();
             let mut round = 0_i64;
             while !stop.load(Ordering::Relaxed) {
                 round += 1;
@@ -194,9 +190,10 @@ impl Writer {
                     let reply = client.execute(command).unwrap();
                     assert!(!matches!(reply, Reply::Error(_)), "{command:?}: {reply:?}");
                 }
+                // The pace of the load, which leaves the processors to the import.
+                thread::sleep(Duration::from_millis(2));
             }
-            counts.insert("rounds".to_owned(), round);
-            counts
+            round
         });
         Self { has_switched, thread }
     }
@@ -204,35 +201,40 @@ impl Writer {
     /// Stops writing. Returns how many rounds the client has written.
     fn switch(self) -> i64 {
         self.has_switched.store(true, Ordering::Relaxed);
-        self.thread.join().unwrap()["rounds"]
+        self.thread.join().unwrap()
     }
 }
 
-fn import(redis: &Server, archipel: &Server, options: &[&str]) -> Child {
+fn import(redis: &Server, archipel: &Server, options: &[&str]) -> Process {
     let to: Vec<String> = archipel.ports.iter().map(|port| format!("127.0.0.1:{port}")).collect();
-    Command::new(program())
-        .args(["import", "--from", &format!("redis://127.0.0.1:{}", redis.ports[0]), "--to"])
-        .args([&to.join(","), "--json"])
-        .args(options)
-        .stdout(Stdio::piped())
-        .spawn()
-        .expect("the program can be started")
+    let mut import = harness::archipel();
+    import.args(["import", "--from", &format!("redis://127.0.0.1:{}", redis.ports[0])]);
+    Process::start(
+        import.args(["--to", &to.join(","), "--json"]).args(options).stdout(Stdio::piped()),
+    )
 }
 
-/// Waits for the end of an import, and returns its summary.
-fn summary(mut import: Child) -> (i32, Value) {
-    let mut printed = String::new();
-    import.stdout.take().unwrap().read_to_string(&mut printed).unwrap();
-    let status = import.wait().unwrap().code().unwrap_or(-1);
+/// Waits for the end of an import, and returns its summary, which is short enough for the pipe.
+fn summary(mut import: Process) -> (i32, Value) {
+    let status = import.wait().code().unwrap_or(-1);
+    let printed = io::read_to_string(import.take_stdout()).unwrap();
     (status, serde_json::from_str(&printed).expect(&printed))
 }
 
-fn wait_until(what: &str, is_done: impl Fn() -> bool) {
-    let deadline = Instant::now() + WAIT_TIMEOUT;
-    while !is_done() {
-        assert!(Instant::now() < deadline, "{what}");
-        thread::sleep(Duration::from_millis(20));
-    }
+/// The source's time of the last entry of the writer's stream, in milliseconds.
+fn last_entry_ms(client: &mut Connection) -> Option<u64> {
+    let reply = client.execute(&["xrevrange", "stream", "+", "-", "count", "1"]).unwrap();
+    let Reply::List(entries) = reply else { panic!("{reply:?}") };
+    let Reply::List(entry) = entries.first()? else { panic!("{entries:?}") };
+    let Reply::Bulk(id) = &entry[0] else { panic!("{entry:?}") };
+    id.split_once('-')?.0.parse().ok()
+}
+
+/// Waits until the writer's keys have expired, so that none does while an import compares both sides.
+fn wait_for_expiry(source: &mut Connection) {
+    wait_until("the writer's keys have expired", || {
+        integer(source, &["exists", "session", "kept", "recent"]) == 0
+    });
 }
 
 fn integer(client: &mut Connection, args: &[&str]) -> i64 {
@@ -268,10 +270,8 @@ fn assert_complete(client: &mut Connection, rounds: i64) {
 }
 
 #[test]
+#[ignore = "needs redis-server: `cargo xtask ci --only foreign` runs it"]
 fn nothing_is_lost_or_doubled_when_clients_switch() {
-    if !is_installed("redis-server") {
-        return;
-    }
     let (redis, archipel) = (Server::redis(), Server::archipel(3));
     let mut source = Connection::open(redis.ports[0]).unwrap();
     let mut rng = Rng::new(2);
@@ -288,21 +288,24 @@ fn nothing_is_lost_or_doubled_when_clients_switch() {
         source.execute(&push).unwrap();
     }
     let writer = Writer::start(redis.ports[0]);
-    let import = import(&redis, &archipel, &["--until-idle", "2"]);
-    let port = archipel.ports[0];
-    wait_until("changes are copied", || {
-        let mut target = Connection::open(port).unwrap();
-        matches!(target.execute(&["llen", "results"]).unwrap(), Reply::Integer(500..))
-    });
+    // As by default, the source sends empty lines while it waits for more replicas.
+    assert_eq!(source.execute(&["config", "set", "repl-diskless-sync-delay", "2"]).unwrap(), ok());
+    let import = import(&redis, &archipel, &[]);
+    let mut target = archipel.open(0);
+    wait_until("keys are copied", || integer(&mut target, &["llen", "results"]) >= 500);
     // Keys that are extended all the time do not expire on the way. The source itself deletes them if the client is
     // slow.
-    thread::sleep(Duration::from_secs(2));
+    let begin_ms = wait_for("the source has an entry", || last_entry_ms(&mut source));
+    wait_until("the changes of two more seconds are copied", || {
+        last_entry_ms(&mut target) >= Some(begin_ms + 2000)
+    });
     wait_until("keys that live for a second are copied", || {
-        let mut target = Connection::open(port).unwrap();
         integer(&mut target, &["exists", "session", "kept"]) == 2
     });
-    let mut target = Connection::open(port).unwrap();
     let rounds = writer.switch();
+    wait_for_expiry(&mut source);
+    wait_until("the last round is copied", || integer(&mut target, &["llen", "results"]) >= rounds);
+    import.signal(Signal::INT);
     let (status, summary) = summary(import);
     assert_eq!(
         (status, &summary["skipped"], &summary["different"]),
@@ -320,10 +323,8 @@ fn nothing_is_lost_or_doubled_when_clients_switch() {
 }
 
 #[test]
+#[ignore = "needs redis-server: `cargo xtask ci --only foreign` runs it"]
 fn an_interrupted_import_continues_where_it_was() {
-    if !is_installed("redis-server") {
-        return;
-    }
     let (redis, archipel) = (Server::redis(), Server::archipel(1));
     // By default the source keeps about a second of these changes, and the import may be further behind.
     let backlog = ["config", "set", "repl-backlog-size", "1gb"];
@@ -343,10 +344,10 @@ fn an_interrupted_import_continues_where_it_was() {
         wait_until("keys are copied", || length() > 0);
         let before = length();
         wait_until("changes are copied", || length() > before + 200);
-        import.kill().unwrap();
-        import.wait().unwrap();
+        import.kill();
     }
     let rounds = writer.switch();
+    wait_for_expiry(&mut redis.open(0));
     let (status, summary) = summary(import(&redis, &archipel, &["--until-idle", "1"]));
     assert_eq!((status, &summary["different"]), (0, &0.into()), "{summary}");
     assert_eq!(summary["keys"], 0, "no key was copied again");
@@ -354,10 +355,30 @@ fn an_interrupted_import_continues_where_it_was() {
 }
 
 #[test]
+#[ignore = "needs redis-server: `cargo xtask ci --only foreign` runs it"]
+fn an_import_until_idle_continues_while_the_source_changes() {
+    let (redis, archipel) = (Server::redis(), Server::archipel(1));
+    let (mut source, mut target) = (redis.open(0), archipel.open(0));
+    let mut import = import(&redis, &archipel, &["--until-idle", "2"]);
+    let (mut written_at, mut was_idle, mut count) = (Instant::now(), false, 0);
+    holds_for(Duration::from_secs(4), "the import continues", || {
+        let has_ended = import.exit_status().is_some();
+        count = integer(&mut source, &["incr", "count"]);
+        // On a busy machine this client may itself pause for so long.
+        was_idle |= written_at.elapsed() > Duration::from_secs(1);
+        written_at = Instant::now();
+        !has_ended || was_idle
+    });
+    let (status, summary) = summary(import);
+    assert!(
+        was_idle || status == 0 && integer(&mut target, &["get", "count"]) == count,
+        "{summary}"
+    );
+}
+
+#[test]
+#[ignore = "needs redis-server: `cargo xtask ci --only foreign` runs it"]
 fn a_store_with_keys_is_not_overwritten() {
-    if !is_installed("redis-server") {
-        return;
-    }
     let (redis, archipel) = (Server::redis(), Server::archipel(1));
     let mut source = Connection::open(redis.ports[0]).unwrap();
     let mut target = Connection::open(archipel.ports[0]).unwrap();
@@ -383,10 +404,8 @@ fn a_store_with_keys_is_not_overwritten() {
 }
 
 #[test]
+#[ignore = "needs redis-server: `cargo xtask ci --only foreign` runs it"]
 fn a_source_that_does_not_list_its_keys_is_not_taken_for_empty() {
-    if !is_installed("redis-server") {
-        return;
-    }
     let (redis, archipel) = (Server::redis(), Server::archipel(1));
     let mut source = Connection::open(redis.ports[0]).unwrap();
     for command in [

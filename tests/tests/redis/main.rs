@@ -4,7 +4,7 @@
 //! ```text
 //!   servers   Debian's Redis, or a cluster of ours      differential   both, side by side      clients
 //! ```
-//! Tests that need a program which is not installed print so and pass. `cargo xtask foreign` installs all of them.
+//! Tests that need a third-party program are ignored. `cargo xtask ci --only foreign` runs them.
 #![expect(clippy::unwrap_used, reason = "what a test cannot have fails it")]
 
 mod blocking;

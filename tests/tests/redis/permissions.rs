@@ -1,20 +1,12 @@
 //! A script has exactly the permissions of the user who runs it. The scripts here resemble those of BullMQ: they build
 //! most key names from a prefix in their arguments.
 
-use std::{
-    env, fs,
-    path::{Path, PathBuf},
-    process::Command,
-    thread,
-    time::{Duration, Instant},
-};
-
-use archipel_tests::program;
+use harness::{Folder, archipel, run, run_within, wait_until};
 
 use crate::{
-    clients::{foreign, succeeds},
+    clients::{PROGRAM_TIMEOUT, python},
     resp::{Connection, Reply, ok, text},
-    servers::{Server, WAIT_TIMEOUT},
+    servers::Server,
 };
 
 const PASSWORD: &str = "correct horse";
@@ -56,14 +48,12 @@ const FINISH: &str = "
 /// A cluster with two users: `root` may do everything, `worker` may use the keys of the queues.
 struct Cluster {
     server: Server,
-    folder: PathBuf,
+    _folder: Folder,
 }
 
 impl Cluster {
     fn start(test: &str, count: usize) -> Self {
-        let folder = Path::new(env!("CARGO_TARGET_TMPDIR"))
-            .join(format!("redis-{test}-{}", std::process::id()));
-        fs::create_dir_all(&folder).unwrap();
+        let folder = Folder::new(test);
         let file = folder.join("users").display().to_string();
         for arguments in [
             &["role", "workers", "read:bull:*", "write:bull:*"][..],
@@ -71,19 +61,18 @@ impl Cluster {
             &["add", "guest"],
             &["add", "root", "root"],
         ] {
-            let mut command = Command::new(program());
+            let mut command = archipel();
             command.arg("user").args(arguments).args(["--file", &file]);
-            let output = command.env("ARCHIPEL_PASSWORD", PASSWORD).output().unwrap();
-            assert!(output.status.success(), "{output:?}");
+            run(command.env("ARCHIPEL_PASSWORD", PASSWORD)).success();
         }
         let server = Server::archipel_with(count, &["--users", &file]);
-        let cluster = Self { server, folder };
-        let mut worker = cluster.client("worker", 0);
+        let cluster = Self { server, _folder: folder };
         // Members of a new cluster take a moment to announce which format they support.
-        let deadline = Instant::now() + WAIT_TIMEOUT;
-        while worker.execute(&["eval", "return 1", "1", "bull:a"]).unwrap() != Reply::Integer(1) {
-            assert!(Instant::now() < deadline, "a worker may run scripts");
-            thread::sleep(Duration::from_millis(20));
+        for node in 0..count {
+            let mut worker = cluster.client("worker", node);
+            wait_until("a worker may run scripts", || {
+                worker.execute(&["eval", "return 1", "1", "bull:a"]).unwrap() == Reply::Integer(1)
+            });
         }
         cluster
     }
@@ -92,12 +81,6 @@ impl Cluster {
         let mut client = Connection::open(self.server.ports[node]).unwrap();
         assert_eq!(client.execute(&["auth", user, PASSWORD]).unwrap(), ok());
         client
-    }
-}
-
-impl Drop for Cluster {
-    fn drop(&mut self) {
-        let _ = fs::remove_dir_all(&self.folder);
     }
 }
 
@@ -129,7 +112,7 @@ fn a_worker_runs_the_scripts_of_its_queue() {
     for number in 1..=3 {
         let id = number.to_string();
         let keys = ["bull:q:wait", "bull:q:active"];
-        let args = [&["evalsha", &take, "2"][..], &keys, &["bull:q:", "token", "30000"]].concat();
+        let args = [&["evalsha", &take, "2"][..], &keys, &["bull:q:", "token", "3600000"]].concat();
         assert_eq!(other.execute(&args).unwrap(), Reply::List(vec![text(&id), text(&id)]));
         let keys = ["bull:q:active", "bull:q:completed", "bull:q:events"];
         let args =
@@ -140,13 +123,15 @@ fn a_worker_runs_the_scripts_of_its_queue() {
 }
 
 #[test]
+#[ignore = "needs BullMQ: `cargo xtask ci --only foreign` runs it"]
 fn bullmq_needs_the_keys_of_its_queues_and_nothing_else() {
-    let Some(folder) = foreign() else { return };
+    let mut python = python("python-bullmq", "bullmq_calls.py");
     let cluster = Cluster::start("bullmq", 3);
-    let script = Path::new(env!("CARGO_MANIFEST_DIR")).join("foreign/python/bullmq_calls.py");
-    let mut command = Command::new(folder.join("python-bullmq/bin/python"));
-    let port = cluster.server.ports[1].to_string();
-    succeeds(command.arg(script).args(["worker", PASSWORD, &port]));
+    run_within(
+        PROGRAM_TIMEOUT,
+        python.args(["worker", PASSWORD, &cluster.server.ports[1].to_string()]),
+    )
+    .success();
 }
 
 #[test]

@@ -1,18 +1,11 @@
 //! Publish and subscribe: sharded channels, and subscribers at several nodes.
 
-use std::{
-    thread,
-    time::{Duration, Instant},
-};
+use harness::wait_until;
 
 use crate::{
     resp::{Connection, Reply, text},
     servers::Server,
 };
-
-fn open(server: &Server, node: usize) -> Connection {
-    Connection::open(server.ports[node]).unwrap()
-}
 
 /// A confirmation or a message, as a client of RESP2 reads it.
 fn push(kind: &str, channel: &str, last: Reply) -> Reply {
@@ -22,7 +15,7 @@ fn push(kind: &str, channel: &str, last: Reply) -> Reply {
 #[test]
 fn sharded_channels_have_their_own_messages_and_subscriptions() {
     let server = Server::archipel(1);
-    let (mut client, mut other) = (open(&server, 0), open(&server, 0));
+    let (mut client, mut other) = (server.open(0), server.open(0));
     let one = || Reply::Integer(1);
     assert_eq!(client.execute(&["subscribe", "a"]).unwrap(), push("subscribe", "a", one()));
     assert_eq!(client.execute(&["ssubscribe", "a"]).unwrap(), push("ssubscribe", "a", one()));
@@ -44,7 +37,7 @@ fn sharded_channels_have_their_own_messages_and_subscriptions() {
 #[test]
 fn subscribers_of_all_nodes_are_counted() {
     let mut server = Server::archipel(3);
-    let mut clients: Vec<Connection> = (0..3).map(|node| open(&server, node)).collect();
+    let mut clients: Vec<Connection> = (0..3).map(|node| server.open(node)).collect();
     for client in &mut clients {
         client.execute(&["subscribe", "news"]).unwrap();
     }
@@ -54,7 +47,7 @@ fn subscribers_of_all_nodes_are_counted() {
         other => panic!("{other:?}"),
     };
     for node in 0..3 {
-        let mut other = open(&server, node);
+        let mut other = server.open(node);
         assert_eq!(numsub(&mut other), Reply::Integer(3));
         assert_eq!(other.execute(&["pubsub", "numpat"]).unwrap(), Reply::Integer(1));
         assert_eq!(other.execute(&["publish", "news", "x"]).unwrap(), Reply::Integer(4));
@@ -63,21 +56,19 @@ fn subscribers_of_all_nodes_are_counted() {
         assert_eq!(clients[1].read().unwrap(), push("message", "news", text("x")));
     }
     clients[1].execute(&["unsubscribe", "news"]).unwrap();
-    let mut other = open(&server, 2);
+    let mut other = server.open(2);
     assert_eq!(numsub(&mut other), Reply::Integer(2));
     server.kill(0);
-    let deadline = Instant::now() + Duration::from_secs(40);
-    while numsub(&mut other) != Reply::Integer(1) {
-        assert!(Instant::now() < deadline, "the subscribers of a dead node are forgotten");
-        thread::sleep(Duration::from_millis(100));
-    }
+    wait_until("the subscribers of a dead node are forgotten", || {
+        numsub(&mut other) == Reply::Integer(1)
+    });
 }
 
 #[test]
 fn every_node_counts_a_subscription_as_soon_as_it_is_confirmed() {
     let server = Server::archipel(3);
-    let mut counters = [0, 1, 2].map(|node| open(&server, node));
-    let mut subscribers = [0, 1, 2].map(|node| open(&server, node));
+    let mut counters = [0, 1, 2].map(|node| server.open(node));
+    let mut subscribers = [0, 1, 2].map(|node| server.open(node));
     for round in 0..30 {
         let channel = format!("channel{round}");
         subscribers[round % 3].execute(&["subscribe", &channel]).unwrap();

@@ -2,18 +2,15 @@
 
 use std::{
     collections::BTreeSet,
-    thread,
     time::{Duration, Instant},
 };
+
+use harness::wait_until;
 
 use crate::{
     resp::{Connection, Reply, ok},
     servers::Server,
 };
-
-fn open(server: &Server, node: usize) -> Connection {
-    Connection::open(server.ports[node]).unwrap()
-}
 
 fn number(reply: Reply) -> i64 {
     match reply {
@@ -23,33 +20,45 @@ fn number(reply: Reply) -> i64 {
     }
 }
 
+/// True if the times that a node reports for the key `a` follow the clock for more than a second without a log entry.
+fn follows_the_clock(client: &mut Connection) -> bool {
+    let observe = |client: &mut Connection| {
+        let Reply::List(time) = client.execute(&["time"]).unwrap() else {
+            panic!("a list was expected")
+        };
+        let [ms, seconds, date] = ["pttl", "ttl", "pexpiretime"]
+            .map(|name| number(client.execute(&[name, "a"]).unwrap()));
+        assert!((90_000..=100_001).contains(&seconds), "{seconds} seconds are left");
+        (ms, seconds, date, number(time[0].clone()))
+    };
+    let applied = client.info("replication", "master_repl_offset");
+    let (begin, (ms, seconds, date, time)) = (Instant::now(), observe(client));
+    wait_until("the time passes", || observe(client).0 <= ms - 1200);
+    let (later_ms, later_seconds, later_date, later_time) = observe(client);
+    let passed = Duration::from_millis(ms.abs_diff(later_ms));
+    passed.abs_diff(begin.elapsed()) <= Duration::from_millis(200)
+        && later_seconds < seconds
+        && later_time > time
+        // The cluster measures anew how far its clock is behind the date.
+        && later_date.abs_diff(date) <= 20
+        && client.info("replication", "master_repl_offset") == applied
+}
+
 #[test]
 fn the_remaining_time_of_a_key_passes_while_nobody_writes() {
     let server = Server::archipel(3);
-    open(&server, 0).execute(&["set", "a", "1", "ex", "100"]).unwrap();
-    let mut clients = [0, 1, 2].map(|node| open(&server, node));
-    let seconds = |client: &mut Connection| match client.execute(&["time"]).unwrap() {
-        Reply::List(time) => number(time[0].clone()),
-        other => panic!("{other:?}"),
-    };
-    let expires = number(clients[0].execute(&["pexpiretime", "a"]).unwrap());
-    let before = clients.each_mut().map(seconds);
-    thread::sleep(Duration::from_secs(3));
-    for (client, before) in clients.iter_mut().zip(before) {
-        let left = number(client.execute(&["pttl", "a"]).unwrap());
-        assert!((90_000..=97_200).contains(&left), "{left} ms are left");
-        assert!(number(client.execute(&["ttl", "a"]).unwrap()) <= 97);
-        assert!(seconds(client) >= before + 2);
-        // The cluster measures anew how far its clock is behind the date.
-        let again = number(client.execute(&["pexpiretime", "a"]).unwrap());
-        assert!(again.abs_diff(expires) <= 20, "{again} instead of {expires}");
+    assert_eq!(server.open(0).execute(&["set", "a", "1", "ex", "100000"]).unwrap(), ok());
+    for node in 0..3 {
+        let mut client = server.open(node);
+        // An entry of the leader or a pause of the machine spoils a measurement.
+        wait_until("the times follow the clock", || follows_the_clock(&mut client));
     }
 }
 
 #[test]
 fn a_cursor_is_exact_as_a_float_and_valid_on_every_node() {
     let server = Server::archipel(3);
-    let mut clients = [0, 1, 2].map(|node| open(&server, node));
+    let mut clients = [0, 1, 2].map(|node| server.open(node));
     let mut all = vec!["mset".to_owned()];
     all.extend((0..3000).flat_map(|key| [format!("{{tag}}{key}"), "x".to_owned()]));
     all.extend((0..3000).flat_map(|key| [format!("key{key}"), "x".to_owned()]));
@@ -83,7 +92,7 @@ fn a_cursor_is_exact_as_a_float_and_valid_on_every_node() {
 #[test]
 fn a_lower_limit_evicts_keys_without_another_write() {
     let server = Server::archipel(1);
-    let mut client = open(&server, 0);
+    let mut client = server.open(0);
     let long = "x".repeat(1000);
     for key in 0..1000 {
         client.send(&["set", &key.to_string(), &long]).unwrap();
@@ -93,9 +102,5 @@ fn a_lower_limit_evicts_keys_without_another_write() {
     }
     client.execute(&["config", "set", "maxmemory-policy", "allkeys-random"]).unwrap();
     assert_eq!(client.execute(&["config", "set", "maxmemory", "200kb"]).unwrap(), ok());
-    let deadline = Instant::now() + Duration::from_secs(20);
-    while number(client.execute(&["dbsize"]).unwrap()) > 200 {
-        assert!(Instant::now() < deadline, "the keys are evicted soon");
-        thread::sleep(Duration::from_millis(20));
-    }
+    wait_until("keys are evicted", || number(client.execute(&["dbsize"]).unwrap()) <= 200);
 }

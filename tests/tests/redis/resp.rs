@@ -3,11 +3,9 @@
 use std::{
     io::{self, BufRead, BufReader, Read, Write},
     net::TcpStream,
-    time::Duration,
 };
 
-/// Longer than any reply may take.
-const TIMEOUT: Duration = Duration::from_secs(20);
+use harness::{TIMEOUT, wait_until};
 
 /// A reply.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -97,6 +95,43 @@ impl Connection {
             ',' | '#' | '(' => Reply::Typed(kind, vec![Reply::Bulk(rest.to_owned())]),
             _ => return Err(io::Error::other(format!("no reply begins with {kind:?}"))),
         })
+    }
+
+    /// A field of a section of `INFO`.
+    pub(crate) fn info(&mut self, section: &str, name: &str) -> Option<String> {
+        let reply = self.execute(&["info", section]).unwrap();
+        let Reply::Bulk(info) = reply else { panic!("{reply:?}") };
+        info.lines().find_map(|line| line.strip_prefix(name)?.strip_prefix(':')).map(str::to_owned)
+    }
+
+    /// Waits until a field of the section `clients` of `INFO` has this value.
+    #[track_caller]
+    pub(crate) fn wait_for_clients(&mut self, name: &str, count: usize) {
+        wait_until(&format!("{name} is {count}"), || {
+            self.info("clients", name) == Some(count.to_string())
+        });
+    }
+
+    /// Waits until this many clients are blocked at the node.
+    #[track_caller]
+    pub(crate) fn wait_until_blocked(&mut self, count: usize) {
+        self.wait_for_clients("blocked_clients", count);
+    }
+
+    /// The id of this client.
+    pub(crate) fn id(&mut self) -> String {
+        let reply = self.execute(&["client", "id"]).unwrap();
+        let Reply::Integer(id) = reply else { panic!("{reply:?}") };
+        id.to_string()
+    }
+
+    /// Waits until the line of a client in `CLIENT LIST` has this text.
+    #[track_caller]
+    pub(crate) fn wait_until_listed(&mut self, id: &str, wanted: &str) {
+        wait_until(&format!("client {id} is listed with {wanted:?}"), || {
+            let reply = self.execute(&["client", "list", "id", id]).unwrap();
+            matches!(reply, Reply::Bulk(line) if line.contains(wanted))
+        });
     }
 
     fn items(&mut self, count: i64) -> io::Result<Vec<Reply>> {

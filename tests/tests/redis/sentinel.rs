@@ -1,18 +1,11 @@
 //! Clients that ask Sentinels for the master. Every node answers as one.
 
-use std::{
-    thread,
-    time::{Duration, Instant},
-};
+use harness::{wait_for, wait_until};
 
 use crate::{
     resp::{Connection, Reply, text},
-    servers::{Server, WAIT_TIMEOUT},
+    servers::Server,
 };
-
-fn open(server: &Server, node: usize) -> Connection {
-    Connection::open(server.ports[node]).unwrap()
-}
 
 /// The port of the master according to a node.
 fn master_port(client: &mut Connection) -> u16 {
@@ -28,64 +21,54 @@ fn master_port(client: &mut Connection) -> u16 {
 
 /// Waits until all nodes name the same master, and returns the index of its node.
 fn master(clients: &mut [Connection], server: &Server) -> usize {
-    let deadline = Instant::now() + WAIT_TIMEOUT;
-    loop {
+    wait_for("all nodes name the same master", || {
         let ports: Vec<u16> = clients.iter_mut().map(master_port).collect();
-        if ports.iter().all(|port| *port == ports[0]) {
-            return server.ports.iter().position(|port| *port == ports[0]).unwrap();
-        }
-        assert!(Instant::now() < deadline, "the nodes name different masters: {ports:?}");
-        thread::sleep(Duration::from_millis(50));
+        server.ports.iter().position(|master| ports.iter().all(|port| port == master))
+    })
+}
+
+/// Waits until the node has looked up the master. The task that does so, at least in every third round, also takes a
+/// sample of the traffic in each round.
+fn wait_until_master_is_noticed(client: &mut Connection) {
+    let mut sample = || client.info("stats", "instantaneous_output_kbps");
+    for _ in 0..5 {
+        let last = sample();
+        wait_until("the node takes a sample", || sample() != last);
     }
 }
 
 #[test]
 fn clients_are_told_when_the_master_changes() {
     let mut server = Server::archipel(3);
-    let mut clients: Vec<Connection> = (0..3).map(|node| open(&server, node)).collect();
-    for client in &mut clients {
-        let deadline = Instant::now() + WAIT_TIMEOUT;
-        while !matches!(
-            client.execute(&["sentinel", "sentinels", "main"]).unwrap(),
-            Reply::List(others) if others.len() == 2
-        ) {
-            assert!(Instant::now() < deadline, "each node shows the two others");
-            thread::sleep(Duration::from_millis(20));
-        }
+    let mut clients = [0, 1, 2].map(|node| server.open(node));
+    let mut subscribers = [0, 1, 2].map(|node| server.open(node));
+    for (client, subscriber) in clients.iter_mut().zip(&mut subscribers) {
+        wait_until("each node shows the two others", || {
+            let reply = client.execute(&["sentinel", "sentinels", "main"]).unwrap();
+            matches!(reply, Reply::List(others) if others.len() == 2)
+        });
+        subscriber.execute(&["subscribe", "+switch-master"]).unwrap();
     }
     let old = master(&mut clients, &server);
-    let mut subscriber = clients.remove((old + 1) % 3);
-    subscriber.execute(&["subscribe", "+switch-master"]).unwrap();
-    // The service notices the master within moments.
-    thread::sleep(Duration::from_secs(1));
+    let other = (old + 1) % 3;
+    wait_until_master_is_noticed(&mut clients[other]);
     server.kill(old);
-    let deadline = Instant::now() + WAIT_TIMEOUT;
-    let message = loop {
-        match subscriber.read().unwrap() {
-            Reply::List(message) => match &message[..] {
-                [_, _, Reply::Bulk(text)] if text.starts_with("main ") => break text.clone(),
-                _ => assert!(Instant::now() < deadline),
-            },
-            other => panic!("{other:?}"),
-        }
-    };
-    let words: Vec<&str> = message.split(' ').collect();
-    assert_eq!(words[..3], ["main", "127.0.0.1", &server.ports[old].to_string()], "{message}");
-    let new = words[4].parse().unwrap();
+    let begin = format!("main 127.0.0.1 {} 127.0.0.1 ", server.ports[old]);
+    let new: u16 = wait_for("the switch is announced", || {
+        let reply = subscribers[other].read().unwrap();
+        let Reply::List(message) = &reply else { panic!("{reply:?}") };
+        let [_, _, Reply::Bulk(text)] = &message[..] else { panic!("{reply:?}") };
+        Some(text.strip_prefix(&begin)?.parse().unwrap())
+    });
     assert_ne!(new, server.ports[old]);
-    let mut client = Connection::open(new).unwrap();
-    assert_eq!(master_port(&mut client), new);
+    assert_eq!(master_port(&mut Connection::open(new).unwrap()), new);
 }
 
 #[test]
 fn the_advertised_address_is_returned() {
     let server = Server::archipel_with(1, &["--redis-advertised", "db.example.org:16379"]);
-    let mut client = open(&server, 0);
+    let mut client = server.open(0);
     let address = Reply::List(vec![text("db.example.org"), text("16379")]);
-    let deadline = Instant::now() + WAIT_TIMEOUT;
     let args = ["sentinel", "get-master-addr-by-name", "mymaster"];
-    while client.execute(&args).unwrap() != address {
-        assert!(Instant::now() < deadline, "the address is announced soon");
-        thread::sleep(Duration::from_millis(20));
-    }
+    wait_until("the address is announced", || client.execute(&args).unwrap() == address);
 }

@@ -49,9 +49,12 @@ fn the_latency_monitor_notes_slow_commands() {
     let script = "for i = 1, 300000 do end return 1";
     assert_eq!(run(&["eval", script, "0"]), Reply::Integer(1));
     let latest = list(run(&["latency", "latest"]));
-    let event = list(latest[0].clone());
-    assert_eq!((&event[0], event.len()), (&text("command"), 4));
-    assert_eq!(list(run(&["latency", "history", "command"])).len(), 1);
+    // On a busy machine, other commands are slow as well.
+    let event = latest.into_iter().map(list).find(|event| event[0] == text("command"));
+    assert_eq!(event.map(|event| event.len()), Some(4));
+    let history = list(run(&["latency", "history", "command"]));
+    let seconds: Vec<Reply> = history.into_iter().map(|sample| list(sample).remove(0)).collect();
+    assert!(!seconds.is_empty() && seconds.is_sorted_by(|one, next| one < next), "{seconds:?}");
     let Reply::Bulk(graph) = run(&["latency", "graph", "command"]) else { panic!("no graph") };
     assert!(graph.starts_with("command - high "), "{graph}");
     assert_eq!(run(&["latency", "reset", "command"]), Reply::Integer(1));

@@ -1,39 +1,33 @@
 //! Clients that give up after a timeout and repeat the request on another connection. The abandoned request must not be
 //! executed as well.
 
-use std::{
-    thread,
-    time::{Duration, Instant},
-};
+use std::time::{Duration, Instant};
 
-use rustix::process::Signal;
+use harness::{Node, wait_until};
 
 use crate::{
-    resp::{Connection, Reply, ok},
+    event_loop::{connect_to_event_loop, enter_event_loop},
+    resp::{Connection, Reply},
     servers::Server,
 };
 
-/// After this time an isolated node has noticed that it has no majority.
-const LEADER_LOST: Duration = Duration::from_secs(2);
-
-/// Returns a connection that the event loop already serves.
-fn connect_to_event_loop(port: u16) -> Connection {
-    let mut client = Connection::open(port).unwrap();
-    for _ in 0..20 {
-        assert_eq!(client.execute(&["set", "settled", "1"]).unwrap(), ok());
-    }
-    client
+/// Waits until the first node has noticed that it has no majority.
+fn wait_until_leader_is_lost(server: &Server) {
+    let mut client = server.open(0);
+    wait_until("the node has no leader", || {
+        client.info("replication", "raft_leader").unwrap() == "0"
+    });
 }
 
-#[test]
-fn without_a_majority_a_request_fails_after_its_timeout() {
-    let mut server = Server::archipel_with(3, &["--request-timeout-ms", "1500"]);
-    let port = server.ports[0];
-    let with_others = connect_to_event_loop(port);
+/// Checks that a node without a majority refuses requests, and returns the longest time that one of them took.
+fn refuse_requests(timeout_ms: &str) -> Duration {
+    let mut server = Server::archipel_with(3, &["--request-timeout-ms", timeout_ms]);
+    let with_others = connect_to_event_loop(&server);
     server.kill(1);
     server.kill(2);
-    thread::sleep(LEADER_LOST);
-    for mut client in [with_others, Connection::open(port).unwrap()] {
+    wait_until_leader_is_lost(&server);
+    let mut longest = Duration::ZERO;
+    for mut client in [with_others, server.open(0)] {
         for args in [&["incr", "count"][..], &["get", "count"]] {
             let begin = Instant::now();
             let response = client.execute(args).unwrap();
@@ -41,30 +35,43 @@ fn without_a_majority_a_request_fails_after_its_timeout() {
                 matches!(&response, Reply::Error(text) if text.starts_with("LOADING")),
                 "{response:?}"
             );
-            let took = begin.elapsed();
-            assert!(took < Duration::from_millis(2800), "{args:?} took {took:?}");
+            longest = longest.max(begin.elapsed());
         }
     }
+    longest
+}
+
+#[test]
+fn without_a_majority_a_request_fails_after_its_timeout() {
+    refuse_requests("500");
+}
+
+#[test]
+#[ignore = "measures time: `cargo xtask soak` runs it"]
+fn benchmark_a_request_waits_for_its_timeout_only_once() {
+    let longest = refuse_requests("1500");
+    assert!(longest < Duration::from_millis(2800), "a request took {longest:?}");
 }
 
 #[test]
 fn an_abandoned_request_is_not_executed() {
-    let server = Server::archipel_with(3, &["--request-timeout-ms", "20000"]);
-    let port = server.ports[0];
-    let clients = [connect_to_event_loop(port), Connection::open(port).unwrap()];
-    server.signal(1, Signal::STOP);
-    server.signal(2, Signal::STOP);
-    thread::sleep(LEADER_LOST);
-    for mut client in clients {
+    let mut server = Server::archipel_with(3, &["--request-timeout-ms", "600000"]);
+    let (mut control, mut again) = (server.open(0), server.open(0));
+    let mut clients = [server.open(0), server.open(0)];
+    let ids = clients.each_mut().map(Connection::id);
+    enter_event_loop(&mut clients[0]);
+    server.cluster().nodes[1..].iter().for_each(Node::pause);
+    wait_until_leader_is_lost(&server);
+    for (mut client, id) in clients.into_iter().zip(ids) {
         client.send(&["incr", "count"]).unwrap();
-        thread::sleep(Duration::from_millis(500));
+        control.wait_until_listed(&id, " cmd=incr ");
         drop(client);
     }
-    let mut again = Connection::open(port).unwrap();
+    control.wait_for_clients("connected_clients", 2);
+    let id = again.id();
     again.send(&["incr", "count"]).unwrap();
-    thread::sleep(Duration::from_millis(500));
-    server.signal(1, Signal::CONT);
-    server.signal(2, Signal::CONT);
+    control.wait_until_listed(&id, " cmd=incr ");
+    server.cluster().nodes[1..].iter().for_each(Node::resume);
     assert_eq!(again.read().unwrap(), Reply::Integer(1));
     assert_eq!(again.execute(&["incr", "count"]).unwrap(), Reply::Integer(2));
 }

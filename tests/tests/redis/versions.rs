@@ -1,39 +1,30 @@
 //! Commands and options of a new version while some nodes run the earlier one. The next version is this code with
 //! `tests/next-version.patch`: it adds the command `PUT`, which equals `SETNX`, and the option `IFNEW` of `SET`.
 
-use std::{
-    thread,
-    time::{Duration, Instant},
-};
-
-use archipel_tests::{next_program, program};
+use archipel_tests::next_program;
+use harness::{program, wait_until};
 
 use crate::{
-    resp::{Connection, Reply, ok, text},
-    servers::{Server, WAIT_TIMEOUT},
+    resp::{Reply, ok, text},
+    servers::Server,
 };
 
 const PUT: [&str; 3] = ["put", "a", "1"];
 const SET: [&str; 4] = ["set", "b", "1", "ifnew"];
 
-fn open(server: &Server, node: usize) -> Connection {
-    Connection::open(server.ports[node]).unwrap()
-}
-
 /// The data in each node's own tables, after all writes were applied.
 fn copies(server: &Server) -> Vec<Reply> {
-    let last = match open(server, 0).execute(&["revision"]).unwrap() {
+    let last = match server.open(0).execute(&["revision"]).unwrap() {
         Reply::Integer(last) => last,
         other => panic!("{other:?}"),
     };
     let copy = |node| {
-        let mut client = open(server, node);
+        let mut client = server.open(node);
         assert_eq!(client.execute(&["level", "eventual"]).unwrap(), ok());
-        let deadline = Instant::now() + WAIT_TIMEOUT;
-        while !matches!(client.execute(&["revision"]).unwrap(), Reply::Integer(at) if at >= last) {
-            assert!(Instant::now() < deadline, "node {node} has all entries soon");
-            thread::sleep(Duration::from_millis(5));
-        }
+        wait_until(
+            "the node has all entries",
+            || matches!(client.execute(&["revision"]).unwrap(), Reply::Integer(at) if at >= last),
+        );
         let requests = [&["mget", "a", "b", "c", "d"][..], &["dbsize"]];
         Reply::List(requests.iter().map(|args| client.execute(args).unwrap()).collect())
     };
@@ -48,7 +39,7 @@ fn content(values: [Reply; 4], count: i64) -> Reply {
 /// nor one that finds it in the log.
 fn assert_unknown(server: &Server, next: &[usize]) {
     for node in 0..server.ports.len() {
-        let mut client = open(server, node);
+        let mut client = server.open(node);
         let mut error = |args: &[&str]| match client.execute(args).unwrap() {
             Reply::Error(text) => text,
             other => panic!("{args:?} at node {node}: {other:?}"),
@@ -81,15 +72,13 @@ fn a_new_version_has_commands_that_wait_until_all_nodes_know_them() {
     server.restart_with(1, &next);
     assert_unknown(&server, &[0, 1]);
     server.restart_with(2, &next);
-    let deadline = Instant::now() + WAIT_TIMEOUT;
-    while open(&server, 0).execute(&PUT).unwrap() != Reply::Integer(1) {
-        assert!(Instant::now() < deadline, "the command can be used once all nodes know it");
-        thread::sleep(Duration::from_millis(20));
-    }
-    assert_eq!(open(&server, 0).execute(&SET).unwrap(), ok());
-    assert_eq!(open(&server, 0).execute(&SET).unwrap(), Reply::Nothing, "it is not new any more");
+    wait_until("the command can be used once all nodes know it", || {
+        server.open(0).execute(&PUT).unwrap() == Reply::Integer(1)
+    });
+    assert_eq!(server.open(0).execute(&SET).unwrap(), ok());
+    assert_eq!(server.open(0).execute(&SET).unwrap(), Reply::Nothing, "it is not new any more");
     let script = "redis.call('put', KEYS[1], '1') return redis.call('set', KEYS[2], '1', 'ifnew')";
-    assert_eq!(open(&server, 1).execute(&["eval", script, "2", "c", "d"]).unwrap(), ok());
+    assert_eq!(server.open(1).execute(&["eval", script, "2", "c", "d"]).unwrap(), ok());
     let all = content([(); 4].map(|()| text("1")), 4);
     assert_eq!(copies(&server), vec![all; 3]);
 }

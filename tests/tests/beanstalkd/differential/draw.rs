@@ -120,8 +120,9 @@ impl Draw {
         self.one_of(&[0, 1, 1023, 1024, 65_536, 4_294_967_295])
     }
 
+    /// The delays are far apart, so that the order of delayed jobs does not depend on the speed of the requests.
     fn delay(&mut self) -> u64 {
-        if self.random.ratio(1, 6) { 1000 + self.below(3) } else { 0 }
+        if self.random.ratio(1, 6) { 1000 * (1 + self.below(3)) } else { 0 }
     }
 
     fn one_of<T: Copy>(&mut self, all: &[T]) -> T {

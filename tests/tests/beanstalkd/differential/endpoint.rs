@@ -3,17 +3,15 @@
 use std::{
     io::{BufReader, Write},
     net::{Shutdown, TcpStream},
-    thread,
     time::{Duration, Instant},
 };
 
+use harness::{TIMEOUT, wait_until};
+
 use super::{CONNECTIONS, Step, reply::Reply};
 
-/// Longer than any reply may take.
-const TIMEOUT: Duration = Duration::from_secs(20);
-
-/// The longest time until a server notices that a client has disconnected or is waiting.
-const SETTLE: Duration = Duration::from_secs(5);
+/// How much sooner a timer may end, because servers round times.
+const ROUNDING: Duration = Duration::from_millis(50);
 
 /// An id that no job has.
 const UNKNOWN_JOB: u64 = 999_999;
@@ -26,12 +24,21 @@ pub(super) struct Endpoint {
     observer: BufReader<TcpStream>,
     /// The ids of the jobs, in the order in which they were inserted.
     jobs: Vec<u64>,
+    /// Whether a [`Step::Within`] has taken too long.
+    pub(super) was_slow: bool,
+    /// The longest time by which a [`Step::Lasting`] has ended after its timer.
+    pub(super) lateness: Duration,
 }
 
 impl Endpoint {
     pub(super) fn new(port: u16) -> Self {
         let connections = (0..CONNECTIONS).map(|_| connect(port)).collect();
-        Self { port, connections, observer: connect(port), jobs: Vec::new() }
+        let (observer, lateness) = (connect(port), Duration::ZERO);
+        let mut endpoint =
+            Self { port, connections, observer, jobs: Vec::new(), was_slow: false, lateness };
+        (0..CONNECTIONS).for_each(|connection| endpoint.greet(connection));
+        endpoint.wait_until_others_have_left();
+        endpoint
     }
 
     /// Runs a step and returns the comparable replies.
@@ -50,8 +57,32 @@ impl Endpoint {
                 self.close(*connection);
                 Vec::new()
             }
-            Step::Wait(_) => Vec::new(),
+            Step::Until { job, line } => {
+                let request = self.with_numbers(&format!("stats-job {job}"));
+                wait_until(&format!("job {job} has `{line}`"), || {
+                    self.observe(&request).lines().any(|it| it == *line)
+                });
+                Vec::new()
+            }
+            Step::Lasting { ms, steps } => {
+                let ((mut replies, took), timer) =
+                    (self.measure(steps), Duration::from_millis(*ms));
+                self.lateness = self.lateness.max(took.saturating_sub(timer));
+                replies
+                    .extend((took + ROUNDING < timer).then(|| format!("too soon, after {took:?}")));
+                replies
+            }
+            Step::Within { ms, steps } => {
+                let (replies, took) = self.measure(steps);
+                self.was_slow |= took + ROUNDING > Duration::from_millis(*ms);
+                replies
+            }
         }
+    }
+
+    fn measure(&mut self, steps: &[Step]) -> (Vec<String>, Duration) {
+        let begin = Instant::now();
+        (steps.iter().flat_map(|step| self.perform(step)).collect(), begin.elapsed())
     }
 
     fn begin(&mut self, connection: usize, text: &str) {
@@ -64,11 +95,18 @@ impl Endpoint {
     fn start_waiting(&mut self, connection: usize, text: &str) {
         let before = self.count("current-waiting");
         self.begin(connection, text);
-        let deadline = Instant::now() + SETTLE;
         // A client that does not have to wait gets its reply.
-        while self.count("current-waiting") <= before && Instant::now() < deadline {
-            thread::sleep(Duration::from_millis(2));
-        }
+        wait_until("the client waits", || {
+            self.count("current-waiting") > before || self.has_reply(connection)
+        });
+    }
+
+    fn has_reply(&self, connection: usize) -> bool {
+        let stream = self.connections[connection].get_ref();
+        stream.set_nonblocking(true).unwrap();
+        let has_reply = stream.peek(&mut [0]).is_ok();
+        stream.set_nonblocking(false).unwrap();
+        has_reply
     }
 
     fn end(&mut self, connection: usize) -> String {
@@ -88,25 +126,35 @@ impl Endpoint {
 
     /// Closes a connection, and waits until the server has noticed.
     fn close(&mut self, connection: usize) {
-        let before = self.count("current-connections");
         let closed = std::mem::replace(&mut self.connections[connection], connect(self.port));
         let _ = closed.get_ref().shutdown(Shutdown::Both);
         drop(closed);
-        // The server counts the new connection only after its first request.
+        self.greet(connection);
+        self.wait_until_others_have_left();
+    }
+
+    /// Sends a first request, after which the server certainly counts the connection.
+    fn greet(&mut self, connection: usize) {
         self.begin(connection, "list-tube-used");
         self.end(connection);
-        let deadline = Instant::now() + SETTLE;
-        while self.count("current-connections") > before {
-            assert!(Instant::now() < deadline, "the server notices who leaves");
-            thread::sleep(Duration::from_millis(2));
-        }
+    }
+
+    fn wait_until_others_have_left(&mut self) {
+        wait_until("the server counts only open connections", || {
+            self.count("current-connections") == CONNECTIONS + 1
+        });
+    }
+
+    /// Returns a page of statistics.
+    fn observe(&mut self, request: &str) -> String {
+        self.observer.get_mut().write_all(format!("{request}\r\n").as_bytes()).unwrap();
+        let reply = Reply::read(&mut self.observer).unwrap();
+        String::from_utf8(reply.body.unwrap_or_default()).unwrap()
     }
 
     /// Returns a number from the server's statistics.
-    fn count(&mut self, name: &str) -> u64 {
-        self.observer.get_mut().write_all(b"stats\r\n").unwrap();
-        let reply = Reply::read(&mut self.observer).unwrap();
-        let page = String::from_utf8(reply.body.unwrap()).unwrap();
+    fn count(&mut self, name: &str) -> usize {
+        let page = self.observe("stats");
         let number = page.lines().find_map(|line| line.strip_prefix(name)?.strip_prefix(": "));
         number.unwrap().parse().unwrap()
     }

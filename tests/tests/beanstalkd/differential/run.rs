@@ -1,6 +1,6 @@
 //! Runs a script on two servers until its end or the first difference.
 
-use std::{fmt, thread, time::Duration};
+use std::{fmt, time::Duration};
 
 use super::{Step, endpoint::Endpoint};
 use crate::servers::{Server, members};
@@ -12,27 +12,29 @@ pub(super) struct Difference {
     pub(super) script: Vec<Step>,
     first: Vec<String>,
     second: Vec<String>,
+    /// Whether it may be due to a [`Step::Within`] that has taken too long.
+    pub(super) was_slow: bool,
 }
 
 /// Runs a script on a new beanstalkd and on a new cluster of ours, in which it uses only the node with index `node`.
-pub(super) fn run(script: &[Step], node: usize) -> Result<(), Difference> {
+pub(super) fn run(script: &[Step], node: usize) -> Result<Duration, Difference> {
     let (theirs, ours) = (Server::beanstalkd(), Server::archipel(members()));
     compare(script, theirs.ports[0], ours.ports[node % ours.ports.len()])
 }
 
-/// Runs a script on two servers.
-pub(super) fn compare(script: &[Step], first: u16, second: u16) -> Result<(), Difference> {
+/// Runs a script on one server and then on the other, so that neither waits for the other's timers. Returns the longest
+/// time by which a timer of the second was late.
+pub(super) fn compare(script: &[Step], first: u16, second: u16) -> Result<Duration, Difference> {
     let (mut theirs, mut ours) = (Endpoint::new(first), Endpoint::new(second));
-    for (index, step) in script.iter().enumerate() {
-        if let Step::Wait(ms) = step {
-            thread::sleep(Duration::from_millis(*ms));
-        }
-        let (first, second) = (theirs.perform(step), ours.perform(step));
+    let expected: Vec<Vec<String>> = script.iter().map(|step| theirs.perform(step)).collect();
+    for (index, first) in expected.into_iter().enumerate() {
+        let second = ours.perform(&script[index]);
         if first != second {
-            return Err(Difference { script: script[..=index].to_vec(), first, second });
+            let was_slow = theirs.was_slow || ours.was_slow;
+            return Err(Difference { script: script[..=index].to_vec(), first, second, was_slow });
         }
     }
-    Ok(())
+    Ok(ours.lateness)
 }
 
 impl fmt::Display for Difference {

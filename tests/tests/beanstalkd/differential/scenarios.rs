@@ -10,6 +10,18 @@ const fn end(connection: usize) -> Step {
     Step::End { connection }
 }
 
+const fn until_ready(job: &'static str) -> Step {
+    Step::Until { job, line: "state: ready" }
+}
+
+const fn lasting(ms: u64, steps: Vec<Step>) -> Step {
+    Step::Lasting { ms, steps }
+}
+
+const fn within(ms: u64, steps: Vec<Step>) -> Step {
+    Step::Within { ms, steps }
+}
+
 /// The scripts, each with a description.
 pub(super) fn scenarios() -> Vec<(&'static str, Vec<Step>)> {
     vec![
@@ -30,67 +42,67 @@ pub(super) fn scenarios() -> Vec<(&'static str, Vec<Step>)> {
 
 fn delayed() -> Vec<Step> {
     vec![
-        send(0, "put 1 1 10 1\r\na"),
+        send(0, "put 1 1000 1000 1\r\na"),
         send(0, "reserve-with-timeout 0"),
         send(0, "peek-delayed"),
-        Step::Wait(1500),
-        send(0, "peek-delayed"),
-        send(0, "stats-job #1"),
-        send(0, "reserve-with-timeout 0"),
         send(0, "delete #1"),
+        lasting(1000, vec![send(0, "put 1 1 1000 1\r\nb"), until_ready("#2")]),
+        send(0, "peek-delayed"),
+        send(0, "stats-job #2"),
+        send(0, "reserve-with-timeout 0"),
+        send(0, "delete #2"),
     ]
 }
 
 fn timed_out() -> Vec<Step> {
     vec![
         send(0, "put 1 0 1 1\r\na"),
-        send(0, "reserve-with-timeout 0"),
-        Step::Wait(1700),
+        lasting(1000, vec![send(0, "reserve-with-timeout 0"), until_ready("#1")]),
         send(0, "delete #9"),
         send(1, "stats-job #1"),
         send(0, "touch #1"),
         send(0, "release #1 1 0"),
-        send(1, "reserve-with-timeout 0"),
-        send(1, "stats-job #1"),
+        within(1000, vec![send(1, "reserve-with-timeout 0"), send(1, "stats-job #1")]),
         send(1, "delete #1"),
     ]
 }
 
 fn deadline_soon() -> Vec<Step> {
-    vec![
-        send(0, "put 5 0 1 1\r\na"),
-        send(0, "put 5 0 10 1\r\nb"),
+    let last_second = vec![
         send(0, "reserve"),
         // Jobs that are ready are still delivered.
         send(0, "reserve"),
         send(0, "reserve"),
-        send(0, "reserve-with-timeout 5"),
+        send(0, "reserve-with-timeout 1000"),
         send(0, "delete #1"),
+    ];
+    vec![
+        send(0, "put 5 0 1 1\r\na"),
+        send(0, "put 5 0 1000 1\r\nb"),
+        within(1000, last_second),
         send(0, "reserve-with-timeout 0"),
         send(0, "delete #2"),
     ]
 }
 
 fn woken() -> Vec<Step> {
+    let wait = lasting(1000, vec![send(0, "reserve"), send(0, "reserve-with-timeout 1000")]);
     vec![
         send(0, "put 5 0 2 1\r\na"),
-        send(0, "reserve"),
-        begin(0, "reserve-with-timeout 8"),
-        end(0),
-        send(0, "touch #1"),
+        within(2000, vec![wait, send(0, "touch #1")]),
         send(0, "delete #1"),
     ]
 }
 
 fn waiting() -> Vec<Step> {
     vec![
-        begin(0, "reserve-with-timeout 9"),
+        begin(0, "reserve-with-timeout 1000"),
         begin(1, "reserve-with-timeout 1"),
-        send(2, "put 1 0 10 1\r\na"),
+        send(2, "put 1 0 1000 1\r\na"),
         end(0),
         end(1),
         begin(1, "reserve"),
-        send(2, "put 1 0 10 1\r\nb"),
+        send(2, "put 1 0 1000 1\r\nb"),
         end(1),
         send(2, "stats-tube default"),
         send(0, "delete #1"),
@@ -101,30 +113,28 @@ fn waiting() -> Vec<Step> {
 fn touched() -> Vec<Step> {
     vec![
         send(0, "put 1 0 2 1\r\na"),
-        send(0, "reserve"),
-        Step::Wait(1400),
-        send(0, "touch #1"),
-        Step::Wait(1400),
+        // The second request ends in the job's last second. Half of that is left for the touch.
+        within(1500, vec![send(0, "reserve"), send(0, "reserve")]),
+        lasting(2000, vec![within(500, vec![send(0, "touch #1")]), until_ready("#1")]),
         send(0, "delete #1"),
     ]
 }
 
 fn paused() -> Vec<Step> {
     vec![
-        send(0, "put 1 0 10 1\r\na"),
-        send(0, "pause-tube default 1"),
+        send(0, "put 1 0 1000 1\r\na"),
+        send(0, "pause-tube default 1000"),
         send(1, "reserve-with-timeout 0"),
         send(1, "peek-ready"),
-        begin(1, "reserve-with-timeout 5"),
-        end(1),
+        lasting(1000, vec![send(0, "pause-tube default 1"), send(1, "reserve-with-timeout 1000")]),
         send(1, "delete #1"),
     ]
 }
 
 fn closed() -> Vec<Step> {
     vec![
-        send(0, "put 1 0 100 1\r\na"),
-        send(0, "put 1 0 100 1\r\nb"),
+        send(0, "put 1 0 1000 1\r\na"),
+        send(0, "put 1 0 1000 1\r\nb"),
         send(0, "reserve"),
         send(0, "reserve"),
         send(0, "bury #2 3"),
@@ -140,10 +150,10 @@ fn closed() -> Vec<Step> {
 fn urgent() -> Vec<Step> {
     vec![
         send(0, "use a"),
-        send(0, "put 7 0 10 1\r\na"),
+        send(0, "put 7 0 1000 1\r\na"),
         send(0, "use b"),
-        send(0, "put 3 0 10 1\r\nb"),
-        send(0, "put 3 0 10 1\r\nc"),
+        send(0, "put 3 0 1000 1\r\nb"),
+        send(0, "put 3 0 1000 1\r\nc"),
         send(1, "watch a"),
         send(1, "watch b"),
         send(1, "reserve"),

@@ -18,7 +18,7 @@ pub(super) fn shrink(mut found: Difference, node: usize) -> Difference {
             runs += 1;
             match run(&smaller, node) {
                 Err(smaller) => found = smaller,
-                Ok(()) => start += chunk,
+                Ok(_) => start += chunk,
             }
         }
         chunk /= 2;

@@ -1,7 +1,8 @@
 //! The comparisons, and how long they run.
 
-use archipel_tests::{compare_with_retry, is_installed};
-use std::env;
+use std::{env, thread, time::Duration};
+
+use harness::wait_for;
 
 use super::{
     Step, draw,
@@ -21,46 +22,58 @@ fn number(name: &str, default: u64) -> u64 {
 
 /// `ARCHIPEL_SEED` is the first seed, `ARCHIPEL_BEANSTALKD_SEEDS` how many there are.
 #[test]
+#[ignore = "needs beanstalkd: `cargo xtask ci --only foreign` runs it"]
 fn random_requests_get_the_replies_of_beanstalkd() {
-    if !is_installed("beanstalkd") {
-        return;
-    }
     let first = number("ARCHIPEL_SEED", 1);
     for seed in first..first + number("ARCHIPEL_BEANSTALKD_SEEDS", 3) {
         let node = usize::try_from(seed % 3).expect("below 3");
         let script = draw::script(seed, STEPS);
-        if let Err(found) = compare_with_retry(&format!("seed {seed}"), || run(&script, node)) {
+        if let Err(found) = run(&script, node) {
             panic!("Seed {seed}:\n{}", shrink(found, node));
         }
     }
 }
 
+/// Runs a scenario, and returns the longest time by which a timer of ours was late. Only a run that has missed a time
+/// window of the protocol, such as the last second of a job, is repeated.
+fn run_scenario(what: &str, script: &[Step]) -> Duration {
+    wait_for(what, || match run(script, 0) {
+        Ok(lateness) => Some(lateness),
+        Err(found) => {
+            assert!(found.was_slow, "{what}:\n{found}");
+            eprintln!("{what}, in a run that was too slow:\n{found}");
+            None
+        }
+    })
+}
+
 #[test]
+#[ignore = "needs beanstalkd: `cargo xtask ci --only foreign` runs it"]
 fn time_passes_as_in_beanstalkd() {
-    if !is_installed("beanstalkd") {
-        return;
-    }
-    std::thread::scope(|scope| {
+    thread::scope(|scope| {
         for (what, script) in scenarios() {
-            scope.spawn(move || {
-                if let Err(found) = compare_with_retry(what, || run(&script, 0)) {
-                    panic!("{what}:\n{found}");
-                }
-            });
+            scope.spawn(move || run_scenario(what, &script));
         }
     });
 }
 
+#[test]
+#[ignore = "measures time: `cargo xtask soak` runs it"]
+fn benchmark_timers_end_in_time() {
+    for (what, script) in scenarios() {
+        let lateness = run_scenario(what, &script);
+        assert!(lateness < Duration::from_millis(500), "{what}: {lateness:?} late");
+    }
+}
+
 /// Checks that the comparison can find a difference at all.
 #[test]
+#[ignore = "needs beanstalkd: `cargo xtask ci --only foreign` runs it"]
 fn a_server_that_differs_is_found() {
-    if !is_installed("beanstalkd") {
-        return;
-    }
     let (one, other) = (Server::beanstalkd(), Server::beanstalkd());
     let script: Vec<Step> = vec![send(0, "put 1 0 10 1\r\na"), send(0, "peek-ready")];
     assert!(compare(&script, one.ports[0], other.ports[0]).is_ok());
-    let delayed = vec![send(1, "put 9 100 10 1\r\nb"), send(1, "reserve-with-timeout 0")];
+    let delayed = vec![send(1, "put 9 1000 10 1\r\nb"), send(1, "reserve-with-timeout 0")];
     let found = compare(&delayed, one.ports[0], Server::beanstalkd().ports[0]);
     assert!(found.is_err(), "one server has a ready job, the other has none");
 }

@@ -413,7 +413,15 @@ const PATTERNS: &[&str] = &[
 /// Returns this many requests.
 pub(super) fn requests(seed: u64, count: usize) -> Vec<Request> {
     let mut random = Rng::new(seed);
-    (0..count).map(|_| request(&mut random)).collect()
+    let draw = |number: usize| {
+        let mut request = request(&mut random);
+        // The same time to live is greater only if a millisecond has passed in between.
+        if request[0] == "expire" && request.get(3).is_some_and(|option| option == "gt") {
+            request[2] = (50_001 + number).to_string();
+        }
+        request
+    };
+    (0..count).map(draw).collect()
 }
 
 fn request(random: &mut Rng) -> Request {

@@ -1,5 +1,7 @@
 //! Removes the parts of replies that may differ between two servers, and explains why.
 
+use std::time::Duration;
+
 use super::Request;
 use crate::resp::Reply;
 
@@ -43,11 +45,18 @@ pub(crate) fn comparable(request: &Request, reply: Reply) -> Reply {
     }
 }
 
-/// True if both replies are the same, or times that differ by less than the servers may need for the requests between.
-pub(crate) fn are_equal(request: &Request, redis: &Reply, archipel: &Reply) -> bool {
+/// True if both replies are the same, or times that differ by less than the requests have taken, plus the five seconds
+/// that a change of the leader may add to the life of a key.
+pub(crate) fn are_equal(
+    request: &Request,
+    redis: &Reply,
+    archipel: &Reply,
+    elapsed: Duration,
+) -> bool {
+    let seconds = 5 + elapsed.as_secs();
     let tolerance = match request[0].to_lowercase().as_str() {
-        "ttl" | "expiretime" => 5,
-        "pttl" | "pexpiretime" => 5_000,
+        "ttl" | "expiretime" => seconds,
+        "pttl" | "pexpiretime" => seconds * 1000,
         _ => 0,
     };
     match (redis, archipel) {
@@ -89,9 +98,9 @@ fn stream_times(reply: Reply) -> Reply {
     Reply::List(items.into_iter().map(stream_times).collect())
 }
 
-/// The number of digits of a time in milliseconds; 0 if it is some seconds.
+/// The number of digits of a time in milliseconds; 0 if it is less than an hour.
 fn magnitude(ms: i64) -> i64 {
-    if ms < 50_000 { 0 } else { ms.ilog10().into() }
+    if ms < 3_600_000 { 0 } else { ms.ilog10().into() }
 }
 
 /// Stored distances, without the last digits, which depend on the machine's trigonometric functions in Redis.

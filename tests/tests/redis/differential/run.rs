@@ -1,19 +1,14 @@
 //! Runs requests on two servers until their end or the first difference, and shrinks a list of requests that shows one.
 
-use std::{
-    collections::BTreeSet,
-    fmt, io, thread,
-    time::{Duration, Instant},
-};
+use std::{collections::BTreeSet, fmt, io, time::Instant};
+
+use harness::wait_for;
 
 use super::{
     Request,
     normalize::{are_equal, comparable},
 };
-use crate::{
-    resp::{Connection, Reply},
-    servers::WAIT_TIMEOUT,
-};
+use crate::resp::{Connection, Reply};
 
 /// The maximum number of runs for shrinking.
 const RUNS_MAX: usize = 120;
@@ -36,20 +31,15 @@ pub(super) struct Difference {
 
 /// Returns a connection to a server after deleting all its data.
 fn connect_to_empty(port: u16) -> Connection {
-    let deadline = Instant::now() + WAIT_TIMEOUT;
     let is_empty = |connection: &mut Connection| -> io::Result<bool> {
         let replies =
             [connection.execute(&["flushall"])?, connection.execute(&["script", "flush"])?];
         Ok(replies.iter().all(|reply| *reply == Reply::Status("OK".into())))
     };
-    loop {
+    wait_for("the server is empty", || {
         let mut connection = Connection::open(port).unwrap();
-        if is_empty(&mut connection).is_ok_and(|is_empty| is_empty) {
-            return connection;
-        }
-        assert!(Instant::now() < deadline, "port {port} has no leader for {WAIT_TIMEOUT:?}");
-        thread::sleep(Duration::from_millis(50));
-    }
+        is_empty(&mut connection).ok()?.then_some(connection)
+    })
 }
 
 /// Scans from the first to the last cursor. Returns everything that was found, each item once.
@@ -81,6 +71,7 @@ impl Pair {
     pub(super) fn run(self, requests: &[Request]) -> Result<(), Difference> {
         let (mut redis, mut archipel) =
             (connect_to_empty(self.redis), connect_to_empty(self.archipel));
+        let begin = Instant::now();
         for (index, request) in requests.iter().enumerate() {
             let execute = |connection: &mut Connection| {
                 let reply = match request.iter().position(|arg| arg == "every") {
@@ -92,7 +83,7 @@ impl Pair {
                 comparable(request, reply.unwrap_or_else(none))
             };
             let (redis, archipel) = (execute(&mut redis), execute(&mut archipel));
-            if !are_equal(request, &redis, &archipel) {
+            if !are_equal(request, &redis, &archipel, begin.elapsed()) {
                 return Err(Difference { requests: requests[..=index].to_vec(), redis, archipel });
             }
         }

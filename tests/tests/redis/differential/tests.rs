@@ -2,8 +2,6 @@
 
 use std::env;
 
-use archipel_tests::{compare_with_retry, is_installed};
-
 use super::{Request, draw, large, run::Pair};
 use crate::servers::{Server, members};
 
@@ -17,9 +15,6 @@ fn number(name: &str, default: u64) -> u64 {
 /// Runs the requests of some seeds on both servers. `ARCHIPEL_SEED` is the first seed, `ARCHIPEL_REDIS_SEEDS` their
 /// number.
 fn compare(seeds: u64, requests: impl Fn(u64) -> Vec<Request>) {
-    if !is_installed("redis-server") {
-        return;
-    }
     let (redis, archipel) = (Server::redis(), Server::archipel(members()));
     let first = number("ARCHIPEL_SEED", 1);
     let goes_on = env::var_os("ARCHIPEL_GO_ON").is_some();
@@ -28,8 +23,7 @@ fn compare(seeds: u64, requests: impl Fn(u64) -> Vec<Request>) {
         let node = usize::try_from(seed).unwrap() % archipel.ports.len();
         let pair = Pair { redis: redis.ports[0], archipel: archipel.ports[node] };
         let requests = requests(seed);
-        if let Err(difference) = compare_with_retry(&format!("seed {seed}"), || pair.run(&requests))
-        {
+        if let Err(difference) = pair.run(&requests) {
             let smallest = pair.shrink(difference);
             assert!(goes_on, "Seed {seed}:\n{smallest}");
             eprintln!("Seed {seed}:\n{smallest}\n");
@@ -40,21 +34,21 @@ fn compare(seeds: u64, requests: impl Fn(u64) -> Vec<Request>) {
 }
 
 #[test]
+#[ignore = "needs redis-server: `cargo xtask ci --only foreign` runs it"]
 fn drawn_requests_get_the_replies_of_redis() {
     compare(30, |seed| draw::requests(seed, REQUESTS));
 }
 
 #[test]
+#[ignore = "needs redis-server: `cargo xtask ci --only foreign` runs it"]
 fn large_collections_get_the_replies_of_redis() {
     compare(12, |seed| large::requests(seed, REQUESTS));
 }
 
 /// Checks that the comparison can find a difference at all.
 #[test]
+#[ignore = "needs redis-server: `cargo xtask ci --only foreign` runs it"]
 fn a_server_that_differs_is_found() {
-    if !is_installed("redis-server") {
-        return;
-    }
     let (one, other) = (Server::redis(), Server::redis());
     let request = |args: &[&str]| -> Request { args.iter().map(|arg| (*arg).to_owned()).collect() };
     let pair = Pair { redis: one.ports[0], archipel: other.ports[0] };

@@ -3,9 +3,7 @@
 
 mod calls;
 
-use std::{fmt::Write as _, thread};
-
-use archipel_tests::is_installed;
+use std::{fmt::Write as _, thread, time::Instant};
 
 use crate::{
     differential::{Request, are_equal, comparable},
@@ -68,6 +66,7 @@ fn compare(ports: [u16; 2], database: usize, requests: &[Request]) -> String {
     }
     let (reads, mut found) = (self::requests(READS), String::new());
     for request in requests {
+        let begin = Instant::now();
         let [redis, archipel] = connections.each_mut().map(|it| run(it, request));
         let is_random = RANDOM.contains(&&request[0][..]);
         let sent = [request].into_iter().chain(&reads);
@@ -75,7 +74,7 @@ fn compare(ports: [u16; 2], database: usize, requests: &[Request]) -> String {
             let (redis, archipel) = (comparable(asked, redis), comparable(asked, archipel));
             let are_random = is_random && !matches!(redis, Reply::Error(_));
             let is_new_id = request[0] == "xadd" && request.iter().any(|arg| arg == "*");
-            if !are_equal(asked, &redis, &archipel) && !are_random && !is_new_id {
+            if !are_equal(asked, &redis, &archipel, begin.elapsed()) && !are_random && !is_new_id {
                 let request = request.join(" ");
                 let _ = writeln!(
                     found,
@@ -89,10 +88,8 @@ fn compare(ports: [u16; 2], database: usize, requests: &[Request]) -> String {
 }
 
 #[test]
+#[ignore = "needs redis-server: `cargo xtask ci --only foreign` runs it"]
 fn every_option_gets_the_replies_of_redis() {
-    if !is_installed("redis-server") {
-        return;
-    }
     let docs = include_str!("../../../../docs/store.md");
     for (_, row) in DIFFERENCES {
         assert!(docs.contains(row), "docs/store.md explains {row}");
