@@ -2,21 +2,19 @@
 
 use std::{
     fs,
-    io::{Read, Write},
+    io::{BufRead, BufReader, ErrorKind, Read, Write},
     net::TcpStream,
     os::unix::fs::PermissionsExt,
     path::Path,
-    thread,
     time::{Duration, Instant},
 };
 
+use harness::{Folder, Process, TIMEOUT, Up, archipel, free_ports, is_ready, wait_for, wait_until};
 use serde_json::json;
 
 use crate::{
-    cluster::{
-        Folder, Running, TIMEOUT, Up, archipel, free_ports, run, signal, status, wait_until,
-    },
-    http::{get, post, raw, send},
+    cluster::{run, start_cluster, start_node, status, use_default_timeouts},
+    http::{get, post, put_key, raw, retry, send},
     users::{PASSWORD, ROOT_PASSWORD, auth_header, queue_user, request, with_users},
 };
 
@@ -27,35 +25,16 @@ fn bearer(port: u16, user: &str, password: &str) -> String {
     format!("authorization: Bearer {}\r\n", token["token"].as_str().unwrap())
 }
 
-/// The arguments for starting one of three nodes.
-fn member(folder: &Path, port: u16, index: u16) -> Vec<String> {
-    let peers: Vec<String> =
-        (0..3).map(|it| format!("node{}=127.0.0.1:{}", it + 1, port + it)).collect();
-    let name = format!("node{}", index + 1);
-    let (dir, own) = (folder.join(&name).display().to_string(), (port + index).to_string());
-    let args =
-        ["node", "--name", &name, "--port", &own, "--peers", &peers.join(","), "--dir", &dir];
-    args.map(str::to_owned).to_vec()
-}
-
 #[test]
 #[ignore = "long: `cargo xtask ci --only real` runs it"]
 fn a_restarted_node_serves_nothing_before_a_majority_confirms_permissions() {
-    let (folder, port) = (Folder::new("killed"), free_ports());
-    let start = |index| Running::start(archipel().args(member(folder.path(), port, index)));
-    let mut nodes = [0, 1, 2].map(start);
-    nodes[0].wait_for("is ready for clients");
-    wait_until("they take writes", || {
-        let pair = r#"{"key":"ann/1","value":"before"}"#;
-        (post(port, "/kv", pair).status == 200).then_some(())
-    });
+    let (mut cluster, port) = start_cluster("kv", &[]);
+    put_key(port, "ann/1", "before");
     with_users(port);
-    for node in &mut nodes {
-        signal("-KILL", u64::from(node.child.id()));
-        node.end();
-    }
-    let mut one = start(0);
-    one.wait_for("is ready for clients");
+    cluster.kill_all();
+    cluster.nodes.iter_mut().for_each(use_default_timeouts);
+    cluster.nodes[0].start();
+    wait_until("it listens", || status(port).is_object());
     for path in ["/kv/ann%2F1?consistency=stale", "/kv?consistency=stale", "/debug"] {
         let response = get(port, path);
         assert_eq!(
@@ -70,49 +49,50 @@ fn a_restarted_node_serves_nothing_before_a_majority_confirms_permissions() {
         assert_eq!(response.status, 503, "{path}: {}", response.text);
     }
     assert_eq!(get(port, "/health").status, 200, "it says how it is");
-    let file = folder.path().join("rest.backup").display().to_string();
-    let dir = folder.path().join("node1").display().to_string();
+    let file = cluster.folder.join("rest.backup").display().to_string();
+    let dir = cluster.nodes[0].folder.display().to_string();
     let running = run(&["backup", &file, "--dir", &dir]);
-    assert_eq!(running.status.code(), Some(2), "the folder is in use: {running:?}");
-    one.stop();
+    assert_eq!(running.code, Some(2), "the folder is in use: {running:?}");
+    cluster.nodes[0].stop();
     // A user who may read the folder may also make a backup of it.
     let saved = run(&["backup", &file, "--dir", &dir]);
     assert!(saved.status.success(), "{saved:?}");
     let holds = run(&["restore", &file, "--check"]);
-    assert!(String::from_utf8_lossy(&holds.stdout).contains("revision "), "{holds:?}");
-    let others = [0, 1].map(start);
-    others.iter().for_each(|node| drop(node.wait_for("is ready for clients")));
+    assert!(holds.stdout.contains("revision "), "{holds:?}");
+    cluster.nodes[..2].iter_mut().for_each(harness::Node::start);
     let root = auth_header("root", ROOT_PASSWORD);
+    let path = "/kv/ann%2F1?consistency=stale";
     wait_until("two of three know who may ask", || {
-        let response = request(port, &root, "GET", "/kv/ann%2F1?consistency=stale", "");
-        (response.body["value"] == "before").then_some(())
+        retry(port, "GET", path, &root, "").body["value"] == "before"
     });
-    assert_eq!(get(port, "/kv/ann%2F1?consistency=stale").status, 401);
+    assert_eq!(retry(port, "GET", path, "", "").status, 401);
 }
 
 #[test]
 fn a_task_is_completed_only_with_its_lease_and_permission() {
-    let (folder, port) = (Folder::new("leases"), free_ports());
-    let file = folder.path().join("users").display().to_string();
+    let folder = Folder::new("leases");
+    let file = folder.join("users").display().to_string();
     queue_user(&file, &["role", "workers", "read:mail", "write:mail"], "");
     for (name, roles) in [("ann", &["workers"][..]), ("bob", &["workers"]), ("eve", &[])] {
         queue_user(&file, &[&["add", name], roles].concat(), PASSWORD);
     }
-    let data = folder.path().join("data");
-    let up = Up::start_with(&["--system", "queue"], &data, port, 3, &["--users", &file]);
+    queue_user(&file, &["add", "root", "root"], ROOT_PASSWORD);
+    let (_cluster, first) = start_cluster("queue", &["--users", &file]);
     let [ann, bob, eve] = ["ann", "bob", "eve"].map(|name| auth_header(name, PASSWORD));
     let task = r#"{"type":"a","payload":1,"queue":"mail"}"#;
     let take = |port, auth_header: &str| {
         assert_eq!(request(port, auth_header, "POST", "/task", task).status, 202);
-        let taken = request(port, auth_header, "GET", "/dequeue?queue=mail&wait=5", "").body;
+        let taken =
+            request(port, auth_header, "GET", "/dequeue?queue=mail&wait=60&leaseMs=3600000", "")
+                .body;
         let lease = taken["lease"].as_str().unwrap().to_owned();
         (format!("/complete/{}", taken["id"].as_str().unwrap()), lease)
     };
-    for port in up.ports() {
+    for port in first..first + 3 {
         let (path, lease) = take(port, &ann);
         let end = |auth_header: &str, lease: &str| {
             let forged = json!({ "lease": lease, "result": "forged" }).to_string();
-            request(up.port, auth_header, "POST", &path, &forged).status
+            request(first, auth_header, "POST", &path, &forged).status
         };
         assert_eq!(end(&eve, "1"), 403, "she may take nothing");
         assert_eq!(end(&eve, &lease), 403);
@@ -127,8 +107,7 @@ fn a_task_is_completed_only_with_its_lease_and_permission() {
 
 #[test]
 fn each_user_has_their_own_sessions() {
-    let (folder, port) = (Folder::new("sessions"), free_ports());
-    let _up = Up::start(folder.path(), port, 3, &[]);
+    let (_cluster, port) = start_cluster("kv", &[]);
     with_users(port);
     let session = "x-client-id: backup\r\nx-serial: 1\r\n";
     let put = |port, auth_header: &str, value: &str| {
@@ -162,21 +141,21 @@ fn data_logs_and_backups_are_readable_only_by_their_owner() {
             fs::read_dir(path).unwrap().for_each(|entry| open(&entry.unwrap().path(), found));
         }
     }
-    let (folder, port) = (Folder::new("modes"), free_ports());
-    let data = folder.path().join("data");
+    let (folder, port) = (Folder::new("modes"), free_ports(3));
+    let data = folder.join("data");
     let all_closed = || {
         let mut found = Vec::new();
         open(&data, &mut found);
         assert!(found.is_empty(), "others may read {found:#?}");
     };
     let mut up = Up::start(&data, port, 1, &[]);
-    assert_eq!(post(port, "/kv", r#"{"key":"a","value":"1"}"#).status, 200);
-    let file = folder.path().join("a.backup");
+    put_key(port, "a", "1");
+    let file = folder.join("a.backup");
     let saved = run(&["backup", &file.display().to_string(), "--cluster", &port.to_string()]);
     assert!(saved.status.success(), "{saved:?}");
     assert_eq!(fs::metadata(&file).unwrap().permissions().mode() & 0o777, 0o600);
     all_closed();
-    up.running.stop();
+    up.process.stop();
     // Earlier versions left the files with these permissions.
     for path in [data.clone(), data.join("node1"), data.join("node1/log"), data.join("node1.log")] {
         let mode = if path.is_dir() { 0o755 } else { 0o644 };
@@ -208,64 +187,72 @@ fn announced(stream: u32, bytes: u32) -> Vec<u8> {
 }
 
 const PREFACE: &[u8] = b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n";
+const PING: &[u8] = b"\0\0\x08\x06\0\0\0\0\0all read";
 const SETTINGS: [u8; 9] = [0, 0, 0, 4, 0, 0, 0, 0, 0];
 
+/// Opens a connection with 64 requests whose messages never arrive.
+fn announce_messages(port: u16) -> TcpStream {
+    let mut stream = TcpStream::connect(("127.0.0.1", port)).unwrap();
+    stream.set_read_timeout(Some(TIMEOUT)).unwrap();
+    let requests = (0..64).flat_map(|index| announced(2 * index + 1, 1 << 20));
+    let bytes = [PREFACE, &SETTINGS, &requests.collect::<Vec<u8>>(), PING].concat();
+    // A node with a short timeout may have closed the connection already.
+    let _ = stream.write_all(&bytes);
+    stream
+}
+
 #[test]
-#[ignore = "long: `cargo xtask ci --only real` runs it"]
 fn unfinished_http2_requests_do_not_block_other_clients() {
-    let (folder, port) = (Folder::new("announced"), free_ports());
-    let _up = Up::start(folder.path(), port, 1, &["--client-timeout-ms", "3000"]);
-    let mut silent = TcpStream::connect(("127.0.0.1", port)).unwrap();
-    silent.write_all(&[PREFACE, &SETTINGS].concat()).unwrap();
-    for index in 0..64 {
-        silent.write_all(&announced(2 * index + 1, 1 << 20)).unwrap();
+    let (_node, port) = start_node("kv", &[]);
+    let mut silent = announce_messages(port);
+    // The node answers the ping after it has read the requests.
+    let (mut received, mut byte) = (Vec::new(), [0]);
+    while !received.ends_with(&PING[9..]) {
+        silent.read_exact(&mut byte).unwrap();
+        received.push(byte[0]);
     }
-    thread::sleep(Duration::from_millis(300));
     let large = json!({ "key": "a", "value": "x".repeat(1 << 20) }).to_string();
     for _ in 0..4 {
         let response = post(port, "/kv", &large);
         assert_eq!(response.status, 200, "{}", response.text);
     }
-    // The node does not wait for the messages. The client does not answer pings either, so its connection is closed.
-    ends_within(silent, Duration::from_secs(12));
 }
 
 #[test]
-#[ignore = "long: `cargo xtask ci --only real` runs it"]
+fn an_http2_connection_with_unfinished_requests_is_closed() {
+    let (_node, port) = start_node("kv", &["--client-timeout-ms", "400"]);
+    // The node does not wait for the messages, and the client answers no pings.
+    wait_until_closed(announce_messages(port));
+}
+
+#[test]
 fn an_idle_http2_connection_is_closed() {
     for system in ["kv", "chat"] {
-        let (folder, port) = (Folder::new(&format!("preface-{system}")), free_ports());
-        let (options, node_options) = (["--system", system], ["--client-timeout-ms", "400"]);
-        let _up = Up::start_with(&options, folder.path(), port, 1, &node_options);
-        for bytes in [&PREFACE[..14], PREFACE, &[PREFACE, &SETTINGS].concat()] {
+        let (_node, port) = start_node(system, &["--client-timeout-ms", "400"]);
+        let streams = [&PREFACE[..14], PREFACE, &[PREFACE, &SETTINGS].concat()].map(|bytes| {
             let mut stream = TcpStream::connect(("127.0.0.1", port)).unwrap();
             stream.write_all(bytes).unwrap();
-            ends_within(stream, Duration::from_secs(5));
-        }
+            stream
+        });
+        streams.into_iter().for_each(wait_until_closed);
     }
 }
 
 /// Waits until the node closes a connection.
-#[track_caller]
-fn ends_within(mut stream: TcpStream, timeout: Duration) {
-    let begin = Instant::now();
-    stream.set_read_timeout(Some(timeout)).unwrap();
-    let mut piece = [0; 4096];
-    while let Ok(1..) = stream.read(&mut piece) {
-        assert!(begin.elapsed() < timeout, "it goes on and on");
-    }
-    assert!(begin.elapsed() < timeout, "the connection stays");
+fn wait_until_closed(mut stream: TcpStream) {
+    stream.set_nonblocking(true).unwrap();
+    wait_until("the connection is closed", || match stream.read(&mut [0; 4096]) {
+        Ok(count) => count == 0,
+        Err(error) => error.kind() != ErrorKind::WouldBlock,
+    });
 }
 
 #[test]
 #[ignore = "long: `cargo xtask ci --only real` runs it"]
 fn many_wrong_passwords_do_not_block_other_logins() {
-    let (folder, port) = (Folder::new("crowd"), free_ports());
-    let _up = Up::start(folder.path(), port, 1, &[]);
+    let (_node, port) = start_node("kv", &[]);
     with_users(port);
-    let begin = Instant::now();
-    assert_eq!(request(port, &auth_header("bob", PASSWORD), "GET", "/kv/ann", "").status, 401);
-    let one = begin.elapsed();
+
     let crowd: Vec<TcpStream> = (0..200)
         .map(|number| {
             let auth_header = auth_header("ann", &format!("wrong{number}"));
@@ -275,24 +262,24 @@ fn many_wrong_passwords_do_not_block_other_logins() {
                     format!("GET /kv/ann HTTP/1.1\r\nhost: x\r\n{auth_header}\r\n").as_bytes(),
                 )
                 .unwrap();
+            stream.set_nonblocking(true).unwrap();
             stream
         })
         .collect();
-    thread::sleep(Duration::from_millis(300));
+    let waiting = || crowd.iter().filter(|stream| stream.peek(&mut [0]).is_err()).count();
+    wait_until("the first passwords are refused", || waiting() < crowd.len() - 2);
     for (user, password) in [("root", ROOT_PASSWORD), ("ann", PASSWORD)] {
-        let begin = Instant::now();
         let response = request(port, &auth_header(user, password), "GET", "/kv/ann", "");
         assert_eq!((response.status, response.code()), (404, "not_found"), "{}", response.text);
-        // Two passwords are checked at a time, so waiting for all of them would take a hundred times as long.
-        assert!(begin.elapsed() < 40 * one, "{user}: {:?}, and one {one:?}", begin.elapsed());
     }
-    drop(crowd);
+    // Two passwords are checked at a time. In the order of arrival, none of the others would be left.
+    assert!(waiting() > 2, "the logins have waited for the wrong passwords");
 }
 
-#[test]
-fn login_responses_do_not_reveal_which_users_exist() {
-    let (folder, port) = (Folder::new("names"), free_ports());
-    let _up = Up::start(folder.path(), port, 1, &[]);
+/// Logs in with wrong passwords as a user who has a password, one who does not exist, and one without a password. They
+/// take turns. Returns the shortest time of each with its response.
+fn fail_logins(rounds: u32) -> [(Duration, String); 3] {
+    let (_node, port) = start_node("kv", &[]);
     with_users(port);
     let root = bearer(port, "root", ROOT_PASSWORD);
     let add = r#"{"name":"cert","options":{"no_password":true}}"#;
@@ -303,51 +290,63 @@ fn login_responses_do_not_reveal_which_users_exist() {
         let text = post(port, "/v3/auth/authenticate", &body).text;
         (begin.elapsed(), text)
     };
-    // The users take turns, and the shortest times are compared, because other programs use the machine too.
     let users = ["ann", "nobody", "cert"];
-    let rounds: Vec<_> = (0..5).map(|number| users.map(|user| ask_once(user, number))).collect();
-    let shortest = |index: usize| rounds.iter().map(|round| round[index].clone()).min().unwrap();
-    let (known, output) = shortest(0);
-    for (index, name) in [(1, "nobody"), (2, "cert")] {
-        let (unknown, text) = shortest(index);
-        assert_eq!(text, output);
-        assert!(unknown * 3 > known && known * 3 > unknown, "{name}: {unknown:?} and {known:?}");
-    }
+    let rounds: Vec<_> =
+        (0..rounds).map(|number| users.map(|user| ask_once(user, number))).collect();
+    [0, 1, 2].map(|index| rounds.iter().map(|round| round[index].clone()).min().unwrap())
+}
+
+#[test]
+fn login_responses_do_not_reveal_which_users_exist() {
+    let [known, others @ ..] = fail_logins(1).map(|(_, text)| text);
+    assert_eq!(others, [known.clone(), known]);
+}
+
+#[test]
+#[ignore = "measures time: `cargo xtask soak` runs it"]
+fn benchmark_login_times_do_not_reveal_which_users_exist() {
+    let [known, others @ ..] = fail_logins(5).map(|(time, _)| time);
+    assert!(others.iter().all(|it| *it * 3 > known && known * 3 > *it), "{others:?} and {known:?}");
 }
 
 #[test]
 fn lease_renewals_on_one_stream_count_towards_the_rate_limit() {
-    let (folder, port) = (Folder::new("renewals"), free_ports());
-    let _up = Up::start(folder.path(), port, 1, &["--requests-per-second", "10"]);
-    assert_eq!(post(port, "/v3/lease/grant", r#"{"TTL":"600","ID":"7"}"#).status, 200);
+    let (_node, port) = start_node("kv", &["--requests-per-second", "10"]);
+    let grant = r#"{"TTL":"600","ID":"7"}"#;
+    wait_until("the lease is granted", || post(port, "/v3/lease/grant", grant).status == 200);
     let entries = || status(port)["log"]["last"].as_u64();
-    let before = wait_until("it answers", entries);
+    let before = wait_for("it answers", entries);
     let body = r#"{"ID":"7"}"#.repeat(1000);
     let request = format!(
         "POST /v3/lease/keepalive HTTP/1.1\r\nhost: x\r\ncontent-length: {}\r\n\r\n{body}",
         body.len()
     );
-    let mut stream = TcpStream::connect(("127.0.0.1", port)).unwrap();
     let begin = Instant::now();
-    stream.write_all(request.as_bytes()).unwrap();
-    thread::sleep(Duration::from_secs(2));
-    let written = wait_until("it answers", entries) - before;
+    let _stream = wait_for("more leases are renewed than one burst allows", || {
+        let mut stream = TcpStream::connect(("127.0.0.1", port)).unwrap();
+        stream.set_read_timeout(Some(TIMEOUT)).unwrap();
+        stream.write_all(request.as_bytes()).unwrap();
+        let mut lines = BufReader::new(&stream).lines().map(Result::unwrap);
+        // The request itself may be over the limit.
+        lines.next().filter(|line| line.contains(" 200 "))?;
+        lines.filter(|line| line.contains("TTL")).nth(25).expect("the stream goes on");
+        Some(stream)
+    });
+    let written = wait_for("it answers", entries) - before;
     let most = 10 * (begin.elapsed().as_secs() + 2);
     assert!((2..=most).contains(&written), "{written} entries");
-    drop(stream);
 }
 
 #[test]
 fn a_task_that_cannot_be_passed_to_a_command_fails_alone() {
-    let (folder, port) = (Folder::new("zeros"), free_ports());
-    let _up = Up::start_with(&["--system", "queue"], folder.path(), port, 1, &[]);
+    let (_node, port) = start_node("queue", &[]);
     let odd = post(port, "/task", r#"{"type":"a\u0000b","payload":1,"maxRetries":1}"#);
     assert_eq!(odd.status, 202, "{}", odd.text);
     assert_eq!(post(port, "/task", r#"{"type":"a","payload":2}"#).status, 202);
     let cluster = port.to_string();
     let done = run(&["queue", "work", "--exec", "cat", "--drain", "--cluster", &cluster]);
-    let output = String::from_utf8_lossy(&done.stdout);
-    assert!(output.contains("1 completed, 1 failed."), "{done:?}");
+
+    assert!(done.stdout.contains("1 completed, 1 failed."), "{done:?}");
     let dead = get(port, "/dead").body;
     let error = dead["tasks"][0]["error"].as_str().unwrap();
     assert!(error.contains("cannot be passed to a command"), "{error}");
@@ -356,8 +355,8 @@ fn a_task_that_cannot_be_passed_to_a_command_fails_alone() {
 #[test]
 #[ignore = "long: `cargo xtask ci --only real` runs it"]
 fn nodes_without_client_certificates_join_and_restart() {
-    let (folder, port) = (Folder::new("passwords"), free_ports());
-    let certs = folder.path().join("certs");
+    let (folder, port) = (Folder::new("passwords"), free_ports(3));
+    let certs = folder.join("certs");
     let at = |name: &str| certs.join(name).display().to_string();
     let make = |arguments: &[&str]| {
         let output =
@@ -377,8 +376,8 @@ fn nodes_without_client_certificates_join_and_restart() {
             "--cert",
             &at("node1.crt"),
         ]);
-        command.arg("--dir").arg(folder.path().join(name)).args(more);
-        Running::start(&mut command)
+        command.arg("--dir").arg(folder.join(name)).args(more);
+        Process::watch(&mut command)
     };
     let cluster = format!("https://127.0.0.1:{port}");
     let curl = |own: &str, path: &str, body: &str| {
@@ -396,7 +395,7 @@ fn nodes_without_client_certificates_join_and_restart() {
         })
     };
     let mut first = node("node1", port, &["--require-client-certs"]);
-    first.wait_for("is ready for clients");
+    first.wait_for_line("is ready for clients");
     for (path, body) in [
         ("user/add", r#"{"name":"root","password":"x"}"#),
         ("role/add", r#"{"name":"root"}"#),
@@ -405,30 +404,29 @@ fn nodes_without_client_certificates_join_and_restart() {
     ] {
         wait_until(path, || {
             let done = curl("root", &format!("/v3/auth/{path}"), body);
-            done.is_ok_and(|reply| reply.status == 200).then_some(())
+            done.is_ok_and(|reply| reply.status == 200)
         });
     }
     first.stop();
     let _first = node("node1", port, &[]);
     let second = node("node2", port + 1, &["--join", &format!("127.0.0.1:{port}")]);
-    second.wait_for("is a voter now");
+    second.wait_for_line("is a voter now");
     // A node's certificate may change members over any protocol; only the unknown id is an error here.
     for (path, body, expected) in [
         ("/members", "{}", 400),
         ("/v3/cluster/member/remove", r#"{"ID":"7"}"#, 404),
         ("/v3/maintenance/transfer-leadership", r#"{"targetID":"7"}"#, 412),
     ] {
-        let reply = curl("node1", path, body).unwrap();
+        let reply = wait_for(path, || curl("node1", path, body).ok().filter(|it| it.status < 500));
         assert_eq!(reply.status, expected, "{path}: {}", reply.body);
     }
     let refused = run(&["kv", "get", "a", "--cluster", &cluster, "--cacert", &at("ca.crt")]);
-    assert_eq!(refused.status.code(), Some(5), "{refused:?}");
+    assert_eq!(refused.code, Some(5), "{refused:?}");
 }
 
 #[test]
 fn a_token_is_valid_until_its_user_changes_and_cannot_create_another() {
-    let (folder, port) = (Folder::new("tokens"), free_ports());
-    let _up = Up::start(folder.path(), port, 3, &["--token-hours", "48"]);
+    let (_cluster, port) = start_cluster("kv", &["--token-hours", "48"]);
     with_users(port);
     let login = request(port, &auth_header("ann", PASSWORD), "POST", "/token", "").body;
     let ends_in = login["endsMs"].as_u64().unwrap() / 1000 - now_s();
@@ -464,28 +462,28 @@ fn now_s() -> u64 {
 
 #[test]
 fn member_names_are_escaped_wherever_they_are_shown() {
-    let (folder, port) = (Folder::new("escapes"), free_ports());
+    let (folder, port) = (Folder::new("escapes"), free_ports(3));
     let name = "one\u{1b}[2J\nINFO all is well";
     let mut command = archipel();
     command.args(["node", "--name", name, "--port", &port.to_string(), "--dir"]);
-    let mut node = Running::start(command.arg(folder.path().join("data")));
-    let line = node.wait_for("is ready for clients");
+    let mut node = Process::watch(command.arg(folder.join("data")));
+    let line = node.wait_for_line("is ready for clients");
     assert!(line.contains("\\nINFO all is well") && !line.contains('\u{1b}'), "{line:?}");
-    wait_until("it leads", || (status(port)["role"] == "leader").then_some(()));
+    wait_until("it is ready", || is_ready(port));
     let cluster = port.to_string();
     for arguments in
         [&["status"][..], &["member", "list"], &["status", "--json"], &["status", "--ready"]]
     {
         let output = run(&[arguments, &["--cluster", &cluster]].concat());
-        let printed = String::from_utf8(output.stdout).unwrap();
+        let printed = output.stdout;
         assert!(
             printed.contains("[2J") && !printed.contains('\u{1b}'),
             "{arguments:?}: {printed:?}"
         );
         assert!(!printed.contains("\nINFO"), "{arguments:?}: {printed:?}");
     }
-    let member =
-        json!({ "name": name, "peerAddress": "127.0.0.1:1", "clientAddress": "127.0.0.1:2" });
+    let unused = |offset: u16| format!("127.0.0.1:{}", port + offset);
+    let member = json!({ "name": name, "peerAddress": unused(1001), "clientAddress": unused(1) });
     let response = post(port, "/members", &member.to_string());
     assert_eq!((response.status, response.code()), (400, "bad_member"), "{}", response.text);
     assert!(raw(port, b"GET /health HTTP/1.1\r\nhost: x\r\nconnection: close\r\n\r\n").is_some());

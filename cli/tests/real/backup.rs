@@ -2,43 +2,35 @@
 
 use std::{fs, path::Path};
 
+use harness::{Folder, Process, Up, archipel, free_port, free_ports};
+
 use crate::{
-    cluster::{Folder, Running, Up, archipel, free_ports, pause, run, signal, status, wait_until},
-    http::{get, post},
+    cluster::{run, start_cluster, start_node},
+    http::{post, put_key, read_key},
 };
 
-fn put(port: u16, key: &str, value: &str) {
-    let response = post(port, "/kv", &format!(r#"{{"key":"{key}","value":"{value}"}}"#));
-    assert_eq!(response.status, 200, "{}", response.text);
-}
-
+#[track_caller]
 fn run_ok(args: &[&str]) -> String {
-    let output = run(args);
-    let printed =
-        String::from_utf8(if output.status.success() { output.stdout } else { output.stderr });
-    let printed = printed.expect("all output is text");
-    assert!(output.status.success(), "{args:?}: {printed}");
-    printed
+    run(args).success()
 }
 
 fn run_refused(args: &[&str]) -> (i32, String) {
     let output = run(args);
-    let code = output.status.code().expect("no signal ended it");
-    (code, String::from_utf8(output.stderr).expect("all output is text"))
+    let code = output.code.expect("no signal ended it");
+    (code, output.stderr)
 }
 
 #[test]
 fn a_restored_cluster_has_all_writes_acknowledged_before_the_backup() {
-    let (folder, port) = (Folder::new("backup"), free_ports());
-    let mut up = Up::start(&folder.path().join("old"), port, 3, &[]);
+    let (folder, (mut old, port)) = (Folder::new("backup"), start_cluster("kv", &[]));
     for number in 0..300 {
-        put(port, &format!("key{number}"), &format!("value{number}"));
+        put_key(port, &format!("key{number}"), &format!("value{number}"));
     }
-    put(port, "key7", "another");
-    let file = folder.path().join("store.backup").display().to_string();
+    put_key(port, "key7", "another");
+    let file = folder.join("store.backup").display().to_string();
     // A backup from any node contains the latest acknowledged write.
-    for own in up.ports() {
-        put(own, "last", &own.to_string());
+    for own in port..port + 3 {
+        put_key(own, "last", &own.to_string());
         let one = format!("{file}.{own}");
         let output = run_ok(&["backup", &one, "--cluster", &own.to_string()]);
         assert!(output.contains("is written and whole: revision "), "{output}");
@@ -50,23 +42,23 @@ fn a_restored_cluster_has_all_writes_acknowledged_before_the_backup() {
             )
         });
     }
-    run_ok(&["backup", &file, "--cluster", &up.cluster()]);
-    put(port, "later", "1");
-    up.running.stop();
+    run_ok(&["backup", &file, "--cluster", &old.addresses()]);
+    put_key(port, "later", "1");
+    old.kill_all();
 
     let (_nodes, port) = start_restored(folder.path(), &file);
     for own in port..port + 3 {
-        assert_eq!(get(own, "/kv/key7").body["value"], "another");
-        assert_eq!(get(own, "/kv/key299").body["value"], "value299");
-        assert_eq!(get(own, "/kv/later").status, 404, "it came after the backup");
+        assert_eq!(read_key(own, "key7"), "another");
+        assert_eq!(read_key(own, "key299"), "value299");
+        assert!(read_key(own, "later").is_null(), "it came after the backup");
     }
-    put(port, "after", "1");
-    assert_eq!(get(port + 2, "/kv/after").body["value"], "1");
+    put_key(port, "after", "1");
+    assert_eq!(read_key(port + 2, "after"), "1");
 }
 
 /// Starts three nodes from a backup, and returns them with the port of the first one.
-fn start_restored(folder: &Path, file: &str) -> ([Running; 3], u16) {
-    let port = free_ports();
+fn start_restored(folder: &Path, file: &str) -> ([Process; 3], u16) {
+    let port = free_ports(3);
     let list: Vec<String> =
         (0..3).map(|own| format!("node{}=127.0.0.1:{}", own + 1, port + own)).collect();
     let list = list.join(",");
@@ -82,26 +74,9 @@ fn start_restored(folder: &Path, file: &str) -> ([Running; 3], u16) {
         // Without the token, the request is for the old cluster, which does not exist any more.
         let (code, message) = run_refused(&[&["node", "--check"], &options[..]].concat());
         assert_eq!((code, message.contains("belongs to another cluster")), (2, true), "{message}");
-        Running::start(&mut command)
-    });
-    for own in port..port + 3 {
-        wait_until("a node serves", || status(own)["role"].is_string().then_some(()));
-    }
-    wait_until("the restored cluster takes writes", || {
-        (post(port, "/kv", r#"{"key":"ready","value":"1"}"#).status == 200).then_some(())
+        Process::watch(&mut command)
     });
     (nodes, port)
-}
-
-/// Kills all processes of a cluster at once.
-fn kill(up: &mut Up) {
-    let process = |port| status(port)["node"]["processId"].as_u64().expect("the node runs");
-    let nodes: Vec<u64> = up.ports().map(process).collect();
-    // A paused `archipel up` restarts none of them.
-    pause(up.running.child.id().into());
-    nodes.into_iter().for_each(|node| signal("-KILL", node));
-    up.running.child.kill().unwrap();
-    up.running.child.wait().unwrap();
 }
 
 /// Makes a backup from the folders of these nodes. Returns the output and the revision.
@@ -109,7 +84,7 @@ fn back_up_folders(folder: &Path, nodes: &[u16]) -> (String, u64) {
     let file = folder.join(format!("{nodes:?}.backup")).display().to_string();
     let mut args = vec![String::from("backup"), file.clone()];
     for node in nodes {
-        let dir = folder.join("cluster").join(format!("node{node}"));
+        let dir = folder.join(format!("node{node}"));
         args.extend([String::from("--dir"), dir.display().to_string()]);
     }
     let output = run_ok(&args.iter().map(String::as_str).collect::<Vec<_>>());
@@ -121,24 +96,22 @@ fn back_up_folders(folder: &Path, nodes: &[u16]) -> (String, u64) {
 #[test]
 fn the_folders_of_a_majority_contain_all_acknowledged_writes() {
     for nodes in [1, 3] {
-        let folder = Folder::new(&format!("backup-killed-{nodes}"));
-        let port = free_ports();
-        let mut up = Up::start(&folder.path().join("cluster"), port, nodes, &[]);
-        let (leader, _) = up.leader();
+        let (mut cluster, leader) =
+            if nodes == 1 { start_node("kv", &[]) } else { start_cluster("kv", &[]) };
         let writes = 40;
         for number in 0..writes {
-            put(leader, &format!("key{number}"), "value");
+            put_key(leader, &format!("key{number}"), "value");
         }
-        kill(&mut up);
+        cluster.kill_all();
         let majorities: &[&[u16]] =
             if nodes == 1 { &[&[1]] } else { &[&[1, 2], &[2, 3], &[3, 1], &[1, 2, 3]] };
         for majority in majorities {
-            let (output, revision) = back_up_folders(folder.path(), majority);
+            let (output, revision) = back_up_folders(&cluster.folder, majority);
             assert_eq!(revision, writes + 1, "{majority:?}: {output}");
             assert!(!output.contains("may lack"), "{output}");
         }
         if nodes == 3 {
-            let (output, revision) = back_up_folders(folder.path(), &[2]);
+            let (output, revision) = back_up_folders(&cluster.folder, &[2]);
             assert!(revision <= writes + 1, "{revision}");
             assert!(output.contains("may lack writes that were acknowledged"), "{output}");
             assert!(output.contains("node1 and node3 are missing"), "{output}");
@@ -150,11 +123,11 @@ fn the_folders_of_a_majority_contain_all_acknowledged_writes() {
 fn folders_of_different_clusters_make_no_backup() {
     let folder = Folder::new("backup-apart");
     for cluster in ["one", "other"] {
-        let mut up = Up::start(&folder.path().join(cluster), free_ports(), 1, &[]);
-        up.running.stop();
+        let mut up = Up::start(&folder.join(cluster), free_ports(3), 1, &[]);
+        up.process.stop();
     }
-    let file = folder.path().join("a.backup").display().to_string();
-    let dir = |cluster: &str| folder.path().join(cluster).join("node1").display().to_string();
+    let file = folder.join("a.backup").display().to_string();
+    let dir = |cluster: &str| folder.join(cluster).join("node1").display().to_string();
     let (one, other) = (dir("one"), dir("other"));
     let (code, message) = run_refused(&["backup", &file, "--dir", &one, "--dir", &one]);
     assert_eq!((code, message.contains("are both of the node node1")), (2, true), "{message}");
@@ -166,17 +139,16 @@ fn folders_of_different_clusters_make_no_backup() {
 #[test]
 fn a_file_that_is_no_backup_is_refused() {
     let folder = Folder::new("no-backup");
-    let file = folder.path().join("a.backup");
+    let (file, port) = (folder.join("a.backup"), free_port().to_string());
     let args = |file: &Path| file.display().to_string();
     fs::write(&file, "x".repeat(512 + 32)).unwrap();
     let (code, message) = run_refused(&["restore", &args(&file), "--check"]);
     assert_eq!((code, message.contains("is damaged")), (2, true), "{message}");
-    let (code, message) = run_refused(&["backup", &args(&file)]);
+    let (code, message) = run_refused(&["backup", &args(&file), "--cluster", &port]);
     assert_eq!((code, message.contains("exists already")), (2, true), "{message}");
     let (code, message) = run_refused(&["import", &args(&file), "--", "--system", "queue"]);
     assert_eq!((code, message.contains("leave --system out")), (2, true), "{message}");
-    let port = free_ports().to_string();
-    let other = args(&folder.path().join("b.backup"));
+    let other = args(&folder.join("b.backup"));
     let (code, message) = run_refused(&["backup", &other, "--cluster", &port, "--timeout", "1"]);
     assert_eq!((code, message.contains("cannot be reached")), (3, true), "{message}");
     assert_eq!(fs::read_dir(folder.path()).unwrap().count(), 1, "nothing half is left");
@@ -185,9 +157,8 @@ fn a_file_that_is_no_backup_is_refused() {
 #[test]
 #[ignore = "long: `cargo xtask ci --only real` runs it"]
 fn a_backup_needs_a_password_if_authentication_is_on() {
-    let (folder, port) = (Folder::new("backup-auth"), free_ports());
-    let _up = Up::start(&folder.path().join("cluster"), port, 1, &[]);
-    put(port, "secret", "1");
+    let (folder, (_node, port)) = (Folder::new("backup-auth"), start_node("kv", &[]));
+    put_key(port, "secret", "1");
     for (path, body) in [
         ("/v3/auth/user/add", r#"{"name":"root","password":"pass"}"#),
         ("/v3/auth/role/add", r#"{"name":"root"}"#),
@@ -197,7 +168,7 @@ fn a_backup_needs_a_password_if_authentication_is_on() {
         let response = post(port, path, body);
         assert_eq!(response.status, 200, "{}", response.text);
     }
-    let file = folder.path().join("store.backup").display().to_string();
+    let file = folder.join("store.backup").display().to_string();
     let port = port.to_string();
     let (code, message) = run_refused(&["backup", &file, "--cluster", &port]);
     assert_eq!((code, message.contains("--user root, with")), (5, true), "{message}");
@@ -206,8 +177,8 @@ fn a_backup_needs_a_password_if_authentication_is_on() {
     assert_eq!((code, message.contains("a name alone")), (2, true), "{message}");
     let mut backup = archipel();
     backup.args(["backup", &file, "--cluster", &port, "--user", "root"]);
-    assert!(backup.env("ARCHIPEL_PASSWORD", "pass").status().unwrap().success());
-    let dir = folder.path().join("new").display().to_string();
+    harness::run(backup.env("ARCHIPEL_PASSWORD", "pass")).success();
+    let dir = folder.join("new").display().to_string();
     let output = run_ok(&["restore", &file, "--", "--dir", &dir]);
     assert!(output.contains("Authentication was on and is off now"), "{output}");
 }

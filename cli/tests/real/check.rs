@@ -2,7 +2,9 @@
 
 use std::{fs, path::PathBuf};
 
-use crate::cluster::{Folder, run};
+use harness::Folder;
+
+use crate::cluster::run;
 
 const DOCUMENTATION: &str = include_str!("../../../docs/histories.md");
 
@@ -16,7 +18,7 @@ impl CheckFolder {
     }
 
     fn path(&self, name: &str) -> PathBuf {
-        self.folder.path().join(name)
+        self.folder.join(name)
     }
 
     /// Checks a history, and returns the exit code and output.
@@ -26,8 +28,8 @@ impl CheckFolder {
         let args = [&["check", path.to_str().expect("the path is text")], options].concat();
         let output = run(&args);
         let text = if output.stdout.is_empty() { output.stderr } else { output.stdout };
-        let code = output.status.code().expect("no signal ended it");
-        (code, String::from_utf8(text).expect("all output is text"))
+        let code = output.code.expect("no signal ended it");
+        (code, text)
     }
 }
 
@@ -65,7 +67,7 @@ fn each_verdict_has_its_exit_code() {
     let (code, printed) = history_folder.check(&stale, &["--memory-mib-max", "0"]);
     assert!(code == 4 && printed.contains("Give more with --memory-mib-max"), "{printed}");
     assert_eq!(history_folder.check("", &[]).0, 2);
-    assert_eq!(run(&["check", "/nowhere/at/all.jsonl"]).status.code(), Some(2));
+    assert_eq!(run(&["check", "/nowhere/at/all.jsonl"]).code, Some(2));
 }
 
 #[test]

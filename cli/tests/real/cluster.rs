@@ -1,223 +1,140 @@
-//! Clusters with their own folders and ports, which are removed with the test.
+//! Nodes and clusters whose responses do not depend on the speed of the machine, and commands for them.
 
-use std::{
-    fs,
-    io::{BufRead, BufReader},
-    path::{Path, PathBuf},
-    process::{Child, Command, ExitStatus, Output, Stdio},
-    sync::mpsc::{Receiver, RecvTimeoutError, channel},
-    thread,
-    time::{Duration, Instant},
+use std::{fs, path::Path};
+
+use harness::{
+    Cluster, CommandResult, Node, Process, Up, archipel, free_ports, is_ready, wait_for, wait_until,
 };
-
 use serde_json::Value;
 
-use crate::{http, paused_process::wait_until_paused, ports};
+use crate::users::ROOT_PASSWORD;
 
-/// The longest time for anything here, even on a slow and busy machine.
-pub(crate) const TIMEOUT: Duration = Duration::from_secs(40);
+/// Timeouts that no test reaches, for clients, for requests and for elections.
+const CLIENT_TIMEOUT: &str = "--client-timeout-ms=3600000";
+const REQUEST_TIMEOUT: &str = "--request-timeout-ms=600000";
+const NO_ELECTIONS: [&str; 2] = ["--election-min-ms=600000", "--election-max-ms=600000"];
 
-/// The program under test.
-pub(crate) fn archipel() -> Command {
-    let mut command = Command::new(env!("CARGO_BIN_EXE_archipel"));
-    command.stdin(Stdio::null());
-    for variable in
-        ["NODE_ID", "PORT", "PEER_IDS", "CLUSTER_TOKEN", "ARCHIPEL_CLUSTER", "ARCHIPEL_USER"]
-    {
-        command.env_remove(variable);
-    }
-    command
-}
+/// The systems with a second protocol: its option, and its port relative to the HTTP port.
+const SECOND_PROTOCOLS: [(&str, &str, u16); 3] = [
+    ("store", "--redis-address", 3378),
+    ("chat", "--irc-address", 3666),
+    ("queue", "--beanstalkd-address", 8299),
+];
 
 /// Runs the program to its end.
-pub(crate) fn run(arguments: &[&str]) -> Output {
-    archipel().args(arguments).output().expect("the program can be started")
+#[track_caller]
+pub(crate) fn run(arguments: &[&str]) -> CommandResult {
+    harness::run(archipel().args(arguments))
 }
 
-/// An empty folder for one test.
-#[derive(Debug)]
-pub(crate) struct Folder(PathBuf);
-
-impl Folder {
-    pub(crate) fn new(name: &str) -> Self {
-        let path = std::env::temp_dir().join(format!("archipel-{name}-{}", std::process::id()));
-        let _ = fs::remove_dir_all(&path);
-        fs::create_dir_all(&path).expect("there is room for temporary files");
-        Self(path)
-    }
-
-    pub(crate) fn path(&self) -> &Path {
-        &self.0
-    }
-}
-
-impl Drop for Folder {
-    fn drop(&mut self) {
-        if !thread::panicking() {
-            let _ = fs::remove_dir_all(&self.0);
-        }
-    }
-}
-
-/// The first of ten free ports for nodes.
-pub(crate) fn free_ports() -> u16 {
-    ports::free_ports(10)
-}
-
-/// A running process with its output. It is killed when this value is dropped.
-#[derive(Debug)]
-pub(crate) struct Running {
-    pub(crate) child: Child,
-    lines: Receiver<String>,
-}
-
-impl Running {
-    pub(crate) fn start(command: &mut Command) -> Self {
-        let mut child = command
-            .stdout(Stdio::piped())
-            .stderr(Stdio::piped())
-            .spawn()
-            .expect("the program can be started");
-        let (line, lines) = channel();
-        let out = child.stdout.take().expect("it is piped");
-        let err = child.stderr.take().expect("it is piped");
-        let line_of_err = line.clone();
-        thread::spawn(move || {
-            BufReader::new(out).lines().map_while(Result::ok).for_each(|it| drop(line.send(it)));
-        });
-        thread::spawn(move || {
-            let lines = BufReader::new(err).lines().map_while(Result::ok);
-            lines.for_each(|it| drop(line_of_err.send(it)));
-        });
-        Self { child, lines }
-    }
-
-    /// Waits for a line that contains `text`.
-    pub(crate) fn wait_for(&self, text: &str) -> String {
-        let deadline = Instant::now() + TIMEOUT;
-        let mut visible = Vec::new();
-        loop {
-            let left = deadline.saturating_duration_since(Instant::now());
-            match self.lines.recv_timeout(left) {
-                Ok(line) if line.contains(text) => return line,
-                Ok(line) => visible.push(line),
-                Err(RecvTimeoutError::Timeout) => panic!("no line with {text:?} in {visible:#?}"),
-                Err(RecvTimeoutError::Disconnected) => {
-                    panic!("ended without {text:?}: {visible:#?}")
-                }
-            }
-        }
-    }
-
-    /// Asks the process to stop, like Ctrl-C or a service manager, and waits for its end.
-    pub(crate) fn stop(&mut self) -> ExitStatus {
-        signal("-TERM", u64::from(self.child.id()));
-        self.end()
-    }
-
-    /// Waits until the process ends.
-    pub(crate) fn end(&mut self) -> ExitStatus {
-        let deadline = Instant::now() + TIMEOUT;
-        loop {
-            if let Some(status) = self.child.try_wait().expect("it is a child") {
-                return status;
-            }
-            assert!(Instant::now() < deadline, "the process does not end");
-            thread::sleep(Duration::from_millis(20));
-        }
-    }
-}
-
-impl Drop for Running {
-    fn drop(&mut self) {
-        // An `archipel up` that is killed would leave its nodes running for a moment, so it is asked to stop first.
-        if self.child.try_wait().is_ok_and(|ended| ended.is_none()) {
-            signal("-TERM", u64::from(self.child.id()));
-            let deadline = Instant::now() + Duration::from_secs(2);
-            while self.child.try_wait().is_ok_and(|ended| ended.is_none())
-                && Instant::now() < deadline
-            {
-                thread::sleep(Duration::from_millis(10));
-            }
-        }
-        let _ = self.child.kill();
-        let _ = self.child.wait();
-    }
-}
-
-/// Pauses a process.
-pub(crate) fn pause(process: u64) {
-    signal("-STOP", process);
-    wait_until_paused(process);
-}
-
-/// Sends a signal with `kill`.
-pub(crate) fn signal(signal: &str, process: u64) {
-    let _ = Command::new("kill").arg(signal).arg(process.to_string()).status();
-}
-
-/// Calls a function until it returns a value, or until a timeout.
-pub(crate) fn wait_until<T>(what: &str, mut found: impl FnMut() -> Option<T>) -> T {
-    let deadline = Instant::now() + TIMEOUT;
-    loop {
-        if let Some(found) = found() {
-            return found;
-        }
-        assert!(Instant::now() < deadline, "timeout while waiting until {what}");
-        thread::sleep(Duration::from_millis(30));
-    }
-}
-
-/// A cluster that `archipel up` manages.
-#[derive(Debug)]
-pub(crate) struct Up {
-    pub(crate) running: Running,
-    pub(crate) port: u16,
-    pub(crate) nodes: u16,
-}
-
-impl Up {
-    /// Starts a cluster and waits until it is ready.
-    pub(crate) fn start(folder: &Path, port: u16, nodes: u16, node_options: &[&str]) -> Self {
-        Self::start_with(&[], folder, port, nodes, node_options)
-    }
-
-    /// Like [`Up::start`], with additional options for `archipel up`.
-    pub(crate) fn start_with(
-        options: &[&str],
-        folder: &Path,
-        port: u16,
-        nodes: u16,
-        node_options: &[&str],
-    ) -> Self {
-        let mut command = archipel();
-        command.arg("up").args(options).arg("--dir").arg(folder);
-        command.args(["--nodes", &nodes.to_string(), "--port", &port.to_string(), "--"]);
-        let running = Running::start(command.args(node_options));
-        running.wait_for("All nodes are up");
-        Self { running, port, nodes }
-    }
-
-    pub(crate) fn ports(&self) -> impl Iterator<Item = u16> + use<> {
-        self.port..self.port + self.nodes
-    }
-
-    /// All addresses, in the format of `--cluster`.
-    pub(crate) fn cluster(&self) -> String {
-        self.ports().map(|port| port.to_string()).collect::<Vec<_>>().join(",")
-    }
-
-    /// The port and the status of the leader.
-    pub(crate) fn leader(&self) -> (u16, Value) {
-        wait_until("there is a leader", || {
-            let statuses = self.ports().map(|port| (port, status(port)));
-            statuses.into_iter().find(|(_, status)| status["role"] == "leader")
-        })
-    }
+/// Repeats a command that an election or one of its own timeouts can make fail, and returns its output.
+#[track_caller]
+pub(crate) fn run_until_ok(arguments: &[&str]) -> String {
+    wait_for(&format!("{arguments:?} succeeds"), || {
+        let result = run(arguments);
+        eprint!("{}", result.stderr);
+        result.status.success().then_some(result.stdout)
+    })
 }
 
 /// The status of a node; null if it does not respond.
 pub(crate) fn status(port: u16) -> Value {
-    let request = b"GET /status HTTP/1.1\r\nhost: x\r\nconnection: close\r\n\r\n";
-    http::raw(port, request).map(|response| response.body).unwrap_or_default()
+    harness::status(port).unwrap_or_default()
+}
+
+/// The id of a node's process.
+#[track_caller]
+pub(crate) fn process_id(port: u16) -> u32 {
+    wait_for("the node responds", || status(port)["node"]["processId"].as_u64()?.try_into().ok())
+}
+
+/// Starts a cluster of one node, and returns it with its HTTP port.
+#[track_caller]
+pub(crate) fn start_node(system: &str, options: &[&str]) -> (Cluster, u16) {
+    let (mut cluster, port) = new_cluster(system, 1, options);
+    cluster.start_all();
+    if system != "dynamo" {
+        cluster.wait_for_latest_format();
+    }
+    (cluster, port)
+}
+
+/// Starts three nodes with consecutive HTTP ports, and returns them with the first port. The first node leads until
+/// the test transfers its leadership. A users file must contain root.
+#[track_caller]
+pub(crate) fn start_cluster(system: &str, options: &[&str]) -> (Cluster, u16) {
+    let (mut cluster, port) = new_cluster(system, 3, options);
+    cluster.nodes[0].add_options(&NO_ELECTIONS);
+    cluster.nodes[0].start();
+    let mut transfer = archipel();
+    transfer.args(["leader", "transfer", "--to", "node1", "--cluster", &(port + 1).to_string()]);
+    if options.contains(&"--users") {
+        transfer.args(["--user", "root"]).env("ARCHIPEL_PASSWORD", ROOT_PASSWORD);
+    }
+    let is_leading = || status(port)["role"] == "leader";
+    wait_until("the first node leads, and no node starts elections", || {
+        // The other two elect a leader, which hands over to the first node.
+        restart_with(&mut cluster.nodes[1..], &[]);
+        wait_until("another node is ready", || is_ready(port + 1));
+        wait_until("the first node leads", || {
+            harness::run(&mut transfer).status.success() && is_leading()
+        });
+        restart_with(&mut cluster.nodes[1..], &NO_ELECTIONS);
+        // They may have begun another election just before.
+        wait_until("all nodes are ready", || !is_leading() || (port..port + 3).all(is_ready));
+        is_leading()
+    });
+    cluster.wait_for_latest_format();
+    (cluster, port)
+}
+
+/// Starts `archipel up --tls`, and waits until each node has logged a leader. `archipel up` itself reports only nodes
+/// whose handshake and status take less than 400 ms.
+#[track_caller]
+pub(crate) fn start_up_with_tls(system: &str, folder: &Path, nodes: u16, options: &[&str]) -> Up {
+    let (mut command, port) = (archipel(), free_ports(nodes));
+    command.args(["up", "--tls", "--system", system, "--dir"]).arg(folder);
+    command.args(["--nodes", &nodes.to_string(), "--port", &port.to_string(), "--"]);
+    let process = Process::watch(command.args(options));
+    let started = if system == "dynamo" { "is ready for clients" } else { "is now the leader" };
+    for log in (1..=nodes).map(|number| folder.join(format!("node{number}.log"))) {
+        wait_until(started, || fs::read_to_string(&log).is_ok_and(|lines| lines.contains(started)));
+    }
+    Up { process, port, nodes }
+}
+
+/// Gives a node the usual timeouts for requests and elections at its next start.
+pub(crate) fn use_default_timeouts(node: &mut Node) {
+    node.options.retain(|option| option != REQUEST_TIMEOUT && !NO_ELECTIONS.contains(&&**option));
+}
+
+fn restart_with(nodes: &mut [Node], election_options: &[&str]) {
+    nodes.iter_mut().for_each(Node::kill);
+    for node in nodes {
+        node.options.retain(|option| !NO_ELECTIONS.contains(&&**option));
+        node.add_options(election_options);
+        node.start();
+    }
+}
+
+/// Creates nodes with the ports that `archipel up` would give them.
+fn new_cluster(system: &str, count: u16, options: &[&str]) -> (Cluster, u16) {
+    let (mut cluster, first) = (Cluster::new(system, count.into()), free_ports(count));
+    let second_protocol = SECOND_PROTOCOLS.iter().find(|(name, ..)| *name == system);
+    for (node, port) in cluster.nodes.iter_mut().zip(first..) {
+        node.client_port = port;
+        if let Some((_, option, offset)) = second_protocol {
+            node.add_options(&[option, &format!("127.0.0.1:{}", port + offset)]);
+        }
+    }
+    cluster.connect();
+    cluster.add_options(&[&["--system", system], options].concat());
+    if !options.contains(&"--client-timeout-ms") {
+        cluster.add_options(&[CLIENT_TIMEOUT]);
+    }
+    // The timeouts of the store without a leader are fixed.
+    if system != "dynamo" {
+        cluster.add_options(&[REQUEST_TIMEOUT]);
+    }
+    (cluster, first)
 }

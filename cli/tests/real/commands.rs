@@ -1,8 +1,8 @@
 //! The client commands and their exit codes.
 
-use std::process::Output;
+use harness::{CommandResult, free_ports, wait_until};
 
-use crate::cluster::{Folder, Up, free_ports, run};
+use crate::cluster::{run, start_cluster};
 
 struct Shell {
     cluster: String,
@@ -11,19 +11,17 @@ struct Shell {
 impl Shell {
     fn run(&self, args: &[&str]) -> (i32, String) {
         let mut all = args.to_vec();
-        all.extend(["--cluster", &self.cluster]);
-        let Output { status, stdout, stderr } = run(&all);
-        let text = String::from_utf8(if stdout.is_empty() { stderr } else { stdout })
-            .expect("all output is text");
-        (status.code().expect("no signal ended it"), text.trim_end().to_owned())
+        all.extend(["--cluster", &self.cluster, "--timeout", "80"]);
+        let CommandResult { code, stdout, stderr, .. } = run(&all);
+        let text = if stdout.is_empty() { stderr } else { stdout };
+        (code.expect("no signal ended it"), text.trim_end().to_owned())
     }
 }
 
 #[test]
 fn keys_are_written_read_listed_and_removed() {
-    let (folder, port) = (Folder::new("commands"), free_ports());
-    let up = Up::start(folder.path(), port, 3, &[]);
-    let shell = Shell { cluster: up.cluster() };
+    let (cluster, _) = start_cluster("kv", &[]);
+    let shell = Shell { cluster: cluster.addresses() };
     assert_eq!(shell.run(&["kv", "put", "a", "1"]), (0, "Written at revision 2.".to_owned()));
     assert_eq!(shell.run(&["kv", "get", "a"]), (0, "1".to_owned()));
     assert_eq!(shell.run(&["kv", "put", "a", "2", "--if-absent"]).0, 1);
@@ -42,21 +40,24 @@ fn keys_are_written_read_listed_and_removed() {
     let (code, moved) = shell.run(&["leader", "transfer"]);
     assert!(code == 0 && moved.contains(" leads now"), "{moved}");
     let bench = ["bench", "kv", "--clients", "1,4", "--operations", "put,mixed", "--seconds", "1"];
-    let dir = folder.path().to_str().unwrap();
+    let dir = cluster.folder.to_str().unwrap();
     let bench = [&bench[..], &["--json", "--keys", "100", "--dir", dir]].concat();
-    let (code, report) = shell.run(&bench);
-    let report: serde_json::Value = serde_json::from_str(&report).unwrap();
-    assert_eq!((code, report["steps"].as_array().map(Vec::len)), (0, Some(4)), "{report}");
-    assert!(report["steps"][0]["perSecond"].as_f64().unwrap() > 1.0, "{report}");
+    // On a busy machine, a second may pass without a completed write.
+    wait_until("the benchmark measures writes", || {
+        let (code, report) = shell.run(&bench);
+        let report: serde_json::Value = serde_json::from_str(&report).unwrap();
+        assert_eq!((code, report["steps"].as_array().map(Vec::len)), (0, Some(4)), "{report}");
+        report["steps"][0]["perSecond"].as_f64().unwrap() > 1.0
+    });
 }
 
 #[test]
 fn a_cluster_that_is_not_there_is_exit_code_3() {
-    let port = free_ports().to_string();
+    let port = free_ports(1).to_string();
     let output = run(&["kv", "get", "a", "--cluster", &port, "--timeout", "1"]);
-    let message = String::from_utf8_lossy(&output.stderr).into_owned();
-    assert_eq!(output.status.code(), Some(3), "{message}");
+    let message = output.stderr;
+    assert_eq!(output.code, Some(3), "{message}");
     assert!(message.contains("Is the cluster running"), "{message}");
-    assert_eq!(run(&["kv", "get", "a", "--cluster", "x:y"]).status.code(), Some(2));
-    assert_eq!(run(&["kv", "fetch"]).status.code(), Some(2));
+    assert_eq!(run(&["kv", "get", "a", "--cluster", "x:y"]).code, Some(2));
+    assert_eq!(run(&["kv", "fetch"]).code, Some(2));
 }

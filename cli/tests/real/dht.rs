@@ -1,18 +1,14 @@
 //! `archipel dht`: nodes and values, with real processes.
 
-use std::{
-    io::{BufRead as _, BufReader},
-    process::{Child, Stdio},
-};
+use std::{io::ErrorKind, net::UdpSocket};
 
-use crate::{
-    cluster::{Folder, Running, archipel, run},
-    ports::free_ports,
-};
+use harness::{Folder, Process, archipel, free_ports};
+
+use crate::cluster::run;
 
 /// Several of our nodes in one process, which is stopped with the test.
 pub(crate) struct Nodes {
-    process: Child,
+    _process: Process,
     port: u16,
 }
 
@@ -24,16 +20,9 @@ impl Nodes {
     /// The other nodes use the ports after the first one.
     pub(crate) fn up_at(port: u16, count: u16) -> Self {
         let arguments = ["dht", "up", "--nodes", &count.to_string(), "--port", &port.to_string()];
-        let mut process = archipel()
-            .args(arguments)
-            .stdout(Stdio::piped())
-            .spawn()
-            .expect("the program can be started");
-        let mut line = String::new();
-        let stdout = process.stdout.as_mut().expect("it is piped");
-        BufReader::new(stdout).read_line(&mut line).expect("it says something");
-        assert!(line.contains("nodes are up"), "{line}");
-        Self { process, port }
+        let process = Process::watch(archipel().args(arguments));
+        process.wait_for_line("nodes are up");
+        Self { _process: process, port }
     }
 
     pub(crate) fn address(&self, number: u16) -> String {
@@ -43,15 +32,7 @@ impl Nodes {
     /// Runs a command through one of the nodes, and returns its output.
     fn run_command(&self, number: u16, args: &[&str]) -> String {
         let output = run(&[&["dht"], args, &["--node", &self.address(number)]].concat());
-        let complaint = String::from_utf8_lossy(&output.stderr).into_owned();
-        assert!(output.status.success(), "{complaint}");
-        String::from_utf8_lossy(&output.stdout).trim().to_owned()
-    }
-}
-
-impl Drop for Nodes {
-    fn drop(&mut self) {
-        self.process.kill().and_then(|()| self.process.wait()).expect("it was running");
+        output.success().trim().to_owned()
     }
 }
 
@@ -70,7 +51,7 @@ fn a_value_stored_at_one_node_is_found_from_another() {
     assert_eq!(nodes.run_command(8, &["get", &key]), "two");
     let address = nodes.address(3);
     let old = run(&["dht", "put", "one", "--sign", PASSWORD, "--node", &address]);
-    assert_eq!(old.status.code(), Some(1), "a value with a lower number is refused");
+    assert_eq!(old.code, Some(1), "a value with a lower number is refused");
 }
 
 #[test]
@@ -82,8 +63,8 @@ fn sequence_numbers_use_the_full_range_and_conflicts_are_reported() {
     let address = nodes.address(5);
     let put = ["dht", "put", "last", "--sign", PASSWORD, "--seq", &last, "--node", &address];
     let refused = run(&[&put[..], &["--if-seq", "3"]].concat());
-    assert_eq!(refused.status.code(), Some(1), "{refused:?}");
-    assert!(String::from_utf8_lossy(&refused.stderr).contains("(301)"), "{refused:?}");
+    assert_eq!(refused.code, Some(1), "{refused:?}");
+    assert!(refused.stderr.contains("(301)"), "{refused:?}");
     assert_eq!(nodes.run_command(8, &["get", &key]), "before");
     let stored = run(&[&put[..], &["--if-seq", &before]].concat());
     assert!(stored.status.success(), "{stored:?}");
@@ -93,32 +74,37 @@ fn sequence_numbers_use_the_full_range_and_conflicts_are_reported() {
 #[test]
 fn a_node_without_peers_reports_that_it_handed_over_no_value() {
     let mut command = archipel();
-    let mut node = Running::start(command.args(["dht", "node", "--port", "0"]));
-    let output = node.wait_for("is at ");
+    let mut node = Process::watch(command.args(["dht", "node", "--port", "0"]));
+    let output = node.wait_for_line("is at ");
     let address = output.rsplit(' ').next().expect("it says where").trim_end_matches('.');
     let stored = run(&["dht", "put", "mine", "--node", address]);
-    let output = String::from_utf8_lossy(&stored.stderr).into_owned();
+    let output = stored.stderr;
     assert!(output.contains("Stored on 1 node for"), "{output}");
     assert!(node.stop().success());
-    node.wait_for("It handed over 0 of 1 value");
+    node.wait_for_line("It handed over 0 of 1 value");
 }
 
 #[test]
 fn a_picture_overwrites_only_a_picture() {
     let folder = Folder::new("dht-picture");
-    let (picture, diary) = (folder.path().join("ring.svg"), folder.path().join("diary"));
+    let (picture, diary) = (folder.join("ring.svg"), folder.join("diary"));
     let draw = |path: &std::path::Path| {
         run(&["dht", "ring", "--virtual-nodes", "1", "--svg", path.to_str().unwrap()])
     };
     assert!(draw(&picture).status.success() && draw(&picture).status.success());
     std::fs::write(&diary, "mine").unwrap();
-    assert_eq!(draw(&diary).status.code(), Some(2));
+    assert_eq!(draw(&diary).code, Some(2));
     assert_eq!(std::fs::read(&diary).unwrap(), b"mine");
 }
 
 #[test]
 fn no_packet_leaves_this_machine_unless_requested() {
-    let output = run(&["dht", "put", "hello", "--node", "192.0.2.1:6881"]);
-    assert_eq!(output.status.code(), Some(2));
-    assert!(String::from_utf8_lossy(&output.stderr).contains("--on-the-public-network"));
+    // 0.0.0.0 is no loopback address, but a packet for it would arrive at this socket.
+    let socket = UdpSocket::bind("127.0.0.1:0").unwrap();
+    let node = format!("0.0.0.0:{}", socket.local_addr().unwrap().port());
+    let output = run(&["dht", "put", "hello", "--node", &node]);
+    assert_eq!(output.code, Some(2));
+    assert!(output.stderr.contains("--on-the-public-network"));
+    socket.set_nonblocking(true).unwrap();
+    assert_eq!(socket.recv(&mut [0; 1]).unwrap_err().kind(), ErrorKind::WouldBlock);
 }

@@ -2,19 +2,23 @@
 
 use std::fs;
 
+use harness::{Cluster, Folder, Up, free_ports, wait_for, wait_until};
 use serde_json::Value;
 
-use crate::cluster::{Folder, Up, free_ports, pause, run, signal, status, wait_until};
+use crate::{
+    cluster::{run, start_node},
+    http::put_key,
+};
 
 /// The exit code, and the codes of the problems.
 fn doctor(args: &[&str]) -> (i32, Vec<String>) {
     let output = run(&[&["doctor", "--json"], args].concat());
-    let printed: Value = serde_json::from_slice(&output.stdout)
-        .unwrap_or_else(|_| panic!("{}", String::from_utf8_lossy(&output.stderr)));
+    let printed: Value =
+        serde_json::from_str(&output.stdout).unwrap_or_else(|_| panic!("{}", output.stderr));
     let findings = printed["findings"].as_array().expect("it is a list");
     let wrong = findings.iter().filter(|finding| finding["isWrong"] == true);
     let codes = wrong.filter_map(|finding| finding["code"].as_str().map(str::to_owned)).collect();
-    (output.status.code().expect("no signal ended it"), codes)
+    (output.code.expect("no signal ended it"), codes)
 }
 
 /// Ignores slow disks, which any busy machine may have.
@@ -27,59 +31,51 @@ fn without_slow((exit, mut codes): (i32, Vec<String>)) -> (i32, Vec<String>) {
 #[test]
 #[ignore = "long: `cargo xtask ci --only real` runs it"]
 fn a_healthy_cluster_a_missing_node_and_a_lost_majority_are_told_apart() {
-    let (folder, port) = (Folder::new("doctor"), free_ports());
-    let up = Up::start(folder.path(), port, 3, &[]);
-    let cluster = up.cluster();
+    let nodes = Cluster::start("doctor", 3, &[]);
+    let cluster = nodes.addresses();
     wait_until("nothing is wrong", || {
-        (without_slow(doctor(&["--cluster", &cluster])) == (0, vec![])).then_some(())
+        without_slow(doctor(&["--cluster", &cluster])) == (0, vec![])
     });
-    let process = |port: u16| status(port)["node"]["processId"].as_u64().expect("it answers");
-    let processes = [process(port), process(port + 1), process(port + 2)];
-    // `archipel up` would restart a killed node, but leaves a paused one alone.
-    pause(processes[2]);
-    let third = wait_until("it is missed", || {
+    nodes.nodes[2].pause();
+    let third = wait_for("it is missed", || {
         let found = without_slow(doctor(&["--cluster", &cluster]));
         (found.1 == ["unreachable"]).then_some(found.0)
     });
     assert_eq!(third, 7, "the cluster serves");
-    pause(processes[1]);
+    nodes.nodes[1].pause();
     wait_until("the majority is missed", || {
         let found = without_slow(doctor(&["--cluster", &cluster]));
-        (found == (3, ["no-majority", "unreachable", "unreachable"].map(str::to_owned).to_vec())
+        found == (3, ["no-majority", "unreachable", "unreachable"].map(str::to_owned).to_vec())
             || found
-                == (3, ["unreachable", "unreachable", "no-majority"].map(str::to_owned).to_vec()))
-            .then_some(())
+                == (3, ["unreachable", "unreachable", "no-majority"].map(str::to_owned).to_vec())
     });
-    for process in processes {
-        signal("-CONT", process);
-    }
+    nodes.nodes[1..].iter().for_each(harness::Node::resume);
     wait_until("nothing is wrong again", || {
-        (without_slow(doctor(&["--cluster", &cluster])) == (0, vec![])).then_some(())
+        without_slow(doctor(&["--cluster", &cluster])) == (0, vec![])
     });
 }
 
 #[test]
 #[ignore = "long: `cargo xtask ci --only real` runs it"]
 fn damaged_tables_that_were_set_aside_are_found_in_the_folder() {
-    let (folder, port) = (Folder::new("doctor-folder"), free_ports());
-    let _up = Up::start(folder.path(), port, 1, &[]);
-    let dir = folder.path().join("node1");
+    let (node, port) = start_node("kv", &[]);
+    let dir = node.folder.join("node1");
     let (cluster, text) = (port.to_string(), dir.display().to_string());
     let args = ["--cluster", &cluster, "--dir", &text];
-    assert_eq!(without_slow(doctor(&args)), (0, vec![]));
+    wait_until("nothing is wrong", || without_slow(doctor(&args)) == (0, vec![]));
     fs::write(dir.join("tables/7.damaged"), "x").unwrap();
     fs::write(dir.join("last-inputs-3.replay"), "x").unwrap();
     let found = without_slow(doctor(&args));
     assert_eq!(found, (6, vec!["damaged-data".to_owned(), "broken-assertion".to_owned()]));
-    assert_eq!(run(&["doctor", "--dir", "/nowhere"]).status.code(), Some(2));
+    assert_eq!(run(&["doctor", "--dir", "/nowhere"]).code, Some(2));
 }
 
 #[test]
 fn an_address_without_a_node_is_reported() {
-    let port = free_ports().to_string();
+    let port = free_ports(1).to_string();
     assert_eq!(doctor(&["--cluster", &port]), (3, vec!["no-answer".to_owned()]));
     let output = run(&["doctor", "--cluster", &port]);
-    let printed = String::from_utf8(output.stdout).unwrap();
+    let printed = output.stdout;
     assert!(
         printed.contains("No node responds at 127.0.0.1:") && printed.contains("Start the nodes"),
         "{printed}"
@@ -88,14 +84,13 @@ fn an_address_without_a_node_is_reported() {
 
 #[test]
 fn a_flipped_bit_in_a_log_is_found_before_the_node_is_started() {
-    let (folder, port) = (Folder::new("doctor-bit"), free_ports());
-    let data = folder.path().join("data");
-    let up = Up::start(&data, port, 1, &[]);
+    let (folder, port) = (Folder::new("doctor-bit"), free_ports(3));
+    let data = folder.join("data");
+    let mut up = Up::start(&data, port, 1, &[]);
     for value in ["needle", "after", "and after"] {
-        let port = port.to_string();
-        assert!(run(&["kv", "put", "a", value, "--cluster", &port]).status.success());
+        put_key(port, "a", value);
     }
-    drop(up);
+    up.process.stop();
     let dir = data.join("node1");
     let dir = dir.to_str().unwrap();
     let check = ["node", "--name", "node1", "--dir", dir, "--check"];
@@ -110,8 +105,8 @@ fn a_flipped_bit_in_a_log_is_found_before_the_node_is_started() {
     let (path, mut bytes, index) = found.expect("it is in the log");
     bytes[index] ^= 1;
     fs::write(path, bytes).unwrap();
-    assert_eq!(run(&check).status.code(), Some(6));
-    let nobody = free_ports().to_string();
+    assert_eq!(run(&check).code, Some(6));
+    let nobody = free_ports(1).to_string();
     let (_, codes) = doctor(&["--dir", dir, "--cluster", &nobody]);
     assert!(codes.contains(&"damaged-data".to_owned()), "{codes:?}");
 }

@@ -7,15 +7,18 @@ use std::{
     time::Duration,
 };
 
-use crate::{
-    cluster::{Folder, Up, free_ports, wait_until},
-    http::post,
-};
+use harness::{TIMEOUT, holds_for, wait_until};
+
+use crate::{cluster::start_node, http::post};
+
+fn wait_for_two_candidates(port: u16) {
+    let range = r#"{"key":"ZS8=","range_end":"ZTA="}"#;
+    wait_until("two stand", || post(port, "/v3/kv/range", range).body["count"] == "2");
+}
 
 #[test]
 fn a_candidate_without_a_lease_waits_for_earlier_candidates() {
-    let (folder, port) = (Folder::new("campaign"), free_ports());
-    let _up = Up::start(folder.path(), port, 1, &[]);
+    let (_node, port) = start_node("kv", &[]);
     let stand = |value: &str| {
         post(port, "/v3/election/campaign", &format!(r#"{{"name":"ZQ==","value":"{value}"}}"#))
     };
@@ -24,8 +27,8 @@ fn a_candidate_without_a_lease_waits_for_earlier_candidates() {
         first.body["leader"]["lease"].as_str().expect("it has a lease of its own").to_owned();
     thread::scope(|scope| {
         let second = scope.spawn(|| stand("Yg=="));
-        thread::sleep(Duration::from_secs(1));
-        assert!(!second.is_finished(), "one is elected at a time");
+        wait_for_two_candidates(port);
+        holds_for(Duration::from_millis(300), "one is elected at a time", || !second.is_finished());
         let revoked = post(port, "/v3/lease/revoke", &format!(r#"{{"ID":"{lease}"}}"#));
         assert_eq!(revoked.status, 200);
         assert_eq!(second.join().unwrap().status, 200);
@@ -34,15 +37,14 @@ fn a_candidate_without_a_lease_waits_for_earlier_candidates() {
 
 #[test]
 fn an_observer_is_notified_of_the_next_leader() {
-    let (folder, port) = (Folder::new("observe"), free_ports());
-    let _up = Up::start(folder.path(), port, 1, &[]);
+    let (_node, port) = start_node("kv", &[]);
     let stand = |value: &str| {
         let body = format!(r#"{{"name":"ZQ==","value":"{value}"}}"#);
         post(port, "/v3/election/campaign", &body).body["leader"].clone()
     };
     let first = stand("YQ==");
     let mut observer = TcpStream::connect(("127.0.0.1", port)).unwrap();
-    observer.set_read_timeout(Some(Duration::from_secs(20))).unwrap();
+    observer.set_read_timeout(Some(TIMEOUT)).unwrap();
     let body = r#"{"name":"ZQ=="}"#;
     let length = body.len();
     write!(
@@ -55,10 +57,7 @@ fn an_observer_is_notified_of_the_next_leader() {
     hear("YQ==");
     thread::scope(|scope| {
         let second = scope.spawn(|| stand("Yg=="));
-        wait_until("two stand", || {
-            let range = post(port, "/v3/kv/range", r#"{"key":"ZS8=","range_end":"ZTA="}"#);
-            (range.body["count"] == "2").then_some(())
-        });
+        wait_for_two_candidates(port);
         let again = serde_json::json!({ "leader": first, "value": "YTI=" }).to_string();
         assert_eq!(post(port, "/v3/election/proclaim", &again).status, 200);
         hear("YTI=");
@@ -71,8 +70,7 @@ fn an_observer_is_notified_of_the_next_leader() {
 
 #[test]
 fn the_lease_of_a_client_that_hangs_ends_while_it_waits_for_a_lock() {
-    let (folder, port) = (Folder::new("hangs"), free_ports());
-    let _up = Up::start(folder.path(), port, 1, &[]);
+    let (_node, port) = start_node("kv", &[]);
     assert_eq!(post(port, "/v3/lock/lock", r#"{"name":"bA=="}"#).status, 200);
     assert_eq!(post(port, "/v3/lease/grant", r#"{"TTL":"2","ID":"7"}"#).status, 200);
     let mut waiting = TcpStream::connect(("127.0.0.1", port)).unwrap();
@@ -85,6 +83,6 @@ fn the_lease_of_a_client_that_hangs_ends_while_it_waits_for_a_lock() {
     .unwrap();
     wait_until("the lease has ended", || {
         let left = post(port, "/v3/lease/timetolive", r#"{"ID":"7"}"#);
-        (left.body["TTL"] == "-1").then_some(())
+        left.body["TTL"] == "-1"
     });
 }

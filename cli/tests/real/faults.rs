@@ -1,12 +1,13 @@
 //! Faults on a cluster of `archipel up`: by command, and over HTTP as the page causes them.
 
-use std::{fs, thread, time::Duration};
+use std::{fs, time::Duration};
 
+use harness::{Folder, Up, free_ports, holds_for, wait_for, wait_until};
 use serde_json::{Value, json};
 
 use crate::{
-    cluster::{Folder, Up, free_ports, run, status, wait_until},
-    http::{self, get, post},
+    cluster::{run, status},
+    http::{self, get, put_key, retry},
 };
 
 /// Longer than the pause before `up` restarts a node, and than an election.
@@ -16,7 +17,7 @@ const WHILE: Duration = Duration::from_millis(1500);
 fn fault(folder: &Folder, args: &[&str]) -> (Option<i32>, Value) {
     let dir = folder.path().to_str().unwrap();
     let output = run(&[&["fault"], args, &["--json", "--dir", dir]].concat());
-    (output.status.code(), serde_json::from_slice(&output.stdout).unwrap_or_default())
+    (output.code, serde_json::from_str(&output.stdout).unwrap_or_default())
 }
 
 fn change(folder: &Folder, args: &[&str]) -> Value {
@@ -25,84 +26,82 @@ fn change(folder: &Folder, args: &[&str]) -> Value {
     state
 }
 
-fn write(port: u16, key: &str) -> u16 {
-    post(port, "/kv", &json!({ "key": key, "value": "x" }).to_string()).status
-}
-
 fn has(port: u16, key: &str) -> bool {
     get(port, &format!("/kv/{key}?consistency=stale")).status == 200
 }
 
 #[test]
 fn a_cut_link_stops_replication_until_it_is_restored() {
-    let (folder, port) = (Folder::new("cut"), free_ports());
+    let (folder, port) = (Folder::new("cut"), free_ports(3));
     let up = Up::start_with(&["--forward-links"], folder.path(), port, 3, &[]);
-    let (leader, _) = up.leader();
-    let follower = up.ports().find(|port| *port != leader).unwrap();
-    assert_eq!(write(leader, "before"), 200);
-    wait_until("the follower has the key", || has(follower, "before").then_some(()));
-    let [from, to] = [leader, follower].map(|it| format!("node{}", it - port + 1));
+    let last = up.port + 2;
+    put_key(port, "before", "x");
+    wait_until("node3 has the key", || has(last, "before"));
 
-    let state = change(&folder, &["cut", &from, &to, "--one-way"]);
-    assert_eq!(state["cutLinks"], json!([{ "from": from, "to": to }]));
-    assert_eq!(write(leader, "during"), 200, "the other follower still has a link");
-    thread::sleep(WHILE);
-    assert!(!has(follower, "during"), "nothing passes a cut link");
+    let state = change(&folder, &["cut", "node1", "node3", "--one-way"]);
+    assert_eq!(state["cutLinks"], json!([{ "from": "node1", "to": "node3" }]));
+    // Either of the other two may be the leader.
+    change(&folder, &["cut", "node2", "node3", "--one-way"]);
+    put_key(port, "during", "x");
+    holds_for(WHILE, "nothing passes a cut link", || !has(last, "during"));
 
-    assert_eq!(change(&folder, &["heal", &from])["cutLinks"], json!([]));
-    wait_until("the follower has caught up", || has(follower, "during").then_some(()));
+    let state = change(&folder, &["heal", "node1"]);
+    assert_eq!(state["cutLinks"], json!([{ "from": "node2", "to": "node3" }]));
+    assert_eq!(change(&folder, &["heal", "node2"])["cutLinks"], json!([]));
+    wait_until("node3 has caught up", || has(last, "during"));
     // After a reset the nodes connect again.
-    change(&folder, &["reset", &from, &to]);
-    assert_eq!(write(leader, "after"), 200);
-    wait_until("the follower has the last key", || has(follower, "after").then_some(()));
+    for from in ["node1", "node2"] {
+        change(&folder, &["reset", from, "node3"]);
+    }
+    put_key(port, "after", "x");
+    wait_until("node3 has the last key", || has(last, "after"));
 }
 
 #[test]
 fn an_isolated_leader_is_replaced() {
-    let (folder, port) = (Folder::new("isolated"), free_ports());
+    let (folder, port) = (Folder::new("isolated"), free_ports(3));
     let up = Up::start(folder.path(), port, 3, &[]);
     let (old, before) = up.leader();
     let state = change(&folder, &["isolate", &format!("node{}", old - port + 1)]);
     assert_eq!(state["cutLinks"].as_array().map(Vec::len), Some(4), "{state}");
-    let new = wait_until("another node leads", || {
+    let new = wait_for("another node leads", || {
         let others = up.ports().filter(|port| *port != old);
         others.map(|port| (port, status(port))).find(|(_, it)| it["role"] == "leader")
     });
     assert!(new.1["term"].as_u64() > before["term"].as_u64());
-    assert_eq!(write(new.0, "foo"), 200);
+    put_key(new.0, "foo", "x");
     change(&folder, &["heal"]);
-    wait_until("the old leader has caught up", || has(old, "foo").then_some(()));
+    wait_until("the old leader has caught up", || has(old, "foo"));
 }
 
 #[test]
 fn a_stopped_node_is_not_restarted_until_it_is_started() {
-    let (folder, port) = (Folder::new("stopped"), free_ports());
+    let (folder, port) = (Folder::new("stopped"), free_ports(3));
     let up = Up::start(folder.path(), port, 3, &[]);
     for action in ["stop", "kill"] {
         change(&folder, &[action, "node2"]);
-        up.running.wait_for("has stopped, and stays stopped");
-        thread::sleep(WHILE);
-        assert_eq!(status(port + 1), Value::Null);
+        up.process.wait_for_line("has stopped, and stays stopped");
+        holds_for(WHILE, "the node stays stopped", || status(port + 1).is_null());
         let (_, state) = fault(&folder, &["list"]);
         assert_eq!(state["nodes"][1]["state"], "stopped", "{state}");
         assert_eq!(fault(&folder, &["pause", "node2"]).0, Some(5));
         change(&folder, &["start", "node2"]);
-        wait_until("the node is back", || status(port + 1).is_object().then_some(()));
+        wait_until("the node is back", || status(port + 1).is_object());
     }
     change(&folder, &["pause", "node3"]);
     assert_eq!(fault(&folder, &["list"]).1["nodes"][2]["state"], "paused");
     change(&folder, &["start", "node3"]);
-    wait_until("the node continues", || status(port + 2).is_object().then_some(()));
+    wait_until("the node continues", || status(port + 2).is_object());
 }
 
 #[test]
 fn a_command_without_a_running_cluster_is_exit_code_3() {
-    let (folder, port) = (Folder::new("no-faults"), free_ports());
+    let (folder, port) = (Folder::new("no-faults"), free_ports(3));
     assert_eq!(fault(&folder, &["list"]).0, Some(3));
     let mut up = Up::start(folder.path(), port, 1, &[]);
     assert_eq!(fault(&folder, &["cut", "node1", "node2"]).0, Some(5), "there is no node2");
     assert_eq!(fault(&folder, &["isolate", "node1"]).0, Some(5), "a single node has no links");
-    up.running.stop();
+    up.process.stop();
     assert_eq!(fault(&folder, &["list"]).0, Some(3));
 }
 
@@ -114,7 +113,7 @@ struct Controls {
 
 impl Controls {
     fn of(folder: &Folder) -> Self {
-        let text = fs::read_to_string(folder.path().join("controls")).unwrap();
+        let text = fs::read_to_string(folder.join("controls")).unwrap();
         let (port, token) = text.trim().split_once('-').unwrap();
         Self { port: port.parse().unwrap(), token: token.to_owned() }
     }
@@ -136,7 +135,7 @@ impl Controls {
 
 #[test]
 fn only_pages_of_the_cluster_with_the_token_may_cause_faults() {
-    let (folder, port) = (Folder::new("controls"), free_ports());
+    let (folder, port) = (Folder::new("controls"), free_ports(3));
     let _up = Up::start(folder.path(), port, 1, &[]);
     let controls = Controls::of(&folder);
     assert_eq!(controls.with_token("GET /").status, 200);
@@ -162,41 +161,57 @@ fn only_pages_of_the_cluster_with_the_token_may_cause_faults() {
     assert_eq!(stopped.status, 200, "{}", stopped.text);
 }
 
-#[test]
-fn steady_clients_notice_a_stopped_node_and_remove_their_keys() {
-    for system in ["kv", "store", "dynamo", "queue"] {
-        let (folder, port) = (Folder::new(&format!("clients-{system}")), free_ports());
-        let _up = Up::start_with(&["--system", system], folder.path(), port, 3, &[]);
-        let controls = Controls::of(&folder);
-        assert_eq!(controls.with_token("POST /clients").status, 200);
-        let client =
-            |node: usize| controls.with_token("GET /").body["clients"][node]["experience"].clone();
-        let count = |node: usize, state: &str| {
-            let requests = client(node)["requests"].as_array().cloned().unwrap_or_default();
-            requests.iter().filter(|request| request["state"] == state).count()
-        };
-        wait_until("all clients are served", || {
-            (0..3).all(|node| count(node, "done") >= 4).then_some(())
-        });
-        let is_interrupted = || {
-            let interruptions = client(1)["interruptions"].as_array().cloned().unwrap_or_default();
-            interruptions.last().is_some_and(|last| last["isOver"] == false)
-        };
-        change(&folder, &["kill", "node2"]);
-        wait_until("a client notices", || is_interrupted().then_some(()));
-        thread::sleep(WHILE);
-        assert!(is_interrupted() && count(1, "refused") > 0, "{system}: {}", client(1));
-        change(&folder, &["start", "node2"]);
-        wait_until("it is served again", || (!is_interrupted()).then_some(()));
+/// Kills a node under steady clients. `path` reads the key of the first client.
+fn check_steady_clients(system: &str, path: &str) {
+    let (folder, port) = (Folder::new(&format!("clients-{system}")), free_ports(3));
+    let _up = Up::start_with(&["--system", system], folder.path(), port, 3, &[]);
+    let controls = Controls::of(&folder);
+    assert_eq!(controls.with_token("POST /clients").status, 200);
+    let client =
+        |node: usize| controls.with_token("GET /").body["clients"][node]["experience"].clone();
+    let count = |node: usize, state: &str| {
+        let requests = client(node)["requests"].as_array().cloned().unwrap_or_default();
+        requests.iter().filter(|request| request["state"] == state).count()
+    };
+    wait_until("all clients are served", || (0..3).all(|node| count(node, "done") >= 4));
+    let is_interrupted = || {
+        let interruptions = client(1)["interruptions"].as_array().cloned().unwrap_or_default();
+        interruptions.last().is_some_and(|last| last["isOver"] == false)
+    };
+    change(&folder, &["kill", "node2"]);
+    wait_until("a client notices", || is_interrupted() && count(1, "refused") > 0);
+    holds_for(WHILE / 3, "the interruption lasts", is_interrupted);
+    change(&folder, &["start", "node2"]);
+    wait_until("it is served again", || !is_interrupted());
+    // The clients have two seconds to remove their keys. If that was too short, they run once more.
+    wait_until("the clients remove their keys", || {
         let stopped = controls.with_token("DELETE /clients");
         assert_eq!(stopped.body["clients"], Value::Null, "{}", stopped.text);
-        let path = match system {
-            "kv" => "/kv/steady-client-node1",
-            "store" => "/key/steady-client-node1",
-            "dynamo" => "/counter/steady-client-node1",
-            _ => "/peek?queue=steady-client-node1",
-        };
-        let left = get(port, path);
-        assert_eq!(left.status, 404, "{system}: {}", left.text);
-    }
+        let is_removed = retry(port, "GET", path, "", "").status == 404;
+        if !is_removed {
+            controls.with_token("POST /clients");
+            wait_until("the first client is served", || count(0, "done") > 0);
+        }
+        is_removed
+    });
+}
+
+#[test]
+fn steady_clients_of_kv_notice_a_stopped_node_and_remove_their_keys() {
+    check_steady_clients("kv", "/kv/steady-client-node1");
+}
+
+#[test]
+fn steady_clients_of_the_store_notice_a_stopped_node_and_remove_their_keys() {
+    check_steady_clients("store", "/key/steady-client-node1");
+}
+
+#[test]
+fn steady_clients_of_dynamo_notice_a_stopped_node_and_remove_their_keys() {
+    check_steady_clients("dynamo", "/counter/steady-client-node1");
+}
+
+#[test]
+fn steady_clients_of_the_queue_notice_a_stopped_node_and_remove_their_keys() {
+    check_steady_clients("queue", "/peek?queue=steady-client-node1");
 }

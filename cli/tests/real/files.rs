@@ -6,20 +6,17 @@ use std::{
     path::{Path, PathBuf},
 };
 
+use harness::{Folder, Process, archipel, free_port, free_ports, wait_until};
 use kernel::Rng;
 use serde_json::Value;
 
-use crate::{
-    cluster::{Folder, Running, archipel, run, wait_until},
-    dht::Nodes,
-    ports::{free_port, free_ports},
-};
+use crate::{cluster::run, dht::Nodes};
 
 const MIB: usize = 1 << 20;
 
 /// A process that shares files.
 struct Sharer {
-    running: Running,
+    process: Process,
     ids: Vec<String>,
     node: String,
 }
@@ -27,14 +24,14 @@ struct Sharer {
 impl Sharer {
     fn start(files: &[&Path], arguments: &[&str]) -> Self {
         let mut command = archipel();
-        let running = Running::start(command.args(["dht", "share"]).args(files).args(arguments));
+        let process = Process::watch(command.args(["dht", "share"]).args(files).args(arguments));
         let link = "magnet:?xt=urn:btmh:1220";
         let id = |line: String| line.split(link).last().expect("there is a link").to_owned();
-        let ids = files.iter().map(|_| id(running.wait_for(link))).collect();
-        let hint = running.wait_for("--node");
+        let ids = files.iter().map(|_| id(process.wait_for_line(link))).collect();
+        let hint = process.wait_for_line("--node");
         let node = hint.split("--node ").last().and_then(|rest| rest.split('`').next());
         let node = node.expect("it says where its node is").to_owned();
-        Self { running, ids, node }
+        Self { process, ids, node }
     }
 
     /// Starts another process with the same file, which joins the network through this one.
@@ -44,17 +41,17 @@ impl Sharer {
         other
     }
 
-    fn start_fetching(&self, output: &Path) -> Running {
+    fn start_fetching(&self, output: &Path) -> Process {
         let mut command = archipel();
         command.args(["dht", "fetch", &self.ids[0], "--node", &self.node]).arg(output);
-        Running::start(&mut command)
+        Process::watch(&mut command)
     }
 
     fn fetch(&self, output: &Path) -> (Option<i32>, String) {
         let output = output.to_str().expect("a path of ours is text");
         let ended = run(&["dht", "fetch", &self.ids[0], output, "--json", "--node", &self.node]);
         let text = if ended.status.success() { ended.stdout } else { ended.stderr };
-        (ended.status.code(), String::from_utf8(text).expect("all output is text"))
+        (ended.code, text)
     }
 }
 
@@ -62,7 +59,7 @@ impl Sharer {
 fn file(folder: &Folder, name: &str, length: usize) -> PathBuf {
     let mut rng = Rng::new(length as u64);
     let bytes = std::iter::repeat_with(|| rng.next().to_le_bytes()).flatten().take(length);
-    let path = folder.path().join(name);
+    let path = folder.join(name);
     fs::write(&path, bytes.collect::<Vec<u8>>()).expect("there is room");
     path
 }
@@ -71,12 +68,12 @@ fn is_same(one: &Path, other: &Path) -> bool {
     fs::read(one).expect("it is there") == fs::read(other).expect("it is there")
 }
 
-/// Waits until a part of the output exists, but not all of it.
+/// Waits until some pieces of the output exist.
 fn wait_for_a_part(output: &Path) {
     let part = output.with_added_extension("part");
     wait_until("a part is there", || {
         let written = fs::metadata(&part).map_or(0, |part| part.blocks() * 512);
-        (written > MIB as u64).then_some(())
+        written > 256 << 10 || output.exists()
     });
 }
 
@@ -90,7 +87,7 @@ fn a_file_is_fetched_from_all_peers_and_one_peer_shares_several_files() {
     let ids = first.ids.clone();
     let first = Sharer { ids: ids[..1].to_vec(), ..first };
     let _others = [first.joined_by(&large, &limit), first.joined_by(&large, &limit)];
-    let output = folder.path().join("output");
+    let output = folder.join("output");
     let (code, printed) = first.fetch(&output);
     assert_eq!(code, Some(0), "{printed}");
     assert!(is_same(&output, &large));
@@ -98,7 +95,7 @@ fn a_file_is_fetched_from_all_peers_and_one_peer_shares_several_files() {
     assert_eq!(printed["sharers"].as_array().map(Vec::len), Some(3), "{printed}");
     assert_eq!(printed["bytes"], 24 * MIB + 5, "nothing comes twice");
     for (id, whole) in ids.iter().zip([&large, &small, &empty]).skip(1) {
-        let output = folder.path().join(id);
+        let output = folder.join(id);
         let ended = run(&["dht", "fetch", id, output.to_str().unwrap(), "--node", &first.node]);
         assert!(ended.status.success() && is_same(&output, whole), "{ended:?}");
     }
@@ -112,24 +109,24 @@ fn a_fetch_continues_when_a_peer_dies() {
     let limit = ["--kib-per-second", "4000"];
     let lasting = Sharer::start(&[&whole], &limit);
     let mut dying = lasting.joined_by(&whole, &limit);
-    let output = folder.path().join("output");
+    let output = folder.join("output");
     let mut fetching = lasting.start_fetching(&output);
     wait_for_a_part(&output);
-    dying.running.child.kill().expect("it was running");
-    assert!(fetching.end().success() && is_same(&output, &whole));
+    dying.process.kill();
+    assert!(fetching.wait().success() && is_same(&output, &whole));
 }
 
 #[test]
 fn a_killed_fetch_resumes_from_its_partial_file() {
     let folder = Folder::new("files-interrupted");
     let whole = file(&folder, "whole", 16 * MIB);
-    let sharer = Sharer::start(&[&whole], &["--kib-per-second", "8000"]);
-    let output = folder.path().join("output");
-    let mut fetching = sharer.start_fetching(&output);
+    // At this rate, the fetch does not end before it is killed.
+    let slow = Sharer::start(&[&whole], &["--kib-per-second", "200"]);
+    let output = folder.join("output");
+    let mut fetching = slow.start_fetching(&output);
     wait_for_a_part(&output);
-    fetching.child.kill().expect("it was running");
-    fetching.end();
-    let (code, printed) = sharer.fetch(&output);
+    fetching.kill();
+    let (code, printed) = Sharer::start(&[&whole], &[]).fetch(&output);
     assert!(code == Some(0) && is_same(&output, &whole), "{printed}");
     let printed: Value = serde_json::from_str(&printed).expect("it is JSON");
     let remaining = printed["piecesKept"].as_u64().expect("a number");
@@ -142,7 +139,7 @@ fn a_killed_fetch_resumes_from_its_partial_file() {
 fn a_corrupt_piece_is_refused_and_its_peer_is_named() {
     let folder = Folder::new("files-tampered");
     let whole = file(&folder, "whole", 3 * MIB);
-    let copies = folder.path().join("copies");
+    let copies = folder.join("copies");
     fs::create_dir(&copies).expect("there is room");
     let copy = copies.join("whole");
     fs::copy(&whole, &copy).expect("there is room");
@@ -151,7 +148,7 @@ fn a_corrupt_piece_is_refused_and_its_peer_is_named() {
     let tampered = fs::File::options().write(true).open(&copy).expect("it is there");
     tampered.write_all_at(b"!", 20 * 65_536 + 7).expect("there is room");
 
-    let output = folder.path().join("output");
+    let output = folder.join("output");
     let (code, printed) = liar.fetch(&output);
     assert_eq!(code, Some(5), "{printed}");
     assert!(printed.contains("Piece 20 from 127.0.0.1:"), "{printed}");
@@ -168,7 +165,7 @@ fn a_corrupt_piece_is_refused_and_its_peer_is_named() {
 fn a_file_without_peers_is_not_found() {
     let folder = Folder::new("files-none");
     let sharer = Sharer::start(&[&file(&folder, "some", 5)], &[]);
-    let output = folder.path().join("output");
+    let output = folder.join("output");
     let other = Sharer { ids: vec!["0a".repeat(32)], ..sharer };
     let (code, printed) = other.fetch(&output);
     assert!(code == Some(1) && printed.contains("No peer shares"), "{printed}");
@@ -179,15 +176,16 @@ fn a_file_without_peers_is_not_found() {
 #[test]
 fn fetch_does_not_overwrite_other_files() {
     let folder = Folder::new("files-foreign");
-    let (one, other) = (file(&folder, "one", MIB), file(&folder, "other", MIB));
-    let limit = ["--kib-per-second", "500"];
-    let sharer = Sharer::start(&[&one, &other], &limit);
-    let output = folder.path().join("output");
+    let (one, other) = (file(&folder, "one", 8 * MIB), file(&folder, "other", 8 * MIB));
+    let port = free_port().to_string();
+    // At this rate, a fetch does not end by itself.
+    let sharer = Sharer::start(&[&one, &other], &["--port", &port, "--kib-per-second", "100"]);
+    let output = folder.join("output");
     let part = output.with_added_extension("part");
     // A text, an empty file, a file of the same length, and one that differs in one byte.
     let mut similar = fs::read(&one).unwrap();
-    similar[MIB - 1] ^= 1;
-    for foreign in [b"mine".to_vec(), Vec::new(), vec![7; MIB], similar] {
+    similar[8 * MIB - 1] ^= 1;
+    for foreign in [b"mine".to_vec(), Vec::new(), vec![7; 8 * MIB], similar] {
         fs::write(&part, &foreign).unwrap();
         let (code, printed) = sharer.fetch(&output);
         assert!(code == Some(2) && printed.contains("exists already"), "{printed}");
@@ -197,20 +195,21 @@ fn fetch_does_not_overwrite_other_files() {
 
     // Half of another file.
     let mut fetching = sharer.start_fetching(&output);
-    wait_until("a part is there", || part.exists().then_some(()));
-    fetching.child.kill().expect("it was running");
-    fetching.end();
+    wait_until("a part is there", || part.exists());
+    fetching.kill();
     let half = fs::read(&part).unwrap();
     let (id, node) = (&sharer.ids[1], &sharer.node);
     let ended = run(&["dht", "fetch", id, output.to_str().unwrap(), "--node", node]);
-    assert_eq!(ended.status.code(), Some(2), "{ended:?}");
+    assert_eq!(ended.code, Some(2), "{ended:?}");
     assert!(fs::read(&part).unwrap() == half);
 
     // Another program creates the file first.
     let mut fetching = sharer.start_fetching(&output);
-    wait_until("it goes on", || (fs::read(&part).unwrap() != half).then_some(()));
+    wait_until("it goes on", || fs::read(&part).unwrap() != half);
     fs::write(&output, "mine").unwrap();
-    assert_eq!(fetching.end().code(), Some(2));
+    drop(sharer);
+    let sharer = Sharer::start(&[&one], &["--port", &port]);
+    assert_eq!(fetching.wait().code(), Some(2));
     assert_eq!(fs::read(&output).unwrap(), b"mine");
     assert!(is_same(&part, &one), "what was fetched is not lost");
     // A complete partial file only needs to be renamed.
@@ -223,8 +222,8 @@ fn fetch_does_not_overwrite_other_files() {
 fn a_source_without_a_length_cannot_be_shared() {
     for path in ["/dev/null", "/proc/self/status"] {
         let ended = run(&["dht", "share", path]);
-        let output = String::from_utf8_lossy(&ended.stderr).into_owned();
-        assert!(ended.status.code() == Some(2) && output.contains("cannot be shared"), "{output}");
+        let output = ended.stderr;
+        assert!(ended.code == Some(2) && output.contains("cannot be shared"), "{output}");
     }
 }
 
@@ -235,9 +234,9 @@ fn a_file_shared_before_the_network_exists_is_found_later() {
     let port = free_ports(12);
     let sharer = Sharer::start(&[&whole], &["--node", &format!("127.0.0.1:{port}")]);
     let nodes = Nodes::up_at(port, 12);
-    let output = folder.path().join("output");
+    let output = folder.join("output");
     let last = Sharer { node: nodes.address(11), ..sharer };
-    wait_until("the file is found", || (last.fetch(&output).0 == Some(0)).then_some(()));
+    wait_until("the file is found", || last.fetch(&output).0 == Some(0));
     assert!(is_same(&output, &whole));
 }
 
@@ -249,7 +248,7 @@ fn a_link_with_a_peer_address_needs_no_hash_table() {
     let sharer = Sharer::start(&[&whole], &["--port", &port]);
     let link =
         format!("magnet:?dn=a&xt=urn%3Abtmh%3A1220{}&x.pe=127.0.0.1%3A{port}", sharer.ids[0]);
-    let (output, nobody) = (folder.path().join("output"), free_port());
+    let (output, nobody) = (folder.join("output"), free_port());
     let node = format!("127.0.0.1:{nobody}");
     let ended = run(&["dht", "fetch", &link, output.to_str().unwrap(), "--node", &node]);
     assert!(ended.status.success() && is_same(&output, &whole), "{ended:?}");

@@ -1,7 +1,7 @@
 //! Two different requests with the same idempotency key: every system refuses the second one.
 
 use crate::{
-    cluster::{Folder, Up, free_ports, status, wait_until},
+    cluster::start_node,
     http::{Response, send},
 };
 
@@ -56,12 +56,8 @@ const CASES: [Case; 4] = [
 #[test]
 fn a_reused_idempotency_key_is_refused_by_every_system() {
     for (system, pairs) in CASES {
-        let (folder, port) = (Folder::new(&format!("reused-{system}")), free_ports());
-        let _up = Up::start_with(&["--system", system], folder.path(), port, 1, &[]);
-        wait_until("what is new is written", || {
-            let format = &status(port)["format"];
-            (format["writes"].is_u64() && format["writes"] == format["reads"]).then_some(())
-        });
+        let (_node, port) = start_node(system, &[]);
+
         for (serial, [first, second]) in pairs.iter().enumerate() {
             let request = |(method, path, body): &(&str, &str, &str), serial: usize| -> Response {
                 let key = format!("x-client-id: {system}\r\nx-serial: {serial}\r\n");
@@ -81,8 +77,7 @@ fn a_reused_idempotency_key_is_refused_by_every_system() {
 
 #[test]
 fn a_repeat_may_wait_for_more_disks_than_the_first_attempt() {
-    let (folder, port) = (Folder::new("repeat-ack"), free_ports());
-    let _up = Up::start_with(&["--system", "store"], folder.path(), port, 1, &[]);
+    let (_node, port) = start_node("store", &[]);
     let key = "x-client-id: a\r\nx-serial: 1\r\n";
     assert_eq!(send(port, "PUT", "/key/a?ack=leader", key, "1").status, 202);
     let known = send(port, "PUT", "/key/a?ack=all", key, " 1 ");

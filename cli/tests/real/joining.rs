@@ -1,28 +1,30 @@
 //! Membership changes.
 
+use harness::{Process, archipel, free_ports, wait_until};
+
 use crate::{
-    cluster::{Folder, Running, Up, archipel, free_ports, run, wait_until},
-    http::{get, post},
+    cluster::{run, start_cluster},
+    http::{get, post, put_key, read_key},
 };
 
 #[test]
 fn a_fourth_node_joins_and_leaves() {
-    let (folder, port) = (Folder::new("joining"), free_ports());
-    let up = Up::start(folder.path(), port, 3, &[]);
-    post(port, "/kv", r#"{"key":"foo","value":"bar"}"#);
+    let (cluster, port) = start_cluster("kv", &[]);
+    put_key(port, "foo", "bar");
+    let own = free_ports(1);
     let mut command = archipel();
-    command.args(["node", "--name", "node4", "--port", &(port + 3).to_string()]);
+    command.args(["node", "--name", "node4", "--port", &own.to_string()]);
     command.args(["--join", &format!("127.0.0.1:{}", port + 1)]);
-    command.arg("--dir").arg(folder.path().join("fourth"));
-    let mut fourth = Running::start(&mut command);
-    fourth.wait_for("is a voter now");
-    assert_eq!(get(port + 3, "/kv/foo").body["value"], "bar");
-    assert_eq!(parts(port), ["voter"; 4]);
+    command.arg("--dir").arg(cluster.folder.join("fourth"));
+    let mut fourth = Process::watch(&mut command);
+    fourth.wait_for_line("is a voter now");
+    assert_eq!(read_key(own, "foo"), "bar");
+    wait_until("there are four voters", || parts(port) == ["voter"; 4]);
 
-    let cluster = up.cluster();
+    let cluster = cluster.addresses();
     let removed = run(&["member", "remove", "node4", "--cluster", &cluster]);
-    assert!(removed.status.success(), "{}", String::from_utf8_lossy(&removed.stderr));
-    wait_until("there are three members", || (parts(port).len() == 3).then_some(()));
+    assert!(removed.status.success(), "{}", removed.stderr);
+    wait_until("there are three members", || parts(port).len() == 3);
     fourth.stop();
     assert_eq!(post(port, "/kv", r#"{"key":"foo","value":"baz"}"#).status, 200);
 }

@@ -3,15 +3,14 @@
 use std::{
     io::{Read, Write},
     net::TcpStream,
-    time::Duration,
 };
 
+use harness::{Folder, TIMEOUT};
 use serde_json::{Value, json};
 
 use crate::{
-    cluster::{Folder, Up, free_ports},
+    cluster::start_node,
     http::{get, post, send},
-    queue,
     users::{PASSWORD, auth_header, queue_user, request, with_users},
 };
 
@@ -32,8 +31,7 @@ fn read_all(port: u16, path: &str, list: &str) -> (Vec<Value>, usize) {
 
 #[test]
 fn the_history_of_a_key_is_read_page_by_page() {
-    let (folder, port) = (Folder::new("history"), free_ports());
-    let _up = Up::start(folder.path(), port, 1, &[]);
+    let (_node, port) = start_node("kv", &[]);
     for number in 1..=20 {
         let body = format!(r#"{{"key":"a/b","value":"{number}","ttlSeconds":600}}"#);
         assert_eq!(post(port, "/kv", &body).status, 200);
@@ -56,14 +54,14 @@ fn the_history_of_a_key_is_read_page_by_page() {
 
 #[test]
 fn tasks_are_listed_by_state() {
-    let (_folder, port, _up) = queue::start("tasks");
+    let (_node, port) = start_node("queue", &[]);
     for number in 0..25 {
         let delay = if number % 5 == 0 { 3_600_000 } else { 0 };
         let body = format!(r#"{{"type":"a","queue":"web","payload":{number},"delayMs":{delay}}}"#);
         assert_eq!(post(port, "/task", &body).status, 202);
     }
     for _ in 0..3 {
-        assert_eq!(post(port, "/dequeue?queue=web", "").status, 200);
+        assert_eq!(post(port, "/dequeue?queue=web&leaseMs=3600000", "").status, 200);
     }
     for (state, count, pages) in [("ready", 17, 5), ("delayed", 5, 2), ("reserved", 3, 1)] {
         let (tasks, read) =
@@ -88,7 +86,7 @@ fn tasks_are_listed_by_state() {
 /// Sends Redis commands without spaces or line ends in their arguments.
 fn run_redis(port: u16, commands: &[&[u8]]) {
     let mut stream = TcpStream::connect(("127.0.0.1", port + 3378)).unwrap();
-    stream.set_read_timeout(Some(Duration::from_secs(20))).unwrap();
+    stream.set_read_timeout(Some(TIMEOUT)).unwrap();
     for command in commands {
         stream.write_all(&[command, &b"\r\n"[..]].concat()).unwrap();
         let mut reply = [0; 512];
@@ -99,8 +97,7 @@ fn run_redis(port: u16, commands: &[&[u8]]) {
 
 #[test]
 fn keys_of_all_types_are_listed_and_read_in_parts() {
-    let (folder, port) = (Folder::new("entries"), free_ports());
-    let _up = Up::start_with(&["--system", "store"], folder.path(), port, 1, &[]);
+    let (_node, port) = start_node("store", &[]);
     let names: Vec<String> = (0..50).map(|number| format!("set user:{number} x")).collect();
     run_redis(port, &names.iter().map(String::as_bytes).collect::<Vec<_>>());
     let members: String = (0..300).map(|number| format!(" {number} member{number}")).collect();
@@ -142,8 +139,7 @@ fn keys_of_all_types_are_listed_and_read_in_parts() {
 
 #[test]
 fn a_node_says_what_its_caller_may_do() {
-    let (folder, port) = (Folder::new("access-kv"), free_ports());
-    let _up = Up::start(folder.path(), port, 1, &[]);
+    let (_node, port) = start_node("kv", &[]);
     let everything = json!({ "user": null, "root": true, "read": true, "write": true });
     assert_eq!(get(port, "/access?name=bob").body, everything);
     with_users(port);
@@ -155,12 +151,11 @@ fn a_node_says_what_its_caller_may_do() {
     assert_eq!(access("/access?name=bob"), expected(false));
     assert_eq!(get(port, "/access").status, 401);
 
-    let (folder, port) = (Folder::new("access-queue"), free_ports());
-    let file = folder.path().join("users").display().to_string();
+    let folder = Folder::new("access-queue");
+    let file = folder.join("users").display().to_string();
     queue_user(&file, &["role", "readers", "read:mail*"], "");
     queue_user(&file, &["add", "ann", "readers"], PASSWORD);
-    let data = folder.path().join("data");
-    let _up = Up::start_with(&["--system", "queue"], &data, port, 1, &["--users", &file]);
+    let (_node, port) = start_node("queue", &["--users", &file]);
     let access = request(port, &ann, "GET", "/access?name=mail1", "").body;
     assert_eq!(access, json!({ "user": "ann", "root": false, "read": true, "write": false }));
     assert_eq!(request(port, &ann, "GET", "/access", "").body, access);

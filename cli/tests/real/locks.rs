@@ -1,86 +1,101 @@
 //! `archipel kv lock`: nobody else gets the lock before its holder's command has ended.
 
-use std::{fs, path::Path, time::Duration};
+use std::{
+    fs,
+    path::Path,
+    time::{Duration, Instant},
+};
 
-use crate::cluster::{Folder, Running, Up, archipel, free_ports, signal, wait_until};
+use harness::{Process, Signal, archipel, is_running, wait_for, wait_until};
+
+use crate::{cluster::start_node, http::get};
 
 /// Waits for a lock and runs a shell command while it is held.
-fn lock(up: &Up, command: &str) -> Running {
+fn lock(port: u16, command: &str) -> Process {
     let mut lock = archipel();
-    lock.args(["kv", "lock", "nightly", "--cluster", &up.cluster(), "--", "sh", "-c", command]);
-    Running::start(&mut lock)
-}
-
-fn runs(process: u64) -> bool {
-    let stat = fs::read_to_string(format!("/proc/{process}/stat")).unwrap_or_default();
-    stat.rsplit_once(')').is_some_and(|(_, rest)| !rest.starts_with(" Z"))
+    lock.args(["kv", "lock", "nightly", "--cluster", &port.to_string(), "--", "sh", "-c", command]);
+    Process::watch(&mut lock)
 }
 
 /// Reads the process ids that a command has written, one on each line.
-fn written(file: &Path, count: usize) -> Vec<u64> {
-    wait_until("the command has said who runs", || {
+fn written(file: &Path, count: usize) -> Vec<u32> {
+    wait_for("the command has said who runs", || {
         let text = fs::read_to_string(file).ok()?;
-        let processes: Vec<u64> = text.lines().map_while(|line| line.parse().ok()).collect();
+        let processes: Vec<u32> = text.lines().map_while(|line| line.parse().ok()).collect();
         (processes.len() == count).then_some(processes)
     })
 }
 
 #[test]
 fn a_lock_is_held_until_its_command_has_ended() {
-    let (folder, port) = (Folder::new("lock-term"), free_ports());
-    let up = Up::start(&folder.path().join("data"), port, 1, &[]);
-    let file = folder.path().join("said");
+    let (node, port) = start_node("kv", &[]);
+    let file = node.folder.join("said");
     let say = |what: &str| format!("echo {what} >> {}", file.display());
-    // Both the command and its child process need some time to finish.
+    // The command's child process ends well after the command.
     let ends = format!(
-        "(trap 'sleep 1; {}; exit' TERM; while :; do sleep 0.1; done) & trap '{}' TERM; {}; wait",
-        say("below-ends"),
+        "trap '{}' TERM; (trap 'until grep -q is-asked {}; do sleep 0.1; done; sleep 0.5; {}; exit' TERM; {}; \
+         while :; do sleep 0.1; done) & wait",
         say("first-is-asked"),
+        file.display(),
+        say("below-ends"),
         say("first-runs"),
     );
-    let mut first = lock(&up, &ends);
+    let mut first = lock(port, &ends);
     let written_text = || fs::read_to_string(&file).unwrap_or_default();
-    wait_until("the first one runs", || written_text().contains("first-runs").then_some(()));
-    let mut second = lock(&up, &say("second-runs"));
-    signal("-TERM", u64::from(first.child.id()));
-    assert!(second.end().success());
+    wait_until("the first one runs", || written_text().contains("first-runs"));
+    let mut second = lock(port, &say("second-runs"));
+    wait_until("the second one waits", || {
+        get(port, "/kv?prefix=nightly/").body["items"]
+            .as_array()
+            .is_some_and(|keys| keys.len() == 2)
+    });
+    first.signal(Signal::TERM);
+    assert!(second.wait().success());
     assert_eq!(written_text(), "first-runs\nfirst-is-asked\nbelow-ends\nsecond-runs\n");
-    first.end();
+    first.wait();
 }
 
-#[test]
-fn killing_the_lock_holder_kills_its_command() {
-    let (folder, port) = (Folder::new("lock-kill"), free_ports());
-    let up = Up::start(&folder.path().join("data"), port, 1, &[]);
-    let file = folder.path().join("processes");
+/// Kills the holder of a lock, and returns how long its command has outlived it.
+fn kill_lock_holder() -> Duration {
+    let (node, port) = start_node("kv", &[]);
+    let file = node.folder.join("processes");
     // The last process is an orphan.
     let command = format!(
         "trap '' TERM HUP; echo $$ >> {0}; sleep 300 & echo $! >> {0}; (sleep 300 & echo $! >> {0}); wait",
         file.display()
     );
-    let first = lock(&up, &command);
+    let first = lock(port, &command);
     let processes = written(&file, 3);
-    assert!(processes.iter().all(|process| runs(*process)));
-    signal("-KILL", u64::from(first.child.id()));
+    assert!(processes.iter().all(|process| is_running(*process)));
+    let start = Instant::now();
+    first.signal(Signal::KILL);
+    wait_until("nothing runs without the lock", || !processes.iter().any(|it| is_running(*it)));
+    start.elapsed()
+}
+
+#[test]
+fn killing_the_lock_holder_kills_its_command() {
+    kill_lock_holder();
+}
+
+#[test]
+#[ignore = "measures time: `cargo xtask soak` runs it"]
+fn benchmark_the_command_of_a_killed_lock_holder_ends_before_its_lease() {
+    let elapsed = kill_lock_holder();
     // Others get the lock after ten seconds at the earliest.
-    let end = std::time::Instant::now() + Duration::from_secs(8);
-    while processes.iter().any(|process| runs(*process)) {
-        assert!(std::time::Instant::now() < end, "something still runs without the lock");
-        std::thread::sleep(Duration::from_millis(20));
-    }
+    assert!(elapsed < Duration::from_secs(8), "{elapsed:?}");
 }
 
 #[test]
 fn a_command_that_lost_its_lock_is_killed_with_its_children() {
-    let (folder, port) = (Folder::new("lock-lost"), free_ports());
-    let mut up = Up::start(&folder.path().join("data"), port, 1, &[]);
-    let file = folder.path().join("processes");
+    let (mut node, port) = start_node("kv", &[]);
+    let file = node.folder.join("processes");
     let command =
         format!("trap '' TERM; echo $$ >> {0}; sleep 300 & echo $! >> {0}; wait", file.display());
-    let mut first = lock(&up, &command);
+    let mut first = lock(port, &command);
     let processes = written(&file, 2);
-    up.running.stop();
-    first.wait_for("The lock is lost");
-    assert!(!processes.iter().any(|process| runs(*process)), "something still runs");
-    assert!(!first.end().success());
+    node.kill_all();
+    first.wait_for_line("The lock is lost");
+    assert!(!processes.iter().any(|process| is_running(*process)), "something still runs");
+    assert!(!first.wait().success());
 }

@@ -21,12 +21,7 @@ mod locks;
 mod night;
 mod node;
 mod origins;
-#[expect(unreachable_pub, reason = "as above")]
-#[path = "../../../tests/src/paused_process.rs"]
-mod paused_process;
-#[expect(unreachable_pub, reason = "the tests of whole clusters have it too")]
-#[path = "../../../tests/src/ports.rs"]
-mod ports;
+
 mod probes;
 mod queue;
 mod quota;

@@ -4,11 +4,12 @@
 use std::{
     io::{Read, Write},
     net::TcpStream,
-    time::Duration,
 };
 
+use harness::TIMEOUT;
+
 use crate::{
-    cluster::{Folder, Up, free_ports},
+    cluster::start_node,
     http::{Response, raw, send},
     rights::{ENTRY_POINTS, SYSTEMS},
     users::{ROOT_PASSWORD, auth_header, with_users},
@@ -16,7 +17,6 @@ use crate::{
 
 const EVIL: &str = "origin: http://evil.example.org\r\n";
 const APP: &str = "https://app.example.org";
-const WAIT_TIMEOUT: Duration = Duration::from_secs(20);
 
 /// Sends a request with this `Host` header.
 fn request(port: u16, host: &str, method: &str, path: &str, headers: &str) -> Response {
@@ -29,8 +29,7 @@ fn request(port: u16, host: &str, method: &str, path: &str, headers: &str) -> Re
 #[test]
 fn cross_origin_pages_cannot_use_any_system() {
     for (system, _) in SYSTEMS {
-        let (folder, port) = (Folder::new(&format!("origins-{system}")), free_ports());
-        let _up = Up::start_with(&["--system", system], folder.path(), port, 1, &[]);
+        let (_node, port) = start_node(system, &[]);
         let own = format!("127.0.0.1:{port}");
         let refused = |host: &str, method, path, headers: &str| {
             let response = request(port, host, method, path, headers);
@@ -83,8 +82,7 @@ fn cross_origin_pages_cannot_use_any_system() {
 
 #[test]
 fn a_link_on_a_page_cannot_take_a_task() {
-    let (folder, port) = (Folder::new("origins-task"), free_ports());
-    let _up = Up::start_with(&["--system", "queue"], folder.path(), port, 1, &[]);
+    let (_node, port) = start_node("queue", &[]);
     assert_eq!(send(port, "POST", "/task", "", r#"{"type":"a","payload":1}"#).status, 202);
     let link = "sec-fetch-site: cross-site\r\nsec-fetch-mode: navigate\r\n";
     // Without TLS, browsers send fewer headers.
@@ -100,10 +98,8 @@ fn a_link_on_a_page_cannot_take_a_task() {
 #[test]
 fn allowed_origins_and_host_names_are_served() {
     for (system, _) in SYSTEMS {
-        let (folder, port) = (Folder::new(&format!("allowed-{system}")), free_ports());
-        let options =
-            ["--system", system, "--allow-origins", "db.example.org,https://app.example.org"];
-        let _up = Up::start_with(&options, folder.path(), port, 1, &[]);
+        let options = ["--allow-origins", "db.example.org,https://app.example.org"];
+        let (_node, port) = start_node(system, &options);
         let page = format!("origin: {APP}\r\n");
         let preflight_headers = format!(
             "{page}access-control-request-method: PUT\r\naccess-control-request-headers: content-type, x-serial\r\n"
@@ -130,8 +126,7 @@ fn allowed_origins_and_host_names_are_served() {
 
 #[test]
 fn authentication_replaces_the_host_check_but_not_the_origin_check() {
-    let (folder, port) = (Folder::new("origins-users"), free_ports());
-    let _up = Up::start(folder.path(), port, 1, &[]);
+    let (_node, port) = start_node("kv", &[]);
     assert_eq!(request(port, "db.example.org", "GET", "/kv", "").code(), "host");
     with_users(port);
     let root = auth_header("root", ROOT_PASSWORD);
@@ -145,12 +140,11 @@ fn authentication_replaces_the_host_check_but_not_the_origin_check() {
 #[test]
 fn no_front_serves_cross_origin_pages() {
     for entry in ENTRY_POINTS {
-        let (folder, port) = (Folder::new(&format!("pages-{}", entry.front)), free_ports());
-        let _up = Up::start_with(&["--system", entry.system], folder.path(), port, 1, &[]);
+        let (_node, port) = start_node(entry.system, &[]);
         let is_heard = |text: String| {
             let mut stream = TcpStream::connect(("127.0.0.1", port + entry.offset)).unwrap();
             let _ = stream.write_all(text.as_bytes());
-            entry.count_responses(&mut stream, 1, WAIT_TIMEOUT) > 0
+            entry.count_responses(&mut stream, 1, TIMEOUT) > 0
         };
         assert!(is_heard(entry.request("")), "{}", entry.front);
         if entry.offset == 0 {
@@ -171,8 +165,7 @@ fn no_front_serves_cross_origin_pages() {
 
 #[test]
 fn http_2_has_the_same_origin_checks_as_http_1() {
-    let (folder, port) = (Folder::new("origins-http2"), free_ports());
-    let _up = Up::start(folder.path(), port, 1, &[]);
+    let (_node, port) = start_node("kv", &[]);
     let request = |headers: &[(&str, &str)]| {
         let text = |text: &str| [&[text.len() as u8], text.as_bytes()].concat();
         // GET, http, the path and the authority, in HPACK without a dynamic table.
@@ -182,7 +175,7 @@ fn http_2_has_the_same_origin_checks_as_http_1() {
         let block = [begin, headers.collect::<Vec<_>>().concat()].concat();
         let frame = [&[0, 0, block.len() as u8, 1, 5, 0, 0, 0, 1], &block[..]].concat();
         let mut stream = TcpStream::connect(("127.0.0.1", port)).unwrap();
-        stream.set_read_timeout(Some(WAIT_TIMEOUT)).unwrap();
+        stream.set_read_timeout(Some(TIMEOUT)).unwrap();
         stream.write_all(b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n\0\0\0\x04\0\0\0\0\0").unwrap();
         stream.write_all(&frame).unwrap();
         let (mut response, mut piece) = (Vec::new(), [0; 4096]);

@@ -5,32 +5,30 @@ use std::{
     process::Stdio,
 };
 
+use harness::{Folder, Process, archipel, free_ports, wait_until};
+
 use crate::{
-    cluster::{Folder, Running, Up, archipel, free_ports, signal, status, wait_until},
-    http::{get, post},
+    cluster::{start_node, status},
+    http::{get, post, put_key},
 };
 
 #[test]
 fn a_node_survives_a_closed_standard_error() {
-    let (folder, port) = (Folder::new("unread"), free_ports());
+    let (folder, port) = (Folder::new("unread"), free_ports(3));
     let mut command = archipel();
     command.args(["node", "--log-level", "debug", "--port", &port.to_string(), "--dir"]);
-    let mut node = command.arg(folder.path()).stderr(Stdio::piped()).spawn().unwrap();
-    let mut lines = BufReader::new(node.stderr.take().unwrap()).lines();
+    let mut node = Process::start(command.arg(folder.path()).stderr(Stdio::piped()));
+    let mut lines = BufReader::new(node.take_stderr()).lines();
     assert!(lines.any(|line| line.unwrap().contains("is ready for clients")));
     drop(lines);
-    wait_until("it takes writes", || {
-        (post(port, "/kv", r#"{"key":"a","value":"1"}"#).status == 200).then_some(())
-    });
-    signal("-TERM", node.id().into());
+    put_key(port, "a", "1");
     // The node logs its end, although nobody reads it.
-    assert_eq!(node.wait().unwrap().code(), Some(0));
+    assert_eq!(node.stop().code(), Some(0));
 }
 
 #[test]
 fn etcd_health_probes_get_the_responses_of_etcd() {
-    let (folder, port) = (Folder::new("probes"), free_ports());
-    let _up = Up::start(folder.path(), port, 1, &["--quota-mib", "1"]);
+    let (_node, port) = start_node("kv", &["--quota-mib", "1"]);
     let text = |path: &str| {
         let response = get(port, path);
         (response.status, response.text)
@@ -55,12 +53,12 @@ fn etcd_health_probes_get_the_responses_of_etcd() {
 
 #[test]
 fn a_node_without_a_leader_is_live_but_not_ready() {
-    let (folder, port) = (Folder::new("leaderless"), free_ports());
+    let (folder, port) = (Folder::new("leaderless"), free_ports(3));
     let peers = format!("b=127.0.0.1:{},c=127.0.0.1:{}", port + 1, port + 2);
     let mut command = archipel();
     command.args(["node", "--name", "a", "--port", &port.to_string(), "--peers", &peers, "--dir"]);
-    let _node = Running::start(command.arg(folder.path()));
-    wait_until("it listens", || status(port)["role"].is_string().then_some(()));
+    let _node = Process::watch(command.arg(folder.path()));
+    wait_until("it listens", || status(port)["role"].is_string());
     let statuses = ["/livez", "/health", "/health?serializable=true", "/readyz"]
         .map(|path| get(port, path).status);
     assert_eq!(statuses, [200, 200, 200, 503]);

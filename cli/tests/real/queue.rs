@@ -7,34 +7,24 @@ use std::{
     process::Stdio,
 };
 
-use crate::{
-    cluster::{Folder, Up, archipel, run, signal, status, wait_until},
-    http::get,
-    ports::free_ports,
-};
+use harness::{Process, archipel, is_running, wait_for, wait_until};
 
-/// Starts one node of the work queue, and returns its port.
-pub(crate) fn start(name: &str) -> (Folder, u16, Up) {
-    let (folder, port) = (Folder::new(name), free_ports(1));
-    let up = Up::start_with(&["--system", "queue"], &folder.path().join("data"), port, 1, &[]);
-    wait_until("the node knows that no member is of an earlier version", || {
-        let format = status(port)["format"].take();
-        (format["writes"] == format["reads"]).then_some(())
-    });
-    (folder, port, up)
-}
+use crate::{
+    cluster::{run, start_node},
+    http::get,
+};
 
 /// Runs `archipel queue`, and returns the exit code and output.
 fn queue(port: u16, args: &[&str]) -> (i32, String) {
     let port = port.to_string();
     let output = run(&[&["queue"], args, &["--cluster", &port]].concat());
     let printed = [output.stdout, output.stderr].concat();
-    (output.status.code().expect("no signal ended it"), String::from_utf8(printed).unwrap())
+    (output.code.expect("no signal ended it"), printed)
 }
 
 #[test]
 fn a_command_gets_the_exact_payload() {
-    let (folder, port, _up) = start("bytes");
+    let (node, port) = start_node("queue", &[]);
     let payloads: [&[u8]; 5] =
         [b"1.10", b"2626e41", b"[18446744073709551616,  1]", b"a text", b"\xff\x00\r\n"];
     for payload in &payloads[..4] {
@@ -47,7 +37,7 @@ fn a_command_gets_the_exact_payload() {
     assert!(queue(port, &["peek", "2", "--json"]).1.contains("\"payload\":2626e41,"));
     assert_eq!(get(port, "/task/5").body["payloadBase64"], "/wANCg==");
 
-    let folder = folder.path().display();
+    let folder = node.folder.display();
     let save = format!("tee {folder}/$ARCHIPEL_TASK_ID");
     assert_eq!(queue(port, &["work", "--drain", "--exec", &save]).0, 0);
     for (number, payload) in (1..).zip(payloads) {
@@ -59,7 +49,7 @@ fn a_command_gets_the_exact_payload() {
 
 #[test]
 fn a_duplicate_put_is_reported_and_a_dead_letter_blocks_no_new_task() {
-    let (_folder, port, _up) = start("keys");
+    let (_node, port) = start_node("queue", &[]);
     let put = || queue(port, &["put", "backup", "--key", "nightly", "--max-retries", "1"]);
     assert_eq!(put().0, 0);
     let (code, output) = put();
@@ -73,57 +63,56 @@ fn a_duplicate_put_is_reported_and_a_dead_letter_blocks_no_new_task() {
 
 #[test]
 fn a_worker_with_closed_output_finishes_its_task() {
-    let (_folder, port, _up) = start("unheard");
+    let (_node, port) = start_node("queue", &[]);
     assert_eq!(queue(port, &["put", "1"]).0, 0);
-    let mut worker = archipel()
-        .args(["queue", "work", "--exec", "cat", "--json", "--cluster", &port.to_string()])
-        .stdout(Stdio::piped())
-        .spawn()
-        .unwrap();
+    let mut worker = Process::start(
+        archipel()
+            .args(["queue", "work", "--exec", "cat", "--json", "--cluster", &port.to_string()])
+            .stdout(Stdio::piped()),
+    );
     let mut output = [0; 1];
-    let mut out = worker.stdout.take().unwrap();
+    let mut out = worker.take_stdout();
     out.read_exact(&mut output).unwrap();
     drop(out);
     assert_eq!(queue(port, &["put", "2"]).0, 0);
-    wait_until("it stops", || worker.try_wait().unwrap());
+    worker.wait();
     let stats = get(port, "/queues/default").body["stats"].clone();
     assert_eq!((&stats["completed"], &stats["processing"]), (&2.into(), &0.into()), "{stats}");
 }
 
 #[test]
 fn killing_a_worker_kills_its_command() {
-    let (folder, port, _up) = start("killed-worker");
+    let (node, port) = start_node("queue", &[]);
     assert_eq!(queue(port, &["put", "1"]).0, 0);
-    let note = folder.path().join("processes");
+    let note = node.folder.join("processes");
     // The command starts another one and waits for it.
-    let command = format!("sh -c 'echo $$ $PPID >{}; sleep 100; true'; true", note.display());
+    let command = format!("sh -c 'echo $$ $PPID >{}; sleep 300; true'; true", note.display());
     let cluster = port.to_string();
-    let mut worker = archipel()
-        .args(["queue", "work", "--exec", &command, "--cluster", &cluster])
-        .stdout(Stdio::null())
-        .spawn()
-        .unwrap();
+    let mut worker = Process::start(
+        archipel()
+            .args(["queue", "work", "--exec", &command, "--cluster", &cluster])
+            .stdout(Stdio::null()),
+    );
     let read = || fs::read_to_string(&note).ok().filter(|text| text.ends_with('\n'));
-    let processes = wait_until("the command runs", read);
-    signal("-KILL", u64::from(worker.id()));
-    worker.wait().unwrap();
+    let processes = wait_for("the command runs", read);
+    worker.kill();
     wait_until("its command has ended", || {
-        let runs = |process: &str| fs::metadata(format!("/proc/{process}")).is_ok();
-        (!processes.split_whitespace().any(runs)).then_some(())
+        let runs = |process: &str| is_running(process.parse().unwrap());
+        !processes.split_whitespace().any(runs)
     });
 }
 
 #[test]
 fn tasks_are_read_from_lines_with_any_line_ending() {
-    let (folder, port, _up) = start("lines");
+    let (node, port) = start_node("queue", &[]);
     let cluster = port.to_string();
     let put = |bytes: &[u8]| {
-        let file = folder.path().join("jobs.txt");
+        let file = node.folder.join("jobs.txt");
         fs::write(&file, bytes).unwrap();
         let args = ["queue", "put", "--lines", file.to_str().unwrap(), "--cluster", &cluster];
         let output = run(&args);
         let printed = [output.stdout, output.stderr].concat();
-        (output.status.code(), String::from_utf8(printed).unwrap())
+        (output.code, printed)
     };
     let (code, printed) = put(b"\xef\xbb\xbfone\r\n\r\ntwo\r\n");
     assert_eq!((code, &*printed), (Some(0), "2 tasks are in the queue default, from 1 to 2.\n"));

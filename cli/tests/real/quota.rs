@@ -2,8 +2,10 @@
 
 use std::fs;
 
+use harness::wait_until;
+
 use crate::{
-    cluster::{Folder, Up, free_ports, wait_until},
+    cluster::start_node,
     http::{get, post},
 };
 
@@ -12,8 +14,7 @@ const QUOTA_MIB: usize = 20;
 
 #[test]
 fn deleting_keys_frees_quota_without_a_restart() {
-    let (folder, port) = (Folder::new("quota"), free_ports());
-    let _up = Up::start(folder.path(), port, 1, &["--quota-mib", &QUOTA_MIB.to_string()]);
+    let (node, port) = start_node("kv", &["--quota-mib", &QUOTA_MIB.to_string()]);
     let value = "v".repeat(256 << 10);
     let put =
         |key: usize| post(port, "/kv", &format!(r#"{{"key":"k{key}","value":"{value}"}}"#)).status;
@@ -42,8 +43,8 @@ fn deleting_keys_frees_quota_without_a_restart() {
     let number = |name: &str| status[name].as_str().unwrap().parse::<usize>().unwrap();
     assert!(number("dbSizeInUse") < 1 << 20, "{status}");
     assert!(number("dbSize") < 4 << 20, "{status}");
-    let tables = folder.path().join("node1/tables");
+    let tables = node.folder.join("node1/tables");
     let files = || fs::read_dir(&tables).unwrap().count();
-    wait_until("the file that was written anew is alone", || (files() == 1).then_some(()));
+    wait_until("the file that was written anew is alone", || files() == 1);
     assert_eq!(get(port, "/kv/k1").status, 200);
 }

@@ -7,6 +7,7 @@ use std::{
     path::{Path, PathBuf},
 };
 
+use harness::{Folder, wait_until};
 use host::{FlightRecorder, RecordedNode};
 use kernel::{
     ClusterTime, EntryId, HardState, Incarnation, Index, Input, Instant, Member, Membership, Node,
@@ -16,8 +17,8 @@ use raft::{Config, Message, MessageBody, Raft};
 use serde_json::Value;
 
 use crate::{
-    cluster::{Folder, Running, archipel, free_ports, run, wait_until},
-    http::{get, post},
+    cluster::{run, start_cluster},
+    http::{metric, put_key},
 };
 
 const ME: PeerId = PeerId { node: NodeId(1), incarnation: Incarnation(1) };
@@ -63,7 +64,7 @@ fn file(folder: &Folder, leaders: &[u64]) -> PathBuf {
             broken = format!("an invariant: {message}");
         }
     }
-    let path = folder.path().join("last-inputs-1.replay");
+    let path = folder.join("last-inputs-1.replay");
     fs::write(&path, recorder.to_file(&broken)).expect("there is room for a file");
     path
 }
@@ -73,8 +74,8 @@ fn replay(path: &Path, args: &[&str]) -> (i32, String) {
     let file = path.to_str().expect("the path is text");
     let output = run(&[&["replay", file], args].concat());
     let printed = if output.stdout.is_empty() { output.stderr } else { output.stdout };
-    let code = output.status.code().expect("no signal ended it");
-    (code, String::from_utf8(printed).expect("all output is text"))
+    let code = output.code.expect("no signal ended it");
+    (code, printed)
 }
 
 #[test]
@@ -140,19 +141,6 @@ fn a_file_that_cannot_be_used_is_exit_code_2() {
     assert!(replay(&path, &[]).1.contains("cannot be read"));
 }
 
-fn node(folder: &Path, port: u16, own: u16) -> Running {
-    let name = |index: u16| format!("node{}", index + 1);
-    let others = (0..3u16).filter(|other| *other != own);
-    let peers: Vec<String> =
-        others.map(|it| format!("{}=127.0.0.1:{}", name(it), port + it)).collect();
-    let mut command = archipel();
-    command.args(["node", "--dir"]).arg(folder.join(name(own)));
-    command.args(["--name", &name(own), "--port", &(port + own).to_string()]);
-    // Leaders must not change here: a new one would not know what the node has acknowledged.
-    command.args(["--election-min-ms", "4000", "--election-max-ms", "6000"]);
-    Running::start(command.args(["--peers", &peers.join(",")]))
-}
-
 fn copy_folder(from: &Path, to: &Path) -> io::Result<()> {
     fs::create_dir_all(to)?;
     for entry in fs::read_dir(from)? {
@@ -171,33 +159,26 @@ fn copy_folder(from: &Path, to: &Path) -> io::Result<()> {
 /// leader's messages, stops, and names the file to replay. The replay ends with the same message.
 #[test]
 fn a_node_that_stops_on_a_broken_invariant_writes_a_replay_file() {
-    let (folder, port) = (Folder::new("replay-real"), free_ports());
-    let mut nodes: Vec<Running> = (0..3).map(|own| node(folder.path(), port, own)).collect();
-    let write = |number: u64| {
-        wait_until("a write is taken", || {
-            let body = format!(r#"{{"key":"k{number}","value":"v"}}"#);
-            (post(port, "/kv", &body).status == 200).then_some(())
-        });
-    };
-    nodes[0].wait_for("is now the leader");
-    write(1);
-    assert_eq!(nodes[2].stop().code(), Some(0));
-    let (data, copy) = (folder.path().join("node3"), folder.path().join("copy"));
-    copy_folder(&data, &copy).unwrap();
-    nodes[2] = node(folder.path(), port, 2);
-    nodes[2].wait_for("is ready for clients");
-    (2..30).for_each(write);
-    wait_until("node 3 has them all", || {
-        (get(port + 2, "/kv/k29?consistency=stale").status == 200).then_some(())
+    // The leader must not change here: a new one would not know what the node has acknowledged.
+    let (mut cluster, leader) = start_cluster("kv", &[]);
+    let (copy, node) = (cluster.folder.join("copy"), &mut cluster.nodes[2]);
+    assert_eq!(node.stop().code(), Some(0));
+    copy_folder(&node.folder, &copy).unwrap();
+    node.start();
+    (0..30).for_each(|number| put_key(leader, &format!("k{number}"), "v"));
+    node.wait_until_ready();
+    let last = metric(leader, "raft_last_index").unwrap();
+    wait_until("node3 has acknowledged them all", || {
+        metric(leader, r#"raft_peer_matched_index{peer="node3"}"#) >= Some(last)
     });
-    assert_eq!(nodes[2].stop().code(), Some(0));
-    fs::remove_dir_all(&data).unwrap();
-    copy_folder(&copy, &data).unwrap();
-    nodes[2] = node(folder.path(), port, 2);
-    let line = nodes[2].wait_for("`archipel replay ");
+    assert_eq!(node.stop().code(), Some(0));
+    fs::remove_dir_all(&node.folder).unwrap();
+    copy_folder(&copy, &node.folder).unwrap();
+    node.start();
     // The node's data is damaged. The other nodes still have it.
-    assert_eq!(nodes[2].end().code(), Some(6));
-    let file = line.split("`archipel replay ").nth(1).and_then(|rest| rest.split('`').next());
+    assert_eq!(node.wait_for_end().code(), Some(6));
+    let lines = node.lines();
+    let file = lines.split("`archipel replay ").nth(1).and_then(|rest| rest.split('`').next());
     let (code, output) = replay(Path::new(file.unwrap()), &[]);
     assert_eq!(code, 1, "{output}");
     let verdict = output.lines().last().unwrap();

@@ -6,15 +6,16 @@ use std::{
     time::{Duration, Instant},
 };
 
+use harness::{Cluster, TIMEOUT, wait_for, wait_until};
+
 use crate::{
-    cluster::{Folder, Up, free_ports, wait_until},
-    http::{delete, get, post, raw, send},
+    cluster::{process_id, start_cluster, start_node},
+    http::{delete, get, metric, post, put_key, raw, send},
 };
 
 #[test]
 fn every_invalid_request_gets_a_clear_error() {
-    let (folder, port) = (Folder::new("mistakes"), free_ports());
-    let _up = Up::start(folder.path(), port, 1, &[]);
+    let (_node, port) = start_node("kv", &[]);
     let long_key = "k".repeat(4097);
     let long_value = format!(r#"{{"key":"a","value":"{}"}}"#, "v".repeat((1 << 20) + 1));
     let huge = format!(r#"{{"key":"a","value":"{}"}}"#, "v".repeat(8 << 20));
@@ -69,8 +70,7 @@ fn every_invalid_request_gets_a_clear_error() {
 
 #[test]
 fn a_conditional_write_happens_only_if_its_condition_holds() {
-    let (folder, port) = (Folder::new("careful"), free_ports());
-    let _up = Up::start(folder.path(), port, 1, &[]);
+    let (_node, port) = start_node("kv", &[]);
     let put = |body: &str| post(port, "/kv", body).status;
     assert_eq!(put(r#"{"key":"a","value":"1","expect":null}"#), 200);
     assert_eq!(put(r#"{"key":"a","value":"2","expect":null}"#), 409);
@@ -83,13 +83,12 @@ fn a_conditional_write_happens_only_if_its_condition_holds() {
 
 #[test]
 fn a_repeat_with_the_same_serial_takes_effect_once() {
-    let (folder, port) = (Folder::new("serial"), free_ports());
-    let up = Up::start(folder.path(), port, 3, &[]);
+    let (_cluster, port) = start_cluster("kv", &[]);
     let session = "x-client-id: test\r\nx-serial: 1\r\n";
     let body = r#"{"key":"a","value":"1"}"#;
     let first = send(port, "POST", "/kv", session, body);
     post(port, "/kv", r#"{"key":"a","value":"2"}"#);
-    for port in up.ports() {
+    for port in port..port + 3 {
         let again = send(port, "POST", "/kv", session, body);
         assert_eq!(again.header("x-revision"), first.header("x-revision"));
     }
@@ -110,8 +109,7 @@ fn a_repeat_with_the_same_serial_takes_effect_once() {
 
 #[test]
 fn keys_may_be_any_text_and_are_listed_in_order() {
-    let (folder, port) = (Folder::new("keys"), free_ports());
-    let _up = Up::start(folder.path(), port, 1, &[]);
+    let (_node, port) = start_node("kv", &[]);
     for key in ["b/2", "b/1", "clé", "a b", "100%"] {
         let body = serde_json::json!({ "key": key, "value": key }).to_string();
         assert_eq!(post(port, "/kv", &body).status, 200);
@@ -136,74 +134,65 @@ fn keys_may_be_any_text_and_are_listed_in_order() {
 
 #[test]
 fn a_client_that_sends_too_slowly_is_disconnected() {
-    let (folder, port) = (Folder::new("slow"), free_ports());
-    let _up = Up::start(folder.path(), port, 1, &["--client-timeout-ms", "400"]);
+    let (_node, port) = start_node("kv", &["--client-timeout-ms", "400"]);
     for start in
         ["GET /kv/a HTT", "POST /kv HTTP/1.1\r\nhost: x\r\ncontent-length: 50\r\n\r\n{\"key\""]
     {
-        let mut stream = TcpStream::connect(("127.0.0.1", port)).unwrap();
-        stream.write_all(start.as_bytes()).unwrap();
-        stream.set_read_timeout(Some(Duration::from_secs(10))).unwrap();
-        let mut response = String::new();
-        stream.read_to_string(&mut response).unwrap();
-        assert!(response.starts_with("HTTP/1.1 408 "), "{response}");
-        assert!(response.contains("too_slow"), "{response}");
+        // A connection whose first byte is late is closed without a response.
+        let response = wait_for("a response", || raw(port, start.as_bytes()));
+        assert_eq!((response.status, response.code()), (408, "too_slow"));
     }
 }
 
 #[test]
 fn unread_responses_do_not_stay_in_memory() {
-    let (folder, port) = (Folder::new("deaf"), free_ports());
-    let _up = Up::start(folder.path(), port, 1, &["--client-timeout-ms", "400"]);
+    let (_node, port) = start_node("kv", &["--client-timeout-ms", "400"]);
     // Each character becomes six bytes of JSON, which is more than the socket buffers hold for a client that does not
     // read.
     let value = "\u{1}".repeat(1 << 20);
-    let body = serde_json::json!({ "key": "a", "value": value }).to_string();
-    assert_eq!(post(port, "/kv", &body).status, 200);
-    let connections = || {
-        let page = raw(port, b"GET /metrics HTTP/1.1\r\nhost: x\r\nconnection: close\r\n\r\n");
-        page.is_some_and(|page| page.text.contains("archipel_http_connections 1\n"))
-    };
-    let mut deaf = TcpStream::connect(("127.0.0.1", port)).unwrap();
-    deaf.write_all(&b"GET /kv/a HTTP/1.1\r\nhost: x\r\n\r\n".repeat(3)).unwrap();
-    wait_until("the connection is there", || (!connections()).then_some(()));
-    wait_until("the connection is given up", || connections().then_some(()));
-    drop(deaf);
+    put_key(port, "a", &value);
+    let _deaf = wait_for("a response begins", || {
+        let mut deaf = TcpStream::connect(("127.0.0.1", port)).unwrap();
+        deaf.write_all(&b"GET /kv/a HTTP/1.1\r\nhost: x\r\n\r\n".repeat(3)).ok()?;
+        deaf.set_read_timeout(Some(TIMEOUT)).unwrap();
+        deaf.read_exact(&mut [0]).ok().map(|()| deaf)
+    });
+    // The one that is left asks for the metrics.
+    wait_until("the connection is given up", || metric(port, "http_connections") == Some(1.0));
 }
 
-#[test]
-fn without_a_majority_writes_and_reads_are_refused_in_time() {
-    let (folder, port) = (Folder::new("minority"), free_ports());
-    let up = Up::start(folder.path(), port, 3, &["--request-timeout-ms", "1000"]);
-    post(port, "/kv", r#"{"key":"a","value":"1"}"#);
-    let processes: Vec<u64> = up
-        .ports()
-        .skip(1)
-        .map(|port| crate::cluster::status(port)["node"]["processId"].as_u64().unwrap())
-        .collect();
-    for process in &processes {
-        crate::cluster::pause(*process);
-    }
+/// Asks a node whose peers are paused, and returns how long it takes to refuse a write and a read.
+fn ask_a_minority() -> Duration {
+    let cluster = Cluster::start("minority", 3, &["--request-timeout-ms", "1000"]);
+    let port = cluster.nodes[0].client_port;
+    put_key(port, "a", "1");
+    cluster.nodes[1..].iter().for_each(harness::Node::pause);
     let start = Instant::now();
     let write = post(port, "/kv", r#"{"key":"a","value":"2"}"#);
     let read = get(port, "/kv/a");
     let elapsed = start.elapsed();
-    let stale = get(port, "/kv/a?consistency=stale");
-    let ready = get(port, "/ready");
-    for process in &processes {
-        crate::cluster::signal("-CONT", *process);
-    }
-    assert!(elapsed < Duration::from_secs(5), "{elapsed:?}");
     assert!(matches!(write.status, 503 | 504), "{write:?}");
     assert_eq!((read.status, read.header("retry-after")), (503, Some("1")), "{read:?}");
-    assert_eq!(stale.body["value"], "1");
-    assert_eq!(ready.status, 503);
+    assert_eq!(get(port, "/kv/a?consistency=stale").body["value"], "1");
+    assert_eq!(get(port, "/ready").status, 503);
+    elapsed
+}
+
+#[test]
+fn without_a_majority_writes_and_reads_are_refused() {
+    ask_a_minority();
+}
+
+#[test]
+#[ignore = "measures time: `cargo xtask soak` runs it"]
+fn benchmark_without_a_majority_writes_and_reads_are_refused_in_time() {
+    let elapsed = ask_a_minority();
+    assert!(elapsed < Duration::from_secs(5), "{elapsed:?}");
 }
 
 #[test]
 fn a_thousand_idle_connections_do_not_disturb_other_clients() {
-    let (folder, port) = (Folder::new("silent"), free_ports());
-    let _up = Up::start(folder.path(), port, 1, &["--connections-max", "900"]);
+    let (_node, port) = start_node("kv", &["--connections-max", "900"]);
     let put = || assert_eq!(post(port, "/kv", r#"{"key":"a","value":"1"}"#).status, 200);
     put();
     let before = memory_kib(port);
@@ -212,8 +201,9 @@ fn a_thousand_idle_connections_do_not_disturb_other_clients() {
     put();
     let each = memory_kib(port).saturating_sub(before) / 800;
     assert!(each < 5, "a silent connection takes {each} KiB");
+    // A few more than fit, because the slots of closed connections are freed a moment later.
     let more: Vec<TcpStream> =
-        (0..100).map(|_| TcpStream::connect(("127.0.0.1", port)).unwrap()).collect();
+        (0..105).map(|_| TcpStream::connect(("127.0.0.1", port)).unwrap()).collect();
     let turned_away = get(port, "/health");
     assert_eq!((turned_away.status, turned_away.code()), (503, "too_many_connections"));
     drop((silent, more));
@@ -221,7 +211,7 @@ fn a_thousand_idle_connections_do_not_disturb_other_clients() {
 
 /// The memory that the node's process uses.
 fn memory_kib(port: u16) -> u64 {
-    let process = &crate::cluster::status(port)["node"]["processId"];
+    let process = process_id(port);
     let status = std::fs::read_to_string(format!("/proc/{process}/status"))
         .expect("a node that answers is a process");
     let line = status.lines().find_map(|line| line.strip_prefix("VmRSS:"));
@@ -231,8 +221,7 @@ fn memory_kib(port: u16) -> u64 {
 
 #[test]
 fn the_pages_for_operators_are_served() {
-    let (folder, port) = (Folder::new("pages"), free_ports());
-    let _up = Up::start(folder.path(), port, 1, &[]);
+    let (_node, port) = start_node("kv", &[]);
     assert_eq!(get(port, "/health").body["healthy"], true);
     assert_eq!(get(port, "/ready").body["ready"], true);
     assert_eq!(get(port, "/status").body["role"], "leader");
@@ -243,15 +232,14 @@ fn the_pages_for_operators_are_served() {
 
 #[test]
 fn http_2_gets_the_same_responses_as_http_1() {
-    let (folder, port) = (Folder::new("http2"), free_ports());
-    let _up = Up::start(folder.path(), port, 1, &[]);
+    let (_node, port) = start_node("kv", &[]);
     let request = |path: &str| {
         let text = |name: u8, text: &str| [&[name, text.len() as u8], text.as_bytes()].concat();
         // GET, http, the path and the authority, in HPACK without a dynamic table.
         let block = [vec![0x82, 0x86], text(4, path), text(1, "x")].concat();
         let headers = [&[0, 0, block.len() as u8, 1, 5, 0, 0, 0, 1], &block[..]].concat();
         let mut stream = TcpStream::connect(("127.0.0.1", port)).unwrap();
-        stream.set_read_timeout(Some(Duration::from_secs(20))).unwrap();
+        stream.set_read_timeout(Some(TIMEOUT)).unwrap();
         stream.write_all(b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n\0\0\0\x04\0\0\0\0\0").unwrap();
         stream.write_all(&headers).unwrap();
         let (mut response, mut piece) = (Vec::new(), [0; 4096]);
@@ -268,20 +256,17 @@ fn http_2_gets_the_same_responses_as_http_1() {
 
 #[test]
 fn a_body_that_is_too_long_gets_no_100_continue() {
-    let (folder, port) = (Folder::new("expect"), free_ports());
-    let _up = Up::start(folder.path(), port, 1, &[]);
-    let begin = Instant::now();
+    let (_node, port) = start_node("kv", &[]);
+    // A node that waited for the body would wait for an hour.
     let head =
         "POST /kv HTTP/1.1\r\nhost: x\r\nexpect: 100-continue\r\ncontent-length: 99000000\r\n\r\n";
     let response = raw(port, head.as_bytes()).unwrap();
     assert_eq!((response.status, response.code()), (413, "body_too_large"));
-    assert!(begin.elapsed() < Duration::from_secs(5));
 }
 
 #[test]
 fn small_chunked_bodies_reserve_no_extra_memory() {
-    let (folder, port) = (Folder::new("chunked"), free_ports());
-    let _up = Up::start(folder.path(), port, 1, &["--memory-mib", "256"]);
+    let (_node, port) = start_node("kv", &["--memory-mib", "256"]);
     let head =
         "POST /kv HTTP/1.1\r\nhost: x\r\nconnection: close\r\ntransfer-encoding: chunked\r\n\r\n";
     let body = r#"{"key":"a","value":"1"}"#;

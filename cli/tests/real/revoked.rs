@@ -9,10 +9,12 @@ use std::{
 };
 
 use client::Entry;
+use harness::{Folder, TIMEOUT, holds_for, wait_until};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 
 use crate::{
-    cluster::{Folder, TIMEOUT, Up, free_ports, run, wait_until},
+    cluster::{run, start_node, start_up_with_tls},
+    http::metric,
     users::{PASSWORD, ROOT_PASSWORD, auth_header, queue_user, request, with_users},
 };
 
@@ -59,14 +61,13 @@ impl LineClient {
 
 #[test]
 fn redis_clients_get_nothing_after_a_permission_is_revoked() {
-    let (folder, port) = (Folder::new("revoked-store"), free_ports());
-    let file = folder.path().join("users").display().to_string();
+    let folder = Folder::new("revoked-store");
+    let file = folder.join("users").display().to_string();
     queue_user(&file, &["role", "readers", "read:news*", "write:news*"], "");
     queue_user(&file, &["add", "bob", "readers"], PASSWORD);
     queue_user(&file, &["add", "eve"], PASSWORD);
     queue_user(&file, &["add", "root", "root"], ROOT_PASSWORD);
-    let data = folder.path().join("data");
-    let _up = Up::start_with(&["--system", "store"], &data, port, 1, &["--users", &file]);
+    let (_node, port) = start_node("store", &["--users", &file]);
     let redis = port + TO_REDIS;
     let open_as = |user: &str, password: &str, more: &str| {
         LineClient::open(redis, &format!("AUTH {user} {password}\r\n{more}"))
@@ -100,10 +101,7 @@ fn redis_clients_get_nothing_after_a_permission_is_revoked() {
 
     queue_user(&file, &["role", "readers", "read:other*"], "");
     wait_until("the file is read again", || {
-        open_as("bob", PASSWORD, "GET news1\r\nQUIT\r\n")
-            .read_rest()
-            .contains("NOPERM")
-            .then_some(())
+        open_as("bob", PASSWORD, "GET news1\r\nQUIT\r\n").read_rest().contains("NOPERM")
     });
     let output = open_as(
         "root",
@@ -130,22 +128,16 @@ fn redis_clients_get_nothing_after_a_permission_is_revoked() {
 
 #[test]
 fn consumers_get_no_task_after_a_permission_is_revoked() {
-    let (folder, port) = (Folder::new("revoked-queue"), free_ports());
-    let file = folder.path().join("users").display().to_string();
+    let folder = Folder::new("revoked-queue");
+    let file = folder.join("users").display().to_string();
     queue_user(&file, &["role", "workers", "read:mail"], "");
     queue_user(&file, &["add", "ann", "workers"], PASSWORD);
     queue_user(&file, &["add", "root", "root"], ROOT_PASSWORD);
-    let data = folder.path().join("data");
-    let _up = Up::start_with(&["--system", "queue"], &data, port, 1, &["--users", &file]);
-    let (ann, root) = (auth_header("ann", PASSWORD), auth_header("root", ROOT_PASSWORD));
+    let (_node, port) = start_node("queue", &["--users", &file]);
+    let ann = auth_header("ann", PASSWORD);
     let waits =
-        thread::spawn(move || request(port, &ann, "GET", "/dequeue?queue=mail&wait=30", ""));
-    wait_until("she waits", || {
-        let page = request(port, &root, "GET", "/metrics", "").text;
-        page.lines()
-            .any(|line| line.starts_with("archipel_queue_consumers") && line.ends_with(" 1"))
-            .then_some(())
-    });
+        thread::spawn(move || request(port, &ann, "GET", "/dequeue?queue=mail&wait=300", ""));
+    wait_until("she waits", || metric(port, "queue_consumers_waiting") == Some(1.0));
     queue_user(&file, &["role", "workers", "read:other"], "");
     let response = waits.join().unwrap();
     assert_eq!((response.status, response.code()), (403, "auth"), "{}", response.text);
@@ -153,13 +145,12 @@ fn consumers_get_no_task_after_a_permission_is_revoked() {
 
 #[tokio::test]
 async fn beanstalkd_clients_are_disconnected_with_their_user() {
-    let (folder, port) = (Folder::new("revoked-beanstalkd"), free_ports());
-    let at = |name: &str| folder.path().join(name).display().to_string();
+    let folder = Folder::new("revoked-beanstalkd");
+    let at = |name: &str| folder.join(name).display().to_string();
     let file = at("users");
     queue_user(&file, &["add", "root", "root", "--certificate"], "");
-    let data = folder.path().join("data");
-    let options = ["--tls", "--system", "queue"];
-    let _up = Up::start_with(&options, &data, port, 1, &["--users", &file]);
+    let data = folder.join("data");
+    let up = start_up_with_tls("queue", &data, 1, &["--users", &file]);
     let certs = data.join("certs").display().to_string();
     let made = run(&["certs", "user", "root", "--dir", &certs]);
     assert!(made.status.success(), "{made:?}");
@@ -169,27 +160,29 @@ async fn beanstalkd_clients_are_disconnected_with_their_user() {
         .inside_tls(Path::new(&ca), Some((Path::new(&certificate), Path::new(&key))))
         .unwrap();
     let mut worker =
-        entry.connect(&format!("127.0.0.1:{}", port + TO_BEANSTALKD), None).await.unwrap();
+        entry.connect(&format!("127.0.0.1:{}", up.port + TO_BEANSTALKD), None).await.unwrap();
     worker.write_all(b"watch mail\r\nreserve\r\n").await.unwrap();
     let mut received = [0; 64];
     let count = worker.read(&mut received).await.unwrap();
     assert_eq!(&received[..count], b"WATCHING 2\r\n");
     queue_user(&file, &["remove", "root"], "");
     let mut rest = Vec::new();
-    let ended = tokio::time::timeout(Duration::from_secs(20), worker.read_to_end(&mut rest)).await;
+    let ended = tokio::time::timeout(TIMEOUT, worker.read_to_end(&mut rest)).await;
     assert!(ended.is_ok() && rest.is_empty(), "{ended:?} {rest:?}");
 }
 
 #[test]
 fn watchers_get_no_event_after_a_permission_is_revoked() {
-    let (folder, port) = (Folder::new("revoked-kv"), free_ports());
-    let _up = Up::start(folder.path(), port, 1, &[]);
+    let (_node, port) = start_node("kv", &[]);
     with_users(port);
     let (ann, root) = (auth_header("ann", PASSWORD), auth_header("root", ROOT_PASSWORD));
+    let requests = || metric(port, "requests_total").unwrap();
+    let before = requests();
     let by_http = {
         let ann = ann.clone();
-        thread::spawn(move || request(port, &ann, "GET", "/watch?prefix=ann&wait=30", ""))
+        thread::spawn(move || request(port, &ann, "GET", "/watch?prefix=ann&wait=300", ""))
     };
+    wait_until("the watch over HTTP has begun", || requests() > before);
     let body = r#"{"createRequest":{"key":"YW5u","range_end":"YW5v"}}"#;
     let watch = format!(
         "POST /v3/watch HTTP/1.1\r\nhost: x\r\n{ann}content-length: {}\r\n\r\n{body}",
@@ -197,8 +190,7 @@ fn watchers_get_no_event_after_a_permission_is_revoked() {
     );
     let mut by_etcd = LineClient::open(port, &watch);
     by_etcd.read_until(r#""created":true"#);
-    // By now, the HTTP client is waiting too.
-    thread::sleep(Duration::from_millis(300));
+
     let admin = request(
         port,
         "",
@@ -220,8 +212,7 @@ fn watchers_get_no_event_after_a_permission_is_revoked() {
 
 #[test]
 fn chat_clients_must_log_in_again_after_a_password_change() {
-    let (folder, port) = (Folder::new("revoked-chat"), free_ports());
-    let _up = Up::start_with(&["--system", "chat"], folder.path(), port, 1, &[]);
+    let (_node, port) = start_node("chat", &[]);
     let irc = port + TO_IRC;
     let log_in = |password: &str| {
         let args = format!("PASS {password}\r\nNICK ann\r\nUSER ann 0 * :ann\r\n");
@@ -244,14 +235,24 @@ fn chat_clients_must_log_in_again_after_a_password_change() {
     let mut frame = vec![0x81, 0x80 | u8::try_from(login.len()).unwrap(), 0, 0, 0, 0];
     frame.extend_from_slice(login);
     socket.0.get_mut().write_all(&frame).unwrap();
-    thread::sleep(Duration::from_millis(500));
+    // Frames are not lines.
+    let (mut received, mut byte) = (Vec::new(), [0]);
+    while !received.ends_with(br#""account":true"#) {
+        socket.0.read_exact(&mut byte).unwrap();
+        received.push(byte[0]);
+    }
     one.send("REGISTER * * second\r\n");
     one.read_until("REGISTER SUCCESS");
     assert!(other.read_rest().contains("password of your nickname has changed"));
     let response = socket.read_rest();
-    assert!(response.contains(r#""account":true"#), "it has come in: {response}");
+
     assert!(response.contains("password of your nickname has changed"), "{response}");
-    thread::sleep(Duration::from_secs(2));
+    let stream = one.0.get_ref();
+    stream.set_nonblocking(true).unwrap();
+    holds_for(Duration::from_secs(2), "the client that changed it stays", || {
+        !stream.peek(&mut [0]).is_ok_and(|count| count == 0)
+    });
+    stream.set_nonblocking(false).unwrap();
     one.send("PING still\r\n");
     one.read_until("still");
 }

@@ -1,13 +1,11 @@
 //! Clusters with TLS: accepted and refused clients and nodes, and their error messages.
 
-use std::{
-    fs,
-    io::Write,
-    path::Path,
-    process::{Output, Stdio},
-};
+use std::{fs, path::Path};
 
 use client::Entry;
+use harness::{
+    Folder, Process, TIMEOUT, Up, archipel, free_ports, run_with_input, wait_for, wait_until,
+};
 use tokio::{
     io::{AsyncBufRead, AsyncBufReadExt, AsyncWriteExt, BufStream},
     net::TcpStream,
@@ -15,7 +13,7 @@ use tokio::{
 };
 
 use crate::{
-    cluster::{Folder, Running, TIMEOUT, Up, archipel, free_ports, run, wait_until},
+    cluster::{run, run_until_ok, start_up_with_tls},
     http::get,
 };
 
@@ -33,10 +31,9 @@ impl Secure {
     }
 
     fn of(system: &str, test: &str, nodes: u16, node_options: &[&str]) -> Self {
-        let (folder, port) = (Folder::new(test), free_ports());
-        let options = ["--tls", "--system", system];
-        let up = Up::start_with(&options, folder.path(), port, nodes, node_options);
-        let cacert = folder.path().join("certs/ca.crt").display().to_string();
+        let folder = Folder::new(test);
+        let up = start_up_with_tls(system, &folder, nodes, node_options);
+        let cacert = folder.join("certs/ca.crt").display().to_string();
         Self { cluster: up.cluster(), up, folder, cacert }
     }
 
@@ -44,21 +41,25 @@ impl Secure {
     #[track_caller]
     fn run_ok(&self, args: &[&str]) -> String {
         let all = [args, &["--cluster", &self.cluster, "--cacert", &self.cacert]].concat();
-        let output = run(&all);
-        assert!(output.status.success(), "{args:?}: {output:?}");
-        String::from_utf8(output.stdout).unwrap()
+        run_until_ok(&all)
     }
 
     fn log(&self, node: &str) -> String {
-        fs::read_to_string(self.folder.path().join(format!("{node}.log"))).unwrap()
+        fs::read_to_string(self.folder.join(format!("{node}.log"))).unwrap()
     }
 }
 
+/// Runs a command that must fail. It is repeated if its timeout has passed before it found this reason.
 #[track_caller]
-fn run_refused(output: &Output, code: i32, text: &str) {
-    let printed = String::from_utf8_lossy(&output.stderr).replace('\n', " ");
-    assert_eq!(output.status.code(), Some(code), "{printed}");
-    assert!(printed.contains(text), "{text:?} is not in {printed:?}");
+fn run_refused(args: &[&str], code: i32, text: &str) {
+    let output = wait_for(text, || {
+        let output = run(args);
+        eprint!("{}", output.stderr);
+        (output.code != Some(3) || output.stderr.replace('\n', " ").contains(text))
+            .then_some(output)
+    });
+    assert_eq!(output.code, Some(code));
+    assert!(output.stderr.replace('\n', " ").contains(text), "{text:?} is missing");
 }
 
 fn certs(folder: &Path, args: &[&str]) {
@@ -75,30 +76,28 @@ fn every_command_works_inside_tls() {
     assert!(secure.run_ok(&["status"]).contains("leader"));
     assert_eq!(secure.run_ok(&["member", "list"]).matches("voter").count(), 3);
     secure.run_ok(&["leader", "transfer"]);
-    let file = secure.folder.path().join("a.backup").display().to_string();
+    let file = secure.folder.join("a.backup").display().to_string();
     assert!(secure.run_ok(&["backup", &file]).contains("is written and whole"));
     let bench = ["bench", "kv", "--seconds", "1", "--clients", "2", "--keys", "10"];
     secure.run_ok(&[&bench[..], &["--operations", "put"]].concat());
 }
 
-#[tokio::test]
-async fn any_node_reports_the_whole_cluster_inside_tls() {
+#[test]
+fn any_node_reports_the_whole_cluster_inside_tls() {
+    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
     // The nodes ask each other with their own certificates.
     for system in ["kv", "dynamo"] {
         let secure = Secure::of(system, &format!("tls-report-{system}"), 3, &[]);
         let entry = Entry::default().inside_tls(Path::new(&secure.cacert), None).unwrap();
         let node = client::Cluster::new(vec![format!("127.0.0.1:{}", secure.up.port + 1)]);
         let node = node.with_entry(entry);
-        let report = async {
-            loop {
-                let reply = node.ask(&client::Request::get("/cluster/report")).await.unwrap();
-                let nodes = reply.body["nodes"].as_array().unwrap().clone();
-                if nodes.iter().filter(|node| node["status"].is_object()).count() == 3 {
-                    break reply.body;
-                }
-            }
-        };
-        let report = timeout(TIMEOUT, report).await.expect("all nodes respond");
+        let report = wait_for("all nodes respond", || {
+            let report =
+                runtime.block_on(node.ask(&client::Request::get("/cluster/report"))).ok()?.body;
+            let responding =
+                report["nodes"].as_array()?.iter().filter(|it| it["status"].is_object());
+            (responding.count() == 3).then_some(report)
+        });
         assert_eq!((&report["system"], &report["node"]), (&system.into(), &"node2".into()));
     }
 }
@@ -114,10 +113,7 @@ async fn the_chat_speaks_json_and_irc_inside_tls() {
     read_line_with(&mut anna, " 366 ").await;
     let mut bo = archipel();
     bo.args(["chat", "join", "den", "--name", "bo", "--cluster", &secure.cluster]);
-    bo.args(["--cacert", &secure.cacert]).stdin(Stdio::piped());
-    let mut bo = bo.spawn().unwrap();
-    bo.stdin.take().unwrap().write_all(b"psst\n").unwrap();
-    assert!(bo.wait().unwrap().success());
+    run_with_input(bo.args(["--cacert", &secure.cacert]), "psst\n").success();
     assert_eq!(read_line_with(&mut anna, "PRIVMSG").await, ":bo!bo@user-bo PRIVMSG #den :psst\r\n");
 
     let mut plain = BufStream::new(TcpStream::connect(&irc).await.unwrap());
@@ -144,15 +140,18 @@ fn plain_text_and_untrusted_certificates_get_a_clear_error() {
     let secure = Secure::start("tls-strangers", 1, &[]);
     let response = get(secure.up.port, "/kv/a");
     assert_eq!((response.status, response.code()), (400, "tls_only"), "{}", response.text);
-    run_refused(&run(&["kv", "get", "a", "--cluster", &secure.cluster]), 2, "speaks TLS only");
+    run_refused(&["kv", "get", "a", "--cluster", &secure.cluster], 2, "speaks TLS only");
     let https = format!("https://127.0.0.1:{}", secure.up.port);
-    run_refused(&run(&["kv", "get", "a", "--cluster", &https]), 2, "--cacert");
-    let other = secure.folder.path().join("other");
+    run_refused(&["kv", "get", "a", "--cluster", &https], 2, "--cacert");
+    let other = secure.folder.join("other");
     certs(&other, &["user", "ann"]);
     let other = other.join("ca.crt").display().to_string();
     let args = ["kv", "get", "a", "--timeout", "1", "--cluster", &secure.cluster];
-    let output = run(&[&args[..], &["--cacert", &other]].concat());
-    run_refused(&output, 3, "of an authority that is not trusted here");
+    run_refused(
+        &[&args[..], &["--cacert", &other]].concat(),
+        3,
+        "of an authority that is not trusted here",
+    );
     let message = "A client at 127.0.0.1 was refused: it does not use TLS";
     let log = secure.log("node1");
     assert_eq!(log.matches(message).count(), 1, "said once, however often it was tried: {log}");
@@ -163,54 +162,58 @@ fn plain_text_and_untrusted_certificates_get_a_clear_error() {
 fn clients_without_a_certificate_are_refused_if_one_is_required() {
     let secure = Secure::start("tls-required", 1, &["--require-client-certs"]);
     // A read, because the outcome of a write is unknown if a busy node refuses it too late.
-    let args = ["kv", "get", "a", "--timeout", "5", "--cluster", &secure.cluster];
-    let output = run(&[&args[..], &["--cacert", &secure.cacert]].concat());
-    run_refused(&output, 3, "it requires a certificate, and we have none");
-    let folder = secure.folder.path().join("certs");
+    let args = ["kv", "get", "a", "--timeout", "1", "--cluster", &secure.cluster];
+    run_refused(
+        &[&args[..], &["--cacert", &secure.cacert]].concat(),
+        3,
+        "it requires a certificate, and we have none",
+    );
+    let folder = secure.folder.join("certs");
     certs(&folder, &["user", "ann"]);
     certs(&folder, &["user", "old", "--days", "0"]);
     let at = |name: &str| folder.join(name).display().to_string();
     secure.run_ok(&["kv", "put", "a", "1", "--cert", &at("ann.crt")]);
     let old = ["--cacert", &secure.cacert, "--cert", &at("old.crt")];
-    run_refused(&run(&[&args[..], &old].concat()), 3, "which has expired");
+    run_refused(&[&args[..], &old].concat(), 3, "which has expired");
 }
 
 #[test]
 #[ignore = "long: `cargo xtask ci --only real` runs it"]
 fn a_node_without_a_valid_certificate_cannot_join() {
     let secure = Secure::start("tls-nodes", 1, &[]);
-    let folder = secure.folder.path().join("certs");
+    let folder = secure.folder.join("certs");
     certs(&folder, &["node", "late", "127.0.0.1", "--days", "0"]);
-    let (dir, at) = (secure.folder.path().join("late"), |name: &str| folder.join(name));
+    let (dir, at) = (secure.folder.join("late"), |name: &str| folder.join(name));
     let mut node = archipel();
-    node.args(["node", "--name", "late", "--port", &(secure.up.port + 5).to_string()]);
+    node.args(["node", "--name", "late", "--port", &free_ports(1).to_string()]);
     node.args(["--join", &format!("127.0.0.1:{}", secure.up.port)]).arg("--dir").arg(dir);
     node.arg("--cacert").arg(at("ca.crt"));
     node.arg("--cert").arg(at("late.crt"));
-    let late = Running::start(&mut node);
-    late.wait_for("which has expired");
+    let late = Process::watch(&mut node);
+    late.wait_for_line("which has expired");
     wait_until("the other one says so too", || {
-        secure.log("node1").contains("refused: its certificate has expired").then_some(())
+        secure.log("node1").contains("refused: its certificate has expired")
     });
     // The running process reads the renewed certificate.
     certs(&folder, &["node", "late", "127.0.0.1"]);
-    late.wait_for("certificates have changed and were read again");
-    late.wait_for("is a voter now");
+    late.wait_for_line("certificates have changed and were read again");
+    late.wait_for_line("is a voter now");
 }
 
 #[test]
 fn a_node_refuses_to_serve_a_network_without_protection() {
     let folder = Folder::new("exposed");
-    let dir = folder.path().join("data").display().to_string();
-    let port = free_ports().to_string();
+    let dir = folder.join("data").display().to_string();
+    let port = free_ports(1).to_string();
     let node = ["node", "--listen", "0.0.0.0", "--port", &port, "--dir", &dir];
-    let with = |more: &[&str]| run(&[&node[..], more].concat());
-    run_refused(&with(&[]), 2, "would listen on 0.0.0.0");
-    assert!(with(&["--trust-network", "--check"]).status.success());
+    let refused = |more: &[&str], text| run_refused(&[&node[..], more].concat(), 2, text);
+    let check = |more: &[&str]| run(&[&node[..], more, &["--check"]].concat()).success();
+    refused(&[], "would listen on 0.0.0.0");
+    check(&["--trust-network"]);
     certs(folder.path(), &["node", "node1", "127.0.0.1"]);
-    let at = |name: &str| folder.path().join(name).display().to_string();
+    let at = |name: &str| folder.join(name).display().to_string();
     let tls = ["--cacert", &at("ca.crt"), "--cert", &at("node1.crt")];
-    run_refused(&with(&tls), 2, "without authentication");
-    run_refused(&with(&[&tls[..], &["--system", "queue"]].concat()), 2, "--users");
-    assert!(with(&[&tls[..], &["--require-client-certs", "--check"]].concat()).status.success());
+    refused(&tls, "without authentication");
+    refused(&[&tls[..], &["--system", "queue"]].concat(), "--users");
+    check(&[&tls[..], &["--require-client-certs"]].concat());
 }

@@ -1,16 +1,16 @@
 //! `archipel sim`: output, files and exit codes.
 
-use std::{fs, process::Output};
+use std::fs;
 
+use harness::Folder;
 use serde_json::Value;
 
-use crate::cluster::{Folder, run};
+use crate::cluster::run;
 
 /// The exit code and standard output.
 fn sim(args: &[&str]) -> (i32, String) {
-    let Output { status, stdout, .. } = run(&[&["sim"], args].concat());
-    let text = String::from_utf8(stdout).expect("all output is text");
-    (status.code().expect("no signal ended it"), text)
+    let output = run(&[&["sim"], args].concat());
+    (output.code.expect("no signal ended it"), output.stdout)
 }
 
 /// No client can make progress within a millisecond, so every seed reports a stall.
@@ -38,7 +38,7 @@ fn the_same_seed_twice_gives_the_same_bytes() {
 #[test]
 fn a_finding_is_shrunk_written_and_filed() {
     let folder = Folder::new("sim");
-    let path = |name: &str| folder.path().join(name).to_str().unwrap().to_owned();
+    let path = |name: &str| folder.join(name).to_str().unwrap().to_owned();
     let (out, bugs) = (path("out"), path("bugs"));
     let args = ["--seeds", "2", "--chaos-ms", "500", "--shrink-seconds", "5", "--json"];
     let args = [&args[..], STUCK, &["--out", &out, "--file-bugs", &bugs]].concat();
@@ -54,7 +54,7 @@ fn a_finding_is_shrunk_written_and_filed() {
         assert!(text.to_lowercase().starts_with(&begins.to_lowercase()), "{path}: {}", &text[..80]);
     }
     let visible = finding["files"][2].as_str().expect("what clients saw was written");
-    assert_eq!(run(&["check", visible]).status.code(), Some(0), "{visible} is linearizable");
+    assert_eq!(run(&["check", visible]).code, Some(0), "{visible} is linearizable");
     let bug = finding["bug"].as_str().expect("it was filed");
     let (code, text) = sim(&["--bug", bug, "--no-shrink", "--out", &out]);
     assert_eq!(code, 11, "{text}");
@@ -71,7 +71,7 @@ fn queue_findings_are_also_shrunk_written_and_filed() {
         assert!(text.contains(name), "{name}: {text}");
     }
     let folder = Folder::new("sim-queue");
-    let path = |name: &str| folder.path().join(name).to_str().unwrap().to_owned();
+    let path = |name: &str| folder.join(name).to_str().unwrap().to_owned();
     let (out, bugs) = (path("out"), path("bugs"));
     let args = ["--system", "queue", "--seeds", "1", "--chaos-ms", "500", "--shrink-seconds", "5"];
     let args = [&args[..], &["--json"], STUCK, &["--out", &out, "--file-bugs", &bugs]].concat();

@@ -1,43 +1,45 @@
 //! `archipel up`: a cluster with one command.
 
-use std::{fs, net::TcpListener, thread, time::Duration};
+use std::{fs, net::TcpListener};
+
+use harness::{Folder, Signal, Up, free_ports, signal, wait_until};
 
 use crate::{
-    cluster::{Folder, Up, free_ports, run, signal, status, wait_until},
-    http::{delete, get, post},
+    cluster::{process_id, run, start_node, status},
+    http::{get, put_key, read_key, retry},
 };
 
 #[test]
 fn a_value_written_on_one_node_is_read_on_all_and_is_there_after_a_restart() {
-    let (folder, port) = (Folder::new("basic"), free_ports());
+    let (folder, port) = (Folder::new("basic"), free_ports(3));
     let mut up = Up::start(folder.path(), port, 3, &[]);
-    let written = post(port, "/kv", r#"{"key":"foo","value":"bar"}"#);
+    let session = |serial: u32| format!("x-client-id: test\r\nx-serial: {serial}\r\n");
+    let written = retry(port, "POST", "/kv", &session(1), r#"{"key":"foo","value":"bar"}"#);
     assert_eq!(
         (written.status, written.body.to_string().as_str()),
         (200, r#"{"key":"foo","value":"bar"}"#)
     );
     assert_eq!(written.header("x-revision"), Some("2"));
     for port in up.ports() {
-        let read = get(port, "/kv/foo");
+        let read = retry(port, "GET", "/kv/foo", "", "");
         assert_eq!(read.body.to_string(), r#"{"key":"foo","value":"bar"}"#);
     }
-    assert_eq!(up.running.stop().code(), Some(0));
+    assert_eq!(up.process.stop().code(), Some(0));
     assert_eq!(status(port), serde_json::Value::Null, "no node outlives `up`");
 
     let up = Up::start(folder.path(), port, 3, &[]);
     for port in up.ports() {
-        assert_eq!(get(port, "/kv/foo").body["value"], "bar");
+        assert_eq!(read_key(port, "foo"), "bar");
     }
-    assert_eq!(delete(port, "/kv/foo").body["deleted"], true);
-    assert_eq!(delete(port, "/kv/foo").body["deleted"], false);
-    assert_eq!(get(port + 2, "/kv/foo").status, 404);
+    assert_eq!(retry(port, "DELETE", "/kv/foo", &session(2), "").body["deleted"], true);
+    assert_eq!(retry(port, "DELETE", "/kv/foo", &session(3), "").body["deleted"], false);
+    assert!(read_key(port + 2, "foo").is_null());
 }
 
 #[test]
 fn the_debug_page_has_exactly_the_fields_of_the_course() {
-    let (folder, port) = (Folder::new("debug"), free_ports());
-    let _up = Up::start(folder.path(), port, 1, &[]);
-    post(port, "/kv", r#"{"key":"foo","value":"bar"}"#);
+    let (_node, port) = start_node("kv", &[]);
+    put_key(port, "foo", "bar");
     let debug = get(port, "/debug").body;
     // Besides the write, the log has the first entry of the term, and possibly the founding members and the node's
     // announcement.
@@ -59,43 +61,42 @@ fn the_debug_page_has_exactly_the_fields_of_the_course() {
 
 #[test]
 fn a_node_that_is_killed_comes_back_and_nothing_is_lost() {
-    let (folder, port) = (Folder::new("killed"), free_ports());
+    let (folder, port) = (Folder::new("killed"), free_ports(3));
     let up = Up::start(folder.path(), port, 3, &[]);
-    post(port, "/kv", r#"{"key":"foo","value":"bar"}"#);
+    put_key(port, "foo", "bar");
     let (leader, before) = up.leader();
-    signal("-9", before["node"]["processId"].as_u64().unwrap());
-    up.running.wait_for("ended: signal 9");
+    signal(process_id(leader), Signal::KILL);
+    up.process.wait_for_line("ended: signal 9");
     let other = up.ports().find(|port| *port != leader).unwrap();
-    wait_until("another node leads", || (get(other, "/kv/foo").status == 200).then_some(()));
+    assert_eq!(read_key(other, "foo"), "bar");
     wait_until("the killed node is back", || {
         let now = status(leader);
         let is_new = now["node"]["incarnation"].as_u64() > before["node"]["incarnation"].as_u64();
-        (is_new && now["commit"].as_u64() >= before["commit"].as_u64()).then_some(())
+        is_new && now["commit"].as_u64() >= before["commit"].as_u64()
     });
-    assert_eq!(get(leader, "/kv/foo").body["value"], "bar");
+    assert_eq!(read_key(leader, "foo"), "bar");
 }
 
 #[test]
 fn nodes_do_not_outlive_a_killed_up() {
-    let (folder, port) = (Folder::new("outlive"), free_ports());
+    let (folder, port) = (Folder::new("outlive"), free_ports(3));
     let mut up = Up::start(folder.path(), port, 3, &[]);
-    up.running.child.kill().unwrap();
-    up.running.child.wait().unwrap();
+    up.process.kill();
     wait_until("all nodes have gone", || {
         let mut ports = up.ports().flat_map(|port| [port, port + 1000]);
-        ports.all(|port| TcpListener::bind(("127.0.0.1", port)).is_ok()).then_some(())
+        ports.all(|port| TcpListener::bind(("127.0.0.1", port)).is_ok())
     });
 }
 
 #[test]
 fn a_failed_start_is_explained() {
-    let (folder, port) = (Folder::new("refused"), free_ports());
+    let (folder, port) = (Folder::new("refused"), free_ports(5));
     let path = folder.path().to_str().unwrap().to_owned();
     let mut up = Up::start(folder.path(), port, 1, &[]);
     let refused = |args: &[&str], text: &str| {
         let output = run(args);
-        let message = String::from_utf8_lossy(&output.stderr).into_owned();
-        assert_eq!(output.status.code(), Some(2), "{message}");
+        let message = output.stderr;
+        assert_eq!(output.code, Some(2), "{message}");
         assert!(message.contains(text), "{message}");
     };
     refused(&["up", "--dir", &path], "Another `archipel up` runs the cluster");
@@ -105,19 +106,19 @@ fn a_failed_start_is_explained() {
     refused(&["up", "--dir", other, "--port", &taken], "cannot be used: Address already in use");
     let _taken = TcpListener::bind(("127.0.0.1", port + 1002)).unwrap();
     refused(&["up", "--dir", other, "--port", &(port + 2).to_string()], "for the other nodes");
-    up.running.stop();
+    up.process.stop();
     refused(&["up", "--dir", &path, "--nodes", "3"], "contains a cluster of 1 nodes");
     let next = (port + 1).to_string();
     refused(&["up", "--dir", &path, "--port", &next], "uses the ports");
-    let data = folder.path().join("node1");
+    let data = folder.join("node1");
     refused(&["up", "--dir", data.to_str().unwrap()], "contains no cluster, but it is not empty");
 }
 
 #[test]
 fn the_data_of_another_cluster_is_refused() {
-    let (one, two, port) = (Folder::new("ours"), Folder::new("theirs"), free_ports());
-    Up::start(one.path(), port, 1, &[]).running.stop();
-    Up::start(two.path(), port, 1, &[]).running.stop();
+    let (one, two, port) = (Folder::new("ours"), Folder::new("theirs"), free_ports(3));
+    Up::start(one.path(), port, 1, &[]).process.stop();
+    Up::start(two.path(), port, 1, &[]).process.stop();
     fs::remove_dir_all(one.path().join("node1")).unwrap();
     fs::rename(two.path().join("node1"), one.path().join("node1")).unwrap();
     // If the cluster file does not record that the node had data, the node's own error ends the start.
@@ -125,46 +126,46 @@ fn the_data_of_another_cluster_is_refused() {
     let text = fs::read_to_string(&file).unwrap().replace(r#"founded = ["node1"]"#, "founded = []");
     fs::write(&file, text).unwrap();
     let output = run(&["up", "--dir", one.path().to_str().unwrap()]);
-    let message = String::from_utf8_lossy(&output.stderr).into_owned();
-    assert_eq!(output.status.code(), Some(2), "{message}");
+    let message = output.stderr;
+    assert_eq!(output.code, Some(2), "{message}");
     assert!(message.contains("belongs to another cluster"), "{message}");
 }
 
 #[test]
 #[ignore = "long: `cargo xtask ci --only real` runs it"]
 fn a_node_without_data_gets_it_from_the_others() {
-    let (folder, port) = (Folder::new("gone"), free_ports());
+    let (folder, port) = (Folder::new("gone"), free_ports(3));
     let mut up = Up::start(folder.path(), port, 3, &[]);
-    post(port, "/kv", r#"{"key":"foo","value":"bar"}"#);
-    up.running.stop();
-    fs::remove_dir_all(folder.path().join("node2")).unwrap();
+    put_key(port, "foo", "bar");
+    up.process.stop();
+    fs::remove_dir_all(folder.join("node2")).unwrap();
     let up = Up::start(folder.path(), port, 3, &[]);
-    up.running.wait_for("node2 is a voter again");
+    wait_until("it is repaired", || up.process.output().contains("node2 is a voter again"));
     assert_eq!(get(port + 1, "/kv/foo?consistency=stale").body["value"], "bar");
-    let members = get(port, "/members").body;
-    let names: Vec<_> = members["members"].as_array().unwrap().iter().collect();
-    assert_eq!(names.len(), 3, "{members}");
-    assert!(names.iter().all(|member| member["part"] == "voter"), "{members}");
+    wait_until("there are three members, all voters", || {
+        let members = retry(port, "GET", "/members", "", "").body;
+        let members = members["members"].as_array().unwrap();
+        members.len() == 3 && members.iter().all(|member| member["part"] == "voter")
+    });
 }
 
 #[test]
 #[ignore = "long: `cargo xtask ci --only real` runs it"]
 fn a_node_whose_log_is_damaged_is_repaired() {
-    let (folder, port) = (Folder::new("damaged"), free_ports());
+    let (folder, port) = (Folder::new("damaged"), free_ports(3));
     let mut up = Up::start(folder.path(), port, 3, &[]);
     for number in 0..50 {
-        post(port, "/kv", &format!(r#"{{"key":"k{number}","value":"v{number}"}}"#));
+        put_key(port, &format!("k{number}"), &format!("v{number}"));
     }
-    thread::sleep(Duration::from_millis(200));
-    up.running.stop();
-    damage_the_first_segment(&folder.path().join("node3").join("log"));
+    assert_eq!(read_key(port + 2, "k49"), "v49", "the node to be damaged has all entries");
+    up.process.stop();
+    damage_the_first_segment(&folder.join("node3").join("log"));
     let up = Up::start(folder.path(), port, 3, &[]);
-    up.running.wait_for("node3 is a voter again");
+    wait_until("it is repaired", || up.process.output().contains("node3 is a voter again"));
     for number in 0..50 {
-        let read = get(port + 2, &format!("/kv/k{number}"));
-        assert_eq!(read.body["value"], format!("v{number}"));
+        assert_eq!(read_key(port + 2, &format!("k{number}")), format!("v{number}"));
     }
-    assert!(folder.path().join("node3.damaged-1").exists());
+    assert!(folder.join("node3.damaged-1").exists());
 }
 
 /// Flips a bit in an entry that was acknowledged long ago.

@@ -4,14 +4,14 @@ use std::{
     fs,
     io::{Read, Write},
     net::TcpStream,
-    path::Path,
 };
 
 use client::Entry;
+use harness::{Cluster, Folder, archipel, wait_for, wait_until};
 use serde_json::Value;
 
 use crate::{
-    cluster::{Folder, Up, archipel, free_ports, run, status, wait_until},
+    cluster::{process_id, run, start_cluster, start_node},
     http::{Response, get, post, send},
 };
 
@@ -60,19 +60,17 @@ pub(crate) fn with_users(port: u16) {
 pub(crate) fn queue_user(file: &str, arguments: &[&str], password: &str) {
     let mut command = archipel();
     command.arg("user").args(arguments).args(["--file", file]);
-    let output = command.env("ARCHIPEL_PASSWORD", password).output().unwrap();
+    let output = harness::run(command.env("ARCHIPEL_PASSWORD", password));
     assert!(output.status.success(), "{output:?}");
 }
 
 /// Everything that the nodes of a cluster reveal: log lines, metrics and the command lines of their processes.
-fn visible_output(folder: &Path, ports: impl Iterator<Item = u16>) -> String {
-    let logs = fs::read_dir(folder).unwrap().map(|entry| entry.unwrap().path());
-    let logs = logs.filter(|path| path.extension().is_some_and(|ending| ending == "log"));
-    let mut visible: String = logs.map(|log| fs::read_to_string(log).unwrap()).collect();
+fn visible_output(cluster: &Cluster) -> String {
+    let mut visible: String = cluster.nodes.iter().map(harness::Node::lines).collect();
     assert!(visible.contains("is ready for clients"), "there are log lines to look through");
-    for port in ports {
+    for port in cluster.client_ports() {
         visible.push_str(&get(port, "/metrics").text);
-        let process = status(port)["node"]["processId"].as_u64().unwrap();
+        let process = process_id(port);
         visible.push_str(&fs::read_to_string(format!("/proc/{process}/cmdline")).unwrap());
     }
     visible
@@ -80,12 +78,11 @@ fn visible_output(folder: &Path, ports: impl Iterator<Item = u16>) -> String {
 
 #[test]
 fn the_users_of_the_store_also_apply_to_http() {
-    let (folder, port) = (Folder::new("users-kv"), free_ports());
-    let up = Up::start(folder.path(), port, 3, &["--log-level", "debug"]);
+    let (cluster, port) = start_cluster("kv", &["--log-level", "debug"]);
     with_users(port);
     let (ann, root) = (auth_header("ann", PASSWORD), auth_header("root", ROOT_PASSWORD));
     let pair = |key: &str| format!(r#"{{"key":"{key}","value":"1"}}"#);
-    let nobody = wait_until("all have heard of it", || {
+    let nobody = wait_for("all have heard of it", || {
         let response = post(port + 1, "/kv", &pair("ann/1"));
         (response.status == 401).then_some(response)
     });
@@ -120,11 +117,10 @@ fn the_users_of_the_store_also_apply_to_http() {
     let odd = request(port, &format!("authorization: Basic {PASSWORD}\r\n"), "GET", "/kv/ann", "");
     assert_eq!(odd.status, 400);
     let mut command = archipel();
-    command.args(["kv", "get", "ann/1", "--user", "ann", "--cluster", &up.cluster()]);
-    let output = command.env("ARCHIPEL_PASSWORD", PASSWORD).output().unwrap();
-    assert_eq!(String::from_utf8_lossy(&output.stdout), "1\n", "{output:?}");
-    let visible =
-        [visible_output(folder.path(), up.ports()), wrong.text, odd.text, nobody.text].concat();
+    command.args(["kv", "get", "ann/1", "--user", "ann", "--cluster", &cluster.addresses()]);
+    let output = harness::run(command.env("ARCHIPEL_PASSWORD", PASSWORD));
+    assert_eq!(output.stdout, "1\n", "{output:?}");
+    let visible = [visible_output(&cluster), wrong.text, odd.text, nobody.text].concat();
     for secret in [
         PASSWORD,
         ROOT_PASSWORD,
@@ -138,16 +134,15 @@ fn the_users_of_the_store_also_apply_to_http() {
 #[test]
 #[ignore = "long: `cargo xtask ci --only real` runs it"]
 fn the_work_queue_has_users_in_a_file() {
-    let (folder, port) = (Folder::new("users-queue"), free_ports());
-    let file = folder.path().join("users").display().to_string();
+    let folder = Folder::new("users-queue");
+    let file = folder.join("users").display().to_string();
     let user = |args: &[&str], password: &str| queue_user(&file, args, password);
     user(&["role", "mailers", "write:mail*"], "");
     user(&["role", "workers", "read:mail/now"], "");
     user(&["add", "ann", "mailers"], PASSWORD);
     user(&["add", "bob", "workers"], PASSWORD);
     user(&["add", "root", "root"], ROOT_PASSWORD);
-    let data = folder.path().join("data");
-    let up = Up::start_with(&["--system", "queue"], &data, port, 3, &["--users", &file]);
+    let (cluster, port) = start_cluster("queue", &["--users", &file]);
     let (ann, bob, root) = (
         auth_header("ann", PASSWORD),
         auth_header("bob", PASSWORD),
@@ -160,7 +155,9 @@ fn the_work_queue_has_users_in_a_file() {
     assert_eq!(put(&ann, "mail/now").status, 202);
     assert_eq!((put(&ann, "other").status, put(&bob, "mail/now").status), (403, 403));
     assert_eq!(request(port, &ann, "GET", "/dequeue?queue=mail%2Fnow", "").status, 403);
-    let taken = request(port + 1, &bob, "GET", "/dequeue?queue=mail%2Fnow&wait=5", "").body;
+    let taken =
+        request(port + 1, &bob, "GET", "/dequeue?queue=mail%2Fnow&wait=60&leaseMs=3600000", "")
+            .body;
     let end = format!(r#"{{"lease":{}}}"#, taken["lease"]);
     let done = format!("/complete/{}", taken["id"].as_str().unwrap());
     assert_eq!(request(port + 2, &bob, "POST", &done, &end).status, 200);
@@ -171,10 +168,10 @@ fn the_work_queue_has_users_in_a_file() {
     assert_eq!(put(&bearer, "mail/now").status, 202);
     // A deleted user loses access at once, including the token.
     user(&["remove", "ann"], "");
-    wait_until("the file is read again", || (put(&ann, "mail/now").status == 401).then_some(()));
+    wait_until("the file is read again", || put(&ann, "mail/now").status == 401);
     assert_eq!(put(&bearer, "mail/now").status, 401);
-    assert_eq!(run(&["user", "remove", "ann", "--file", &file]).status.code(), Some(1));
-    let visible = visible_output(&data, up.ports());
+    assert_eq!(run(&["user", "remove", "ann", "--file", &file]).code, Some(1));
+    let visible = visible_output(&cluster);
     let key = fs::read_to_string(&file).unwrap();
     let key = key.lines().find_map(|line| line.strip_prefix("key ")).unwrap().to_owned();
     for secret in [PASSWORD, ROOT_PASSWORD, "$2a$", &key] {
@@ -184,13 +181,12 @@ fn the_work_queue_has_users_in_a_file() {
 
 #[test]
 fn the_replicated_store_needs_a_login_over_http_and_redis() {
-    let (folder, port) = (Folder::new("users-store"), free_ports());
-    let file = folder.path().join("users").display().to_string();
+    let folder = Folder::new("users-store");
+    let file = folder.join("users").display().to_string();
     queue_user(&file, &["role", "readers", "read:news*", "level:eventual"], "");
     queue_user(&file, &["add", "bob", "readers"], PASSWORD);
     queue_user(&file, &["add", "root", "root"], ROOT_PASSWORD);
-    let data = folder.path().join("data");
-    let _up = Up::start_with(&["--system", "store"], &data, port, 1, &["--users", &file]);
+    let (_node, port) = start_node("store", &["--users", &file]);
     let (bob, root) = (auth_header("bob", PASSWORD), auth_header("root", ROOT_PASSWORD));
     let status = |auth_header: &str, method: &str, path: &str, body: &str| {
         request(port, auth_header, method, path, body).status

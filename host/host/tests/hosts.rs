@@ -9,10 +9,8 @@ mod last_inputs;
 
 use std::{
     collections::BTreeMap,
-    fs,
-    net::TcpListener,
+    fs, io,
     path::{Path, PathBuf},
-    time::{Duration, Instant},
 };
 
 use archipel_host::{
@@ -20,21 +18,11 @@ use archipel_host::{
     StartMode, start,
 };
 use echo::{Echo, EchoMachine, Request, written};
+use harness::{Folder, free_port, wait_for, wait_until};
 use kernel::{Bytes, ClusterId, Member, Membership, NodeId, Refusal};
 use tokio::runtime::Runtime;
 
 const CLUSTER: ClusterId = ClusterId(7);
-
-fn folder(name: &str) -> PathBuf {
-    let path = Path::new(env!("CARGO_TARGET_TMPDIR")).join(name);
-    let _ = fs::remove_dir_all(&path);
-    path
-}
-
-/// An address whose port was free a moment ago.
-fn free_address() -> String {
-    TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap().to_string()
-}
 
 fn members(addresses: &[String]) -> Membership {
     let member = |(index, address): (usize, &String)| {
@@ -101,31 +89,38 @@ fn values(count: usize) -> Vec<String> {
     (0..count).map(|number| format!("value {number:06}")).collect()
 }
 
-fn copy_folder(from: &Path, to: &Path) {
-    fs::create_dir_all(to).unwrap();
-    for entry in fs::read_dir(from).unwrap() {
-        let entry = entry.unwrap();
-        let target = to.join(entry.file_name());
-        if entry.file_type().unwrap().is_dir() {
-            copy_folder(&entry.path(), &target);
+/// The contents of all files below a folder.
+fn read_files(folder: &Path) -> io::Result<BTreeMap<PathBuf, Vec<u8>>> {
+    let mut files = BTreeMap::new();
+    for entry in fs::read_dir(folder)? {
+        let path = entry?.path();
+        if path.is_dir() {
+            files.extend(read_files(&path)?);
         } else {
-            fs::copy(entry.path(), target).unwrap();
+            files.insert(path.clone(), fs::read(path)?);
         }
     }
+    Ok(files)
 }
 
-fn wait_until(what: &str, mut is_true: impl FnMut() -> bool) {
-    let start = Instant::now();
-    while !is_true() {
-        assert!(start.elapsed() < Duration::from_secs(10), "timeout: {what}");
-        std::thread::sleep(Duration::from_millis(5));
+/// Copies the files of a folder as they are at one moment. A running node may change them while they are read, so they
+/// are read until the result is the same twice.
+fn copy_folder(from: &Path, to: &Path) {
+    let files = wait_for("no file changes while it is read", || {
+        let first = read_files(from).ok()?;
+        read_files(from).ok().filter(|second| *second == first)
+    });
+    for (path, bytes) in files {
+        let target = to.join(path.strip_prefix(from).unwrap());
+        fs::create_dir_all(target.parent().unwrap()).unwrap();
+        fs::write(target, bytes).unwrap();
     }
 }
 
 #[test]
 fn a_single_node_keeps_its_data_over_restarts() {
     let runtime = runtime();
-    let folder = folder("single");
+    let folder = Folder::new("single");
     let running = start_single(&folder);
     let handle = running.handle();
     write(&runtime, &handle, 0, 3000);
@@ -147,14 +142,13 @@ fn a_single_node_keeps_its_data_over_restarts() {
 #[test]
 fn acknowledged_writes_survive_a_crash_at_any_moment() {
     let runtime = runtime();
-    let original = folder("crash");
+    let original = Folder::new("crash");
     let running = start_single(&original);
     for round in 1..=4 {
         write(&runtime, &running.handle(), (round - 1) * 500, 500);
-        // The copy is like the state after a crash: no file was closed, and a flush may be in flight. The tables are
-        // copied first, because they must not be newer than the log.
-        let copy = folder(&format!("crash-{round}"));
-        copy_folder(&original.join("tables"), &copy.join("tables"));
+        // The copy is like the state after a crash: no file was closed, and a flush may be in flight.
+        let copy = Folder::new(&format!("crash-{round}"));
+
         copy_folder(&original, &copy);
         let recovered = start_single(&copy);
         assert_eq!(read(&runtime, &recovered.handle()), values(round * 500), "round {round}");
@@ -166,8 +160,8 @@ fn acknowledged_writes_survive_a_crash_at_any_moment() {
 #[test]
 fn three_nodes_agree_and_a_restarted_one_catches_up() {
     let runtime = runtime();
-    let root = folder("three");
-    let addresses: Vec<String> = (0..3).map(|_| free_address()).collect();
+    let root = Folder::new("three");
+    let addresses: Vec<String> = (0..3).map(|_| format!("127.0.0.1:{}", free_port())).collect();
     let path = |node: u64| root.join(format!("node{node}"));
     let mut nodes: Vec<_> =
         (1..=3).map(|node| start_host(config(&path(node), node, &addresses))).collect();
@@ -186,9 +180,9 @@ fn three_nodes_agree_and_a_restarted_one_catches_up() {
         wait_until("everything is applied", || node.handle().metrics().applied_index == 1500);
         assert_eq!(read(&runtime, &node.handle()), values(1500));
     }
-    let links = leader.links();
-    assert_eq!(links.len(), 2);
-    assert!(links.iter().all(|link| link.state == LinkState::Connected), "{links:?}");
+    wait_until("both links are connected", || {
+        leader.links().iter().map(|link| link.state == LinkState::Connected).eq([true, true])
+    });
     for node in nodes {
         assert_eq!(node.stop(), None);
     }
@@ -197,7 +191,7 @@ fn three_nodes_agree_and_a_restarted_one_catches_up() {
 #[test]
 fn a_joiner_is_equal_after_a_snapshot() {
     let runtime = runtime();
-    let root = folder("snapshot");
+    let root = Folder::new("snapshot");
     let leader = start_single(&root.join("node1"));
     write(&runtime, &leader.handle(), 0, 2000);
 
@@ -209,8 +203,10 @@ fn a_joiner_is_equal_after_a_snapshot() {
     let member = Member { peer_address: leader.peer_address().to_string(), ..Member::default() };
     let membership = Membership::of_voters(BTreeMap::from([(NodeId(1), member)]));
     runtime.block_on(joiner.handle().request(Request::Meet(membership))).unwrap();
-    let sent = runtime.block_on(leader.handle().request(Request::Snapshot(NodeId(2))));
-    assert_eq!(sent, Ok(Bytes::copy_from_slice(&2000u64.to_le_bytes())));
+    wait_until("the snapshot is delivered", || {
+        let sent = runtime.block_on(leader.handle().request(Request::Snapshot(NodeId(2))));
+        sent.unwrap()[..] == 2000u64.to_le_bytes()
+    });
 
     wait_until("the snapshot is installed", || joiner.handle().metrics().applied_index == 2000);
     assert_eq!(read(&runtime, &joiner.handle()), values(2000));
@@ -225,8 +221,8 @@ fn a_joiner_is_equal_after_a_snapshot() {
 }
 
 /// Creates a folder whose log has several segments. Returns it with the path of one segment.
-fn folder_with_long_log(name: &str, segment: u64) -> (PathBuf, PathBuf) {
-    let folder = folder(name);
+fn folder_with_long_log(name: &str, segment: u64) -> (Folder, PathBuf) {
+    let folder = Folder::new(name);
     let running = start_single(&folder);
     let runtime = runtime();
     for round in 0..8 {
@@ -246,7 +242,7 @@ fn start_error(folder: &Path) -> StartError {
 #[test]
 fn missing_foreign_and_damaged_segments_are_distinguished_and_left_unchanged() {
     let (folder, file) = folder_with_long_log("segments", 2);
-    let (_, foreign) = folder_with_long_log("segments-foreign", 2);
+    let (_other, foreign) = folder_with_long_log("segments-foreign", 2);
     let original = fs::read(&file).unwrap();
 
     fs::remove_file(&file).unwrap();
@@ -271,7 +267,7 @@ fn missing_foreign_and_damaged_segments_are_distinguished_and_left_unchanged() {
 
 #[test]
 fn a_damaged_file_of_peers_is_reported_as_damage() {
-    let folder = folder("peers");
+    let folder = Folder::new("peers");
     assert_eq!(start_single(&folder).stop(), None);
     for garbage in [&b"no peers"[..], b"\xff\xfe"] {
         fs::write(folder.join("peers"), garbage).unwrap();
@@ -283,8 +279,7 @@ fn a_damaged_file_of_peers_is_reported_as_damage() {
 #[test]
 fn a_log_restored_from_an_older_copy_is_refused() {
     let (folder, _) = folder_with_long_log("older", 1);
-    let copy = folder.with_file_name("older-copy");
-    let _ = fs::remove_dir_all(&copy);
+    let copy = Folder::new("older-copy");
     copy_folder(&folder, &copy);
     assert_eq!(start_single(&folder).stop(), None);
     fs::remove_dir_all(folder.join("log")).unwrap();
@@ -295,12 +290,12 @@ fn a_log_restored_from_an_older_copy_is_refused() {
 
 #[test]
 fn a_second_process_and_a_used_port_are_refused() {
-    let folder = folder("second");
+    let folder = Folder::new("second");
     let running = start_single(&folder);
     let error = start_error(&folder);
     assert!(matches!(error, StartError::AlreadyRunning { .. }), "{error}");
-    let mut other = config(&folder.with_file_name("second-port"), 1, &[String::new()]);
-    let _ = fs::remove_dir_all(&other.folder);
+    let other_folder = Folder::new("second-port");
+    let mut other = config(&other_folder, 1, &[String::new()]);
     other.peer_listen = running.peer_address().to_string();
     let error = start(other, |boot| (Echo::new(boot), EchoMachine)).unwrap_err();
     assert!(matches!(error, StartError::Address { .. }), "{error}");
@@ -309,8 +304,8 @@ fn a_second_process_and_a_used_port_are_refused() {
 
 #[test]
 fn a_full_disk_is_reported_and_does_not_stop_the_node() {
-    let runtime = runtime();
-    let mut config = config(&folder("full"), 1, &[String::from("127.0.0.1:0")]);
+    let (runtime, folder) = (runtime(), Folder::new("full"));
+    let mut config = config(&folder, 1, &[String::from("127.0.0.1:0")]);
     config.limits.reserve_bytes = 1 << 60;
     let running = start_host(config);
     let handle = running.handle();
@@ -322,8 +317,8 @@ fn a_full_disk_is_reported_and_does_not_stop_the_node() {
 
 #[test]
 fn requests_over_the_limit_are_refused_as_busy() {
-    let runtime = runtime();
-    let mut config = config(&folder("busy"), 1, &[String::from("127.0.0.1:0")]);
+    let (runtime, folder) = (runtime(), Folder::new("busy"));
+    let mut config = config(&folder, 1, &[String::from("127.0.0.1:0")]);
     config.limits.requests_waiting_max = 10;
     let running = start_host(config);
     let handle = running.handle();
@@ -343,14 +338,14 @@ fn requests_over_the_limit_are_refused_as_busy() {
         refused
     });
     assert!(refused > 0);
-    assert_eq!(handle.metrics().requests_waiting, 0);
+    wait_until("no request waits", || handle.metrics().requests_waiting == 0);
     assert_eq!(running.stop(), None);
 }
 
 #[test]
 fn a_broken_invariant_stops_the_node_and_fails_its_requests() {
-    let runtime = runtime();
-    let running = start_single(&folder("broken"));
+    let (runtime, folder) = (runtime(), Folder::new("broken"));
+    let running = start_single(&folder);
     let handle = running.handle();
     write(&runtime, &handle, 0, 10);
     let ended = runtime.block_on(handle.request(Request::Break));

@@ -4,9 +4,9 @@ use std::{
     collections::BTreeSet,
     io::{BufRead, BufReader, Read, Write},
     net::TcpStream,
-    time::Duration,
 };
 
+use harness::TIMEOUT;
 use http_chat::MESSAGE_TYPES;
 use irc::COMMANDS;
 use serde_json::{Value, json};
@@ -17,8 +17,6 @@ use super::{
 };
 use crate::users::PASSWORD;
 
-const WAIT_TIMEOUT: Duration = Duration::from_secs(20);
-
 /// An IRC client.
 struct IrcClient(BufReader<TcpStream>);
 
@@ -26,7 +24,7 @@ impl IrcClient {
     fn connect(port: u16) -> Self {
         let entry = ENTRY_POINTS.iter().find(|entry| entry.front == "irc").unwrap();
         let stream = TcpStream::connect(("127.0.0.1", port + entry.offset)).unwrap();
-        stream.set_read_timeout(Some(WAIT_TIMEOUT)).unwrap();
+        stream.set_read_timeout(Some(TIMEOUT)).unwrap();
         Self(BufReader::new(stream))
     }
 
@@ -67,7 +65,7 @@ struct WebSocketClient(TcpStream);
 impl WebSocketClient {
     fn connect(port: u16) -> Self {
         let mut stream = TcpStream::connect(("127.0.0.1", port)).unwrap();
-        stream.set_read_timeout(Some(WAIT_TIMEOUT)).unwrap();
+        stream.set_read_timeout(Some(TIMEOUT)).unwrap();
         let head = "GET / HTTP/1.1\r\nhost: localhost\r\nconnection: upgrade\r\nupgrade: websocket\r\n\
                     sec-websocket-version: 13\r\nsec-websocket-key: MDEyMzQ1Njc4OWFiY2RlZg==\r\n\r\n";
         stream.write_all(head.as_bytes()).unwrap();

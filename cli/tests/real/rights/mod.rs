@@ -10,20 +10,21 @@ use std::{
     io::{ErrorKind, Read, Write},
     net::TcpStream,
     path::Path,
+    thread,
     time::{Duration, Instant},
 };
 
+use harness::{Folder, TIMEOUT};
 use queue::protocol::COMMAND_NAMES;
 use serde_json::Value;
 
-pub(crate) use table::{ENTRY_POINTS, SYSTEMS};
-use table::{EntryPoint, OF_BEANSTALKD, OF_ETCD, OF_NODES, Row};
-
 use crate::{
-    cluster::{Folder, Up, free_ports, run},
+    cluster::{run, start_node},
     http::begin,
     users::{PASSWORD, ROOT_PASSWORD, auth_header, queue_user, request, with_users},
 };
+pub(crate) use table::{ENTRY_POINTS, SYSTEMS};
+use table::{EntryPoint, OF_BEANSTALKD, OF_ETCD, OF_NODES, Row};
 
 /// The outcome of a request as a letter of the table.
 fn outcome_of((status, text): (u16, String)) -> char {
@@ -59,7 +60,7 @@ fn check(port: u16, system: &str, callers: &[String; 4], task: impl Fn() -> Stri
 #[test]
 fn each_route_has_a_row() {
     for (system, _) in SYSTEMS {
-        let document: Value = serde_json::from_slice(&run(&["openapi", system]).stdout).unwrap();
+        let document: Value = serde_json::from_str(&run(&["openapi", system]).stdout).unwrap();
         let paths = document["paths"].as_object().unwrap().iter();
         let described = paths.flat_map(|(path, routes)| {
             let methods = routes.as_object().unwrap().keys();
@@ -73,7 +74,7 @@ fn each_route_has_a_row() {
 
 #[test]
 fn each_system_each_front_and_each_port_has_a_row() {
-    let help = String::from_utf8(run(&["openapi", "--help"]).stdout).unwrap();
+    let help = run(&["openapi", "--help"]).stdout;
     let help = help.split_whitespace().collect::<Vec<_>>().join(" ");
     let (_, systems) = help.split_once("possible values: ").unwrap();
     let systems: Vec<&str> = systems.split(']').next().unwrap().split(", ").collect();
@@ -87,7 +88,7 @@ fn each_system_each_front_and_each_port_has_a_row() {
         ENTRY_POINTS.iter().map(|entry| entry.front.to_owned()).collect()
     );
 
-    let help = String::from_utf8(run(&["node", "--help"]).stdout).unwrap();
+    let help = run(&["node", "--help"]).stdout;
     let args = help.split_whitespace().filter(|it| it.starts_with("--"));
     let ports: BTreeSet<&str> = args.filter_map(|it| it[2..].strip_suffix("-address")).collect();
     let own = ENTRY_POINTS.iter().filter(|entry| entry.offset > 0).map(|entry| entry.front);
@@ -130,41 +131,46 @@ impl EntryPoint {
 }
 
 #[test]
-fn limits_hold_at_each_entry_point() {
-    const WAIT_TIMEOUT: Duration = Duration::from_secs(20);
-    for entry in ENTRY_POINTS {
-        let (folder, port) = (Folder::new(&format!("limits-{}", entry.front)), free_ports());
-        let limits = ["--connections-max", "16", "--requests-per-second", "10"];
-        let _up = Up::start_with(&["--system", entry.system], folder.path(), port, 1, &limits);
-        let connect = || TcpStream::connect(("127.0.0.1", port + entry.offset)).unwrap();
-        // With a limit of ten a second and a burst of ten, forty requests take at least three seconds.
-        let mut stream = connect();
-        let _ = stream.write_all(entry.request("").repeat(40).as_bytes());
-        let is_rate_limited =
-            entry.count_responses(&mut stream, 40, Duration::from_millis(2500)) < 40;
-        assert_eq!(is_rate_limited, entry.is_rate_limited, "{}", entry.front);
-        drop(stream);
-        // A node may take a moment to notice closed connections.
-        std::thread::sleep(Duration::from_secs(1));
-        let mut streams: Vec<TcpStream> = (0..20).map(|_| connect()).collect();
-        let mut are_served = 0;
-        for stream in &mut streams {
-            std::thread::sleep(Duration::from_millis(150));
-            let _ = stream.write_all(entry.request("").as_bytes());
-            are_served += entry.count_responses(stream, 1, WAIT_TIMEOUT);
+fn the_rate_limit_holds_at_each_entry_point() {
+    const REQUESTS: usize = 40;
+    let check = |entry: &EntryPoint| {
+        let (_node, port) = start_node(entry.system, &["--requests-per-second", "10"]);
+        let mut stream = TcpStream::connect(("127.0.0.1", port + entry.offset)).unwrap();
+        let start = Instant::now();
+        let _ = stream.write_all(entry.request("").repeat(REQUESTS).as_bytes());
+        let wait = if entry.is_rate_limited { Duration::from_secs(2) } else { TIMEOUT };
+        let served = entry.count_responses(&mut stream, REQUESTS, wait);
+        // A burst of ten, and one more for each tenth of a second that has begun.
+        let allowed = 11 + usize::try_from(start.elapsed().as_millis() / 100).unwrap();
+        let is_right = if entry.is_rate_limited { served <= allowed } else { served == REQUESTS };
+        assert!(is_right, "{}: {served} requests are served", entry.front);
+    };
+    // The checks only wait, so they run together.
+    thread::scope(|scope| {
+        for entry in ENTRY_POINTS {
+            scope.spawn(move || check(entry));
         }
-        assert!(
-            (10..=16).contains(&are_served),
-            "{}: {are_served} clients are served",
-            entry.front
-        );
+    });
+}
+
+#[test]
+fn the_limit_of_connections_holds_at_each_entry_point() {
+    for entry in ENTRY_POINTS {
+        let (_node, port) = start_node(entry.system, &["--connections-max", "16"]);
+        let connect = || TcpStream::connect(("127.0.0.1", port + entry.offset)).unwrap();
+        let mut streams: Vec<TcpStream> = (0..20).map(|_| connect()).collect();
+        let mut served = 0;
+        for stream in &mut streams {
+            let _ = stream.write_all(entry.request("").as_bytes());
+            served += entry.count_responses(stream, 1, TIMEOUT);
+        }
+        assert!((10..=16).contains(&served), "{}: {served} clients are served", entry.front);
     }
 }
 
 #[test]
 fn the_key_value_store_enforces_the_access_table() {
-    let (folder, port) = (Folder::new("rights-kv"), free_ports());
-    let _up = Up::start(folder.path(), port, 1, &[]);
+    let (_node, port) = start_node("kv", &[]);
     with_users(port);
     let root = auth_header("root", ROOT_PASSWORD);
     let eve = request(port, &root, "POST", "/kv", r#"{"key":"other","value":"1"}"#);
@@ -205,7 +211,7 @@ fn the_key_value_store_enforces_the_access_table() {
 
 /// The users file for the work queue and the replicated store: eve has no role, and ann has one for `mail*`.
 fn users_file(folder: &Folder) -> String {
-    let file = folder.path().join("users").display().to_string();
+    let file = folder.join("users").display().to_string();
     queue_user(&file, &["role", "mailers", "write:mail*", "read:mail*"], "");
     queue_user(&file, &["add", "eve"], PASSWORD);
     queue_user(&file, &["add", "ann", "mailers"], PASSWORD);
@@ -215,10 +221,9 @@ fn users_file(folder: &Folder) -> String {
 
 #[test]
 fn the_work_queue_enforces_the_access_table() {
-    let (folder, port) = (Folder::new("rights-queue"), free_ports());
+    let folder = Folder::new("rights-queue");
     let file = users_file(&folder);
-    let data = folder.path().join("data");
-    let _up = Up::start_with(&["--system", "queue"], &data, port, 1, &["--users", &file]);
+    let (_node, port) = start_node("queue", &["--users", &file]);
     let root = auth_header("root", ROOT_PASSWORD);
     let callers =
         [String::new(), auth_header("eve", PASSWORD), auth_header("ann", PASSWORD), root.clone()];
@@ -243,10 +248,9 @@ fn the_work_queue_enforces_the_access_table() {
 
 #[test]
 fn the_replicated_store_enforces_the_access_table() {
-    let (folder, port) = (Folder::new("rights-store"), free_ports());
+    let folder = Folder::new("rights-store");
     let file = users_file(&folder);
-    let data = folder.path().join("data");
-    let _up = Up::start_with(&["--system", "store"], &data, port, 1, &["--users", &file]);
+    let (_node, port) = start_node("store", &["--users", &file]);
     let callers = [
         String::new(),
         auth_header("eve", PASSWORD),
@@ -259,10 +263,9 @@ fn the_replicated_store_enforces_the_access_table() {
 
 #[test]
 fn the_store_without_a_leader_enforces_the_access_table() {
-    let (folder, port) = (Folder::new("rights-dynamo"), free_ports());
+    let folder = Folder::new("rights-dynamo");
     let file = users_file(&folder);
-    let data = folder.path().join("data");
-    let _up = Up::start_with(&["--system", "dynamo"], &data, port, 1, &["--users", &file]);
+    let (_node, port) = start_node("dynamo", &["--users", &file]);
     let callers = [
         String::new(),
         auth_header("eve", PASSWORD),
@@ -274,8 +277,7 @@ fn the_store_without_a_leader_enforces_the_access_table() {
 
 #[test]
 fn the_shop_and_the_bank_enforce_the_access_table() {
-    let (folder, port) = (Folder::new("rights-shop"), free_ports());
-    let _up = Up::start_with(&["--system", "market"], folder.path(), port, 1, &[]);
+    let (_node, port) = start_node("market", &[]);
     for (name, password) in [("eve", PASSWORD), ("ann", PASSWORD), ("root", ROOT_PASSWORD)] {
         let body = format!(r#"{{"name":"{name}","password":"{password}"}}"#);
         assert_eq!(request(port, "", "POST", "/customers", &body).status, 201);
@@ -291,8 +293,7 @@ fn the_shop_and_the_bank_enforce_the_access_table() {
 
 #[test]
 fn the_chat_enforces_the_access_table() {
-    let (folder, port) = (Folder::new("rights-chat"), free_ports());
-    let _up = Up::start_with(&["--system", "chat"], folder.path(), port, 1, &[]);
+    let (_node, port) = start_node("chat", &[]);
     for (name, password) in [("eve", PASSWORD), ("ann", PASSWORD), ("root", ROOT_PASSWORD)] {
         chat::register(port, name, password);
     }

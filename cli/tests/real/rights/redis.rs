@@ -4,9 +4,9 @@ use std::{
     collections::{BTreeMap, BTreeSet},
     io::{Read, Write},
     net::TcpStream,
-    time::Duration,
 };
 
+use harness::TIMEOUT;
 use store::commands::COMMAND_TABLE;
 
 use super::{ENTRY_POINTS, table::OF_REDIS};
@@ -51,7 +51,7 @@ const SPECIAL: &[(&str, &str)] = &[
 fn outcome_of(port: u16, (name, password): (&str, &str), command: &str) -> char {
     let entry = ENTRY_POINTS.iter().find(|entry| entry.front == "redis").unwrap();
     let mut stream = TcpStream::connect(("127.0.0.1", port + entry.offset)).unwrap();
-    stream.set_read_timeout(Some(Duration::from_secs(20))).unwrap();
+    stream.set_read_timeout(Some(TIMEOUT)).unwrap();
     let login = if name.is_empty() { String::new() } else { format!("AUTH {name} {password}\r\n") };
     stream.write_all(format!("{login}{command}\r\n").as_bytes()).unwrap();
     let (mut reply, mut piece) = (String::new(), [0; 64 << 10]);

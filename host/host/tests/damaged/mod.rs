@@ -7,13 +7,14 @@ use std::{
 };
 
 use archipel_host::{Handle, Running, StartMode, start};
+use harness::Folder;
 use kernel::{Bytes, FatalError, Rng};
 use tokio::runtime::Runtime;
 
 use super::{
     config, copy_folder,
     echo::{Echo, EchoMachine, Request, try_written},
-    folder, runtime, start_host, start_single, values, write,
+    runtime, start_host, start_single, values, write,
 };
 
 const PAGE_BYTES: usize = 4096;
@@ -88,21 +89,21 @@ fn check_until_end(runtime: &Runtime, running: Running<Echo>, count: usize, cont
 fn files_damaged_while_a_node_is_down_never_cause_wrong_responses() {
     const COUNT: usize = 4000;
     let runtime = runtime();
-    let original = folder("damaged-down");
+    let original = Folder::new("damaged-down");
     let running = start_single(&original);
     write(&runtime, &running.handle(), 0, COUNT - 300);
     assert_eq!(running.stop(), None);
     // These values are only in the log.
     let running = start_single(&original);
     write(&runtime, &running.handle(), COUNT - 300, 300);
-    let copy_source = folder("damaged-down-whole");
-    copy_folder(&original.join("tables"), &copy_source.join("tables"));
+    let copy_source = Folder::new("damaged-down-whole");
+
     copy_folder(&original, &copy_source);
     assert_eq!(running.stop(), None);
 
     let (mut refused_starts, mut found) = (0, 0);
     for seed in 0..100 {
-        let copy = folder("damaged-down-copy");
+        let copy = Folder::new("damaged-down-copy");
         copy_folder(&copy_source, &copy);
         let mut rng = Rng::new(seed);
         let paths = all_files(&copy);
@@ -128,7 +129,8 @@ fn files_damaged_under_a_running_node_never_cause_wrong_responses() {
     let runtime = runtime();
     let mut found = 0;
     for seed in 0..8 {
-        let mut config = config(&folder("damaged-running"), 1, &[String::from("127.0.0.1:0")]);
+        let folder = Folder::new("damaged-running");
+        let mut config = config(&folder, 1, &[String::from("127.0.0.1:0")]);
         // With so small a cache, nearly every read goes to the disk.
         config.limits.tables_cache_bytes = 1 << 14;
         let tables = config.folder.join("tables/0.redb");

@@ -5,17 +5,17 @@ use std::{
     collections::BTreeMap,
     env, fs,
     path::{Path, PathBuf},
-    process::Command,
 };
 
 use archipel_host::{HostConfig, Limits, NoticeSink, RequestError, StartMode};
+use harness::{Folder, TIMEOUT, command, run_within, wait_until};
 use kernel::{Bytes, FatalError, Member, Membership, NodeId};
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 
 use super::{
     CLUSTER, config,
     echo::{Request, written},
-    folder, runtime, start_host, start_single, wait_until,
+    runtime, start_host, start_single,
 };
 
 const FOLDER: &str = "ARCHIPEL_FAILING_DISK";
@@ -24,15 +24,13 @@ const ACKNOWLEDGED: &str = "acknowledged";
 /// Runs a test of this file in a separate process, so that its limits affect nothing else.
 fn run_in_own_process(test: &str, folder: &Path) {
     // Without the trap, the signal for a rejected write would end the process at once.
-    let result = Command::new("sh")
-        .args(["-c", "trap '' XFSZ; exec \"$0\" --exact \"$1\" --ignored"])
-        .arg(env::current_exe().unwrap())
-        .arg(format!("failing_disk::{test}"))
-        .env(FOLDER, folder)
-        .output()
-        .unwrap();
-    let stdout = String::from_utf8_lossy(&result.stdout);
-    assert!(result.status.success() && stdout.contains("1 passed"), "{stdout}");
+    let mut shell = command("sh");
+    shell.args(["-c", "trap '' XFSZ; exec \"$0\" --exact \"$1\" --ignored"]);
+    // The name of a test does not begin with that of its crate.
+    let (_, module) = module_path!().split_once("::").unwrap();
+    shell.arg(env::current_exe().unwrap()).arg(format!("{module}::{test}"));
+    let stdout = run_within(4 * TIMEOUT, shell.env(FOLDER, folder)).success();
+    assert!(stdout.contains("1 passed"), "{stdout}");
 }
 
 /// The folder that was passed to [`run_in_own_process`].
@@ -49,9 +47,9 @@ fn limit_file_size(bytes: Option<u64>) {
 
 #[test]
 fn a_failed_write_stops_the_node_without_losing_acknowledged_writes() {
-    let folder = folder("failing-disk");
-    fs::create_dir_all(&folder).unwrap();
-    run_in_own_process("subprocess_with_a_failing_disk", &folder);
+    let folder = Folder::new("failing-disk");
+
+    run_in_own_process("child_with_a_failing_disk", &folder);
     let acknowledged: usize =
         fs::read_to_string(folder.join(ACKNOWLEDGED)).unwrap().parse().unwrap();
     let running = start_single(&folder.join("node"));
@@ -62,7 +60,7 @@ fn a_failed_write_stops_the_node_without_losing_acknowledged_writes() {
 
 #[test]
 #[ignore = "run by the test above in a separate process"]
-fn subprocess_with_a_failing_disk() {
+fn child_with_a_failing_disk() {
     let folder = given_folder();
     let running = start_single(&folder.join("node"));
     let handle = running.handle();
@@ -92,14 +90,14 @@ fn subprocess_with_a_failing_disk() {
 
 #[test]
 fn a_snapshot_that_does_not_fit_is_removed_and_stored_later() {
-    let folder = folder("failing-snapshot");
-    fs::create_dir_all(&folder).unwrap();
-    run_in_own_process("subprocess_of_a_joiner_without_space", &folder);
+    let folder = Folder::new("failing-snapshot");
+
+    run_in_own_process("child_of_a_joiner_without_space", &folder);
 }
 
 #[test]
 #[ignore = "run by the test above in a separate process"]
-fn subprocess_of_a_joiner_without_space() {
+fn child_of_a_joiner_without_space() {
     let (root, runtime) = (given_folder(), runtime());
     let mut leader_config = config(&root.join("node1"), 1, &[String::from("127.0.0.1:0")]);
     // The leader keeps its tables in memory, so the limit affects only the joining node.
@@ -128,7 +126,7 @@ fn subprocess_of_a_joiner_without_space() {
         wait_until("no part of it is left", || generations() == 1);
     }
     limit_file_size(None);
-    assert_eq!(send()[..], 1000u64.to_le_bytes());
+    wait_until("it is delivered", || send()[..] == 1000u64.to_le_bytes());
     wait_until("it is installed", || joiner.handle().metrics().applied_index == 1000);
     assert_eq!(joiner.stop(), None);
     assert_eq!(leader.stop(), None);

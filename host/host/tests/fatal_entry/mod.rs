@@ -1,17 +1,18 @@
 //! An entry that no state machine can apply: the node records it, and continues once it is told to refuse it.
 
 use archipel_host::{RequestError, fatal_entry, read_stopped_nodes, refuse_fatal_entry};
+use harness::Folder;
 use kernel::{Bytes, FatalError};
 
 use super::{
     config,
     echo::{EchoMachine, POISON, Request, written},
-    folder, read, runtime, start_single, values, write,
+    read, runtime, start_single, values, write,
 };
 
 #[test]
 fn a_node_records_its_fatal_entry_and_continues_once_it_is_refused() {
-    let (runtime, folder) = (runtime(), folder("fatal-entry"));
+    let (runtime, folder) = (runtime(), Folder::new("fatal-entry"));
     let running = start_single(&folder);
     write(&runtime, &running.handle(), 0, 3);
     let handle = running.handle();

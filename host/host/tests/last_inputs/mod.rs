@@ -8,12 +8,13 @@ use std::{
 };
 
 use archipel_host::{FlightRecorder, LastInputs, LastInputsError, NoticeSink, RecordedNode};
+use harness::Folder;
 use kernel::{Bytes, FatalError, Image, Incarnation, Input, Instant, Node, NodeId, PeerId, Ticket};
 
-use crate::{
+use super::{
     config,
     echo::{Echo, Request},
-    folder, runtime, start_host, write,
+    runtime, start_host, start_single, write,
 };
 
 /// Runs a host, sends it `writes` writes and then breaks it. Returns its error and its notices.
@@ -52,7 +53,7 @@ fn replay(last_inputs: LastInputs<Echo>) -> Option<String> {
 
 #[test]
 fn the_last_inputs_of_a_broken_node_reproduce_the_failure() {
-    let folder = folder("last-inputs");
+    let folder = Folder::new("last-inputs");
     let (fault, notices) = run_until_broken(&folder, 10);
     let path = last_inputs_path(&folder, 1);
     let command = format!("archipel replay {}", path.display());
@@ -75,8 +76,8 @@ fn the_last_inputs_of_a_broken_node_reproduce_the_failure() {
 
 #[test]
 fn a_clean_stop_writes_no_last_inputs() {
-    let path = folder("last-inputs-none");
-    let running = crate::start_single(&path);
+    let path = Folder::new("last-inputs-none");
+    let running = start_single(&path);
     write(&runtime(), &running.handle(), 0, 10);
     assert_eq!(running.stop(), None);
     assert!(!last_inputs_path(&path, 1).exists());
@@ -84,7 +85,7 @@ fn a_clean_stop_writes_no_last_inputs() {
 
 #[test]
 fn only_the_three_latest_files_are_kept() {
-    let folder = folder("last-inputs-few");
+    let folder = Folder::new("last-inputs-few");
     for _ in 0..5 {
         run_until_broken(&folder, 0);
     }
@@ -95,7 +96,7 @@ fn only_the_three_latest_files_are_kept() {
 
 #[test]
 fn an_unusable_file_is_refused_with_a_reason() {
-    let folder = folder("last-inputs-unusable");
+    let folder = Folder::new("last-inputs-unusable");
     run_until_broken(&folder, 10);
     let path = last_inputs_path(&folder, 1);
     let original = fs::read(&path).unwrap();
@@ -153,7 +154,8 @@ fn the_recording_is_bounded_and_its_image_matches_its_inputs() {
         recorder.record(&node, Instant(ticket), &input);
         node.handle(Instant(ticket), input, &mut Vec::new());
     }
-    let path = folder("last-inputs-bounded").with_extension("replay");
+    let folder = Folder::new("last-inputs-bounded");
+    let path = last_inputs_path(&folder, 1);
     fs::write(&path, recorder.to_file("nothing")).unwrap();
     let last_inputs = LastInputs::<Echo>::read(&path).unwrap();
     let bytes = last_inputs.inputs.len() * INPUT_BYTES;
