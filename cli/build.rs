@@ -3,15 +3,17 @@
 
 use std::{env, fs, path::Path};
 
-/// Where it is built, from this folder.
+/// Where it is built, from this folder. For a release, `ARCHIPEL_PLAY_MODULES` names another.
 const BUILT: &str = "../lab/play/built";
 
 fn main() {
-    println!("cargo::rerun-if-changed={BUILT}");
+    println!("cargo::rerun-if-env-changed=ARCHIPEL_PLAY_MODULES");
+    let folder = env::var("ARCHIPEL_PLAY_MODULES").unwrap_or_else(|_| BUILT.to_owned());
+    println!("cargo::rerun-if-changed={folder}");
     let out = env::var_os("OUT_DIR").expect("Cargo names a folder for what is made");
     for name in ["cluster", "store"] {
         let file = format!("{name}.wasm.gz");
-        let module = fs::read(Path::new(BUILT).join(&file)).unwrap_or_default();
+        let module = fs::read(Path::new(&folder).join(&file)).unwrap_or_default();
         let variable = format!("PLAY_{}", name.to_uppercase());
         println!("cargo::rustc-env={variable}={name}-{:016x}.wasm.gz", fnv1a(&module));
         fs::write(Path::new(&out).join(&file), module).expect("Cargo's folder can be written to");

@@ -2,7 +2,7 @@
 
 use std::{path::Path, process::Command};
 
-use crate::foreign::python;
+use crate::python;
 
 /// This package includes the schemas of all versions.
 const PACKAGES: &[&str] = &["kubernetes-validate==1.37.0"];
@@ -14,7 +14,7 @@ const VERSIONS: [&str; 2] = ["1.32", "1.37"];
 /// # Errors
 /// If it cannot be installed.
 pub(crate) fn needs(root: &Path) -> Result<(), String> {
-    python(&crate::target_folder(root).join("kubernetes"), PACKAGES)
+    python::install(root, "kubernetes", PACKAGES).map(drop)
 }
 
 /// Validates the file.
@@ -22,7 +22,7 @@ pub(crate) fn needs(root: &Path) -> Result<(), String> {
 /// # Errors
 /// The errors in the file.
 pub(crate) fn check(root: &Path) -> Result<(), String> {
-    let program = crate::target_folder(root).join("kubernetes/bin/kubernetes-validate");
+    let program = python::folder(root, "kubernetes/bin/kubernetes-validate");
     for version in VERSIONS {
         let mut validate = Command::new(&program);
         validate.args(["--strict", "--kubernetes-version", version, "deploy/kubernetes.yaml"]);

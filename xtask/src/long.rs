@@ -1,18 +1,42 @@
-//! Long tests, which plain `cargo test` ignores.
+//! Long tests, which plain `cargo test` ignores. The filters here divide them among the steps of `cargo xtask ci`. The
+//! step `real` runs those that no other step names, so a new test cannot be forgotten.
 
-use std::{path::Path, process::Command};
+use std::path::Path;
 
-use crate::debian;
+use crate::{
+    debian, foreign, next_version,
+    nextest::{self, NOT_IN_CI, Tests},
+    succeed::succeed,
+};
 
-/// Clusters of real processes: kills, partitions, full and damaged disks, memory limits, and commands in these
-/// situations.
+pub(crate) const FOREIGN: &str =
+    "(test(/^(etcd|redis|beanstalkd|dht)::/) & package(archipel-tests) | package(archipel-bbolt))";
+pub(crate) const BROWSER: &str = "(test(/^play::/) & package(archipel))";
+pub(crate) const UPGRADE: &str = "test(a_new_version)";
+const PAGES: &str = "test(/^deploy::/)";
+
+/// The number of tests at a time. Most of them wait for processes.
+pub(crate) const THREADS: u32 = 4;
+
+/// Installs the programs that the tests use.
+///
+/// # Errors
+/// If one cannot be installed.
+pub(crate) fn needs(root: &Path) -> Result<(), String> {
+    foreign::install(root)?;
+    // A copy-on-write file system for full disks, and what readers of the pages use in a network of their own.
+    debian::install(&["btrfs-progs", "curl", "iproute2"])
+}
+
+/// Clusters of real processes with kills, partitions, full and damaged disks and memory limits; the examples in all
+/// languages; long simulations.
 ///
 /// # Errors
 /// If a test fails.
 pub(crate) fn real(root: &Path) -> Result<(), String> {
-    // A copy-on-write file system for the tests with full disks.
-    debian::install(&["btrfs-progs"])?;
-    run(root, &["--test", "real", "--", "--ignored", "--skip", "upgrade", "--skip", "examples"])
+    let filter = format!("not ({FOREIGN} | {BROWSER} | {UPGRADE} | {PAGES} | {NOT_IN_CI})");
+    let mut tests = nextest::command(root, Tests::Ignored, &filter, THREADS)?;
+    succeed(tests.env("ARCHIPEL_IRC_SEEDS", "3"))
 }
 
 /// Follows the README, the pages in docs and the course.
@@ -20,47 +44,15 @@ pub(crate) fn real(root: &Path) -> Result<(), String> {
 /// # Errors
 /// If a command on a page does not work.
 pub(crate) fn pages(root: &Path) -> Result<(), String> {
-    // The page about the replicated store uses `redis-cli`.
-    debian::install(&["redis-tools"])?;
-    run(root, &["--test", "deploy", "--", "--ignored", "--skip", UPGRADE])
+    let filter = format!("{PAGES} - {UPGRADE} - {NOT_IN_CI}");
+    succeed(&mut nextest::command(root, Tests::Ignored, &filter, THREADS)?)
 }
 
-/// Tests the page about upgrades, and Redis commands of a new version. Both build a next version of the program.
+/// Tests the page about upgrades, and Redis commands of a new version.
 ///
 /// # Errors
 /// If a request fails during the upgrade, or a command on the page does not work.
 pub(crate) fn upgrade(root: &Path) -> Result<(), String> {
-    run(root, &["--test", "deploy", "--test", "redis", "--", "--ignored", UPGRADE])
-}
-
-const UPGRADE: &str = "a_new_version";
-
-/// Runs all recorded bugs, each with all of its other random choices.
-///
-/// # Errors
-/// If a bug has returned.
-pub(crate) fn bugs(root: &Path) -> Result<(), String> {
-    run_by(crate::cargo().env("ARCHIPEL_LONG", "1"), root, &["--test", "bugs"])
-}
-
-/// Keeps ten thousand leases of one client alive for ten minutes, through two changes of leader.
-///
-/// # Errors
-/// If a lease is lost.
-pub(crate) fn leases(root: &Path) -> Result<(), String> {
-    let args = ["--release", "--test", "real", "ten_thousand_leases", "--", "--ignored"];
-    run_by(crate::cargo().env("ARCHIPEL_LONG", "1"), root, &args)
-}
-
-fn run(root: &Path, args: &[&str]) -> Result<(), String> {
-    run_by(&mut crate::cargo(), root, args)
-}
-
-fn run_by(cargo: &mut Command, root: &Path, arguments: &[&str]) -> Result<(), String> {
-    let status = cargo.arg("test").args(arguments).current_dir(root).status();
-    match status {
-        Ok(status) if status.success() => Ok(()),
-        Ok(_) => Err(format!("`cargo test {}` has failed", arguments.join(" "))),
-        Err(error) => Err(format!("cargo did not start: {error}")),
-    }
+    next_version::build(root)?;
+    succeed(&mut nextest::command(root, Tests::Ignored, UPGRADE, THREADS)?)
 }

@@ -5,20 +5,24 @@ mod book;
 mod ci;
 mod compose;
 mod debian;
-mod examples;
+mod files;
 mod foreign;
 mod fuzz;
 mod kubernetes;
 mod long;
+mod next_version;
+mod nextest;
 mod package;
 mod packages;
 mod picture;
 mod play;
 mod protocol;
+mod python;
+mod release;
 mod rustup;
+mod scripts;
 mod simulate;
 mod soak;
-mod static_programs;
 mod succeed;
 mod tidy;
 mod upgrade;
@@ -36,18 +40,19 @@ Development tasks of this project.
 
   cargo xtask tidy             check the house rules
   cargo xtask tidy --stats     lengths of files and functions, and assertions, for each crate
-  cargo xtask ci               all checks besides `cargo test`: format, lints, documentation, third-party clients,
-                               images, seeds, ...
-  cargo xtask ci --only STEP   one of these steps
-  cargo xtask soak             a hundred kills, clients that stay connected for ten minutes, an upgrade, all known
-                               bugs, then new seeds, whose findings are recorded in lab/bugs/: --hours N, --minutes N,
-                               --kills N, --no-trials, --no-zoo
+  cargo xtask ci               all checks, side by side: `cargo test`, lints, long tests, third-party clients, the
+                               browser, packages, images, ...; `-- COMMAND` replaces `cargo test`
+  cargo xtask ci --list        these steps
+  cargo xtask ci --only STEP   one of them
+  cargo xtask soak             a hundred kills, clients that stay connected for ten minutes, tests that measure time, an
+                               upgrade, all known bugs, then the fuzzer and new seeds, whose findings are recorded in
+                               lab/bugs/: --hours N, --minutes N, --kills N, --no-trials, --no-zoo
   cargo xtask soak --upgrade   upgrade clusters from b6905e9 to this version, node by node, under load;
                                ARCHIPEL_OLD names an earlier program that is already built
   cargo xtask fuzz             run a fuzzer on all decoders of untrusted bytes: [TARGET] [--minutes N], or TARGET FILE
                                to reproduce a finding
   cargo xtask zoo              add known bugs, which the simulator must find: [NAME...] [--seeds N]
-                               [--first N] [--jobs N] [--turn] [--json]
+                               [--first N] [--jobs N] [--json]
   cargo xtask zoo --carry COMMIT [NAMES]
                                update the patches with these bugs after the code has changed since COMMIT; NAMES is
                                a file with a line for each renamed name: the old one, a tab, the new one
@@ -73,7 +78,7 @@ Development tasks of this project.
                                --only A,B, --divide N, --json; see --help
   cargo xtask play             build the cluster of `archipel play` for browsers; programs that are built
                                afterwards include it
-  cargo xtask book             check the course, and build it with mdBook
+  cargo xtask book             build the course with mdBook, and check its links
   cargo xtask picture          convert a terminal, captured by `tmux capture-pane -e -p`, or a page to SVG";
 
 fn main() -> ExitCode {
@@ -83,8 +88,13 @@ fn main() -> ExitCode {
     let result = match args.as_slice() {
         ["tidy"] => tidy::check(&root),
         ["tidy", "--stats"] => tidy::print_statistics(&root),
-        ["ci"] => ci::run(&root, None),
-        ["ci", "--only", step] => ci::run(&root, Some(step)),
+        ["ci"] => ci::run_all(&root, &["cargo", "test"]),
+        ["ci", "--", tests @ ..] if !tests.is_empty() => ci::run_all(&root, tests),
+        ["ci", "--only", step] => ci::run_one(&root, step),
+        ["ci", "--list"] => {
+            ci::list();
+            Ok(())
+        }
         ["soak", rest @ ..] => soak::plan(rest).and_then(|plan| soak::run(&root, plan)),
         ["fuzz", rest @ ..] => fuzz::plan(rest).and_then(|plan| fuzz::run(&root, &plan)),
         ["zoo", "--carry", commit] => zoo::carry(&root, commit, None),
@@ -145,14 +155,19 @@ fn output_of(command: &mut Command) -> Result<String, String> {
     Err(format!("{text} ended with {}\n{reason}", output.status))
 }
 
-/// The Cargo that runs this program, without the variables that it sets for this package. With them, some dependencies
-/// and everything that uses them would be rebuilt each time.
+/// The Cargo that runs this program.
 fn cargo() -> Command {
     let mut cargo = Command::new(env::var_os("CARGO").unwrap_or_else(|| "cargo".into()));
+    without_package_variables(&mut cargo);
+    cargo
+}
+
+/// Removes the variables that Cargo sets for this package. With them, some dependencies and everything that uses them
+/// would be rebuilt each time.
+fn without_package_variables(command: &mut Command) {
     let is_of_package =
         |name: &str| name.starts_with("CARGO_PKG_") || name.starts_with("CARGO_MANIFEST_");
     for (name, _) in env::vars_os().filter(|(name, _)| is_of_package(&name.to_string_lossy())) {
-        cargo.env_remove(name);
+        command.env_remove(name);
     }
-    cargo
 }

@@ -3,95 +3,93 @@
 
 use std::{
     fs,
-    path::Path,
+    path::{Path, PathBuf},
     process::{Command, Stdio},
 };
 
-use crate::{debian, rustup};
+use crate::{
+    debian, files,
+    long::BROWSER,
+    nextest::{self, NOT_IN_CI, Tests},
+    release, rustup,
+    succeed::succeed,
+};
 
 const TARGET: &str = "wasm32-unknown-unknown";
 
 /// A package outside the workspace, with its own lock file.
 const PACKAGE: &str = "lab/play/module";
 
-/// The folder from which `cli/build.rs` reads.
+/// The folder from which `cli/build.rs` reads, unless `ARCHIPEL_PLAY_MODULES` names another.
 const BUILT: &str = "lab/play/built";
 
 /// The modules, each with its features and its maximum compressed size in bytes.
 const MODULES: [(&str, &[&str], usize); 2] =
-    [("cluster", &[], 1_800_000), ("store", &["--features", "store"], 2_500_000)];
+    [("cluster.wasm.gz", &[], 1_800_000), ("store.wasm.gz", &["--features", "store"], 2_500_000)];
 
-/// Builds the cluster for browsers.
+/// The number of browsers at a time.
+const BROWSERS: u32 = 3;
+
+/// Builds the modules for all programs that are built afterwards.
+///
+/// # Errors
+/// As for [`modules`].
+pub(crate) fn build(root: &Path) -> Result<(), String> {
+    let folder = modules(root)?;
+    MODULES.iter().try_for_each(|(name, ..)| {
+        let packed = fs::read(folder.join(name)).map_err(|error| format!("{name}: {error}"))?;
+        files::write_if_changed(&root.join(BUILT).join(name), &packed)
+    })
+}
+
+/// Builds the modules and returns their folder. It is below `target`, so that the tests are not built again.
 ///
 /// # Errors
 /// If the compiler target cannot be installed, the build fails, or a module is too large for a page.
-pub(crate) fn build(root: &Path) -> Result<(), String> {
-    rustup::require_target(root, TARGET)?;
-    MODULES.iter().try_for_each(|module| build_module(root, *module))
+pub(crate) fn modules(root: &Path) -> Result<PathBuf, String> {
+    needs_target(root)?;
+    let target = crate::target_folder(root).join("play");
+    // Both modules are built under one name, so another process must not build between a build and its packing.
+    let _lock = files::lock(&target.join("modules.lock"))?;
+    for (name, features, bytes_max) in MODULES {
+        let mut cargo = crate::cargo();
+        cargo.args(["build", "--locked", "--release", "--target", TARGET]).args(features);
+        succeed(cargo.current_dir(root.join(PACKAGE)).env("CARGO_TARGET_DIR", &target))?;
+        let packed = pack(&target.join(TARGET).join("release/archipel_play_module.wasm"))?;
+        println!("{:>6} KiB  {name}", packed.len() / 1024);
+        if packed.len() > bytes_max {
+            return Err(format!("{name} should not have more than {bytes_max} bytes"));
+        }
+        files::write_if_changed(&target.join("modules").join(name), &packed)?;
+    }
+    Ok(target.join("modules"))
 }
 
-fn build_module(
-    root: &Path,
-    (name, features, bytes_max): (&str, &[&str], usize),
-) -> Result<(), String> {
-    let folder = crate::target_folder(root).join("play");
-    let mut cargo = crate::cargo();
-    let built = cargo
-        .args(["build", "--quiet", "--locked", "--release", "--target", TARGET])
-        .args(features)
-        .current_dir(root.join(PACKAGE))
-        .env("CARGO_TARGET_DIR", &folder)
-        .status()
-        .map_err(|error| format!("cargo did not start: {error}"))?;
-    if !built.success() {
-        return Err(format!("the cluster for browsers could not be built: {built}"));
-    }
-    let packed = pack(&folder.join(TARGET).join("release/archipel_play_module.wasm"))?;
-    let file = format!("{BUILT}/{name}.wasm.gz");
-    println!("{:>6} KiB  {file}", packed.len() / 1024);
-    if packed.len() > bytes_max {
-        return Err(format!("{file} should not have more than {bytes_max} bytes"));
-    }
-    let path = root.join(&file);
-    // Unchanged files are not written, so that programs which include them are not rebuilt.
-    if fs::read(&path).is_ok_and(|known| known == packed) {
-        return Ok(());
-    }
-    fs::write(&path, packed).map_err(|error| format!("{file} cannot be written: {error}"))
+/// Installs the compiler target if it is missing.
+///
+/// # Errors
+/// If it cannot be installed.
+pub(crate) fn needs_target(root: &Path) -> Result<(), String> {
+    rustup::require_target(root, TARGET)
 }
 
 /// Installs a browser if it is missing.
 ///
 /// # Errors
 /// If it cannot be installed.
-pub(crate) fn needs(_: &Path) -> Result<(), String> {
+pub(crate) fn needs(root: &Path) -> Result<(), String> {
+    nextest::needs(root)?;
     debian::install(&["chromium"])
 }
 
-/// Builds the cluster, and tests its page in a real browser.
+/// Tests the pages of the released program in a real browser.
 ///
 /// # Errors
 /// If the build or a test fails.
 pub(crate) fn run(root: &Path) -> Result<(), String> {
-    build(root)?;
-    let mut tests = crate::cargo();
-    tests.args([
-        "test",
-        "--package",
-        "archipel",
-        "--test",
-        "play",
-        "--",
-        "--ignored",
-        "--nocapture",
-        // One of the tests measures times.
-        "--test-threads=1",
-    ]);
-    match tests.current_dir(root).status() {
-        Ok(status) if status.success() => Ok(()),
-        Ok(_) => Err("a test of the cluster in the browser has failed".to_owned()),
-        Err(error) => Err(format!("cargo did not start: {error}")),
-    }
+    let filter = format!("{BROWSER} - {NOT_IN_CI}");
+    let mut tests = nextest::command(root, Tests::Ignored, &filter, BROWSERS)?;
+    succeed(tests.env("ARCHIPEL_PROGRAM", release::program(root)?))
 }
 
 /// Compresses a file with gzip, without its name and time.

@@ -2,6 +2,8 @@
 
 use std::{fs, path::Path};
 
+use crate::{foreign, succeed::succeed};
+
 /// The crate for the generated messages.
 const MESSAGES: &str = "fronts/etcd/messages";
 
@@ -38,13 +40,6 @@ pub(crate) fn check(root: &Path) -> Result<(), String> {
 
 fn generate(root: &Path, out: &Path) -> Result<(), String> {
     let messages = root.join(MESSAGES);
-    let mut cargo = crate::cargo();
-    cargo.args(["run", "--quiet", "--locked", "--target-dir"]);
-    cargo.arg(crate::target_folder(root).join("protocol")).arg("--");
-    cargo.arg(messages.join("proto")).arg(out).current_dir(messages.join("generate"));
-    match cargo.status() {
-        Ok(status) if status.success() => Ok(()),
-        Ok(_) => Err("the messages could not be generated".to_owned()),
-        Err(error) => Err(format!("cargo did not start: {error}")),
-    }
+    let mut cargo = foreign::cargo_outside(root, "run", &messages.join("generate"));
+    succeed(cargo.arg("--").arg(messages.join("proto")).arg(out))
 }

@@ -1,11 +1,11 @@
 //! Runs `archipel sim`, built from the current sources.
 
 use std::{
-    path::{Path, PathBuf},
+    path::Path,
     process::{Command, Output, Stdio},
 };
 
-use crate::{long, static_programs};
+use crate::{nextest, release};
 
 /// A system that `archipel sim` simulates, and what the tasks of this program run of it.
 pub(crate) struct SimulatedSystem {
@@ -39,28 +39,6 @@ const fn system(
     SimulatedSystem { name, mutant_letter, same_bytes_seeds, fixed_seeds }
 }
 
-/// Builds the optimized program and returns its path.
-///
-/// # Errors
-/// If the build fails.
-pub(crate) fn program(root: &Path) -> Result<PathBuf, String> {
-    Ok(static_programs::programs(root)?.join("archipel"))
-}
-
-/// Builds the program like `cargo test`. That includes the examples, without which dependencies would have different
-/// features.
-fn tested(root: &Path) -> Result<PathBuf, String> {
-    let built = crate::cargo()
-        .args(["build", "--quiet", "--bin", "archipel", "--examples", "--profile", "test"])
-        .current_dir(root)
-        .status()
-        .map_err(|error| format!("cargo did not start: {error}"))?;
-    if !built.success() {
-        return Err(format!("the program could not be built: {built}"));
-    }
-    Ok(crate::target_folder(root).join("debug/archipel"))
-}
-
 /// Runs `archipel sim` with these arguments, and returns its standard output.
 ///
 /// # Errors
@@ -75,12 +53,10 @@ pub(crate) fn simulate(root: &Path, program: &Path, arguments: &[&str]) -> Resul
         .map_err(|error| format!("{} did not start: {error}", program.display()))
 }
 
-/// Compares the runs of the same seeds in a test build and in an optimized build.
-///
-/// # Errors
-/// The first seed whose runs differ.
-pub(crate) fn same_bytes(root: &Path) -> Result<(), String> {
-    let programs = [tested(root)?, program(root)?];
+/// Compares the runs of the same seeds in a test build and in the released one.
+fn same_bytes(root: &Path, released: &Path) -> Result<(), String> {
+    nextest::list(root)?;
+    let programs = [&nextest::tested_program(root), released];
     for SimulatedSystem { name: system, same_bytes_seeds: seeds, .. } in SYSTEMS {
         let hashes = |program: &Path| -> Result<String, String> {
             let output =
@@ -92,10 +68,10 @@ pub(crate) fn same_bytes(root: &Path) -> Result<(), String> {
                 Err(format!("the simulator found a bug:\n{text}"))
             }
         };
-        let [tested, optimized] = [hashes(&programs[0])?, hashes(&programs[1])?];
+        let [tested, optimized] = [hashes(programs[0])?, hashes(programs[1])?];
         if let Some(seed) = first_difference(&tested, &optimized) {
             return Err(format!(
-                "seed {seed} of {system} gives another run in the optimized program"
+                "seed {seed} of {system} gives another run in the released program"
             ));
         }
         println!("{} seeds of {system} give the same runs in two builds", tested.lines().count());
@@ -115,15 +91,12 @@ fn first_difference(one: &str, other: &str) -> Option<String> {
     }
 }
 
-/// Runs fixed seeds, and then new ones for a minute for each system. Findings of new seeds are printed with their
-/// command line, but do not fail the step, because the bug is probably older than the change. `cargo xtask soak`
-/// records them.
+/// Runs more fixed seeds than `cargo test`, and some of them in two builds.
 ///
 /// # Errors
-/// If a fixed seed finds something.
+/// If a seed finds something, or gives another run in another build.
 pub(crate) fn seeds(root: &Path) -> Result<(), String> {
-    long::bugs(root)?;
-    let program = program(root)?;
+    let program = release::program(root)?;
     for SimulatedSystem { name: system, fixed_seeds: (first, count), .. } in SYSTEMS {
         let args = ["--system", system, "--first", first, "--seeds", count];
         let output = simulate(root, &program, &args)?;
@@ -132,19 +105,7 @@ pub(crate) fn seeds(root: &Path) -> Result<(), String> {
             return Err(format!("archipel sim {} ended with {}", args.join(" "), output.status));
         }
     }
-    SYSTEMS.iter().try_for_each(|system| fresh_seeds(root, &program, system.name))
-}
-
-/// Runs new seeds of a system for a minute.
-fn fresh_seeds(root: &Path, program: &Path, system: &str) -> Result<(), String> {
-    let out = root.join("target/fresh-findings").display().to_string();
-    let fresh = ["--fresh", "--minutes", "1", "--shrink-seconds", "20", "--out", &out];
-    let output = simulate(root, program, &[&["--system", system], &fresh[..]].concat())?;
-    print!("{}", String::from_utf8_lossy(&output.stdout));
-    if !output.status.success() {
-        println!("NEW SEEDS FOUND A BUG, see above: record it (`cargo xtask soak`) and fix it.");
-    }
-    Ok(())
+    same_bytes(root, &program)
 }
 
 #[cfg(test)]

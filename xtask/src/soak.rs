@@ -1,19 +1,23 @@
-//! `cargo xtask soak`: tests that are too long for every change. First a hundred kills of real processes under load,
-//! clients that stay connected for ten minutes, an upgrade from b6905e9, and all known bugs. Then, until the time is
-//! over, new inputs for the decoders and new seeds for the simulator. Findings of seeds are added to the bug base, and
-//! the soak continues.
+//! `cargo xtask soak`: what is too long for every change, or gives other results each time. First a hundred kills of
+//! real processes under load, clients that stay connected for ten minutes, tests that measure time, an upgrade from
+//! b6905e9, and all known bugs. Then, until the time is over, new inputs for the decoders and new seeds for the
+//! simulator. Findings of seeds are added to the bug base, and the soak continues.
 
 use std::{
     fmt,
     path::Path,
+    process::Command,
     time::{Duration, Instant},
 };
 
 use serde_json::Value;
 
 use crate::{
-    foreign, fuzz, long,
-    simulate::{SYSTEMS, program, simulate},
+    fuzz, long,
+    nextest::{self, Tests},
+    play, release,
+    simulate::{SYSTEMS, simulate},
+    succeed::succeed,
     upgrade, zoo,
 };
 
@@ -33,7 +37,7 @@ pub(crate) struct Plan {
     simulate: Duration,
     /// The number of kills and restarts of real processes.
     kills: u32,
-    /// Includes clients that keep leases and logins for ten minutes each.
+    /// Includes clients that keep leases and logins for ten minutes each, and the tests that CI leaves out.
     trials: bool,
     /// Includes an upgrade of clusters from b6905e9.
     upgrade: bool,
@@ -85,11 +89,8 @@ pub(crate) fn run(root: &Path, plan: Plan) -> Result<(), String> {
         wrong.extend(kill(root, plan.kills).err());
     }
     if plan.trials {
-        println!(
-            "soak: ten thousand leases of one client, then workers that log in once, ten minutes each"
-        );
-        wrong.extend(long::leases(root).err());
-        wrong.extend(foreign::run_workers(root).err());
+        println!("soak: clients that stay connected for ten minutes, and tests that measure time");
+        wrong.extend(trials(root).err());
     }
     if plan.upgrade {
         println!("soak: upgrades of clusters from b6905e9, under load");
@@ -122,7 +123,7 @@ fn search(root: &Path, time: Duration) -> Result<Vec<String>, String> {
 
 /// Runs new seeds until the time is over, with one system after the other.
 fn fresh_seeds(root: &Path, at_most: Duration) -> Result<Summary, String> {
-    let program = program(root)?;
+    let program = release::program(root)?;
     let started = Instant::now();
     let mut summary = Summary::default();
     let run = RUN.min(at_most / 2);
@@ -188,20 +189,24 @@ impl fmt::Display for Summary {
 
 /// Kills and restarts real processes.
 fn kill(root: &Path, kills: u32) -> Result<(), String> {
-    let status = super::cargo()
-        .current_dir(root)
-        .args(["test", "--release", "--quiet", "--test", "real"])
-        .args(["kills", "--", "--nocapture"])
-        .env("ARCHIPEL_KILLS", kills.to_string())
-        .status()
-        .map_err(|error| format!("cargo could not be started: {error}"))?;
-    if status.success() {
-        return Ok(());
-    }
-    Err(format!(
-        "soak: a test with kills has failed; repeat it with ARCHIPEL_KILLS={kills} cargo test --release --test \
-         real kills -- --nocapture"
-    ))
+    let mut tests = tests_of_release(root, "test(/^real::.*kills/)")?;
+    succeed(tests.env("ARCHIPEL_KILLS", kills.to_string()))
+}
+
+/// Runs the tests that CI leaves out, and the long form of those with leases and logins.
+fn trials(root: &Path) -> Result<(), String> {
+    let filter = "test(/(^|::)(soak|benchmark)_|ten_thousand_leases|workers_with_a_password/)";
+    let mut tests = tests_of_release(root, &format!("{filter} - {}", upgrade::TESTS))?;
+    succeed(tests.env("ARCHIPEL_LONG", "1"))
+}
+
+/// Returns the command that runs these tests with the released program, one at a time.
+fn tests_of_release(root: &Path, filter: &str) -> Result<Command, String> {
+    long::needs(root)?;
+    play::needs(root)?;
+    let mut tests = nextest::command(root, Tests::All, filter, 1)?;
+    tests.args(["--profile", "soak"]).env("ARCHIPEL_PROGRAM", release::program(root)?);
+    Ok(tests)
 }
 
 #[cfg(test)]

@@ -7,6 +7,14 @@ use std::{
     process::Command,
 };
 
+use crate::{
+    nextest::{self, Tests},
+    succeed::succeed,
+};
+
+/// The tests that need an earlier program.
+pub(crate) const TESTS: &str = "test(/::upgrade::soak_/)";
+
 /// The first commit whose data, options, routes and fields are still supported.
 const FIRST: &str = "b6905e9";
 
@@ -24,19 +32,11 @@ pub(crate) fn run(root: &Path) -> Result<(), String> {
             .map_err(|error| format!("{OLD} names {}: {error}", Path::new(&named).display()))?,
         None => first_program(root)?,
     };
-    // This builds the program like `cargo test`, so that most of it is up to date.
-    let status = crate::cargo()
-        .current_dir(root)
-        .args(["test", "--quiet", "--test", "real", "upgrade", "--"])
-        .args(["--ignored", "--nocapture", "--test-threads", "1"])
-        .env(OLD, old)
-        .status()
-        .map_err(|error| format!("cargo could not be started: {error}"))?;
-    if status.success() {
-        return Ok(());
-    }
-    Err("soak: the upgrade broke a promise, see above; repeat it with `cargo xtask soak --upgrade`"
-        .into())
+    nextest::needs(root)?;
+    let mut tests = nextest::command(root, Tests::Ignored, TESTS, 1)?;
+    succeed(tests.args(["--profile", "soak", "--no-capture"]).env(OLD, old)).map_err(|_| {
+        "soak: the upgrade broke a promise, see above; repeat it with `cargo xtask soak --upgrade`".into()
+    })
 }
 
 /// Returns the program of b6905e9, and builds it if necessary.

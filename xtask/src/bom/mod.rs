@@ -13,7 +13,7 @@ use std::{
     process::Command,
 };
 
-use crate::foreign::python;
+use crate::python;
 
 /// The name of the document, which is beside the program or in its image.
 pub(crate) const NAME: &str = "archipel.cdx.json";
@@ -66,7 +66,7 @@ pub(crate) fn write(root: &Path, folder: &Path) -> Result<PathBuf, String> {
 /// # Errors
 /// If it cannot be installed.
 pub(crate) fn needs(root: &Path) -> Result<(), String> {
-    python(&environment(root), &[VALIDATOR])
+    python::install(root, "cyclonedx", &[VALIDATOR]).map(drop)
 }
 
 /// Writes the document and validates it.
@@ -75,13 +75,9 @@ pub(crate) fn needs(root: &Path) -> Result<(), String> {
 /// The errors that the validator found.
 pub(crate) fn check(root: &Path) -> Result<(), String> {
     let file = write(root, &crate::target_folder(root).join("release"))?;
-    let mut validate = Command::new(environment(root).join("bin/python"));
+    let mut validate = Command::new(python::folder(root, "cyclonedx/bin/python"));
     let status = validate.args(["-c", VALIDATE]).arg(&file).status();
     let status = status.map_err(|error| format!("Python did not start: {error}"))?;
     let wrong = || format!("{} is not a valid CycloneDX document", file.display());
     status.success().then_some(()).ok_or_else(wrong)
-}
-
-fn environment(root: &Path) -> PathBuf {
-    crate::target_folder(root).join("cyclonedx")
 }

@@ -10,7 +10,7 @@ use std::{
 };
 
 use super::{ProgramSource, engine::Engine};
-use crate::{static_programs, succeed::succeed};
+use crate::{release, succeed::succeed};
 
 const DOCKERFILE: &str = "deploy/Dockerfile";
 
@@ -74,8 +74,8 @@ fn stage(root: &Path, image: &Image) -> Result<PathBuf, String> {
     let folder = crate::target_folder(root).join("image").join(image.name);
     let wrong = |error| format!("{}: {error}", folder.display());
     fs::create_dir_all(folder.join("data")).map_err(wrong)?;
-    let built = static_programs::programs(root)?;
-    for program in image.programs.iter().map(|path| built.join(path)) {
+    let built = release::program(root)?;
+    for program in image.programs.iter().map(|path| built.with_file_name(path)) {
         let name = program.file_name().expect("a program has a name");
         fs::copy(&program, folder.join(name)).map_err(wrong)?;
     }

@@ -22,6 +22,8 @@ use std::path::Path;
 use cluster::{Cluster, Layout};
 use engine::Engine;
 
+use crate::debian;
+
 /// Where the programs in the images are built.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum ProgramSource {
@@ -45,7 +47,8 @@ pub(crate) fn plan(args: &[&str]) -> Result<ProgramSource, String> {
 /// # Errors
 /// If there is no Docker engine or no Compose.
 pub(crate) fn needs(_: &Path) -> Result<(), String> {
-    Engine::find().map(drop)
+    Engine::find()?;
+    debian::install(&["haproxy"])
 }
 
 /// Builds the images from local programs and runs the exercises.

@@ -7,17 +7,23 @@
 
 mod libraries;
 
-use std::path::{Path, PathBuf};
+use std::path::Path;
 
-use crate::debian;
-pub(crate) use libraries::python;
+pub(crate) use libraries::{build_clients, cargo_outside};
+
+use crate::{
+    debian,
+    long::{FOREIGN, THREADS, UPGRADE},
+    nextest::{self, NOT_IN_CI, Tests},
+    succeed::succeed,
+};
 
 /// The number of histories with a thousand operations, normally and in a quick run.
 const SEEDS: u32 = 40;
 const SEEDS_QUICK: u32 = 3;
 
-/// The number of parallel tests: most of them wait for processes.
-const TOGETHER: &str = "4";
+/// Tests with third-party programs among those of the step `real`: Prometheus, IRC clients, ngircd and schemathesis.
+const AMONG_REAL: &str = "test(/dashboard|the_program_|beside_ngircd|openapi/) & test(/^real::/)";
 
 /// What to run.
 #[derive(Debug, PartialEq, Eq)]
@@ -27,7 +33,7 @@ pub(crate) struct Plan {
     /// The number of members of its cluster in the differential test.
     members: u32,
     seeds: u32,
-    /// Includes tests that take a minute and need the machine for themselves.
+    /// Includes the tests of all other third-party programs, and makes some tests longer.
     is_long: bool,
 }
 
@@ -68,7 +74,27 @@ fn program(name: &str) -> Result<String, String> {
 /// # Errors
 /// If something cannot be installed.
 pub(crate) fn install(root: &Path) -> Result<(), String> {
-    prepare(root, false).map(drop)
+    debian::install(&[
+        "aria2",
+        "beanstalkd",
+        "etcd-client",
+        "etcd-server",
+        "ii",
+        "irssi",
+        "libprotobuf-dev",
+        "ngircd",
+        "postgresql",
+        "prometheus",
+        "protobuf-compiler",
+        "python3-libtorrent",
+        "redis-server",
+        "redis-tools",
+        "tcl",
+        "weechat-headless",
+        "weechat-plugins",
+    ])?;
+    nextest::needs(root)?;
+    libraries::install(root)
 }
 
 /// The shorter run for every change.
@@ -84,79 +110,26 @@ pub(crate) fn run_quickly(root: &Path) -> Result<(), String> {
 /// # Errors
 /// If something cannot be installed, or a test fails.
 pub(crate) fn run(root: &Path, plan: &Plan) -> Result<(), String> {
-    let folder = prepare(root, plan.is_long)?;
+    install(root)?;
+    build_clients(root)?;
     println!("foreign: {} seeds and third-party clients, against {}", plan.seeds, plan.against);
-    run_tests(root, ("etcd", ""), plan, &folder)?;
-    // With etcd under test, the other protocols do not matter.
-    if plan.against != "archipel" {
-        return Ok(());
-    }
-    run_tests(root, ("beanstalkd", ""), plan, &folder)?;
-    run_tests(root, ("redis", ""), plan, &folder)?;
-    run_tests(root, ("dht", ""), plan, &folder)?;
-    run_tests(root, ("real", "dashboard"), plan, &folder)?;
-    run_tests(root, ("real", "the_program_"), plan, &folder)?;
-    run_tests(root, ("real", "beside_ngircd"), plan, &folder)?;
-    // schemathesis sends some thousand requests, one after the other.
-    if plan.is_long { run_tests(root, ("real", "openapi"), plan, &folder) } else { Ok(()) }
-}
-
-/// Runs clients that log in once and work for ten minutes.
-///
-/// # Errors
-/// If something cannot be installed, or a client loses its login.
-pub(crate) fn run_workers(root: &Path) -> Result<(), String> {
-    let folder = prepare(root, false)?;
-    run_tests(root, ("etcd", "workers_with_a_password"), &plan(&[])?, &folder)
-}
-
-/// Runs a folder of tests, or those whose names contain `part`.
-fn run_tests(
-    root: &Path,
-    (name, part): (&str, &str),
-    plan: &Plan,
-    folder: &Path,
-) -> Result<(), String> {
-    let mut tests = crate::cargo();
+    let chosen = match (plan.against.as_str(), plan.is_long) {
+        ("etcd", _) => format!("{FOREIGN} & test(/^etcd::/)"),
+        (_, true) => format!("{FOREIGN} | {AMONG_REAL}"),
+        (_, false) => FOREIGN.to_owned(),
+    };
+    let filter = format!("({chosen}) - {UPGRADE} - {NOT_IN_CI}");
+    let mut tests = nextest::command(root, Tests::All, &filter, THREADS)?;
     tests
-        .args(["test", "--test", name, part])
-        .args(["--", "--test-threads", TOGETHER])
         .env("ARCHIPEL_UNDER_TEST", &plan.against)
-        .env("ARCHIPEL_MEMBERS", plan.members.to_string())
-        .env("ARCHIPEL_ETCD_SEEDS", plan.seeds.to_string())
-        .env("ARCHIPEL_BEANSTALKD_SEEDS", plan.seeds.to_string())
-        .env("ARCHIPEL_REDIS_SEEDS", plan.seeds.to_string())
-        .env("ARCHIPEL_IRC_SEEDS", plan.seeds.to_string())
-        .env("ARCHIPEL_FOREIGN", folder)
-        .current_dir(root);
+        .env("ARCHIPEL_MEMBERS", plan.members.to_string());
+    for protocol in ["ETCD", "BEANSTALKD", "REDIS", "IRC"] {
+        tests.env(format!("ARCHIPEL_{protocol}_SEEDS"), plan.seeds.to_string());
+    }
     if plan.is_long {
         tests.env("ARCHIPEL_LONG", "1");
     }
-    let status = tests.status().map_err(|error| format!("cargo did not start: {error}"))?;
-    if status.success() { Ok(()) } else { Err(format!("foreign: a test of {name} has failed")) }
-}
-
-/// Installs the requirements and returns the folder of the libraries.
-fn prepare(root: &Path, is_long: bool) -> Result<PathBuf, String> {
-    debian::install(&[
-        "etcd-server",
-        "etcd-client",
-        "protobuf-compiler",
-        "libprotobuf-dev",
-        "beanstalkd",
-        "redis-server",
-        "redis-tools",
-        "ii",
-        "irssi",
-        "ngircd",
-        "weechat-headless",
-        "weechat-plugins",
-        "prometheus",
-        "postgresql",
-        "python3-libtorrent",
-        "aria2",
-    ])?;
-    libraries::prepare(root, is_long)
+    succeed(&mut tests)
 }
 
 #[cfg(test)]

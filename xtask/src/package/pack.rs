@@ -38,15 +38,15 @@ mod tests {
 
     #[test]
     fn the_same_files_give_the_same_bytes() {
-        let folder = Folder::new("pack-test").unwrap();
+        let folder = Folder::new("pack-test");
         let packed = [(["a", "b"], 0o600), (["b", "a"], 0o664)].map(|(names, mode)| {
-            let tree = folder.path.join(names[0]).join("tree");
+            let tree = folder.join(names[0]).join("tree");
             fs::create_dir_all(&tree).unwrap();
             for name in names {
                 fs::write(tree.join(name), name).unwrap();
                 fs::set_permissions(tree.join(name), fs::Permissions::from_mode(mode)).unwrap();
             }
-            let file = folder.path.join(names[0]).join("tree.tar.gz");
+            let file = folder.join(names[0]).join("tree.tar.gz");
             tar(tree.parent().unwrap(), "tree", 1_700_000_000, &file).unwrap();
             fs::read(file).unwrap()
         });

@@ -2,45 +2,32 @@
 
 use std::{fs, os::unix::fs::MetadataExt, path::Path, process::Command};
 
-use super::{Folder, Packages, output_of, smoke_test, succeed, write};
-use crate::debian;
+use harness::Folder;
+
+use super::{Packages, output_of, smoke_test, succeed, write};
+use crate::{debian, release};
 
 /// Shows a manual page as in a terminal, and the completions that bash offers for the last argument.
 const USE_PAGE: &str = "man --local-file \"$1\" | grep --quiet 'archipel-kv(1)'";
 const USE_COMPLETIONS: &str = "source \"$1\"; COMP_WORDS=(archipel que); COMP_CWORD=1
     _archipel archipel que archipel; [ \"${COMPREPLY[*]}\" = queue ]";
 
-/// Runs `cargo install` with the last commit of the repository.
+/// Installs the released program in each way, and tries it.
 ///
 /// # Errors
-/// If the installation fails, or the installed program does not work.
-pub(crate) fn install(root: &Path) -> Result<(), String> {
-    let folder = Folder::new("install")?;
-    let mut cargo = crate::cargo();
-    cargo.args(fast_build_options(root)?.iter().flat_map(|setting| ["--config", setting]));
-    cargo
-        .args(["install", "--quiet", "--locked", "--debug", "--git"])
-        .arg(format!("file://{}", root.display()))
-        .args(["archipel", "--root"])
-        .arg(&folder.path)
-        // Dependencies are already built there.
-        .env("CARGO_TARGET_DIR", crate::target_folder(root))
-        .current_dir(&folder.path);
-    succeed(&mut cargo)?;
-    smoke_test::run(&folder.path.join("bin/archipel"))
+/// If an installation fails, or what it has installed does not work.
+pub(crate) fn check(root: &Path) -> Result<(), String> {
+    packages(root)?;
+    cargo_install(root)
 }
 
-/// Cargo options for the fastest build. The result is used only for this test, and does not run the simulator, for
-/// which some crates are normally optimized.
-fn fast_build_options(root: &Path) -> Result<Vec<String>, String> {
-    let manifest = fs::read_to_string(root.join("Cargo.toml"))
-        .map_err(|error| format!("Cargo.toml cannot be read: {error}"))?;
-    let ours = manifest.lines().filter_map(|line| {
-        let profile = line.strip_prefix('[')?.strip_suffix(']')?;
-        profile.starts_with("profile.dev.package.archipel-").then_some(profile)
-    });
-    let plain = ours.map(|profile| format!("{profile}.opt-level=0"));
-    Ok(plain.chain(["profile.dev.debug=false".to_owned()]).collect())
+/// Runs the README's `cargo install`. With the settings of a release, it has nothing left to compile.
+fn cargo_install(root: &Path) -> Result<(), String> {
+    let folder = Folder::new("install");
+    let mut install = release::cargo(root, "install", release::PROFILE)?;
+    succeed(install.args(["--path", "cli", "--root"]).arg(folder.path()))?;
+    smoke_test::run(&folder.join("bin/archipel"));
+    Ok(())
 }
 
 /// Installs a program that shows manual pages.
@@ -53,18 +40,15 @@ pub(crate) fn needs(_: &Path) -> Result<(), String> {
     if is_root { Ok(()) } else { Err("dpkg needs root, even to install to a folder".to_owned()) }
 }
 
-/// Builds and tries the archive and the Debian package, with a program that other steps use as well.
-///
-/// # Errors
-/// If they cannot be built, or their content does not work.
-pub(crate) fn package(root: &Path) -> Result<(), String> {
-    let folder = Folder::new("packages")?;
-    let Packages { archive, deb } = write(root, "quick", &folder.path)?;
-    succeed(Command::new("tar").arg("-xzf").arg(&archive).current_dir(&folder.path))?;
+/// Builds and tries the archive and the Debian package.
+fn packages(root: &Path) -> Result<(), String> {
+    let folder = Folder::new("packages");
+    let Packages { archive, deb } = write(root, release::PROFILE, &folder)?;
+    succeed(Command::new("tar").arg("-xzf").arg(&archive).current_dir(folder.path()))?;
     let unpacked = archive.with_extension("").with_extension("");
     use_all(&unpacked, "archipel.1")?;
     // An empty system folder for dpkg.
-    let system = folder.path.join("system");
+    let system = folder.join("system");
     fs::create_dir_all(system.join("etc"))
         .map_err(|error| format!("{}: {error}", system.display()))?;
     dpkg(&system, &["--install"], &deb)?;
@@ -82,7 +66,7 @@ pub(crate) fn package(root: &Path) -> Result<(), String> {
 
 /// Tries the files in a folder with the layout of `/usr`: the program, a manual page and bash completions.
 fn use_all(usr: &Path, page: &str) -> Result<(), String> {
-    smoke_test::run(&usr.join("bin/archipel"))?;
+    smoke_test::run(&usr.join("bin/archipel"));
     let bash =
         |script, file| output_of(Command::new("bash").args(["-c", script, "bash"]).arg(file));
     bash(USE_PAGE, usr.join("share/man/man1").join(page))?;

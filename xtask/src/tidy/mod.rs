@@ -1,7 +1,7 @@
 //! `cargo xtask tidy`: reads every file of the repository once, and reports each violation of the house rules.
 //!
 //! A rule is a function from the files to findings. A finding says where it is, what is wrong, and what to do instead.
-//! There are no lists of exemptions: a rule that needs one is the wrong rule.
+//! A rule that needs a list of exemptions is the wrong rule, unless the list only shrinks.
 
 mod finding;
 mod manifest;

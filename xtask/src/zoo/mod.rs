@@ -17,19 +17,13 @@ pub(crate) use carry::carry;
 use matrix::Row;
 use mutant::Mutant;
 use workspace::MutantWorkspace;
-pub(crate) use workspace::commits;
 
 use crate::simulate::SYSTEMS;
 
 /// The number of seeds after which an undetected mutant counts as a hole.
 const SEEDS_MAX: u64 = 4_000;
 
-/// The number of mutants in one turn, and the time for all of them.
-const TURN: usize = 5;
-const TURN_TIME: Duration = Duration::from_secs(240);
-
-/// The time for one mutant, in a turn and otherwise. In the latter case only the number of seeds matters.
-const RUN_IN_TURN: Duration = Duration::from_secs(60);
+/// The time for one mutant. It is so long that only the number of seeds matters.
 const RUN: Duration = Duration::from_secs(24 * 3600);
 
 /// The name for the unmodified code, which must pass, with the key/value store. For other systems, `_` and the system's
@@ -78,16 +72,13 @@ pub(crate) struct Plan {
     /// How long the run that finds a bug is shrunk, in seconds.
     shrink_s: u64,
     json: bool,
-    /// Only as many mutants as fit into the checks for a merge, with different ones each time.
-    turn: bool,
 }
 
-/// Parses `[NAME...] [--seeds N] [--first N] [--jobs N] [--shrink-s N] [--json] [--turn]`.
+/// Parses `[NAME...] [--seeds N] [--first N] [--jobs N] [--shrink-s N] [--json]`.
 pub(crate) fn plan(args: &[&str]) -> Result<Plan, String> {
     let jobs = std::thread::available_parallelism().map_or(1, |count| count.get() as u64);
     let names = Vec::new();
-    let mut plan =
-        Plan { names, seeds: SEEDS_MAX, first: 0, jobs, shrink_s: 10, json: false, turn: false };
+    let mut plan = Plan { names, seeds: SEEDS_MAX, first: 0, jobs, shrink_s: 10, json: false };
     let mut args = args.iter();
     while let Some(arg) = args.next() {
         let mut number = || {
@@ -100,7 +91,6 @@ pub(crate) fn plan(args: &[&str]) -> Result<Plan, String> {
             "--jobs" => plan.jobs = number()?,
             "--shrink-s" => plan.shrink_s = number()?,
             "--json" => plan.json = true,
-            "--turn" => (plan.turn, plan.shrink_s) = (true, 0),
             flag if flag.starts_with('-') => return Err(format!("zoo does not know `{flag}`.")),
             name => plan.names.push(name.to_owned()),
         }
@@ -119,12 +109,7 @@ pub(crate) fn run(root: &Path, plan: &Plan) -> Result<(), String> {
     if !plan.json {
         println!("{}", matrix::HEAD);
     }
-    let started = Instant::now();
     for subject in &subjects {
-        if plan.turn && started.elapsed() > TURN_TIME {
-            println!("{:<35} not in this turn: its time is over", subject.name());
-            continue;
-        }
         let row = examine(&workspace, subject, plan)?;
         if !plan.json {
             println!("{row}");
@@ -133,9 +118,6 @@ pub(crate) fn run(root: &Path, plan: &Plan) -> Result<(), String> {
     }
     if plan.json {
         println!("{}", matrix::json(&rows));
-    }
-    if plan.turn && !rows.iter().any(Row::is_caught) {
-        return Err("zoo: no mutant was caught in this turn".into());
     }
     let bad: Vec<&str> = rows.iter().filter(|row| row.is_wrong()).map(Row::name).collect();
     match bad.as_slice() {
@@ -149,14 +131,7 @@ pub(crate) fn run(root: &Path, plan: &Plan) -> Result<(), String> {
 
 /// The selected mutants.
 fn chosen(root: &Path, plan: &Plan) -> Result<Vec<Subject>, String> {
-    let mut all = Mutant::all(root)?;
-    if plan.turn {
-        all.retain(|mutant| !mutant.is_hole());
-        let turn = commits(root)?;
-        let start = turn % all.len().max(1);
-        all.rotate_left(start);
-        all.truncate(TURN);
-    }
+    let all = Mutant::all(root)?;
     if plan.names.is_empty() {
         return Ok(all.into_iter().map(Subject::Mutant).collect());
     }
@@ -193,8 +168,7 @@ fn examine(workspace: &MutantWorkspace, subject: &Subject, plan: &Plan) -> Resul
     if let Err(what) = outcome {
         return Ok(Row::build_failure(name, &what));
     }
-    let at_most = if plan.turn { RUN_IN_TURN } else { RUN };
-    let numbers = [plan.first, plan.seeds, plan.jobs, at_most.as_secs(), plan.shrink_s];
+    let numbers = [plan.first, plan.seeds, plan.jobs, RUN.as_secs(), plan.shrink_s];
     let output = workspace.run(subject.system(), numbers)?;
     Row::read(name, plan.seeds, &output, build, started.elapsed().saturating_sub(build))
 }
@@ -215,7 +189,7 @@ mod tests {
     fn a_plan_is_read_from_words() {
         let parsed = plan(&["b08", "--seeds", "7", "--jobs", "1", "--json"]).expect("it is a plan");
         assert_eq!((parsed.names, parsed.seeds, parsed.jobs), (vec!["b08".to_owned()], 7, 1));
-        assert!(parsed.json && !parsed.turn);
+        assert!(parsed.json);
         assert!(plan(&["--seeds"]).is_err() && plan(&["--seeds", "many"]).is_err());
         assert!(plan(&["--fast"]).is_err());
     }

@@ -4,9 +4,6 @@ use std::{fs, path::Path};
 
 use crate::simulate::{SYSTEMS, SimulatedSystem};
 
-/// This text in a description marks a mutant that the simulator does not find yet.
-const HOLE: &str = "Not found yet";
-
 /// One known bug.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Mutant {
@@ -48,11 +45,6 @@ impl Mutant {
         self.text.split("\ndiff --git ").next().unwrap_or_default()
     }
 
-    /// Whether the simulator is known not to find the mutant. Such mutants are left out of turns.
-    pub(crate) fn is_hole(&self) -> bool {
-        self.description().contains(HOLE)
-    }
-
     /// The number of the mistake, after the letter of its system: `B8` for the key/value store, `Q8` for the work
     /// queue.
     pub(crate) fn number(&self) -> Option<String> {
@@ -85,7 +77,6 @@ mod tests {
         assert!(!mutant.matches_name("b0") && !mutant.matches_name("vote"));
         assert_eq!((mutant.number().as_deref(), mutant.system()), (Some("B8"), "kv"));
         assert_eq!(mutant.description(), "It forgets.\nCaught by: asserts.");
-        assert!(!mutant.is_hole());
         let mutant = Mutant { name: "q03_token_reused".to_owned(), ..mutant };
         assert_eq!((mutant.number().as_deref(), mutant.system()), (Some("Q3"), "queue"));
         let mutant = Mutant { name: "d10_silence_is_waited_for".to_owned(), ..mutant };

@@ -201,20 +201,6 @@ pub(super) fn apply(folder: &Path, patch: &Path, flags: &[&str]) -> Result<Outpu
         .map_err(|error| format!("git did not start: {error}"))
 }
 
-/// The number of commits, which decides whose turn it is.
-///
-/// # Errors
-/// If git fails.
-pub(crate) fn commits(root: &Path) -> Result<usize, String> {
-    let counted = Command::new("git")
-        .args(["rev-list", "--count", "HEAD"])
-        .current_dir(root)
-        .output()
-        .map_err(|error| format!("git did not start: {error}"))?;
-    let number = String::from_utf8_lossy(&counted.stdout).trim().parse();
-    number.map_err(|_| "`git rev-list` failed".to_owned())
-}
-
 /// The folders of the crates that the simulator and its clusters need.
 fn needed(workspace: &Workspace) -> BTreeSet<String> {
     let mut needed = BTreeSet::from([RUNNER.to_owned()]);

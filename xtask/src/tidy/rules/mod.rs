@@ -8,6 +8,7 @@ mod references;
 mod scripts;
 mod shape;
 mod text;
+mod timing;
 
 use super::{
     finding::Finding,
@@ -32,5 +33,6 @@ fn one_file(file: &File, root: &str) -> Vec<Finding> {
     findings.extend(shape::check(file));
     findings.extend(prose::check(file));
     findings.extend(scripts::check(file));
+    findings.extend(timing::check(file));
     findings
 }

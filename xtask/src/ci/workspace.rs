@@ -1,0 +1,55 @@
+//! Steps that are one call of Cargo on the workspace.
+
+use std::{path::Path, process::Command};
+
+use crate::{rustup, succeed::succeed, tidy};
+
+/// A target without an operating system.
+const BARE_METAL: &str = "x86_64-unknown-none";
+
+pub(super) fn test(root: &Path) -> Result<(), String> {
+    succeed(cargo(root).arg("test"))
+}
+
+pub(super) fn format(root: &Path) -> Result<(), String> {
+    succeed(cargo(root).args(["fmt", "--all", "--check"]))
+}
+
+pub(super) fn lints(root: &Path) -> Result<(), String> {
+    succeed(cargo(root).args(["clippy", "--workspace", "--all-targets", "--", "-D", "warnings"]))
+}
+
+/// Tests the two programs that are no default members. With `--workspace`, their dependencies have the features with
+/// which `cargo test` has built them.
+pub(super) fn chores(root: &Path) -> Result<(), String> {
+    let programs = ["--bin", "xtask", "--bin", "archipel-versus"];
+    succeed(
+        cargo(root).args(["test", "--workspace"]).args(programs).args(["--", "--include-ignored"]),
+    )
+}
+
+pub(super) fn docs(root: &Path) -> Result<(), String> {
+    let mut command = cargo(root);
+    command.env("RUSTDOCFLAGS", "-D warnings");
+    succeed(command.args(["doc", "--workspace", "--no-deps", "--document-private-items"]))
+}
+
+pub(super) fn needs_bare_metal(root: &Path) -> Result<(), String> {
+    rustup::require_target(root, BARE_METAL)
+}
+
+pub(super) fn bare_metal(root: &Path) -> Result<(), String> {
+    let mut command = cargo(root);
+    command.args(["check", "--target", BARE_METAL]);
+    for package in tidy::core_packages(root)? {
+        command.args(["--package", &package]);
+    }
+    succeed(&mut command)
+}
+
+/// The Cargo that runs this program, in the workspace's root folder.
+fn cargo(root: &Path) -> Command {
+    let mut command = crate::cargo();
+    command.current_dir(root);
+    command
+}

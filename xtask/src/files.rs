@@ -1,0 +1,48 @@
+//! File operations of several tasks.
+
+use std::{
+    fs::{self, File},
+    path::Path,
+    process::Command,
+};
+
+use crate::output_of;
+
+/// The paths of all files that git tracks, and of new ones that it does not ignore.
+///
+/// # Errors
+/// If git fails.
+pub(crate) fn source_files(root: &Path) -> Result<Vec<String>, String> {
+    let mut git = Command::new("git");
+    git.args(["ls-files", "-z", "--cached", "--others", "--exclude-standard"]).current_dir(root);
+    let listed = output_of(&mut git)?;
+    // A deleted file may still be in the index.
+    let present = listed.split_terminator('\0').filter(|path| root.join(path).exists());
+    Ok(present.map(str::to_owned).collect())
+}
+
+/// Writes a file unless it has these bytes, because Cargo rebuilds what depends on a file with a new time.
+///
+/// # Errors
+/// If it cannot be written.
+pub(crate) fn write_if_changed(path: &Path, bytes: &[u8]) -> Result<(), String> {
+    if fs::read(path).is_ok_and(|present| present == bytes) {
+        return Ok(());
+    }
+    let written = create_parent(path).and_then(|()| fs::write(path, bytes));
+    written.map_err(|error| format!("{}: {error}", path.display()))
+}
+
+/// Waits until no other process has locked this file, and locks it until the result is dropped.
+///
+/// # Errors
+/// If it cannot be created.
+pub(crate) fn lock(path: &Path) -> Result<File, String> {
+    let file = create_parent(path).and_then(|()| File::create(path));
+    let locked = file.and_then(|file| file.lock().map(|()| file));
+    locked.map_err(|error| format!("{}: {error}", path.display()))
+}
+
+fn create_parent(path: &Path) -> std::io::Result<()> {
+    fs::create_dir_all(path.parent().expect("a file is in a folder"))
+}

@@ -1,0 +1,65 @@
+//! Builds the next version of the program for the tests of upgrades: this code with `tests/next-version.patch`, which
+//! adds a feature that the current version cannot read.
+
+use std::{collections::BTreeSet, fs, path::Path, process::Command};
+
+use crate::{
+    files::{source_files, write_if_changed},
+    nextest,
+    succeed::succeed,
+};
+
+const PATCH: &str = "tests/next-version.patch";
+
+/// Builds `target/debug/archipel-next`. Third-party packages are those that `cargo test` has built.
+///
+/// # Errors
+/// If the patch no longer applies, or the build fails.
+pub(crate) fn build(root: &Path) -> Result<(), String> {
+    // Other steps need the list, and would otherwise wait for this build.
+    nextest::list(root)?;
+    let target = crate::target_folder(root);
+    let code = target.join("next-version/code");
+    copy_patched(root, &target.join("next-version/patched"), &code)?;
+    let mut cargo = crate::cargo();
+    // With an example, Cargo gives all packages the features that they have in tests.
+    cargo.args(["build", "--profile", "test", "--bin", "archipel-next", "--example", "place"]);
+    for setting in fastest_build(root)? {
+        cargo.args(["--config", &setting]);
+    }
+    succeed(cargo.arg("--target-dir").arg(target).current_dir(code))
+}
+
+/// Settings under which none of our crates is optimized. The next version need not be fast.
+fn fastest_build(root: &Path) -> Result<Vec<String>, String> {
+    let manifest = read(&root.join("Cargo.toml"))?;
+    let optimized = manifest.lines().filter(|line| line.starts_with("archipel-"));
+    let names: BTreeSet<&str> = optimized.filter_map(|line| line.split(' ').next()).collect();
+    let settings = names.iter().map(|name| format!("profile.test.package.{name}.opt-level=0"));
+    Ok(settings.chain(["profile.test.debug=false".to_owned()]).collect())
+}
+
+/// Copies all source files to `code`. Those that the patch changes are patched in `patched` first.
+fn copy_patched(root: &Path, patched: &Path, code: &Path) -> Result<(), String> {
+    let patch = read(&root.join(PATCH))?;
+    let changed: BTreeSet<&str> =
+        patch.lines().filter_map(|line| line.strip_prefix("+++ b/")).collect();
+    for path in &changed {
+        write_if_changed(&patched.join(path), read(&root.join(path))?.as_bytes())?;
+    }
+    let mut apply = Command::new("git");
+    apply.arg("apply").arg(root.join(PATCH)).current_dir(patched);
+    // Git must not treat the folder as part of this repository.
+    apply.env("GIT_CEILING_DIRECTORIES", patched.parent().expect("it is in a folder"));
+    succeed(&mut apply).map_err(|error| format!("{PATCH} no longer applies: {error}"))?;
+    for path in source_files(root)? {
+        let from = if changed.contains(path.as_str()) { patched } else { root };
+        let bytes = fs::read(from.join(&path)).map_err(|error| format!("{path}: {error}"))?;
+        write_if_changed(&code.join(path), &bytes)?;
+    }
+    Ok(())
+}
+
+fn read(path: &Path) -> Result<String, String> {
+    fs::read_to_string(path).map_err(|error| format!("{}: {error}", path.display()))
+}

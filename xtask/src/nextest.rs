@@ -1,0 +1,83 @@
+//! Runs the tests that `cargo test` has built with cargo-nextest, which runs tests of several programs side by side,
+//! and ends a test that hangs.
+
+use std::{
+    env, fs,
+    path::{Path, PathBuf},
+    process::Command,
+};
+
+use crate::{files, output_of, succeed::succeed};
+
+/// The variable with a folder in which the steps of one run share the list of test programs. A step that has the list
+/// does not call Cargo, and so does not wait until another step has finished a build.
+pub(crate) const LIST_FOLDER: &str = "ARCHIPEL_TEST_LIST";
+
+/// Ignored tests that CI leaves out: too long, dependent on the machine's speed, or a part of another test.
+pub(crate) const NOT_IN_CI: &str = "test(/(^|::)(soak|benchmark|child)_/)";
+
+/// Installs cargo-nextest if it is missing.
+///
+/// # Errors
+/// If it cannot be installed.
+pub(crate) fn needs(_: &Path) -> Result<(), String> {
+    if output_of(crate::cargo().args(["nextest", "--version"])).is_ok() {
+        return Ok(());
+    }
+    succeed(crate::cargo().args(["install", "--locked", "cargo-nextest"]))
+}
+
+/// Which tests run besides the ignored ones.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Tests {
+    Ignored,
+    All,
+}
+
+/// Returns the command that runs the tests that match a filter, `threads` at a time.
+///
+/// # Errors
+/// If the tests cannot be built.
+pub(crate) fn command(
+    root: &Path,
+    tests: Tests,
+    filter: &str,
+    threads: u32,
+) -> Result<Command, String> {
+    let [programs, packages] = list(root)?;
+    let mut nextest = crate::cargo();
+    nextest.args(["nextest", "run", "--filterset", filter]).current_dir(root);
+    nextest.args(["--run-ignored", if tests == Tests::All { "all" } else { "only" }]);
+    nextest.args(["--test-threads", &threads.to_string()]);
+    nextest.arg("--binaries-metadata").arg(programs).arg("--cargo-metadata").arg(packages);
+    nextest.env("ARCHIPEL_PROGRAM", tested_program(root));
+    Ok(nextest)
+}
+
+/// The program that is built with the tests.
+pub(crate) fn tested_program(root: &Path) -> PathBuf {
+    crate::target_folder(root).join("debug/archipel")
+}
+
+/// Builds the tests, and returns the files that describe their programs and packages.
+///
+/// # Errors
+/// If the build fails.
+pub(crate) fn list(root: &Path) -> Result<[PathBuf; 2], String> {
+    let shared = env::var_os(LIST_FOLDER).map(PathBuf::from);
+    let folder = shared.clone().unwrap_or_else(|| crate::target_folder(root).join("nextest"));
+    let failed = |error| format!("{}: {error}", folder.display());
+    let _lock = files::lock(&folder.join("list.lock"))?;
+    let files = ["programs.json", "packages.json"].map(|name| folder.join(name));
+    if shared.is_some() && files.iter().all(|file| file.exists()) {
+        return Ok(files);
+    }
+    let commands: [&[&str]; 2] = [
+        &["nextest", "list", "--list-type", "binaries-only", "--message-format", "json"],
+        &["metadata", "--format-version", "1", "--filter-platform", "host-tuple"],
+    ];
+    for (file, args) in files.iter().zip(commands) {
+        fs::write(file, output_of(crate::cargo().args(args).current_dir(root))?).map_err(failed)?;
+    }
+    Ok(files)
+}

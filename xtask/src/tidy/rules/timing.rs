@@ -1,0 +1,64 @@
+//! Tests do not depend on timing, and start processes only through the harness.
+
+use crate::tidy::{finding::Finding, repository::File};
+
+const HARNESS: &str = "tests/harness/";
+
+/// The sleeps that remain, by file. In each of them, the passing of time is the test's input, such as the pace of a
+/// load or the delay of a link, so a slow machine cannot make the test fail. The numbers only go down.
+const SLEEPS: &[(&str, usize)] = &[];
+
+/// The violations in one file.
+pub(super) fn check(file: &File) -> Vec<Finding> {
+    check_with(file, SLEEPS)
+}
+
+fn check_with(file: &File, allowed: &[(&str, usize)]) -> Vec<Finding> {
+    let Some(rust) = file.rust.as_ref().filter(|_| !file.path.starts_with(HARNESS)) else {
+        return Vec::new();
+    };
+    let find = |pieces: &[&str], message: &str| -> Vec<Finding> {
+        let offsets = pieces.iter().flat_map(|piece| rust.source.offsets_of(piece));
+        let lines = offsets.filter(|offset| rust.is_test(*offset)).map(|at| rust.source.line_of(at));
+        lines.map(|line| Finding::new(&file.path, line, message)).collect()
+    };
+    let mut findings = find(
+        &["sleep(", "sleep_until(", "park_timeout("],
+        "a test does not sleep: wait for a condition with `harness::wait_for`",
+    );
+    let allowed = allowed.iter().find(|(path, _)| *path == file.path).map_or(0, |(_, count)| *count);
+    if findings.len() == allowed {
+        findings.clear();
+    } else if findings.len() < allowed {
+        let message = format!("a sleep is gone: lower this file's number in {}", file!());
+        findings = vec![Finding::new(&file.path, 1, message)];
+    }
+    findings.extend(find(&[".spawn()"], "start a process with `harness::Process`, which ends it with the test"));
+    findings
+}
+
+#[cfg(test)]
+mod tests {
+    use super::{File, check_with};
+
+    fn lines(path: &str, text: &str) -> Vec<usize> {
+        let findings = check_with(&File::new(path, text.into()), &[("tests/load.rs", 1)]);
+        findings.iter().map(|finding| finding.line).collect()
+    }
+
+    #[test]
+    fn a_test_neither_sleeps_nor_spawns() {
+        let text = "thread::sleep(pause);\nthread::spawn(work);\ncommand.spawn();";
+        assert_eq!(lines("cli/tests/up.rs", text), [1, 3]);
+        assert_eq!(lines("cli/src/up.rs", text), []);
+        assert_eq!(lines("tests/harness/src/wait.rs", text), []);
+        assert_eq!(lines("cli/src/up.rs", "#[cfg(test)]\nmod tests {\nsleep(pause);\n}"), [3]);
+    }
+
+    #[test]
+    fn a_file_has_exactly_the_sleeps_that_remain_for_it() {
+        assert_eq!(lines("tests/load.rs", "\nsleep(a);"), []);
+        assert_eq!(lines("tests/load.rs", "\nsleep(a);\nsleep(b);"), [2, 3]);
+        assert_eq!(lines("tests/load.rs", "\n"), [1]);
+    }
+}
