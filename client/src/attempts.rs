@@ -275,7 +275,10 @@ mod tests {
         time::{Instant, sleep},
     };
 
+    use super::SILENCE_MAX;
     use crate::{Cluster, Error, Request};
+
+    const HOUR: Duration = Duration::from_secs(3600);
 
     /// A server that responds with `response` after `delay`; never if it is `None`.
     async fn server(response: Option<(Duration, &'static str)>) -> String {
@@ -304,40 +307,45 @@ mod tests {
         "HTTP/1.1 503 Unavailable\r\ncontent-length: 20\r\n\r\n{\"error\":\"No one.\"}\n";
 
     #[tokio::test]
-    async fn a_node_that_hangs_delays_a_request_by_a_second() {
+    async fn a_node_that_hangs_is_passed_over() {
         for request in [Request::get("/kv/a"), Request::post("/kv", "{}")] {
             let hanging = [server(None).await, server(None).await];
             let healthy = server(Some((Duration::ZERO, OK))).await;
             let addresses = hanging.into_iter().chain([healthy]).collect();
-            let cluster = Cluster::new(addresses).with_patience(Duration::from_secs(5));
-            let start = Instant::now();
+            let cluster = Cluster::new(addresses).with_patience(HOUR);
             assert_eq!(cluster.ask(&request).await.unwrap().status, 200);
-            assert!(start.elapsed() < Duration::from_secs(4), "{:?}", start.elapsed());
-            // The next request begins at the node that has responded.
-            let start = Instant::now();
-            assert_eq!(cluster.ask(&request).await.unwrap().status, 200);
-            assert!(start.elapsed() < Duration::from_secs(1), "{:?}", start.elapsed());
         }
     }
 
     #[tokio::test]
+    #[ignore = "measures time: `cargo xtask soak` runs it"]
+    async fn benchmark_a_node_that_hangs_delays_only_one_request_by_a_second() {
+        let addresses = vec![server(None).await, server(Some((Duration::ZERO, OK))).await];
+        let cluster = Cluster::new(addresses);
+        // The second request begins at the node that has responded.
+        for limit in [2 * SILENCE_MAX, SILENCE_MAX] {
+            let start = Instant::now();
+            assert_eq!(cluster.ask(&Request::post("/kv", "{}")).await.unwrap().status, 200);
+            assert!(start.elapsed() < limit, "{:?}", start.elapsed());
+        }
+    }
+
+    /// The slow node responds only after the client has turned to the other one.
+    #[tokio::test]
     async fn a_slow_node_may_still_respond_first() {
-        let slow = server(Some((Duration::from_millis(1500), OK))).await;
-        let cluster = Cluster::new(vec![slow, server(None).await]);
-        let start = Instant::now();
+        let slow = server(Some((SILENCE_MAX * 3 / 2, OK))).await;
+        let cluster = Cluster::new(vec![slow, server(None).await]).with_patience(HOUR);
         assert_eq!(cluster.ask(&Request::get("/status")).await.unwrap().status, 200);
-        assert!(start.elapsed() < Duration::from_secs(3), "{:?}", start.elapsed());
     }
 
     #[tokio::test]
     async fn nodes_without_a_leader_are_asked_again_while_another_one_hangs() {
         let addresses = vec![server(None).await, server(Some((Duration::ZERO, NO_LEADER))).await];
-        let cluster = Cluster::new(addresses).with_patience(Duration::from_secs(2));
+        let cluster = Cluster::new(addresses).with_patience(Duration::from_secs(3));
         let start = Instant::now();
         let error = cluster.ask(&Request::get("/kv/a")).await.unwrap_err();
         assert!(error.to_string().contains("No one."), "{error}");
-        let elapsed = start.elapsed();
-        assert!(elapsed > Duration::from_millis(1800) && elapsed < Duration::from_secs(4));
+        assert!(start.elapsed() > Duration::from_millis(2800));
         assert!(matches!(error, Error::Unavailable(_)) && !error.is_unreachable(), "{error}");
     }
 

@@ -36,7 +36,7 @@ fn fastest_build(root: &Path) -> Result<Vec<String>, String> {
     let optimized = manifest.lines().filter(|line| line.starts_with("archipel-"));
     let names: BTreeSet<&str> = optimized.filter_map(|line| line.split(' ').next()).collect();
     let settings = names.iter().map(|name| format!("profile.test.package.{name}.opt-level=0"));
-    Ok(settings.chain(["profile.test.debug=false".to_owned()]).collect())
+    Ok(settings.collect())
 }
 
 /// Copies all source files to `code`. Those that the patch changes are patched in `patched` first.

@@ -51,6 +51,8 @@ pub(crate) fn command(
     nextest.args(["--test-threads", &threads.to_string()]);
     nextest.arg("--binaries-metadata").arg(programs).arg("--cargo-metadata").arg(packages);
     nextest.env("ARCHIPEL_PROGRAM", tested_program(root));
+    // Python would compile third-party libraries at every start.
+    nextest.env_remove("PYTHONDONTWRITEBYTECODE");
     Ok(nextest)
 }
 

@@ -92,7 +92,8 @@ fn shortest_duration(mut body: impl FnMut()) -> Duration {
 }
 
 #[test]
-fn a_copy_of_a_replica_with_a_full_cache_takes_less_than_a_millisecond() {
+#[ignore = "measures time: `cargo xtask soak` runs it"]
+fn benchmark_a_copy_of_a_replica_with_a_full_cache_takes_less_than_a_millisecond() {
     let mut leader = Leader::elected();
     let config = Config::default();
     let entries = config.cache_bytes / (COMMAND_BYTES as u64 + 60);
@@ -114,7 +115,8 @@ fn a_copy_of_a_replica_with_a_full_cache_takes_less_than_a_millisecond() {
 }
 
 #[test]
-fn encoding_an_input_takes_less_than_ten_microseconds() {
+#[ignore = "measures time: `cargo xtask soak` runs it"]
+fn benchmark_encoding_an_input_takes_less_than_ten_microseconds() {
     let mut leader = Leader::elected();
     let input = leader.write();
     let mut writer = Writer::with_capacity(1 << 20);

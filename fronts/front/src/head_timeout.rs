@@ -141,20 +141,21 @@ mod tests {
     use super::{CountingStream, HeadTimer};
 
     const SHORT: Duration = Duration::from_millis(10);
+    const LONG: Duration = Duration::from_secs(90);
 
     #[tokio::test]
     async fn the_timeout_starts_with_the_first_byte_of_a_request() {
         let (mut client, server) = duplex(64);
         let mut server = CountingStream::new(server);
         let timer = HeadTimer(server.bytes_read());
-        assert!(timeout(20 * SHORT, timer.sleep(SHORT)).await.is_ok(), "it has not sent anything");
+        assert!(timeout(LONG, timer.sleep(SHORT)).await.is_ok(), "it has not sent anything");
         client.write_all(b"GET").await.unwrap();
         assert_eq!(server.read_buf(&mut Vec::new()).await.unwrap(), 3);
         let mut next = timer.sleep(SHORT);
         assert!(timeout(5 * SHORT, &mut next).await.is_err(), "the connection is idle");
         client.write_all(b"G").await.unwrap();
         assert_eq!(server.read_buf(&mut Vec::new()).await.unwrap(), 1);
-        assert!(timeout(20 * SHORT, next).await.is_ok(), "a request has begun");
+        assert!(timeout(LONG, next).await.is_ok(), "a request has begun");
         assert_eq!(Arc::strong_count(&timer.0), 2);
     }
 }

@@ -107,7 +107,7 @@ impl DiskCall {
 
 #[cfg(test)]
 mod tests {
-    use std::thread::sleep;
+    use harness::wait_until;
 
     use super::{DISK_RESPONSE_MAX, DiskCall};
     use crate::clock::Clock;
@@ -116,10 +116,10 @@ mod tests {
     fn a_disk_is_unresponsive_while_a_call_takes_too_long() {
         let (disk, clock) = (DiskCall::default(), Clock::start());
         assert!(disk.is_responsive(clock));
+        let start = std::time::Instant::now();
         disk.run(clock, || {
-            assert!(disk.is_responsive(clock), "the call has just begun");
-            sleep(DISK_RESPONSE_MAX);
-            assert!(!disk.is_responsive(clock));
+            wait_until("the disk is unresponsive", || !disk.is_responsive(clock));
+            assert!(start.elapsed() >= DISK_RESPONSE_MAX);
         });
         assert!(disk.is_responsive(clock), "the call has ended");
     }

@@ -5,8 +5,8 @@
 //!   └───▶ process        ├ one process group
 //!           └─▶ children ┘
 //! ```
-//! The guard kills its group when the pipe closes: when the [`Process`] is dropped, also by a panic, and when the test's
-//! own process dies of Ctrl-C or `kill -9`.
+//! The guard kills its group when the pipe closes: when the [`Process`] is dropped, also by a panic, and when the
+//! test's own process dies of Ctrl-C or `kill -9`.
 
 use std::{
     ffi::OsStr,

@@ -73,7 +73,7 @@ pub(super) const STEPS: &[Step] = &[
     Step { name: "next", holds: "a next version of the program is built",
         lane: Builds, after: &[TEST], needs: nothing, run: next_version::build },
 
-    Step { name: "foreign", holds: "third-party clients work, and our responses are those of etcd, Redis and beanstalkd",
+    Step { name: "foreign", holds: "third-party clients work, and we respond like etcd, Redis and beanstalkd",
         lane: Clusters, after: &[TEST, "clients"], needs: foreign::install, run: foreign::run_quickly },
     Step { name: "play", holds: "all pages work in a browser, and its runs are those of `archipel sim`",
         lane: Clusters, after: &[TEST, "release"], needs: play::needs, run: play::run },

@@ -663,8 +663,8 @@ fn the_implemented_rule_is_safe_with_a_faulty_disk() {
 
 /// Takes minutes, and some GiB of memory: `cargo test --test models -- --ignored`.
 #[test]
-#[ignore = "takes minutes"]
-fn the_implemented_rule_is_safe_within_wider_bounds() {
+#[ignore = "takes minutes: `cargo xtask soak` runs it"]
+fn soak_the_implemented_rule_is_safe_within_wider_bounds() {
     for bounds in [[2, 2, 2, 1], [3, 1, 2, 1]] {
         assert!(
             run(&format!("ours, a faulty disk, {bounds:?}"), Rule::Implemented, bounds).is_safe()

@@ -163,8 +163,6 @@ impl ResultCache {
 
 #[cfg(test)]
 mod tests {
-    use std::time::Instant;
-
     use super::{Bytes, DUMMY_HASH, Login, Passwords};
 
     fn login(user: &str) -> Login {
@@ -196,18 +194,19 @@ mod tests {
     async fn many_wrong_passwords_do_not_delay_other_users() {
         let passwords = Passwords::new();
         let hash = passwords.hash("secret".to_owned()).await.unwrap();
-        let start = Instant::now();
-        assert_eq!(passwords.verify(login("ann"), "wrong".into(), hash.clone()).await, Ok(false));
-        let one = start.elapsed();
-        for number in 0..200 {
+        let guess = |number: u32| {
             let (passwords, hash) = (passwords.clone(), hash.clone());
             tokio::spawn(
                 async move { passwords.verify(login("ann"), number.to_string(), hash).await },
-            );
-        }
+            )
+        };
+        let guesses: Vec<_> = (0..200).map(guess).collect();
         tokio::task::yield_now().await;
-        let start = Instant::now();
         assert_eq!(passwords.verify(login("bob"), "secret".into(), hash).await, Ok(true));
-        assert!(start.elapsed() < 20 * one, "{:?}, and one takes {one:?}", start.elapsed());
+        let mut verified_before = 0;
+        for guess in guesses.into_iter().filter(|guess| guess.is_finished()) {
+            verified_before += u32::from(guess.await.unwrap() == Ok(false));
+        }
+        assert!(verified_before < 20, "{verified_before}");
     }
 }

@@ -205,13 +205,12 @@ mod tests {
         let mut batch = BatchQueue::default();
         batch.start(vec![1, 2], ready("refused"), &Waker::from(Arc::clone(&waker)));
         // If the loop were not woken, the clients would wait forever.
-        let thread = std::thread::spawn(move || {
+        let (woken, wait) = std::sync::mpsc::channel();
+        std::thread::spawn(move || {
             waker.wait(&mut poll, &mut Events::with_capacity(1), None).unwrap();
-            waker
+            woken.send(waker).unwrap();
         });
-        std::thread::sleep(Duration::from_millis(100));
-        assert!(thread.is_finished());
-        let waker = Waker::from(thread.join().unwrap());
+        let waker = Waker::from(wait.recv_timeout(Duration::from_secs(90)).unwrap());
         assert_eq!(batch.try_finish(&waker), Some((vec![1, 2], "refused")));
         assert_eq!(batch.count(), 0);
     }

@@ -82,8 +82,8 @@ fn large_entries_are_far_below_the_bound() {
 /// A busy queue leaves deleted rows at its front until the next flush, which must not slow it down. This test measures
 /// time, so it runs only on request: `cargo test --release -- --ignored`.
 #[test]
-#[ignore = "takes long, and measures time"]
-fn a_round_takes_as_long_after_many_rounds_without_a_flush() {
+#[ignore = "measures time: `cargo xtask soak` runs it"]
+fn benchmark_a_round_takes_as_long_after_many_rounds_without_a_flush() {
     for tasks in [1000, 100_000, 1_000_000] {
         let mut store = filled_store(tasks);
         for part in 0..4 {

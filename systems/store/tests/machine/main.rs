@@ -1,5 +1,7 @@
 //! The store's state machine as a replica runs it: it applies entries and returns replies.
 
+mod options;
+mod work;
 mod consumer_groups;
 mod damaged_sets;
 mod extra_args;

@@ -8,7 +8,7 @@ use std::collections::BTreeSet;
 
 use crate::tidy::{
     finding::Finding,
-    manifest::{Crate, Workspace},
+    manifest::{Crate, Dependency, Workspace},
     markdown::{quoted, table},
     repository::{Repository, is_core_crate},
 };
@@ -68,7 +68,9 @@ fn height(folder: &str) -> u8 {
 }
 
 fn downward(member: &Crate) -> Vec<Finding> {
-    let ours = member.dependencies.iter().filter(|dependency| dependency.is_ours);
+    // The harness depends on none of our crates, and the tests of any crate may use it.
+    let is_layered = |dependency: &&Dependency| dependency.is_ours && dependency.name != "tests/harness";
+    let ours = member.dependencies.iter().filter(is_layered);
     let upward = ours.filter(|dependency| height(&dependency.name) >= height(&member.folder));
     upward
         .map(|dependency| {

@@ -142,7 +142,9 @@ fn millis(duration: Duration) -> u64 {
 
 #[cfg(test)]
 mod tests {
-    use std::{thread::sleep, time::Duration};
+    use std::{thread::sleep, time::{Duration, Instant}};
+
+    use harness::wait_until;
 
     use super::{DELAY_MAX, Experience, Outcome};
 
@@ -168,10 +170,10 @@ mod tests {
 
     #[test]
     fn a_client_that_waits_is_interrupted() {
-        let mut experience = Experience::default();
+        let (mut experience, start) = (Experience::default(), Instant::now());
         experience.send("write");
-        assert_eq!(experience.report()["interruptions"].as_array().unwrap().len(), 0);
-        sleep(DELAY_MAX + Duration::from_millis(10));
+        wait_until("it is interrupted", || !experience.report()["interruptions"][0].is_null());
+        assert!(start.elapsed() >= DELAY_MAX);
         assert_eq!(experience.report()["interruptions"][0]["isOver"], false);
         experience.complete(Outcome::Done);
         assert_eq!(experience.report()["interruptions"][0]["isOver"], true);

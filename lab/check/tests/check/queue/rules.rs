@@ -5,7 +5,7 @@ use archipel_check::{
     queue::{Event, Guarantees, QueueHistory, QueueInput, QueueOutput, Rule, check_queue},
 };
 
-use crate::script::history;
+use crate::queue::script::history;
 
 /// A drained run with terms that began at 0 and 1,000, and leases that then last for 30 at least.
 fn drained() -> Guarantees {

@@ -1,7 +1,5 @@
 //! A brute-force checker, and random histories.
 
-#![allow(dead_code, reason = "each test uses its part of this module")]
-
 pub(crate) mod generator;
 pub(crate) mod models;
 

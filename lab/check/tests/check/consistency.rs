@@ -1,13 +1,12 @@
 //! Each model's check agrees with the definition on all small histories, and the evidence is correct.
 
-mod support;
 
 use archipel_check::{
     Consistency::{self, Eventual, Linearizable, Sequential},
     ConsistencyReport, Event, EventKind, Evidence, History, Limits, ModelResult, OpInput, OpOutput,
     Process, UndecidedReason,
 };
-use support::{
+use crate::support::{
     TestRng,
     models::{is_closed, part, satisfies},
     perform, push,
@@ -192,7 +191,7 @@ fn all_choices(index: usize) -> Vec<(OpInput, EventKind)> {
 fn all_mixed_histories(count: usize, keys: usize, mut each: impl FnMut(&History)) {
     let kinds = all_choices(0).len();
     let choices = kinds * keys * 2;
-    for order in support::all_orders(count) {
+    for order in crate::support::all_orders(count) {
         for number in 0..choices.pow(count as u32) / 2 {
             let chosen = |index: usize| {
                 let choice = number / choices.pow(index as u32) % choices;

@@ -5,12 +5,11 @@
 //! that begins with `(` begins an operation that ends at the line with `)` and its process. `?` at the end leaves the
 //! outcome unknown.
 
-mod support;
 
 use archipel_check::{
     Consistency, ConsistencyReport, EventKind, History, Limits, ModelResult, OpInput, OpOutput,
 };
-use support::push;
+use crate::support::push;
 
 fn history(script: &str) -> History {
     let mut history = History::default();

@@ -3,5 +3,3 @@
 mod faulty_queue;
 mod rules;
 mod script;
-#[path = "../support/mod.rs"]
-mod support;

@@ -1,16 +1,15 @@
 //! Long histories with many clients are checked within a bound on the steps, which does not depend on the machine's
 //! load.
 //!
-//! `cargo test --release -p archipel-check --test speed -- --ignored --nocapture` prints how long it takes.
+//! `cargo test --release -p archipel-check benchmark -- --ignored --nocapture` prints how long it takes.
 
-mod support;
 
 use std::time::Instant;
 
 use archipel_check::{
     Consistency, ConsistencyReport, History, Limits, ModelResult, Verdict, check_linearizability,
 };
-use support::{
+use crate::support::{
     TestRng,
     generator::{Shape, correct_history, with_wrong_response},
 };
@@ -108,8 +107,8 @@ fn describe_result(history: &History) -> String {
 }
 
 #[test]
-#[ignore = "it prints how long things take"]
-fn report() {
+#[ignore = "measures time: `cargo xtask soak` runs it"]
+fn benchmark_long_histories() {
     let long = Shape { unknown_one_in: 20, ..LONG };
     let crowded = Shape { unknown_one_in: 20, ..CROWDED };
     let shapes = [

@@ -1,13 +1,12 @@
 //! Correct histories pass, the same ones with a wrong response do not, and reaching a limit is no error.
 
-mod support;
 
 use archipel_check::{
     Consistency::Linearizable, ConsistencyReport, Event, EventKind, History, Limits, ModelResult,
     OpEnd, OpInput, OpOutput, Process, ReachedLimit, UndecidedReason, Verdict,
     check_linearizability,
 };
-use support::{
+use crate::support::{
     TestRng,
     generator::{Shape, correct_history, with_wrong_response},
     is_linearizable,

@@ -7,7 +7,7 @@ use archipel_check::queue::{
     Task, check_queue,
 };
 
-use crate::{script::push, support::TestRng};
+use crate::{queue::script::push, support::TestRng};
 
 const LEASE_NS: u64 = 50;
 

@@ -1,7 +1,7 @@
 //! Compares the results of small scripts with those of a real Redis 7.0.
 //!
 //! A case is a script, a line `---` and the expected result, and ends with a blank line. To update the results, run
-//! `LUA_ORACLE=7000 cargo test -p archipel-lua --test redis` with the port of a Redis server on this machine. This
+//! `LUA_ORACLE=7000 cargo test --test lua redis` with the port of a Redis server on this machine. This
 //! writes the golden files, and `git diff` shows the changes.
 
 #![expect(clippy::unwrap_used, reason = "what a test cannot have fails it")]

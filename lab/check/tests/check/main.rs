@@ -1,0 +1,11 @@
+//! Tests of the checkers: with known anomalies, beside brute force, and at their limits.
+
+mod anomalies;
+mod brute_force;
+mod chat;
+mod consistency;
+mod limits;
+mod mutations;
+mod queue;
+mod speed;
+mod support;

@@ -1,0 +1,6 @@
+//! Runs that a page watches through a `PlaySession`.
+
+mod captions;
+mod mutants;
+mod repeatable_runs;
+mod stories;
