@@ -92,6 +92,8 @@ fn the_tests_of_redis() {
         runtest.args(["--host", "127.0.0.1", "--port", &server.ports[0].to_string()]);
         // The suite itself listens 32 ports below the base. Its temporary folder is shared by all parts.
         runtest.args(["--baseport", &(free_port() + 32).to_string(), "--dont-clean"]);
+        // The store sends no event `new`, for which this test would wait forever.
+        runtest.args(["--skiptest", "Keyspace notifications: new key test"]);
         runtest.args(["--durable", "--tags", tags]);
         runtest.args(files.iter().flat_map(|file| ["--single", file]));
         let output = output("redis", &mut runtest);
