@@ -11,7 +11,7 @@ chown() { [ "$1" = archipel ]; }
 
 service_start() {
     # shellcheck disable=SC2086
-    setsid $EXEC_START >>"$HOST_FOLDER/log" 2>&1 </dev/null &
+    $EXEC_START >>"$HOST_FOLDER/log" 2>&1 </dev/null &
     echo $! >"$HOST_FOLDER/pid"
 }
 

@@ -6,37 +6,27 @@ use std::{
     fs,
     os::unix::fs::symlink,
     path::{Path, PathBuf},
-    process::{self, Command, Stdio},
-    sync::{Mutex, MutexGuard, PoisonError},
-    thread::sleep,
-    time::{Duration, Instant},
 };
 
-use archipel_tests::{free_ports, program};
+use harness::{Folder, Process, TIMEOUT, command, free_ports, program};
 
-/// Pages run one at a time, because they share the addresses.
-static ONE_PAGE_AT_A_TIME: Mutex<()> = Mutex::new(());
 /// Message of `expect` for file operations.
 const CAN_WRITE: &str = "there is room for temporary files";
-/// The longest time for a block of commands, even on a slow and busy machine.
-const TIMEOUT: Duration = Duration::from_secs(180);
 
 /// The hosts of one page. Their processes are killed when this value is dropped.
 pub(crate) struct Hosts {
-    root: PathBuf,
+    /// The shells of all blocks so far. A service belongs to the one that has started it.
+    shells: Vec<Process>,
+    root: Folder,
     port: u16,
     names: BTreeSet<String>,
-    _turn: MutexGuard<'static, ()>,
 }
 
 impl Hosts {
     pub(crate) fn new(page: &str) -> Self {
-        let turn = ONE_PAGE_AT_A_TIME.lock().unwrap_or_else(PoisonError::into_inner);
-        let root = std::env::temp_dir().join(format!("archipel-{page}-{}", process::id()));
-        let _ = fs::remove_dir_all(&root);
+        let root = Folder::new(page);
         fs::create_dir_all(root.join("share")).expect(CAN_WRITE);
-        let port = free_ports(1);
-        Self { root, port, names: BTreeSet::new(), _turn: turn }
+        Self { shells: Vec::new(), root, port: free_ports(1), names: BTreeSet::new() }
     }
 
     /// Runs a block of commands on a host. All of them must succeed.
@@ -48,42 +38,24 @@ impl Hosts {
             }
             symlink(program(), self.program_on(host)).expect(CAN_WRITE);
         }
+        let mut bash = command("bash");
+        bash.args([
+            "-eu",
+            "-c",
+            &format!("{}\n{}", self.script(host), self.localize(host, commands)),
+        ])
+        .current_dir(&folder)
+        .env("HOST", host)
+        .env("HOST_FOLDER", &folder)
+        .env("EXEC_START", self.exec_start(host));
         let output = self.root.join("output");
-        let out = fs::File::create(&output).expect(CAN_WRITE);
-        let mut bash = Command::new("bash")
-            .args([
-                "-eu",
-                "-c",
-                &format!("{}\n{}", self.script(host), self.localize(host, commands)),
-            ])
-            .current_dir(&folder)
-            .env_remove("ARCHIPEL_CLUSTER")
-            .env("HOST", host)
-            .env("HOST_FOLDER", &folder)
-            .env("EXEC_START", self.exec_start(host))
-            .stdin(Stdio::null())
-            .stdout(out.try_clone().expect("a file has room for another name"))
-            .stderr(out)
-            .spawn()
-            .expect("there is a bash");
-        let deadline = Instant::now() + TIMEOUT;
-        let status = loop {
-            if let Some(status) = bash.try_wait().expect("it is a child") {
-                break Some(status);
-            }
-            if Instant::now() > deadline {
-                bash.kill().expect("it runs");
-                bash.wait().expect("it is a child");
-                break None;
-            }
-            sleep(Duration::from_millis(30));
-        };
-        let read_output = || fs::read_to_string(&output).expect("it was made above");
-        assert!(
-            status.is_some_and(|it| it.success()),
-            "on {host}: {commands}\n{status:?}\n{}",
-            read_output()
-        );
+        let file = fs::File::create(&output).expect(CAN_WRITE);
+        let mut shell =
+            Process::start(bash.stdout(file.try_clone().expect(CAN_WRITE)).stderr(file));
+        let status = shell.wait_within(2 * TIMEOUT);
+        self.shells.push(shell);
+        let output = fs::read_to_string(&output).expect("it was made above");
+        assert!(status.success(), "on {host}: {commands}\n{status}\n{output}");
     }
 
     /// Installs a program on all hosts, under the name that the pages use.
@@ -119,7 +91,9 @@ impl Hosts {
     /// Replaces the addresses and folders in the commands by those of this machine.
     fn localize(&self, host: &str, commands: &str) -> String {
         let path_text = |folder: &Path| folder.display().to_string();
+        // The port comes first, because the folders have numbers in their names.
         commands
+            .replace("3000", &self.port.to_string())
             .replace("/etc/archipel", &path_text(&self.root.join(host).join("etc/archipel")))
             .replace(
                 "/var/lib/archipel",
@@ -128,7 +102,6 @@ impl Hosts {
             .replace("/mnt/backup", &path_text(&self.root.join("share")))
             .replace("/usr/local/bin/archipel", &path_text(&self.program_on(host)))
             .replace("192.0.2.", "127.0.0.")
-            .replace("3000", &self.port.to_string())
     }
 
     /// The command that the unit file starts.
@@ -136,17 +109,5 @@ impl Hosts {
         let unit = include_str!("../../../deploy/archipel.service");
         let line = unit.lines().find_map(|line| line.strip_prefix("ExecStart="));
         self.localize(host, line.expect("the unit starts something"))
-    }
-}
-
-impl Drop for Hosts {
-    fn drop(&mut self) {
-        for host in &self.names {
-            let pid = fs::read_to_string(self.root.join(host).join("pid")).unwrap_or_default();
-            let _ = Command::new("kill").args(["-9", pid.trim()]).stderr(Stdio::null()).status();
-        }
-        if !std::thread::panicking() {
-            let _ = fs::remove_dir_all(&self.root);
-        }
     }
 }

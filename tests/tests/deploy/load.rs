@@ -5,41 +5,55 @@ use std::{
     net::TcpStream,
     sync::{
         Arc,
-        atomic::{AtomicBool, Ordering},
+        atomic::{AtomicBool, AtomicU64, Ordering},
     },
     thread::{self, JoinHandle, sleep},
-    time::{Duration, Instant},
+    time::Duration,
 };
 
+use harness::{TIMEOUT, wait_for, wait_until};
+
 const CLIENTS: usize = 3;
-/// The longest time for a request, including retries at other nodes.
-const TIMEOUT: Duration = Duration::from_secs(10);
 const PAUSE: Duration = Duration::from_millis(5);
 
 /// Running clients.
 pub(crate) struct Load {
     is_over: Arc<AtomicBool>,
-    clients: Vec<JoinHandle<u64>>,
+    /// The number of values that were written and read back.
+    rounds: Arc<AtomicU64>,
+    clients: Vec<JoinHandle<()>>,
 }
 
 impl Load {
-    /// Starts clients that know these nodes.
+    /// Starts clients that know these nodes, and waits until they work.
     pub(crate) fn start(addresses: Vec<String>) -> Self {
         let is_over = Arc::new(AtomicBool::new(false));
+        let rounds = Arc::new(AtomicU64::new(0));
         let start = |number| {
+            let rounds = Arc::clone(&rounds);
             let (addresses, is_over) = (addresses.clone(), Arc::clone(&is_over));
             let client = Client { number, addresses, current: number, serial: 0 };
-            thread::spawn(move || client.work(&is_over))
+            thread::spawn(move || client.work(&is_over, &rounds))
         };
         let clients = (0..CLIENTS).map(start).collect();
-        Self { is_over, clients }
+        let load = Self { is_over, rounds, clients };
+        load.wait_for_progress();
+        load
     }
 
-    /// Stops the clients, and returns the number of their requests. All must have succeeded.
-    pub(crate) fn end(mut self) -> u64 {
+    /// Checks that the clients still work, and stops them. All their requests must have succeeded.
+    pub(crate) fn end(mut self) {
+        self.wait_for_progress();
         self.is_over.store(true, Ordering::Relaxed);
-        let answered = |client: JoinHandle<u64>| client.join().expect("no request fails");
-        self.clients.drain(..).map(answered).sum()
+        self.clients.drain(..).for_each(|client| client.join().expect("no request fails"));
+    }
+
+    fn wait_for_progress(&self) {
+        let goal = self.rounds.load(Ordering::Relaxed) + 50;
+        wait_until("the clients make progress", || {
+            assert!(!self.clients.iter().any(JoinHandle::is_finished), "no request fails");
+            self.rounds.load(Ordering::Relaxed) >= goal
+        });
     }
 }
 
@@ -58,7 +72,7 @@ struct Client {
 }
 
 impl Client {
-    fn work(mut self, is_over: &AtomicBool) -> u64 {
+    fn work(mut self, is_over: &AtomicBool, rounds: &AtomicU64) {
         while !is_over.load(Ordering::Relaxed) {
             let pair =
                 format!("{{\"key\":\"client{}\",\"value\":\"{}\"}}", self.number, self.serial);
@@ -67,9 +81,10 @@ impl Client {
             let output: serde_json::Value = serde_json::from_str(&read).expect("an answer is JSON");
             let written = serde_json::from_str::<serde_json::Value>(&pair).expect("it is JSON");
             assert_eq!(output, written, "a client reads what it has written");
+            rounds.fetch_add(1, Ordering::Relaxed);
+            // The pace of the load.
             sleep(PAUSE);
         }
-        self.serial
     }
 
     /// Returns the body of the response. Repeats the request at the next node if one is gone; a repeat takes effect
@@ -83,19 +98,14 @@ impl Client {
             self.serial,
             body.len()
         );
-        let begin = Instant::now();
-        loop {
-            match exchange(&self.addresses[self.current % self.addresses.len()], &request) {
-                Ok(response) if !response.is_empty() => {
-                    assert!(response.starts_with("HTTP/1.1 200"), "{what}: {response}");
-                    let (_, body) = response.split_once("\r\n\r\n").expect("an answer has a head");
-                    return body.to_owned();
-                }
-                _ => self.current += 1,
-            }
-            assert!(begin.elapsed() < TIMEOUT, "no node responds: {what}");
-            sleep(PAUSE);
-        }
+        let response = wait_for("a node responds", || {
+            let address = &self.addresses[self.current % self.addresses.len()];
+            let response = exchange(address, &request).ok().filter(|text| !text.is_empty());
+            self.current += usize::from(response.is_none());
+            response
+        });
+        assert!(response.starts_with("HTTP/1.1 200"), "{what}: {response}");
+        response.split_once("\r\n\r\n").expect("an answer has a head").1.to_owned()
     }
 }
 

@@ -6,24 +6,21 @@
 //! ```console     $ a command, then what it says     … stands for anything in a line; alone, for any lines
 //! ```            what a reader has to fill in      not typed
 //! ~~~
+//! The pages name the default ports, so each reader has a network namespace of their own.
+
 use std::{
-    env,
-    fs::{self, File},
-    io::{BufRead, BufReader, Write},
-    os::unix::{fs::symlink, process::CommandExt},
+    env, fs,
+    io::Write,
+    os::unix::fs::symlink,
     path::{Path, PathBuf},
-    process::{Child, ChildStdin, ChildStdout, Command, Stdio},
-    sync::{Mutex, MutexGuard, PoisonError},
-    thread::sleep,
-    time::{Duration, Instant},
+    process::{ChildStdin, Command, Stdio},
 };
 
-use archipel_tests::{is_on_path, program};
-use rustix::process::{Pid, Signal, kill_process_group};
+use harness::{
+    Folder, Process, TIMEOUT, command, program, require_program, wait_for, wait_for_within,
+    wait_until,
+};
 
-const TIMEOUT: Duration = Duration::from_secs(60);
-/// The longest time for background commands to stop.
-const STOP_TIMEOUT: Duration = Duration::from_secs(10);
 /// Commands that a reader keeps running in another terminal, and what they print when they are ready.
 const BACKGROUND_COMMANDS: [(&str, &str); 8] = [
     ("archipel up", "All nodes are up"),
@@ -37,91 +34,65 @@ const BACKGROUND_COMMANDS: [(&str, &str); 8] = [
 ];
 /// Commands that a reader runs only once, such as builds.
 const SKIPPED: [&str; 3] = ["cargo ", "sudo ", "#"];
+/// Commands that only look at a state. After a `sleep` they are repeated until they print what the page says, because a
+/// busy machine needs more time than the page allows.
+const OBSERVATIONS: [&str; 10] = [
+    "archipel kv get ",
+    "archipel queue peek ",
+    "ask 'PUBLISH ",
+    "curl 'localhost:",
+    "curl -s localhost:3001/metrics",
+    "curl -s localhost:3003/rooms",
+    "curl localhost:",
+    "grep ",
+    "ls ",
+    "seq -f ",
+];
+/// The exit code of curl for a response with an error status.
+const CURL_REFUSED: &str = "22";
 /// Separates a command's output from its exit code.
 const MARK: &str = "=== typed: ";
 
-/// Pages name the default ports, so one reader at a time follows them.
-static DEFAULT_PORTS: Mutex<()> = Mutex::new(());
-
-#[test]
-#[ignore = "long: `cargo xtask ci --only pages` runs it"]
-fn the_commands_of_the_readme_and_the_system_pages_work() {
-    let pages = [
-        "README.md",
-        "docs/kv.md",
-        "docs/queue.md",
-        "docs/dht.md",
-        "docs/histories.md",
-        "docs/learn.md",
-        "docs/store.md",
-        "docs/shop.md",
-        "docs/dynamo.md",
-        "docs/faults.md",
-    ];
-    let can_follow = |page: &&str| *page != "docs/store.md" || is_on_path("redis-cli");
-    follow(pages.into_iter().filter(can_follow).map(str::to_owned));
-}
-
-/// Follows the pages, or only the one that `ARCHIPEL_PAGE` names: `docs/kv.md`.
-fn follow(pages: impl IntoIterator<Item = String>) {
-    let one = env::var("ARCHIPEL_PAGE").ok();
-    for page in pages.into_iter().filter(|page| one.as_ref().is_none_or(|one| one == page)) {
-        Reader::new(&page).type_all();
-    }
-}
-
-/// Both languages have the same commands; another test compares them.
-#[test]
-#[ignore = "long: `cargo xtask ci --only pages` runs it"]
-fn the_commands_of_the_course_work() {
-    let contents = fs::read_to_string(root().join("book/en/SUMMARY.md")).unwrap();
-    let pages = contents.split("](").skip(1).filter_map(|rest| rest.split(')').next());
-    follow(pages.map(|page| format!("book/en/{page}")));
-}
-
-fn root() -> PathBuf {
+pub(crate) fn root() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("..")
+}
+
+/// Types the commands of a page, such as `docs/kv.md`.
+pub(crate) fn follow(page: &str) {
+    Reader::new(page).type_all();
 }
 
 /// A reader who follows a page in a folder of their own.
 struct Reader {
     page: String,
-    folder: PathBuf,
-    shell: Child,
+    /// The commands that run in other terminals.
+    terminals: Vec<Process>,
+    shell: Process,
     keyboard: ChildStdin,
-    screen: BufReader<ChildStdout>,
-    running: Vec<Child>,
-    /// Released last: when the reader has stopped what is running.
-    _ports: MutexGuard<'static, ()>,
+    /// The length of the shell's output that was read.
+    read_bytes: usize,
+    /// Whether the last command that was no observation has a `sleep`.
+    has_slept: bool,
+    folder: Folder,
 }
 
 impl Reader {
     fn new(page: &str) -> Self {
-        let ports = DEFAULT_PORTS.lock().unwrap_or_else(PoisonError::into_inner);
-        let folder = Path::new(env!("CARGO_TARGET_TMPDIR")).join("typed");
-        let _ = fs::remove_dir_all(&folder);
+        ["unshare", "nsenter", "ip", "curl"].into_iter().for_each(require_program);
+        let folder = Folder::new("typed");
         fs::create_dir_all(folder.join("bin")).unwrap();
         symlink(program(), folder.join("bin/archipel")).unwrap();
         fs::write(folder.join("film.mkv"), [7; 100_000]).unwrap();
         // Without a terminal, curl would print its progress. A refused request counts as a failed command.
         fs::write(folder.join(".curlrc"), "silent\nfail-with-body\n").unwrap();
-        let path = format!("{}:{}", folder.join("bin").display(), env::var("PATH").unwrap());
-        let mut shell = Command::new("bash");
-        shell.current_dir(&folder).env("PATH", path).env("CURL_HOME", &folder);
-        shell.stdin(Stdio::piped()).stdout(Stdio::piped());
-        let mut shell = shell.spawn().unwrap();
-        let mut keyboard = shell.stdin.take().unwrap();
-        writeln!(keyboard, "exec 2>&1").unwrap();
-        let screen = BufReader::new(shell.stdout.take().unwrap());
-        Self {
-            page: page.to_owned(),
-            folder,
-            shell,
-            keyboard,
-            screen,
-            running: Vec::new(),
-            _ports: ports,
-        }
+        let mut shell = command_in(&folder, "unshare");
+        let mut shell = Process::watch(shell.args(["--net", "bash"]).stdin(Stdio::piped()));
+        let keyboard = shell.take_stdin();
+        let (page, terminals) = (page.to_owned(), Vec::new());
+        let mut reader =
+            Self { page, terminals, shell, keyboard, read_bytes: 0, has_slept: false, folder };
+        reader.type_line("exec 2>&1; ip link set lo up", None);
+        reader
     }
 
     fn type_all(&mut self) {
@@ -161,71 +132,83 @@ impl Reader {
             self.start_in_background(command, ready);
             return;
         }
-        writeln!(self.keyboard, "{command}\nprintf '\\n{MARK}%s\\n' $?").unwrap();
-        let (code, output) = self.read();
-        match expected {
-            None => assert_eq!(code, "0", "{}: {command}\n{output}", self.page),
-            Some(expected) => {
-                let output: Vec<&str> = output.lines().collect();
-                assert!(matches_output(expected, &output), "{}: {command}\n{output:#?}", self.page);
-            }
+        let last = command.rsplit("; ").next().unwrap();
+        let is_observation = OBSERVATIONS.iter().any(|begin| last.starts_with(begin));
+        self.has_slept = command.contains("sleep ") || (self.has_slept && is_observation);
+        let (code, output) = if command.starts_with("curl ") && !expected.is_some_and(is_refusal) {
+            self.execute_request(command)
+        } else {
+            self.execute(command)
+        };
+        let Some(expected) = expected else {
+            assert_eq!(code, "0", "{}: {command}\n{output}", self.page);
+            return;
+        };
+        let is_expected = |output: &str| {
+            // The program prints this notice if the cluster is slow to respond.
+            let lines = output.lines().filter(|line| !line.contains(" Retrying for "));
+            matches_output(expected, &lines.collect::<Vec<_>>())
+        };
+        if is_expected(&output) {
+            return;
         }
+        let what = format!("{}: {command}\n{output}", self.page);
+        assert!(self.has_slept && is_observation, "{what}");
+        wait_until(&what, || is_expected(&self.execute(last).1));
     }
 
-    /// Returns a command's output and exit code.
-    fn read(&mut self) -> (String, String) {
-        let mut output = String::new();
-        loop {
-            let mut line = String::new();
-            assert!(
-                self.screen.read_line(&mut line).unwrap() > 0,
-                "the shell has ended:\n{output}"
-            );
-            if let Some(code) = line.strip_prefix(MARK) {
-                return (code.trim().to_owned(), output.trim_end().to_owned());
+    /// Runs curl, and repeats it if the request meets an election, as our clients do. That happens on a busy machine.
+    fn execute_request(&mut self, command: &str) -> (String, String) {
+        let mut is_in_doubt = false;
+        wait_for(&format!("{}: {command}", self.page), || {
+            let (code, output) = self.execute(command);
+            let has_code = |name: &str| output.contains(&format!("\"code\":\"{name}\""));
+            if has_code("unknown") || has_code("no_leader") {
+                is_in_doubt |= has_code("unknown");
+                return None;
             }
-            output.push_str(&line);
-        }
+            // If an earlier attempt has taken effect, the server may refuse this one.
+            let is_duplicate = is_in_doubt && code == CURL_REFUSED;
+            Some((if is_duplicate { "0".to_owned() } else { code }, output))
+        })
+    }
+
+    /// Returns a command's exit code and output.
+    fn execute(&mut self, command: &str) -> (String, String) {
+        writeln!(self.keyboard, "{command}\nprintf '\\n{MARK}%s\\n' $?").unwrap();
+        // Some commands are simulations, which take long even on an idle machine.
+        wait_for_within(10 * TIMEOUT, &format!("{}: {command}", self.page), || {
+            assert_eq!(self.shell.exit_status(), None, "the shell has ended");
+            let screen = self.shell.output();
+            let (output, rest) = screen[self.read_bytes..].split_once(MARK)?;
+            let (code, rest) = rest.split_once('\n')?;
+            self.read_bytes = screen.len() - rest.len();
+            Some((code.to_owned(), output.trim_end().to_owned()))
+        })
     }
 
     fn start_in_background(&mut self, command: &str, ready: &str) {
-        let log = self.folder.join(format!("terminal-{}", self.running.len()));
-        let output = File::create(&log).unwrap();
-        let path = format!("{}:{}", self.folder.join("bin").display(), env::var("PATH").unwrap());
-        let mut terminal = Command::new("bash");
-        terminal.args(["-c", command]).current_dir(&self.folder).env("PATH", path);
-        terminal.stdin(Stdio::null()).stdout(output.try_clone().unwrap()).stderr(output);
-        self.running.push(terminal.process_group(0).spawn().unwrap());
-        let deadline = Instant::now() + TIMEOUT;
-        while !fs::read_to_string(&log).unwrap().contains(ready) {
-            assert!(Instant::now() < deadline, "{}: {command} is not ready", self.page);
-            sleep(Duration::from_millis(50));
+        let mut terminal = command_in(&self.folder, "nsenter");
+        terminal.args(["--net", "--target", &self.shell.id().to_string(), "bash", "-c", command]);
+        let terminal = Process::watch(&mut terminal);
+        if !ready.is_empty() {
+            terminal.wait_for_line(ready);
         }
+        self.terminals.push(terminal);
     }
 }
 
-impl Drop for Reader {
-    fn drop(&mut self) {
-        for terminal in self.running.iter_mut().rev() {
-            end(terminal);
-        }
-        let _ = self.shell.kill();
-        let _ = self.shell.wait();
-    }
+/// Whether a page shows an error response.
+fn is_refusal(expected: &[&str]) -> bool {
+    expected.iter().any(|line| line.starts_with("{\"error\""))
 }
 
-/// Stops a terminal and its programs, like Ctrl-C. Background programs may ignore that signal.
-fn end(terminal: &mut Child) {
-    for signal in [Signal::INT, Signal::TERM, Signal::KILL] {
-        let _ = kill_process_group(Pid::from_child(terminal), signal);
-        let deadline = Instant::now() + STOP_TIMEOUT;
-        while Instant::now() < deadline {
-            if terminal.try_wait().is_ok_and(|ended| ended.is_some()) {
-                return;
-            }
-            sleep(Duration::from_millis(20));
-        }
-    }
+/// A command with the reader's folder and environment.
+fn command_in(folder: &Path, program: &str) -> Command {
+    let path = format!("{}:{}", folder.join("bin").display(), env::var("PATH").unwrap());
+    let mut command = command(program);
+    command.current_dir(folder).env("PATH", path).env("CURL_HOME", folder);
+    command
 }
 
 /// Groups lines into commands: a command continues after a backslash or with the input below it.

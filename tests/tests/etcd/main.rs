@@ -3,7 +3,7 @@
 //! ```text
 //!   servers        clusters of real processes: Debian's etcd, or ours      differential   both, side by side
 //! ```
-//! Tests that need a program which is not installed print so and pass. `cargo xtask foreign` installs all of them.
+//! Tests that need a third-party program are ignored by default. `cargo xtask ci --only foreign` runs them.
 #![expect(clippy::unwrap_used, reason = "what a test cannot have fails it")]
 
 mod clients;

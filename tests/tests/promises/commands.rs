@@ -1,8 +1,6 @@
 //! The commands, arguments and options, as listed in the program's short help.
 
-use std::process::Command;
-
-use archipel_tests::program;
+use harness::{archipel, run};
 
 use crate::list::{List, check_promises};
 
@@ -15,10 +13,7 @@ fn every_command_and_option_is_still_there() {
 
 /// Adds a command and its subcommands.
 fn add(list: &mut List, command: &mut Vec<String>) {
-    let output = Command::new(program()).args(&*command).arg("-h").output();
-    let output = output.expect("the binary can be started");
-    assert!(output.status.success(), "archipel {} -h", command.join(" "));
-    let help = String::from_utf8(output.stdout).expect("help is text");
+    let help = run(archipel().args(&*command).arg("-h")).success();
     let name = [&["archipel".to_owned()], command.as_slice()].concat().join(" ");
     list.add_subject(&name);
     let below = subcommands(&help);

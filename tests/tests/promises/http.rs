@@ -1,9 +1,7 @@
 //! The routes, their parameters and their responses, as described by `archipel openapi`.
 
-use std::process::Command;
-
-use archipel_tests::program;
 use client::Value;
+use harness::{archipel, run};
 
 use crate::list::{List, check_promises};
 
@@ -25,9 +23,8 @@ fn every_route_and_field_of_the_other_systems_is_still_there() {
 }
 
 fn today(system: &str) -> List {
-    let output = Command::new(program()).args(["openapi", system]).output();
-    let output = output.expect("the binary can be started");
-    let document: Value = serde_json::from_slice(&output.stdout).expect("the document is JSON");
+    let output = run(archipel().args(["openapi", system])).success();
+    let document: Value = serde_json::from_str(&output).expect("the document is JSON");
     let document = Document(&document);
     let mut list = List::default();
     for (path, methods) in fields(&document.0["paths"]) {

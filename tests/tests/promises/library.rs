@@ -8,22 +8,22 @@ use std::{
     time::{Duration, SystemTime},
 };
 
-use archipel_tests::free_ports;
 use client::{
     Cluster, Connection, Entry, Error, Login, NewTask, NoAnswer, Queue, Reply, Request, Response,
     Stream, Task, Value, Wants, Worker, address, encode, json, said,
 };
+use harness::{Folder, TIMEOUT, free_ports};
 
-use crate::up::{Folder, Up, run};
+use crate::up::{Up, run};
 
-const WAIT: Duration = Duration::from_secs(5);
+const WAIT: Duration = TIMEOUT;
 
 #[test]
 fn a_program_written_against_b6905e9_works() {
     let folder = Folder::new("library");
     let port = free_ports(1);
     let words = ["--system", "queue", "--nodes", "1", "--port", &port.to_string()];
-    let up = Up::start(&folder.0.join("data"), port, 1, &words);
+    let up = Up::start(&folder.join("data"), port, 1, &words);
     run(async {
         let cluster = Cluster::at(&up.addresses[0]).expect("it is an address");
         talk(&cluster).await.expect("the node answers");
@@ -108,6 +108,7 @@ async fn work(queue: &Queue) -> Result<(), Error> {
         queue.worker().from_queue("work").of_type("sum").lease(WAIT).concurrency(2);
     let done = async {
         while queue.left("work").await != Ok(0) {
+            // A poll in async code.
             tokio::time::sleep(Duration::from_millis(10)).await;
         }
     };

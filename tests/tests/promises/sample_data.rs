@@ -7,8 +7,9 @@ use std::{
 };
 
 use client::{Value, json};
+use harness::Folder;
 
-use crate::up::{Folder, IRC, REDIS, Up, request, talk};
+use crate::up::{IRC, REDIS, Up, request, talk};
 
 /// Writes with a serial. Later builds repeat them, which must have no effect.
 const ONE_PUT: &str = r#"SERIAL 1 POST /kv {"key":"once","value":"1"}"#;
@@ -220,7 +221,7 @@ pub(crate) fn fill_shop(address: &str) -> Vec<&'static str> {
     let folder = Folder::new("bank-of-shop");
     let port = BANK_PORT.to_string();
     let args = ["--system", "bank", "--port", &port, "--nodes", "1"];
-    let bank = Up::start(&folder.0.join("data"), BANK_PORT, 1, &args);
+    let bank = Up::start(&folder.join("data"), BANK_PORT, 1, &args);
     open_card(&bank.addresses[0]);
     let endpoint = json!({ "at": bank.addresses[0], "posts": true });
     request(address, &format!("PUT /bank {endpoint}"));

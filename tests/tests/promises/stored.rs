@@ -4,6 +4,7 @@
 use std::{collections::BTreeMap, fs, path::PathBuf};
 
 use client::Value;
+use harness::Folder;
 use kernel::FormatVersion;
 
 use crate::{
@@ -13,7 +14,7 @@ use crate::{
         Fill, fill_bank, fill_chat, fill_dynamo, fill_kv, fill_market, fill_queue, fill_shop,
         fill_store,
     },
-    up::{Folder, Up, request},
+    up::{Up, request},
 };
 
 /// The kind of cluster in a folder. Members know each other by their ports, so these are fixed.
@@ -85,7 +86,7 @@ fn open_all(kind: &Kind) {
         let stored: StoredResponses = serde_json::from_str(&stored).expect("it is JSON");
         assert!(!stored.is_empty(), "a folder that holds nothing shows nothing");
         let folder = Folder::new(&format!("{}-{format}", kind.system));
-        let data = folder.0.join("data");
+        let data = folder.join("data");
         unpack(&packed, &data);
         let up = Up::start(&data, kind.port, kind.nodes, &[]);
         for address in &up.addresses {
@@ -107,7 +108,7 @@ fn packed_path(format: u16, kind: &Kind) -> PathBuf {
 /// Creates the folder for the current format with this build.
 fn create(format: u16, kind: &Kind) {
     let folder = Folder::new(&format!("{}-{format}-made", kind.system));
-    let data = folder.0.join("data");
+    let data = folder.join("data");
     let (port, nodes) = (kind.port.to_string(), kind.nodes.to_string());
     let args = ["--system", kind.system, "--port", &port, "--nodes", &nodes];
     let up = Up::start(&data, kind.port, kind.nodes, &args);

@@ -1,52 +1,18 @@
 //! Runs `archipel up` and sends requests to its nodes.
 
 use std::{
-    env,
-    fs::{self, File},
     io::{BufRead, BufReader, Read, Write},
-    net::{SocketAddr, TcpStream},
-    path::{Path, PathBuf},
-    process::{self, Child, Command, ExitStatus, Stdio},
-    thread::{self, sleep},
-    time::{Duration, Instant},
+    net::{SocketAddr, TcpStream, ToSocketAddrs},
+    path::Path,
 };
 
-use archipel_tests::program;
 use client::{Cluster, Request, Value};
-use rustix::process::{Pid, Signal, kill_process};
+use harness::{Process, TIMEOUT, archipel, wait_for};
 use tokio::runtime::Builder;
 
-/// The longest wait for anything that should happen soon. A port that was a client's outgoing port is free again after
-/// a minute.
-const WAIT_TIMEOUT: Duration = Duration::from_secs(100);
-const PAUSE: Duration = Duration::from_millis(20);
-
-/// The folder of one test. It is removed at the end unless the test failed.
-pub(crate) struct Folder(pub(crate) PathBuf);
-
-impl Folder {
-    pub(crate) fn new(test: &str) -> Self {
-        let path = Path::new(env!("CARGO_TARGET_TMPDIR"));
-        let path = path.join(format!("promises-{test}-{}", process::id()));
-        let _ = fs::remove_dir_all(&path);
-        fs::create_dir_all(&path).expect("the target folder can be written");
-        Self(path)
-    }
-}
-
-impl Drop for Folder {
-    fn drop(&mut self) {
-        if thread::panicking() {
-            eprintln!("The folder {} is kept.", self.0.display());
-        } else {
-            let _ = fs::remove_dir_all(&self.0);
-        }
-    }
-}
-
-/// A cluster on this machine. It stops when this value is dropped.
+/// A cluster on this machine. Unlike [`harness::Up`], it can take its ports and nodes from a stored folder.
 pub(crate) struct Up {
-    child: Child,
+    process: Process,
     /// The client addresses of its nodes.
     pub(crate) addresses: Vec<String>,
 }
@@ -55,61 +21,25 @@ impl Up {
     /// Starts a cluster in `folder` with `nodes` nodes, whose ports begin at `port`, and waits until all of them serve.
     /// If the ports are in use, for example by this test in another checkout, it waits for them.
     pub(crate) fn start(folder: &Path, port: u16, nodes: u16, arguments: &[&str]) -> Self {
-        let started = Instant::now();
-        loop {
-            let output = folder.with_extension("said");
-            let mut up = Command::new(program());
-            up.args(["up", "--dir"]).arg(folder).args(arguments).stdin(Stdio::null());
-            up.stdout(File::create(&output).expect("there is room"));
-            up.stderr(File::options().append(true).open(&output).expect("it was made above"));
-            let child = up.spawn().expect("the binary can be started");
-            let addresses = (port..port + nodes).map(|port| format!("127.0.0.1:{port}")).collect();
-            let mut up = Self { child, addresses };
-            let Some(status) = up.exited_early(&output, started) else { return up };
-            let output = fs::read_to_string(output).expect("it was made above");
-            let is_port_taken = output.contains("Address already in use");
-            assert!(
-                is_port_taken && started.elapsed() < WAIT_TIMEOUT,
-                "`up` ended with {status}:\n{output}"
-            );
-            sleep(10 * PAUSE);
-        }
+        let process = wait_for("the ports are free", || {
+            let mut up =
+                Process::watch(archipel().args(["up", "--dir"]).arg(folder).args(arguments));
+            let ended = wait_for("all nodes serve", || match up.exit_status() {
+                None => up.output().contains("All nodes are up.").then_some(None),
+                ended => Some(ended),
+            });
+            let Some(status) = ended else { return Some(up) };
+            let is_port_taken = up.wait_for_output().contains("Address already in use");
+            assert!(is_port_taken, "`up` ended with {status}");
+            None
+        });
+        let addresses = (port..port + nodes).map(|port| format!("127.0.0.1:{port}")).collect();
+        Self { process, addresses }
     }
 
-    /// The exit status, if the cluster stopped before all nodes served.
-    fn exited_early(&mut self, output: &Path, started: Instant) -> Option<ExitStatus> {
-        loop {
-            let output = fs::read_to_string(output).expect("it was made before");
-            if output.contains("All nodes are up.") {
-                return None;
-            }
-            if let Some(status) = self.child.try_wait().expect("it is a child") {
-                return Some(status);
-            }
-            assert!(
-                started.elapsed() < WAIT_TIMEOUT,
-                "not all nodes serve within {WAIT_TIMEOUT:?}:\n{output}"
-            );
-            sleep(PAUSE);
-        }
-    }
-
-    /// Stops the cluster, like Ctrl-C.
+    /// Stops the cluster, and waits until its files are complete.
     pub(crate) fn stop(mut self) {
-        self.end();
-    }
-
-    fn end(&mut self) {
-        if self.child.try_wait().is_ok_and(|ended| ended.is_none()) {
-            let _ = kill_process(Pid::from_child(&self.child), Signal::INT);
-            let _ = self.child.wait();
-        }
-    }
-}
-
-impl Drop for Up {
-    fn drop(&mut self) {
-        self.end();
+        self.process.stop();
     }
 }
 
@@ -122,11 +52,17 @@ pub(crate) const IRC: Protocol = (3_666, "PING");
 /// The word that is echoed at the end of a conversation.
 const LAST: &str = "that-is-all";
 
+fn connect(address: impl ToSocketAddrs) -> TcpStream {
+    let stream = TcpStream::connect(address).expect("the node serves");
+    stream.set_read_timeout(Some(TIMEOUT)).expect("the timeout is not zero");
+    stream
+}
+
 /// Sends some lines of another protocol and returns the replies.
 pub(crate) fn talk(address: &str, (above, echo): Protocol, lines: &str) -> String {
     let mut address: SocketAddr = address.parse().expect("it has a port");
     address.set_port(address.port() + above);
-    let mut stream = TcpStream::connect(address).expect("the node serves");
+    let mut stream = connect(address);
     let text = format!("{lines}{echo} {LAST}\r\n");
     stream.write_all(text.as_bytes()).expect("the node takes it");
     let mut output = String::new();
@@ -146,12 +82,14 @@ fn request_with(address: &str, headers: &str, line: &str) -> Value {
     let mut parts = line.splitn(3, ' ');
     let mut part = || parts.next().unwrap_or_default();
     let (method, path, body) = (part(), part(), part());
-    let mut stream = TcpStream::connect(address).expect("the node serves");
     let head = format!("{method} {path} HTTP/1.0\r\n{headers}");
     let request = format!("{head}\r\ncontent-length: {}\r\n\r\n{body}", body.len());
-    stream.write_all(request.as_bytes()).expect("the node takes it");
-    let mut output = String::new();
-    stream.read_to_string(&mut output).expect("the node answers");
+    let output = wait_for(line, || {
+        let (mut stream, mut output) = (connect(address), String::new());
+        stream.write_all(request.as_bytes()).expect("the node takes it");
+        stream.read_to_string(&mut output).expect("the node answers");
+        (output.split(' ').nth(1) != Some("503")).then_some(output)
+    });
     let (head, body) = output.split_once("\r\n\r\n").expect("a head comes first");
     assert!(head.contains(" 20"), "{line}: {output}");
     serde_json::from_str(body).expect("it is JSON")
@@ -183,14 +121,11 @@ pub(crate) fn request(address: &str, line: &str) -> Value {
     let mut part = || parts.next().unwrap_or_default();
     let request = Request { method: part(), path: part(), body: part() };
     let cluster = Cluster::new(vec![address.to_owned()]);
-    let started = Instant::now();
-    loop {
-        let reply = run(cluster.ask_one(address, &request, WAIT_TIMEOUT)).expect("the node serves");
-        if reply.status != 503 || started.elapsed() > WAIT_TIMEOUT {
-            return reply.done().unwrap_or_else(|error| panic!("{line}: {error}")).body;
-        }
-        sleep(PAUSE);
-    }
+    let reply = wait_for(line, || {
+        let reply = run(cluster.ask_one(address, &request, TIMEOUT)).expect("the node serves");
+        (reply.status != 503).then_some(reply)
+    });
+    reply.done().unwrap_or_else(|error| panic!("{line}: {error}")).body
 }
 
 /// Runs a future on this thread.

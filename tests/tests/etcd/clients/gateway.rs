@@ -1,20 +1,18 @@
 //! The JSON gateway and the plain HTTP pages, which share a port with gRPC.
 
-use archipel_tests::is_installed;
 use std::{
     io::{BufRead, BufReader, Read, Write},
     net::TcpStream,
-    time::Duration,
 };
 
+use harness::TIMEOUT;
 use serde_json::{Value, json};
 
 use crate::servers::{Cluster, Program};
 
-/// Starts a new cluster with one member; nothing if its program is not installed.
-fn start() -> Option<Cluster> {
-    let program = Program::under_test();
-    (program != Program::Etcd || is_installed("etcd")).then(|| Cluster::start_and_elect(program, 1))
+/// Starts a new cluster with one member.
+fn start() -> Cluster {
+    Cluster::start(Program::under_test(), 1)
 }
 
 /// A response.
@@ -40,8 +38,8 @@ fn request(cluster: &Cluster, method: &str, path: &str, body: &str) -> Response 
 }
 
 fn send(cluster: &Cluster, method: &str, path: &str, body: &str) -> BufReader<TcpStream> {
-    let mut stream = TcpStream::connect(("127.0.0.1", cluster.members[0].client_port)).unwrap();
-    stream.set_read_timeout(Some(Duration::from_secs(10))).unwrap();
+    let mut stream = TcpStream::connect(("127.0.0.1", cluster.nodes[0].client_port)).unwrap();
+    stream.set_read_timeout(Some(TIMEOUT)).unwrap();
     let length = body.len();
     let request = format!(
         "{method} {path} HTTP/1.1\r\nHost: test\r\nConnection: close\r\nContent-Length: {length}\r\n\r\n{body}"
@@ -85,7 +83,7 @@ fn post(cluster: &Cluster, path: &str, body: &Value) -> Value {
 
 #[test]
 fn keys_are_base64_and_wide_numbers_are_texts() {
-    let Some(cluster) = start() else { return };
+    let cluster = start();
     assert_eq!(post(&cluster, "/v3/kv/put", &json!({"key": "YQ==", "value": "MQ=="})), json!({}));
     let found = post(&cluster, "/v3/kv/range", &json!({"key": "YQ=="}));
     let kv = json!({
@@ -108,7 +106,7 @@ fn keys_are_base64_and_wide_numbers_are_texts() {
 
 #[test]
 fn leases_are_granted_renewed_and_revoked() {
-    let Some(cluster) = start() else { return };
+    let cluster = start();
     let granted = post(&cluster, "/v3/lease/grant", &json!({"TTL": "100", "ID": 7}));
     assert_eq!(granted, json!({"ID": "7", "TTL": "100"}));
     let renewed = post(&cluster, "/v3/lease/keepalive", &json!({"ID": "7"}));
@@ -128,7 +126,7 @@ fn leases_are_granted_renewed_and_revoked() {
 
 #[test]
 fn errors_have_a_status_a_code_and_etcds_text() {
-    let Some(cluster) = start() else { return };
+    let cluster = start();
     for (path, body, status, message) in [
         ("/v3/kv/put", "{}", 400, "etcdserver: key is not provided"),
         (
@@ -152,7 +150,7 @@ fn errors_have_a_status_a_code_and_etcds_text() {
 
 #[test]
 fn a_watch_is_a_stream_of_results() {
-    let Some(cluster) = start() else { return };
+    let cluster = start();
     post(&cluster, "/v3/kv/put", &json!({"key": "YQ==", "value": "MQ=="}));
     let create = json!({"create_request": {"key": "YQ==", "start_revision": 2}}).to_string();
     let mut response = send(&cluster, "POST", "/v3/watch", &create);
@@ -168,10 +166,10 @@ fn a_watch_is_a_stream_of_results() {
 
 #[test]
 fn the_cluster_and_the_member_report_their_identity() {
-    let Some(cluster) = start() else { return };
+    let cluster = start();
     let members = post(&cluster, "/v3/cluster/member/list", &json!({}));
     assert_eq!(members["members"][0]["name"], "member1", "{members}");
-    assert_eq!(members["members"][0]["clientURLs"][0], cluster.addresses()[0], "{members}");
+    assert_eq!(members["members"][0]["clientURLs"][0], cluster.url(0), "{members}");
     let status = post(&cluster, "/v3/maintenance/status", &json!({}));
     assert!(status["version"].is_string() && status["dbSize"].is_string(), "{status}");
     let version = request(&cluster, "GET", "/version", "").json();

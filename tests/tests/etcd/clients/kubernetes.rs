@@ -1,7 +1,6 @@
 //! The requests of the Kubernetes API server: a few exact forms, taken from its storage layer (`storage/etcd3`) and
 //! from etcd's `client/v3/kubernetes`.
 
-use archipel_tests::is_installed;
 use bytes::Bytes;
 use etcd::{
     etcdserverpb::{
@@ -19,12 +18,12 @@ use etcd::{
     },
     mvccpb::event::EventType,
 };
-use tokio::{runtime::Builder, sync::mpsc};
+use tokio::sync::mpsc;
 use tokio_stream::wrappers::ReceiverStream;
 use tonic::{Streaming, transport::Channel};
 
 use super::with_leader;
-use crate::servers::{Cluster, Program};
+use crate::servers::{Cluster, Program, block_on};
 
 /// A client like that of the API server, which requires a leader.
 struct Apiserver {
@@ -58,7 +57,7 @@ fn equals(key: &str, target: CompareTarget, union: TargetUnion) -> Compare {
 
 impl Apiserver {
     fn new(cluster: &Cluster) -> Self {
-        let address = cluster.addresses()[0].clone();
+        let address = cluster.url(0);
         let channel = Channel::from_shared(address).unwrap().connect_lazy();
         Self { kv: KvClient::new(channel.clone()), channel }
     }
@@ -127,13 +126,8 @@ fn revision(response: &TxnResponse) -> i64 {
 
 /// Runs a test against a new cluster of three members.
 fn run<F: Future<Output = ()>>(test: impl FnOnce(Apiserver) -> F) {
-    let program = Program::under_test();
-    if program == Program::Etcd && !is_installed("etcd") {
-        return;
-    }
-    let cluster = Cluster::start_and_elect(program, 3);
-    let runtime = Builder::new_current_thread().enable_all().build().unwrap();
-    runtime.block_on(async { test(Apiserver::new(&cluster)).await });
+    let cluster = Cluster::start(Program::under_test(), 3);
+    block_on(async { test(Apiserver::new(&cluster)).await });
 }
 
 #[test]

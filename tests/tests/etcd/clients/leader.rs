@@ -1,6 +1,5 @@
 //! Clients that require a leader: an isolated member refuses their requests and ends their streams.
 
-use archipel_tests::is_installed;
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -9,15 +8,12 @@ use etcd::etcdserverpb::{
     kv_client::KvClient, lease_client::LeaseClient, watch_client::WatchClient,
     watch_request::RequestUnion,
 };
-use tokio::{runtime::Builder, sync::mpsc, time::timeout};
+use tokio::{sync::mpsc, time::timeout};
 use tokio_stream::wrappers::ReceiverStream;
 use tonic::{Code, Request, Status, Streaming, transport::Channel};
 
 use super::with_leader;
-use crate::servers::{Cluster, Program};
-
-/// Long enough for a failed election, after which streams end within some seconds.
-const TIMEOUT: Duration = Duration::from_secs(20);
+use crate::servers::{Cluster, Program, block_on};
 
 /// How much longer a stream that does not require a leader must stay open.
 const STILL_OPEN_AFTER: Duration = Duration::from_secs(2);
@@ -44,15 +40,9 @@ fn assert_no_leader(status: &Status) {
 
 #[test]
 fn clients_that_require_a_leader_get_an_error_without_one() {
-    let program = Program::under_test();
-    if program == Program::Etcd && !is_installed("etcd") {
-        println!("skipped: etcd is not installed");
-        return;
-    }
-    let mut cluster = Cluster::start_and_elect(program, 3);
-    let address = cluster.members[0].address();
-    let runtime = Builder::new_current_thread().enable_all().build().unwrap();
-    runtime.block_on(async {
+    let mut cluster = Cluster::start(Program::under_test(), 3);
+    let address = cluster.url(0);
+    block_on(async {
         let channel = Channel::from_shared(address).unwrap().connect().await.unwrap();
         let (_requests, mut wanting) = watch(&channel, true).await;
         let (_others, mut patient) = watch(&channel, false).await;
@@ -61,12 +51,10 @@ fn clients_that_require_a_leader_get_an_error_without_one() {
         let mut lease = LeaseClient::new(channel.clone());
         let mut renewals = lease.lease_keep_alive(request).await.unwrap().into_inner();
 
-        cluster.members[1].kill();
-        cluster.members[2].kill();
-        let ended = timeout(TIMEOUT, wanting.message()).await.expect("the watch ends");
-        assert_no_leader(&ended.unwrap_err());
-        let ended = timeout(TIMEOUT, renewals.message()).await.expect("so do the lease's answers");
-        assert_no_leader(&ended.unwrap_err());
+        cluster.kill_member(1);
+        cluster.kill_member(2);
+        assert_no_leader(&wanting.message().await.unwrap_err());
+        assert_no_leader(&renewals.message().await.unwrap_err());
         let range = RangeRequest { key: Bytes::from_static(b"k"), ..Default::default() };
         let refused = KvClient::new(channel.clone()).range(with_leader(range)).await;
         assert_no_leader(&refused.unwrap_err());

@@ -1,53 +1,17 @@
-//! Third-party client libraries in several languages, each in its own process. `cargo xtask foreign` installs them in
-//! `target/foreign` and passes the folder in `ARCHIPEL_FOREIGN`.
+//! Third-party client libraries in several languages, each in its own process. They are installed in `target/foreign`.
 
-use archipel_tests::is_installed;
-use std::{
-    env,
-    path::{Path, PathBuf},
-    process::Command,
-};
+use std::path::{Path, PathBuf};
+
+use harness::{TIMEOUT, command, foreign, run, run_within};
 
 use crate::servers::{Cluster, Program};
 
-/// The longest time for a library's own tests.
-const TIMEOUT_S: &str = "300";
+/// Runs pytest with ten random examples for a test instead of a hundred, because each of them starts `etcdctl`.
+const PYTEST: &str = "import sys, pytest; from hypothesis import settings; \
+    settings.register_profile('default', max_examples=10); settings.load_profile('default'); sys.exit(pytest.main())";
 
-/// Returns the path of the library's program, or prints that the test is skipped.
-pub(super) fn find_library(path: &str) -> Option<PathBuf> {
-    let folder = env::var_os("ARCHIPEL_FOREIGN").map(PathBuf::from);
-    let path = folder.map(|folder| folder.join(path)).filter(|path| path.exists());
-    if path.is_none() {
-        eprintln!("Skipped: the library is not installed. Run `cargo xtask foreign`.");
-    }
-    path
-}
-
-/// Starts a cluster of the program under test; nothing if that is not installed.
-fn start(count: usize) -> Option<Cluster> {
-    let program = Program::under_test();
-    (program != Program::Etcd || is_installed("etcd"))
-        .then(|| Cluster::start_and_elect(program, count))
-}
-
-/// The package's tests expect these member names, and stop two members to see which reads still work.
-fn start_for_etcd3() -> Option<Cluster> {
-    let program = Program::under_test();
-    if program == Program::Etcd && !is_installed("etcd") {
-        return None;
-    }
-    let names = (0..3).map(|number| format!("pifpaf{number}"));
-    let cluster = Cluster::start_named(program, names);
-    cluster.wait_until_served();
-    Some(cluster)
-}
-
-/// Runs a program that must succeed.
-fn run(command: &mut Command) {
-    let output = command.output().unwrap();
-    let (stdout, stderr) = (&output.stdout, &output.stderr);
-    let printed = [stdout.as_slice(), stderr].concat();
-    assert!(output.status.success(), "{}: {}", output.status, String::from_utf8_lossy(&printed));
+fn start(count: usize) -> Cluster {
+    Cluster::start(Program::under_test(), count)
 }
 
 pub(super) fn script(name: &str) -> PathBuf {
@@ -55,45 +19,50 @@ pub(super) fn script(name: &str) -> PathBuf {
 }
 
 #[test]
+#[ignore = "needs etcd-client: `cargo xtask ci --only foreign` runs it"]
 fn the_rust_crate_etcd_client() {
-    let Some(program) = find_library("rust/debug/etcd-client-calls") else { return };
-    let Some(cluster) = start(3) else { return };
-    run(Command::new(program).args(cluster.addresses()));
+    let program = foreign("rust/debug/etcd-client-calls");
+    let cluster = start(3);
+    run(command(program).args(cluster.urls())).success();
 }
 
 #[test]
+#[ignore = "needs etcd3gw: `cargo xtask ci --only foreign` runs it"]
 fn the_python_package_etcd3gw() {
-    let Some(python) = find_library("python-others/bin/python") else { return };
-    let Some(cluster) = start(1) else { return };
-    let port = cluster.members[0].client_port.to_string();
-    run(Command::new(python).arg(script("etcd3gw_calls.py")).args(["127.0.0.1", &port]));
+    let python = foreign("python-others/bin/python");
+    let cluster = start(1);
+    let port = cluster.nodes[0].client_port.to_string();
+    run(command(python).arg(script("etcd3gw_calls.py")).args(["127.0.0.1", &port])).success();
 }
 
 #[test]
+#[ignore = "needs aetcd: `cargo xtask ci --only foreign` runs it"]
 fn the_python_package_aetcd() {
-    let Some(python) = find_library("python-others/bin/python") else { return };
-    let Some(cluster) = start(3) else { return };
-    let port = cluster.members[0].client_port.to_string();
-    run(Command::new(python).arg(script("aetcd_calls.py")).args(["127.0.0.1", &port]));
+    let python = foreign("python-others/bin/python");
+    let cluster = start(3);
+    let port = cluster.nodes[0].client_port.to_string();
+    run(command(python).arg(script("aetcd_calls.py")).args(["127.0.0.1", &port])).success();
 }
 
 /// The package's own tests from its source distribution, except those that need a server at etcd's default port or mock
 /// functions that no longer exist.
 #[test]
+#[ignore = "needs python-etcd3: `cargo xtask ci --only foreign` runs it"]
 fn the_python_package_etcd3_by_its_own_tests() {
-    let Some(python) = find_library("python-etcd3/bin/python") else { return };
-    let Some(sources) = find_library("etcd3-0.12.0") else { return };
-    let Some(cluster) = start_for_etcd3() else { return };
-    let mut command = Command::new("timeout");
-    command
-        .args([TIMEOUT_S.as_ref(), python.as_os_str()])
-        .args(["-m", "pytest", "-q", "-x", "tests/test_etcd3.py"])
+    let python = foreign("python-etcd3/bin/python");
+    let sources = foreign("etcd3-0.12.0");
+    // The tests expect these names, and stop two members to see which reads still work.
+    let names = (0..3).map(|number| format!("pifpaf{number}"));
+    let cluster = Cluster::with_names(Program::under_test(), names).start_with(&[]);
+    let mut pytest = command(python);
+    pytest
+        .args(["-c", PYTEST, "-q", "-x", "--hypothesis-seed=0", "tests/test_etcd3.py"])
         .args(["--deselect", "tests/test_etcd3.py::TestAlarms"])
         .args(["--deselect", "tests/test_etcd3.py::TestClient::test_compact"])
         .args(["--deselect", "tests/test_etcd3.py::TestClient::test_user_pwd_auth"])
-        .env("PYTHON_ETCD_HTTP_URL", &cluster.addresses()[0])
+        .env("PYTHON_ETCD_HTTP_URL", cluster.url(0))
         .env("ETCDCTL_API", "3")
         .env("TEST_ETCD_VERSION", "v3.5.21")
         .current_dir(sources);
-    run(&mut command);
+    run_within(10 * TIMEOUT, &mut pytest).success();
 }

@@ -9,6 +9,20 @@ mod libraries;
 mod patroni;
 mod workers;
 
+use std::{ffi::OsStr, process::Command};
+
+use harness::{TIMEOUT, command};
+
+/// An `etcdctl` command for these endpoints. Its default timeouts of a few seconds are too short for a busy machine.
+fn etcdctl_command(program: impl AsRef<OsStr>, endpoints: &str) -> Command {
+    let mut etcdctl = command(program);
+    etcdctl.env("ETCDCTL_API", "3").args(["--endpoints", endpoints]);
+    for kind in ["dial", "command", "keepalive"] {
+        etcdctl.arg(format!("--{kind}-timeout={}s", TIMEOUT.as_secs() / 2));
+    }
+    etcdctl
+}
+
 /// Adds the header by which a request fails if there is no leader.
 fn with_leader<T>(message: T) -> tonic::Request<T> {
     let mut request = tonic::Request::new(message);

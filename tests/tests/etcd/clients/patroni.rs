@@ -2,74 +2,66 @@
 //! addresses from the member list, so all of this uses TLS.
 
 use std::{
-    fs::{self, File},
-    path::{Path, PathBuf},
-    process::{Child, Command, Output, Stdio},
-    sync::{
-        Arc,
-        atomic::{AtomicBool, Ordering},
-    },
-    thread,
-    time::{Duration, Instant},
+    fs,
+    path::PathBuf,
+    sync::mpsc::{self, Receiver},
+    thread::{self, JoinHandle},
+    time::Duration,
 };
 
-use archipel_tests::free_port;
-use rustix::process::{Pid, Signal, getuid, kill_process};
+use harness::{
+    Process, Signal, TIMEOUT, command, foreign, free_port, is_running, run, signal, wait_until,
+};
+use rustix::process::getuid;
 
-use super::libraries::find_library;
-use crate::servers::{Cluster, Program, start_inside_tls};
+use crate::servers::{Cluster, block_on};
 
-/// The longest time for a replica to start or to take over.
-const TIMEOUT: Duration = Duration::from_secs(90);
-const PAUSE: Duration = Duration::from_millis(50);
+/// The pause between two rows.
+const PAUSE: Duration = Duration::from_millis(100);
+/// The number of rows that are written while a member is down. They take longer than Patroni's `loop_wait`.
+const ROWS_PER_FAULT: usize = 15;
 
 #[test]
+#[ignore = "needs Patroni and PostgreSQL: `cargo xtask ci --only foreign` runs it"]
 fn a_database_outlives_members_of_the_cluster_and_its_own_leader() {
-    let Some(patroni) = find_library("python-patroni/bin/patroni") else { return };
-    let (Program::Archipel, Some(postgres)) = (Program::under_test(), postgres()) else { return };
-    let (mut cluster, certs) = start_inside_tls(&[]);
-    let mut first = Database::start("pg1", &cluster, &certs, (&patroni, &postgres));
+    let mut cluster = Cluster::start_inside_tls(&[]);
+    let mut first = Database::start("pg1", &cluster);
     first.wait_until("it leads", |status| status.is_leading);
-    first.sql("create table written (number int)").unwrap();
-    let second = Database::start("pg2", &cluster, &certs, (&patroni, &postgres));
+    sql(first.port, "create table written (number int)");
+    let second = Database::start("pg2", &cluster);
     first.wait_until("the replica has all that is written", |status| status.has_replica);
 
     // The application does not notice that members of the cluster are killed, including the leader.
-    let writer = Writer::start(&first);
-    for index in 0..cluster.members.len() {
-        cluster.members[index].kill();
-        thread::sleep(Duration::from_secs(2));
+    let writer = Writer::start(first.port);
+    for index in 0..cluster.nodes.len() {
+        cluster.kill_member(index);
+        writer.wait_for_rows(ROWS_PER_FAULT);
         cluster.start_member(index);
-        cluster.wait_until_they_listen();
+        cluster.wait_until_ready();
     }
     let written = writer.stop();
-    assert!(written > 20, "the application wrote continuously: {written}");
 
     first.wait_until("the replica may take over", |status| status.has_replica);
-    first.stop();
+    first.patroni.stop();
     second.wait_until("the replica leads", |status| status.is_leading);
-    let count = second.sql("select count(*) from written").unwrap();
+    let count = sql(second.port, "select count(*) from written");
     assert_eq!(count.trim(), written.to_string(), "nothing that was written is lost");
-    second.sql("insert into written values (0)").unwrap();
+    sql(second.port, "insert into written values (0)");
 }
 
-/// Returns the folder of PostgreSQL's programs, or prints that the test is skipped.
-fn postgres() -> Option<PathBuf> {
-    let versions = fs::read_dir("/usr/lib/postgresql").ok().into_iter().flatten().flatten();
+/// Returns the folder of PostgreSQL's programs.
+fn postgres() -> PathBuf {
+    let versions = fs::read_dir("/usr/lib/postgresql").into_iter().flatten().flatten();
     let found = versions.map(|version| version.path().join("bin")).max();
-    if found.is_none() {
-        eprintln!("Skipped: PostgreSQL is not installed. Run `cargo xtask foreign`.");
-    }
-    found
+    found.expect("this test needs PostgreSQL; `cargo xtask ci --only tools` installs it")
 }
 
 /// A PostgreSQL server managed by Patroni.
 struct Database {
-    keeper: Child,
+    patroni: Process,
     port: u16,
     control: u16,
-    psql: PathBuf,
-    log: PathBuf,
+    folder: PathBuf,
 }
 
 /// The status of the server, as reported by Patroni.
@@ -79,50 +71,33 @@ struct PatroniStatus {
 }
 
 impl Database {
-    fn start(
-        name: &str,
-        cluster: &Cluster,
-        certs: &str,
-        (patroni, postgres): (&Path, &Path),
-    ) -> Self {
+    fn start(name: &str, cluster: &Cluster) -> Self {
+        let patroni = foreign("python-patroni/bin/patroni");
         let folder = cluster.folder.join(name);
         fs::create_dir_all(&folder).unwrap();
         let (port, control) = (free_port(), free_port());
-        let hosts = cluster.members.iter().map(crate::servers::Member::host_and_port);
-        let hosts = hosts.collect::<Vec<_>>().join(",");
         let settings = CONFIGURATION
             .replace("NAME", name)
-            .replace("HOSTS", &hosts)
-            .replace("CERTS", certs)
+            .replace("HOSTS", &cluster.addresses())
+            .replace("AUTHORITY", &cluster.cert_file("ca.crt"))
             .replace("CONTROL", &control.to_string())
             .replace("PORT", &port.to_string())
-            .replace("BIN", &postgres.display().to_string())
+            .replace("BIN", &postgres().display().to_string())
             .replace("FOLDER", &folder.display().to_string());
         let file = folder.join("patroni.yml");
         fs::write(&file, settings).unwrap();
-        let log = folder.join("patroni.log");
-        let status = File::create(&log).unwrap();
         // PostgreSQL refuses to run as root, so it gets a user namespace in which it has another id.
-        let mut command = if getuid().is_root() {
-            let mut command = Command::new("unshare");
-            command.args(["--map-user=1000", "--map-group=1000"]).arg(patroni);
-            command
-        } else {
-            Command::new(patroni)
-        };
-        command.arg(file).stdin(Stdio::null()).stdout(status.try_clone().unwrap()).stderr(status);
-        let keeper = command.spawn().unwrap();
-        Self { keeper, port, control, psql: postgres.join("psql"), log }
+        let mut start = command(if getuid().is_root() { "unshare" } else { "env" });
+        if getuid().is_root() {
+            start.args(["--map-user=1000", "--map-group=1000"]);
+        }
+        Self { patroni: Process::watch(start.arg(patroni).arg(file)), port, control, folder }
     }
 
     /// Waits until Patroni reports this status.
+    #[track_caller]
     fn wait_until(&self, what: &str, condition: impl Fn(&PatroniStatus) -> bool) {
-        let deadline = Instant::now() + TIMEOUT;
-        while !self.status().is_some_and(|status| condition(&status)) {
-            let log = || fs::read_to_string(&self.log).unwrap();
-            assert!(Instant::now() < deadline, "not in {TIMEOUT:?}: {what}\n{}", log());
-            thread::sleep(PAUSE);
-        }
+        wait_until(what, || self.status().is_some_and(|status| condition(&status)));
     }
 
     /// Reads the status from Patroni's REST API; nothing while it does not respond.
@@ -138,66 +113,63 @@ impl Database {
 
     fn ask(&self, path: &str) -> Option<client::Value> {
         let cluster = client::Cluster::new(vec![format!("127.0.0.1:{}", self.control)]);
-        let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
         let (address, request) = (&cluster.addresses()[0], client::Request::get(path));
-        runtime
-            .block_on(cluster.ask_one(address, &request, PAUSE * 100))
-            .ok()
-            .map(|reply| reply.body)
-    }
-
-    /// Runs an SQL statement and returns its result.
-    fn sql(&self, statement: &str) -> Result<String, String> {
-        sql(&self.psql, self.port, statement)
-    }
-
-    /// Stops Patroni and its server, as an operator does.
-    fn stop(&mut self) {
-        let _ = kill_process(Pid::from_child(&self.keeper), Signal::TERM);
-        let _ = self.keeper.wait();
+        block_on(cluster.ask_one(address, &request, TIMEOUT)).ok().map(|reply| reply.body)
     }
 }
 
 impl Drop for Database {
+    /// Patroni starts PostgreSQL as a daemon, which does not end with it.
     fn drop(&mut self) {
-        self.stop();
+        self.patroni.kill();
+        let file = fs::read_to_string(self.folder.join("data/postmaster.pid")).unwrap_or_default();
+        if let Some(server) = file.lines().next().and_then(|line| line.parse().ok()) {
+            signal(server, Signal::QUIT);
+            wait_until("PostgreSQL has ended", || !is_running(server));
+        }
     }
 }
 
-fn sql(psql: &Path, port: u16, statement: &str) -> Result<String, String> {
-    let mut command = Command::new(psql);
-    command.args(["-h", "127.0.0.1", "-p", &port.to_string(), "-U", "postgres", "-d", "postgres"]);
-    command.args(["-Atqc", statement]).env("PGPASSWORD", "secret").stdin(Stdio::null());
-    let Output { status, stdout, stderr } = command.output().unwrap();
-    let text = |bytes: &[u8]| String::from_utf8_lossy(bytes).into_owned();
-    if status.success() { Ok(text(&stdout)) } else { Err(text(&stderr)) }
+/// Runs an SQL statement that must succeed, and returns its result.
+#[track_caller]
+fn sql(port: u16, statement: &str) -> String {
+    let mut psql = command(postgres().join("psql"));
+    psql.args(["-h", "127.0.0.1", "-p", &port.to_string(), "-U", "postgres", "-d", "postgres"]);
+    run(psql.args(["-Atqc", statement]).env("PGPASSWORD", "secret")).success()
 }
 
-/// Inserts rows continuously. Every insert must succeed.
+/// Inserts rows until it is stopped or dropped. Every insert must succeed.
 struct Writer {
-    is_over: Arc<AtomicBool>,
-    thread: thread::JoinHandle<u32>,
+    /// One message before each row.
+    rows: Receiver<()>,
+    thread: JoinHandle<u32>,
 }
 
 impl Writer {
-    fn start(database: &Database) -> Self {
-        let is_over = Arc::new(AtomicBool::new(false));
-        let (psql, port, over) = (database.psql.clone(), database.port, Arc::clone(&is_over));
+    fn start(port: u16) -> Self {
+        let (sender, rows) = mpsc::channel();
         let thread = thread::spawn(move || {
             let mut written = 0;
-            while !over.load(Ordering::Relaxed) {
-                sql(&psql, port, &format!("insert into written values ({written})")).unwrap();
+            while sender.send(()).is_ok() {
+                sql(port, &format!("insert into written values ({written})"));
                 written += 1;
+                // The pace of the load.
                 thread::sleep(PAUSE);
             }
             written
         });
-        Self { is_over, thread }
+        Self { rows, thread }
+    }
+
+    /// Waits until `count` more rows are inserted.
+    fn wait_for_rows(&self, count: usize) {
+        self.rows.try_iter().for_each(drop);
+        assert!(self.rows.iter().nth(count).is_some(), "every row was taken");
     }
 
     /// Returns the number of inserted rows.
     fn stop(self) -> u32 {
-        self.is_over.store(true, Ordering::Relaxed);
+        drop(self.rows);
         self.thread.join().expect("every row was taken")
     }
 }
@@ -206,12 +178,12 @@ const CONFIGURATION: &str = "
 scope: island
 name: NAME
 restapi: { listen: '127.0.0.1:CONTROL', connect_address: '127.0.0.1:CONTROL' }
-etcd3: { hosts: 'HOSTS', protocol: https, cacert: CERTS/ca.crt }
+etcd3: { hosts: 'HOSTS', protocol: https, cacert: AUTHORITY }
 bootstrap:
   dcs:
-    ttl: 20
+    ttl: 60
     loop_wait: 1
-    retry_timeout: 9
+    retry_timeout: 25
     synchronous_mode: true
   initdb: [{ encoding: UTF8 }, { locale: C }]
 postgresql:

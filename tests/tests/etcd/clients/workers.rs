@@ -1,28 +1,36 @@
 //! Clients that log in with a password once and then work for hours stay logged in while members restart and other
 //! users are created and deleted. With etcd's own servers they lose their login in each of these cases.
 
-use std::{
-    env,
-    process::{Command, Stdio},
-    thread,
-    time::Duration,
+use std::{thread, time::Duration};
+
+use harness::{
+    CommandResult, Process, TIMEOUT, command, foreign, require_program, run, wait_until,
 };
 
-use super::libraries::{find_library, script};
-use crate::servers::{Cluster, Member, Program, start_inside_tls};
+use super::{etcdctl_command, libraries::script};
+use crate::servers::Cluster;
 
+/// The number of workers in the script.
+const WORKERS: usize = 4;
 const USER: &str = "celery";
 const PASSWORD: &str = "long-secret";
 
 #[test]
+#[ignore = "needs python-etcd3: `cargo xtask ci --only foreign` runs it"]
 fn workers_with_a_password_stay_logged_in() {
-    let Some(python) = find_library("python-etcd3/bin/python") else { return };
-    if Program::under_test() != Program::Archipel {
-        return;
-    }
+    work_for(Duration::from_secs(20));
+}
+
+#[test]
+#[ignore = "takes minutes: `cargo xtask soak` runs it"]
+fn soak_workers_with_a_password_stay_logged_in() {
+    work_for(Duration::from_secs(600));
+}
+
+fn work_for(duration: Duration) {
+    let python = foreign("python-etcd3/bin/python");
     // The gRPC library sends passwords and tokens only over TLS.
-    let (mut cluster, certs) = start_inside_tls(&[]);
-    let manage = |cluster: &Cluster, args: &str| manage(cluster, &certs, args);
+    let mut cluster = Cluster::start_inside_tls(&[]);
     for line in [
         "user add root:rootsown",
         "user grant-role root root",
@@ -34,33 +42,43 @@ fn workers_with_a_password_stay_logged_in() {
     ] {
         manage(&cluster, line);
     }
-    let seconds = if env::var_os("ARCHIPEL_LONG").is_some() { 600 } else { 20 };
-    let mut workers = Command::new(python);
+    let mut workers = command(python);
     workers
         .arg(script("etcd3_workers.py"))
-        .args([&seconds.to_string(), &format!("{certs}/ca.crt")])
-        .args([USER, PASSWORD]);
-    workers.args(cluster.members.iter().map(|member| member.client_port.to_string()));
-    let workers = workers.stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap();
-    for index in 0..cluster.members.len() {
-        thread::sleep(Duration::from_secs(seconds) / 4);
-        cluster.members[index].kill();
+        .args([&duration.as_secs().to_string(), &cluster.cert_file("ca.crt")])
+        .args([USER, PASSWORD])
+        .args(cluster.client_ports().iter().map(u16::to_string));
+    let mut workers = Process::watch(&mut workers);
+    wait_until("each worker has logged in and written", || {
+        let keys = manage(&cluster, "--user root:rootsown get work/ --prefix --keys-only");
+        keys.matches("work/").count() == WORKERS
+    });
+    for index in 0..cluster.nodes.len() {
+        // The pace of the faults: they are spread over the time for which the workers run.
+        thread::sleep(duration / 8);
+        cluster.kill_member(index);
+        // A write that is forwarded to a dead leader fails, so a read waits for the next one.
+        wait_until("the others serve", || {
+            try_to_manage(&cluster, "--user root:rootsown get any").status.success()
+        });
         manage(&cluster, &format!("--user root:rootsown user add other{index}:x"));
         cluster.start_member(index);
+        cluster.wait_until_ready();
     }
-    let output = workers.wait_with_output().unwrap();
-    let printed = String::from_utf8_lossy(&output.stdout).trim().to_owned();
-    assert!(output.status.success(), "{printed}\n{}", String::from_utf8_lossy(&output.stderr));
-    assert!(printed.parse::<u64>().is_ok_and(|count| count > seconds), "they worked: {printed}");
+    assert!(workers.wait_within(duration + TIMEOUT).success(), "a worker has failed");
+    let printed = workers.wait_for_output();
+    let writes: usize = printed.lines().last().and_then(|sum| sum.parse().ok()).expect(&printed);
+    assert!(writes > WORKERS, "they continued to work: {printed}");
 }
 
-/// Runs an administrative `etcdctl` command.
-fn manage(cluster: &Cluster, certs: &str, args: &str) {
-    let members = cluster.members.iter().map(Member::host_and_port).collect::<Vec<_>>();
-    let members = format!("https://{}", members.join(",https://"));
-    let mut etcdctl = Command::new("etcdctl");
-    etcdctl.env("ETCDCTL_API", "3").args(["--endpoints", &members]);
-    etcdctl.args(["--cacert", &format!("{certs}/ca.crt")]).args(args.split(' '));
-    let output = etcdctl.output().unwrap();
-    assert!(output.status.success(), "{args}: {output:?}");
+/// Runs an administrative `etcdctl` command that must succeed, and returns its output.
+#[track_caller]
+fn manage(cluster: &Cluster, args: &str) -> String {
+    try_to_manage(cluster, args).success()
+}
+
+fn try_to_manage(cluster: &Cluster, args: &str) -> CommandResult {
+    require_program("etcdctl");
+    let mut etcdctl = etcdctl_command("etcdctl", &cluster.urls().join(","));
+    run(etcdctl.args(["--cacert", &cluster.cert_file("ca.crt")]).args(args.split(' ')))
 }

@@ -1,6 +1,6 @@
 //! Runs operations on one server.
 
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use etcd::etcdserverpb::{
     CompactionRequest, HashKvRequest, LeaseGrantRequest, LeaseGrantResponse, LeaseKeepAliveRequest,
@@ -8,17 +8,16 @@ use etcd::etcdserverpb::{
     kv_client::KvClient, lease_client::LeaseClient, maintenance_client::MaintenanceClient,
     watch_client::WatchClient,
 };
+use futures_util::future::join_all;
+use harness::TIMEOUT;
 use tokio::time::{sleep, timeout};
-use tonic::{Response, Status, transport::Channel};
+use tonic::{Code, Response, Status, transport::Channel};
 
 use super::{
     operation::Operation,
     response::{self, ComparableResponse},
-    stream::{STREAMS, Stream, TIMEOUT},
+    stream::{MARK, STREAMS, Stream},
 };
-
-/// The key of a marker write: once all watches have delivered it, they have delivered everything before it.
-const MARK: &[u8] = b"~mark";
 
 /// A server and its watch streams.
 #[derive(Debug)]
@@ -51,13 +50,13 @@ impl Endpoint {
 
     /// Runs an operation with real revisions.
     pub(crate) async fn perform(&mut self, operation: Operation) -> ComparableResponse {
-        match timeout(3 * TIMEOUT, self.perform_with_retries(operation)).await {
+        match timeout(3 * TIMEOUT, self.perform_without_timeout(operation)).await {
             Ok(response) => response,
             Err(_) => ComparableResponse::of_text(format!("no answer in {:?}", 3 * TIMEOUT)),
         }
     }
 
-    async fn perform_with_retries(&mut self, operation: Operation) -> ComparableResponse {
+    async fn perform_without_timeout(&mut self, operation: Operation) -> ComparableResponse {
         match operation {
             Operation::Put(put) => {
                 ComparableResponse::of(self.kv.put(put).await, |response| response.header.as_mut())
@@ -88,10 +87,7 @@ impl Endpoint {
                 self.sync().await;
                 ComparableResponse::of_text(self.streams[stream].progress().await)
             }
-            Operation::Sleep { seconds } => {
-                sleep(Duration::from_secs(seconds)).await;
-                ComparableResponse::of_text(String::from("it is later"))
-            }
+            Operation::WaitForExpiry { lease } => self.wait_for_expiry(lease).await,
             Operation::Checkpoint => self.checkpoint().await,
             lease => self.perform_on_lease(lease).await,
         }
@@ -129,6 +125,17 @@ impl Endpoint {
         }
     }
 
+    async fn wait_for_expiry(&mut self, lease: i64) -> ComparableResponse {
+        while let Ok(listed) = self.lease.lease_leases(LeaseLeasesRequest {}).await {
+            if listed.get_ref().leases.iter().all(|listed| listed.id != lease) {
+                return ComparableResponse::of_text(String::from("the lease has expired"));
+            }
+            // A poll in async code.
+            sleep(Duration::from_millis(100)).await;
+        }
+        ComparableResponse::of_text(String::from("the leases are not listed"))
+    }
+
     /// Waits for all watches before a compaction: the previous value of an event is read when the event is sent.
     async fn compact(&mut self, revision: i64, physical: bool) -> ComparableResponse {
         self.sync().await;
@@ -148,6 +155,7 @@ impl Endpoint {
     }
 
     async fn grant_and_revoke(&mut self, lease: i64, ttl_s: i64) -> ComparableResponse {
+        let start = Instant::now();
         let mut granted = self.grant(lease, ttl_s).await;
         if let Ok(response) = &mut granted {
             let given = response.get_mut();
@@ -155,7 +163,11 @@ impl Endpoint {
             if lease == 0 && given.id > 0 {
                 given.id = 0;
             }
-            if let Err(status) = self.lease.lease_revoke(revoke).await {
+            // On a slow machine, a short lease expires first.
+            let ttl = Duration::from_secs(given.ttl.unsigned_abs());
+            if let Err(status) = self.lease.lease_revoke(revoke).await
+                && (status.code() != Code::NotFound || start.elapsed() < ttl)
+            {
                 return ComparableResponse::of_text(format!(
                     "revoke: {}",
                     response::of_status(&status)
@@ -196,12 +208,21 @@ impl Endpoint {
 
     /// Waits until all watches have delivered all events, and returns the newest revision.
     async fn sync(&mut self) -> i64 {
-        let mark = PutRequest { key: MARK.into(), ..PutRequest::default() };
-        let Ok(response) = self.kv.put(mark).await else { return 0 };
-        let revision = response.into_inner().header.map_or(0, |header| header.revision);
+        if self.streams.iter().any(|stream| stream.has_past_watch) {
+            let Some(revision) = self.put_mark().await else { return 0 };
+            let catching_up = self.streams.iter_mut().map(|stream| stream.catch_up(revision));
+            join_all(catching_up).await;
+        }
+        let Some(revision) = self.put_mark().await else { return 0 };
         for stream in &mut self.streams {
             stream.wait_until_synced(revision).await;
         }
         revision
+    }
+
+    /// Writes a marker, and returns its revision.
+    async fn put_mark(&mut self) -> Option<i64> {
+        let mark = PutRequest { key: MARK.into(), ..PutRequest::default() };
+        Some(self.kv.put(mark).await.ok()?.into_inner().header?.revision)
     }
 }

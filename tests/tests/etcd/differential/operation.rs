@@ -54,8 +54,9 @@ pub(crate) enum Operation {
     Progress {
         stream: usize,
     },
-    Sleep {
-        seconds: u64,
+    /// Waits until a lease has expired.
+    WaitForExpiry {
+        lease: i64,
     },
     /// Waits until all watches are up to date, and compares their events and the hashes.
     Checkpoint,

@@ -10,7 +10,6 @@ use std::{
     thread,
 };
 
-use archipel_tests::compare_with_retry;
 use tokio::runtime::Builder;
 
 use super::{
@@ -70,9 +69,6 @@ pub(crate) fn find_nothing(plan: Plan<'_>, seeds: Range<u64>, count: usize) -> B
 
 /// Runs the operations of a seed, and returns the errors that occurred.
 ///
-/// A server starts watches of past revisions with a delay, and a compaction may come first, so this difference can also
-/// be a matter of timing.
-///
 /// # Errors
 /// The shortest history in which the servers differ.
 pub(crate) fn find(
@@ -81,7 +77,7 @@ pub(crate) fn find(
     count: usize,
 ) -> Result<BTreeSet<String>, Box<Difference>> {
     let operations = draw::operations(seed, count);
-    compare_with_retry(&format!("seed {seed}"), || run(plan, &operations))
+    run(plan, &operations)
         .map_err(|found| shrink(&operations, found, |fewer| run(plan, fewer).err()))
 }
 
@@ -90,11 +86,17 @@ pub(crate) fn run(
     plan: Plan<'_>,
     operations: &[Operation],
 ) -> Result<BTreeSet<String>, Box<Difference>> {
-    let first = Cluster::start(Program::Etcd, 1);
-    let second = Cluster::start(plan.second, plan.members);
+    // A flaw is shrunk on many new servers, each of which waits for its first election.
+    let fast = ["--heartbeat-interval=20", "--election-timeout=100"];
+    let options = if plan.flaw.is_some() { &fast[..] } else { &[] };
+    let (first, second) = thread::scope(|scope| {
+        let first = scope.spawn(|| Cluster::new(Program::Etcd, 1).start_with(options));
+        let second = Cluster::new(plan.second, plan.members).start_with(options);
+        (first.join().expect("etcd starts"), second)
+    });
     let runtime = Builder::new_current_thread().enable_all().build().unwrap();
     runtime.block_on(async {
-        let (first, second) = (&first.addresses()[0], &second.addresses()[0]);
+        let (first, second) = (&first.url(0), &second.url(0));
         let (first, second) = tokio::join!(Endpoint::connect(first), Endpoint::connect(second));
         let mut pair = Pair { first, second, flaw: plan.flaw };
         pair.run(operations).await

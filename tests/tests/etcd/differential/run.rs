@@ -1,8 +1,6 @@
 //! Runs operations on two servers until all are done or the servers differ.
 
-use std::{collections::BTreeSet, fmt, time::Duration};
-
-use tokio::time::{Instant, sleep};
+use std::{collections::BTreeSet, fmt};
 
 use super::{
     endpoint::Endpoint,
@@ -11,9 +9,6 @@ use super::{
     operation::Operation,
     text::format_message,
 };
-
-/// How long events from one server may be missing from the other.
-const SETTLE: Duration = Duration::from_secs(3);
 
 /// A difference between two servers.
 #[derive(Clone, Debug)]
@@ -88,28 +83,18 @@ impl Pair<'_> {
             return Some((String::from("the answers differ"), first.text, second.text));
         }
         match operation {
-            Operation::Checkpoint => self.compare_watches().await,
+            Operation::Checkpoint => self.compare_watches(),
             _ => None,
         }
     }
 
-    /// Compares the events of both servers, and waits for missing ones.
-    async fn compare_watches(&mut self) -> Option<(String, String, String)> {
-        let deadline = Instant::now() + SETTLE;
-        loop {
-            let found = self.first_watch_that_differs();
-            if found.is_none() {
-                self.drop_equal_events();
-                return None;
-            }
-            if Instant::now() > deadline {
-                return found;
-            }
-            sleep(Duration::from_millis(10)).await;
-            for stream in self.first.streams.iter_mut().chain(&mut self.second.streams) {
-                stream.read_available().await;
-            }
+    /// Compares the events since the last checkpoint.
+    fn compare_watches(&mut self) -> Option<(String, String, String)> {
+        let found = self.first_watch_that_differs();
+        for stream in self.first.streams.iter_mut().chain(&mut self.second.streams) {
+            stream.delivered.clear();
         }
+        found
     }
 
     fn first_watch_that_differs(&self) -> Option<(String, String, String)> {
@@ -136,12 +121,6 @@ impl Pair<'_> {
             }
         }
         None
-    }
-
-    fn drop_equal_events(&mut self) {
-        for stream in self.first.streams.iter_mut().chain(&mut self.second.streams) {
-            stream.delivered.clear();
-        }
     }
 }
 

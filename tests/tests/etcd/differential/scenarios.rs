@@ -1,6 +1,5 @@
 //! Short handwritten scripts for cases that take too long or too much memory for random operations.
 
-use archipel_tests::is_installed;
 use bytes::Bytes;
 use etcd::etcdserverpb::{DeleteRangeRequest, PutRequest, RangeRequest, WatchCreateRequest};
 
@@ -25,15 +24,13 @@ fn everything() -> (Bytes, Bytes) {
 /// Runs a scenario on etcd and on the program under test.
 fn play(scenario: &[Operation]) {
     let second = Program::under_test();
-    if !is_installed("etcd") {
-        return;
-    }
     if let Err(difference) = run(Plan { second, members: 1, flaw: None }, scenario) {
         panic!("{difference}");
     }
 }
 
 #[test]
+#[ignore = "needs etcd: `cargo xtask ci --only foreign` runs it"]
 fn keys_are_deleted_when_their_lease_expires() {
     let (key, range_end) = everything();
     let all = || {
@@ -44,16 +41,14 @@ fn keys_are_deleted_when_their_lease_expires() {
         })
     };
     play(&[
-        Operation::Grant { lease: 1, ttl_s: 2 },
         Operation::Grant { lease: 2, ttl_s: 600 },
+        Operation::Grant { lease: 1, ttl_s: 5 },
         put("c", Bytes::from_static(b"1"), 1),
         put("a", Bytes::from_static(b"1"), 1),
         put("b", Bytes::from_static(b"1"), 2),
         put("d", Bytes::from_static(b"1"), 1),
         put("d", Bytes::from_static(b"2"), 2),
-        Operation::Checkpoint,
-        // The server looks for expired leases twice a second, and the shortest lease lasts two seconds.
-        Operation::Sleep { seconds: 5 },
+        Operation::WaitForExpiry { lease: 1 },
         all(),
         Operation::KeepAlive { lease: 1 },
         Operation::TimeToLive { lease: 1, keys: true },
@@ -64,6 +59,7 @@ fn keys_are_deleted_when_their_lease_expires() {
 }
 
 #[test]
+#[ignore = "needs etcd: `cargo xtask ci --only foreign` runs it"]
 fn large_deletions_come_in_fragments_where_they_may() {
     let (key, range_end) = everything();
     let watch = |fragment, watch_id| Operation::Watch {
@@ -94,6 +90,7 @@ fn large_deletions_come_in_fragments_where_they_may() {
 }
 
 #[test]
+#[ignore = "needs etcd: `cargo xtask ci --only foreign` runs it"]
 fn requests_that_are_too_large_are_refused() {
     play(&[
         put("a", Bytes::from(vec![b'a'; 1_600_000]), 0),

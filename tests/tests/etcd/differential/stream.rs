@@ -1,11 +1,12 @@
 //! One watch stream: its requests, and the events of each watch.
 //!
-//! The first watch on each stream covers all keys. The events of a revision reach all synced watches before those of
-//! the next revision, so the other watches have delivered everything that this one has.
+//! The first watch on each stream covers all keys. In etcd, the events of a revision reach all synced watches before
+//! those of the next revision. So once this watch has delivered a marker write, the others have delivered everything
+//! before it.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
-    time::{Duration, Instant},
+    mem,
 };
 
 use bytes::Bytes;
@@ -14,8 +15,9 @@ use etcd::{
         WatchCancelRequest, WatchCreateRequest, WatchProgressRequest, WatchRequest, WatchResponse,
         watch_client::WatchClient, watch_request::RequestUnion,
     },
-    mvccpb::Event,
+    mvccpb::{Event, event::EventType},
 };
+use harness::TIMEOUT;
 use tokio::{sync::mpsc, time::timeout};
 use tokio_stream::wrappers::ReceiverStream;
 use tonic::transport::Channel;
@@ -26,10 +28,10 @@ use super::{response, text::format_message};
 pub(crate) const STREAMS: u64 = 2;
 /// The id of the watch for all keys.
 const EVERYTHING: i64 = 1_000_000;
-/// The longest time for responses that should be immediate.
-pub(crate) const TIMEOUT: Duration = Duration::from_secs(10);
-/// The interval at which etcd starts watches of past revisions is 100 ms.
-const HISTORY: Duration = Duration::from_millis(300);
+/// The id of the watch that shows when watches of past revisions have caught up.
+const SENTINEL: i64 = EVERYTHING + 1;
+/// The key of the marker writes.
+pub(crate) const MARK: &[u8] = b"~mark";
 
 /// A watch stream.
 #[derive(Debug)]
@@ -43,8 +45,8 @@ pub(crate) struct Stream {
     live: BTreeSet<i64>,
     /// The revision of the last event of each watch, and whether more events of that revision may follow.
     last: BTreeMap<i64, (i64, bool)>,
-    /// When the last watch of a past revision was created.
-    history: Option<Instant>,
+    /// Whether a watch of a past revision may not have caught up yet.
+    pub(crate) has_past_watch: bool,
 }
 
 impl Stream {
@@ -74,7 +76,7 @@ impl Stream {
             violations: Vec::new(),
             live: BTreeSet::new(),
             last: BTreeMap::new(),
-            history: None,
+            has_past_watch: false,
         };
         let (key, range_end) = (Bytes::from_static(&[0]), Bytes::from_static(&[0]));
         let watch_id = EVERYTHING;
@@ -89,9 +91,7 @@ impl Stream {
     pub(crate) async fn create(&mut self, create: WatchCreateRequest, compacted: i64) -> String {
         let start = create.start_revision;
         self.ask(RequestUnion::CreateRequest(create)).await;
-        if start != 0 {
-            self.history = Some(Instant::now());
-        }
+        self.has_past_watch |= start != 0;
         let Some(created) = self.wait_for(|response| response.created).await else {
             return String::from("the watch was not made");
         };
@@ -132,26 +132,38 @@ impl Stream {
         )
     }
 
-    /// Waits until each watch has delivered all events up to `revision`.
+    /// Waits until the watches of past revisions are synced. `revision` is that of a marker write.
+    ///
+    /// etcd syncs all such watches in one pass, every 100 ms. The pass that serves a new one has also served the others.
+    pub(crate) async fn catch_up(&mut self, revision: i64) {
+        if !mem::take(&mut self.has_past_watch) {
+            return;
+        }
+        let sentinel = WatchCreateRequest {
+            key: MARK.into(),
+            start_revision: revision,
+            watch_id: SENTINEL,
+            ..Default::default()
+        };
+        self.ask(RequestUnion::CreateRequest(sentinel)).await;
+        self.wait_for_revision(SENTINEL, revision).await;
+        self.cancel(SENTINEL).await;
+    }
+
+    /// Waits until each watch has delivered all events before the marker write at `revision`.
     pub(crate) async fn wait_until_synced(&mut self, revision: i64) {
-        while self.last.get(&EVERYTHING).is_none_or(|(last, _)| *last < revision) {
-            if self.next(TIMEOUT).await.is_none() {
-                self.violations
-                    .push(format!("revision {revision} was not delivered in {TIMEOUT:?}"));
+        self.wait_for_revision(EVERYTHING, revision).await;
+        // Ours sends several revisions to one watch at once, and reports progress only after all earlier events.
+        self.progress().await;
+    }
+
+    async fn wait_for_revision(&mut self, watch: i64, revision: i64) {
+        while self.last.get(&watch).is_none_or(|(last, _)| *last < revision) {
+            if self.next().await.is_none() {
+                self.violations.push(format!("revision {revision} was not delivered"));
                 return;
             }
         }
-        if let Some(made) = self.history.take() {
-            while let Some(left) = HISTORY.checked_sub(made.elapsed()) {
-                self.next(left).await;
-            }
-        }
-        self.read_available().await;
-    }
-
-    /// Records the responses that have already arrived.
-    pub(crate) async fn read_available(&mut self) {
-        while self.next(Duration::ZERO).await.is_some() {}
     }
 
     async fn ask(&self, request: RequestUnion) {
@@ -162,10 +174,8 @@ impl Stream {
 
     /// Records responses up to one that satisfies this condition.
     async fn wait_for(&mut self, is_it: impl Fn(&WatchResponse) -> bool) -> Option<WatchResponse> {
-        let deadline = Instant::now() + TIMEOUT;
         loop {
-            let left = deadline.saturating_duration_since(Instant::now());
-            let response = self.next(left).await?;
+            let response = self.next().await?;
             if is_it(&response) {
                 return Some(response);
             }
@@ -173,15 +183,11 @@ impl Stream {
     }
 
     /// Records the next response, and returns it without the parts that differ between servers.
-    async fn next(&mut self, time_limit: Duration) -> Option<WatchResponse> {
-        let next = match self.responses.try_recv() {
-            Ok(next) => next,
-            Err(_) => timeout(time_limit, self.responses.recv()).await.ok()??,
-        };
-        match next {
+    async fn next(&mut self) -> Option<WatchResponse> {
+        match timeout(TIMEOUT, self.responses.recv()).await.ok()?? {
             Ok(mut response) => {
                 response::normalize(response.header.as_mut());
-                self.record(&response);
+                self.record(response.clone());
                 Some(response)
             }
             Err(status) => {
@@ -191,8 +197,12 @@ impl Stream {
         }
     }
 
-    fn record(&mut self, response: &WatchResponse) {
+    fn record(&mut self, mut response: WatchResponse) {
         let watch = response.watch_id;
+        // Nothing shows when a marker has reached the other watches, so a comparison or a cancellation may come first.
+        if watch < EVERYTHING {
+            response.events.retain(|event| !is_marker(event));
+        }
         let lines = self.delivered.entry(watch).or_default();
         if response.created {
             lines.push(String::from("created"));
@@ -210,7 +220,7 @@ impl Stream {
             lines.push(format_message(&end));
             self.live.remove(&watch);
         }
-        self.check_order(response);
+        self.check_order(&response);
     }
 
     /// Checks the order of events: revisions ascend, events of one revision are together, and none is newer than the
@@ -237,6 +247,10 @@ impl Stream {
             self.last.insert(watch, last);
         }
     }
+}
+
+fn is_marker(event: &Event) -> bool {
+    event.r#type == EventType::Put as i32 && event.kv.as_ref().is_some_and(|kv| kv.key == MARK)
 }
 
 fn revision_of(event: &Event) -> i64 {

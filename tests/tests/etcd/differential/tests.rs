@@ -1,11 +1,10 @@
 //! Tests the comparison itself, and then the program under test.
 
-use archipel_tests::is_installed;
 use std::{env, ops::Range};
 
 use super::{
     draw,
-    flaws::{FLAWS, touches},
+    flaws::{FLAWS, Flaw, touches},
     report::{Plan, TWICE_ETCD, find, find_nothing},
 };
 use crate::servers::Program;
@@ -44,10 +43,8 @@ fn every_flaw_changes_an_operation() {
 }
 
 #[test]
+#[ignore = "needs etcd: `cargo xtask ci --only foreign` runs it"]
 fn etcd_does_not_differ_from_itself() {
-    if !is_installed("etcd") {
-        return;
-    }
     let refusals = find_nothing(TWICE_ETCD, seeds(), HISTORY);
     for refusal in REFUSALS {
         assert!(refusals.contains(*refusal), "never met: {refusal}; met: {refusals:#?}");
@@ -55,13 +52,20 @@ fn etcd_does_not_differ_from_itself() {
 }
 
 #[test]
-fn every_flaw_is_detected() {
-    if !is_installed("etcd") {
-        return;
-    }
-    // Each flaw is shrunk, which starts hundreds of servers.
-    let count = if env::var_os("ARCHIPEL_LONG").is_some() { FLAWS.len() } else { 1 };
-    for flaw in &FLAWS[..count] {
+#[ignore = "needs etcd: `cargo xtask ci --only foreign` runs it"]
+fn a_flaw_is_detected() {
+    detect(&FLAWS[..1]);
+}
+
+#[test]
+#[ignore = "takes minutes: `cargo xtask soak` runs it"]
+fn soak_every_flaw_is_detected() {
+    detect(FLAWS);
+}
+
+/// Each flaw is shrunk, which starts many servers.
+fn detect(flaws: &[Flaw]) {
+    for flaw in flaws {
         let plan = Plan { flaw: Some(flaw), ..TWICE_ETCD };
         let found = (0..10).find_map(|seed| find(plan, seed, HISTORY).err());
         let difference = found.unwrap_or_else(|| panic!("not found: {}", flaw.name));
@@ -72,11 +76,9 @@ fn every_flaw_is_detected() {
 }
 
 #[test]
+#[ignore = "needs etcd: `cargo xtask ci --only foreign` runs it"]
 fn the_program_under_test_does_not_differ_from_etcd() {
     let program = Program::under_test();
-    if program == Program::Etcd || !is_installed("etcd") {
-        return;
-    }
     let members = env::var("ARCHIPEL_MEMBERS").map_or(1, |count| count.parse().unwrap());
     find_nothing(Plan { second: program, members, flaw: None }, seeds(), HISTORY);
 }

@@ -30,6 +30,7 @@ fn is_bounded(model: &Model, file: &[u8]) -> bool {
 }
 
 #[test]
+#[ignore = "long: `cargo xtask ci --only foreign` runs it"]
 fn a_flipped_bit_gives_an_error_or_a_bounded_file() {
     let model = small();
     let mut file = write(&model);

@@ -3,8 +3,9 @@
 use super::Etcdctl;
 
 #[test]
+#[ignore = "needs etcdctl: `cargo xtask ci --only foreign` runs it"]
 fn a_healthy_cluster_has_no_alarms_and_accepts_disarm() {
-    let Some(etcdctl) = Etcdctl::start() else { return };
+    let etcdctl = Etcdctl::start();
     assert_eq!(etcdctl.ok(&["alarm", "list"]), "");
     assert_eq!(etcdctl.ok(&["alarm", "disarm"]), "");
 }

@@ -1,17 +1,19 @@
 //! `user`, `role` and `auth`.
 
-use super::{CommandOutput, Etcdctl};
+use harness::CommandResult;
+
+use super::{Etcdctl, failure};
 
 impl Etcdctl {
     /// Runs a command as a user, as in `anna:secret`.
-    fn run_as(&self, user: &str, args: &[&str]) -> CommandOutput {
+    fn run_as(&self, user: &str, args: &[&str]) -> CommandResult {
         self.run(&[&["--user", user], args].concat())
     }
 
     /// Creates a user, with a role that may read and write keys that begin with the user's name.
     fn make_user(&self, name: &str, password: &str) {
         let created =
-            self.run_with_input(&["user", "add", name, "--interactive=false"], password).ok();
+            self.run_with_input(&["user", "add", name, "--interactive=false"], password).success();
         assert_eq!(created, format!("User {name} created\n"));
         assert_eq!(self.ok(&["role", "add", name]), format!("Role {name} created\n"));
         let grant = ["role", "grant-permission", name, "readwrite", name, "--prefix"];
@@ -22,8 +24,9 @@ impl Etcdctl {
 }
 
 #[test]
+#[ignore = "needs etcdctl: `cargo xtask ci --only foreign` runs it"]
 fn users_and_roles_are_made_shown_and_removed() {
-    let Some(etcdctl) = Etcdctl::start() else { return };
+    let etcdctl = Etcdctl::start();
     etcdctl.make_user("anna", "secret");
     assert_eq!(etcdctl.ok(&["user", "list"]), "anna\n");
     assert_eq!(etcdctl.ok(&["role", "list"]), "anna\n");
@@ -48,31 +51,32 @@ fn users_and_roles_are_made_shown_and_removed() {
 }
 
 #[test]
+#[ignore = "needs etcdctl: `cargo xtask ci --only foreign` runs it"]
 fn with_auth_everybody_has_their_own_keys() {
-    let Some(etcdctl) = Etcdctl::start() else { return };
+    let etcdctl = Etcdctl::start();
     etcdctl.make_user("anna", "secret");
-    etcdctl.run_with_input(&["user", "add", "root", "--interactive=false"], "crown").ok();
+    etcdctl.run_with_input(&["user", "add", "root", "--interactive=false"], "crown").success();
     let granted = etcdctl.ok(&["user", "grant-role", "root", "root"]);
     assert_eq!(granted, "Role root is granted to user root\n");
     assert_eq!(etcdctl.ok(&["auth", "enable"]), "Authentication Enabled\n");
     let error = etcdctl.run_failing(&["get", "anna"]);
     assert!(error.contains("etcdserver: user name is empty"), "{error}");
-    let error = etcdctl.run_as("anna:wrong", &["get", "anna"]).run_failing();
+    let error = failure(etcdctl.run_as("anna:wrong", &["get", "anna"]));
     assert!(
         error.contains("etcdserver: authentication failed, invalid user ID or password"),
         "{error}"
     );
-    assert_eq!(etcdctl.run_as("anna:secret", &["put", "anna/1", "a"]).ok(), "OK\n");
-    let error = etcdctl.run_as("anna:secret", &["put", "other", "a"]).run_failing();
+    assert_eq!(etcdctl.run_as("anna:secret", &["put", "anna/1", "a"]).success(), "OK\n");
+    let error = failure(etcdctl.run_as("anna:secret", &["put", "other", "a"]));
     assert!(error.contains("etcdserver: permission denied"), "{error}");
-    let error = etcdctl.run_as("anna:secret", &["get", "", "--from-key"]).run_failing();
+    let error = failure(etcdctl.run_as("anna:secret", &["get", "", "--from-key"]));
     assert!(error.contains("etcdserver: permission denied"), "{error}");
-    assert_eq!(etcdctl.run_as("root:crown", &["get", "", "--from-key"]).ok(), "anna/1\na\n");
+    assert_eq!(etcdctl.run_as("root:crown", &["get", "", "--from-key"]).success(), "anna/1\na\n");
     let changed = ["user", "passwd", "anna", "--interactive=false", "--user", "root:crown"];
-    assert_eq!(etcdctl.run_with_input(&changed, "better").ok(), "Password updated\n");
-    assert_eq!(etcdctl.run_as("anna:better", &["get", "anna/1"]).ok(), "anna/1\na\n");
+    assert_eq!(etcdctl.run_with_input(&changed, "better").success(), "Password updated\n");
+    assert_eq!(etcdctl.run_as("anna:better", &["get", "anna/1"]).success(), "anna/1\na\n");
     assert_eq!(
-        etcdctl.run_as("root:crown", &["auth", "disable"]).ok(),
+        etcdctl.run_as("root:crown", &["auth", "disable"]).success(),
         "Authentication Disabled\n"
     );
     assert_eq!(etcdctl.ok(&["get", "anna/1"]), "anna/1\na\n");

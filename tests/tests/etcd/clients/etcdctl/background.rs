@@ -1,39 +1,38 @@
 //! An `etcdctl` command that runs until it is stopped, and its output.
 
-use std::{
-    io::{BufRead, BufReader, Lines},
-    process::{Child, ChildStdout},
-};
+use harness::Process;
 
-use rustix::process::Signal;
+use super::Etcdctl;
 
-use super::{Etcdctl, signal};
-
-pub(super) struct BackgroundCommand {
-    child: Child,
-    lines: Lines<BufReader<ChildStdout>>,
-}
+pub(super) struct BackgroundCommand(Process);
 
 impl BackgroundCommand {
     pub(super) fn start(etcdctl: &Etcdctl, args: &[&str]) -> Self {
-        let mut child = etcdctl.command(args).spawn().unwrap();
-        let lines = BufReader::new(child.stdout.take().unwrap()).lines();
-        Self { child, lines }
+        Self(Process::watch(&mut etcdctl.command(args)))
     }
 
-    pub(super) fn next(&mut self) -> String {
-        self.lines.next().expect("there is another line").unwrap()
+    pub(super) fn next(&self) -> String {
+        loop {
+            let line = self.0.wait_for_line("");
+            if !is_log_line(&line) {
+                return line;
+            }
+        }
     }
 
-    pub(super) fn take(&mut self, count: usize) -> Vec<String> {
+    pub(super) fn take(&self, count: usize) -> Vec<String> {
         (0..count).map(|_| self.next()).collect()
     }
 
-    /// Stops the command, and returns the lines that were not read yet. An interrupt would not work: commands in the
-    /// background of a shell ignore it.
+    /// Stops the command, and returns all its lines.
     pub(super) fn stop(mut self) -> Vec<String> {
-        signal(self.child.id(), Signal::TERM);
-        self.child.wait().unwrap();
-        self.lines.map(Result::unwrap).collect()
+        self.0.stop();
+        let output = self.0.wait_for_output();
+        output.lines().filter(|line| !is_log_line(line)).map(str::to_owned).collect()
     }
+}
+
+/// The client logs each request that it repeats.
+fn is_log_line(line: &str) -> bool {
+    line.starts_with("{\"level\":")
 }

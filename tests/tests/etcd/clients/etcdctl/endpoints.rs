@@ -1,8 +1,9 @@
 //! `endpoint health`, `status` and `hashkv`; `move-leader`; `defrag`; `version`.
 
+use harness::wait_until;
 use serde_json::Value;
 
-use super::{CommandOutput, Etcdctl, wait_for};
+use super::{Etcdctl, run_at};
 
 /// The status of each endpoint.
 fn statuses(etcdctl: &Etcdctl) -> Vec<Value> {
@@ -11,8 +12,9 @@ fn statuses(etcdctl: &Etcdctl) -> Vec<Value> {
 }
 
 #[test]
+#[ignore = "needs etcdctl: `cargo xtask ci --only foreign` runs it"]
 fn endpoints_are_healthy_and_one_leads() {
-    let Some(etcdctl) = Etcdctl::start() else { return };
+    let etcdctl = Etcdctl::start();
     let health = etcdctl.run(&["endpoint", "health"]);
     assert_eq!(health.code, Some(0), "{health:?}");
     let healthy = health.stdout + &health.stderr;
@@ -37,8 +39,9 @@ fn endpoints_are_healthy_and_one_leads() {
 }
 
 #[test]
+#[ignore = "needs etcdctl: `cargo xtask ci --only foreign` runs it"]
 fn all_members_have_the_same_hash() {
-    let Some(etcdctl) = Etcdctl::start() else { return };
+    let etcdctl = Etcdctl::start();
     for number in 0..20 {
         etcdctl.ok(&["put", "a", &number.to_string()]);
     }
@@ -53,8 +56,9 @@ fn all_members_have_the_same_hash() {
 }
 
 #[test]
+#[ignore = "needs etcdctl: `cargo xtask ci --only foreign` runs it"]
 fn leadership_moves_to_the_requested_member() {
-    let Some(etcdctl) = Etcdctl::start() else { return };
+    let etcdctl = Etcdctl::start();
     let leader = statuses(&etcdctl)[0]["Status"]["leader"].as_u64().unwrap();
     let ids: Vec<u64> = statuses(&etcdctl)
         .iter()
@@ -66,20 +70,21 @@ fn leadership_moves_to_the_requested_member() {
     // Only the leader can transfer leadership, so etcdctl looks for it among the endpoints.
     let output = etcdctl.ok(&["move-leader", &to]);
     assert_eq!(output, format!("Leadership transferred from {from} to {to}\n"));
-    wait_for("another leader", || {
-        (statuses(&etcdctl)[0]["Status"]["leader"] == ids[next]).then_some(())
+    wait_until("all members follow the new leader", || {
+        statuses(&etcdctl).iter().all(|one| one["Status"]["leader"] == ids[next])
     });
     let error = etcdctl.run_failing(&["move-leader", "1"]);
     assert!(error.contains("etcdserver: bad leader transferee"), "{error}");
 }
 
 #[test]
+#[ignore = "needs etcdctl: `cargo xtask ci --only foreign` runs it"]
 fn members_are_defragmented_one_by_one() {
-    let Some(etcdctl) = Etcdctl::start() else { return };
+    let etcdctl = Etcdctl::start();
     etcdctl.ok(&["put", "a", "1"]);
-    for (index, member) in etcdctl.cluster.members.iter().enumerate() {
+    for (index, member) in etcdctl.cluster.nodes.iter().enumerate() {
         let output = etcdctl.ok_at(index, &["defrag"]);
-        let endpoint = member.host_and_port();
+        let endpoint = member.address();
         assert_eq!(output, format!("Finished defragmenting etcd member[{endpoint}]\n"));
     }
     assert_eq!(etcdctl.ok(&["get", "a"]), "a\n1\n");
@@ -87,11 +92,10 @@ fn members_are_defragmented_one_by_one() {
 
 /// etcdctl 3.4 then sends the whole URL as `:authority`. HTTP/2 forbids that, but Go's server accepts it.
 #[test]
+#[ignore = "needs etcdctl: `cargo xtask ci --only foreign` runs it"]
 fn an_endpoint_may_be_written_as_a_url() {
-    let Some(etcdctl) = Etcdctl::start() else { return };
-    let endpoints = etcdctl.cluster.addresses().join(",");
-    let output = CommandOutput::of_child(
-        etcdctl.command_at(&endpoints, &["endpoint", "status"]).spawn().unwrap(),
-    );
-    assert_eq!(output.ok().lines().count(), 3);
+    let etcdctl = Etcdctl::start();
+    let endpoints = etcdctl.cluster.urls().join(",");
+    let output = run_at(&endpoints, &["endpoint", "status"]);
+    assert_eq!(output.success().lines().count(), 3);
 }

@@ -1,8 +1,9 @@
 //! Clients during a failover: locks and elections are kept, and a watch misses nothing.
 
+use harness::wait_until;
 use serde_json::Value;
 
-use super::{Etcdctl, background::BackgroundCommand, wait_for};
+use super::{Etcdctl, background::BackgroundCommand, run_at};
 
 impl Etcdctl {
     /// The index of the leader.
@@ -16,21 +17,22 @@ impl Etcdctl {
     /// Kills the leader and waits until the others serve. Returns its index.
     fn kill_leader(&mut self) -> usize {
         let leader = self.leader();
-        self.cluster.members[leader].kill();
-        let rest = (leader + 1) % 3;
-        let address = self.cluster.members[rest].host_and_port();
-        wait_for("another leader", || {
-            let put = self.command_at(&address, &["put", "after", "failover"]).output().unwrap();
-            put.status.success().then_some(())
-        });
+        self.cluster.kill_member(leader);
+        for index in [(leader + 1) % 3, (leader + 2) % 3] {
+            let address = self.cluster.nodes[index].address();
+            wait_until("another leader", || {
+                run_at(&address, &["put", "after", "failover"]).status.success()
+            });
+        }
         leader
     }
 }
 
 #[test]
+#[ignore = "needs etcdctl: `cargo xtask ci --only foreign` runs it"]
 fn a_lock_outlives_the_leader() {
-    let Some(mut etcdctl) = Etcdctl::start() else { return };
-    let mut holder = BackgroundCommand::start(&etcdctl, &["lock", "door", "--ttl", "20"]);
+    let mut etcdctl = Etcdctl::start();
+    let holder = BackgroundCommand::start(&etcdctl, &["lock", "door", "--ttl", "60"]);
     let lock_key = holder.next();
     let leader = etcdctl.kill_leader();
     let first = etcdctl.ok(&["get", "door", "--prefix", "--keys-only", "--limit=1"]);
@@ -42,15 +44,16 @@ fn a_lock_outlives_the_leader() {
 }
 
 #[test]
+#[ignore = "needs etcdctl: `cargo xtask ci --only foreign` runs it"]
 fn an_elected_candidate_stays_elected_after_a_failover() {
-    let Some(mut etcdctl) = Etcdctl::start() else { return };
-    let mut first = BackgroundCommand::start(&etcdctl, &["elect", "chair", "anna"]);
+    let mut etcdctl = Etcdctl::start();
+    let first = BackgroundCommand::start(&etcdctl, &["elect", "chair", "anna"]);
     let key = first.next();
-    let mut second = BackgroundCommand::start(&etcdctl, &["elect", "chair", "bert"]);
+    let second = BackgroundCommand::start(&etcdctl, &["elect", "chair", "bert"]);
     // A candidate does not repeat its first writes, so they must have succeeded before the failover.
-    wait_for("a second candidate", || {
+    wait_until("a second candidate", || {
         let keys = etcdctl.ok(&["get", "chair/", "--prefix", "--keys-only"]);
-        (keys.matches("chair/").count() == 2).then_some(())
+        keys.matches("chair/").count() == 2
     });
     etcdctl.kill_leader();
     assert_eq!(etcdctl.ok(&["get", &key]), format!("{key}\nanna\n"));
@@ -61,15 +64,16 @@ fn an_elected_candidate_stays_elected_after_a_failover() {
 }
 
 #[test]
+#[ignore = "needs etcdctl: `cargo xtask ci --only foreign` runs it"]
 fn a_watch_goes_on_across_a_failover_without_a_gap_or_a_repeat() {
-    let Some(mut etcdctl) = Etcdctl::start() else { return };
-    let mut watch = BackgroundCommand::start(&etcdctl, &["watch", "n/", "--prefix", "--rev=2"]);
+    let mut etcdctl = Etcdctl::start();
+    let watch = BackgroundCommand::start(&etcdctl, &["watch", "n/", "--prefix", "--rev=2"]);
     let put = |etcdctl: &Etcdctl, number: usize| {
         // A put that fails without a leader may still have taken effect, so it is not repeated in that case.
-        wait_for("a put", || {
+        wait_until("a put", || {
             let key = format!("n/{number}");
             let txn = format!("version(\"{key}\") = \"0\"\n\nput {key} {number}\n\n\n");
-            (etcdctl.run_with_input(&["txn"], &txn).code == Some(0)).then_some(())
+            etcdctl.run_with_input(&["txn"], &txn).code == Some(0)
         });
     };
     (0..20).for_each(|number| put(&etcdctl, number));

@@ -3,12 +3,15 @@
 use super::Etcdctl;
 
 #[test]
+#[ignore = "needs etcdctl: `cargo xtask ci --only foreign` runs it"]
 fn keys_can_be_put_read_and_deleted() {
-    let Some(etcdctl) = Etcdctl::start() else { return };
+    let etcdctl = Etcdctl::start();
     assert_eq!(etcdctl.ok(&["put", "a", "1"]), "OK\n");
     assert_eq!(etcdctl.ok(&["put", "a", "2", "--prev-kv"]), "OK\na\n1\n");
     assert_eq!(etcdctl.ok(&["get", "a"]), "a\n2\n");
     assert_eq!(etcdctl.ok(&["get", "a", "--print-value-only"]), "2\n");
+    // A serializable read at a lagging member returns an older value.
+    etcdctl.cluster.wait_until_ready();
     assert_eq!(etcdctl.ok(&["get", "a", "--consistency", "s"]), "a\n2\n");
     assert_eq!(etcdctl.ok(&["get", "b"]), "");
     assert_eq!(etcdctl.ok(&["put", "a", "--ignore-value"]), "OK\n");
@@ -19,8 +22,9 @@ fn keys_can_be_put_read_and_deleted() {
 }
 
 #[test]
+#[ignore = "needs etcdctl: `cargo xtask ci --only foreign` runs it"]
 fn ranges_are_chosen_sorted_and_cut() {
-    let Some(etcdctl) = Etcdctl::start() else { return };
+    let etcdctl = Etcdctl::start();
     for (key, value) in [("k1", "c"), ("k2", "b"), ("k3", "a"), ("l", "d")] {
         etcdctl.ok(&["put", key, value]);
     }
@@ -39,8 +43,9 @@ fn ranges_are_chosen_sorted_and_cut() {
 }
 
 #[test]
+#[ignore = "needs etcdctl: `cargo xtask ci --only foreign` runs it"]
 fn history_is_there_until_it_is_compacted() {
-    let Some(etcdctl) = Etcdctl::start() else { return };
+    let etcdctl = Etcdctl::start();
     for value in ["1", "2", "3"] {
         etcdctl.ok(&["put", "a", value]);
     }
@@ -57,8 +62,9 @@ fn history_is_there_until_it_is_compacted() {
 }
 
 #[test]
+#[ignore = "needs etcdctl: `cargo xtask ci --only foreign` runs it"]
 fn answers_are_printed_as_json_with_a_header() {
-    let Some(etcdctl) = Etcdctl::start() else { return };
+    let etcdctl = Etcdctl::start();
     etcdctl.ok(&["put", "a", "1"]);
     let json = etcdctl.ok(&["get", "a", "-w", "json"]);
     let response: serde_json::Value = serde_json::from_str(&json).unwrap();

@@ -1,6 +1,6 @@
 //! `lease grant`, `timetolive`, `list`, `keep-alive`, `revoke`, and expiry.
 
-use super::{Etcdctl, background::BackgroundCommand, wait_for};
+use super::{Etcdctl, background::BackgroundCommand};
 
 impl Etcdctl {
     /// Grants a lease and returns its id, in etcdctl's format.
@@ -13,16 +13,17 @@ impl Etcdctl {
 }
 
 #[test]
+#[ignore = "needs etcdctl: `cargo xtask ci --only foreign` runs it"]
 fn a_lease_holds_keys_until_it_is_revoked() {
-    let Some(etcdctl) = Etcdctl::start() else { return };
-    let lease = etcdctl.grant("100");
+    let etcdctl = Etcdctl::start();
+    let lease = etcdctl.grant("3600");
     etcdctl.ok(&["put", "a", "1", "--lease", &lease]);
     let left = etcdctl.ok(&["lease", "timetolive", &lease, "--keys"]);
-    let start = format!("lease {lease} granted with TTL(100s), remaining(");
+    let start = format!("lease {lease} granted with TTL(3600s), remaining(");
     assert!(left.starts_with(&start) && left.ends_with("attached keys([a])\n"), "{left}");
     assert_eq!(etcdctl.ok(&["lease", "list"]), format!("found 1 leases\n{lease}\n"));
     let once = etcdctl.ok(&["lease", "keep-alive", "--once", &lease]);
-    assert_eq!(once, format!("lease {lease} keepalived with TTL(100)\n"));
+    assert_eq!(once, format!("lease {lease} keepalived with TTL(3600)\n"));
     assert_eq!(etcdctl.ok(&["lease", "revoke", &lease]), format!("lease {lease} revoked\n"));
     assert_eq!(etcdctl.ok(&["get", "a"]), "");
     let deleted = etcdctl.ok(&["lease", "timetolive", &lease]);
@@ -34,15 +35,20 @@ fn a_lease_holds_keys_until_it_is_revoked() {
 }
 
 #[test]
+#[ignore = "needs etcdctl: `cargo xtask ci --only foreign` runs it"]
 fn a_lease_expires_unless_it_is_kept_alive() {
-    let Some(etcdctl) = Etcdctl::start() else { return };
-    let (renewed, left) = (etcdctl.grant("2"), etcdctl.grant("2"));
-    etcdctl.ok(&["put", "kept", "1", "--lease", &renewed]);
-    etcdctl.ok(&["put", "left", "1", "--lease", &left]);
+    let etcdctl = Etcdctl::start();
+    let renewed = etcdctl.grant("5");
     let keeper = BackgroundCommand::start(&etcdctl, &["lease", "keep-alive", &renewed]);
-    wait_for("a key that expires", || etcdctl.ok(&["get", "left"]).is_empty().then_some(()));
+    etcdctl.ok(&["put", "kept", "1", "--lease", &renewed]);
+    // This lease is the younger one, so the other would expire first.
+    etcdctl.ok(&["put", "left", "1", "--lease", &etcdctl.grant("5")]);
+    let expiry = |key| BackgroundCommand::start(&etcdctl, &["watch", key, "--rev=2"]).take(6);
+    assert_eq!(expiry("left"), ["PUT", "left", "1", "DELETE", "left", ""]);
+    assert_eq!(etcdctl.ok(&["get", "left"]), "");
     assert_eq!(etcdctl.ok(&["get", "kept"]), "kept\n1\n");
-    let kept_alive = format!("lease {renewed} keepalived with TTL(2)");
+    let kept_alive = format!("lease {renewed} keepalived with TTL(5)");
     assert!(keeper.stop().iter().all(|line| *line == kept_alive));
-    wait_for("a key that expires", || etcdctl.ok(&["get", "kept"]).is_empty().then_some(()));
+    assert_eq!(expiry("kept"), ["PUT", "kept", "1", "DELETE", "kept", ""]);
+    assert_eq!(etcdctl.ok(&["get", "kept"]), "");
 }

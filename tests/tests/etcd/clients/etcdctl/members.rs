@@ -1,6 +1,8 @@
 //! `member list`, `add`, `update`, `remove`, `promote`.
 
-use super::{Etcdctl, wait_for};
+use harness::{free_port, wait_for};
+
+use super::Etcdctl;
 
 /// The fields of this member's line in `member list`.
 fn member(etcdctl: &Etcdctl, name: &str) -> Vec<String> {
@@ -10,22 +12,24 @@ fn member(etcdctl: &Etcdctl, name: &str) -> Vec<String> {
 }
 
 #[test]
+#[ignore = "needs etcdctl: `cargo xtask ci --only foreign` runs it"]
 fn members_are_listed_with_their_addresses() {
-    let Some(etcdctl) = Etcdctl::start() else { return };
+    let etcdctl = Etcdctl::start();
     assert_eq!(etcdctl.ok(&["member", "list"]).lines().count(), 3);
-    for known in &etcdctl.cluster.members {
+    for known in &etcdctl.cluster.nodes {
         let fields = member(&etcdctl, &known.name);
         assert!(u64::from_str_radix(&fields[0], 16).is_ok_and(|id| id > 0), "{fields:?}");
         assert_eq!(fields[1], "started");
-        assert_eq!(fields[4], known.address(), "{fields:?}");
+        assert_eq!(fields[4], format!("http://{}", known.address()), "{fields:?}");
         assert_eq!(fields[5], "false", "no learner: {fields:?}");
     }
 }
 
 #[test]
+#[ignore = "needs etcdctl: `cargo xtask ci --only foreign` runs it"]
 fn a_learner_is_added_renamed_and_removed() {
-    let Some(etcdctl) = Etcdctl::start() else { return };
-    let nowhere = format!("--peer-urls=http://127.0.0.1:{}", archipel_tests::free_port());
+    let etcdctl = Etcdctl::start();
+    let nowhere = format!("--peer-urls=http://127.0.0.1:{}", free_port());
     // Membership changes need members that have been connected for a while.
     let added = wait_for("a member that is added", || {
         let output = etcdctl.run(&["member", "add", "fourth", "--learner", &nowhere]);
@@ -44,7 +48,7 @@ fn a_learner_is_added_renamed_and_removed() {
             .contains("etcdserver: can only promote a learner member which is in sync with leader"),
         "{error}"
     );
-    let elsewhere = format!("--peer-urls=http://127.0.0.1:{}", archipel_tests::free_port());
+    let elsewhere = format!("--peer-urls=http://127.0.0.1:{}", free_port());
     let updated = etcdctl.ok(&["member", "update", id, &elsewhere]);
     assert!(updated.starts_with(&format!("Member {id:>16} updated in cluster ")), "{updated}");
     let removed = etcdctl.ok(&["member", "remove", id]);
@@ -55,8 +59,9 @@ fn a_learner_is_added_renamed_and_removed() {
 }
 
 #[test]
+#[ignore = "needs etcdctl: `cargo xtask ci --only foreign` runs it"]
 fn a_voter_cannot_be_promoted_and_an_address_not_taken_twice() {
-    let Some(etcdctl) = Etcdctl::start() else { return };
+    let etcdctl = Etcdctl::start();
     let fields = member(&etcdctl, "member1");
     let error = etcdctl.run_failing(&["member", "promote", &fields[0]]);
     assert!(error.contains("etcdserver: can only promote a learner member"), "{error}");

@@ -3,12 +3,13 @@
 use super::{Etcdctl, background::BackgroundCommand};
 
 #[test]
+#[ignore = "needs etcdctl: `cargo xtask ci --only foreign` runs it"]
 fn a_lock_is_held_by_one_and_goes_to_the_next() {
-    let Some(etcdctl) = Etcdctl::start() else { return };
-    let mut first = BackgroundCommand::start(&etcdctl, &["lock", "door"]);
+    let etcdctl = Etcdctl::start();
+    let first = BackgroundCommand::start(&etcdctl, &["lock", "door", "--ttl", "3600"]);
     let lock_key = first.next();
     assert!(lock_key.starts_with("door/"), "{lock_key}");
-    let mut second = BackgroundCommand::start(&etcdctl, &["lock", "door", "--ttl", "5"]);
+    let second = BackgroundCommand::start(&etcdctl, &["lock", "door", "--ttl", "3600"]);
     let eldest = ["get", "door", "--prefix", "--keys-only", "--limit=1", "--sort-by=CREATE"];
     assert_eq!(etcdctl.ok(&eldest).trim(), lock_key);
     first.stop();
@@ -19,8 +20,9 @@ fn a_lock_is_held_by_one_and_goes_to_the_next() {
 }
 
 #[test]
+#[ignore = "needs etcdctl: `cargo xtask ci --only foreign` runs it"]
 fn a_command_runs_under_a_lock() {
-    let Some(etcdctl) = Etcdctl::start() else { return };
+    let etcdctl = Etcdctl::start();
     let args = ["lock", "door", "--", "sh", "-c", "echo $ETCD_LOCK_KEY $ETCD_LOCK_REV"];
     let output = etcdctl.ok(&args);
     assert!(output.starts_with("door/") && output.trim_end().ends_with(" 2"), "{output}");
@@ -28,14 +30,15 @@ fn a_command_runs_under_a_lock() {
 }
 
 #[test]
+#[ignore = "needs etcdctl: `cargo xtask ci --only foreign` runs it"]
 fn candidates_are_elected_one_after_the_other() {
-    let Some(etcdctl) = Etcdctl::start() else { return };
-    let mut first = BackgroundCommand::start(&etcdctl, &["elect", "chair", "anna"]);
+    let etcdctl = Etcdctl::start();
+    let first = BackgroundCommand::start(&etcdctl, &["elect", "chair", "anna"]);
     let key = first.next();
     assert!(key.starts_with("chair/"), "{key}");
     assert_eq!(first.next(), "anna");
-    let mut second = BackgroundCommand::start(&etcdctl, &["elect", "chair", "bert"]);
-    let mut listener = BackgroundCommand::start(&etcdctl, &["elect", "chair", "--listen"]);
+    let second = BackgroundCommand::start(&etcdctl, &["elect", "chair", "bert"]);
+    let listener = BackgroundCommand::start(&etcdctl, &["elect", "chair", "--listen"]);
     assert_eq!(listener.next(), key);
     assert_eq!(listener.next(), "anna");
     first.stop();

@@ -4,16 +4,13 @@
 //! ends a line; `''` is an empty argument. A line that begins with `~` must differ: the comment above it explains why
 //! ours differs on purpose. `raise ALARM` is a command that etcdctl lacks.
 
-use archipel_tests::is_installed;
-use std::{io::Write, process::Stdio};
-
 use etcd::etcdserverpb::{
     AlarmRequest, AlarmType, alarm_request::AlarmAction, maintenance_client::MaintenanceClient,
 };
 use tonic::transport::Endpoint;
 
-use super::{CommandOutput, Etcdctl};
-use crate::servers::{Cluster, Program};
+use super::Etcdctl;
+use crate::servers::{Program, block_on};
 
 /// The output that a user sees in a terminal.
 #[derive(Debug, PartialEq, Eq)]
@@ -25,10 +22,7 @@ struct TerminalOutput {
 
 /// Runs the commands on a new etcd and on a new cluster of ours.
 fn compare(script: &str) {
-    if !is_installed("etcd") || !is_installed("etcdctl") {
-        return;
-    }
-    let start = |program| Etcdctl { cluster: Cluster::start_and_elect(program, 1) };
+    let start = |program| Etcdctl::start_program(program, 1);
     let (theirs, ours) = (start(Program::Etcd), start(Program::Archipel));
     let mut wrong = Vec::new();
     for line in script.lines().filter(|line| !line.is_empty() && !line.starts_with('#')) {
@@ -52,13 +46,8 @@ impl Etcdctl {
         }
         let (args, input) = line.split_once("<<").unwrap_or((line, ""));
         let args: Vec<&str> = args.split_whitespace().map(|word| word.trim_matches('\'')).collect();
-        // From an address with a scheme, a gRPC client would derive a host name that no server has.
-        let address = self.cluster.members[0].address().replace("http://", "");
-        let mut child = self.command_at(&address, &args).stdin(Stdio::piped()).spawn().unwrap();
-        let input = input.trim_start().replace("\\n", "\n");
-        child.stdin.take().unwrap().write_all(input.as_bytes()).unwrap();
-        let output = CommandOutput::of_child(child);
-        let member = &self.cluster.members[0];
+        let output = self.run_with_input(&args, &input.trim_start().replace("\\n", "\n"));
+        let member = &self.cluster.nodes[0];
         let ports = [member.client_port, member.peer_port].map(|port| format!(":{port}"));
         TerminalOutput {
             code: output.code,
@@ -73,9 +62,8 @@ impl Etcdctl {
     fn raise(&self, kind: AlarmType) {
         let request =
             AlarmRequest { action: AlarmAction::Activate.into(), member_id: 7, alarm: kind.into() };
-        let endpoint = Endpoint::from_shared(self.cluster.members[0].address()).unwrap();
-        let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
-        let raised = runtime.block_on(async {
+        let endpoint = Endpoint::from_shared(self.cluster.url(0)).unwrap();
+        let raised = block_on(async {
             let mut maintenance = MaintenanceClient::new(endpoint.connect().await.unwrap());
             maintenance.alarm(request).await
         });
@@ -103,11 +91,13 @@ fn without_varying_parts(text: &str, ports: &[String; 2]) -> String {
 }
 
 #[test]
+#[ignore = "needs etcd: `cargo xtask ci --only foreign` runs it"]
 fn users_roles_and_permissions_are_as_in_etcd() {
     compare(include_str!("side_by_side/auth"));
 }
 
 #[test]
+#[ignore = "needs etcd: `cargo xtask ci --only foreign` runs it"]
 fn an_alarm_blocks_the_same_requests_as_in_etcd() {
     compare(include_str!("side_by_side/alarms"));
 }

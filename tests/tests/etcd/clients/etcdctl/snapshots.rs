@@ -1,22 +1,24 @@
 //! `snapshot save`, `status` and `restore`.
 
-use archipel_tests::is_installed;
-use std::{fs, iter::once};
+use std::fs;
 
 use serde_json::Value;
 
-use super::{CommandOutput, Etcdctl};
+use super::{Etcdctl, run_at};
 use crate::servers::{Cluster, Program};
 
 #[test]
+#[ignore = "needs etcd: `cargo xtask ci --only foreign` runs it"]
 fn a_snapshot_has_the_keys_and_can_be_restored() {
-    let Some(etcdctl) = Etcdctl::start() else { return };
+    let etcdctl = Etcdctl::start();
     for key in ["a", "b", "c"] {
         etcdctl.ok(&["put", key, "1"]);
     }
     etcdctl.ok(&["del", "c"]);
     let folder = &etcdctl.cluster.folder;
     let file = folder.join("saved.db").display().to_string();
+    // A snapshot contains what its member has applied.
+    etcdctl.cluster.wait_until_ready();
     let saved = etcdctl.ok_at(0, &["snapshot", "save", &file]);
     assert!(saved.ends_with(&format!("Snapshot saved at {file}\n")), "{saved}");
     assert_eq!(fs::metadata(&file).unwrap().len() % 512, 32, "a SHA-256 follows the pages");
@@ -55,6 +57,7 @@ fn fill(etcdctl: &Etcdctl) -> String {
     etcdctl.ok(&["user", "add", "anna:secret"]);
     etcdctl.ok(&["user", "grant-role", "anna", "reader"]);
     let file = etcdctl.cluster.folder.join("saved.db").display().to_string();
+    etcdctl.cluster.wait_until_ready();
     etcdctl.ok_at(0, &["snapshot", "save", &file]);
     file
 }
@@ -62,11 +65,9 @@ fn fill(etcdctl: &Etcdctl) -> String {
 /// Checks that all members of a cluster return the same data and hash as `etcdctl`'s cluster.
 fn assert_same(etcdctl: &Etcdctl, other: &Cluster) {
     let hashkv = ["endpoint", "hashkv", "-w", "json"];
-    for member in &other.members {
-        let address = member.host_and_port();
-        let run = |args: &[&str]| {
-            CommandOutput::of_child(etcdctl.command_at(&address, args).spawn().unwrap()).ok()
-        };
+    for member in &other.nodes {
+        let address = member.address();
+        let run = |args: &[&str]| run_at(&address, args).success();
         for args in QUERIES {
             assert_eq!(run(args), etcdctl.ok(args), "{args:?}");
         }
@@ -79,34 +80,25 @@ fn hash(output: &str) -> Value {
 }
 
 #[test]
+#[ignore = "needs etcd: `cargo xtask ci --only foreign` runs it"]
 fn etcd_restores_our_snapshot() {
-    let Some(etcdctl) = Etcdctl::start() else { return };
-    if !is_installed("etcd") {
-        return;
-    }
+    let etcdctl = Etcdctl::start();
     let file = fill(&etcdctl);
-    let mut etcd = Cluster::prepare(Program::Etcd, once("member1".to_owned()));
-    let member = &etcd.members[0];
+    let etcd = Cluster::new(Program::Etcd, 1);
+    let member = &etcd.nodes[0];
     let peer = format!("http://127.0.0.1:{}", member.peer_port);
     let (folder, cluster) = (member.folder.display().to_string(), format!("member1={peer}"));
     let options = ["--data-dir", &folder, "--name", "member1", "--initial-cluster", &cluster];
     let args = ["snapshot", "restore", &file, "--initial-advertise-peer-urls", &peer];
     etcdctl.ok(&[&args[..], &options].concat());
-    etcd.start_member(0);
-    etcd.wait_until_they_listen();
-    etcd.wait_until_served();
-    assert_same(&etcdctl, &etcd);
+    assert_same(&etcdctl, &etcd.start_with(&[]));
 }
 
 #[test]
+#[ignore = "needs etcd: `cargo xtask ci --only foreign` runs it"]
 fn a_snapshot_of_etcd_can_be_imported() {
-    if !is_installed("etcd") {
-        return;
-    }
-    let Some(etcdctl) = Etcdctl::start_program(Program::Etcd, 1) else { return };
+    let etcdctl = Etcdctl::start_program(Program::Etcd, 1);
     let file = fill(&etcdctl);
-    let names = (1..=3).map(|number| format!("member{number}"));
-    let ours = Cluster::start_with(Program::Archipel, names, &["--import", &file]);
-    ours.wait_until_served();
+    let ours = Cluster::new(Program::Archipel, 3).start_with(&["--import", &file]);
     assert_same(&etcdctl, &ours);
 }

@@ -2,8 +2,10 @@
 
 use std::fs;
 
+use harness::Folder;
+
 use super::{
-    process::{Etcd, Folder, is_installed, restore, snapshot_status},
+    process::{Etcd, restore, snapshot_status},
     protobuf::{Field, encode},
     snapshot::{assert_etcd_can_continue, with_checksum},
 };
@@ -32,11 +34,9 @@ fn keys() -> Pairs {
 }
 
 #[test]
+#[ignore = "needs etcd: `cargo xtask ci --only foreign` runs it"]
 fn etcd_restores_a_file_with_only_keys_and_a_consistent_index() {
-    if !is_installed() {
-        return;
-    }
-    let folder = Folder::new();
+    let folder = Folder::new("bbolt");
     let index = Pairs::from([(b"consistent_index".to_vec(), vec![0; 8])]);
     let model = Model::from([(b"key".to_vec(), keys()), (b"meta".to_vec(), index)]);
     let file = write(&model);

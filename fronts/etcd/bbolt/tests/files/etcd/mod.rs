@@ -3,7 +3,7 @@
 //! ```text
 //!   etcd ── snapshot save ──▶ file ──▶ Reader ──▶ Model ──▶ Writer ──▶ file ── snapshot restore ──▶ etcd
 //! ```
-//! Observed with etcd 3.4.23. Without the programs `etcd` and `etcdctl` these tests are skipped.
+//! Observed with etcd 3.4.23.
 
 mod export;
 mod process;

@@ -3,11 +3,12 @@
 
 use std::fs;
 
+use harness::Folder;
 use serde_json::Value;
 use sha2::{Digest as _, Sha256};
 
 use super::{
-    process::{Etcd, Folder, is_installed, restore, snapshot_status},
+    process::{Etcd, restore, snapshot_status},
     schema,
 };
 use crate::{
@@ -67,11 +68,9 @@ fn content(mut status: Value) -> Value {
 }
 
 #[test]
+#[ignore = "needs etcd: `cargo xtask ci --only foreign` runs it"]
 fn etcd_restores_its_own_snapshot_after_it_was_read_and_rewritten() {
-    if !is_installed() {
-        return;
-    }
-    let folder = Folder::new();
+    let folder = Folder::new("bbolt");
     let [original, rewritten] = ["original", "rewritten"].map(|name| folder.join(name));
     let etcd = Etcd::start(&folder.join("before"));
     let leases = fill(&etcd);

@@ -1,0 +1,78 @@
+//! One test for each page whose commands are typed, so that pages run in parallel.
+
+use std::fs;
+
+use crate::typed::{follow, root};
+
+macro_rules! pages {
+    ($($name:ident: $page:literal,)*) => {
+        const PAGES: &[&str] = &[$($page),*];
+        $(
+            #[test]
+            #[ignore = "needs root: `cargo xtask ci --only pages` runs it"]
+            fn $name() {
+                follow($page);
+            }
+        )*
+    };
+}
+
+pages! {
+    readme: "README.md",
+    kv: "docs/kv.md",
+    queue: "docs/queue.md",
+    dht: "docs/dht.md",
+    histories: "docs/histories.md",
+    learn: "docs/learn.md",
+    store: "docs/store.md",
+    shop: "docs/shop.md",
+    dynamo: "docs/dynamo.md",
+    faults: "docs/faults.md",
+    // Both languages of the course have the same commands; another test compares them.
+    distributed_systems_one_of_many: "book/en/distributed-systems/one-of-many.md",
+    distributed_systems_dead_or_slow: "book/en/distributed-systems/dead-or-slow.md",
+    messages_have_i_paid: "book/en/messages/have-i-paid.md",
+    messages_press_once: "book/en/messages/press-once.md",
+    queue_accepted: "book/en/queue/accepted.md",
+    queue_worker_died: "book/en/queue/worker-died.md",
+    queue_worker_slow: "book/en/queue/worker-slow.md",
+    queue_dead_letter: "book/en/queue/dead-letter.md",
+    queue_growing_queue: "book/en/queue/growing-queue.md",
+    storage_saved: "book/en/storage/saved.md",
+    storage_half_a_file: "book/en/storage/half-a-file.md",
+    storage_last_ticket: "book/en/storage/last-ticket.md",
+    sharding_find_the_machine: "book/en/sharding/find-the-machine.md",
+    replication_whose_version: "book/en/replication/whose-version.md",
+    replication_confirmed_and_gone: "book/en/replication/confirmed-and-gone.md",
+    partition_last_television: "book/en/partition/last-television.md",
+    partition_price: "book/en/partition/price.md",
+    consistency_going_back: "book/en/consistency/going-back.md",
+    consistency_one_order: "book/en/consistency/one-order.md",
+    consistency_each_request: "book/en/consistency/each-request.md",
+    connections_server_speaks: "book/en/connections/server-speaks.md",
+    connections_quiet_or_dead: "book/en/connections/quiet-or-dead.md",
+    connections_forgotten: "book/en/connections/forgotten.md",
+    subscriptions_nobody_listens: "book/en/subscriptions/nobody-listens.md",
+    chat_one_counter: "book/en/chat/one-counter.md",
+    chat_nothing_happens: "book/en/chat/nothing-happens.md",
+    chat_is_she_gone: "book/en/chat/is-she-gone.md",
+    chat_lost_nothing: "book/en/chat/lost-nothing.md",
+    agreement_half_of_whom: "book/en/agreement/half-of-whom.md",
+    election_how_long: "book/en/election/how-long.md",
+    whole_system_judge: "book/en/whole-system/judge.md",
+    whole_system_famous_mistakes: "book/en/whole-system/famous-mistakes.md",
+    hash_table_lookup: "book/en/hash-table/lookup.md",
+    hash_table_liars: "book/en/hash-table/liars.md",
+    teachers: "book/en/teachers.md",
+}
+
+#[test]
+fn every_page_of_the_course_with_commands_is_tested() {
+    let contents = fs::read_to_string(root().join("book/en/SUMMARY.md")).unwrap();
+    for name in contents.split("](").skip(1).filter_map(|rest| rest.split(')').next()) {
+        let page = format!("book/en/{name}");
+        let text = fs::read_to_string(root().join(&page)).unwrap();
+        let has_commands = text.lines().any(|line| line == "```sh" || line == "```console");
+        assert!(!has_commands || PAGES.contains(&page.as_str()), "add {page} to the list above");
+    }
+}
