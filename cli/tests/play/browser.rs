@@ -1,56 +1,78 @@
-//! Controls Chromium with its DevTools protocol over two pipes, without other programs or sockets.
+//! Controls Chromium with its DevTools protocol over a pair of sockets, without other programs or ports.
 //!
 //! With `--remote-debugging-pipe`, Chromium reads commands from file descriptor 3 and writes responses and events to
 //! descriptor 4. Each is JSON followed by a zero byte.
 
 use std::{
-    env,
-    fs::{self, File},
+    env, fs,
     io::{BufRead, BufReader, Write},
-    path::{Path, PathBuf},
-    process::{Child, Command, Stdio},
-    thread,
-    time::{Duration, Instant},
+    os::{fd::OwnedFd, unix::net::UnixStream},
+    path::Path,
+    time::Instant,
 };
 
+use harness::{Folder, Process, TIMEOUT, require_program, wait_for};
 use serde_json::{Value, json};
 
-/// The longest time for any step.
-const TIMEOUT: Duration = Duration::from_secs(30);
+const OPTIONS: &[&str] = &[
+    "--headless",
+    "--remote-debugging-pipe",
+    // Chromium has no sandbox when it runs as root. It only shows our own pages.
+    "--no-sandbox",
+    "--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1, EXCLUDE localhost",
+    "--no-proxy-server",
+    // Few processes.
+    "--disable-gpu",
+    "--disable-software-rasterizer",
+    "--in-process-gpu",
+    "--disable-site-isolation-trials",
+    "--enable-features=NetworkServiceInProcess2",
+    "--disable-features=SpareRendererForSitePerProcess,BackForwardCache,Translate,MediaRouter,OptimizationHints,\
+     AutofillServerCommunication,SegmentationPlatform,WebUIOmniboxPopup,WebUIOmniboxAimPopup,InitialWebUI",
+    // No work besides the page.
+    "--no-startup-window",
+    "--no-first-run",
+    "--disable-background-networking",
+    "--disable-breakpad",
+    "--disable-component-extensions-with-background-pages",
+    "--disable-component-update",
+    "--disable-default-apps",
+    "--disable-extensions",
+    "--disable-sync",
+    "--password-store=basic",
+    // A busy machine must not make Chromium slow down the page or give it up.
+    "--disable-background-timer-throttling",
+    "--disable-hang-monitor",
+    "--disable-ipc-flooding-protection",
+    "--disable-renderer-backgrounding",
+];
 
 /// A browser with one page.
 #[derive(Debug)]
 pub(crate) struct Browser {
-    process: Child,
-    folder: PathBuf,
-    to: File,
-    from: BufReader<File>,
+    /// It is dropped before its folder.
+    _process: Process,
+    _folder: Folder,
+    connection: BufReader<UnixStream>,
     calls: u64,
     page: String,
 }
 
 impl Browser {
     /// Starts a browser with an empty page.
-    pub(crate) fn start(name: &str) -> Self {
-        let folder =
-            env::temp_dir().join(format!("archipel-browser-{name}-{}", std::process::id()));
-        let _ = fs::remove_dir_all(&folder);
-        fs::create_dir_all(&folder).unwrap();
-        let pipes = ["to", "from"].map(|name| folder.join(name));
-        assert!(Command::new("mkfifo").args(&pipes).status().unwrap().success());
-        // Chromium has no sandbox when it runs as root. It only shows our own pages.
-        let arguments = "exec chromium --headless --no-sandbox --disable-gpu --no-first-run --remote-debugging-pipe \
-                     --user-data-dir=\"$1/profile\" about:blank 3<\"$1/to\" 4>\"$1/from\"";
-        let mut shell = Command::new("sh");
-        shell
-            .args(["-c", arguments, "sh"])
-            .arg(&folder)
-            .stdout(Stdio::null())
-            .stderr(Stdio::null());
-        let process = shell.spawn().unwrap();
-        let to = File::options().write(true).open(&pipes[0]).unwrap();
-        let from = BufReader::new(File::open(&pipes[1]).unwrap());
-        let mut browser = Self { process, folder, to, from, calls: 0, page: String::new() };
+    pub(crate) fn start() -> Self {
+        require_program("chromium");
+        let folder = Folder::new("browser");
+        let (ours, theirs) = UnixStream::pair().unwrap();
+        ours.set_read_timeout(Some(TIMEOUT)).unwrap();
+        let mut shell = harness::command("sh");
+        shell.args(["-c", "exec chromium \"$@\" 3<&0 4>&0 </dev/null >/dev/null 2>&1", "sh"]);
+        shell.args(OPTIONS).arg(format!("--user-data-dir={}", folder.join("profile").display()));
+        let process =
+            Process::start(shell.env("TMPDIR", folder.path()).stdin(OwnedFd::from(theirs)));
+        let connection = BufReader::new(ours);
+        let mut browser =
+            Self { _process: process, _folder: folder, connection, calls: 0, page: String::new() };
         let target = browser.call("Target.createTarget", json!({ "url": "about:blank" }));
         let attached = json!({ "targetId": target["targetId"], "flatten": true });
         let attached = browser.call("Target.attachToTarget", attached);
@@ -58,53 +80,88 @@ impl Browser {
         browser
     }
 
-    /// Sends a command to the browser, or to its page once there is one, and returns the response.
+    /// Sends a command to the browser, or to its page once there is one, and returns the result.
+    #[track_caller]
     pub(crate) fn call(&mut self, method: &str, parameters: Value) -> Value {
+        let mut response = self.exchange(method, parameters);
+        assert!(response["error"].is_null(), "{method}: {}", response["error"]);
+        response["result"].take()
+    }
+
+    fn exchange(&mut self, method: &str, parameters: Value) -> Value {
         self.calls += 1;
         let mut command = json!({ "id": self.calls, "method": method, "params": parameters });
         if !self.page.is_empty() {
             command["sessionId"] = self.page.as_str().into();
         }
-        self.to.write_all(format!("{command}\0").as_bytes()).unwrap();
+        self.connection.get_mut().write_all(format!("{command}\0").as_bytes()).unwrap();
         loop {
             let mut bytes = Vec::new();
-            self.from.read_until(0, &mut bytes).unwrap();
+            let read = self.connection.read_until(0, &mut bytes);
+            read.unwrap_or_else(|error| panic!("{command} has no response: {error}"));
             let response: Value =
                 serde_json::from_slice(bytes.strip_suffix(&[0]).expect("the browser has ended"))
                     .expect("the browser speaks JSON");
             if response["id"] == self.calls {
-                assert!(response["error"].is_null(), "{method}: {}", response["error"]);
-                return response["result"].clone();
+                return response;
             }
         }
     }
 
     /// Returns the result of a script in the page.
+    #[track_caller]
     pub(crate) fn evaluate(&mut self, script: &str) -> Value {
-        let script = json!({ "expression": script, "awaitPromise": true, "returnByValue": true });
-        let response = self.call("Runtime.evaluate", script.clone());
-        assert!(
-            response["exceptionDetails"].is_null(),
-            "{script}: {}",
-            response["exceptionDetails"]
-        );
-        response["result"]["value"].clone()
-    }
-
-    /// Waits until a script returns true.
-    pub(crate) fn wait_for(&mut self, script: &str) {
-        let started_at = Instant::now();
-        while self.evaluate(script) != true {
-            if started_at.elapsed() > TIMEOUT {
-                let page = self.evaluate("document.body.innerText");
-                panic!("`{script}` is not true after {TIMEOUT:?}; the page says:\n{page}");
-            }
-            thread::sleep(Duration::from_millis(20));
+        match self.try_evaluate(script) {
+            Ok(value) => value,
+            Err(error) => panic!("{script}: {error}"),
         }
     }
 
+    fn try_evaluate(&mut self, script: &str) -> Result<Value, Value> {
+        let script = json!({ "expression": script, "awaitPromise": true, "returnByValue": true });
+        let mut response = self.exchange("Runtime.evaluate", script);
+        if response["error"].is_null() && response["result"]["exceptionDetails"].is_null() {
+            Ok(response["result"]["result"]["value"].take())
+        } else {
+            Err(response)
+        }
+    }
+
+    /// Waits until a script returns true.
+    #[track_caller]
+    pub(crate) fn wait_for(&mut self, script: &str) {
+        assert_eq!(self.wait_for_value(script), true, "{script}");
+    }
+
+    /// Waits until a script returns something other than false or nothing. It may fail before that, because the page
+    /// is being loaded or an element does not exist yet.
+    #[track_caller]
+    pub(crate) fn wait_for_value(&mut self, script: &str) -> Value {
+        let start = Instant::now();
+        wait_for(script, || {
+            let result = self.try_evaluate(script);
+            if start.elapsed() >= TIMEOUT {
+                let page = self.try_evaluate("document.body.innerText").unwrap_or_default();
+                eprintln!("The result is {result:?}, and the page says:\n{page}");
+            }
+            result.ok().filter(|value| !value.is_null() && *value != false)
+        })
+    }
+
+    /// Loads a page anew, and waits until it has replaced the previous one.
+    #[track_caller]
     pub(crate) fn open(&mut self, address: &str) {
-        self.call("Page.navigate", json!({ "url": address }));
+        let current = self.wait_for_value("window.isReplaced = true; location.href");
+        // If only the fragment differs, the browser would keep the page.
+        if address.contains('#')
+            && current.as_str().unwrap().split('#').next() == address.split('#').next()
+        {
+            self.open("about:blank");
+            self.evaluate("window.isReplaced = true");
+        }
+        let result = self.call("Page.navigate", json!({ "url": address }));
+        assert!(result["errorText"].is_null(), "{address}: {result}");
+        self.wait_for("!window.isReplaced && document.readyState !== 'loading'");
     }
 
     /// Sets the window size. A narrow window behaves like a phone.
@@ -150,13 +207,5 @@ impl Browser {
             base64::Engine::decode(&base64::prelude::BASE64_STANDARD, packed).unwrap(),
         )
         .unwrap();
-    }
-}
-
-impl Drop for Browser {
-    fn drop(&mut self) {
-        let _ = self.process.kill();
-        let _ = self.process.wait();
-        let _ = fs::remove_dir_all(&self.folder);
     }
 }

@@ -1,59 +1,17 @@
 //! The accessibility of the chat page: use by keyboard, and what Chromium passes to a screen reader.
 
-use std::{
-    env, fs,
-    path::PathBuf,
-    process::{Child, Command, Stdio},
-    time::{Duration, Instant},
-};
+use std::time::Duration;
 
+use harness::{Cluster, holds_for};
 use serde_json::{Value, json};
 
-use crate::{browser::Browser, ports};
+use crate::browser::Browser;
 
-/// A node that runs the chat.
-pub(crate) struct Node {
-    process: Child,
-    folder: PathBuf,
-    pub(crate) port: u16,
-}
-
-impl Node {
-    pub(crate) fn start(test: &str) -> Self {
-        Self::start_with(test, &[])
-    }
-
-    /// Starts a node with additional options.
-    pub(crate) fn start_with(test: &str, options: &[&str]) -> Self {
-        let folder = env::temp_dir().join(format!("archipel-page-{test}-{}", std::process::id()));
-        let _ = fs::remove_dir_all(&folder);
-        let port = ports::free_ports(1);
-        Self { process: Self::run(&folder, port, options), folder, port }
-    }
-
-    fn run(folder: &PathBuf, port: u16, options: &[&str]) -> Child {
-        let mut command = Command::new(env!("CARGO_BIN_EXE_archipel"));
-        command.args(["up", "--system", "chat", "--nodes", "1", "--port", &port.to_string()]);
-        command.args(options);
-        command.arg("--dir").arg(folder).stdout(Stdio::null()).stderr(Stdio::null());
-        command.spawn().unwrap()
-    }
-
-    pub(crate) fn stop(&mut self) {
-        let _ = self.process.kill();
-        let _ = self.process.wait();
-    }
-
-    pub(crate) fn start_again(&mut self) {
-        self.process = Self::run(&self.folder, self.port, &[]);
-    }
-}
-
-impl Drop for Node {
-    fn drop(&mut self) {
-        self.stop();
-        let _ = fs::remove_dir_all(&self.folder);
-    }
+/// Starts a node that runs the chat.
+pub(crate) fn start_chat(options: &[&str]) -> Cluster {
+    let cluster = Cluster::start("chat-page", 1, &[&["--system", "chat"], options].concat());
+    cluster.wait_for_latest_format();
+    cluster
 }
 
 /// Records what a screen reader announces by itself: changes in live regions. `heard` contains all of them.
@@ -71,17 +29,8 @@ pub(crate) const OTHER: &str = "
     var says = (...all) => all.forEach(it => other.send(JSON.stringify(it)));
     new Promise(done => { other.onopen = () => done(true); })";
 
-pub(crate) fn open(browser: &mut Browser, node: &Node) {
-    // A node that has just started may not listen yet.
-    let started_at = Instant::now();
-    loop {
-        browser.open(&format!("http://127.0.0.1:{}/", node.port));
-        std::thread::sleep(Duration::from_millis(200));
-        if browser.evaluate("typeof isOpen === 'function'") == true {
-            break;
-        }
-        assert!(started_at.elapsed() < Duration::from_secs(60), "the node does not answer");
-    }
+pub(crate) fn open(browser: &mut Browser, node: &Cluster) {
+    browser.open(&format!("http://{}/", node.addresses()));
     browser.wait_for("isOpen() && shown.epoch !== null");
 }
 
@@ -106,8 +55,8 @@ fn announcements(browser: &mut Browser) -> Vec<String> {
 #[test]
 #[ignore = "needs Chromium: `cargo xtask ci --only play` runs it"]
 fn a_screen_reader_announces_each_new_message_once() {
-    let node = Node::start("heard");
-    let mut browser = Browser::start("heard");
+    let node = start_chat(&[]);
+    let mut browser = Browser::start();
     browser.resize(1280, 900);
     open(&mut browser, &node);
     browser.evaluate(OTHER);
@@ -138,25 +87,27 @@ fn a_screen_reader_announces_each_new_message_once() {
 #[test]
 #[ignore = "needs Chromium: `cargo xtask ci --only play` runs it"]
 fn a_lost_and_a_restored_connection_are_announced() {
-    let mut node = Node::start("cut");
-    let mut browser = Browser::start("cut");
+    let mut node = start_chat(&[]);
+    let mut browser = Browser::start();
     open(&mut browser, &node);
     browser.evaluate(LISTEN);
-    node.stop();
+    node.kill_all();
     browser.wait_for("!document.querySelector('#now').hidden && heard.length > 0");
     browser.save_screenshot("chat-cut");
-    std::thread::sleep(Duration::from_secs(3));
-    assert_eq!(announcements(&mut browser), ["Connection lost."], "seconds are not counted aloud");
-    node.start_again();
-    browser.wait_for("isOpen()");
+    holds_for(Duration::from_millis(2500), "seconds are not counted aloud", || {
+        browser.evaluate("heard.length") == 1
+    });
+    assert_eq!(announcements(&mut browser), ["Connection lost."]);
+    node.start_all();
+    browser.wait_for("isOpen() && heard.length > 0");
     assert_eq!(announcements(&mut browser), ["Reconnected to node1."]);
 }
 
 #[test]
 #[ignore = "needs Chromium: `cargo xtask ci --only play` runs it"]
 fn every_control_has_a_role_and_a_name_and_works_by_keyboard() {
-    let node = Node::start("keys");
-    let mut browser = Browser::start("chat-keys");
+    let node = start_chat(&[]);
+    let mut browser = Browser::start();
     browser.resize(1280, 900);
     open(&mut browser, &node);
     for (language, field) in [("en", "Message to general"), ("fr", "Message à general")] {
@@ -194,8 +145,8 @@ fn every_control_has_a_role_and_a_name_and_works_by_keyboard() {
 #[test]
 #[ignore = "needs Chromium: `cargo xtask ci --only play` runs it"]
 fn a_draft_stays_in_its_room() {
-    let node = Node::start("drafts");
-    let mut browser = Browser::start("chat-drafts");
+    let node = start_chat(&[]);
+    let mut browser = Browser::start();
     open(&mut browser, &node);
     browser.evaluate(OTHER);
     browser.evaluate("says({ type: 'login', user: 'vic' }, { type: 'join', room: 'general' })");

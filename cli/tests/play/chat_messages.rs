@@ -4,7 +4,7 @@ use serde_json::{Value, json};
 
 use crate::{
     browser::Browser,
-    chat::{Node, OTHER, open},
+    chat::{OTHER, open, start_chat},
 };
 
 /// Types a text into the field, and sends it.
@@ -50,15 +50,15 @@ fn shown_texts(browser: &mut Browser) -> Vec<String> {
 #[test]
 #[ignore = "needs Chromium: `cargo xtask ci --only play` runs it"]
 fn messages_that_arrived_between_two_visits_are_announced_and_drafts_are_kept() {
-    let node = Node::start("visits");
-    let mut anna = Browser::start("chat-visits");
+    let node = start_chat(&[]);
+    let mut anna = Browser::start();
     open(&mut anna, &node);
     let name = anna.evaluate("me.user");
     enter_text(&mut anna, "half a sen");
     anna.wait_for("localStorage.getItem('draft:general') !== null");
     anna.open("about:blank");
 
-    let mut bo = Browser::start("chat-visits-bo");
+    let mut bo = Browser::start();
     open(&mut bo, &node);
     connect_other(&mut bo, "bo", &[]);
     bo.evaluate(&format!(
@@ -71,7 +71,7 @@ fn messages_that_arrived_between_two_visits_are_announced_and_drafts_are_kept() 
         "document.querySelector('#rooms [data-name=\"@bo\"] .count')?.textContent === '2'",
     );
     assert_eq!(anna.evaluate("$('text').value"), "half a sen");
-    assert!(anna.evaluate("document.title").as_str().unwrap().starts_with("(2)"));
+    anna.wait_for("document.title.startsWith('(2)')");
     anna.wait_for("$('status').textContent.includes('2 new messages in @bo')");
     anna.evaluate("document.querySelector('#rooms [data-name=\"@bo\"]').click()");
     anna.wait_for("document.querySelector('#rooms .count') === null");
@@ -84,15 +84,15 @@ fn messages_that_arrived_between_two_visits_are_announced_and_drafts_are_kept() 
 #[test]
 #[ignore = "needs Chromium: `cargo xtask ci --only play` runs it"]
 fn messages_that_were_written_during_an_outage_are_sent_once_and_in_order() {
-    let mut node = Node::start("outage");
-    let mut browser = Browser::start("chat-outage");
+    let mut node = start_chat(&[]);
+    let mut browser = Browser::start();
     open(&mut browser, &node);
-    node.stop();
+    node.kill_all();
     browser.wait_for("!isOpen()");
     let expected: Vec<String> = (0..60).map(|number| format!("message {number}")).collect();
     expected[..30].iter().for_each(|text| say(&mut browser, text));
     // The page is loaded again before the node is back.
-    node.start_again();
+    node.start_all();
     expected[30..].iter().for_each(|text| say(&mut browser, text));
     open(&mut browser, &node);
     wait_until_sent(&mut browser);
@@ -106,8 +106,8 @@ fn messages_that_were_written_during_an_outage_are_sent_once_and_in_order() {
 #[test]
 #[ignore = "needs Chromium: `cargo xtask ci --only play` runs it"]
 fn a_text_is_sent_as_it_was_written_or_stays_in_the_field() {
-    let node = Node::start("texts");
-    let mut browser = Browser::start("chat-texts");
+    let node = start_chat(&[]);
+    let mut browser = Browser::start();
     open(&mut browser, &node);
     let program = "if a:\n    b()\n\nc()";
     for text in ["/etc/hosts is broken", program, "//kick is a command", "/me waves"] {
@@ -135,8 +135,8 @@ fn a_text_is_sent_as_it_was_written_or_stays_in_the_field() {
 #[test]
 #[ignore = "needs Chromium: `cargo xtask ci --only play` runs it"]
 fn links_names_dates_and_directions_of_writing_are_recognised() {
-    let node = Node::start("looks");
-    let mut browser = Browser::start("chat-looks");
+    let node = start_chat(&[]);
+    let mut browser = Browser::start();
     browser.resize(1280, 900);
     open(&mut browser, &node);
     browser.evaluate("localStorage.user = JSON.stringify('ann.a')");
@@ -178,8 +178,8 @@ fn links_names_dates_and_directions_of_writing_are_recognised() {
 #[test]
 #[ignore = "needs Chromium: `cargo xtask ci --only play` runs it"]
 fn messages_can_be_edited_deleted_and_found() {
-    let node = Node::start("edited");
-    let mut browser = Browser::start("chat-edited");
+    let node = start_chat(&[]);
+    let mut browser = Browser::start();
     browser.resize(1280, 900);
     open(&mut browser, &node);
     connect_other(&mut browser, "bo", &["general"]);
@@ -209,14 +209,14 @@ fn messages_can_be_edited_deleted_and_found() {
     assert_eq!(shown_texts(&mut browser), ["what?"]);
 
     // Finds an old message, and loads what is between.
-    connect_other(&mut browser, "carl", &["general"]);
     for begin in [0, 20, 40, 60, 80, 100] {
+        // Each user may send only so many messages at once.
+        connect_other(&mut browser, &format!("carl{begin}"), &["general"]);
         browser.evaluate(&format!(
             "says(...Array(20).keys().map(it => \
              ({{ type: 'message', room: 'general', content: `n${{it + {begin}}}` }})))"
         ));
         browser.wait_for(&format!("shown.last === {}", 4 + begin + 20));
-        std::thread::sleep(std::time::Duration::from_secs(2));
     }
     open(&mut browser, &node);
     browser.wait_for("shown.last === 124");
@@ -231,8 +231,8 @@ fn messages_can_be_edited_deleted_and_found() {
 #[test]
 #[ignore = "needs Chromium: `cargo xtask ci --only play` runs it"]
 fn operators_clear_a_room_and_remove_a_user_on_every_open_page() {
-    let node = Node::start("cleared");
-    let mut browser = Browser::start("chat-cleared");
+    let node = start_chat(&[]);
+    let mut browser = Browser::start();
     open(&mut browser, &node);
     connect_other(&mut browser, "olga", &[]);
     browser.evaluate(
@@ -271,8 +271,8 @@ fn operators_clear_a_room_and_remove_a_user_on_every_open_page() {
 #[test]
 #[ignore = "needs Chromium: `cargo xtask ci --only play` runs it"]
 fn a_room_with_a_key_or_without_a_place_can_be_joined_later() {
-    let node = Node::start("key");
-    let mut browser = Browser::start("chat-key");
+    let node = start_chat(&[]);
+    let mut browser = Browser::start();
     open(&mut browser, &node);
     browser.evaluate(
         "var irc = new WebSocket(`ws://${location.host}/`, 'text.ircv3.net'), lines = '';
@@ -306,10 +306,10 @@ fn a_room_with_a_key_or_without_a_place_can_be_joined_later() {
 #[test]
 #[ignore = "needs Chromium: `cargo xtask ci --only play` runs it"]
 fn private_messages_and_mentions_are_reported_by_the_browser() {
-    let node = Node::start("notify");
-    let mut browser = Browser::start("chat-notify");
+    let node = start_chat(&[]);
+    let mut browser = Browser::start();
     open(&mut browser, &node);
-    let origin = format!("http://127.0.0.1:{}", node.port);
+    let origin = format!("http://127.0.0.1:{}", node.nodes[0].client_port);
     browser.call(
         "Browser.grantPermissions",
         json!({ "permissions": ["notifications"], "origin": origin }),
@@ -339,8 +339,8 @@ fn private_messages_and_mentions_are_reported_by_the_browser() {
 #[test]
 #[ignore = "needs Chromium: `cargo xtask ci --only play` runs it"]
 fn the_chat_fits_a_small_phone_in_both_orientations() {
-    let node = Node::start("phone");
-    let mut browser = Browser::start("chat-phone");
+    let node = start_chat(&[]);
+    let mut browser = Browser::start();
     open(&mut browser, &node);
     say(&mut browser, &format!("{} https://example.org/{}", "w".repeat(90), "x".repeat(90)));
     wait_until_sent(&mut browser);
@@ -366,8 +366,8 @@ fn the_chat_fits_a_small_phone_in_both_orientations() {
 #[test]
 #[ignore = "needs Chromium: `cargo xtask ci --only play` runs it"]
 fn catching_up_with_a_long_conversation_is_quick() {
-    let node = Node::start("behind");
-    let mut browser = Browser::start("chat-behind");
+    let node = start_chat(&[]);
+    let mut browser = Browser::start();
     browser.resize(1280, 900);
     open(&mut browser, &node);
     // The pages are those that a node sends.

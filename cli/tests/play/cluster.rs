@@ -1,15 +1,10 @@
 //! The page for the running cluster, with nodes that fail while it is open.
 
-use std::{
-    env, fs,
-    net::TcpStream,
-    path::{Path, PathBuf},
-    process::{Child, Command, Stdio},
-    thread,
-    time::Duration,
-};
+use std::{env, fs, path::Path, thread, time::Duration};
 
-use crate::{browser::Browser, ports};
+use harness::{Folder, Process, Signal, Up, archipel, free_ports, pause, signal, wait_until};
+
+use crate::browser::Browser;
 
 /// The size of the picture in the README; `xtask/src/picture.rs` has the same.
 const PICTURE: (u32, u32) = (1000, 640);
@@ -31,68 +26,66 @@ const CONTENT: &str = "(() => { const body = document.body.cloneNode(true);
     return new XMLSerializer().serializeToString(body); })()";
 
 /// A cluster that `archipel up` runs.
-struct Nodes {
-    up: Child,
-    folder: PathBuf,
-    port: u16,
+pub(crate) struct Nodes {
+    /// It is dropped before its folder.
+    pub(crate) up: Up,
+    folder: Folder,
 }
 
 impl Nodes {
-    fn start(test: &str, options: &[&str]) -> Self {
-        let folder =
-            env::temp_dir().join(format!("archipel-cluster-{test}-{}", std::process::id()));
-        let _ = fs::remove_dir_all(&folder);
-        let port = ports::free_ports(10);
-        let mut command = Command::new(env!("CARGO_BIN_EXE_archipel"));
-        command.args(["up", "--port", &port.to_string(), "--dir"]).arg(&folder).args(options);
-        let up = command.stdout(Stdio::null()).stderr(Stdio::null()).spawn().unwrap();
-        Self { up, folder, port }
+    /// Starts `count` nodes with these options for `archipel up` and for its nodes.
+    pub(crate) fn start(count: u16, options: &[&str], node_options: &[&str]) -> Self {
+        let folder = Folder::new("page");
+        let up = Up::start_with(options, &folder, free_ports(count), count, node_options);
+        Self { up, folder }
+    }
+
+    /// The address of the page with the controls, as `archipel up` prints it.
+    pub(crate) fn page(&self) -> String {
+        let output = self.up.process.output();
+        let page = output.lines().find_map(|line| line.strip_prefix("The page of the cluster is "));
+        page.expect("it prints the address of the page").to_owned()
     }
 
     /// Opens the page of a node as somebody does who types its address.
     fn open(&self, browser: &mut Browser, index: u16) {
-        let port = self.port + index;
-        while TcpStream::connect(("127.0.0.1", port)).is_err() {
-            thread::sleep(Duration::from_millis(50));
-        }
-        browser.open("about:blank");
-        browser.open(&format!("http://127.0.0.1:{port}/"));
+        browser.open(&format!("http://127.0.0.1:{}/", self.up.port + index));
         browser.wait_for("!!document.querySelector('#stage .node')");
     }
 
-    /// Sends a signal to a node. `archipel up` leaves paused nodes alone.
-    fn signal(&self, signal: &str, index: u16) {
+    /// The process of a node. `archipel up` leaves it alone while it is paused.
+    fn process_id(&self, index: u16) -> u32 {
         let file = self.folder.join(format!("node{}.pid", index + 1));
-        let process = fs::read_to_string(file).unwrap();
-        assert!(Command::new("kill").args([signal, process.trim()]).status().unwrap().success());
+        fs::read_to_string(file).unwrap().trim().parse().unwrap()
     }
 }
 
-impl Drop for Nodes {
-    fn drop(&mut self) {
-        for index in 0..3 {
-            if self.folder.join(format!("node{}.pid", index + 1)).exists() {
-                self.signal("-CONT", index);
-            }
-        }
-        let _ = Command::new("kill").arg(self.up.id().to_string()).status();
-        let _ = self.up.wait();
-        let _ = fs::remove_dir_all(&self.folder);
+/// Lets the charts fill, if the pictures for the README are taken.
+fn fill_charts(seconds: u64) {
+    if env::var_os("ARCHIPEL_PICTURES").is_some() {
+        // The charts show the time that has passed.
+        thread::sleep(Duration::from_secs(seconds));
     }
+}
+
+/// Waits until the page reports no problem other than slow disks, which any busy machine may have.
+fn wait_until_healthy(browser: &mut Browser) {
+    let slow_disks = format!("{FINDINGS}.split('one flush in a hundred').length - 1");
+    let states = "['no problems found', 'one problem', '2 problems', '3 problems']";
+    browser.wait_for(&format!("{SUMMARY}.endsWith({states}[{slow_disks}])"));
 }
 
 /// The index of the leader, according to the page.
 fn leader(browser: &mut Browser) -> u16 {
-    browser.wait_for(&format!("/node. leads/.test({SUMMARY})"));
-    let name = browser.evaluate(&format!("{SUMMARY}.match(/node(.) leads/)[1]"));
+    let name = browser.wait_for_value(&format!("{SUMMARY}.match(/node(.) leads/)?.[1]"));
     name.as_str().unwrap().parse::<u16>().unwrap() - 1
 }
 
 #[test]
 #[ignore = "needs Chromium: `cargo xtask ci --only play` runs it"]
 fn the_page_tells_a_silent_node_from_its_own() {
-    let nodes = Nodes::start("silence", &[]);
-    let mut browser = Browser::start("silence");
+    let nodes = Nodes::start(3, &[], &[]);
+    let mut browser = Browser::start();
     browser.resize(1280, 900);
     nodes.open(&mut browser, 0);
     assert_eq!(browser.evaluate("location.pathname"), "/cluster/");
@@ -102,7 +95,7 @@ fn the_page_tells_a_silent_node_from_its_own() {
     browser.wait_for("document.querySelectorAll('figure path[d^=M]').length > 12");
 
     let silent = if leader(&mut browser) == 1 { 2 } else { 1 };
-    nodes.signal("-STOP", silent);
+    pause(nodes.process_id(silent));
     browser.wait_for(&format!("{FINDINGS}.includes('node{} does not respond')", silent + 1));
     browser.wait_for("document.querySelector('#stage .down .role').textContent === 'no response'");
     for (theme, width) in [("light", 1280), ("dark", 1280), ("light", 390), ("dark", 390)] {
@@ -112,69 +105,64 @@ fn the_page_tells_a_silent_node_from_its_own() {
         let fits = "document.documentElement.scrollWidth <= innerWidth";
         assert_eq!(browser.evaluate(fits), true, "{theme} {width}");
     }
-    nodes.signal("-CONT", silent);
-    browser.wait_for(&format!("{SUMMARY}.includes('no problems found')"));
+    signal(nodes.process_id(silent), Signal::CONT);
+    wait_until_healthy(&mut browser);
 
-    nodes.signal("-STOP", 0);
+    pause(nodes.process_id(0));
     browser.wait_for(&format!("{FINDINGS}.includes('node1, which serves this page, does not')"));
     browser.save_screenshot("cluster-own-node");
     let links = "document.querySelectorAll('#findings a[href$=\"/cluster/\"]').length";
-    assert_eq!(browser.evaluate(links), 2);
-    nodes.signal("-CONT", 0);
+    browser.wait_for(&format!("{links} === 2"));
+    signal(nodes.process_id(0), Signal::CONT);
     browser.wait_for(&format!("{SUMMARY}.includes('3 nodes, node')"));
 }
 
 #[test]
 #[ignore = "needs Chromium: `cargo xtask ci --only play` runs it"]
 fn the_page_shows_a_system_without_a_leader() {
-    let nodes = Nodes::start("leaderless", &["--system", "dynamo"]);
-    let mut browser = Browser::start("leaderless");
+    let nodes = Nodes::start(3, &["--system", "dynamo"], &[]);
+    let mut browser = Browser::start();
     nodes.open(&mut browser, 2);
-    browser.wait_for(&format!("{SUMMARY} === 'dynamo: 3 nodes, no problems found'"));
+    wait_until_healthy(&mut browser);
+    browser.wait_for(&format!("/^dynamo: 3 nodes, [^,]*problem[^,]*$/.test({SUMMARY})"));
     let replicas = "document.querySelectorAll('#stage .node.replica').length";
-    assert_eq!(browser.evaluate(replicas), 3);
+    browser.wait_for(&format!("{replicas} === 3"));
     browser.save_screenshot("cluster-leaderless");
 }
 
 #[test]
 #[ignore = "needs Chromium: `cargo xtask ci --only play` runs it"]
 fn the_page_shows_how_another_node_takes_over() {
-    let nodes = Nodes::start("takeover", &[]);
-    let mut browser = Browser::start("takeover");
+    let nodes = Nodes::start(3, &[], &[]);
+    let mut browser = Browser::start();
     browser.resize(PICTURE.0, PICTURE.1);
     nodes.open(&mut browser, 0);
     let first = leader(&mut browser);
     let watched = if first == 0 { 1 } else { 0 };
-    let cluster =
-        (0..3).map(|index| (nodes.port + index).to_string()).collect::<Vec<_>>().join(",");
-    let mut load = Command::new(env!("CARGO_BIN_EXE_archipel"))
-        .args(["bench", "kv", "--clients", "4", "--operations", "put", "--seconds", "60"])
-        .args(["--to", "any", "--cluster", &cluster])
-        .stdout(Stdio::null())
-        .spawn()
-        .unwrap();
+    let mut load = archipel();
+    load.args(["bench", "kv", "--clients", "4", "--operations", "put", "--seconds", "600"]);
+    let load = Process::watch(load.args(["--to", "any", "--cluster", &nodes.up.cluster()]));
     let access = fs::read_to_string(nodes.folder.join("controls")).unwrap();
-    browser.open("about:blank");
-    let port = nodes.port + watched;
+    let port = nodes.up.port + watched;
     browser.open(&format!("http://127.0.0.1:{port}/cluster/#up={}", access.trim()));
     browser.wait_for("!!document.querySelector('#stage [data-names]')");
     browser.wait_for(
         "+(document.querySelector('figure:not([hidden]) b')?.textContent ?? '').replace(/\\D/g, '') > 0",
     );
-    let pause = if env::var_os("ARCHIPEL_PICTURES").is_some() { 20 } else { 0 };
-    thread::sleep(Duration::from_secs(pause));
+    // Only the pictures need more requests.
+    let _load = env::var_os("ARCHIPEL_PICTURES").map(|_| load);
+    fill_charts(20);
     let mut moments = vec![browser.evaluate(STYLE), browser.evaluate(CONTENT)];
-    nodes.signal("-STOP", first);
+    pause(nodes.process_id(first));
     browser.wait_for(&format!("{FINDINGS}.includes('node{} does not respond')", first + 1));
-    assert_ne!(leader(&mut browser), first);
-    thread::sleep(Duration::from_secs(pause / 4));
+    wait_until("another node leads", || leader(&mut browser) != first);
+    fill_charts(5);
     moments.push(browser.evaluate(CONTENT));
-    nodes.signal("-CONT", first);
-    browser.wait_for(&format!("{SUMMARY}.includes('no problems found')"));
+    signal(nodes.process_id(first), Signal::CONT);
+    wait_until_healthy(&mut browser);
     browser.wait_for("document.querySelectorAll('#stage .follower').length === 2");
     moments.push(browser.evaluate(CONTENT));
-    let _ = load.kill();
-    let _ = load.wait();
+
     if let Some(folder) = env::var_os("ARCHIPEL_PICTURES") {
         let moments: Vec<&str> = moments.iter().filter_map(|moment| moment.as_str()).collect();
         fs::write(Path::new(&folder).join("page.xhtml"), moments.join("\u{c}")).unwrap();

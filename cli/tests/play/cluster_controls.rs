@@ -1,54 +1,12 @@
 //! The controls of the cluster page: a learner stops a node and cuts a link, and sees what clients experience.
 
-use std::{
-    env, fs,
-    io::{BufRead, BufReader},
-    path::{Path, PathBuf},
-    process::{Child, Command, Stdio},
-};
-
+use harness::free_port;
 use serde_json::Value;
 
-use crate::{browser::Browser, ports};
+use crate::{browser::Browser, cluster::Nodes};
 
 /// The text beside the picture.
 const CONTROLS: &str = "(document.querySelector('#controls')?.innerText ?? '')";
-
-/// A cluster of three nodes, and the address of its page.
-pub(crate) struct Cluster {
-    process: Child,
-    folder: PathBuf,
-    pub(crate) page: String,
-}
-
-impl Cluster {
-    /// Starts the cluster with options of `archipel up` that may refer to files in its folder.
-    pub(crate) fn start(test: &str, options: impl FnOnce(&Path) -> Vec<String>) -> Self {
-        let folder = env::temp_dir().join(format!("archipel-page-{test}-{}", std::process::id()));
-        let _ = fs::remove_dir_all(&folder);
-        fs::create_dir_all(&folder).unwrap();
-        let port = ports::free_ports(3).to_string();
-        let mut command = Command::new(env!("CARGO_BIN_EXE_archipel"));
-        command.args(["up", "--port", &port, "--dir"]).arg(folder.join("data"));
-        command.args(options(&folder)).stdout(Stdio::piped());
-        let mut process = command.spawn().unwrap();
-        let mut lines =
-            BufReader::new(process.stdout.take().unwrap()).lines().map_while(Result::ok);
-        let page = lines
-            .find_map(|line| Some(line.strip_prefix("The page of the cluster is ")?.to_owned()));
-        // The command goes on printing, so somebody has to read it.
-        std::thread::spawn(move || lines.for_each(drop));
-        Self { process, folder, page: page.expect("it prints the address of the page") }
-    }
-}
-
-impl Drop for Cluster {
-    fn drop(&mut self) {
-        let _ = self.process.kill();
-        let _ = self.process.wait();
-        let _ = fs::remove_dir_all(&self.folder);
-    }
-}
 
 /// Presses a button of the controls, and agrees.
 fn press(browser: &mut Browser, label: &str) {
@@ -81,12 +39,13 @@ fn wait_for_label(browser: &mut Browser, names: &str, text: &str) {
 #[test]
 #[ignore = "needs Chromium: `cargo xtask ci --only play` runs it"]
 fn a_learner_cuts_a_link_and_stops_a_node_and_sees_clients_notice() {
-    let port = ports::free_ports(1);
-    let cluster = Cluster::start("controls", |_| vec![format!("--controls=127.0.0.1:{port}")]);
-    assert!(cluster.page.contains(&format!("#up={port}-")), "{}", cluster.page);
-    let mut browser = Browser::start("controls");
+    let port = free_port();
+    let nodes = Nodes::start(3, &[&format!("--controls=127.0.0.1:{port}")], &[]);
+    let page = nodes.page();
+    assert!(page.contains(&format!("#up={port}-")), "{page}");
+    let mut browser = Browser::start();
     browser.resize(1280, 1000);
-    browser.open(&cluster.page);
+    browser.open(&page);
     browser.wait_for("document.querySelectorAll('.node[role=button]').length === 3");
     assert_eq!(browser.evaluate("document.querySelectorAll('.node').length"), 3, "one picture");
     assert_eq!(browser.evaluate("location.hash"), "", "the token is not in the address");
@@ -122,13 +81,12 @@ fn a_learner_cuts_a_link_and_stops_a_node_and_sees_clients_notice() {
 
     // Without the token there are no controls.
     browser.evaluate("sessionStorage.clear()");
-    let address = cluster.page.split('#').next().unwrap();
+    let address = page.split('#').next().unwrap();
     browser.open(address);
     browser.wait_for(&format!("{CONTROLS}.includes('open the address that it prints')"));
     assert_eq!(browser.evaluate("document.querySelector('[data-names]')"), Value::Null);
 
     // Nothing listens at this port, as with a container that does not publish it.
-    browser.open("about:blank");
-    browser.open(&format!("{address}#up={}-token", ports::free_ports(1)));
+    browser.open(&format!("{address}#up={}-token", free_port()));
     browser.wait_for(&format!("{CONTROLS}.includes('If it runs in a container')"));
 }

@@ -1,70 +1,34 @@
 //! The panels of the page at `/cluster/`: what each system has stored, and who may change it.
 
 use std::{
-    env, fs,
     io::{Read, Write},
     net::TcpStream,
-    path::{Path, PathBuf},
-    process::{Child, Command, Stdio},
-    thread::sleep,
-    time::{Duration, Instant},
+    path::Path,
 };
 
+use harness::{Folder, TIMEOUT, archipel, is_ready, wait_until};
 use serde_json::Value;
 
 use crate::{
     browser::Browser,
+    cluster::Nodes,
     cluster_recording::{expect_refusal, wait_for_entry},
-    ports,
 };
 
 const PASSWORD: &str = "a long password";
 
-/// A cluster with one node.
-struct Cluster {
-    process: Child,
-    folder: PathBuf,
-    port: u16,
+/// Starts a cluster with one node.
+fn start(system: &str, options: &[&str]) -> Nodes {
+    // The timeouts of the store without a leader are fixed.
+    let timeout = if system == "dynamo" { &[][..] } else { &["--request-timeout-ms=600000"] };
+    Nodes::start(1, &["--system", system], &[options, timeout].concat())
 }
 
-impl Cluster {
-    fn start(system: &str) -> Self {
-        Self::start_with(system, |_| Vec::new())
-    }
-
-    /// Starts the cluster with options for its node that may refer to files in its folder.
-    fn start_with(system: &str, options: impl FnOnce(&Path) -> Vec<String>) -> Self {
-        let port = ports::free_ports(1);
-        let folder = env::temp_dir().join(format!("archipel-panel-{port}-{}", std::process::id()));
-        let _ = fs::remove_dir_all(&folder);
-        fs::create_dir_all(&folder).unwrap();
-        let mut command = Command::new(env!("CARGO_BIN_EXE_archipel"));
-        command.args(["up", "--system", system, "--nodes", "1", "--port", &port.to_string()]);
-        command.arg("--dir").arg(folder.join("data")).arg("--").args(options(&folder));
-        let process = command.stdout(Stdio::null()).stderr(Stdio::null()).spawn().unwrap();
-        Self { process, folder, port }
-    }
-
-    /// Opens the page, and waits until the panel is there or asks for a login.
-    fn open(&self, browser: &mut Browser) {
-        let started_at = Instant::now();
-        while TcpStream::connect(("127.0.0.1", self.port)).is_err() {
-            assert!(started_at.elapsed() < Duration::from_secs(60), "the node does not start");
-            sleep(Duration::from_millis(50));
-        }
-        browser.open("about:blank");
-        browser.open(&format!("http://127.0.0.1:{}/cluster/", self.port));
-        browser.wait_for("!!document.querySelector('#panel h2, dialog[open]')");
-        browser.wait_for("fetch('/ready').then((response) => response.ok)");
-    }
-}
-
-impl Drop for Cluster {
-    fn drop(&mut self) {
-        let _ = Command::new("kill").args(["-TERM", &self.process.id().to_string()]).status();
-        let _ = self.process.wait();
-        let _ = fs::remove_dir_all(&self.folder);
-    }
+/// Opens the page, and waits until the panel is there or asks for a login.
+fn open(browser: &mut Browser, cluster: &Nodes) {
+    wait_until("the node is ready", || is_ready(cluster.up.port));
+    browser.open(&format!("http://127.0.0.1:{}/cluster/", cluster.up.port));
+    browser.wait_for("!!document.querySelector('#panel h2, dialog[open]')");
 }
 
 /// Sends a request from the page, and returns the response.
@@ -83,9 +47,10 @@ pub(crate) fn request_as(
     let login = format!("'Basic ' + btoa('{user}:{PASSWORD}')");
     let headers = if user.is_empty() { String::new() } else { format!("Authorization: {login}") };
     let body = if body.is_empty() { String::new() } else { format!("body: {body:?},") };
-    let response = browser.evaluate(&format!(
-        "fetch({path:?}, {{ method: {method:?}, {body} headers: {{ {headers} }} }}).then(async (response) => \
-         [response.ok, await response.text()])"
+    // A request that meets an election is repeated.
+    let response = browser.wait_for_value(&format!(
+"fetch({path:?}, {{ method: {method:?}, {body} headers: {{ {headers} }} }}).then(async (response) => \
+         ![503, 504].includes(response.status) && [response.ok, await response.text()])"
     ));
     assert_eq!(response[0], true, "{method} {path}: {response}");
     serde_json::from_str(response[1].as_str().unwrap()).unwrap_or_default()
@@ -144,10 +109,10 @@ pub(crate) fn log_in(browser: &mut Browser, user: &str) {
 #[test]
 #[ignore = "needs Chromium: `cargo xtask ci --only play` runs it"]
 fn a_key_is_found_changed_and_deleted() {
-    let cluster = Cluster::start("kv");
-    let mut browser = Browser::start("panel-kv");
+    let cluster = start("kv", &[]);
+    let mut browser = Browser::start();
     browser.resize(1280, 900);
-    cluster.open(&mut browser);
+    open(&mut browser, &cluster);
     let write_keys = "Promise.all([...Array(130).keys()].map((number) => fetch('/kv', { method: 'POST', body:
         JSON.stringify({ key: `users/${String(number).padStart(3, '0')}`, value: JSON.stringify({ number }) }) })))
         .then((responses) => responses.every((response) => response.ok))";
@@ -184,9 +149,9 @@ fn a_key_is_found_changed_and_deleted() {
 #[test]
 #[ignore = "needs Chromium: `cargo xtask ci --only play` runs it"]
 fn a_user_who_may_only_read_sees_no_controls_for_keys() {
-    let cluster = Cluster::start("kv");
-    let mut browser = Browser::start("panel-reader");
-    cluster.open(&mut browser);
+    let cluster = start("kv", &[]);
+    let mut browser = Browser::start();
+    open(&mut browser, &cluster);
     request(&mut browser, "POST", "/kv", r#"{"key":"ann/1","value":"hers"}"#);
     let users = [
         ("user/add", format!(r#"{{"name":"root","password":"{PASSWORD}"}}"#)),
@@ -205,7 +170,7 @@ fn a_user_who_may_only_read_sees_no_controls_for_keys() {
     for (path, body) in users {
         request(&mut browser, "POST", &format!("/v3/auth/{path}"), &body);
     }
-    cluster.open(&mut browser);
+    open(&mut browser, &cluster);
     log_in(&mut browser, "ann");
     // She may not list all keys, and the page says why.
     wait_for_text(&mut browser, "permission");
@@ -217,7 +182,7 @@ fn a_user_who_may_only_read_sees_no_controls_for_keys() {
         assert!(!has_control(&mut browser, control), "{control}");
     }
     browser.evaluate("sessionStorage.clear()");
-    cluster.open(&mut browser);
+    open(&mut browser, &cluster);
     log_in(&mut browser, "root");
     click(&mut browser, "ann/1");
     browser.wait_for(&format!("!!({})", control("Delete")));
@@ -225,27 +190,28 @@ fn a_user_who_may_only_read_sees_no_controls_for_keys() {
 }
 
 /// Ann may read the queue or the keys `mail*`, and root may do everything.
-pub(crate) fn with_users_file(folder: &Path) -> Vec<String> {
+pub(crate) fn write_users_file(folder: &Path) -> String {
     let file = folder.join("users").display().to_string();
     for arguments in [
         &["role", "readers", "read:mail*"][..],
         &["add", "ann", "readers"],
         &["add", "root", "root"],
     ] {
-        let mut command = Command::new(env!("CARGO_BIN_EXE_archipel"));
+        let mut command = archipel();
         command.arg("user").args(arguments).args(["--file", &file]);
-        assert!(command.env("ARCHIPEL_PASSWORD", PASSWORD).output().unwrap().status.success());
+        harness::run(command.env("ARCHIPEL_PASSWORD", PASSWORD)).success();
     }
-    vec!["--users".to_owned(), file]
+    file
 }
 
 #[test]
 #[ignore = "needs Chromium: `cargo xtask ci --only play` runs it"]
 fn a_dead_letter_is_retried_by_those_who_may() {
-    let cluster = Cluster::start_with("queue", with_users_file);
-    let mut browser = Browser::start("panel-queue");
+    let folder = Folder::new("users");
+    let cluster = start("queue", &["--users", &write_users_file(&folder)]);
+    let mut browser = Browser::start();
     browser.resize(1280, 900);
-    cluster.open(&mut browser);
+    open(&mut browser, &cluster);
     let as_root = |browser: &mut Browser, method, path: &str, body: &str| {
         request_as(browser, "root", method, path, body)
     };
@@ -255,7 +221,7 @@ fn a_dead_letter_is_retried_by_those_who_may() {
         );
         as_root(&mut browser, "POST", "/task", &body);
     }
-    let task = as_root(&mut browser, "POST", "/dequeue?queue=mail", "");
+    let task = as_root(&mut browser, "POST", "/dequeue?queue=mail&leaseMs=3600000", "");
     let body =
         serde_json::json!({ "lease": task["lease"], "error": "no such address" }).to_string();
     as_root(&mut browser, "POST", &format!("/fail/{}", task["id"].as_str().unwrap()), &body);
@@ -267,7 +233,7 @@ fn a_dead_letter_is_retried_by_those_who_may() {
     click(&mut browser, "Ready (39)");
     wait_for_text(&mut browser, "person 25");
     browser.evaluate("sessionStorage.clear()");
-    cluster.open(&mut browser);
+    open(&mut browser, &cluster);
     log_in(&mut browser, "root");
     click(&mut browser, "mail");
     click(&mut browser, task["id"].as_str().unwrap());
@@ -276,7 +242,7 @@ fn a_dead_letter_is_retried_by_those_who_may() {
     wait_for_text(&mut browser, "No task has failed for good.");
     wait_for_text(&mut browser, "Ready (40)");
     browser.evaluate(&format!(
-        "void fetch('/dequeue?queue=empty&wait=20', {{ method: 'POST',
+        "void fetch('/dequeue?queue=empty&wait=300', {{ method: 'POST',
             headers: {{ Authorization: 'Basic ' + btoa('root:{PASSWORD}') }} }})"
     ));
     wait_for_text(&mut browser, "1 consumer waits");
@@ -285,7 +251,7 @@ fn a_dead_letter_is_retried_by_those_who_may() {
 /// Runs Redis commands without spaces in their arguments.
 fn run_redis(port: u16, commands: &[&str]) {
     let mut stream = TcpStream::connect(("127.0.0.1", port + 3378)).unwrap();
-    stream.set_read_timeout(Some(Duration::from_secs(20))).unwrap();
+    stream.set_read_timeout(Some(TIMEOUT)).unwrap();
     for command in commands {
         stream.write_all(format!("{command}\r\n").as_bytes()).unwrap();
         let mut reply = [0; 512];
@@ -297,12 +263,12 @@ fn run_redis(port: u16, commands: &[&str]) {
 #[test]
 #[ignore = "needs Chromium: `cargo xtask ci --only play` runs it"]
 fn values_of_every_type_are_readable() {
-    let cluster = Cluster::start("store");
-    let mut browser = Browser::start("panel-store");
+    let cluster = start("store", &[]);
+    let mut browser = Browser::start();
     browser.resize(1280, 900);
-    cluster.open(&mut browser);
+    open(&mut browser, &cluster);
     run_redis(
-        cluster.port,
+        cluster.up.port,
         &[
             "set user:1 <i>Ann</i> ex 5000",
             "rpush user:list first second",
@@ -333,7 +299,7 @@ fn values_of_every_type_are_readable() {
     browser.wait_for(&format!("{PANEL}.querySelectorAll('.list .scroll tbody tr').length === 5"));
     browser.wait_for("document.querySelector('#metrics').innerText.includes('Redis commands')");
     // The recording shows the beginning of a long command, and its size.
-    run_redis(cluster.port, &[&format!("rpush long{}", " é".repeat(500))]);
+    run_redis(cluster.up.port, &[&format!("rpush long{}", " é".repeat(500))]);
     crate::click(&mut browser, "#what-happened");
     wait_for_entry(&mut browser, " bytes)");
 }
@@ -341,9 +307,10 @@ fn values_of_every_type_are_readable() {
 #[test]
 #[ignore = "needs Chromium: `cargo xtask ci --only play` runs it"]
 fn a_reader_of_the_store_sees_the_keys_of_their_role() {
-    let cluster = Cluster::start_with("store", with_users_file);
-    let mut browser = Browser::start("panel-store-reader");
-    cluster.open(&mut browser);
+    let folder = Folder::new("users");
+    let cluster = start("store", &["--users", &write_users_file(&folder)]);
+    let mut browser = Browser::start();
+    open(&mut browser, &cluster);
     for key in ["mail1", "secret"] {
         request_as(&mut browser, "root", "PUT", &format!("/key/{key}"), "1");
     }
@@ -357,9 +324,9 @@ fn a_reader_of_the_store_sees_the_keys_of_their_role() {
 #[test]
 #[ignore = "needs Chromium: `cargo xtask ci --only play` runs it"]
 fn a_room_shows_who_is_there_and_what_they_say() {
-    let cluster = Cluster::start("chat");
-    let mut browser = Browser::start("panel-chat");
-    cluster.open(&mut browser);
+    let cluster = start("chat", &[]);
+    let mut browser = Browser::start();
+    open(&mut browser, &cluster);
     browser.evaluate(crate::chat::OTHER);
     browser.evaluate(
         "says({ type: 'login', user: 'bo' }, { type: 'join', room: 'general' }, \
@@ -381,10 +348,10 @@ fn a_room_shows_who_is_there_and_what_they_say() {
 #[test]
 #[ignore = "needs Chromium: `cargo xtask ci --only play` runs it"]
 fn orders_and_accounts_are_listed() {
-    let cluster = Cluster::start("market");
-    let mut browser = Browser::start("panel-shop");
+    let cluster = start("market", &[]);
+    let mut browser = Browser::start();
     browser.resize(1280, 900);
-    cluster.open(&mut browser);
+    open(&mut browser, &cluster);
     let customer = format!(r#"{{"name":"ann","password":"{PASSWORD}"}}"#);
     request(&mut browser, "POST", "/customers", &customer);
     let animal = r#"{"species":"cat","name":"<s>Tom</s>","price":12050}"#;
@@ -393,12 +360,12 @@ fn orders_and_accounts_are_listed() {
     request(&mut browser, "POST", "/cards", card);
     let animal = r#"{"species":"cat","name":"<b>Tim</b>","price":100}"#;
     request(&mut browser, "POST", "/animals", animal);
-    let bank = format!(r#"{{"at":"127.0.0.1:{}","posts":true}}"#, cluster.port);
+    let bank = format!(r#"{{"at":"127.0.0.1:{}","posts":true}}"#, cluster.up.port);
     request(&mut browser, "PUT", "/bank", &bank);
     request_as(&mut browser, "ann", "PUT", "/basket/1", "");
     let order = r#"{"cardNumber":"4242 4242 4242 4242","amount":12050}"#;
     request_as(&mut browser, "ann", "POST", "/orders/1", order);
-    cluster.open(&mut browser);
+    open(&mut browser, &cluster);
     // The order and its payment, the animal that is still for sale, and the account.
     browser.wait_for(&format!("{PANEL}.innerText.split('120.50').length === 3"));
     wait_for_text(&mut browser, "<b>Tim</b>");
@@ -418,9 +385,9 @@ fn orders_and_accounts_are_listed() {
 #[test]
 #[ignore = "needs Chromium: `cargo xtask ci --only play` runs it"]
 fn siblings_are_shown_and_replaced_by_the_next_write() {
-    let cluster = Cluster::start("dynamo");
-    let mut browser = Browser::start("panel-dynamo");
-    cluster.open(&mut browser);
+    let cluster = start("dynamo", &[]);
+    let mut browser = Browser::start();
+    open(&mut browser, &cluster);
     for value in ["tea", "coffee"] {
         let body = format!(r#"{{"value":"{value}"}}"#);
         request(&mut browser, "PUT", "/key/drink", &body);

@@ -1,87 +1,36 @@
 //! "What just happened?" on the page of a real cluster, after its leader was killed.
 
-use std::{
-    env, fs,
-    net::TcpStream,
-    path::PathBuf,
-    process::{Child, Command, Stdio},
-    thread::sleep,
-    time::{Duration, Instant},
-};
-
+use harness::{Cluster, Folder, Node, archipel, wait_for};
 use serde_json::{Value, json};
 
 use crate::{
     PlayServer,
     browser::Browser,
-    click, cluster_controls,
-    cluster_panels::{log_in, request_as, with_users_file},
-    ports,
+    click,
+    cluster::Nodes,
+    cluster_panels::{log_in, request_as, write_users_file},
 };
 
-/// A cluster of three nodes of the key/value store: `node1` to `node3`.
-struct Cluster {
-    nodes: Vec<Child>,
-    folder: PathBuf,
-    port: u16,
-}
-
-impl Cluster {
-    fn start(test: &str) -> Self {
-        let folder = env::temp_dir().join(format!("archipel-{test}-{}", std::process::id()));
-        let _ = fs::remove_dir_all(&folder);
-        let port = ports::free_ports(3);
-        let start = |own: u16| {
-            let others = (0..3).filter(|other| *other != own);
-            let peers: Vec<String> =
-                others.map(|it| format!("node{}=127.0.0.1:{}", it + 1, port + it)).collect();
-            let name = format!("node{}", own + 1);
-            let mut command = Command::new(env!("CARGO_BIN_EXE_archipel"));
-            command.args(["node", "--name", &name, "--port", &(port + own).to_string()]);
-            command.args(["--peers", &peers.join(","), "--dir"]).arg(folder.join(&name));
-            command.stdout(Stdio::null()).stderr(Stdio::null()).spawn().unwrap()
-        };
-        Self { nodes: (0..3).map(start).collect(), folder, port }
-    }
-
-    fn page(&self, node: usize) -> String {
-        format!("http://127.0.0.1:{}/cluster/", usize::from(self.port) + node)
-    }
-
-    fn kill(&mut self, node: usize) {
-        let _ = self.nodes[node].kill();
-        let _ = self.nodes[node].wait();
-    }
-}
-
-impl Drop for Cluster {
-    fn drop(&mut self) {
-        (0..self.nodes.len()).for_each(|node| self.kill(node));
-        let _ = fs::remove_dir_all(&self.folder);
-    }
-}
-
-/// Opens a page of a node that may not listen yet.
-fn open(browser: &mut Browser, address: &str) {
-    let started_at = Instant::now();
-    let authority = address.split('/').nth(2).unwrap();
-    while TcpStream::connect(authority).is_err() {
-        assert!(started_at.elapsed() < Duration::from_secs(60), "{address} does not respond");
-        sleep(Duration::from_millis(50));
-    }
-    browser.open("about:blank");
-    browser.open(address);
+/// Opens the page of a node.
+fn open(browser: &mut Browser, node: &Node) {
+    browser.open(&format!("http://{}/cluster/", node.address()));
     browser.wait_for("document.querySelector('#what-happened') !== null");
 }
 
-/// Waits until the node that serves the page follows a leader other than `former`, and returns its name.
-fn leader(browser: &mut Browser, former: &str) -> String {
-    browser.wait_for(&format!(
-        "fetch('/status').then(it => it.json()).then(it => Boolean(it.leader) && it.leader.name !== '{former}')"
-    ));
-    let name =
-        browser.evaluate("fetch('/status').then(it => it.json()).then(it => it.leader.name)");
-    name.as_str().unwrap().to_owned()
+/// Kills a node that all others follow at that moment, and returns its index.
+fn kill_leader(cluster: &mut Cluster) -> usize {
+    let leader = wait_for("a paused leader", || {
+        let leader = &cluster.nodes[cluster.wait_for_leader()];
+        leader.pause();
+        let mut others = cluster.nodes.iter().filter(|node| node.name != leader.name);
+        if !others.all(|node| node.status().is_some_and(|it| it["leader"]["name"] == leader.name)) {
+            leader.resume();
+            return None;
+        }
+        cluster.nodes.iter().position(|node| node.name == leader.name)
+    });
+    cluster.nodes[leader].kill();
+    leader
 }
 
 fn text_of(browser: &mut Browser, selector: &str) -> String {
@@ -126,27 +75,23 @@ fn find_election(browser: &mut Browser, killed: &str, elected: &str) {
 #[test]
 #[ignore = "needs Chromium: `cargo xtask ci --only play` runs it"]
 fn the_page_of_a_cluster_shows_why_it_has_a_new_leader() {
-    let mut cluster = Cluster::start("recording");
-    let mut browser = Browser::start("recording");
+    // The page reports a silence only if it is long.
+    let timeouts = ["--election-min-ms", "1000", "--election-max-ms", "1500"];
+    let mut cluster = Cluster::start("recording", 3, &timeouts);
+    let mut browser = Browser::start();
     browser.resize(1280, 900);
     browser.prefer(&[("prefers-reduced-motion", "reduce")]);
-    open(&mut browser, &cluster.page(0));
-    let killed = leader(&mut browser, "");
-    let position = |name: &str| name.trim_start_matches("node").parse::<usize>().unwrap() - 1;
-    let survivor = (position(&killed) + 1) % 3;
-    open(&mut browser, &cluster.page(survivor));
-    let write = |key: &str| {
-        format!(
-            "fetch('/kv', {{ method: 'POST', body: '{{\"key\":\"{key}\",\"value\":\"1\"}}' }}).then(it => it.status)"
-        )
+    let write = |cluster: &Cluster, key: &str| {
+        let options = ["--timeout", "80", "--cluster", &cluster.addresses()];
+        harness::run(archipel().args(["kv", "put", key, "1"]).args(options)).success();
     };
-    for key in ["ann", "bob", "carl"] {
-        assert_eq!(browser.evaluate(&write(key)), 200);
-    }
-    cluster.kill(position(&killed));
-    let elected = leader(&mut browser, &killed);
-    assert_eq!(browser.evaluate(&write("dora")), 200);
-    sleep(Duration::from_secs(1));
+    ["ann", "bob", "carl"].iter().for_each(|key| write(&cluster, key));
+    let killed = kill_leader(&mut cluster);
+    let survivor = &cluster.nodes[(killed + 1) % 3];
+    let [killed, elected] =
+        [killed, cluster.wait_for_leader()].map(|it| cluster.nodes[it].name.clone());
+    write(&cluster, "dora");
+    open(&mut browser, survivor);
     click(&mut browser, "#what-happened");
     browser.wait_for("location.pathname === '/cluster/replay/'");
     browser.wait_for("!!document.body?.classList.contains('ready')");
@@ -160,20 +105,14 @@ fn the_page_of_a_cluster_shows_why_it_has_a_new_leader() {
     let timeline = text_of(&mut browser, "#timeline");
     assert!(timeline.contains("has expired"), "{timeline}");
 
-    let address = format!("127.0.0.1:{}", usize::from(cluster.port) + survivor);
+    let address = survivor.address();
     let server = PlayServer::run(&["play", "--cluster", &address], "The recording is at ");
     browser.open(&server.address);
     find_election(&mut browser, &killed, &elected);
     let saved = cluster.folder.join("saved");
-    let save = Command::new(env!("CARGO_BIN_EXE_archipel"))
-        .args(["play", "--cluster", &address, "--save"])
-        .arg(&saved)
-        .output()
-        .unwrap();
-    assert!(save.status.success(), "{save:?}");
+    harness::run(archipel().args(["play", "--cluster", &address, "--save"]).arg(&saved)).success();
     let saved = saved.to_str().unwrap();
     let server = PlayServer::run(&["play", "--recording", saved], "The recording is at ");
-    browser.open("about:blank");
     browser.open(&server.address);
     find_election(&mut browser, &killed, &elected);
 }
@@ -182,10 +121,9 @@ fn the_page_of_a_cluster_shows_why_it_has_a_new_leader() {
 #[test]
 #[ignore = "needs Chromium: `cargo xtask ci --only play` runs it"]
 fn a_second_viewer_ends_the_replay_of_the_first() {
-    let cluster = Cluster::start("viewers");
-    let mut browser = Browser::start("viewers");
-    open(&mut browser, &cluster.page(0));
-    leader(&mut browser, "");
+    let cluster = Cluster::start("viewers", 3, &[]);
+    let mut browser = Browser::start();
+    open(&mut browser, &cluster.nodes[0]);
     let mut ask = |viewer: &str, request: &str| -> Value {
         browser.evaluate(&format!(
             "fetch('replay/run/{viewer}', {{ method: 'POST', body: '{request}' }}).then(it => it.json())"
@@ -204,13 +142,12 @@ fn a_second_viewer_ends_the_replay_of_the_first() {
 #[test]
 #[ignore = "needs Chromium: `cargo xtask ci --only play` runs it"]
 fn with_tls_and_users_only_root_opens_the_recordings_of_all_nodes() {
-    let cluster = cluster_controls::Cluster::start("tls", |folder| {
-        let options = ["--system=queue", "--tls", "--"].map(str::to_owned);
-        [options.to_vec(), with_users_file(folder)].concat()
-    });
-    let mut browser = Browser::start("recording-tls");
+    let folder = Folder::new("users");
+    let cluster =
+        Nodes::start(3, &["--system=queue", "--tls"], &["--users", &write_users_file(&folder)]);
+    let mut browser = Browser::start();
     browser.call("Security.setIgnoreCertificateErrors", json!({ "ignore": true }));
-    browser.open(&cluster.page);
+    browser.open(&cluster.page());
     log_in(&mut browser, "ann");
     let task = json!({ "type": "mail", "queue": "mail", "payload": "x".repeat(5000) });
     request_as(&mut browser, "root", "POST", "/task", &task.to_string());

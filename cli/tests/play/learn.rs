@@ -13,7 +13,6 @@ impl Course {
     }
 
     fn open(&self, browser: &mut Browser, page: &str) {
-        browser.open("about:blank");
         browser.open(&format!("{}../{page}", self.0.address));
         browser.wait_for(
             "document.readyState === 'complete' && document.querySelector('article') !== null",
@@ -25,7 +24,7 @@ impl Course {
 #[ignore = "needs Chromium: `cargo xtask ci --only play` runs it"]
 fn every_page_of_the_course_fits_on_a_phone() {
     let course = Course::start();
-    let mut browser = Browser::start("course-pages");
+    let mut browser = Browser::start();
     browser.resize(360, 740);
     for page in site_files().iter().filter(|name| name.contains('/') && name.ends_with(".html")) {
         course.open(&mut browser, page);
@@ -40,7 +39,7 @@ fn every_page_of_the_course_fits_on_a_phone() {
 #[ignore = "needs Chromium: `cargo xtask ci --only play` runs it"]
 fn answers_are_graded_and_stay_in_the_browser() {
     let course = Course::start();
-    let mut browser = Browser::start("course-questions");
+    let mut browser = Browser::start();
     let page = "en/distributed-systems/one-of-many.html";
     course.open(&mut browser, page);
     let started = browser.evaluate("performance.now()").as_f64().unwrap();
@@ -69,7 +68,7 @@ fn answers_are_graded_and_stay_in_the_browser() {
 #[ignore = "needs Chromium: `cargo xtask ci --only play` runs it"]
 fn the_search_ignores_accents_and_apostrophes() {
     let course = Course::start();
-    let mut browser = Browser::start("course-search");
+    let mut browser = Browser::start();
     course.open(&mut browser, "fr/index.html");
     for word in ["acquittement", "l'election", "noeud"] {
         browser.evaluate(&format!(
@@ -84,7 +83,7 @@ fn the_search_ignores_accents_and_apostrophes() {
 #[ignore = "needs Chromium: `cargo xtask ci --only play` runs it"]
 fn a_reader_breaks_a_cluster_with_a_bug() {
     let course = Course::start();
-    let mut browser = Browser::start("course-exercise");
+    let mut browser = Browser::start();
     course.open(&mut browser, "en/queue/worker-slow.html");
     let exercise = exercises().iter().find(|exercise| exercise.id == "someone-elses-task").unwrap();
     let Task::Break { solution, .. } = &exercise.task else { panic!("it has no bug") };

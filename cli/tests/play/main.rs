@@ -12,22 +12,17 @@ mod cluster_recording;
 mod learn;
 mod mutants;
 mod origins;
-#[expect(dead_code, unreachable_pub, reason = "the tests of whole clusters have it too")]
-#[path = "../../../tests/src/ports.rs"]
-mod ports;
+
 mod shop;
 
-use std::{
-    io::{BufRead, BufReader},
-    process::{Child, Command, Stdio},
-};
+use harness::{Process, archipel};
+use serde_json::Value;
 
 use browser::Browser;
-use serde_json::Value;
 
 /// A running `archipel play` or `archipel learn`, on its own port.
 struct PlayServer {
-    process: Child,
+    _process: Process,
     address: String,
 }
 
@@ -47,28 +42,15 @@ impl PlayServer {
 
     /// Runs a command that serves a page. It prints the address after `announcement`.
     fn run(args: &[&str], announcement: &str) -> Self {
-        let mut command = Command::new(env!("CARGO_BIN_EXE_archipel"));
-        command.args(args).args(["--no-open", "--port", "0"]).stdout(Stdio::piped());
-        let mut process = command.spawn().unwrap();
-        let mut output = String::new();
-        BufReader::new(process.stdout.take().unwrap()).read_line(&mut output).unwrap();
-        let address = output.trim().strip_prefix(announcement);
-        let address = address.unwrap_or_else(|| panic!("it says: {output}"));
-        Self { address: address.to_owned(), process }
-    }
-}
-
-impl Drop for PlayServer {
-    fn drop(&mut self) {
-        let _ = self.process.kill();
-        let _ = self.process.wait();
+        let process = Process::watch(archipel().args(args).args(["--no-open", "--port", "0"]));
+        let address = process.wait_for_line(announcement).replace(announcement, "");
+        Self { _process: process, address }
     }
 }
 
 /// Opens the page with this fragment in its address, and waits for a cluster. Animations are turned off to save time.
 fn open(server: &PlayServer, browser: &mut Browser, hash: &str, preferences: &[(&str, &str)]) {
     browser.prefer(&[&[("prefers-reduced-motion", "reduce")], preferences].concat());
-    browser.open("about:blank");
     browser.open(&format!("{}{hash}", server.address));
     browser.wait_for("!!document.body?.classList.contains('ready')");
 }
@@ -81,12 +63,7 @@ fn click(browser: &mut Browser, selector: &str) {
 /// The output of `archipel sim` for a command line that the page shows.
 fn hash_of(command: &str) -> String {
     let arguments = command.strip_prefix("archipel ").expect("it is a command of ours").split(' ');
-    let output = Command::new(env!("CARGO_BIN_EXE_archipel"))
-        .args(arguments)
-        .arg("--no-shrink")
-        .output()
-        .unwrap();
-    let printed = String::from_utf8(output.stdout).unwrap();
+    let printed = harness::run(archipel().args(arguments).arg("--no-shrink")).stdout;
     let hash = printed.split("event hash ").nth(1).and_then(|rest| rest.split_whitespace().next());
     hash.unwrap_or_else(|| panic!("{printed}")).to_owned()
 }
@@ -94,13 +71,12 @@ fn hash_of(command: &str) -> String {
 #[test]
 #[ignore = "needs Chromium and the cluster for browsers: `cargo xtask ci --only play` runs it"]
 fn a_run_made_by_keys_is_the_same_run_in_a_terminal() {
-    for (name, server) in [("keys", PlayServer::start()), ("native-keys", PlayServer::native())] {
-        make_a_run_by_keys(name, &server);
-    }
+    make_a_run_by_keys(&PlayServer::start());
+    make_a_run_by_keys(&PlayServer::native());
 }
 
-fn make_a_run_by_keys(name: &str, server: &PlayServer) {
-    let mut browser = Browser::start(name);
+fn make_a_run_by_keys(server: &PlayServer) {
+    let mut browser = Browser::start();
     browser.resize(1280, 900);
     open(server, &mut browser, "#seed=7&calm=1&nodes=5&lang=en&at=900", &[]);
     let ready = browser.evaluate("performance.now()").as_f64().unwrap();
@@ -140,7 +116,7 @@ fn make_a_run_by_keys(name: &str, server: &PlayServer) {
 #[ignore = "needs Chromium and the cluster for browsers: `cargo xtask ci --only play` runs it"]
 fn a_lookup_continues_without_a_stopped_node() {
     let server = PlayServer::start();
-    let mut browser = Browser::start("table");
+    let mut browser = Browser::start();
     browser.resize(400, 800);
     open(&server, &mut browser, "#system=dht&seed=7&calm=1&lang=en&at=4950", &[]);
     let wide = browser.evaluate("document.documentElement.scrollWidth").as_u64().unwrap();
@@ -207,7 +183,7 @@ const STEP_TO_THE_END: &str = "(async (scenario) => {
 #[ignore = "needs Chromium and the cluster for browsers: `cargo xtask ci --only play` runs it"]
 fn every_run_can_be_stepped_through_to_its_end() {
     let server = PlayServer::start();
-    let mut browser = Browser::start("steps-to-the-end");
+    let mut browser = Browser::start();
     open(&server, &mut browser, "#seed=7&calm=1&nodes=5&lang=en", &[]);
     let own = "--seed 7 --calm 1 --nodes 5".to_owned();
     let seeds = (0..50).map(|seed| format!("--seed {seed} --chaos-ms 4000"));
@@ -222,7 +198,7 @@ fn every_run_can_be_stepped_through_to_its_end() {
 #[ignore = "needs Chromium and the cluster for browsers: `cargo xtask ci --only play` runs it"]
 fn an_invalid_address_is_explained_and_each_story_has_an_address() {
     let server = PlayServer::start();
-    let mut browser = Browser::start("addresses");
+    let mut browser = Browser::start();
     browser.resize(1280, 720);
     let tagline = "document.querySelector('#tagline').innerText";
     for (hash, why) in [
@@ -257,7 +233,7 @@ fn an_invalid_address_is_explained_and_each_story_has_an_address() {
 #[ignore = "needs Chromium and the cluster for browsers: `cargo xtask ci --only play` runs it"]
 fn another_page_can_embed_a_figure_and_receive_the_answer() {
     let server = PlayServer::start();
-    let mut browser = Browser::start("figure");
+    let mut browser = Browser::start();
     browser.resize(900, 700);
     open(&server, &mut browser, "#seed=7&calm=1&nodes=3&lang=en", &[]);
     let script = "(async () => {
@@ -297,7 +273,7 @@ fn another_page_can_embed_a_figure_and_receive_the_answer() {
 #[ignore = "needs Chromium and the cluster for browsers: `cargo xtask ci --only play` runs it"]
 fn single_keys_inject_and_repair_faults() {
     let server = PlayServer::start();
-    let mut browser = Browser::start("faults");
+    let mut browser = Browser::start();
     browser.resize(1280, 900);
     for (key, deed) in [("k", ":stop:"), ("p", ":cut:"), ("v", ":rush:")] {
         open(&server, &mut browser, "#seed=7&calm=1&nodes=5&lang=en&at=900", &[]);
@@ -312,7 +288,7 @@ fn single_keys_inject_and_repair_faults() {
 #[ignore = "needs Chromium and the cluster for browsers: `cargo xtask ci --only play` runs it"]
 fn every_system_shows_what_it_contains_and_runs_as_in_a_terminal() {
     let server = PlayServer::start();
-    let mut browser = Browser::start("contents");
+    let mut browser = Browser::start();
     browser.resize(1280, 900);
     for system in ["kv", "queue", "store", "chat", "market"] {
         open(
@@ -334,10 +310,10 @@ fn every_system_shows_what_it_contains_and_runs_as_in_a_terminal() {
 }
 
 #[test]
-#[ignore = "needs Chromium and the cluster for browsers: `cargo xtask ci --only play` runs it"]
-fn steps_in_both_directions_and_past_actions_are_fast() {
+#[ignore = "measures time: `cargo xtask soak` runs it"]
+fn benchmark_steps_in_both_directions_and_past_actions_are_fast() {
     let server = PlayServer::start();
-    let mut browser = Browser::start("steps");
+    let mut browser = Browser::start();
     browser.resize(1280, 900);
     open(&server, &mut browser, "#seed=7&calm=1&nodes=5&lang=en&at=20000", &[]);
     for key in ["ArrowLeft", "ArrowRight"] {
@@ -365,7 +341,7 @@ fn skip_to(browser: &mut Browser, what: &str) {
 #[ignore = "needs Chromium and the cluster for browsers: `cargo xtask ci --only play` runs it"]
 fn every_story_can_be_played_to_its_end_in_both_languages() {
     let server = PlayServer::start();
-    let mut browser = Browser::start("stories");
+    let mut browser = Browser::start();
     browser.resize(1280, 720);
     for (language, right) in [("en", "Correct."), ("fr", "Exact.")] {
         open(&server, &mut browser, &format!("#lang={language}&seed=7&calm=1&nodes=3"), &[]);
@@ -413,7 +389,7 @@ fn every_story_can_be_played_to_its_end_in_both_languages() {
 #[ignore = "needs Chromium and the cluster for browsers: `cargo xtask ci --only play` runs it"]
 fn the_page_fits_a_phone_and_dark_mode() {
     let server = PlayServer::start();
-    let mut browser = Browser::start("telephone");
+    let mut browser = Browser::start();
     browser.resize(400, 800);
     let ground = "getComputedStyle(document.body).backgroundColor";
     let mut grounds = Vec::new();

@@ -11,7 +11,7 @@ const ADDRESS: &str = "#system=queue&seed=22&mutant=q01&calm=1&nodes=3";
 #[ignore = "needs Chromium and the cluster for browsers: `cargo xtask ci --only play` runs it"]
 fn a_broken_guarantee_is_shown_when_it_happens() {
     let server = PlayServer::start();
-    let mut browser = Browser::start("mutants");
+    let mut browser = Browser::start();
     browser.resize(1280, 900);
     open(&server, &mut browser, &format!("{ADDRESS}&lang=en&at=1700"), &[]);
     let includes = |id: &str, text: &str| {
@@ -45,9 +45,8 @@ fn a_broken_guarantee_is_shown_when_it_happens() {
 #[test]
 #[ignore = "needs Chromium and the cluster for browsers: `cargo xtask ci --only play` runs it"]
 fn a_run_can_be_watched_further_after_its_check_has_failed_an_assertion() {
-    for (name, server) in [("panics", PlayServer::start()), ("native-panics", PlayServer::native())]
-    {
-        let mut browser = Browser::start(name);
+    for server in [PlayServer::start(), PlayServer::native()] {
+        let mut browser = Browser::start();
         browser.resize(1280, 900);
         open(&server, &mut browser, "#system=queue&seed=0&mutant=q03&lang=en&at=500", &[]);
         let step = browser.evaluate("document.body.dataset.step");
@@ -66,10 +65,8 @@ fn a_run_can_be_watched_further_after_its_check_has_failed_an_assertion() {
 #[test]
 #[ignore = "needs Chromium and the cluster for browsers: `cargo xtask ci --only play` runs it"]
 fn a_failed_assertion_is_a_broken_guarantee_with_its_text() {
-    for (name, server) in
-        [("asserts", PlayServer::start()), ("native-asserts", PlayServer::native())]
-    {
-        let mut browser = Browser::start(name);
+    for server in [PlayServer::start(), PlayServer::native()] {
+        let mut browser = Browser::start();
         browser.resize(1280, 900);
         open(&server, &mut browser, "#seed=2&mutant=b31&lang=en&at=500", &[]);
         click(&mut browser, "#play");
@@ -86,7 +83,7 @@ fn a_failed_assertion_is_a_broken_guarantee_with_its_text() {
 #[ignore = "needs Chromium and the cluster for browsers: `cargo xtask ci --only play` runs it"]
 fn an_action_can_be_undone_and_a_waiting_client_says_so() {
     let server = PlayServer::start();
-    let mut browser = Browser::start("undo");
+    let mut browser = Browser::start();
     browser.resize(1280, 900);
     let address = "#seed=7&calm=1&nodes=3&spares=0&clients=2&idle-clients=1&deeds=1000:pause:2,\
                    1000:pause:3,1005:write:0@1&lang=en&at=1100";
@@ -113,7 +110,7 @@ fn an_action_can_be_undone_and_a_waiting_client_says_so() {
 #[ignore = "needs Chromium and the cluster for browsers: `cargo xtask ci --only play` runs it"]
 fn a_new_cluster_can_have_a_bug() {
     let server = PlayServer::start();
-    let mut browser = Browser::start("new-mutant");
+    let mut browser = Browser::start();
     browser.resize(1280, 900);
     open(&server, &mut browser, "#seed=7&calm=1&nodes=3&lang=fr", &[]);
     browser.evaluate("document.querySelector('#menu button:nth-child(2)').click()");

@@ -6,9 +6,11 @@ use std::{
     thread,
 };
 
+use harness::free_port;
+
 use crate::{
     browser::Browser,
-    chat::{Node, open},
+    chat::{open, start_chat},
 };
 
 /// Serves an empty page on its own port.
@@ -17,34 +19,38 @@ fn serve_page() -> u16 {
     let port = listener.local_addr().unwrap().port();
     thread::spawn(move || {
         while let Ok((mut stream, _)) = listener.accept() {
-            let _ = stream.read(&mut [0; 4096]);
-            let head = "HTTP/1.1 200 OK\r\ncontent-type: text/html\r\ncontent-length: 7\r\nconnection: close";
-            let _ = stream.write_all(format!("{head}\r\n\r\n<p></p>").as_bytes());
+            // The browser may open connections in advance and leave them unused.
+            thread::spawn(move || {
+                let _ = stream.read(&mut [0; 4096]);
+                let head = "HTTP/1.1 200 OK\r\ncontent-type: text/html\r\ncontent-length: 7\r\nconnection: close";
+                let _ = stream.write_all(format!("{head}\r\n\r\n<p></p>").as_bytes());
+            });
         }
     });
     port
 }
-
-/// A member at an unreachable address, which stays a learner.
-const ADD: &str = r#"{"name":"evil","peerAddress":"127.0.0.1:1","clientAddress":"127.0.0.1:2"}"#;
 
 #[test]
 #[ignore = "needs Chromium: `cargo xtask ci --only play` runs it"]
 fn a_page_of_another_origin_needs_permission_to_read_or_write() {
     let page = serve_page();
     let origin = format!("http://127.0.0.1:{page}");
-    let node = Node::start("origins");
-    let friend = Node::start_with("allowed", &["--allow-origins", &origin]);
-    let mut browser = Browser::start("origins");
+    let node = start_chat(&[]);
+    let friend = start_chat(&["--allow-origins", &origin]);
+    let mut browser = Browser::start();
     for node in [&node, &friend] {
         open(&mut browser, node);
     }
     browser.open(&origin);
     browser.wait_for("document.querySelector('p') !== null");
+    // A member at which nothing listens would stay a learner.
+    let [peer, client] = [free_port(), free_port()].map(|port| format!("127.0.0.1:{port}"));
+    let member =
+        serde_json::json!({ "name": "evil", "peerAddress": peer, "clientAddress": client });
     // Requests without a preflight: a simple request, a form, a WebSocket.
-    let at = format!("http://127.0.0.1:{}", node.port);
+    let at = format!("http://127.0.0.1:{}", node.nodes[0].client_port);
     browser.evaluate(&format!(
-        "fetch('{at}/members', {{ method: 'POST', mode: 'no-cors', body: '{ADD}' }}).then(() => 0)"
+        "fetch('{at}/members', {{ method: 'POST', mode: 'no-cors', body: '{member}' }}).then(() => 0)"
     ));
     browser.evaluate(&format!(
         "document.body.innerHTML = `<iframe name=there></iframe><form method=post enctype=text/plain target=there \
@@ -59,10 +65,10 @@ fn a_page_of_another_origin_needs_permission_to_read_or_write() {
              it.onerror = () => done(false); }})"
         )
     };
-    assert_eq!(browser.evaluate(&opens(node.port)), false);
+    assert_eq!(browser.evaluate(&opens(node.nodes[0].client_port)), false);
 
-    let at = format!("http://127.0.0.1:{}", friend.port);
-    assert_eq!(browser.evaluate(&opens(friend.port)), true);
+    let at = format!("http://127.0.0.1:{}", friend.nodes[0].client_port);
+    assert_eq!(browser.evaluate(&opens(friend.nodes[0].client_port)), true);
     let members = browser.evaluate(&reads(&at, "/members"));
     assert_eq!(members["members"].as_array().unwrap().len(), 1);
     // The page may also send requests with a preflight, and read why they were refused.

@@ -1,66 +1,36 @@
 //! The page of `archipel shop`, as customers and the shopkeeper use it.
 
-use std::{
-    env,
-    fs::{self, File},
-    path::PathBuf,
-    process::{Child, Command, Stdio},
-    thread::sleep,
-    time::{Duration, Instant},
-};
+use std::path::Path;
 
-use crate::{browser::Browser, ports};
+use harness::{Folder, Process, archipel, free_ports};
+
+use crate::browser::Browser;
 
 /// A running demo.
 struct Shop {
-    process: Child,
-    folder: PathBuf,
+    /// It is dropped before its folder.
+    process: Process,
+    folder: Folder,
     port: u16,
 }
 
 impl Shop {
     fn start(by: &str) -> Self {
-        let folder = env::temp_dir().join(format!("archipel-shop-{by}-{}", std::process::id()));
-        let _ = fs::remove_dir_all(&folder);
-        fs::create_dir_all(&folder).unwrap();
-        let port = ports::free_ports(40);
-        let process = Self::run(&folder, port, by);
-        Self { process, folder, port }
+        let (folder, port) = (Folder::new("shop"), free_ports(40));
+        Self { process: Self::run(&folder, port, by), folder, port }
     }
 
     /// Starts the program and waits until the shop is open.
-    fn run(folder: &std::path::Path, port: u16, by: &str) -> Child {
-        let printed = folder.join("printed");
-        let mut command = Command::new(env!("CARGO_BIN_EXE_archipel"));
-        command.args(["shop", "--by", by, "--port", &port.to_string(), "--dir"]);
-        command.arg(folder.join("data")).stdin(Stdio::null());
-        let process =
-            command.stdout(File::create(&printed).unwrap()).stderr(Stdio::null()).spawn().unwrap();
-        let started = Instant::now();
-        while !fs::read_to_string(&printed).unwrap().contains("The shop is open") {
-            assert!(started.elapsed() < Duration::from_secs(60), "the shop does not open");
-            sleep(Duration::from_millis(50));
-        }
+    fn run(folder: &Path, port: u16, by: &str) -> Process {
+        let args = ["shop", "--by", by, "--port", &port.to_string(), "--dir"];
+        let process = Process::watch(archipel().args(args).arg(folder.join("data")));
+        process.wait_for_line("The shop is open");
         process
     }
 
-    fn stop(&mut self) {
-        let id = self.process.id().to_string();
-        Command::new("kill").args(["-TERM", &id]).status().unwrap();
-        self.process.wait().unwrap();
-    }
-
     fn open(&self, browser: &mut Browser) {
-        browser.open("about:blank");
         browser.open(&format!("http://127.0.0.1:{}/", self.port));
         browser.wait_for("document.querySelectorAll('#animals tr').length > 5");
-    }
-}
-
-impl Drop for Shop {
-    fn drop(&mut self) {
-        self.stop();
-        let _ = fs::remove_dir_all(&self.folder);
     }
 }
 
@@ -103,7 +73,7 @@ fn order(browser: &mut Browser, animal: &str) {
 #[ignore = "needs Chromium: `cargo xtask ci --only play` runs it"]
 fn a_customer_finds_an_order_again_whose_response_was_lost() {
     let shop = Shop::start("calls");
-    let mut browser = Browser::start("shop-calls");
+    let mut browser = Browser::start();
     shop.open(&mut browser);
     log_in(&mut browser, "ann");
     browser.evaluate("document.querySelector('[data-next=lose-answer]').click()");
@@ -130,7 +100,7 @@ fn a_customer_finds_an_order_again_whose_response_was_lost() {
 #[ignore = "needs Chromium: `cargo xtask ci --only play` runs it"]
 fn messages_are_visible_and_disappear_with_their_reason() {
     let mut shop = Shop::start("raft");
-    let mut browser = Browser::start("shop-raft");
+    let mut browser = Browser::start();
     shop.open(&mut browser);
     // Before the login.
     let message = "document.querySelector('#message')";
@@ -184,7 +154,7 @@ fn messages_are_visible_and_disappear_with_their_reason() {
     wait_for_text(&mut browser, "#verdict", "Yes. The order was paid once.");
     browser.save_screenshot("shop");
     // Everything is still there after a restart.
-    shop.stop();
+    shop.process.stop();
     shop.process = Shop::run(&shop.folder, shop.port, "raft");
     shop.open(&mut browser);
     wait_for_text(&mut browser, "#verdict", "Yes. The order was paid once.");
