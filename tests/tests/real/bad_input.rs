@@ -6,11 +6,12 @@ use std::{
     time::{Duration, Instant},
 };
 
+use harness::TIMEOUT;
 use serde_json::json;
 
 use crate::{
     client::{Response, read_response},
-    cluster::{Cluster, MachineLock},
+    cluster::Cluster,
 };
 
 const KEY_BYTES_MAX: usize = 4096;
@@ -18,7 +19,7 @@ const VALUE_BYTES_MAX: usize = 1 << 20;
 
 #[test]
 fn wrong_bodies_are_refused_with_a_reason() {
-    let cluster = Cluster::start("bodies", 3);
+    let cluster = Cluster::start_steady("bodies", 3, &[]);
     let mut client = cluster.client(1);
     assert_eq!(client.put("a", "1").unwrap().status, 200);
     let nested = "[".repeat(100_000);
@@ -53,7 +54,7 @@ fn wrong_bodies_are_refused_with_a_reason() {
 
 #[test]
 fn keys_and_values_have_limits() {
-    let cluster = Cluster::start("limits", 3);
+    let cluster = Cluster::start_steady("limits", 3, &[]);
     let mut client = cluster.client(2);
     let longest_key = "k".repeat(KEY_BYTES_MAX);
     let longest_value = "v".repeat(VALUE_BYTES_MAX);
@@ -76,7 +77,7 @@ fn keys_and_values_have_limits() {
 
 #[test]
 fn unknown_routes_methods_and_parameters_are_refused() {
-    let cluster = Cluster::start("routes", 1);
+    let cluster = Cluster::start_steady("routes", 1, &[]);
     let mut client = cluster.client(0);
     let mut request = |method: &str, path: &str| {
         let response = client.request(method, path, &[], b"").unwrap();
@@ -114,7 +115,7 @@ fn unknown_routes_methods_and_parameters_are_refused() {
 
 #[test]
 fn a_session_needs_both_of_its_headers() {
-    let cluster = Cluster::start("headers", 1);
+    let cluster = Cluster::start_steady("headers", 1, &[]);
     let mut client = cluster.client(0);
     let body = json!({ "key": "a", "value": "1" }).to_string();
     for headers in [
@@ -132,7 +133,7 @@ fn a_session_needs_both_of_its_headers() {
 
 #[test]
 fn invalid_http_does_no_harm() {
-    let cluster = Cluster::start("noise", 1);
+    let cluster = Cluster::start_steady("noise", 1, &[]);
     for noise in
         [&b"\x16\x03\x01\x02\x00\x01\x00\x01\xfc\x03\x03"[..], b"GET\r\n\r\n", b"\r\n\r\n\r\n\0\0"]
     {
@@ -158,38 +159,55 @@ fn invalid_http_does_no_harm() {
 }
 
 #[test]
-fn a_slow_client_gets_an_error_and_does_not_block_others() {
-    let timeout = Duration::from_secs(1);
-    let mut cluster = Cluster::new("slow", 1, MachineLock::shared());
-    cluster.add_options(&["--client-timeout-ms", "1000"]);
-    cluster.start_all();
-    let mut half_head = connect(&cluster);
-    half_head.write_all(b"POST /kv HTTP/1.1\r\nHost: arch").unwrap();
-    let mut half_body = connect(&cluster);
-    half_body
-        .write_all(b"POST /kv HTTP/1.1\r\nHost: a\r\nContent-Length: 40\r\n\r\n{\"key\"")
-        .unwrap();
-    let mut silent = connect(&cluster);
-
-    let start = Instant::now();
+fn slow_clients_do_not_block_others() {
+    let cluster = Cluster::start_steady("slow-others", 1, &["--client-timeout-ms", "3600000"]);
+    let _slow = connect_slow_clients(&cluster);
     assert_eq!(cluster.client(0).put("a", "1").unwrap().status, 200);
-    assert!(start.elapsed() < timeout, "others do not wait");
+}
+
+#[test]
+fn a_slow_client_gets_an_error() {
+    time_out_slow_clients();
+}
+
+#[test]
+#[ignore = "measures time: `cargo xtask soak` runs it"]
+fn benchmark_a_slow_client_gets_its_error_in_time() {
+    let took = time_out_slow_clients();
+    assert!(took < Duration::from_secs(5), "{took:?}");
+}
+
+/// Returns how long a node with a timeout of one second has waited for slow clients.
+fn time_out_slow_clients() -> Duration {
+    let cluster = Cluster::start_steady("slow", 1, &["--client-timeout-ms", "1000"]);
+    let [half_head, half_body, mut silent] = connect_slow_clients(&cluster);
+    let start = Instant::now();
     for stream in [half_head, half_body] {
-        let response = last_answer(stream);
-        assert_eq!(response.error(), (408, "too_slow".to_owned()));
+        assert_eq!(last_answer(stream).error(), (408, "too_slow".to_owned()));
     }
     assert_eq!(
         silent.read(&mut [0]).unwrap(),
         0,
         "the node does not wait forever for a silent client"
     );
-    assert!(start.elapsed() < timeout * 5);
-    assert_eq!(cluster.client(0).copy().map(|pairs| pairs.len()), Some(1));
+    let took = start.elapsed();
+    assert!(cluster.wait_until_replicas_agree().is_empty(), "nothing was written");
+    took
+}
+
+/// Connects clients that send half a head, half a body, and nothing.
+fn connect_slow_clients(cluster: &Cluster) -> [TcpStream; 3] {
+    let half_body = "POST /kv HTTP/1.1\r\nHost: a\r\nContent-Length: 40\r\n\r\n{\"key\"";
+    ["POST /kv HTTP/1.1\r\nHost: arch", half_body, ""].map(|sent| {
+        let mut stream = connect(cluster);
+        stream.write_all(sent.as_bytes()).unwrap();
+        stream
+    })
 }
 
 fn connect(cluster: &Cluster) -> TcpStream {
     let stream = TcpStream::connect(("127.0.0.1", cluster.nodes[0].client_port)).unwrap();
-    stream.set_read_timeout(Some(Duration::from_secs(10))).unwrap();
+    stream.set_read_timeout(Some(TIMEOUT)).unwrap();
     stream
 }
 

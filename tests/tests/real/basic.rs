@@ -2,13 +2,14 @@
 
 use std::collections::BTreeSet;
 
+use harness::wait_for;
 use serde_json::{Value, json};
 
 use crate::cluster::Cluster;
 
 #[test]
 fn what_is_written_through_any_node_is_read_from_every_node() {
-    let cluster = Cluster::start("basic", 3);
+    let cluster = Cluster::start_steady("basic", 3, &[]);
     for writer in 0..3 {
         let (key, value) = (format!("key{writer}"), format!("value of {writer}"));
         let pair = json!({ "key": key, "value": value });
@@ -25,7 +26,7 @@ fn what_is_written_through_any_node_is_read_from_every_node() {
 
 #[test]
 fn a_delete_reports_whether_the_key_existed_and_a_missing_key_is_404() {
-    let cluster = Cluster::start("delete", 3);
+    let cluster = Cluster::start_steady("delete", 3, &[]);
     let leader = cluster.wait_for_leader();
     let follower = (leader + 1) % 3;
     let mut client = cluster.client(follower);
@@ -43,12 +44,16 @@ fn a_delete_reports_whether_the_key_existed_and_a_missing_key_is_404() {
 
 #[test]
 fn debug_has_exactly_the_fields_of_the_chapter() {
-    let cluster = Cluster::start("debug", 3);
+    let cluster = Cluster::start_steady("debug", 3, &[]);
     let leader = cluster.wait_for_leader();
     cluster.client(leader).put("foo", "bar").unwrap();
     cluster.wait_until_replicas_agree();
     for index in 0..3 {
-        let debug = cluster.client(index).get("/debug").unwrap().json();
+        // A follower that gets a heartbeat late has no leader for a moment.
+        let debug = wait_for("a node with a leader", || {
+            Some(cluster.client(index).get("/debug").unwrap().json())
+                .filter(|debug| debug["leaderId"].is_string())
+        });
         let fields: BTreeSet<&str> =
             debug.as_object().expect("an object").keys().map(String::as_str).collect();
         let expected =
@@ -65,7 +70,7 @@ fn debug_has_exactly_the_fields_of_the_chapter() {
 
 #[test]
 fn any_text_is_a_key_and_a_value() {
-    let cluster = Cluster::start("text", 1);
+    let cluster = Cluster::start_steady("text", 1, &[]);
     let mut client = cluster.client(0);
     let texts = [
         ("a/b c?d=e#f%", "a%2Fb%20c%3Fd%3De%23f%25"),
@@ -85,7 +90,7 @@ fn any_text_is_a_key_and_a_value() {
 
 #[test]
 fn a_write_can_be_conditional() {
-    let cluster = Cluster::start("expect", 3);
+    let cluster = Cluster::start_steady("expect", 3, &[]);
     let mut client = cluster.client(1);
     let mut put = |value: &str, expect: Value| {
         let response = client.post("/kv", &json!({ "key": "a", "value": value, "expect": expect }));
@@ -107,7 +112,7 @@ fn a_write_can_be_conditional() {
 
 #[test]
 fn pairs_are_listed_in_order_and_in_pages() {
-    let cluster = Cluster::start("list", 3);
+    let cluster = Cluster::start_steady("list", 3, &[]);
     let mut client = cluster.client(0);
     for key in ["b/2", "a/1", "b/1", "b/3", "c/1"] {
         assert_eq!(client.put(key, key).unwrap().status, 200);
@@ -126,7 +131,7 @@ fn pairs_are_listed_in_order_and_in_pages() {
 
 #[test]
 fn every_node_reports_its_health() {
-    let cluster = Cluster::start("observe", 3);
+    let cluster = Cluster::start_steady("observe", 3, &[]);
     let leader = cluster.wait_for_leader();
     for index in 0..3 {
         let mut client = cluster.client(index);

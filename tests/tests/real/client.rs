@@ -4,23 +4,15 @@ use std::{
     collections::BTreeMap,
     io::{self, BufRead, BufReader, Write},
     net::{SocketAddr, TcpStream},
-    thread,
-    time::{Duration, Instant},
 };
 
+use harness::{TIMEOUT, wait_for};
 use serde_json::{Value, json};
-
-use crate::cluster::WAIT_TIMEOUT;
-
-/// Longer than any node lets a request wait.
-const TIMEOUT: Duration = Duration::from_secs(12);
-const CONNECT: Duration = Duration::from_secs(2);
 
 /// A client of one node.
 #[derive(Debug)]
 pub(crate) struct Client {
     address: SocketAddr,
-    timeout: Duration,
     /// Repeats requests that were refused because there was no leader. Such requests have had no effect.
     retries: bool,
     stream: Option<BufReader<TcpStream>>,
@@ -70,19 +62,13 @@ impl Client {
     /// Returns a client of the node at `port`, which connects when it sends its first request.
     pub(crate) fn new(port: u16) -> Self {
         let address = SocketAddr::from(([127, 0, 0, 1], port));
-        Self { address, timeout: TIMEOUT, retries: false, stream: None }
+        Self { address, retries: false, stream: None }
     }
 
     /// Repeats requests while the node has no leader. On a loaded machine, there may be an election between any two
     /// requests.
     pub(crate) fn with_retries(self) -> Self {
         Self { retries: true, ..self }
-    }
-
-    /// Waits for responses only this long.
-    pub(crate) fn with_timeout(mut self, timeout: Duration) -> Self {
-        self.timeout = timeout;
-        self
     }
 
     pub(crate) fn get(&mut self, path: &str) -> Outcome {
@@ -99,10 +85,12 @@ impl Client {
 
     pub(crate) fn put(&mut self, key: &str, value: &str) -> Outcome {
         let body = json!({ "key": key, "value": value });
-        let outcome = self.post("/kv", &body);
-        let is_unknown = matches!(&outcome, Ok(response) if response.status == 504);
-        // Writing the same value twice has the same effect as writing it once.
-        if is_unknown && self.retries { self.post("/kv", &body) } else { outcome }
+        wait_for("a write with a known outcome", || {
+            let outcome = self.post("/kv", &body);
+            let is_unknown = matches!(&outcome, Ok(response) if response.status == 504);
+            // Writing the same value twice has the same effect as writing it once.
+            (!is_unknown || !self.retries).then_some(outcome)
+        })
     }
 
     /// Like [`Client::put`], but with a client id and a serial, so that a repeat takes effect once.
@@ -138,15 +126,11 @@ impl Client {
         headers: &[(&str, &str)],
         body: &[u8],
     ) -> Outcome {
-        let start = Instant::now();
-        loop {
+        wait_for(&format!("a node that does not refuse {method} {path:.100}"), || {
             let outcome = self.ask_once(method, path, headers, body);
             let is_refused = matches!(&outcome, Ok(response) if response.status == 503);
-            if !(is_refused && self.retries) || start.elapsed() > WAIT_TIMEOUT {
-                return outcome;
-            }
-            thread::sleep(Duration::from_millis(20));
-        }
+            (!is_refused || !self.retries).then_some(outcome)
+        })
     }
 
     fn ask_once(
@@ -176,10 +160,10 @@ impl Client {
         if let Some(stream) = self.stream.take().filter(|stream| is_open(stream.get_ref())) {
             return Ok(stream);
         }
-        let stream = TcpStream::connect_timeout(&self.address, CONNECT)?;
+        let stream = TcpStream::connect_timeout(&self.address, TIMEOUT)?;
         stream.set_nodelay(true)?;
-        stream.set_read_timeout(Some(self.timeout))?;
-        stream.set_write_timeout(Some(self.timeout))?;
+        stream.set_read_timeout(Some(TIMEOUT))?;
+        stream.set_write_timeout(Some(TIMEOUT))?;
         Ok(BufReader::new(stream))
     }
 }

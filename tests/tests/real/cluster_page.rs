@@ -5,14 +5,15 @@ use std::{
     time::{Duration, Instant},
 };
 
+use harness::{holds_for, wait_for, wait_until};
 use serde_json::Value;
 
-use crate::cluster::{Cluster, wait_for};
+use crate::cluster::Cluster;
 
 /// How many people watch at the same time.
 const VIEWERS: usize = 100;
-/// How long they watch.
-const WATCHING: Duration = Duration::from_secs(3);
+/// How often each of them looks.
+const LOOKS: usize = 5;
 /// Requests to each other node in one collection: its status and its metrics.
 const REQUESTS: u64 = 2;
 
@@ -28,18 +29,9 @@ fn reported(cluster: &Cluster, from: usize, name: &str) -> Option<Value> {
     report["nodes"].as_array()?.iter().find(|node| node["name"] == name).cloned()
 }
 
-/// How many requests the node has answered.
-fn answered(cluster: &Cluster, index: usize) -> u64 {
-    let metrics = cluster.client(index).get("/metrics").unwrap().text();
-    let line = metrics
-        .lines()
-        .find_map(|line| line.strip_prefix("archipel_http_answers_total{class=\"2xx\"} "));
-    line.unwrap().parse().unwrap()
-}
-
 #[test]
 fn any_node_reports_which_others_do_not_respond() {
-    let mut cluster = Cluster::start("report", 3);
+    let mut cluster = Cluster::start_steady("report", 3, &[]);
     for from in 0..3 {
         wait_for("a report with all nodes", || {
             let report = request_report(&cluster, from)?;
@@ -78,28 +70,35 @@ fn a_cut_link_is_in_the_report_of_a_node_that_still_reaches_both_ends() {
 
 #[test]
 fn a_hundred_viewers_cost_the_other_nodes_no_more_than_one() {
-    let cluster = Cluster::start("viewers", 3);
+    let cluster = Cluster::start_steady("viewers", 3, &[]);
     wait_for("the members", || reported(&cluster, 0, "node2")?["status"]["term"].as_u64());
-    let (before, started_at) = (answered(&cluster, 1), Instant::now());
+    // The number of requests that the second node has answered, without those for this number.
+    let mut own_requests = 0;
+    let mut answered = || {
+        own_requests += 1;
+        cluster.metric(1, "archipel_http_answers_total{class=\"2xx\"}") + 1 - own_requests
+    };
+    let look = || {
+        let mut client = cluster.client(0);
+        assert_eq!(client.get("/cluster/report").unwrap().status, 200);
+        assert_eq!(client.get("/cluster/metrics").unwrap().status, 200);
+    };
+    let (started_at, before) = (Instant::now(), answered());
     thread::scope(|scope| {
         for _ in 0..VIEWERS {
-            scope.spawn(|| {
-                let mut client = cluster.client(0);
-                while started_at.elapsed() < WATCHING {
-                    assert_eq!(client.get("/cluster/report").unwrap().status, 200);
-                    assert_eq!(client.get("/cluster/metrics").unwrap().status, 200);
-                    thread::sleep(Duration::from_millis(100));
-                }
-            });
+            scope.spawn(|| (0..LOOKS).for_each(|_| look()));
         }
     });
+    wait_until("looks cause collections", || {
+        look();
+        answered() >= before + 2 * REQUESTS
+    });
+    let requests = answered() - before;
     let collections_max = started_at.elapsed().as_secs() + 2;
-    // One response is that of the first look at the metrics.
-    let requests = answered(&cluster, 1) - before - 1;
-    assert!((REQUESTS..=REQUESTS * collections_max).contains(&requests), "{requests} requests");
+    assert!(requests <= REQUESTS * collections_max, "{requests} requests");
 
-    let before = answered(&cluster, 1);
-    thread::sleep(WATCHING);
-    let requests = answered(&cluster, 1) - before - 1;
-    assert!(requests <= REQUESTS, "{requests} requests although nobody looks");
+    let before = answered();
+    holds_for(Duration::from_secs(3), "nothing is collected while nobody looks", || {
+        answered() <= before + REQUESTS
+    });
 }

@@ -2,13 +2,14 @@
 
 use std::fs;
 
+use harness::{CommandResult, Folder, free_port};
 use serde_json::Value;
 
-use crate::cluster::{Cluster, CommandResult, Folder, archipel, free_port};
+use crate::cluster::{Cluster, archipel};
 
 #[test]
 fn keys_are_written_and_read_from_a_shell() {
-    let cluster = Cluster::start("shell", 3);
+    let cluster = Cluster::start_steady("shell", 3, &[]);
     let addresses = cluster.addresses();
     let kv = |args: &[&str]| archipel(&[&["kv"], args, &["--cluster", &addresses]].concat());
     let ok = |ended: CommandResult| {
@@ -30,7 +31,7 @@ fn keys_are_written_and_read_from_a_shell() {
 
 #[test]
 fn the_nodes_and_members_are_shown() {
-    let cluster = Cluster::start("shown", 3);
+    let cluster = Cluster::start_steady("shown", 3, &[]);
     cluster.wait_for_leader();
     let first = cluster.nodes[0].address();
     let status = archipel(&["status", "--json", "--cluster", &first]);
@@ -66,26 +67,26 @@ fn a_configuration_that_is_printed_can_be_loaded() {
     let folder = Folder::new("configuration");
     let printed = archipel(&["node", "--print-config", "--name", "node7", "--port", "3777"]);
     assert_eq!(printed.code, Some(0), "{printed:?}");
-    let file = folder.path.join("node7.toml");
+    let file = folder.join("node7.toml");
     fs::write(&file, &printed.stdout).unwrap();
     let file = file.to_str().expect("the path is text");
     let again = archipel(&["node", "--config", file, "--print-config"]);
     assert_eq!(again.stdout, printed.stdout);
-    let data = folder.path.join("data");
+    let data = folder.join("data");
     let data = data.to_str().expect("the path is text");
     assert_eq!(archipel(&["node", "--config", file, "--dir", data, "--check"]).code, Some(0));
     archipel(&["node", "--heartbeat-ms", "400", "--check"]).expect(2, "--heartbeat-ms");
     archipel(&["node", "--name", "a", "--peers", "a=127.0.0.1:5", "--check"])
         .expect(2, "Two members");
-    fs::write(folder.path.join("wrong.toml"), "prot = 3001\n").unwrap();
-    let wrong = folder.path.join("wrong.toml");
+    fs::write(folder.join("wrong.toml"), "prot = 3001\n").unwrap();
+    let wrong = folder.join("wrong.toml");
     archipel(&["node", "--config", wrong.to_str().expect("the path is text"), "--check"])
         .expect(2, "which is not an option");
 }
 
 #[test]
 fn a_node_that_cannot_start_says_why() {
-    let mut cluster = Cluster::start("refusals", 1);
+    let mut cluster = Cluster::start_steady("refusals", 1, &[]);
     let first = &cluster.nodes[0];
     let dir = first.folder.to_str().expect("the path is text").to_owned();
     let port = free_port().to_string();
@@ -101,7 +102,7 @@ fn a_node_that_cannot_start_says_why() {
     node(&["--name", "node2", "--dir", &dir]).expect(2, "belongs to node1, not to node2");
     node(&["--name", "node1", "--dir", &dir, "--cluster-token", "other"])
         .expect(2, "belongs to another cluster");
-    let strange = cluster.folder.path.join("strange");
+    let strange = cluster.folder.join("strange");
     fs::create_dir(&strange).unwrap();
     fs::write(strange.join("thesis.tex"), "x").unwrap();
     node(&["--name", "node1", "--dir", strange.to_str().expect("the path is text")])

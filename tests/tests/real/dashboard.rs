@@ -1,47 +1,39 @@
 //! Tests the dashboard in `deploy/`: a real Prometheus scrapes real nodes, and every query of every panel returns data.
 
-use std::{
-    fs,
-    process::{Child, Command, Stdio},
-};
+use std::fs;
 
-use archipel_tests::is_installed;
 use etcd::etcdserverpb::{PutRequest, kv_client::KvClient};
+use harness::{Process, command, free_port, require_program, wait_for};
 use serde_json::{Value, json};
 use tonic::transport::Endpoint;
 
-use crate::{
-    client::Client,
-    cluster::{Cluster, free_port, wait_for},
-};
+use crate::{client::Client, cluster::Cluster};
 
 const DASHBOARD: &str = include_str!("../../../deploy/grafana.json");
 const SETTINGS: &str = include_str!("../../../deploy/prometheus.yml");
 
 /// A running Prometheus, on its own port.
 struct Prometheus {
-    child: Child,
+    _process: Process,
     port: u16,
 }
 
 impl Prometheus {
     /// Scrapes these nodes every second, and otherwise uses the settings in `deploy/`.
     fn start(cluster: &Cluster, nodes: &[String]) -> Self {
-        let folder = &cluster.folder.path;
+        let folder = &cluster.folder;
         let (first, last) = (SETTINGS.find('[').unwrap(), SETTINGS.rfind(']').unwrap());
         let settings = format!("{}{}{}", &SETTINGS[..first], json!(nodes), &SETTINGS[last + 1..]);
         let file = folder.join("prometheus.yml");
         fs::write(&file, settings.replace("5s", "1s")).unwrap();
         let port = free_port();
-        let child = Command::new("prometheus")
-            .arg(format!("--config.file={}", file.display()))
-            .arg(format!("--storage.tsdb.path={}", folder.join("prometheus").display()))
-            .arg(format!("--web.listen-address=127.0.0.1:{port}"))
-            .stdout(Stdio::null())
-            .stderr(Stdio::null())
-            .spawn()
-            .unwrap();
-        Self { child, port }
+        let process = Process::watch(
+            command("prometheus")
+                .arg(format!("--config.file={}", file.display()))
+                .arg(format!("--storage.tsdb.path={}", folder.join("prometheus").display()))
+                .arg(format!("--web.listen-address=127.0.0.1:{port}")),
+        );
+        Self { _process: process, port }
     }
 
     /// The current result of a query; nothing if it fails or is empty.
@@ -52,13 +44,6 @@ impl Prometheus {
         // Prometheus already responds before it is ready.
         let found = (response.status == 200).then(|| response.json()["data"]["result"].clone());
         found.filter(|found| *found != json!([]))
-    }
-}
-
-impl Drop for Prometheus {
-    fn drop(&mut self) {
-        let _ = self.child.kill();
-        let _ = self.child.wait();
     }
 }
 
@@ -106,11 +91,10 @@ const OF_ETCD: [&str; 22] = [
 ];
 
 #[test]
+#[ignore = "needs prometheus: `cargo xtask ci --only real` runs it"]
 fn dashboards_and_alerts_for_etcd_find_their_metrics() {
-    if !is_installed("prometheus") {
-        return;
-    }
-    let store = Cluster::start("dashboard-etcd", 3);
+    require_program("prometheus");
+    let store = Cluster::start_steady("dashboard-etcd", 3, &[]);
     let nodes: Vec<String> = store.nodes.iter().map(|node| node.address()).collect();
     let prometheus = Prometheus::start(&store, &nodes);
     let address = format!("http://{}", nodes[0]);
@@ -129,12 +113,11 @@ fn dashboards_and_alerts_for_etcd_find_their_metrics() {
 }
 
 #[test]
+#[ignore = "needs prometheus: `cargo xtask ci --only real` runs it"]
 fn every_panel_of_the_dashboard_shows_something() {
-    if !is_installed("prometheus") {
-        return;
-    }
-    let store = Cluster::start("dashboard", 1);
-    let queue = Cluster::start_with_options("dashboard-queue", 1, &["--system", "queue"]);
+    require_program("prometheus");
+    let store = Cluster::start_steady("dashboard", 1, &[]);
+    let queue = Cluster::start_steady("dashboard-queue", 1, &["--system", "queue"]);
     let nodes = [store.nodes[0].address(), queue.nodes[0].address()];
     let prometheus = Prometheus::start(&store, &nodes);
     let queries = queries();

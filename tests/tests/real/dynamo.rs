@@ -4,20 +4,22 @@ use std::{
     collections::BTreeSet,
     sync::{
         Arc, Mutex,
-        atomic::{AtomicBool, AtomicU64, Ordering},
+        atomic::{AtomicU64, Ordering},
     },
-    thread::{self, JoinHandle},
+    thread,
     time::{Duration, Instant},
 };
 
+use harness::{wait_for, wait_until};
 use kernel::Rng;
 use serde_json::{Value, json};
 
 use crate::{
     client::{Client, RequestError},
-    cluster::{Cluster, wait_for},
+    cluster::Cluster,
+    load::Load,
     members::joiner,
-    report::{number, report},
+    report::{number, report, seed},
 };
 
 const NODES: usize = 5;
@@ -50,39 +52,30 @@ fn items(client: &mut Client, cart: &str) -> Option<BTreeSet<String>> {
 /// Clients that fill carts at all nodes, and remember what was acknowledged.
 struct Customers {
     acknowledged: Arc<Mutex<BTreeSet<(u64, String)>>>,
-    is_over: Arc<AtomicBool>,
-    threads: Vec<JoinHandle<()>>,
+    load: Load,
 }
 
 impl Customers {
     /// `name` is the start of their items' names. `ARCHIPEL_PAUSE_MS` is the time between two items of a customer.
     fn start(name: &'static str, ports: &[u16], count: u64) -> Self {
         let pause = Duration::from_millis(number("ARCHIPEL_PAUSE_MS", 5));
-        let (acknowledged, is_over) = (Arc::default(), Arc::new(AtomicBool::new(false)));
+        let acknowledged = Arc::new(Mutex::new(BTreeSet::new()));
         let numbers = Arc::new(AtomicU64::new(0));
         let customer = |seed| {
-            let (acknowledged, is_over): (Arc<Mutex<BTreeSet<_>>>, _) =
-                (Arc::clone(&acknowledged), Arc::clone(&is_over));
-            let (numbers, ports) = (Arc::clone(&numbers), ports.to_vec());
-            thread::spawn(move || {
-                let mut random = Rng::new(seed);
-                while !is_over.load(Ordering::Relaxed) {
-                    let port = *random.pick(&ports).expect("there are nodes");
-                    let number = numbers.fetch_add(1, Ordering::Relaxed);
-                    let cart = number / ITEMS_BEFORE_NEW_CARTS * CARTS + random.below(CARTS);
-                    let item = format!("{name}-{number}");
-                    if matches!(
-                        add(&mut Client::new(port), &format!("cart-{cart}"), &item),
-                        Ok(200)
-                    ) {
-                        acknowledged.lock().unwrap().insert((cart, item));
-                    }
-                    thread::sleep(pause);
+            let (acknowledged, numbers) = (Arc::clone(&acknowledged), Arc::clone(&numbers));
+            let (ports, mut random) = (ports.to_vec(), Rng::new(seed));
+            move || {
+                let port = *random.pick(&ports).expect("there are nodes");
+                let number = numbers.fetch_add(1, Ordering::Relaxed);
+                let cart = number / ITEMS_BEFORE_NEW_CARTS * CARTS + random.below(CARTS);
+                let item = format!("{name}-{number}");
+                if matches!(add(&mut Client::new(port), &format!("cart-{cart}"), &item), Ok(200)) {
+                    acknowledged.lock().unwrap().insert((cart, item));
                 }
-            })
+            }
         };
-        let threads = (0..count).map(customer).collect();
-        Self { acknowledged, is_over, threads }
+        let load = Load::repeat(pause, (0..count).map(customer));
+        Self { acknowledged, load }
     }
 
     fn acknowledged(&self) -> usize {
@@ -92,12 +85,11 @@ impl Customers {
     /// Waits until this many more items are acknowledged.
     fn wait_for(&self, more: usize) {
         let before = self.acknowledged();
-        wait_for("acknowledged items", || (self.acknowledged() >= before + more).then_some(()));
+        wait_until("acknowledged items", || self.acknowledged() >= before + more);
     }
 
     fn stop(self) -> BTreeSet<(u64, String)> {
-        self.is_over.store(true, Ordering::Relaxed);
-        self.threads.into_iter().for_each(|thread| thread.join().expect("it ends on request"));
+        self.load.stop();
         std::mem::take(&mut self.acknowledged.lock().unwrap())
     }
 }
@@ -117,7 +109,7 @@ fn wait_for_ring(client: &mut Client, expected: &[&str]) {
 #[ignore = "long: `cargo xtask ci --only real` runs it"]
 fn nodes_join_leave_and_are_replaced_while_carts_are_filled() {
     let system = &["--system", "dynamo"];
-    let mut cluster = Cluster::start_with_options("dynamo-members", NODES, system);
+    let mut cluster = Cluster::start("dynamo-members", NODES, system);
     let names: Vec<String> = cluster.nodes.iter().map(|node| node.name.clone()).collect();
     let names: Vec<&str> = names.iter().map(String::as_str).collect();
     let mut client = cluster.client_without_retries(0);
@@ -222,19 +214,17 @@ impl Faults {
             self.cuts += 1;
         }
         let duration = Duration::from_millis(random.below(4000));
+        let paused = if fault == 0 { &victims[..] } else { &[] };
         match fault {
-            0 => {
-                victims.iter().for_each(|victim| cluster.nodes[*victim].pause());
-                thread::sleep(duration);
-                victims.iter().for_each(|victim| cluster.nodes[*victim].resume());
-                self.pauses += 1;
-                return;
-            }
-            1 => return thread::sleep(duration),
+            0 => paused.iter().for_each(|victim| cluster.nodes[*victim].pause()),
+            1 => {}
             2 => drop(cluster.nodes[victims[0]].stop()),
             _ => victims.iter().for_each(|victim| cluster.nodes[*victim].kill()),
         }
+        // The length of the fault is part of the input.
         thread::sleep(duration);
+        paused.iter().for_each(|victim| cluster.nodes[*victim].resume());
+        self.pauses += u64::from(fault == 0);
         for node in cluster.nodes.iter_mut().filter(|node| !node.is_started()) {
             node.start();
             self.kills += 1;
@@ -248,7 +238,7 @@ impl Faults {
 fn no_acknowledged_item_is_lost_from_a_cart_after_kills() {
     let kills = number("ARCHIPEL_KILLS", 12);
     let seconds = number("ARCHIPEL_SECONDS", 0);
-    let seed = number("ARCHIPEL_SEED", u64::from(std::process::id()));
+    let seed = seed();
     let mut random = Rng::new(seed);
     let options = &["--system", "dynamo", "--segment-mib", "8"];
     let mut cluster = Cluster::start_with_network("dynamo-kills", NODES, options);
@@ -315,7 +305,7 @@ fn both_sides_of_a_cut_accept_writes_and_later_have_all_of_them() {
 #[test]
 #[ignore = "long: `cargo xtask ci --only real` runs it"]
 fn the_metrics_count_writes_that_are_discarded_where_the_last_one_wins() {
-    let cluster = Cluster::start_with_options("dynamo-discarded", 1, &["--system", "dynamo"]);
+    let cluster = Cluster::start("dynamo-discarded", 1, &["--system", "dynamo"]);
     let mut client = cluster.client_without_retries(0);
     let mut put = |path: &str, body: Value| {
         let response = client.request("PUT", path, &[], body.to_string().as_bytes()).unwrap();
@@ -335,7 +325,7 @@ fn the_metrics_count_writes_that_are_discarded_where_the_last_one_wins() {
 fn a_node_that_was_away_gets_what_it_missed() {
     const KEYS: usize = 200;
     const AWAY: usize = 4;
-    let mut cluster = Cluster::start_with_options("dynamo-away", NODES, &["--system", "dynamo"]);
+    let mut cluster = Cluster::start("dynamo-away", NODES, &["--system", "dynamo"]);
     cluster.nodes[AWAY].kill();
     let mut client = cluster.client_without_retries(0);
     let body = json!({ "value": "missed" }).to_string();

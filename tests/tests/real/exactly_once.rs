@@ -1,44 +1,50 @@
 //! A request that is repeated with the same client id and serial takes effect once.
 
+use harness::wait_for;
 use serde_json::{Value, json};
 
 use crate::{
     client::Response,
-    cluster::{Cluster, SHORT_REQUEST_TIMEOUT, wait_for},
+    cluster::{Cluster, SHORT_REQUEST_TIMEOUT},
 };
 
 #[test]
 fn a_repeat_through_another_node_and_after_a_kill_takes_effect_once() {
-    let mut cluster = Cluster::start_with_options("once", 3, &SHORT_REQUEST_TIMEOUT);
-    let create = json!({ "key": "a", "value": "1", "expect": Value::Null });
-    let first = cluster.client(0).put_in_session("client", 1, &create).unwrap();
+    let mut cluster = Cluster::start("once", 3, &SHORT_REQUEST_TIMEOUT);
+
+    let first = create(&cluster, 0, "client", 1);
     assert_eq!(first.status, 200, "{}", first.text());
     assert_eq!(cluster.client(2).put("a", "2").unwrap().status, 200);
 
     // If the request ran again, its condition would fail; if it ran twice, it would overwrite the second write.
     for index in 0..3 {
-        same(&first, &cluster.client(index).put_in_session("client", 1, &create).unwrap());
+        same(&first, &create(&cluster, index, "client", 1));
     }
     let leader = cluster.wait_for_leader();
     cluster.nodes[leader].kill();
     let other = (leader + 1) % 3;
-    let repeated = wait_for("an answer of the new leader", || {
-        let response = cluster.client(other).put_in_session("client", 1, &create).ok()?;
-        (response.status != 503 && response.status != 504).then_some(response)
-    });
-    same(&first, &repeated);
+    same(&first, &create(&cluster, other, "client", 1));
     cluster.start_all();
     assert_eq!(cluster.client(leader).get("/kv/a").unwrap().json()["value"], "2");
 
     cluster.kill_all();
     cluster.start_all();
-    same(&first, &cluster.client(leader).put_in_session("client", 1, &create).unwrap());
+    same(&first, &create(&cluster, leader, "client", 1));
     assert_eq!(cluster.client(other).get("/kv/a").unwrap().json()["value"], "2");
 
-    let again = cluster.client(0).put_in_session("client", 2, &create).unwrap();
+    let again = create(&cluster, 0, "client", 2);
     assert_eq!(again.error(), (409, "mismatch".to_owned()), "a new serial is a new request");
-    let stranger = cluster.client(0).put_in_session("stranger", 1, &create).unwrap();
+    let stranger = create(&cluster, 0, "stranger", 1);
     assert_eq!(stranger.error(), (409, "mismatch".to_owned()), "serials are each client's own");
+}
+
+/// Creates a key through the node with this index, and repeats the request until its outcome is known.
+fn create(cluster: &Cluster, index: usize, client: &str, serial: u64) -> Response {
+    let body = json!({ "key": "a", "value": "1", "expect": Value::Null });
+    wait_for("a known outcome", || {
+        let response = cluster.client(index).put_in_session(client, serial, &body).unwrap();
+        (response.status != 504).then_some(response)
+    })
 }
 
 fn same(first: &Response, repeated: &Response) {
@@ -48,7 +54,7 @@ fn same(first: &Response, repeated: &Response) {
 
 #[test]
 fn a_serial_far_behind_the_latest_is_forgotten_and_does_nothing() {
-    let cluster = Cluster::start("forgotten", 1);
+    let cluster = Cluster::start_steady("forgotten", 1, &[]);
     let mut client = cluster.client(0);
     let pair = |value: u64| json!({ "key": "a", "value": value.to_string() });
     for serial in 1..=100 {

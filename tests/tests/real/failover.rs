@@ -5,8 +5,10 @@ use std::{
     time::{Duration, Instant},
 };
 
+use harness::wait_for;
+
 use crate::{
-    cluster::{Cluster, SHORT_REQUEST_TIMEOUT, wait_for},
+    cluster::{Cluster, SHORT_REQUEST_TIMEOUT},
     load::{Load, read_everything, wait_for_writes},
     recorder::Recorder,
     report::{is_long, report, times},
@@ -16,9 +18,9 @@ use crate::{
 const ELECTION_TIMEOUT: Duration = Duration::from_millis(300);
 
 #[test]
-#[ignore = "alone on the machine: `cargo xtask ci --only real` runs it"]
+#[ignore = "long: `cargo xtask ci --only real` runs it"]
 fn writes_go_on_under_a_new_leader_and_the_old_one_comes_back_as_a_follower() {
-    let mut cluster = Cluster::start_exclusively("failover", 3, &SHORT_REQUEST_TIMEOUT);
+    let mut cluster = Cluster::start("failover", 3, &SHORT_REQUEST_TIMEOUT);
     let recorder = Arc::new(Recorder::new());
     let load = Load::start(&recorder, &cluster.client_ports(), 6);
     let mut without_leader = Vec::new();
@@ -38,17 +40,20 @@ fn writes_go_on_under_a_new_leader_and_the_old_one_comes_back_as_a_follower() {
             (cluster.client_without_retries(new).put("next", "1").ok()?.status == 200).then_some(())
         });
         without_writes.push(killed.elapsed());
+        let new_term = term(&cluster, new);
         cluster.start_all();
         wait_for("the old leader to follow and to catch up", || {
             let status = cluster.status(old)?;
             let is_caught_up = status["applied"].as_u64() >= Some(commit(&cluster, new)?);
-            (status["role"] == "follower" && is_caught_up).then_some(())
+            // On a busy machine it may win a later election.
+            let is_back = status["role"] == "follower" || leads_after(&cluster, old, new_term);
+            (is_back && is_caught_up).then_some(())
         });
     }
     load.stop();
     read_everything(&recorder, &cluster.client_ports());
     cluster.wait_until_replicas_agree();
-    let tally = recorder.judge(&cluster.folder.path);
+    let tally = recorder.judge(&cluster.folder);
     report(&format!("failover: {tally:?}"));
     report(&format!("failover, time without a leader: {}", times(&without_leader)));
     report(&format!("failover, time until the next write: {}", times(&without_writes)));

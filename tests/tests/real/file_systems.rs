@@ -1,10 +1,12 @@
 //! Small real file systems that become full at every step of a node's work: the node never stops by itself and loses
 //! nothing.
 
-use std::{collections::BTreeMap, process::Command, time::Duration};
+use std::{collections::BTreeMap, thread, time::Duration};
+
+use harness::{command, run, wait_for, wait_until};
 
 use crate::{
-    cluster::{Cluster, MachineLock, run_to_completion, wait_for},
+    cluster::Cluster,
     full_disk::{OPTIONS, RETRY_LATER, SmallDisk, VALUE_BYTES, start_on_a_full_disk},
     report::report,
 };
@@ -15,61 +17,49 @@ const LEFT_MIB: [u64; 7] = [0, 3, 12, 20, 30, 45, 60];
 const KEYS: usize = 24;
 
 #[test]
-#[ignore = "long: `cargo xtask ci --only real` runs it"]
+#[ignore = "needs root: `cargo xtask ci --only real` runs it"]
 fn a_full_ext4_stops_no_node() {
     fill_at_every_step("ext4");
 }
 
 #[test]
-#[ignore = "long: `cargo xtask ci --only real` runs it"]
+#[ignore = "needs root: `cargo xtask ci --only real` runs it"]
 fn a_full_btrfs_stops_no_node() {
     fill_at_every_step("btrfs");
 }
 
 #[test]
-#[ignore = "long: `cargo xtask ci --only real` runs it"]
+#[ignore = "needs root: `cargo xtask ci --only real` runs it"]
 fn an_exhausted_quota_is_handled_like_a_full_disk() {
-    let mut cluster = Cluster::new("quota", 1, MachineLock::shared());
-    let path = cluster.nodes[0].folder.parent().expect("it has a parent").join("disk");
-    let Some(disk) = SmallDisk::format(&path, "btrfs", 512) else {
-        return;
-    };
-    let btrfs = |arguments: &[&str]| {
-        let ended = Command::new("btrfs").args(arguments).arg(&path).output().unwrap();
-        assert!(
-            ended.status.success(),
-            "{arguments:?}: {}",
-            String::from_utf8_lossy(&ended.stderr)
-        );
-    };
+    let mut cluster = Cluster::new("quota", 1);
+    let disk = SmallDisk::format(&mut cluster, "btrfs", 512);
+    let btrfs =
+        |arguments: &[&str]| run(command("btrfs").args(arguments).arg(&disk.path)).success();
     btrfs(&["quota", "enable"]);
     btrfs(&["qgroup", "limit", "128M"]);
-    cluster.nodes[0].folder = path.join("node1");
     cluster.add_options(&OPTIONS);
     cluster.start_all();
     let mut writer = Writer::default();
     let taken = (0..6 * KEYS).filter(|_| writer.write(&cluster)).count();
     assert!(cluster.nodes[0].exit_status().is_none(), "{}", cluster.nodes[0].last_lines());
-    assert_eq!(cluster.status(0).unwrap()["diskFull"], true, "{taken} values were taken");
+    wait_until("the node reports a full disk", || {
+        !writer.write(&cluster)
+            && cluster.status(0).is_some_and(|status| status["diskFull"] == true)
+    });
     writer.read(&cluster);
     btrfs(&["qgroup", "limit", "none"]);
-    wait_for("writes without a quota", || writer.write(&cluster).then_some(()));
+    wait_until("writes without a quota", || writer.write(&cluster));
     writer.read(&cluster);
     report(&format!("quota: {taken} values were taken"));
     assert!(cluster.nodes[0].stop().success());
-    drop(disk);
 }
 
 fn fill_at_every_step(kind: &str) {
-    let mut cluster = Cluster::new(&format!("full-{kind}"), 1, MachineLock::shared());
-    let path = cluster.nodes[0].folder.parent().expect("it has a parent").join("disk");
-    let Some(disk) = SmallDisk::format(&path, kind, 320) else {
-        return;
-    };
-    cluster.nodes[0].folder = path.join("node1");
+    let mut cluster = Cluster::new(&format!("full-{kind}"), 1);
+    let disk = SmallDisk::format(&mut cluster, kind, 320);
     cluster.add_options(&OPTIONS);
     disk.fill();
-    run_to_completion(cluster.nodes[0].command()).expect(RETRY_LATER, "no free disk space");
+    run(&mut cluster.nodes[0].command()).expect(RETRY_LATER, "no free disk space");
     disk.make_room();
     cluster.start_all();
 
@@ -97,14 +87,13 @@ fn fill_at_every_step(kind: &str) {
     if is_refused {
         cluster.start_all();
     }
-    wait_for("writes after a start", || writer.write(&cluster).then_some(()));
+    wait_until("writes after a start", || writer.write(&cluster));
     cluster.nodes[0].kill();
     cluster.start_all();
     writer.read(&cluster);
     assert!(cluster.nodes[0].stop().success());
     let status = cluster.nodes[0].lines();
     assert!(!status.contains("panicked"), "{}", cluster.nodes[0].last_lines());
-    drop(disk);
 }
 
 /// Writes large values and remembers which of them were acknowledged.
@@ -131,7 +120,8 @@ impl Writer {
             _ => drop(self.acknowledged.remove(&key)),
         }
         if status != 200 {
-            std::thread::sleep(Duration::from_millis(20));
+            // The pause sets the pace of refused writes, between which the node tries to find room.
+            thread::sleep(Duration::from_millis(20));
         }
         status == 200
     }

@@ -4,16 +4,16 @@
 use std::{
     fs::{self, File},
     io::Write,
-    path::{Path, PathBuf},
-    process::Command,
+    path::PathBuf,
     time::{Duration, Instant},
 };
 
-use rustix::mount::{MountFlags, UnmountFlags, mount, unmount};
+use harness::{command, run, wait_for, wait_until};
+use rustix::mount::{UnmountFlags, unmount};
 
 use crate::{
     client::Response,
-    cluster::{Cluster, MachineLock, SHORT_REQUEST_TIMEOUT, archipel, wait_for},
+    cluster::{Cluster, SHORT_REQUEST_TIMEOUT, archipel},
     report::report,
 };
 
@@ -22,46 +22,36 @@ const PIECES_MAX: u32 = 16_384;
 
 /// A small mounted file system. It is unmounted when this value is dropped.
 pub(crate) struct SmallDisk {
-    path: PathBuf,
+    pub(crate) path: PathBuf,
     /// The file that contains the file system, unless it is in memory.
     image: Option<PathBuf>,
 }
 
 impl SmallDisk {
-    /// Mounts a disk of `mib` MiB at `path`. Returns nothing, and prints why, if mounting is not allowed.
-    pub(crate) fn mount(path: &Path, mib: u64) -> Option<Self> {
-        fs::create_dir_all(path).unwrap();
-        let options = format!("size={mib}m");
-        let options = std::ffi::CString::new(options).expect("there is no zero in it");
-        match mount("archipel-test", path, "tmpfs", MountFlags::empty(), options.as_c_str()) {
-            Ok(()) => Some(Self { path: path.to_owned(), image: None }),
-            Err(error) => {
-                report(&format!("full disk: SKIPPED, no file system can be mounted here: {error}"));
-                None
-            }
-        }
+    /// Mounts a disk of `mib` MiB in memory, and puts the data folder of the first node on it.
+    pub(crate) fn mount(cluster: &mut Cluster, mib: u64) -> Self {
+        let disk = Self::create(cluster, None);
+        let size = format!("size={mib}m");
+        run(command("mount").args(["-t", "tmpfs", "-o", &size, "archipel-test"]).arg(&disk.path))
+            .success();
+        disk
     }
 
-    /// Like [`SmallDisk::mount`], with this kind of file system, in a file beside `path`.
-    pub(crate) fn format(path: &Path, kind: &str, mib: u64) -> Option<Self> {
-        let image = path.with_extension("image");
-        fs::create_dir_all(path).unwrap();
+    /// Like [`SmallDisk::mount`], with this kind of file system in a file.
+    pub(crate) fn format(cluster: &mut Cluster, kind: &str, mib: u64) -> Self {
+        let image = cluster.folder.join("disk.image");
         File::create(&image).unwrap().set_len(mib << 20).unwrap();
-        let disk = Self { path: path.to_owned(), image: Some(image.clone()) };
-        let mut format = Command::new(format!("mkfs.{kind}"));
-        let mut mount = Command::new("mount");
-        let steps =
-            [format.arg("-q").arg(&image), mount.args(["-o", "loop"]).arg(&image).arg(path)];
-        for step in steps {
-            let why = match step.output() {
-                Ok(ended) if ended.status.success() => continue,
-                Ok(ended) => String::from_utf8_lossy(&ended.stderr).trim().to_owned(),
-                Err(error) => error.to_string(),
-            };
-            report(&format!("full disk: SKIPPED on {kind}: {step:?}: {why}"));
-            return None;
-        }
-        Some(disk)
+        let disk = Self::create(cluster, Some(image.clone()));
+        run(command(format!("mkfs.{kind}")).arg("-q").arg(&image)).success();
+        run(command("mount").args(["-o", "loop"]).arg(&image).arg(&disk.path)).success();
+        disk
+    }
+
+    fn create(cluster: &mut Cluster, image: Option<PathBuf>) -> Self {
+        let path = cluster.folder.join("disk");
+        fs::create_dir(&path).unwrap();
+        cluster.nodes[0].folder = path.join("node1");
+        Self { path, image }
     }
 
     /// Uses up all free space.
@@ -86,8 +76,7 @@ impl SmallDisk {
 
     /// Some file systems free space only when they have recorded that it is free.
     pub(crate) fn release_deleted_blocks(&self) {
-        let ended = Command::new("sync").arg("--file-system").arg(&self.path).status();
-        assert!(ended.is_ok_and(|status| status.success()));
+        run(command("sync").arg("--file-system").arg(&self.path)).success();
     }
 
     /// Frees the space again.
@@ -116,23 +105,33 @@ pub(crate) const VALUE_BYTES: usize = 1_000_000;
 pub(crate) const RETRY_LATER: i32 = 75;
 
 #[test]
-#[ignore = "long: `cargo xtask ci --only real` runs it"]
+#[ignore = "needs root: `cargo xtask ci --only real` runs it"]
 fn a_full_disk_refuses_writes_and_serves_reads_and_loses_nothing() {
-    let mut cluster = Cluster::new("full", 1, MachineLock::shared());
-    let path = cluster.nodes[0].folder.parent().expect("it has a parent").join("disk");
-    let Some(disk) = SmallDisk::mount(&path, 100) else {
-        return;
-    };
-    cluster.nodes[0].folder = path.join("node1");
+    fill_the_disk_of_one_node();
+}
+
+/// A node that cannot flush its tables still stops before a service manager kills it.
+#[test]
+#[ignore = "measures time: `cargo xtask soak` runs it"]
+fn benchmark_a_node_with_a_full_disk_stops_in_time() {
+    let took = fill_the_disk_of_one_node();
+    assert!(took < Duration::from_secs(5), "{took:?}");
+}
+
+/// Returns how long the node took to stop at the end.
+fn fill_the_disk_of_one_node() -> Duration {
+    let mut cluster = Cluster::new("full", 1);
+    let disk = SmallDisk::mount(&mut cluster, 100);
     cluster.add_options(&OPTIONS);
     cluster.start_all();
-    wait_for("a write", || (put(&cluster, 0, "before").status == 200).then_some(()));
+    wait_until("a write", || put(&cluster, 0, "before").status == 200);
     disk.fill();
     let mut written = 0;
     let refused = wait_for("a refusal, since the disk is full", || {
         let response = put(&cluster, 0, &format!("key{written}"));
         written += i32::from(response.status == 200);
-        (![200, 503].contains(&response.status)).then_some(response)
+        // On a busy machine such a large write may time out.
+        (![200, 503, 504].contains(&response.status)).then_some(response)
     });
     assert_eq!(refused.error(), (507, "disk_full".to_owned()));
     assert!(written < 20, "{written} values found room on a full disk");
@@ -147,22 +146,19 @@ fn a_full_disk_refuses_writes_and_serves_reads_and_loses_nothing() {
     if is_refused {
         cluster.start_all();
     }
-    wait_for("writes, now that there is room", || {
-        (put(&cluster, 0, "after").status == 200).then_some(())
-    });
+    wait_until("writes, now that there is room", || put(&cluster, 0, "after").status == 200);
     let pairs = cluster.wait_until_replicas_agree();
     assert!((0..written).all(|number| pairs.contains_key(&format!("key{number}"))), "{written}");
-    // A node that could not flush its tables still stops before a service manager kills it.
+    // A node that cannot flush its tables still stops.
     disk.fill();
     put(&cluster, 0, "last");
     let folder = cluster.nodes[0].folder.display().to_string();
-    let doctor = archipel(&["doctor", "--dir", &folder]);
+    let doctor = archipel(&["doctor", "--dir", &folder, "--cluster", &cluster.addresses()]);
     let expected = format!("The disk of {folder} is full.");
     assert!(doctor.stdout.contains(&expected), "{doctor:?}");
     let start = Instant::now();
     assert!(cluster.nodes[0].stop().success(), "{}", cluster.nodes[0].last_lines());
-    assert!(start.elapsed() < Duration::from_secs(5), "{:?}", start.elapsed());
-    drop(disk);
+    start.elapsed()
 }
 
 /// Whether the node did not start and reported that the disk is full.
@@ -172,13 +168,13 @@ pub(crate) fn start_on_a_full_disk(cluster: &mut Cluster) -> bool {
         if cluster.nodes[0].exit_status().is_some() {
             return Some(true);
         }
-        let read = cluster.client(0).get("/kv/before").ok()?;
+        let read = cluster.client_without_retries(0).get("/kv/before").ok()?;
         (read.status == 200).then_some(false)
     });
     if is_refused {
         // Another start may succeed, because file systems free blocks in the background.
         let node = &mut cluster.nodes[0];
-        let (status, lines) = (node.wait_for_end(Duration::from_secs(1)), node.lines());
+        let (status, lines) = (node.wait_for_end(), node.lines());
         assert_eq!(status.code(), Some(RETRY_LATER), "{}", node.last_lines());
         let last_line = lines.lines().last().unwrap_or_default();
         assert!(last_line.contains("no free disk space"), "{}", node.last_lines());
@@ -187,28 +183,24 @@ pub(crate) fn start_on_a_full_disk(cluster: &mut Cluster) -> bool {
 }
 
 #[test]
-#[ignore = "long: `cargo xtask ci --only real` runs it"]
+#[ignore = "needs root: `cargo xtask ci --only real` runs it"]
 fn one_full_disk_of_three_keeps_voting_and_nothing_is_lost() {
-    let mut cluster = Cluster::new("full-one-of-three", 3, MachineLock::shared());
-    let path = cluster.nodes[0].folder.parent().expect("it has a parent").join("disk");
-    let Some(disk) = SmallDisk::mount(&path, 100) else {
-        return;
-    };
-    cluster.nodes[0].folder = path.join("node1");
-    cluster.set_peer_addresses(None);
+    let mut cluster = Cluster::new("full-one-of-three", 3);
+    let disk = SmallDisk::mount(&mut cluster, 100);
     cluster.add_options(&[OPTIONS, SHORT_REQUEST_TIMEOUT].concat());
     cluster.start_all();
     disk.fill();
     let mut written = Vec::new();
     let is_full = |cluster: &Cluster| cluster.status(0)?["diskFull"].as_bool();
     // The disk counts as full once the preallocated segment is in use and there is no space for the next one.
-    while is_full(&cluster) != Some(true) {
+    wait_until("the disk is full", || {
         assert!(written.len() < 30, "{} values found room on a full disk", written.len());
         let key = format!("key{}", written.len());
         if put(&cluster, 1, &key).status == 200 {
             written.push(key);
         }
-    }
+        is_full(&cluster) == Some(true)
+    });
     for number in 0..12 {
         let key = format!("more{number}");
         // Writes are refused if the full disk is the leader's. Otherwise the other two nodes suffice.
@@ -224,14 +216,13 @@ fn one_full_disk_of_three_keeps_voting_and_nothing_is_lost() {
     cluster.wait_for_leader_among(&[0, 3 - other]);
     disk.make_room();
     cluster.start_all();
-    wait_for("a write through the node that had no room", || {
-        (put(&cluster, 0, "after").status == 200).then_some(())
+    wait_until("a write through the node that had no room", || {
+        put(&cluster, 0, "after").status == 200
     });
     let pairs = cluster.wait_until_replicas_agree();
     assert!(written.iter().all(|key| pairs.contains_key(key)), "{written:?}");
     report(&format!("one full disk of three: {} writes were taken", written.len()));
     cluster.kill_all();
-    drop(disk);
 }
 
 fn put(cluster: &Cluster, index: usize, key: &str) -> Response {

@@ -2,15 +2,13 @@
 
 use std::{
     path::{Path, PathBuf},
-    process::Command,
-    thread::sleep,
     time::{Duration, Instant},
 };
 
-use serde_json::json;
+use harness::{command, holds_for, run, wait_until};
 
 use crate::{
-    cluster::{Cluster, MachineLock, wait_for},
+    cluster::{Cluster, SHORT_REQUEST_TIMEOUT},
     full_disk::SmallDisk,
     report::report,
 };
@@ -23,75 +21,76 @@ struct Frozen(PathBuf);
 
 impl Frozen {
     fn freeze(path: &Path) -> Self {
-        let frozen = Command::new("fsfreeze").arg("--freeze").arg(path).status().unwrap();
-        assert!(frozen.success(), "the file system can be frozen");
+        run(command("fsfreeze").arg("--freeze").arg(path)).success();
         Self(path.to_owned())
     }
 }
 
 impl Drop for Frozen {
     fn drop(&mut self) {
-        let _ = Command::new("fsfreeze").arg("--unfreeze").arg(&self.0).status();
+        run(command("fsfreeze").arg("--unfreeze").arg(&self.0));
     }
 }
 
-/// Writes to `nodes` until a time, and returns the longest time without an acknowledged write.
-fn write_until(cluster: &Cluster, nodes: &[usize], until: Instant) -> Duration {
-    let (mut last, mut longest, mut number) = (Instant::now(), Duration::ZERO, 0);
-    while Instant::now() < until {
+/// Writes through the nodes whose disks work, until a write is acknowledged after [`HANGS_FOR`]. Returns the longest
+/// time without an acknowledged write.
+fn write_beside_hanging_disk(cluster: &Cluster) -> Duration {
+    let start = Instant::now();
+    let (mut last, mut longest, mut number) = (start, Duration::ZERO, 0);
+    wait_until("writes are acknowledged while a disk hangs", || {
         number += 1;
-        let mut client = cluster.client_without_retries(nodes[number % nodes.len()]);
-        let response = client.put(&format!("key{number}"), "value");
+        let response =
+            cluster.client_without_retries(1 + number % 2).put(&format!("key{number}"), "value");
         if response.is_ok_and(|response| response.status == 200) {
             longest = longest.max(last.elapsed());
             last = Instant::now();
         }
-    }
-    longest.max(last.elapsed())
+        last > start + HANGS_FOR
+    });
+    longest
 }
 
 #[test]
-#[ignore = "long: `cargo xtask ci --only real` runs it"]
+#[ignore = "needs root: `cargo xtask ci --only real` runs it"]
 fn a_leader_whose_disk_hangs_steps_down_and_a_follower_disturbs_nobody() {
-    let mut cluster = Cluster::new("hanging-disk", 3, MachineLock::shared());
-    let path = cluster.nodes[0].folder.parent().expect("it has a parent").join("disk");
-    let Some(disk) = SmallDisk::format(&path, "ext4", 320) else {
-        return;
-    };
-    cluster.nodes[0].folder = path.join("node1");
-    cluster.set_peer_addresses(None);
-    cluster.start_all();
-    cluster.wait_until_ready();
+    hang_disk_of_first_node(|cluster| cluster.start_all_steady(&SHORT_REQUEST_TIMEOUT));
+}
+
+#[test]
+#[ignore = "measures time: `cargo xtask soak` runs it"]
+fn benchmark_writes_continue_soon_after_the_disk_of_the_leader_hangs() {
+    let pause = hang_disk_of_first_node(|cluster| cluster.start_all());
+    assert!(pause < HANGS_FOR / 2, "no write for {pause:?}");
+}
+
+/// Lets the disk hang while its node leads, and again while it follows. Returns the time without writes in the first
+/// case.
+fn hang_disk_of_first_node(start: fn(&mut Cluster)) -> Duration {
+    let mut cluster = Cluster::new("hanging-disk", 3);
+    let disk = SmallDisk::format(&mut cluster, "ext4", 320);
+    start(&mut cluster);
     let term = || cluster.status(1).unwrap()["term"].as_u64().unwrap();
 
-    wait_for("node1 as the leader", || {
-        let leader = cluster.wait_for_leader();
-        if leader == 0 {
-            return Some(());
-        }
-        let _ = cluster.client(leader).post("/leader/transfer", &json!({ "to": "node1" }));
-        None
-    });
-    let frozen = Frozen::freeze(&path);
-    let pause = write_until(&cluster, &[1, 2], Instant::now() + HANGS_FOR);
-    assert!(pause < HANGS_FOR / 2, "no write for {pause:?}");
-    let leader = cluster.wait_for_leader_among(&[1, 2]);
+    cluster.transfer_leadership(0);
+    let frozen = Frozen::freeze(&disk.path);
+    let pause = write_beside_hanging_disk(&cluster);
     let role = cluster.status(0).expect("the node responds")["role"].clone();
     assert_ne!(role, "leader", "its disk hangs");
     drop(frozen);
     cluster.wait_until_replicas_agree();
 
-    let before = term();
-    let frozen = Frozen::freeze(&path);
-    let pause_beside_follower = write_until(&cluster, &[1, 2], Instant::now() + HANGS_FOR);
+    let (leader, before) = (cluster.wait_for_leader_among(&[1, 2]), term());
+    let frozen = Frozen::freeze(&disk.path);
+    let pause_beside_follower = write_beside_hanging_disk(&cluster);
     assert_eq!((cluster.wait_for_leader_among(&[1, 2]), term()), (leader, before), "no election");
     drop(frozen);
-    sleep(Duration::from_secs(1));
-    assert_eq!(term(), before, "the follower continues without an election");
+    holds_for(Duration::from_secs(1), "the follower continues without an election", || {
+        term() == before
+    });
     cluster.wait_until_replicas_agree();
     report(&format!(
         "hanging disk: no write for {pause:?} with that of the leader, {pause_beside_follower:?} with a follower's"
     ));
     cluster.kill_all();
-    drop(disk);
+    pause
 }

@@ -5,28 +5,39 @@ use std::{
     time::{Duration, Instant},
 };
 
+use harness::wait_until;
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 
-use crate::{
-    cluster::{Cluster, wait_for},
-    report::report,
-};
+use crate::{cluster::Cluster, report::report};
 
 /// The number of connections to open.
-const WANTED: u64 = 10_000;
-/// Other files that this process and a node need.
-const OTHER_FILES: u64 = 600;
+const CONNECTIONS: u64 = 10_000;
+/// Other files that this process needs, also for other tests.
+const OTHER_FILES: u64 = 5000;
 
 #[test]
 #[ignore = "long: `cargo xtask ci --only real` runs it"]
 fn ten_thousand_idle_connections_are_open_while_the_cluster_serves() {
-    let count = allowed();
-    let cluster = Cluster::start_with_options("idle", 3, &["--client-timeout-ms", "120000"]);
+    serve_beside_idle_connections();
+}
+
+#[test]
+#[ignore = "measures time: `cargo xtask soak` runs it"]
+fn benchmark_idle_connections_do_not_slow_requests_down() {
+    let took = serve_beside_idle_connections();
+    assert!(took < Duration::from_secs(10), "sixty requests took {took:?}");
+}
+
+/// Returns how long sixty requests took.
+fn serve_beside_idle_connections() -> Duration {
+    raise_limit_of_open_files();
+    let cluster = Cluster::start_steady("idle", 3, &["--client-timeout-ms", "3600000"]);
+    let connections = || cluster.metric(0, "archipel_http_connections");
     let port = cluster.nodes[0].client_port;
-    let idle: Vec<TcpStream> = (0..count)
+    let idle: Vec<TcpStream> = (0..CONNECTIONS)
         .map(|_| TcpStream::connect(("127.0.0.1", port)).expect("there is room for one more"))
         .collect();
-    wait_for("all connections to be accepted", || (connections(&cluster) >= count).then_some(()));
+    wait_until("all connections to be accepted", || connections() >= CONNECTIONS);
     let start = Instant::now();
     for number in 0..30 {
         let key = format!("key{number}");
@@ -35,30 +46,16 @@ fn ten_thousand_idle_connections_are_open_while_the_cluster_serves() {
         assert_eq!(read.json()["value"], "1");
     }
     let took = start.elapsed();
-    assert!(took < Duration::from_secs(10), "sixty requests took {took:?}");
-    assert!(connections(&cluster) >= count, "the connections are still open");
-    report(&format!("{count} idle connections: sixty requests took {} ms", took.as_millis()));
+    assert!(connections() >= CONNECTIONS, "the connections are still open");
+    report(&format!("{CONNECTIONS} idle connections: sixty requests took {} ms", took.as_millis()));
     drop(idle);
+    took
 }
 
-fn connections(cluster: &Cluster) -> u64 {
-    let page = cluster.client(0).get("/metrics").unwrap().text();
-    let line = page.lines().find_map(|line| line.strip_prefix("archipel_http_connections "));
-    line.expect("the page has this number").parse().expect("it is a number")
-}
-
-/// The wanted number, or the most that this machine allows a process.
-fn allowed() -> u64 {
-    let limit = getrlimit(Resource::Nofile);
-    let files_needed = WANTED + OTHER_FILES;
-    let possible = limit.maximum.unwrap_or(u64::MAX).min(files_needed);
-    if limit.current.is_some_and(|current| current < possible) {
-        let raised = Rlimit { current: Some(possible), maximum: limit.maximum };
-        setrlimit(Resource::Nofile, raised).expect("a limit may be raised up to the hard limit");
+fn raise_limit_of_open_files() {
+    let (limit, needed) = (getrlimit(Resource::Nofile), CONNECTIONS + OTHER_FILES);
+    if limit.current.is_some_and(|current| current < needed) {
+        let raised = setrlimit(Resource::Nofile, Rlimit { current: Some(needed), ..limit });
+        raised.unwrap_or_else(|error| panic!("this test needs {needed} open files: {error}"));
     }
-    let count = getrlimit(Resource::Nofile).current.unwrap_or(u64::MAX).saturating_sub(OTHER_FILES);
-    if count < WANTED {
-        report(&format!("only {count} idle connections: the limit of open files allows no more"));
-    }
-    count.min(WANTED)
 }

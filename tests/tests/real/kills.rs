@@ -1,13 +1,6 @@
 //! Random nodes are repeatedly killed and restarted under load.
 
-use std::{
-    sync::{
-        Arc,
-        atomic::{AtomicBool, Ordering},
-    },
-    thread::{self, JoinHandle},
-    time::Duration,
-};
+use std::{sync::Arc, thread, time::Duration};
 
 use kernel::Rng;
 
@@ -16,23 +9,20 @@ use crate::{
     cluster::{Cluster, SHORT_REQUEST_TIMEOUT},
     load::{Load, read_everything, wait_for_writes},
     recorder::Recorder,
-    report::{number, report},
+    report::{number, report, seed},
 };
 
 #[test]
 #[ignore = "long: `cargo xtask ci --only real` runs it"]
 fn no_acknowledged_write_is_lost_and_no_read_is_stale_after_kills() {
     let kills = number("ARCHIPEL_KILLS", 12);
-    let seed = number("ARCHIPEL_SEED", u64::from(std::process::id()));
+    let seed = seed();
     let mut random = Rng::new(seed);
-    let mut cluster = Cluster::start_with_options(
-        "kills",
-        3,
-        &[&SHORT_REQUEST_TIMEOUT[..], &["--segment-mib", "8"]].concat(),
-    );
+    let mut cluster =
+        Cluster::start("kills", 3, &[&SHORT_REQUEST_TIMEOUT[..], &["--segment-mib", "8"]].concat());
     let recorder = Arc::new(Recorder::new());
     let load = Load::start(&recorder, &cluster.client_ports(), 8);
-    let ballast = Ballast::start(&cluster.client_ports());
+    let ballast = start_ballast(&cluster.client_ports());
     let mut killed = 0;
     while killed < kills {
         wait_for_writes(&recorder, 10 + random.below(60));
@@ -40,13 +30,14 @@ fn no_acknowledged_write_is_lost_and_no_read_is_stale_after_kills() {
             pause_node(&cluster, &mut random);
             continue;
         }
-        let choose_victims = choose_victims(&mut random);
-        for victim in &choose_victims {
+        let victims = choose_victims(&mut random);
+        for victim in &victims {
             cluster.nodes[*victim].kill();
             killed += 1;
         }
+        // The length of the fault is part of the input.
         thread::sleep(Duration::from_millis(random.below(500)));
-        for victim in choose_victims {
+        for victim in victims {
             cluster.nodes[victim].start();
         }
     }
@@ -56,39 +47,20 @@ fn no_acknowledged_write_is_lost_and_no_read_is_stale_after_kills() {
     ballast.stop();
     read_everything(&recorder, &cluster.client_ports());
     cluster.wait_until_replicas_agree();
-    let tally = recorder.judge(&cluster.folder.path);
+    let tally = recorder.judge(&cluster.folder);
     report(&format!("{killed} kills from seed {seed}: {tally:?}"));
 }
 
 /// Writes large values to one key, so that log segments are created and deleted and the tables are flushed while nodes
 /// are killed.
-struct Ballast {
-    stop: Arc<AtomicBool>,
-    thread: JoinHandle<()>,
-}
-
-impl Ballast {
-    fn start(ports: &[u16]) -> Self {
-        let stop = Arc::new(AtomicBool::new(false));
-        let is_over = Arc::clone(&stop);
-        let mut clients: Vec<Client> = ports.iter().map(|port| Client::new(*port)).collect();
-        let value = "x".repeat(200_000);
-        let thread = thread::spawn(move || {
-            for client in (0..clients.len()).cycle() {
-                if is_over.load(Ordering::Relaxed) {
-                    return;
-                }
-                let _ = clients[client].put("ballast", &value);
-                thread::sleep(Duration::from_millis(20));
-            }
-        });
-        Self { stop, thread }
-    }
-
-    fn stop(self) {
-        self.stop.store(true, Ordering::Relaxed);
-        self.thread.join().expect("the thread ends on request");
-    }
+fn start_ballast(ports: &[u16]) -> Load {
+    let mut clients: Vec<Client> = ports.iter().map(|port| Client::new(*port)).collect();
+    let value = "x".repeat(200_000);
+    let write = move || {
+        let _ = clients[0].put("ballast", &value);
+        clients.rotate_left(1);
+    };
+    Load::repeat(Duration::from_millis(20), [write])
 }
 
 /// Mostly one node, sometimes two, sometimes all.
@@ -106,6 +78,7 @@ fn choose_victims(random: &mut Rng) -> Vec<usize> {
 fn pause_node(cluster: &Cluster, random: &mut Rng) {
     let node = &cluster.nodes[usize::try_from(random.below(3)).expect("below 3")];
     node.pause();
+    // The length of the fault is part of the input.
     thread::sleep(Duration::from_millis(random.below(800)));
     node.resume();
 }

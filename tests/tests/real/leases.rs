@@ -1,24 +1,36 @@
-//! One client keeps ten thousand leases alive over one stream, like etcd's own Go client: every half second it renews
-//! the leases whose last response is older than a third of their time to live.
+//! One client keeps thousands of leases alive over one stream, like etcd's own Go client: every half second it renews
+//! the leases whose last response is older than three seconds.
 
 use std::{
     collections::BTreeMap,
+    sync::{
+        Arc,
+        atomic::{AtomicBool, AtomicU64, Ordering},
+    },
     time::{Duration, Instant},
 };
 
 use etcd::etcdserverpb::{
     LeaseGrantRequest, LeaseKeepAliveRequest, LeaseLeasesRequest, lease_client::LeaseClient,
 };
+use harness::{wait_for, wait_until};
 use tokio::{sync::mpsc, time::interval};
 use tokio_stream::{StreamExt, wrappers::UnboundedReceiverStream};
-use tonic::transport::{Channel, Endpoint};
+use tonic::{
+    Code,
+    transport::{Channel, Endpoint},
+};
 
 use crate::{
-    cluster::{Cluster, SHORT_REQUEST_TIMEOUT, archipel},
+    cluster::{Cluster, SHORT_REQUEST_TIMEOUT},
     report::{is_long, number, report},
 };
 
-const SECONDS: i64 = 10;
+/// The time to live in the benchmark, in seconds.
+const SHORT_TTL_S: i64 = 10;
+
+/// How long after a response a lease is renewed.
+const RENEW: Duration = Duration::from_secs(SHORT_TTL_S.cast_unsigned() / 3);
 
 /// How often the client checks which leases are due for renewal.
 const CHECK_INTERVAL: Duration = Duration::from_millis(500);
@@ -28,38 +40,63 @@ const GRANTS_AT_ONCE: i64 = 100;
 
 #[test]
 #[ignore = "long: `cargo xtask ci --only real` runs it"]
-fn ten_thousand_leases_of_one_client_outlive_two_leaders() {
-    let count = i64::try_from(number("ARCHIPEL_LEASES", 10_000)).unwrap();
-    let mut cluster = Cluster::start_exclusively("leases", 3, &SHORT_REQUEST_TIMEOUT);
-    let time = Duration::from_secs(if is_long() { 600 } else { 24 });
+fn one_stream_renews_all_leases_through_two_changes_of_leader() {
+    keep_leases(1000, 3600, 1);
+}
+
+/// Leases expire unless the cluster renews them fast enough.
+#[test]
+#[ignore = "measures time: `cargo xtask soak` runs it"]
+fn benchmark_ten_thousand_leases_of_one_client_outlive_two_leaders() {
+    keep_leases(number("ARCHIPEL_LEASES", 10_000), SHORT_TTL_S, if is_long() { 60 } else { 3 });
+}
+
+/// Changes the leader twice. Before, between and after, the leases are renewed `rounds` times.
+fn keep_leases(count: u64, ttl_s: i64, rounds: u64) {
+    let mut cluster = Cluster::start("leases", 3, &SHORT_REQUEST_TIMEOUT);
     let runtime = tokio::runtime::Builder::new_multi_thread().enable_all().build().unwrap();
-    let index = cluster.wait_for_leader();
-    let here = (index + 1) % 3;
+    let here = (cluster.wait_for_leader() + 1) % 3;
     let address = format!("http://{}", cluster.nodes[here].address());
-    let (all_are_there, ready) = std::sync::mpsc::channel();
-    let keeping = runtime.spawn(async move {
-        let mut client = LeaseClient::new(connect(&address).await);
-        // On a slow machine the first leases would otherwise expire before the last ones are granted.
-        let granted = grant(&client, count);
-        let slowest = keep(&mut client, granted, time, all_are_there).await;
-        let left = client.lease_leases(LeaseLeasesRequest {}).await.unwrap().into_inner();
-        (slowest, left.leases.len())
-    });
-    ready.recv().expect("all leases are granted");
+    let mut client = LeaseClient::new(runtime.block_on(connect(&address)));
+    let progress = Arc::new(Progress::default());
+    let keeping =
+        runtime.spawn(keep(client.clone(), count.cast_signed(), ttl_s, Arc::clone(&progress)));
+    let wait_for_renewals = || {
+        for _ in 0..rounds {
+            let goal = progress.renewals.load(Ordering::Relaxed) + count;
+            wait_until("the leases are renewed", || {
+                assert!(!keeping.is_finished(), "the client has failed");
+                progress.renewals.load(Ordering::Relaxed) >= goal
+            });
+        }
+    };
     for _ in 0..2 {
-        std::thread::sleep(time / 3);
+        wait_for_renewals();
         let leader = cluster.wait_for_leader();
         if leader == here {
-            let handed = archipel(&["leader", "transfer", "--cluster", &cluster.addresses()]);
-            assert_eq!(handed.code, Some(0), "{handed:?}");
+            cluster.transfer_leadership((here + 1) % 3);
         } else {
             cluster.nodes[leader].kill();
             cluster.start_all();
         }
     }
-    let (slowest, left) = runtime.block_on(keeping).unwrap();
-    report(&format!("{count} leases of {SECONDS} s: {left} left, slowest answer {slowest:?}"));
-    assert_eq!(left, usize::try_from(count).unwrap(), "none is lost");
+    wait_for_renewals();
+    progress.is_over.store(true, Ordering::Relaxed);
+    let slowest = runtime.block_on(keeping).unwrap();
+    let list = wait_for("the list of leases", || {
+        runtime.block_on(client.lease_leases(LeaseLeasesRequest {})).ok()
+    });
+    let left = list.into_inner().leases.len();
+    report(&format!("{count} leases of {ttl_s} s: {left} left, slowest answer {slowest:?}"));
+    assert_eq!(left as u64, count, "none is lost");
+}
+
+/// What the test shares with the client.
+#[derive(Default)]
+struct Progress {
+    /// The number of renewals since the last lease was granted.
+    renewals: AtomicU64,
+    is_over: AtomicBool,
 }
 
 async fn connect(address: &str) -> Channel {
@@ -67,13 +104,22 @@ async fn connect(address: &str) -> Channel {
 }
 
 /// Grants the leases in groups, and sends the id of each one as soon as it is granted.
-fn grant(client: &LeaseClient<Channel>, count: i64) -> mpsc::UnboundedReceiver<i64> {
+fn grant(client: &LeaseClient<Channel>, count: i64, ttl: i64) -> mpsc::UnboundedReceiver<i64> {
     let (there, granted) = mpsc::unbounded_channel();
     for first in 1..=GRANTS_AT_ONCE {
         let (mut client, there) = (client.clone(), there.clone());
         tokio::spawn(async move {
             for id in (first..=count).step_by(usize::try_from(GRANTS_AT_ONCE).unwrap()) {
-                client.lease_grant(LeaseGrantRequest { ttl: SECONDS, id }).await.unwrap();
+                // A grant may meet an election. If it has taken effect all the same, the lease exists.
+                while let Err(status) = client.lease_grant(LeaseGrantRequest { ttl, id }).await {
+                    if status.code() == Code::FailedPrecondition {
+                        break;
+                    }
+                    assert!(
+                        matches!(status.code(), Code::Unavailable | Code::DeadlineExceeded),
+                        "{status}"
+                    );
+                }
                 there.send(id).unwrap();
             }
         });
@@ -81,31 +127,27 @@ fn grant(client: &LeaseClient<Channel>, count: i64) -> mpsc::UnboundedReceiver<i
     granted
 }
 
-/// Renews each lease from the moment it is granted until a fixed time after the last one. Returns the longest time that
-/// a response took.
+/// Grants the leases, and renews each one from the moment it is granted. Returns the longest time that a response took.
 async fn keep(
-    client: &mut LeaseClient<Channel>,
-    mut granted: mpsc::UnboundedReceiver<i64>,
-    time: Duration,
-    all_are_there: std::sync::mpsc::Sender<()>,
+    mut client: LeaseClient<Channel>,
+    count: i64,
+    ttl: i64,
+    progress: Arc<Progress>,
 ) -> Duration {
-    const RENEW: Duration = Duration::from_secs(SECONDS.cast_unsigned() / 3);
+    let mut granted = grant(&client, count, ttl);
     let (sender, requests) = mpsc::unbounded_channel();
     let requests = UnboundedReceiverStream::new(requests);
     let mut responses = client.lease_keep_alive(requests).await.unwrap().into_inner();
-    let mut end = None;
+    let mut are_all_granted = false;
     let mut deadlines: BTreeMap<i64, Instant> = BTreeMap::new();
     let mut requested_at: BTreeMap<i64, Instant> = BTreeMap::new();
     let mut last: BTreeMap<i64, Instant> = BTreeMap::new();
     let (mut slowest, mut ticks) = (Duration::ZERO, interval(CHECK_INTERVAL));
-    while end.is_none_or(|end| Instant::now() < end) {
+    while !progress.is_over.load(Ordering::Relaxed) {
         tokio::select! {
-            id = granted.recv(), if end.is_none() => match id {
+            id = granted.recv(), if !are_all_granted => match id {
                 Some(id) => drop(deadlines.insert(id, Instant::now() + RENEW)),
-                None => {
-                    end = Some(Instant::now() + time);
-                    all_are_there.send(()).unwrap();
-                }
+                None => are_all_granted = true,
             },
             response = responses.next() => {
                 let response = response.expect("the stream continues").unwrap();
@@ -114,12 +156,13 @@ async fn keep(
                 let before = last.insert(response.id, Instant::now()).map(|last| last.elapsed());
                 assert_eq!(
                     response.ttl,
-                    SECONDS,
+                    ttl,
                     "lease {} is there: asked for {:?} ago, renewed {before:?} ago, slowest {slowest:?}",
                     response.id,
                     since.elapsed()
                 );
                 deadlines.insert(response.id, Instant::now() + RENEW);
+                progress.renewals.fetch_add(u64::from(are_all_granted), Ordering::Relaxed);
             }
             _ = ticks.tick() => {
                 let now = Instant::now();

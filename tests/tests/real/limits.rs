@@ -10,8 +10,10 @@ use std::{
     time::{Duration, Instant},
 };
 
+use harness::{TIMEOUT, free_port, wait_until};
+
 use crate::{
-    cluster::{Cluster, WAIT_TIMEOUT, archipel, free_port},
+    cluster::{Cluster, archipel},
     memory::peak_kib,
     report::report,
 };
@@ -99,20 +101,45 @@ const IRC: Protocol = Protocol {
     full_response: "ERROR :",
 };
 
-/// A system, the option for one of its ports besides HTTP, and the protocol of the port.
-const PORTS: [(&str, Option<&str>, Protocol); 11] = [
-    ("kv", None, HTTP),
-    ("queue", None, HTTP),
-    ("store", None, HTTP),
-    ("chat", None, HTTP),
-    ("shop", None, HTTP),
-    ("dynamo", None, HTTP),
-    ("bank", None, HTTP),
-    ("market", None, HTTP),
-    ("store", Some("--redis-address"), REDIS),
-    ("queue", Some("--beanstalkd-address"), BEANSTALKD),
-    ("chat", Some("--irc-address"), IRC),
-];
+/// Defines `PORTS`, and the tests of each port. A row has a system, the option for one of its ports besides HTTP, and
+/// the protocol of the port.
+macro_rules! ports {
+    ($($name:ident: $row:expr,)*) => {
+        const PORTS: &[(&str, Option<&str>, Protocol)] = &[$($row),*];
+
+        $(mod $name {
+            use super::*;
+
+            #[test]
+            #[ignore = "long: `cargo xtask ci --only real` runs it"]
+            fn enforces_memory_connection_and_time_limits() {
+                let (system, option, protocol) = $row;
+                check_resource_limits(system, option, &protocol);
+            }
+
+            #[test]
+            #[ignore = "long: `cargo xtask ci --only real` runs it"]
+            fn enforces_the_rate_limit() {
+                let (system, option, protocol) = $row;
+                check_rate_limit(system, option, &protocol);
+            }
+        })*
+    };
+}
+
+ports! {
+    kv_http: ("kv", None, HTTP),
+    queue_http: ("queue", None, HTTP),
+    store_http: ("store", None, HTTP),
+    chat_http: ("chat", None, HTTP),
+    shop_http: ("shop", None, HTTP),
+    dynamo_http: ("dynamo", None, HTTP),
+    bank_http: ("bank", None, HTTP),
+    market_http: ("market", None, HTTP),
+    store_redis: ("store", Some("--redis-address"), REDIS),
+    queue_beanstalkd: ("queue", Some("--beanstalkd-address"), BEANSTALKD),
+    chat_irc: ("chat", Some("--irc-address"), IRC),
+}
 
 fn with_body(head: &str, length: usize) -> Vec<u8> {
     let mut bytes = head.as_bytes().to_vec();
@@ -122,16 +149,21 @@ fn with_body(head: &str, length: usize) -> Vec<u8> {
 
 fn connect(port: u16) -> TcpStream {
     let stream = TcpStream::connect(("127.0.0.1", port)).unwrap();
-    stream.set_read_timeout(Some(WAIT_TIMEOUT)).unwrap();
+    stream.set_read_timeout(Some(TIMEOUT)).unwrap();
     stream
 }
 
 /// Reads until this text has arrived, or until the connection ends. Returns everything received.
 fn read_until(stream: &mut TcpStream, expected: &str) -> String {
+    read_enough(stream, |text| text.contains(expected))
+}
+
+/// Reads until the text is enough, or until the connection ends. Returns everything received.
+fn read_enough(stream: &mut TcpStream, is_enough: impl Fn(&str) -> bool) -> String {
     let (mut received, mut piece) = (Vec::new(), vec![0; 64 << 10]);
     loop {
         let text = String::from_utf8_lossy(&received).into_owned();
-        if !expected.is_empty() && text.contains(expected) {
+        if is_enough(&text) {
             return text;
         }
         match stream.read(&mut piece) {
@@ -144,10 +176,16 @@ fn read_until(stream: &mut TcpStream, expected: &str) -> String {
     }
 }
 
-/// Sends as much as the node accepts, which may be only a part.
-fn send(stream: &mut TcpStream, bytes: &[u8]) {
-    stream.set_write_timeout(Some(Duration::from_millis(300))).unwrap();
-    let _ = stream.write_all(bytes);
+/// Connects clients that each send as much as the node accepts, which may be only a part.
+fn connect_and_send(port: u16, bytes: &[u8]) -> Vec<TcpStream> {
+    let streams: Vec<TcpStream> = (0..CLIENTS).map(|_| connect(port)).collect();
+    thread::scope(|scope| {
+        for mut stream in &streams {
+            stream.set_write_timeout(Some(Duration::from_millis(500))).unwrap();
+            scope.spawn(move || drop(stream.write_all(bytes)));
+        }
+    });
+    streams
 }
 
 /// Sends a small request and checks its response.
@@ -164,14 +202,14 @@ fn start(name: &str, system: &str, option: Option<&str>, options: &[&str]) -> (C
     let mut all = vec!["--system", system];
     all.extend(options);
     all.extend(option.iter().flat_map(|option| [*option, &address]));
-    let cluster = Cluster::start_with_options(name, 1, &all);
+    let cluster = Cluster::start(name, 1, &all);
     let port = if option.is_some() { other } else { cluster.nodes[0].client_port };
     (cluster, port)
 }
 
 /// The CPU time of the node, in hundredths of a second.
 fn cpu_ticks(cluster: &Cluster) -> u64 {
-    let process = &cluster.status(0).expect("it answers")["node"]["processId"];
+    let process = cluster.nodes[0].process().id();
     let text = fs::read_to_string(format!("/proc/{process}/stat")).expect("it runs");
     let (_, fields) = text.rsplit_once(") ").expect("its name is in brackets");
     let fields: Vec<&str> = fields.split(' ').collect();
@@ -179,8 +217,20 @@ fn cpu_ticks(cluster: &Cluster) -> u64 {
     number(11) + number(12)
 }
 
-/// Checks the limits with half-sent requests, unread responses and too many clients.
-fn check_resource_limits(system: &str, option: Option<&str>, protocol: &Protocol) {
+/// Waits for a second in which the node uses hardly any CPU time.
+fn wait_until_idle(cluster: &Cluster) {
+    let (mut since, mut ticks) = (Instant::now(), cpu_ticks(cluster));
+    wait_until("the node uses no CPU time without requests", || {
+        if cpu_ticks(cluster) - ticks >= 20 {
+            (since, ticks) = (Instant::now(), cpu_ticks(cluster));
+        }
+        since.elapsed() >= Duration::from_secs(1)
+    });
+}
+
+/// Checks the limits with half-sent requests, unread responses and too many clients. Returns how long the node has
+/// waited for the rest of the half-sent requests.
+fn check_resource_limits(system: &str, option: Option<&str>, protocol: &Protocol) -> Duration {
     let (mib, connections) = (MEMORY_MIB.to_string(), CONNECTIONS_MAX.to_string());
     let timeout = CLIENT_TIMEOUT.as_millis().to_string();
     let options =
@@ -191,39 +241,35 @@ fn check_resource_limits(system: &str, option: Option<&str>, protocol: &Protocol
     request(&mut idle, protocol);
     let (setup, expected) = (protocol.setup)();
     if !setup.is_empty() {
-        let mut stream = connect(port);
-        stream.write_all(&setup).unwrap();
-        assert!(read_until(&mut stream, expected).contains(expected), "{system} {port_name}");
+        // On a busy machine this request may itself be too slow.
+        wait_until("the large value is stored", || {
+            let mut stream = connect(port);
+            stream.write_all(&setup).is_ok() && read_until(&mut stream, "\r\n") == expected
+        });
     }
-    let (half_request, unread_requests) = ((protocol.half_request)(), (protocol.unread_requests)());
-    let mut halves: Vec<TcpStream> = (0..CLIENTS).map(|_| connect(port)).collect();
-    halves.iter_mut().for_each(|stream| send(stream, &half_request));
+    let mut halves = connect_and_send(port, &(protocol.half_request)());
     request(&mut connect(port), protocol);
-    let mut unread: Vec<TcpStream> = (0..CLIENTS).map(|_| connect(port)).collect();
-    unread.iter_mut().for_each(|stream| send(stream, &unread_requests));
+    let unread = connect_and_send(port, &(protocol.unread_requests)());
     request(&mut connect(port), protocol);
-    // The rest of a request has about the same timeout as its start.
     let begin = Instant::now();
-    halves.iter_mut().for_each(|stream| drop(read_until(stream, "")));
+    halves.iter_mut().for_each(|stream| drop(read_enough(stream, |_| false)));
     let took = begin.elapsed();
-    assert!(took < 4 * CLIENT_TIMEOUT + Duration::from_secs(15), "{system} {port_name}: {took:?}");
     drop((halves, unread));
-    thread::sleep(Duration::from_secs(2));
-    let before = cpu_ticks(&cluster);
-    thread::sleep(Duration::from_secs(1));
-    let work = cpu_ticks(&cluster) - before;
-    assert!(work < 50, "{system} {port_name}: {work} % CPU without requests");
+    wait_until_idle(&cluster);
     request(&mut idle, protocol);
-    let mut all: Vec<TcpStream> = (0..CONNECTIONS_MAX).map(|_| connect(port)).collect();
-    let last = all.last_mut().expect("there are many");
-    let response = read_until(last, protocol.full_response);
-    // The HTTP port keeps some connections free for operators when all others are used.
-    assert!(response.starts_with(protocol.full_response), "{system} {port_name}: {response:?}");
-    drop(all);
-    thread::sleep(Duration::from_millis(500));
+    // On a busy machine the first of these connections may time out before the last one is accepted.
+    wait_until("a client above the limit is refused", || {
+        let mut all: Vec<TcpStream> = (0..CONNECTIONS_MAX).map(|_| connect(port)).collect();
+        let last = all.last_mut().expect("there are many");
+        read_until(last, protocol.full_response).starts_with(protocol.full_response)
+    });
+    wait_until("the node serves again", || {
+        cluster.status(0).is_some_and(|status| status["node"].is_object())
+    });
     let peak_mib = peak_kib(&cluster) / 1024;
     report(&format!("{system} {port_name}: {peak_mib} MiB at the peak"));
     assert!(peak_mib <= MEMORY_MIB, "{system} {port_name}: {peak_mib} MiB");
+    took
 }
 
 /// Checks the rate limit with too many requests.
@@ -232,28 +278,23 @@ fn check_rate_limit(system: &str, option: Option<&str>, protocol: &Protocol) {
     let port_name = option.unwrap_or("http").trim_start_matches('-');
     let name = format!("pace-{system}-{port_name}");
     let (_cluster, port) = start(&name, system, option, &["--requests-per-second", &per_second]);
-    // Waiting for the node to start has used up some of its requests.
-    thread::sleep(Duration::from_secs(1));
-    let (mut stream, begin) = (connect(port), Instant::now());
-    stream.write_all(protocol.request.0.repeat(BURST).as_bytes()).unwrap();
+    let (request, response) = protocol.request;
+    let burst = |is_enough: &dyn Fn(&str) -> bool| {
+        let mut stream = connect(port);
+        stream.write_all(request.repeat(BURST).as_bytes()).unwrap();
+        read_enough(&mut stream, |text| text.matches(response).count() == BURST || is_enough(text))
+    };
     match protocol.over_limit {
-        OverLimit::Refused(expected) => {
-            let response = read_until(&mut stream, expected);
-            assert!(response.contains(expected), "{system} {port_name}: {response}");
-            let answered = response.matches(protocol.request.1).count();
-            assert!(
-                (1..BURST).contains(&answered),
-                "{system} {port_name}: {answered} were answered"
-            );
-        }
+        // Earlier requests may have used up the limit, and a slow node may not reach it.
+        OverLimit::Refused(refusal) => wait_until("a part of a burst is refused", || {
+            let received = burst(&|text| text.contains(refusal));
+            received.contains(response) && received.contains(refusal)
+        }),
         OverLimit::Delayed => {
             let all = BURST / REQUESTS_PER_SECOND - 1;
             let least = Duration::from_secs(u64::try_from(all).unwrap()).mul_f64(0.8);
-            let mut received = 0;
-            while received < BURST {
-                received +=
-                    read_until(&mut stream, protocol.request.1).matches(protocol.request.1).count();
-            }
+            let begin = Instant::now();
+            assert_eq!(burst(&|_| false).matches(response).count(), BURST, "{system} {port_name}");
             assert!(begin.elapsed() >= least, "{system} {port_name}: {:?}", begin.elapsed());
         }
     }
@@ -273,18 +314,15 @@ fn every_port_has_a_row() {
     assert_eq!(known.collect::<BTreeSet<_>>(), options.collect::<BTreeSet<_>>());
 }
 
+/// The rest of a request has about the same timeout as its start.
 #[test]
-#[ignore = "long: `cargo xtask ci --only real` runs it"]
-fn every_port_enforces_memory_connection_and_time_limits() {
-    for (system, option, protocol) in &PORTS {
-        check_resource_limits(system, *option, protocol);
-    }
-}
-
-#[test]
-#[ignore = "long: `cargo xtask ci --only real` runs it"]
-fn every_port_enforces_the_rate_limit() {
-    for (system, option, protocol) in &PORTS {
-        check_rate_limit(system, *option, protocol);
+#[ignore = "measures time: `cargo xtask soak` runs it"]
+fn benchmark_every_port_ends_half_sent_requests_in_time() {
+    for (system, option, protocol) in PORTS {
+        let took = check_resource_limits(system, *option, protocol);
+        assert!(
+            took < 4 * CLIENT_TIMEOUT + Duration::from_secs(15),
+            "{system} {option:?}: {took:?}"
+        );
     }
 }

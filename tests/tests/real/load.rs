@@ -10,12 +10,12 @@ use std::{
 };
 
 use check::{EventKind, OpInput, OpOutput, Process};
+use harness::{wait_for, wait_until};
 use kernel::Rng;
 use serde_json::{Value, json};
 
 use crate::{
     client::{self, Client, HttpClient, RequestError},
-    cluster::wait_for,
     recorder::Recorder,
 };
 
@@ -29,7 +29,7 @@ const KEYS: u64 = 5;
 /// The number of keys that are never replaced.
 const LASTING_KEYS: u64 = 2;
 
-/// Running clients, until they are stopped.
+/// Running clients, until they are stopped or this value is dropped.
 #[derive(Debug)]
 pub(crate) struct Load {
     stop: Arc<AtomicBool>,
@@ -39,8 +39,7 @@ pub(crate) struct Load {
 impl Load {
     /// Starts `count` clients of the nodes at `ports`.
     pub(crate) fn start(recorder: &Arc<Recorder>, ports: &[u16], count: u64) -> Self {
-        let clients =
-            || ports.iter().map(|port| Client::new(*port).with_timeout(TIMEOUT)).collect();
+        let clients = || ports.iter().map(|port| Client::new(*port)).collect();
         Self::start_with(recorder, count, clients)
     }
 
@@ -51,14 +50,28 @@ impl Load {
         count: u64,
         clients: impl Fn() -> Vec<C>,
     ) -> Self {
+        Self::repeat(
+            REST,
+            (0..count).map(|number| {
+                let mut worker = Worker::new(recorder, clients(), number);
+                move || worker.work()
+            }),
+        )
+    }
+
+    /// Repeats each of these steps on a thread of its own, with a pause after each time.
+    pub(crate) fn repeat(
+        pause: Duration,
+        steps: impl IntoIterator<Item = impl FnMut() + Send + 'static>,
+    ) -> Self {
         let stop = Arc::new(AtomicBool::new(false));
-        let threads = (0..count).map(|number| {
-            let mut worker = Worker::new(recorder, clients(), number);
+        let threads = steps.into_iter().map(|mut step| {
             let stop = Arc::clone(&stop);
             thread::spawn(move || {
                 while !stop.load(Ordering::Relaxed) {
-                    worker.work();
-                    thread::sleep(REST);
+                    step();
+                    // The pause sets the pace of the load.
+                    thread::sleep(pause);
                 }
             })
         });
@@ -66,18 +79,33 @@ impl Load {
     }
 
     /// Waits until the clients have stopped.
-    pub(crate) fn stop(self) {
+    pub(crate) fn stop(mut self) {
         self.stop.store(true, Ordering::Relaxed);
-        for thread in self.threads {
+        for thread in self.threads.drain(..) {
             thread.join().expect("a client does not panic");
         }
+    }
+}
+
+impl Drop for Load {
+    fn drop(&mut self) {
+        self.stop.store(true, Ordering::Relaxed);
+    }
+}
+
+/// Sets a flag when it is dropped. Scoped threads that run until then also end if the test fails.
+pub(crate) struct SetOnDrop<'a>(pub(crate) &'a AtomicBool);
+
+impl Drop for SetOnDrop<'_> {
+    fn drop(&mut self) {
+        self.0.store(true, Ordering::Relaxed);
     }
 }
 
 /// Waits until `count` more writes were acknowledged, which shows that the cluster serves.
 pub(crate) fn wait_for_writes(recorder: &Recorder, count: u64) {
     let target = recorder.writes() + count;
-    wait_for("more acknowledged writes", || (recorder.writes() >= target).then_some(()));
+    wait_until("more acknowledged writes", || recorder.writes() >= target);
 }
 
 /// Reads every key of the history, each from the next node, and records the reads. A lost write shows up here.
@@ -155,9 +183,6 @@ impl<C: HttpClient> Worker<C> {
         }
     }
 }
-
-/// Longer than a node lets a request wait.
-const TIMEOUT: Duration = Duration::from_secs(6);
 
 /// Returns a value that nobody has written before.
 fn fresh_value() -> Vec<u8> {

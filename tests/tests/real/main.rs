@@ -2,11 +2,11 @@
 //! What clients saw is recorded, and the history is checked.
 //!
 //! ```text
-//!   cluster   processes, their folders, ports and log lines      network   links that can be cut
-//!   client    HTTP over one connection                           load      clients that record all
+//!   cluster   the harness's cluster, with clients      network   links that can be cut
+//!   client    HTTP over one connection                 load      clients that record all
 //! ```
-//! `ARCHIPEL_KILLS=100` sets the number of kills; `ARCHIPEL_LONG=1` makes the other tests longer. The folder of a
-//! failed test stays below the target folder.
+//! `ARCHIPEL_KILLS=100` sets the number of kills, and `ARCHIPEL_SEED` their seed; `ARCHIPEL_LONG=1` makes the other
+//! tests longer.
 #![expect(clippy::unwrap_used, reason = "what a test cannot have fails it")]
 
 mod chat;
@@ -16,6 +16,7 @@ mod load;
 mod network;
 mod recorder;
 mod report;
+mod scripts;
 
 mod bad_input;
 mod basic;

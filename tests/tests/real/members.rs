@@ -1,11 +1,12 @@
 //! Membership changes while clients write: a fourth node joins, is promoted, and the leader is removed.
 
-use std::{path::Path, sync::Arc};
+use std::{fs, path::Path, sync::Arc};
 
+use harness::{Node, wait_for, wait_until};
 use serde_json::{Value, json};
 
 use crate::{
-    cluster::{Cluster, Node, archipel, wait_for},
+    cluster::{Cluster, archipel},
     load::{Load, read_everything, wait_for_writes},
     recorder::Recorder,
     report::report,
@@ -14,7 +15,7 @@ use crate::{
 #[test]
 #[ignore = "long: `cargo xtask ci --only real` runs it"]
 fn a_fourth_node_joins_and_the_leader_leaves_while_clients_write() {
-    let mut cluster = Cluster::start("members", 3);
+    let mut cluster = Cluster::start("members", 3, &[]);
     let recorder = Arc::new(Recorder::new());
     let load = Load::start(&recorder, &cluster.client_ports(), 4);
     wait_for_writes(&recorder, 30);
@@ -30,11 +31,9 @@ fn a_fourth_node_joins_and_the_leader_leaves_while_clients_write() {
     assert_eq!(removed.code, Some(0), "{removed:?}");
     let others: Vec<usize> = (0..4).filter(|index| *index != leader).collect();
     let next = cluster.wait_for_leader_among(&others);
-    wait_for("the removal to be known", || {
-        member_role(&cluster, next, &name).is_none().then_some(())
-    });
+    wait_until("the removal to be known", || member_role(&cluster, next, &name).is_none());
     load.stop();
-    cluster.nodes.remove(leader).kill();
+    cluster.nodes.remove(leader);
 
     let load = Load::start(&recorder, &cluster.client_ports(), 4);
     wait_for_writes(&recorder, 30);
@@ -46,13 +45,13 @@ fn a_fourth_node_joins_and_the_leader_leaves_while_clients_write() {
     load.stop();
     read_everything(&recorder, &cluster.client_ports());
     cluster.wait_until_replicas_agree();
-    report(&format!("members: {:?}", recorder.judge(&cluster.folder.path)));
+    report(&format!("members: {:?}", recorder.judge(&cluster.folder)));
 }
 
 #[test]
 #[ignore = "long: `cargo xtask ci --only real` runs it"]
 fn a_learner_has_the_data_and_no_vote_until_it_is_promoted() {
-    let mut cluster = Cluster::start("learner", 3);
+    let mut cluster = Cluster::start_steady("learner", 3, &[]);
     assert_eq!(cluster.client(0).put("a", "1").unwrap().status, 200);
     let node = joiner(&cluster, "node4", &["--learner"]);
     cluster.nodes.push(node);
@@ -79,7 +78,7 @@ fn a_learner_has_the_data_and_no_vote_until_it_is_promoted() {
 #[test]
 #[ignore = "long: `cargo xtask ci --only real` runs it"]
 fn a_removed_node_stays_out_until_its_folder_is_empty() {
-    let mut cluster = Cluster::start("removed", 3);
+    let mut cluster = Cluster::start_steady("removed", 3, &[]);
     let node = joiner(&cluster, "node4", &[]);
     cluster.nodes.push(node);
     cluster.start_all();
@@ -101,30 +100,28 @@ fn a_removed_node_stays_out_until_its_folder_is_empty() {
 
     cluster.nodes[3].start();
     let lines = |cluster: &Cluster| cluster.nodes[3].lines();
-    wait_for("the removed node to say so", || {
-        lines(&cluster).contains("node4 was removed from its cluster, and stays out").then_some(())
+    wait_until("the removed node to say so", || {
+        lines(&cluster).contains("node4 was removed from its cluster, and stays out")
     });
     assert_eq!(member_role(&cluster, 0, "node4"), None);
 
     // With an emptied folder the node joins as a new member. A node that is removed while it runs stays out too.
     cluster.nodes[3].kill();
-    std::fs::remove_dir_all(&cluster.nodes[3].folder).unwrap();
+    fs::remove_dir_all(&cluster.nodes[3].folder).unwrap();
     cluster.nodes[3].start();
     wait_for_role(&cluster, 0, "node4", "voter");
     cluster.wait_until_replicated("a", "2");
     remove(&cluster);
     cluster.nodes[3].kill();
     cluster.nodes[3].start();
-    wait_for("it to say so again", || {
-        (lines(&cluster).matches("stays out").count() == 2).then_some(())
-    });
+    wait_until("it to say so again", || lines(&cluster).matches("stays out").count() == 2);
     assert_eq!(member_role(&cluster, 0, "node4"), None);
 }
 
 #[test]
 #[ignore = "long: `cargo xtask ci --only real` runs it"]
 fn leadership_is_transferred_on_request() {
-    let cluster = Cluster::start("transfer", 3);
+    let cluster = Cluster::start_steady("transfer", 3, &[]);
     let leader = cluster.wait_for_leader();
     let target = (leader + 1) % 3;
     let name = cluster.nodes[target].name.as_str();
@@ -143,7 +140,7 @@ fn a_node_that_lagged_far_behind_gets_a_snapshot_and_the_log_stays_small() {
     const VALUES: usize = 60;
     const MIB: u64 = 1 << 20;
     let mut cluster =
-        Cluster::start_with_options("snapshot", 3, &["--segment-mib", "8", "--retain-mib", "8"]);
+        Cluster::start_steady("snapshot", 3, &["--segment-mib", "8", "--retain-mib", "8"]);
     cluster.nodes[2].kill();
     let value = "v".repeat(MIB as usize - 100);
     for number in 0..VALUES {
@@ -152,8 +149,8 @@ fn a_node_that_lagged_far_behind_gets_a_snapshot_and_the_log_stays_small() {
             (client.put(&format!("key{number}"), &value).ok()?.status == 200).then_some(())
         });
     }
-    wait_for("a log that is smaller than what went through it", || {
-        (folder_bytes(&cluster.nodes[0].folder.join("log")) < 45 * MIB).then_some(())
+    wait_until("a log that is smaller than what went through it", || {
+        folder_bytes(&cluster.nodes[0].folder.join("log")) < 45 * MIB
     });
     cluster.start_all();
     assert_eq!(cluster.wait_until_replicas_agree().len(), VALUES);
@@ -166,9 +163,8 @@ fn a_node_that_lagged_far_behind_gets_a_snapshot_and_the_log_stays_small() {
 
 /// Returns a node that will join `cluster`.
 pub(crate) fn joiner(cluster: &Cluster, name: &str, options: &[&str]) -> Node {
-    let mut node = Node::new(&cluster.folder.path, name);
-    node.options.extend([String::from("--join"), cluster.addresses()]);
-    node.options.extend(options.iter().copied().map(String::from));
+    let mut node = Node::new(&cluster.folder, name);
+    node.add_options(&[&["--join", &cluster.addresses()], options].concat());
     node
 }
 
@@ -182,12 +178,12 @@ pub(crate) fn member_role(cluster: &Cluster, index: usize, name: &str) -> Option
 
 /// Waits until the node with this index reports this role of a member.
 pub(crate) fn wait_for_role(cluster: &Cluster, index: usize, name: &str, expected: &str) {
-    wait_for(&format!("{name} as {expected}"), || {
-        (member_role(cluster, index, name).as_deref() == Some(expected)).then_some(())
+    wait_until(&format!("{name} as {expected}"), || {
+        member_role(cluster, index, name).as_deref() == Some(expected)
     });
 }
 
 fn folder_bytes(folder: &Path) -> u64 {
-    let entries = std::fs::read_dir(folder).expect("a node has a log").flatten();
+    let entries = fs::read_dir(folder).expect("a node has a log").flatten();
     entries.filter_map(|entry| entry.metadata().ok()).map(|file| file.len()).sum()
 }

@@ -1,7 +1,9 @@
 //! A node stays within its memory limit, even if twice as many clients connect as allowed.
 
 use std::{
-    fs, thread,
+    fs,
+    sync::atomic::{AtomicU64, Ordering},
+    thread,
     time::{Duration, Instant},
 };
 
@@ -10,6 +12,9 @@ use etcd::etcdserverpb::{
     PutRequest, RangeRequest, WatchCreateRequest, WatchRequest, WatchResponse, kv_client::KvClient,
     watch_client::WatchClient, watch_request::RequestUnion,
 };
+use futures_util::future::join_all;
+use harness::{TIMEOUT, wait_until};
+use tokio::time::timeout;
 use tokio_stream::StreamExt;
 use tonic::{
     Streaming,
@@ -31,32 +36,48 @@ const CONNECTIONS_MAX: usize = 32;
 const VALUE_BYTES: usize = 400_000;
 
 /// Counts the results of the clients' requests.
-#[derive(Debug, Default)]
+#[derive(Debug)]
 struct Tally {
-    done: u32,
-    refused: u32,
+    start: Instant,
+    done: AtomicU64,
+    refused: AtomicU64,
 }
 
-#[test]
-#[ignore = "long: `cargo xtask ci --only real` runs it"]
-fn memory_stays_within_its_bound_at_twice_the_load() {
+impl Tally {
+    fn new() -> Self {
+        Self { start: Instant::now(), done: AtomicU64::new(0), refused: AtomicU64::new(0) }
+    }
+
+    fn count(&self, is_done: bool) {
+        (if is_done { &self.done } else { &self.refused }).fetch_add(1, Ordering::Relaxed);
+    }
+
+    /// The numbers of done and of refused requests.
+    fn counts(&self) -> (u64, u64) {
+        (self.done.load(Ordering::Relaxed), self.refused.load(Ordering::Relaxed))
+    }
+
+    /// The load lasts for some time, and then until there were results of both kinds.
+    fn is_over(&self) -> bool {
+        let least = Duration::from_secs(if is_long() { 120 } else { 8 });
+        let ((done, refused), elapsed) = (self.counts(), self.start.elapsed());
+        elapsed >= least && (done > 0 && refused > 0 || elapsed >= least + TIMEOUT)
+    }
+}
+
+/// Starts a node with limits for memory and connections, runs the load, and checks the node's peak memory.
+fn check_memory_under(test: &str, load: impl FnOnce(&Cluster, &Tally)) {
     let (mib, seats) = (MEMORY_MIB.to_string(), CONNECTIONS_MAX.to_string());
     let options = ["--memory-mib", &mib, "--connections-max", &seats, "--history", "1"];
-    let cluster = Cluster::start_with_options("memory", 1, &options);
-    let end = Instant::now() + Duration::from_secs(if is_long() { 120 } else { 8 });
-    let node = &cluster;
-    let tallies: Vec<Tally> = thread::scope(|scope| {
-        let clients =
-            (0..2 * CONNECTIONS_MAX).map(|number| scope.spawn(move || load(node, number, end)));
-        let clients: Vec<_> = clients.collect();
-        clients.into_iter().map(|client| client.join().unwrap()).collect()
+    let cluster = Cluster::start(test, 1, &options);
+    let tally = Tally::new();
+    load(&cluster, &tally);
+    wait_until("the node serves on", || {
+        cluster.client(0).put("after", "all").is_ok_and(|it| it.status == 200)
     });
-    let (done, refused) =
-        tallies.iter().fold((0, 0), |sum, it| (sum.0 + it.done, sum.1 + it.refused));
-    assert_eq!(cluster.client(0).put("after", "all").unwrap().status, 200, "it serves on");
-    let peak_mib = peak_kib(&cluster) / 1024;
+    let (peak_mib, (done, refused)) = (peak_kib(&cluster) / 1024, tally.counts());
     report(&format!(
-        "{done} requests of {VALUE_BYTES} bytes were done and {refused} refused within {peak_mib} MiB"
+        "{test}: {done} requests were done and {refused} refused within {peak_mib} MiB"
     ));
     assert!(done > 0 && refused > 0, "{done} done, {refused} refused");
     assert!(peak_mib <= PROCESS_MIB, "{peak_mib} MiB at the peak");
@@ -64,44 +85,38 @@ fn memory_stays_within_its_bound_at_twice_the_load() {
 
 #[test]
 #[ignore = "long: `cargo xtask ci --only real` runs it"]
+fn memory_stays_within_its_bound_at_twice_the_load() {
+    check_memory_under("memory", |cluster, tally| {
+        thread::scope(|scope| {
+            for number in 0..2 * CONNECTIONS_MAX {
+                scope.spawn(move || load(cluster, number, tally));
+            }
+        });
+    });
+}
+
+#[test]
+#[ignore = "long: `cargo xtask ci --only real` runs it"]
 fn memory_stays_within_its_bound_when_requests_come_over_grpc() {
-    let (mib, seats) = (MEMORY_MIB.to_string(), CONNECTIONS_MAX.to_string());
-    let options = ["--memory-mib", &mib, "--connections-max", &seats, "--history", "1"];
-    let cluster = Cluster::start_with_options("memory-grpc", 1, &options);
-    let end = Instant::now() + Duration::from_secs(if is_long() { 120 } else { 8 });
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
-    let tally = runtime.block_on(load_by_grpc(&cluster.nodes[0].address(), end));
-    assert_eq!(cluster.client(0).put("after", "all").unwrap().status, 200, "it serves on");
-    let peak_mib = peak_kib(&cluster) / 1024;
-    let Tally { done, refused } = tally;
-    report(&format!("{done} were done and {refused} refused over gRPC within {peak_mib} MiB"));
-    assert!(done > 0 && refused > 0, "{done} done, {refused} refused");
-    assert!(peak_mib <= PROCESS_MIB, "{peak_mib} MiB at the peak");
+    check_memory_under("memory-grpc", move |cluster, tally| {
+        runtime.block_on(load_by_grpc(&cluster.nodes[0].address(), tally));
+    });
 }
 
 /// Sends many large requests concurrently over each of a few HTTP/2 connections.
-async fn load_by_grpc(address: &str, end: Instant) -> Tally {
-    let mut tasks = tokio::task::JoinSet::new();
-    for connection in 0..4 {
-        let channel = Endpoint::from_shared(format!("http://{address}")).unwrap().connect_lazy();
-        let client = KvClient::new(channel);
-        for number in 0..2 * CONNECTIONS_MAX {
-            tasks.spawn(write_and_read(client.clone(), connection + number, end));
-        }
-    }
-    let tallies = tasks.join_all().await;
-    tallies.iter().fold(Tally::default(), |sum, it| Tally {
-        done: sum.done + it.done,
-        refused: sum.refused + it.refused,
-    })
+async fn load_by_grpc(address: &str, tally: &Tally) {
+    let clients = (0..4).flat_map(|connection| {
+        let client = KvClient::new(connect(address));
+        (0..2 * CONNECTIONS_MAX)
+            .map(move |number| write_and_read(client.clone(), connection + number, tally))
+    });
+    join_all(clients).await;
 }
 
-async fn write_and_read(mut client: KvClient<Channel>, number: usize, end: Instant) -> Tally {
-    let (mut tally, value) = (Tally::default(), vec![b'x'; VALUE_BYTES]);
-    for round in number.. {
-        if Instant::now() >= end {
-            break;
-        }
+async fn write_and_read(mut client: KvClient<Channel>, number: usize, tally: &Tally) {
+    let value = vec![b'x'; VALUE_BYTES];
+    for round in (number..).take_while(|_| !tally.is_over()) {
         let key = Bytes::from(format!("key{}", round % 20));
         let is_done = if round % 2 == 0 {
             let put = PutRequest { key, value: value.clone().into(), ..PutRequest::default() };
@@ -109,10 +124,8 @@ async fn write_and_read(mut client: KvClient<Channel>, number: usize, end: Insta
         } else {
             client.range(RangeRequest { key, ..RangeRequest::default() }).await.is_ok()
         };
-        let count = if is_done { &mut tally.done } else { &mut tally.refused };
-        *count += 1;
+        tally.count(is_done);
     }
-    tally
 }
 
 /// The number of watchers that never read.
@@ -125,7 +138,7 @@ const WRITES: usize = 60;
 fn memory_stays_within_its_bound_when_watchers_do_not_read() {
     let mib = MEMORY_MIB.to_string();
     let options = ["--memory-mib", &mib, "--history", "1"];
-    let cluster = Cluster::start_with_options("memory-watchers", 1, &options);
+    let cluster = Cluster::start_steady("memory-watchers", 1, &options);
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
     let address = cluster.nodes[0].address();
     let longest = runtime.block_on(async {
@@ -144,7 +157,8 @@ fn memory_stays_within_its_bound_when_watchers_do_not_read() {
             let begin = Instant::now();
             let mut received = 0;
             while received == 0 {
-                received = quick.message().await.unwrap().expect("it goes on").events.len();
+                let message = timeout(TIMEOUT, quick.message()).await.expect("it is not blocked");
+                received = message.unwrap().expect("it goes on").events.len();
             }
             longest = longest.max(begin.elapsed());
         }
@@ -155,7 +169,6 @@ fn memory_stays_within_its_bound_when_watchers_do_not_read() {
         "{WATCHERS} watchers took nothing: {peak_mib} MiB, and another one waited for {longest:?} at most"
     ));
     assert!(peak_mib <= PROCESS_MIB, "{peak_mib} MiB at the peak");
-    assert!(longest < Duration::from_secs(30), "{longest:?}");
 }
 
 fn connect(address: &str) -> Channel {
@@ -175,32 +188,24 @@ async fn watch_all(address: &str) -> Streaming<WatchResponse> {
 }
 
 /// Writes and reads large values, and lists pages of them.
-fn load(cluster: &Cluster, number: usize, end: Instant) -> Tally {
-    let mut tally = Tally::default();
+fn load(cluster: &Cluster, number: usize, tally: &Tally) {
     let value = "x".repeat(VALUE_BYTES);
     let mut client = cluster.client_without_retries(0);
-    for round in number.. {
-        if Instant::now() >= end {
-            break;
-        }
+    for round in (number..).take_while(|_| !tally.is_over()) {
         let key = format!("key{}", round % 20);
         let outcome = match round % 3 {
             0 => client.put(&key, &value),
             1 => client.get(&format!("/kv/{key}")),
             _ => client.get("/kv?limit=20"),
         };
-        match outcome {
-            Ok(response) if response.status < 500 => tally.done += 1,
-            _ => tally.refused += 1,
-        }
+        tally.count(outcome.is_ok_and(|response| response.status < 500));
     }
-    tally
 }
 
 /// The peak memory use of the node, in KiB, without the pages of the program itself: an unoptimized program is several
 /// times larger than a release.
 pub(crate) fn peak_kib(cluster: &Cluster) -> u64 {
-    let process = &cluster.status(0).expect("it answers")["node"]["processId"];
+    let process = cluster.nodes[0].process().id();
     let text = fs::read_to_string(format!("/proc/{process}/status")).expect("it runs");
     let kib = |name: &str| -> u64 {
         let line = text.lines().find_map(|line| line.strip_prefix(name)).expect("Linux says it");

@@ -6,20 +6,31 @@ use std::{
     time::{Duration, Instant},
 };
 
+use harness::{TIMEOUT, holds_for, wait_for};
+
 use crate::{
-    client::Response,
-    cluster::{Cluster, SHORT_REQUEST_TIMEOUT, wait_for},
+    client::{Client, Outcome},
+    cluster::{Cluster, SHORT_REQUEST_TIMEOUT},
     load::{Load, read_everything, wait_for_writes},
     recorder::Recorder,
     report::report,
 };
 
-/// The longest time of any request: the node's own timeout and some time for the connection.
-const ANSWERED_WITHIN: Duration = Duration::from_millis(3000);
-
 #[test]
 #[ignore = "long: `cargo xtask ci --only real` runs it"]
 fn the_majority_serves_and_the_minority_refuses_and_later_catches_up() {
+    partition(TIMEOUT);
+}
+
+/// A refusal takes the node's own timeout and some time for the connection.
+#[test]
+#[ignore = "measures time: `cargo xtask soak` runs it"]
+fn benchmark_the_minority_refuses_in_time() {
+    partition(Duration::from_secs(3));
+}
+
+/// Cuts off two nodes, with and without the leader. Each of their refusals must arrive within `limit`.
+fn partition(limit: Duration) {
     let cluster = Cluster::start_with_network("partition", 5, &SHORT_REQUEST_TIMEOUT);
     let recorder = Arc::new(Recorder::new());
     let load = Load::start(&recorder, &cluster.client_ports(), 10);
@@ -28,25 +39,25 @@ fn the_majority_serves_and_the_minority_refuses_and_later_catches_up() {
         let leader = cluster.wait_for_leader();
         let first = if has_leader { leader } else { (leader + 1) % 5 };
         let other = (0..5).rfind(|index| *index != leader && *index != first);
-        cut_off(&cluster, &recorder, [first, other.expect("there are five nodes")]);
+        cut_off(&cluster, &recorder, [first, other.expect("there are five nodes")], limit);
     }
     load.stop();
     read_everything(&recorder, &cluster.client_ports());
     cluster.wait_until_replicas_agree();
-    report(&format!("partition: {:?}", recorder.judge(&cluster.folder.path)));
+    report(&format!("partition: {:?}", recorder.judge(&cluster.folder)));
 }
 
-fn cut_off(cluster: &Cluster, recorder: &Recorder, minority: [usize; 2]) {
+fn cut_off(cluster: &Cluster, recorder: &Recorder, minority: [usize; 2], limit: Duration) {
     let majority: Vec<usize> = (0..5).filter(|index| !minority.contains(index)).collect();
     let inside = cluster.wait_for_leader();
     put(cluster, inside, "shared", "before");
     cluster.wait_until_replicated("shared", "before");
     cluster.network().cut_off(&minority);
 
-    let leader = wait_for("a leader of the majority", || {
+    wait_for("a leader of the majority", || {
         let leader = cluster.wait_for_leader_among(&majority);
         let response = cluster.client(leader).put("shared", "after").ok()?;
-        (response.status == 200).then_some(leader)
+        (response.status == 200).then_some(())
     });
     wait_for_writes(recorder, 20);
     for index in &majority {
@@ -55,7 +66,7 @@ fn cut_off(cluster: &Cluster, recorder: &Recorder, minority: [usize; 2]) {
     }
     thread::scope(|scope| {
         for index in minority {
-            scope.spawn(move || refuses(cluster, index));
+            scope.spawn(move || refuses(cluster, index, limit));
         }
     });
 
@@ -67,38 +78,32 @@ fn cut_off(cluster: &Cluster, recorder: &Recorder, minority: [usize; 2]) {
             (response.status == 200).then_some(())
         });
     }
-    assert!(leader < 5);
 }
 
 /// Checks a node that reaches at most one other: it refuses in time what needs a majority, and still serves its own
 /// copy.
-fn refuses(cluster: &Cluster, index: usize) {
+fn refuses(cluster: &Cluster, index: usize, limit: Duration) {
+    let in_time = |request: fn(&mut Client) -> Outcome| {
+        let start = Instant::now();
+        let response = request(&mut cluster.client_without_retries(index)).unwrap();
+        assert!(start.elapsed() < limit, "an answer after {:?}", start.elapsed());
+        response
+    };
     let start = Instant::now();
     // A leader that has not noticed its isolation may accept a write whose outcome is then unknown.
-    while in_time(|| cluster.client_without_retries(index).put("minority", "1").unwrap()).status
-        == 504
-    {
-        assert!(start.elapsed() < ANSWERED_WITHIN * 3, "a leader without majority steps down");
-    }
-    let refused = in_time(|| cluster.client_without_retries(index).put("minority", "1").unwrap());
+    let refused = wait_for("a refusal", || {
+        assert!(start.elapsed() < limit * 3, "a leader without majority steps down");
+        Some(in_time(|client| client.put("minority", "1")))
+            .filter(|response| response.status != 504)
+    });
     assert_eq!(refused.error(), (503, "no_leader".to_owned()));
     assert!(refused.header("retry-after").is_some(), "{refused:?}");
-    let read = in_time(|| cluster.client_without_retries(index).get("/kv/shared").unwrap());
+    let read = in_time(|client| client.get("/kv/shared"));
     assert_eq!(read.status, 503, "{}", read.text());
     assert!(read.header("retry-after").is_some(), "{read:?}");
-    assert_eq!(
-        in_time(|| cluster.client_without_retries(index).get("/ready").unwrap()).status,
-        503
-    );
-    let stale = cluster.client_without_retries(index).get("/kv/shared?consistency=stale").unwrap();
+    assert_eq!(in_time(|client| client.get("/ready")).status, 503);
+    let stale = in_time(|client| client.get("/kv/shared?consistency=stale"));
     assert_eq!((stale.status, &stale.json()["value"]), (200, &"before".into()));
-}
-
-fn in_time(request: impl FnOnce() -> Response) -> Response {
-    let start = Instant::now();
-    let response = request();
-    assert!(start.elapsed() < ANSWERED_WITHIN, "an answer after {:?}", start.elapsed());
-    response
 }
 
 fn put(cluster: &Cluster, index: usize, key: &str, value: &str) {
@@ -111,9 +116,10 @@ fn put(cluster: &Cluster, index: usize, key: &str, value: &str) {
 #[test]
 #[ignore = "long: `cargo xtask ci --only real` runs it"]
 fn a_follower_that_was_cut_off_does_not_disturb_the_leader() {
-    let cluster = Cluster::start_with_network("return", 3, &SHORT_REQUEST_TIMEOUT);
-    let leader = cluster.wait_for_leader();
-    let follower = (leader + 1) % 3;
+    let mut cluster = Cluster::with_network("return", 3);
+    cluster.start_all_steady(&SHORT_REQUEST_TIMEOUT);
+    // The first node has the short election timeout.
+    let (leader, follower) = (cluster.wait_for_leader(), 0);
     put(&cluster, leader, "a", "1");
     let term = |index: usize| cluster.status(index).expect("the node answers")["term"].as_u64();
     let before = term(leader);
@@ -121,13 +127,12 @@ fn a_follower_that_was_cut_off_does_not_disturb_the_leader() {
     wait_for("the follower to stand for election", || {
         (cluster.status(follower)?["role"] != "follower").then_some(())
     });
-    thread::sleep(Duration::from_millis(700));
-    let alone = term(follower);
+    holds_for(Duration::from_millis(700), "an isolated node does not increase its term", || {
+        term(follower) == before
+    });
     cluster.network().heal();
     put(&cluster, follower, "a", "2");
-    // A loaded machine may cause other elections. The isolated follower must not cause one by returning with a higher
-    // term.
-    assert_eq!(alone, before, "an isolated node does not increase its term");
+    assert_eq!(term(leader), before, "its return causes no election");
     cluster.wait_until_replicated("a", "2");
 }
 
@@ -168,5 +173,5 @@ fn links_that_work_one_way_only_or_slowly_do_not_stop_the_cluster() {
     load.stop();
     read_everything(&recorder, &cluster.client_ports());
     cluster.wait_until_replicas_agree();
-    report(&format!("one-way and slow links: {:?}", recorder.judge(&cluster.folder.path)));
+    report(&format!("one-way and slow links: {:?}", recorder.judge(&cluster.folder)));
 }

@@ -11,7 +11,7 @@ use crate::{
 
 #[test]
 fn nothing_is_lost_when_all_nodes_are_killed_and_started_again() {
-    let mut cluster = Cluster::start("persistence", 3);
+    let mut cluster = Cluster::start("persistence", 3, &[]);
     let recorder = Arc::new(Recorder::new());
     for round in 0..if is_long() { 10 } else { 2 } {
         let key = format!("round{round}");
@@ -25,12 +25,12 @@ fn nothing_is_lost_when_all_nodes_are_killed_and_started_again() {
         assert!((0..=round).all(|round| pairs.contains_key(&format!("round{round}"))), "{pairs:?}");
         read_everything(&recorder, &cluster.client_ports());
     }
-    report(&format!("persistence: {:?}", recorder.judge(&cluster.folder.path)));
+    report(&format!("persistence: {:?}", recorder.judge(&cluster.folder)));
 }
 
 #[test]
 fn nothing_is_lost_when_all_nodes_are_asked_to_stop() {
-    let mut cluster = Cluster::start("clean-stop", 3);
+    let mut cluster = Cluster::start("clean-stop", 3, &[]);
     for number in 0..20 {
         let key = format!("key{number}");
         assert_eq!(cluster.client(number % 3).put(&key, "1").unwrap().status, 200);

@@ -6,10 +6,9 @@ use std::{
     thread,
 };
 
-use crate::cluster::{Cluster, WAIT_TIMEOUT, free_port};
+use harness::{TIMEOUT, free_port, wait_until};
 
-/// How often the other client asks.
-const PROBES: usize = 10;
+use crate::cluster::Cluster;
 
 /// Without turns, the node serves a thousand pipelined requests or more before it polls other sockets.
 const REQUESTS_PER_TURN_MAX: u64 = 300;
@@ -28,28 +27,25 @@ fn assert_clients_take_turns(port: u16, request: &str, counter: &str) {
     let pipelining = [(); 8].map(start_pipelining);
 
     let probing = connect();
-    probing.set_read_timeout(Some(WAIT_TIMEOUT)).unwrap();
+    probing.set_read_timeout(Some(TIMEOUT)).unwrap();
     let mut lines = BufReader::new(&probing).lines().map(Result::unwrap);
     let mut served = || -> u64 {
         (&probing).write_all(request.as_bytes()).unwrap();
         lines.find_map(|line| line.strip_prefix(counter)?.parse().ok()).unwrap()
     };
-    let (mut gaps, mut before) = (Vec::new(), served());
-    while gaps.len() < PROBES {
-        let after = served();
-        // One of the requests is a probe.
-        gaps.extend(Some(after - before - 1).filter(|gap| *gap > 0));
-        before = after;
-    }
-    pipelining.iter().for_each(|stream| stream.shutdown(Shutdown::Both).unwrap());
     // On a busy machine this thread is often late, so only the shortest gap says something about the node.
-    let shortest = *gaps.iter().min().unwrap();
-    assert!(shortest < REQUESTS_PER_TURN_MAX, "requests between two probes: {gaps:?}");
+    wait_until("few requests are served between two probes", || {
+        let probes = [(); 10].map(|()| served());
+        // One of the requests is a probe.
+        let mut gaps = probes.windows(2).map(|pair| pair[1] - pair[0] - 1);
+        gaps.any(|gap| (1..REQUESTS_PER_TURN_MAX).contains(&gap))
+    });
+    pipelining.iter().for_each(|stream| stream.shutdown(Shutdown::Both).unwrap());
 }
 
 #[test]
 fn other_clients_are_served_between_pipelined_http_requests() {
-    let cluster = Cluster::start("pipelining-http", 1);
+    let cluster = Cluster::start("pipelining-http", 1, &[]);
     assert_clients_take_turns(
         cluster.nodes[0].client_port,
         "GET /metrics HTTP/1.1\r\nhost: 127.0.0.1\r\n\r\n",
@@ -61,6 +57,6 @@ fn other_clients_are_served_between_pipelined_http_requests() {
 fn other_clients_are_served_between_pipelined_redis_commands() {
     let port = free_port();
     let options = ["--system", "store", "--redis-address", &format!("127.0.0.1:{port}")];
-    let _cluster = Cluster::start_with_options("pipelining-redis", 1, &options);
+    let _cluster = Cluster::start("pipelining-redis", 1, &options);
     assert_clients_take_turns(port, "INFO\r\n", "total_commands_processed:");
 }

@@ -122,14 +122,15 @@ impl Recorder {
 
 #[cfg(test)]
 mod tests {
-    use std::env;
+    use std::panic::catch_unwind;
 
     use check::{EventKind, OpInput, OpOutput};
+    use harness::Folder;
 
     use super::Recorder;
 
     /// Records an acknowledged write and a read that returned `found`, and checks the history.
-    fn judge_read(found: Option<&str>) {
+    fn judge_read(folder: &Folder, found: Option<&str>) {
         let recorder = Recorder::new();
         let process = recorder.process();
         recorder.record_request(process, "a", OpInput::Write(b"1".to_vec()));
@@ -137,18 +138,19 @@ mod tests {
         recorder.record_request(process, "a", OpInput::Read);
         let found = found.map(|value| value.as_bytes().to_vec());
         recorder.record_result(process, EventKind::Ok(OpOutput::Found(found)));
-        let tally = recorder.judge(&env::temp_dir());
+        let tally = recorder.judge(folder);
         assert_eq!((tally.writes, tally.reads), (1, 1));
     }
 
     #[test]
     fn a_write_that_is_read_is_accepted() {
-        judge_read(Some("1"));
+        judge_read(&Folder::new("recorder"), Some("1"));
     }
 
     #[test]
-    #[should_panic(expected = "not linearizable at the key a")]
     fn a_write_that_was_lost_is_noticed() {
-        judge_read(None);
+        let folder = Folder::new("recorder");
+        let panic = catch_unwind(|| judge_read(&folder, None)).unwrap_err();
+        assert!(panic.downcast_ref::<String>().unwrap().contains("not linearizable at the key a"));
     }
 }

@@ -24,6 +24,11 @@ pub(crate) fn number(variable: &str, default: u64) -> u64 {
     text.parse().unwrap_or_else(|error| panic!("{variable}={text} is not a number: {error}"))
 }
 
+/// The seed of random faults and loads.
+pub(crate) fn seed() -> u64 {
+    number("ARCHIPEL_SEED", 1)
+}
+
 /// Formats durations: the median and all values, in milliseconds.
 pub(crate) fn times(times: &[Duration]) -> String {
     let mut sorted: Vec<u128> = times.iter().map(Duration::as_millis).collect();

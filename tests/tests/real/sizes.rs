@@ -1,18 +1,20 @@
 //! Clusters of one, two, four and five nodes serve, survive a restart, and need a majority.
 
-use crate::cluster::{Cluster, SHORT_REQUEST_TIMEOUT, wait_for};
+use harness::wait_for;
+
+use crate::cluster::{Cluster, SHORT_REQUEST_TIMEOUT};
 
 #[test]
 #[ignore = "long: `cargo xtask ci --only real` runs it"]
 fn a_single_node_serves_and_survives_a_restart() {
-    let mut cluster = Cluster::start("one", 1);
+    let mut cluster = Cluster::start("one", 1, &[]);
     serves_and_survives(&mut cluster);
 }
 
 #[test]
 #[ignore = "long: `cargo xtask ci --only real` runs it"]
 fn two_nodes_serve_and_one_of_two_is_no_majority() {
-    let mut cluster = Cluster::start_with_options("two", 2, &SHORT_REQUEST_TIMEOUT);
+    let mut cluster = Cluster::start("two", 2, &SHORT_REQUEST_TIMEOUT);
     serves_and_survives(&mut cluster);
     cluster.nodes[1].kill();
     is_refused(&cluster, 0);
@@ -23,7 +25,7 @@ fn two_nodes_serve_and_one_of_two_is_no_majority() {
 #[test]
 #[ignore = "long: `cargo xtask ci --only real` runs it"]
 fn four_nodes_serve_and_two_of_four_are_no_majority() {
-    let mut cluster = Cluster::start_with_options("four", 4, &SHORT_REQUEST_TIMEOUT);
+    let mut cluster = Cluster::start("four", 4, &SHORT_REQUEST_TIMEOUT);
     serves_and_survives(&mut cluster);
     cluster.nodes[3].kill();
     cluster.wait_until_ready();
@@ -38,7 +40,7 @@ fn four_nodes_serve_and_two_of_four_are_no_majority() {
 #[test]
 #[ignore = "long: `cargo xtask ci --only real` runs it"]
 fn five_nodes_survive_the_loss_of_two_but_not_of_three() {
-    let mut cluster = Cluster::start_with_options("five", 5, &SHORT_REQUEST_TIMEOUT);
+    let mut cluster = Cluster::start("five", 5, &SHORT_REQUEST_TIMEOUT);
     let leader = cluster.wait_for_leader();
     cluster.nodes[leader].kill();
     cluster.nodes[(leader + 1) % 5].kill();

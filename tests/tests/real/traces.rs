@@ -8,9 +8,10 @@ use std::{
     thread,
 };
 
+use harness::wait_for;
 use serde_json::Value;
 
-use crate::cluster::{Cluster, wait_for};
+use crate::cluster::Cluster;
 
 const TRACE: &str = "0af7651916cd43dd8448eb211c80319c";
 
@@ -81,7 +82,7 @@ impl Collector {
 fn all_nodes_report_spans_of_a_traced_request() {
     let (collector, address) = Collector::start();
     let options = ["--traces", &address, "--traces-one-in", "1000000000"];
-    let cluster = Cluster::start_with_options("traces", 3, &options);
+    let cluster = Cluster::start_steady("traces", 3, &options);
     let all = BTreeSet::from(["node1", "node2", "node3"].map(str::to_owned));
     for (index, node) in cluster.nodes.iter().enumerate() {
         let span = format!("{:016x}", index + 1);

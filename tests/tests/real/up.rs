@@ -1,79 +1,26 @@
 //! `archipel up`: one command starts, supervises and stops a cluster.
 
-use std::{
-    fs,
-    io::{BufRead, BufReader},
-    net::TcpListener,
-    process::{Child, Command, Stdio},
-    sync::{Arc, Mutex, PoisonError},
-    thread,
-    time::Duration,
-};
+use std::{fs, net::TcpListener};
 
-use rustix::process::{Pid, Signal, kill_process};
+use harness::{Folder, Process, Signal, free_ports, signal, wait_for, wait_until};
 
-use crate::{
-    client::Client,
-    cluster::{Folder, MachineLock, archipel, free_ports, program, wait_for},
-};
+use crate::{client::Client, cluster::archipel};
 
-/// A running `archipel up`.
-struct Up {
-    child: Child,
-    lines: Arc<Mutex<Vec<String>>>,
+/// Starts `archipel up` with these arguments.
+fn start(arguments: &[&str]) -> Process {
+    Process::watch(harness::archipel().arg("up").args(arguments))
 }
 
-impl Up {
-    /// Starts the command with these arguments and collects its output.
-    fn start(arguments: &[&str]) -> Self {
-        let mut child = Command::new(program())
-            .arg("up")
-            .args(arguments)
-            .stdin(Stdio::null())
-            .stdout(Stdio::piped())
-            .stderr(Stdio::inherit())
-            .spawn()
-            .expect("the binary can be started");
-        let stdout = BufReader::new(child.stdout.take().expect("it is piped"));
-        let lines = Arc::new(Mutex::new(Vec::new()));
-        let collected = Arc::clone(&lines);
-        thread::spawn(move || {
-            for line in stdout.lines().map_while(Result::ok) {
-                collected.lock().unwrap_or_else(PoisonError::into_inner).push(line);
-            }
-        });
-        Self { child, lines }
-    }
-
-    /// Waits for a line with this text among those after the first `from` lines.
-    fn wait_for_line(&self, text: &str, from: usize) -> String {
-        wait_for(text, || {
-            let lines = self.lines.lock().unwrap_or_else(PoisonError::into_inner);
-            lines.iter().skip(from).find(|line| line.contains(text)).cloned()
-        })
-    }
-
-    fn lines(&self) -> Vec<String> {
-        self.lines.lock().unwrap_or_else(PoisonError::into_inner).clone()
-    }
-
-    /// Sends a signal, waits for the end, and returns the exit code.
-    fn end(&mut self, signal: Signal) -> Option<i32> {
-        kill_process(Pid::from_child(&self.child), signal).expect("it is our child, and it runs");
-        let status =
-            wait_for("the end of `up`", || self.child.try_wait().expect("it is our child"));
-        status.code()
-    }
+/// Waits until the output has this text, also if it came before a line that the test has waited for.
+#[track_caller]
+fn wait_for_text(up: &Process, text: &str) {
+    wait_until(text, || up.output().contains(text));
 }
 
-impl Drop for Up {
-    fn drop(&mut self) {
-        let _ = self.child.kill();
-        let _ = self.child.wait();
-        if thread::panicking() {
-            eprintln!("{}", self.lines().join("\n"));
-        }
-    }
+/// Sends a signal, waits for the end, and returns the exit code.
+fn end(up: &mut Process, signal: Signal) -> Option<i32> {
+    up.signal(signal);
+    up.wait().code()
 }
 
 /// A folder and ports for a cluster of up to five nodes.
@@ -81,21 +28,19 @@ struct TestSetup {
     folder: Folder,
     dir: String,
     port: u16,
-    _machine_lock: MachineLock,
 }
 
 impl TestSetup {
     fn new(test: &str) -> Self {
-        let machine_lock = MachineLock::shared();
         let folder = Folder::new(test);
-        let dir = folder.path.join("data").to_str().expect("the path is text").to_owned();
-        Self { folder, dir, port: free_ports(5), _machine_lock: machine_lock }
+        let dir = folder.join("data").to_str().expect("the path is text").to_owned();
+        Self { folder, dir, port: free_ports(5) }
     }
 
     /// Starts `archipel up` here and waits until all nodes are up.
-    fn up(&self, args: &[&str]) -> Up {
-        let up = Up::start(&[&["--dir", &self.dir], args].concat());
-        up.wait_for_line("All nodes are up.", 0);
+    fn up(&self, args: &[&str]) -> Process {
+        let up = start(&[&["--dir", &self.dir], args].concat());
+        up.wait_for_line("All nodes are up.");
         up
     }
 
@@ -104,9 +49,9 @@ impl TestSetup {
     }
 }
 
-fn process_id(client: &mut Client) -> Option<i32> {
+fn process_id(client: &mut Client) -> Option<u32> {
     let status = client.get("/status").ok()?.json();
-    i32::try_from(status["node"]["processId"].as_i64()?).ok()
+    u32::try_from(status["node"]["processId"].as_u64()?).ok()
 }
 
 #[test]
@@ -115,27 +60,27 @@ fn one_command_starts_a_cluster_watches_over_it_and_stops_it() {
     let setup = TestSetup::new("up");
     let port = setup.port.to_string();
     let mut up = setup.up(&["--port", &port]);
-    up.wait_for_line("leads, in term", 0);
+    wait_for_text(&up, "leads, in term");
     assert_eq!(setup.client(0).put("foo", "bar").unwrap().status, 200);
 
     let victim = wait_for("a process id", || process_id(&mut setup.client(1)));
-    let before = up.lines().len();
-    kill_process(Pid::from_raw(victim).expect("no process has the id 0"), Signal::KILL).unwrap();
-    up.wait_for_line("node2 (process", before);
-    up.wait_for_line("node2 started", before);
+
+    signal(victim, Signal::KILL);
+    up.wait_for_line("node2 (process");
+    up.wait_for_line("node2 started");
     let read = wait_for("an answer of the node that was started again", || {
         setup.client(1).get("/kv/foo").ok().filter(|response| response.status == 200)
     });
     assert_eq!(read.json()["value"], "bar");
     assert_ne!(process_id(&mut setup.client(1)), Some(victim));
 
-    assert_eq!(up.end(Signal::INT), Some(0), "{:?}", up.lines());
-    up.wait_for_line("Stopped.", before);
+    assert_eq!(end(&mut up, Signal::INT), Some(0));
+    up.wait_for_line("Stopped.");
     assert!(setup.client(0).get("/health").is_err(), "no node outlives a stop");
 
     let mut up = setup.up(&[]);
     assert_eq!(setup.client(2).get("/kv/foo").unwrap().json()["value"], "bar");
-    assert_eq!(up.end(Signal::TERM), Some(0));
+    assert_eq!(end(&mut up, Signal::TERM), Some(0));
 }
 
 #[test]
@@ -145,8 +90,8 @@ fn nodes_do_not_outlive_an_up_that_is_killed_and_nothing_is_lost() {
     let port = setup.port.to_string();
     let mut up = setup.up(&["--port", &port, "--nodes", "1"]);
     assert_eq!(setup.client(0).put("foo", "bar").unwrap().status, 200);
-    up.end(Signal::KILL);
-    wait_for("the node to stop", || setup.client(0).get("/health").is_err().then_some(()));
+    end(&mut up, Signal::KILL);
+    wait_until("the node to stop", || setup.client(0).get("/health").is_err());
     let again = wait_for("the ports to be free", || {
         TcpListener::bind(("127.0.0.1", setup.port + 1000)).ok()
     });
@@ -165,20 +110,20 @@ fn up_replaces_a_node_with_damaged_data_by_a_new_member() {
     for number in 0..12 {
         assert_eq!(setup.client(0).put(&format!("key{number}"), &value).unwrap().status, 200);
     }
-    up.end(Signal::INT);
-    let log = setup.folder.path.join("data/node2/log");
+    end(&mut up, Signal::INT);
+    let log = setup.folder.join("data/node2/log");
     fs::remove_file(log.join("0000000000000001.log")).unwrap();
 
     let mut up = setup.up(&["--", "--segment-mib", "8"]);
-    up.wait_for_line("lacks its segment 1", 0);
-    up.wait_for_line("node2 is a voter again.", 0);
+    wait_for_text(&up, "lacks its segment 1");
+    wait_for_text(&up, "node2 is a voter again.");
     let copies = || Some((setup.client(0).copy()?, setup.client(1).copy()?));
     wait_for("the data on both", || copies().filter(|(one, two)| one == two && one.len() == 12));
-    assert_eq!(up.end(Signal::INT), Some(0));
+    assert_eq!(end(&mut up, Signal::INT), Some(0));
 
     // The next start needs no repair.
     let up = setup.up(&["--", "--segment-mib", "8"]);
-    assert!(!up.lines().iter().any(|line| line.contains("new member")), "{:?}", up.lines());
+    assert!(!up.output().contains("new member"));
 }
 
 #[test]
@@ -198,25 +143,22 @@ fn invalid_starts_have_an_exit_code_and_a_message() {
     run(&here).expect(2, "Another `archipel up` runs");
     let elsewhere = format!("{}-other", setup.dir);
     run(&["--dir", &elsewhere, "--port", &next_port]).expect(2, "cannot be used");
-    assert_eq!(up.end(Signal::INT), Some(0));
+    assert_eq!(end(&mut up, Signal::INT), Some(0));
 
     run(&[&here[..], &["--nodes", "5"]].concat()).expect(2, "contains a cluster of 3 nodes");
     run(&[&here[..], &["--port", &port]].concat()).expect(2, "uses the ports");
-    assert_eq!(run(&["--nodes", "4"]).code, Some(2));
+    assert_eq!(run(&[&here[..], &["--nodes", "4"]].concat()).code, Some(2));
 
     // This folder gets the data of one node from another cluster.
     let other = TestSetup::new("up-other");
     let mut up = other.up(&["--port", &other.port.to_string(), "--nodes", "1"]);
-    assert_eq!(up.end(Signal::INT), Some(0));
-    fs::remove_dir_all(setup.folder.path.join("data/node1")).unwrap();
-    let foreign = other.folder.path.join("data/node1");
-    fs::rename(foreign, setup.folder.path.join("data/node1")).unwrap();
-    let mut up = Up::start(&here);
-    up.wait_for_line("belongs to another cluster", 0);
-    thread::sleep(Duration::from_millis(100));
-    up.end(Signal::INT);
+    assert_eq!(end(&mut up, Signal::INT), Some(0));
+    fs::remove_dir_all(setup.folder.join("data/node1")).unwrap();
+    let foreign = other.folder.join("data/node1");
+    fs::rename(foreign, setup.folder.join("data/node1")).unwrap();
+    start(&here).wait_for_line("belongs to another cluster");
 
     fs::create_dir(&elsewhere).ok();
     fs::write(format!("{elsewhere}/thesis.tex"), "x").unwrap();
-    run(&["--dir", &elsewhere]).expect(2, "it is not empty");
+    run(&["--dir", &elsewhere, "--port", &port]).expect(2, "it is not empty");
 }

@@ -9,15 +9,14 @@ use std::{
         Arc,
         atomic::{AtomicU64, Ordering},
     },
-    thread,
-    time::{Duration, Instant},
 };
 
+use harness::{program, wait_for, wait_until};
 use serde_json::json;
 
 use crate::{
     client::{Client, HttpClient, Outcome, RequestError},
-    cluster::{Cluster, MachineLock, WAIT_TIMEOUT, archipel, program, wait_for},
+    cluster::{Cluster, archipel},
     load::{Load, read_everything, wait_for_writes},
     recorder::Recorder,
     report::report,
@@ -27,8 +26,8 @@ use crate::{
 const WRITES: u64 = 300;
 
 #[test]
-#[ignore = "it takes a program of an earlier build: `cargo xtask soak --upgrade`"]
-fn an_upgrade_of_a_store_loses_and_refuses_no_write() {
+#[ignore = "needs the program of an earlier build: `cargo xtask soak --upgrade` runs it"]
+fn soak_an_upgrade_of_a_store_loses_and_refuses_no_write() {
     let mut cluster = start_old("upgrade", &["--segment-mib", "8"]);
     let recorder = Arc::new(Recorder::new());
     let ports = cluster.client_ports();
@@ -39,7 +38,7 @@ fn an_upgrade_of_a_store_loses_and_refuses_no_write() {
     let pairs = cluster.wait_until_replicas_agree().len();
     let hashes = (0..ports.len()).map(|index| history_hash(&cluster, index));
     assert_eq!(hashes.collect::<BTreeSet<String>>().len(), 1, "all nodes have the same history");
-    let tally = recorder.judge(&cluster.folder.path);
+    let tally = recorder.judge(&cluster.folder);
     assert_eq!(tally.unknown, 0, "some node always responds: {tally:?}");
     report(&format!(
         "store upgraded: {} reads and {} writes done, {} not, since the key was not as expected; no request failed, \
@@ -60,8 +59,7 @@ fn history_hash(cluster: &Cluster, index: usize) -> String {
 pub(crate) fn start_old(test: &str, options: &[&str]) -> Cluster {
     let old = env::var_os("ARCHIPEL_OLD").map(PathBuf::from);
     let old = old.expect("ARCHIPEL_OLD names the program of an earlier build");
-    let mut cluster = Cluster::new(test, 3, MachineLock::exclusive());
-    cluster.set_peer_addresses(None);
+    let mut cluster = Cluster::new(test, 3);
     cluster.add_options(options);
     for node in &mut cluster.nodes {
         node.program.clone_from(&old);
@@ -88,8 +86,8 @@ pub(crate) fn upgrade(cluster: &mut Cluster, work: impl Fn()) {
         node.start();
         cluster.wait_until_nodes_are_ready(&[index]);
         let all = cluster.addresses();
-        wait_for("a doctor who finds nothing", || {
-            (archipel(&["doctor", "--cluster", &all]).code == Some(0)).then_some(())
+        wait_until("a doctor who finds nothing", || {
+            archipel(&["doctor", "--cluster", &all]).code == Some(0)
         });
     }
     work();
@@ -121,13 +119,12 @@ impl HttpClient for FailoverClient {
         let serial = self.serial.to_string();
         // With a client id and a serial, a repeated request takes effect once.
         let session = [("X-Client-Id", self.name.as_str()), ("X-Serial", serial.as_str())];
-        let begin = Instant::now();
-        loop {
+        wait_for(&format!("a node that responds to {method} {path}"), || {
             let index = self.current % self.clients.len();
             let error = match self.clients[index].request(method, path, &session, body) {
                 Ok(response) => {
                     assert!(response.status < 500, "{method} {path} failed: {}", response.text());
-                    return Ok(response);
+                    return Some(Ok(response));
                 }
                 Err(error) => error,
             };
@@ -136,13 +133,9 @@ impl HttpClient for FailoverClient {
             // expires.
             if path.starts_with("/dequeue") && matches!(error, RequestError::Lost { .. }) {
                 LOST_TAKES.fetch_add(1, Ordering::Relaxed);
-                return Err(error);
+                return Some(Err(error));
             }
-            assert!(
-                begin.elapsed() < WAIT_TIMEOUT,
-                "no node responds to {method} {path}: {error:?}"
-            );
-            thread::sleep(Duration::from_millis(5));
-        }
+            None
+        })
     }
 }

@@ -5,17 +5,16 @@ use std::{
     env, fs,
     io::{BufRead, BufReader, Write},
     net::TcpStream,
-    process::{Command, Stdio},
     sync::mpsc::{Receiver, channel},
     thread,
-    time::{Duration, Instant},
+    time::Instant,
 };
 
-use archipel_tests::{compare_with_retry, free_port, is_installed};
+use archipel_tests::compare_with_retry;
+use harness::{Folder, Process, TIMEOUT, command, free_port, require_program, wait_for};
 use kernel::Rng;
 
-use super::{Running, irc::start};
-use crate::cluster::{Folder, WAIT_TIMEOUT, wait_for};
+use super::irc::start;
 
 /// The nicknames of the users. The last one is the operator of both channels and never leaves them.
 const NICKNAMES: [&str; 4] = ["anna", "bo", "cy", "op"];
@@ -160,7 +159,7 @@ impl IrcUser {
         self.send(&format!("PING {word}"));
         let mut lines = Vec::new();
         loop {
-            let Ok(line) = self.lines.recv_timeout(WAIT_TIMEOUT) else {
+            let Ok(line) = self.lines.recv_timeout(TIMEOUT) else {
                 lines.push(format!("nothing, not even to {word}"));
                 return lines;
             };
@@ -264,7 +263,7 @@ impl Server {
         expected: &ReceivedLines,
         step: usize,
     ) -> ReceivedLines {
-        let deadline = Instant::now() + WAIT_TIMEOUT;
+        let deadline = Instant::now() + TIMEOUT;
         loop {
             let received = self.perform(user_index, query, step);
             if summarize(&received) == *expected || Instant::now() > deadline {
@@ -274,12 +273,11 @@ impl Server {
     }
 
     /// Reads lines until all users have received the expected ones, or until a timeout.
-    fn read_until_equal(&self, received: &mut ReceivedLines, expected: &ReceivedLines) {
-        let deadline = Instant::now() + WAIT_TIMEOUT;
+    fn read_until_equal(&mut self, received: &mut ReceivedLines, expected: &ReceivedLines) {
+        let deadline = Instant::now() + TIMEOUT;
         while summarize(received) != *expected && Instant::now() < deadline {
-            thread::sleep(Duration::from_millis(5));
-            for (user, received) in self.0.iter().zip(&mut *received) {
-                received.extend(user.lines.try_iter());
+            for (user, received) in self.0.iter_mut().zip(&mut *received) {
+                received.extend(user.read_until_pong("more"));
             }
         }
     }
@@ -298,7 +296,7 @@ fn summarize(received: &ReceivedLines) -> ReceivedLines {
 
 /// A running ngircd with two channels. It stops when this value is dropped.
 struct Ngircd {
-    _process: Running,
+    _process: Process,
     port: u16,
     _folder: Folder,
 }
@@ -306,15 +304,14 @@ struct Ngircd {
 impl Ngircd {
     fn start() -> Self {
         let (folder, port) = (Folder::new("ngircd"), free_port());
-        let config = folder.path.join("ngircd.conf");
+        let config = folder.join("ngircd.conf");
         let text = format!(
             "[Global]\nName = irc.test.here\nInfo = here\nListen = 127.0.0.1\nPorts = {port}\n[Limits]\n\
              MaxConnectionsIP = 0\nMaxPenaltyTime = 0\n[Options]\nDNS = no\nIdent = no\nPAM = no\n"
         );
         fs::write(&config, text).unwrap();
-        let mut command = Command::new("setpriv");
-        command.args(["--pdeathsig", "KILL", "ngircd", "--nodaemon", "--config"]).arg(config);
-        let process = Running::start(command.stdout(Stdio::null()).stderr(Stdio::null()));
+        let process =
+            Process::watch(command("ngircd").args(["--nodaemon", "--config"]).arg(config));
         let ngircd = Self { _process: process, port, _folder: folder };
         wait_for("ngircd", || TcpStream::connect(("127.0.0.1", port)).ok());
         ngircd
@@ -397,10 +394,9 @@ fn run(seed: u64) -> Result<(), String> {
 }
 
 #[test]
+#[ignore = "needs ngircd: `cargo xtask ci --only real` runs it"]
 fn users_receive_the_same_lines_as_from_ngircd() {
-    if !is_installed("ngircd") {
-        return;
-    }
+    require_program("ngircd");
     let seeds = env::var("ARCHIPEL_IRC_SEEDS").map_or(1, |seeds| seeds.parse().unwrap());
     for seed in 0..seeds {
         if let Err(difference) = compare_with_retry(&format!("seed {seed}"), || run(seed)) {

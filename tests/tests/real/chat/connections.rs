@@ -5,10 +5,10 @@ use std::{
     net::TcpStream,
 };
 
+use harness::TIMEOUT;
 use serde_json::json;
 
 use super::{start, start_current, websocket_client::WebSocketClient};
-use crate::cluster::WAIT_TIMEOUT;
 
 #[tokio::test]
 async fn a_session_of_any_length_belongs_to_its_user_and_client() {
@@ -41,7 +41,7 @@ async fn a_session_of_any_length_belongs_to_its_user_and_client() {
 /// reason. The node must end the connection after it.
 fn close_frame_after(port: u16, subprotocol: &str, frame: &[u8]) -> (u16, String) {
     let mut stream = TcpStream::connect(("127.0.0.1", port)).unwrap();
-    stream.set_read_timeout(Some(WAIT_TIMEOUT)).unwrap();
+    stream.set_read_timeout(Some(TIMEOUT)).unwrap();
     let head = format!(
         "GET / HTTP/1.1\r\nhost: localhost\r\nconnection: upgrade\r\nupgrade: websocket\r\n\
          sec-websocket-protocol: {subprotocol}\r\nsec-websocket-version: 13\r\n\

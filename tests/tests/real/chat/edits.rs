@@ -1,15 +1,15 @@
 //! Messages that are edited, deleted, searched, or have several lines.
 
+use harness::TIMEOUT;
 use serde_json::{Value, json};
 use tokio::time::timeout;
 
 use super::{irc, start_current, websocket_client::WebSocketClient};
-use crate::cluster::WAIT_TIMEOUT;
 
 #[tokio::test(flavor = "multi_thread")]
 async fn all_users_see_edits_and_deletions() {
     let (cluster, irc_ports) = irc::start("chat-edits");
-    super::wait_for_current_format(&cluster);
+    cluster.wait_for_latest_format();
     let ports = cluster.client_ports();
     let mut dora = irc::IrcClient::connect_as(irc_ports[0], "dora");
     dora.join("#den");
@@ -103,7 +103,6 @@ async fn a_client_that_follows_the_list_of_rooms_learns_of_new_ones() {
     anna.send_until(json!({ "type": "rooms", "follow": true }), "rooms").await;
     let mut bo = WebSocketClient::connect_as(ports[1], "bo").await;
     bo.join("attic").await;
-    let opened =
-        timeout(WAIT_TIMEOUT, anna.next_of("opened")).await.expect("the room is announced");
+    let opened = timeout(TIMEOUT, anna.next_of("opened")).await.expect("the room is announced");
     assert_eq!(opened["room"], "attic");
 }

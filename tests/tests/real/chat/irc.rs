@@ -6,6 +6,7 @@ use std::{
 };
 
 use futures_util::{SinkExt, StreamExt};
+use harness::TIMEOUT;
 use serde_json::json;
 use tokio::time::timeout;
 use tokio_tungstenite::{
@@ -14,7 +15,7 @@ use tokio_tungstenite::{
 };
 
 use super::{SYSTEM, websocket_client::WebSocketClient};
-use crate::cluster::{Cluster, MachineLock, WAIT_TIMEOUT, free_port};
+use crate::cluster::Cluster;
 
 /// An IRC client.
 pub(super) struct IrcClient(BufReader<TcpStream>);
@@ -22,7 +23,7 @@ pub(super) struct IrcClient(BufReader<TcpStream>);
 impl IrcClient {
     pub(super) fn connect(port: u16) -> Self {
         let stream = TcpStream::connect(("127.0.0.1", port)).unwrap();
-        stream.set_read_timeout(Some(WAIT_TIMEOUT)).unwrap();
+        stream.set_read_timeout(Some(TIMEOUT)).unwrap();
         Self(BufReader::new(stream))
     }
 
@@ -77,27 +78,15 @@ impl IrcClient {
     }
 }
 
-/// Starts a cluster of three nodes, and returns each node's IRC port.
+/// Starts a cluster of three nodes with a steady leader, and returns each node's IRC port.
 pub(super) fn start(test: &str) -> (Cluster, Vec<u16>) {
-    let mut cluster = Cluster::new(test, 3, MachineLock::shared());
-    cluster.set_peer_addresses(None);
-    start_with_irc(cluster)
+    start_with_irc(Cluster::new(test, 3))
 }
 
-/// Like [`start`], with a network whose links can be slowed down.
-pub(super) fn start_with_network(test: &str) -> (Cluster, Vec<u16>) {
-    let mut cluster = Cluster::new(test, 3, MachineLock::shared());
-    cluster.add_network();
-    start_with_irc(cluster)
-}
-
-fn start_with_irc(mut cluster: Cluster) -> (Cluster, Vec<u16>) {
-    cluster.add_options(&SYSTEM);
-    let ports: Vec<u16> = cluster.nodes.iter().map(|_| free_port()).collect();
-    for (node, port) in cluster.nodes.iter_mut().zip(&ports) {
-        node.options.extend(["--irc-address".to_owned(), format!("127.0.0.1:{port}")]);
-    }
-    cluster.start_all();
+/// Like [`start`], for a cluster that the test has created.
+pub(super) fn start_with_irc(mut cluster: Cluster) -> (Cluster, Vec<u16>) {
+    let ports = cluster.add_ports("--irc-address");
+    cluster.start_all_steady(&SYSTEM);
     (cluster, ports)
 }
 
@@ -186,8 +175,7 @@ async fn a_registered_user_receives_missed_messages_at_another_node() {
 /// Returns the next WebSocket message that contains `text`.
 async fn read_line_with(socket: &mut WebSocketStream<tokio::net::TcpStream>, text: &str) -> String {
     loop {
-        let output =
-            timeout(WAIT_TIMEOUT, socket.next()).await.expect(text).expect("it stays").unwrap();
+        let output = timeout(TIMEOUT, socket.next()).await.expect(text).expect("it stays").unwrap();
         let Message::Text(line) = output else { continue };
         assert!(!line.contains('\n'), "a line a message: {line:?}");
         if line.contains(text) {

@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use super::irc::{IrcClient, start, start_with_network};
-use crate::cluster::wait_for;
+use super::irc::{IrcClient, start, start_with_irc};
+use crate::cluster::Cluster;
 
 impl IrcClient {
     /// Sends a line and returns all responses before the answer to a `PING` that follows. By then the client has also
@@ -28,15 +28,10 @@ impl IrcClient {
 }
 
 /// Three users on three nodes, all in `#den`, which `anna` has created.
-fn three_users(test: &str) -> (crate::cluster::Cluster, [IrcClient; 3]) {
+fn three_users(test: &str) -> (Cluster, [IrcClient; 3]) {
     let (cluster, ports) = start(test);
     // Until all nodes have said which format they support, the addresses of users are not stored.
-    wait_for("the latest format", || {
-        (0..ports.len()).try_for_each(|index| {
-            let format = &cluster.status(index)?["format"];
-            (format["writes"].is_u64() && format["writes"] == format["reads"]).then_some(())
-        })
-    });
+    cluster.wait_for_latest_format();
     let mut users = [(0, "anna"), (1, "bo"), (2, "vic")]
         .map(|(node, name)| IrcClient::connect_as(ports[node], name));
     for user in &mut users {
@@ -117,7 +112,7 @@ fn outsiders_do_not_see_who_is_in_a_secret_channel() {
 
 #[test]
 fn a_node_that_is_behind_answers_with_what_other_nodes_have_confirmed() {
-    let (cluster, ports) = start_with_network("chat-irc-behind");
+    let (cluster, ports) = start_with_irc(Cluster::with_network("chat-irc-behind", 3));
     let leader = cluster.wait_for_leader();
     let behind = (leader + 1) % ports.len();
     let mut anna = IrcClient::connect_as(ports[leader], "anna");

@@ -1,7 +1,5 @@
 //! What an IRC client gets after it was away, or after its node has failed.
 
-use std::{thread, time::Duration};
-
 use super::irc::{IrcClient, start};
 
 /// A client that logs in with the password of its nickname.
@@ -48,6 +46,7 @@ fn a_simple_client_gets_what_was_said_after_it_left_a_quiet_channel() {
 }
 
 #[test]
+#[ignore = "long: `cargo xtask ci --only real` runs it"]
 fn a_client_whose_node_fails_keeps_its_name_and_sees_no_message_twice() {
     let (mut cluster, ports) = start("chat-irc-failover");
     let mut anna = IrcClient::connect_as(ports[0], "anna");
@@ -62,12 +61,13 @@ fn a_client_whose_node_fails_keeps_its_name_and_sees_no_message_twice() {
         bo.send(&format!("PRIVMSG #den :seen {number}"));
         anna.read_line_with(&format!("seen {number}"));
     }
-    // The node asks within a second what the client has read, and reports the answer.
-    thread::sleep(Duration::from_millis(1500));
-    anna.ask("TIME");
-    thread::sleep(Duration::from_millis(500));
+    // The node asks what the client has read. It reports the answer no later than her next change of presence.
+    anna.read_line_with("PING ");
+    bo.join("#hall");
+    anna.join("#hall");
+    bo.read_line_with(":anna!anna@user-anna JOIN #hall");
     cluster.nodes[0].kill();
-    bo.send("PRIVMSG #den :missed");
+    bo.ask("PRIVMSG #den :missed");
     let mut anna = log_in(ports[2], "anna");
     let lines = anna.ask("JOIN #den");
     assert!(lines.contains(":missed") && !lines.contains(":seen"), "{lines}");

@@ -4,16 +4,13 @@ use std::{
     fs::{self, File},
     io::Write,
     path::{Path, PathBuf},
-    process::{Command, Stdio},
+    process::Stdio,
 };
 
-use archipel_tests::is_installed;
+use harness::{Process, command, require_program, wait_for, wait_until};
 
-use super::{
-    Running,
-    irc::{IrcClient, start},
-};
-use crate::cluster::{Cluster, wait_for};
+use super::irc::{IrcClient, start};
+use crate::cluster::Cluster;
 
 /// An IRC user who is in the room before the program joins, and talks with it.
 struct ProgramTest {
@@ -23,20 +20,17 @@ struct ProgramTest {
 }
 
 impl ProgramTest {
-    /// Returns nothing if the program is not installed.
-    fn with(program: &str) -> Option<Self> {
-        if !is_installed(program) {
-            return None;
-        }
+    fn with(program: &str) -> Self {
+        require_program(program);
         let (cluster, ports) = start(&format!("chat-{program}"));
         let mut anna = IrcClient::connect_as(ports[0], "anna");
         anna.send("JOIN #general");
         anna.read_line_with(" 366 ");
-        Some(Self { cluster, port: ports[2], anna })
+        Self { cluster, port: ports[2], anna }
     }
 
     fn folder(&self) -> PathBuf {
-        let folder = self.cluster.folder.path.join("program");
+        let folder = self.cluster.folder.join("program");
         fs::create_dir_all(&folder).unwrap();
         folder
     }
@@ -61,16 +55,17 @@ impl ProgramTest {
 
 /// `ii` uses files: text written to one is sent, and received lines are appended to another.
 #[test]
+#[ignore = "needs ii: `cargo xtask ci --only real` runs it"]
 fn the_program_ii_works_unchanged() {
-    let Some(mut meeting) = ProgramTest::with("ii") else { return };
+    let mut meeting = ProgramTest::with("ii");
     let folder = meeting.folder();
-    let mut command = Command::new("ii");
+    let mut command = command("ii");
     command.args(["-s", "127.0.0.1", "-p", &meeting.port.to_string(), "-n", "filer", "-i"]);
-    let _ii = Running::start(command.arg(&folder).stdout(Stdio::null()));
+    let _ii = Process::watch(command.arg(&folder));
     let host = folder.join("127.0.0.1");
     let tell = |index: &str, line: &str| {
         let path = host.join(index).join("in");
-        wait_for("a place to write", || path.exists().then_some(()));
+        wait_until("a place to write", || path.exists());
         fs::write(path, format!("{line}\n")).unwrap();
     };
     tell("", "/j #general");
@@ -79,8 +74,9 @@ fn the_program_ii_works_unchanged() {
 
 /// irssi needs a terminal, which `script` provides.
 #[test]
+#[ignore = "needs irssi: `cargo xtask ci --only real` runs it"]
 fn the_program_irssi_works_unchanged() {
-    let Some(mut meeting) = ProgramTest::with("irssi") else { return };
+    let mut meeting = ProgramTest::with("irssi");
     let (folder, port) = (meeting.folder(), meeting.port);
     let config = format!(
         "servers = ( {{ address = \"127.0.0.1\"; chatnet = \"here\"; port = \"{port}\"; autoconnect = \"yes\"; }} );\n\
@@ -90,25 +86,28 @@ fn the_program_irssi_works_unchanged() {
     );
     fs::write(folder.join("config"), config).unwrap();
     let screen = folder.join("screen");
-    let mut command = Command::new("script");
+    let mut command = command("script");
     let arguments = format!("stty rows 30 cols 120; exec irssi --home={}", folder.display());
     command.args(["--quiet", "--flush", "--command", &arguments, "/dev/null"]).env("TERM", "xterm");
-    let mut irssi = Running::start(command.stdout(File::create(&screen).unwrap()));
-    let type_line = |line: &str| write!(irssi.typed(), "/window goto #general\r{line}\r").unwrap();
+    let mut irssi =
+        Process::start(command.stdin(Stdio::piped()).stdout(File::create(&screen).unwrap()));
+    let mut keyboard = irssi.take_stdin();
+    let type_line = |line: &str| write!(keyboard, "/window goto #general\r{line}\r").unwrap();
     meeting.talk("iris", type_line, &screen);
 }
 
 /// WeeChat reads commands from a pipe and logs what it receives.
 #[test]
+#[ignore = "needs weechat: `cargo xtask ci --only real` runs it"]
 fn the_program_weechat_works_unchanged() {
-    let Some(mut meeting) = ProgramTest::with("weechat-headless") else { return };
+    let mut meeting = ProgramTest::with("weechat-headless");
     let (folder, port) = (meeting.folder(), meeting.port);
     let server = format!("/server add here 127.0.0.1/{port} -nicks=weeny -autojoin=#general");
-    let mut command = Command::new("weechat-headless");
+    let mut command = command("weechat-headless");
     // WeeChat otherwise writes its log only from time to time.
     let at_once = "/set logger.file.flush_delay 0";
     command.arg("--dir").arg(&folder).args(["-r", at_once, "-r", &server, "-r", "/connect here"]);
-    let _weechat = Running::start(command.stdout(Stdio::null()));
+    let _weechat = Process::watch(&mut command);
     let pipe = || {
         let mut files = fs::read_dir(&folder).ok()?.flatten().map(|file| file.path());
         files.find(|path| path.to_string_lossy().contains("/weechat_fifo_"))

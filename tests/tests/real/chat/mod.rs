@@ -15,49 +15,19 @@ mod removed_users;
 mod under_kills;
 mod websocket_client;
 
-use std::process::{Child, ChildStdin, Command, Stdio};
-
-use crate::cluster::{Cluster, wait_for};
+use crate::cluster::Cluster;
 
 /// Options for nodes that run the chat.
 const SYSTEM: [&str; 2] = ["--system", "chat"];
 
-/// Starts a cluster of three nodes.
+/// Starts a cluster of three nodes with a steady leader.
 fn start(test: &str) -> Cluster {
-    Cluster::start_with_options(test, 3, &SYSTEM)
+    Cluster::start_steady(test, 3, &SYSTEM)
 }
 
 /// Starts a cluster of three nodes, and waits until it writes the latest format.
 fn start_current(test: &str) -> Cluster {
     let cluster = start(test);
-    wait_for_current_format(&cluster);
+    cluster.wait_for_latest_format();
     cluster
-}
-
-/// Waits until the nodes use what the latest format added.
-fn wait_for_current_format(cluster: &Cluster) {
-    wait_for("what is new is written", || {
-        let format = cluster.status(0)?["format"].take();
-        (format["writes"] == format["reads"]).then_some(())
-    });
-}
-
-/// A program that is killed when this value is dropped.
-struct Running(Child);
-
-impl Running {
-    fn start(command: &mut Command) -> Self {
-        Self(command.stdin(Stdio::piped()).spawn().unwrap())
-    }
-
-    fn typed(&mut self) -> &mut ChildStdin {
-        self.0.stdin.as_mut().unwrap()
-    }
-}
-
-impl Drop for Running {
-    fn drop(&mut self) {
-        let _ = self.0.kill();
-        let _ = self.0.wait();
-    }
 }

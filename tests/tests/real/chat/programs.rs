@@ -1,22 +1,17 @@
 //! Programs as chat users: the client library, the command line and the examples.
 
 use std::{
-    io::Write,
     path::Path,
-    process::{Command, Stdio},
     time::{Duration, Instant},
 };
 
-use archipel_tests::{is_on_path, program};
 use client::Chat;
+use harness::{Process, TIMEOUT, run_with_input, wait_until};
 use serde_json::json;
+use tokio::time::timeout;
 
-use super::{Running, start, start_current, websocket_client::WebSocketClient};
-use crate::{
-    cluster::{Cluster, WAIT_TIMEOUT, wait_for},
-    queue::examples::node_program,
-    report::report,
-};
+use super::{SYSTEM, start, start_current, websocket_client::WebSocketClient};
+use crate::{cluster::Cluster, scripts::script};
 
 /// The messages of a room, as a node has stored them.
 fn said(cluster: &Cluster, room: &str) -> Vec<String> {
@@ -29,10 +24,31 @@ fn said(cluster: &Cluster, room: &str) -> Vec<String> {
         .collect()
 }
 
+/// The nodes for the client library, which keeps trying on a busy machine.
+fn nodes_at(addresses: &str) -> client::Cluster {
+    client::Cluster::at(addresses).unwrap().with_patience(TIMEOUT)
+}
+
+/// The next message of the room.
+async fn next(chat: &mut Chat) -> client::ChatLine {
+    timeout(TIMEOUT, chat.next()).await.expect("a message arrives").unwrap()
+}
+
+/// Starts the example bot with this file name.
+fn start_bot(file: &str, addresses: &str, room: &str) -> Process {
+    let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("../examples/chat").join(file);
+    Process::watch(script(&path).env("CHAT_URL", addresses).env("CHAT_ROOM", room))
+}
+
+/// The number of users in the first room; nothing if there is no room.
+fn user_count(cluster: &Cluster) -> Option<u64> {
+    cluster.client(1).get("/rooms").unwrap().json()["rooms"][0]["people"].as_u64()
+}
+
 #[tokio::test]
 async fn the_library_reconnects_to_another_node_and_delivers_each_message_once() {
-    let mut cluster = start("chat-library");
-    let nodes = client::Cluster::at(&cluster.addresses()).unwrap();
+    let mut cluster = Cluster::start("chat-library", 3, &SYSTEM);
+    let nodes = nodes_at(&cluster.addresses());
     let mut anna = Chat::join(&nodes, "anna", "den").await.unwrap();
     assert_eq!(anna.say("one").await.unwrap(), 1);
     // Both programs are connected to the first node.
@@ -42,7 +58,7 @@ async fn the_library_reconnects_to_another_node_and_delivers_each_message_once()
     assert_eq!(anna.say("three").await.unwrap(), 3);
     for chat in [&mut anna, &mut bo] {
         for (sequence, content) in [(1, "one"), (2, "two"), (3, "three")] {
-            let line = chat.next().await.unwrap();
+            let line = next(chat).await;
             assert_eq!((line.sequence, line.content.as_str()), (sequence, content));
             assert!(!line.is_after_gap);
         }
@@ -52,95 +68,76 @@ async fn the_library_reconnects_to_another_node_and_delivers_each_message_once()
 }
 
 #[tokio::test]
-async fn a_node_that_hangs_delays_a_conversation_by_seconds() {
-    let cluster = start("chat-hangs");
-    let nodes = client::Cluster::at(&cluster.addresses()).unwrap();
+async fn a_conversation_continues_if_its_node_hangs() {
+    talk_while_a_node_hangs().await;
+}
+
+#[tokio::test]
+#[ignore = "measures time: `cargo xtask soak` runs it"]
+async fn benchmark_a_node_that_hangs_delays_a_conversation_by_seconds() {
+    let (sent, received) = talk_while_a_node_hangs().await;
+    assert!(sent < Duration::from_secs(15), "{sent:?} to send");
+    assert!(received < Duration::from_secs(30), "{received:?} to receive");
+}
+
+/// Returns how long it took to send a message, and to receive it.
+async fn talk_while_a_node_hangs() -> (Duration, Duration) {
+    let cluster = Cluster::start("chat-hangs", 3, &SYSTEM);
+    let nodes = nodes_at(&cluster.addresses());
     let mut anna = Chat::join(&nodes, "anna", "den").await.unwrap();
     let mut vic = Chat::join(&nodes, "vic", "den").await.unwrap();
     // Both are connected to the first node, which still accepts connections.
     cluster.nodes[0].pause();
     let start = Instant::now();
     assert_eq!(anna.say("is anybody there?").await.unwrap(), 1);
-    assert!(start.elapsed() < Duration::from_secs(15), "{:?} to send", start.elapsed());
-    assert_eq!(vic.next().await.unwrap().content, "is anybody there?");
-    assert!(start.elapsed() < Duration::from_secs(30), "{:?} to receive", start.elapsed());
-    cluster.nodes[0].resume();
+    let sent = start.elapsed();
+    assert_eq!(next(&mut vic).await.content, "is anybody there?");
+    (sent, start.elapsed())
 }
 
 #[test]
-fn a_piped_message_is_posted_and_a_bot_replies() {
+fn piped_messages_are_posted() {
     let cluster = start("chat-programs");
-    let bot = is_on_path("python3").then(|| {
-        let script = Path::new(env!("CARGO_MANIFEST_DIR")).join("../examples/chat/bot.py");
-        let mut command = Command::new("python3");
-        command.arg("-B").arg(script).env("CHAT_URL", cluster.addresses());
-        Running::start(command.stdout(Stdio::null()))
-    });
-    let is_there = |response: &serde_json::Value| response["rooms"][0]["people"] == 1;
-    if bot.is_some() {
-        wait_for("the bot", || {
-            is_there(&cluster.client(1).get("/rooms").unwrap().json()).then_some(())
-        });
-    }
-    let mut command = Command::new(program());
-    command.args([
-        "chat",
-        "join",
-        "general",
-        "--name",
-        "deploy",
-        "--cluster",
-        &cluster.addresses(),
-    ]);
-    let mut talker = command.stdin(Stdio::piped()).stdout(Stdio::null()).spawn().unwrap();
-    let mut lines = talker.stdin.take().unwrap();
-    lines.write_all(b"build 7 is out\necho_py: really?\n").unwrap();
-    drop(lines);
-    assert!(talker.wait().unwrap().success());
-    let mut expected = vec!["deploy build 7 is out", "deploy echo_py: really?"];
-    expected.extend(bot.is_some().then_some("echo_py deploy: really?"));
-    wait_for("all lines", || (said(&cluster, "general").len() == expected.len()).then_some(()));
-    assert_eq!(said(&cluster, "general"), expected);
+    let arguments =
+        ["chat", "join", "general", "--name", "deploy", "--cluster", &cluster.addresses()];
+    run_with_input(harness::archipel().args(arguments), "build 7 is out\nreally\n").success();
+    assert_eq!(said(&cluster, "general"), ["deploy build 7 is out", "deploy really"]);
 }
 
 #[tokio::test]
+#[ignore = "needs Python: `cargo xtask ci --only real` runs it"]
+async fn the_python_bot_replies() {
+    talk_to_bot("bot.py", "echo_py").await;
+}
+
+#[tokio::test]
+#[ignore = "needs Node: `cargo xtask ci --only real` runs it"]
 async fn the_typescript_bot_replies() {
-    let Some(node) = node_program() else {
-        report("a bot in TypeScript: NOT RUN, it needs Node 24");
-        return;
-    };
-    let cluster = start("chat-typescript");
-    let script = Path::new(env!("CARGO_MANIFEST_DIR")).join("../examples/chat/bot.ts");
-    let mut command = Command::new(node);
-    command.arg(script).env("CHAT_URL", cluster.addresses()).stdout(Stdio::null());
-    let _bot = Running::start(&mut command);
-    let nodes = client::Cluster::at(&cluster.addresses()).unwrap();
-    let mut anna = Chat::join(&nodes, "anna", "general").await.unwrap();
-    wait_for("the bot", || {
-        let rooms = cluster.client(1).get("/rooms").unwrap().json();
-        (rooms["rooms"][0]["people"] == 2).then_some(())
-    });
-    anna.say("echo_ts: really?").await.unwrap();
-    assert_eq!(anna.next().await.unwrap().user, "anna");
-    assert_eq!(anna.next().await.unwrap().content, "anna: really?");
+    talk_to_bot("bot.ts", "echo_ts").await;
+}
+
+async fn talk_to_bot(file: &str, name: &str) {
+    let cluster = start("chat-bot");
+    let _bot = start_bot(file, &cluster.addresses(), "general");
+    let mut anna = Chat::join(&nodes_at(&cluster.addresses()), "anna", "general").await.unwrap();
+    wait_until("the bot has joined", || user_count(&cluster) == Some(2));
+    anna.say("this is not for the bot").await.unwrap();
+    anna.say(&format!("{name}: really?")).await.unwrap();
+    for _ in 0..2 {
+        assert_eq!(next(&mut anna).await.user, "anna");
+    }
+    let reply = next(&mut anna).await;
+    assert_eq!((reply.user.as_str(), reply.content.as_str()), (name, "anna: really?"));
 }
 
 /// The owner deletes the room while the programs are away, and somebody creates it again. Its messages then have
 /// numbers that the programs have seen before.
 #[tokio::test]
+#[ignore = "needs Python and Node: `cargo xtask ci --only real` runs it"]
 async fn programs_follow_a_room_that_is_created_again() {
     let mut cluster = start_current("chat-again");
     let first_node = cluster.nodes[0].address();
-    let script = Path::new(env!("CARGO_MANIFEST_DIR")).join("../examples/chat/bot.py");
-    let mut python = Command::new("python3");
-    python.arg("-B").arg(script).env("CHAT_URL", &first_node).env("CHAT_ROOM", "den");
-    let mut bots = Vec::from_iter(is_on_path("python3").then_some(("echo_py", python)));
-    if let Some(node) = node_program() {
-        let mut command = Command::new(node);
-        command.arg(Path::new(env!("CARGO_MANIFEST_DIR")).join("../examples/chat/bot.ts"));
-        command.env("CHAT_URL", &first_node).env("CHAT_ROOM", "den");
-        bots.push(("echo_ts", command));
-    }
+
     let mut olga = WebSocketClient::connect_as(cluster.client_ports()[1], "olga").await;
     olga.send_until(json!({ "type": "register", "password": "sesame-seed" }), "connected").await;
     olga.join("den").await;
@@ -149,30 +146,23 @@ async fn programs_follow_a_room_that_is_created_again() {
     for number in 1..=9 {
         olga.send_until(post(format!("message {number}")), "ack").await;
     }
-    let names: Vec<&str> = bots.iter().map(|(name, _)| *name).collect();
-    let running = bots.iter_mut().map(|(_, bot)| Running::start(bot.stdout(Stdio::null())));
-    let _running: Vec<Running> = running.collect();
-    let nodes = client::Cluster::at(&first_node).unwrap().with_patience(WAIT_TIMEOUT);
+    let _bots = ["bot.py", "bot.ts"].map(|file| start_bot(file, &first_node, "den"));
+    let nodes = nodes_at(&first_node);
     let mut reader = Chat::join(&nodes, "reader", "den").await.unwrap();
-    while reader.next().await.unwrap().sequence < 9 {}
-    let user_count = |cluster: &Cluster| {
-        let rooms = cluster.client(1).get("/rooms").unwrap().json();
-        rooms["rooms"][0]["people"].as_u64()
-    };
-    wait_for("all programs", || {
-        (user_count(&cluster) == Some(2 + names.len() as u64)).then_some(())
-    });
+    while next(&mut reader).await.sequence < 9 {}
+
+    wait_until("all programs", || user_count(&cluster) == Some(4));
 
     cluster.nodes[0].kill();
     olga.send_until(json!({ "type": "leave", "room": "den" }), "left").await;
-    wait_for("the programs count as gone", || (user_count(&cluster) == Some(0)).then_some(()));
+    wait_until("the programs count as gone", || user_count(&cluster) == Some(0));
     olga.send_until(json!({ "type": "give_up", "room": "den" }), "done").await;
-    wait_for("the room is deleted", || user_count(&cluster).is_none().then_some(()));
+    wait_until("the room is deleted", || user_count(&cluster).is_none());
     olga.join("den").await;
     cluster.nodes[0].start();
-    for name in names {
+    for name in ["echo_py", "echo_ts"] {
         olga.send_until(post(format!("{name}: are you there?")), "ack").await;
         while olga.next_of("message").await["user"] != name {}
     }
-    assert_eq!(reader.next().await.unwrap().sequence, 1);
+    assert_eq!(next(&mut reader).await.sequence, 1);
 }

@@ -2,13 +2,13 @@
 
 use std::fmt::Write;
 
+use harness::wait_for;
 use serde_json::json;
 
 use super::{
     irc::{IrcClient, start},
     websocket_client::WebSocketClient,
 };
-use crate::cluster::wait_for;
 
 /// The number of users who write, each in a room of their own, and the number of messages that each may send at once.
 const TALKERS: usize = 20;

@@ -1,11 +1,20 @@
 //! A hundred users write while nodes are killed: all of them see every message once, in the same order.
 
-use std::{collections::BTreeSet, time::Duration};
+use std::{
+    collections::BTreeSet,
+    sync::{
+        Arc,
+        atomic::{AtomicU64, Ordering},
+    },
+    time::Duration,
+};
 
+use harness::{TIMEOUT, wait_until};
 use serde_json::{Value, json};
-use tokio::time::sleep;
+use tokio::time::{sleep, timeout};
 
-use super::{start, websocket_client::WebSocketClient};
+use super::{SYSTEM, websocket_client::WebSocketClient};
+use crate::cluster::Cluster;
 
 const PEOPLE: usize = 99;
 /// The number of messages from each user.
@@ -18,11 +27,12 @@ type Messages = Vec<String>;
 
 /// Sends this user's messages and reads until everybody's messages have arrived, and changes the node when the
 /// connection is lost.
-async fn talk(ports: Vec<u16>, number: usize) -> Messages {
+async fn talk(ports: Vec<u16>, number: usize, acks: Arc<AtomicU64>) -> Messages {
     let (name, mut messages, mut epoch) = (format!("guest{number}"), Messages::new(), Value::Null);
     let (secret, mut sent) = (format!("the secret of {name}"), 0);
     for port in ports.iter().cycle().skip(number) {
         let Some(mut client) = WebSocketClient::connect(*port).await else {
+            // This is a poll in async code.
             sleep(Duration::from_millis(50)).await;
             continue;
         };
@@ -50,6 +60,7 @@ async fn talk(ports: Vec<u16>, number: usize) -> Messages {
                 }
                 "ack" if data["serial"] == sent + 1 => {
                     sent += 1;
+                    acks.fetch_add(1, Ordering::Relaxed);
                     send(&mut client, &name, sent).await;
                 }
                 // There is no leader at the moment, or the outcome is unknown: the message is sent again with the same
@@ -69,6 +80,7 @@ async fn talk(ports: Vec<u16>, number: usize) -> Messages {
 /// Sends the message that follows this many earlier ones.
 async fn send(client: &mut WebSocketClient, name: &str, sent: u64) {
     if sent < LINES {
+        // The pause sets the pace of the load.
         sleep(PAUSE).await;
         let content = format!("{name} says {}", sent + 1);
         client.send(json!({ "type": "message", "room": "square", "content": content, "serial": sent + 1 })).await;
@@ -84,21 +96,24 @@ fn take(name: &str, messages: &mut Messages, line: &Value) {
     messages.push(line["content"].as_str().unwrap().to_owned());
 }
 
-#[tokio::test]
+#[tokio::test(flavor = "multi_thread", worker_threads = 1)]
+#[ignore = "long: `cargo xtask ci --only real` runs it"]
 async fn every_user_sees_every_message_once_and_in_one_order_while_nodes_are_killed() {
-    let mut cluster = start("chat-under-kills");
-    let ports = cluster.client_ports();
-    let people: Vec<_> =
-        (0..PEOPLE).map(|number| tokio::spawn(talk(ports.clone(), number))).collect();
-    for victim in [cluster.wait_for_leader(), 0, 1] {
-        sleep(3 * PAUSE).await;
+    let mut cluster = Cluster::start("chat-under-kills", 3, &SYSTEM);
+    let (ports, acks) = (cluster.client_ports(), Arc::new(AtomicU64::new(0)));
+    let people: Vec<_> = (0..PEOPLE)
+        .map(|number| tokio::spawn(talk(ports.clone(), number, Arc::clone(&acks))))
+        .collect();
+    for (quarters, victim) in (1..).zip([cluster.wait_for_leader(), 0, 1]) {
+        let goal = PEOPLE as u64 * LINES * quarters / 4;
+        wait_until("more messages are acknowledged", || acks.load(Ordering::Relaxed) >= goal);
         cluster.nodes[victim].kill();
-        sleep(2 * PAUSE).await;
+        cluster.wait_for_leader();
         cluster.nodes[victim].start();
     }
     let mut all: Vec<Messages> = Vec::new();
     for messages in people {
-        all.push(messages.await.unwrap());
+        all.push(timeout(TIMEOUT, messages).await.expect("all messages arrive").unwrap());
     }
     let first = all.pop().unwrap();
     assert_eq!(

@@ -1,13 +1,10 @@
 //! [`WebSocketClient`]: a chat client that sends JSON over a WebSocket.
 
-use std::time::Duration;
-
 use futures_util::{SinkExt, StreamExt};
+use harness::TIMEOUT;
 use serde_json::{Value, json};
 use tokio::{net::TcpStream, time::timeout};
 use tokio_tungstenite::{WebSocketStream, client_async, tungstenite::Message};
-
-use crate::cluster::WAIT_TIMEOUT;
 
 /// A connection to a node.
 pub(super) struct WebSocketClient(WebSocketStream<TcpStream>);
@@ -19,7 +16,7 @@ impl WebSocketClient {
             let stream = TcpStream::connect(("127.0.0.1", port)).await.ok()?;
             Some(Self(client_async(format!("ws://127.0.0.1:{port}/"), stream).await.ok()?.0))
         };
-        timeout(Duration::from_secs(2), connecting).await.ok()?
+        timeout(TIMEOUT, connecting).await.ok()?
     }
 
     /// Connects with a nickname.
@@ -51,7 +48,7 @@ impl WebSocketClient {
     /// Returns the next message; nothing if the connection is lost.
     pub(super) async fn next(&mut self) -> Option<Value> {
         loop {
-            match timeout(WAIT_TIMEOUT, self.0.next()).await.expect("something comes soon") {
+            match timeout(TIMEOUT, self.0.next()).await.expect("something comes soon") {
                 Some(Ok(Message::Text(text))) => {
                     return Some(serde_json::from_str(&text).expect("a node speaks JSON"));
                 }

@@ -5,14 +5,15 @@ use std::{
     fs::{self, File},
     os::unix::fs::FileExt,
     path::{Path, PathBuf},
-    time::Duration,
 };
 
+use harness::{Node, run, wait_for, wait_until};
 use kernel::Rng;
 
 use super::data_folder::copy;
 use crate::{
-    cluster::{Cluster, Node, archipel, run_to_completion, wait_for},
+    client::Client,
+    cluster::{Cluster, archipel},
     report::report,
 };
 
@@ -50,19 +51,17 @@ fn files(folder: &Path) -> Vec<PathBuf> {
 /// Reads all keys from a node until the last one; true if the node has stopped by itself.
 #[track_caller]
 fn read_all(node: &mut Node, what: &str) -> bool {
-    let is_ready = |node: &Node| node.client().get("/ready").is_ok_and(|it| it.status == 200);
-    wait_for("the node to be ready or to end", || {
-        (node.exit_status().is_some() || is_ready(node)).then_some(())
+    wait_until("the node to be ready or to end", || {
+        node.exit_status().is_some() || harness::is_ready(node.client_port)
     });
     for number in 0..KEYS {
-        if let Ok(response) = node.client().get(&format!("/kv/key{number}"))
+        if let Ok(response) = Client::new(node.client_port).get(&format!("/kv/key{number}"))
             && response.status == 200
         {
             assert_eq!(response.json()["value"], value(number), "{what}: key{number}");
         }
     }
-    let has_ended = node.exit_status().is_some();
-    let status = if has_ended { node.wait_for_end(Duration::from_secs(1)) } else { node.stop() };
+    let status = node.stop();
     let lines = node.lines();
     assert!(!lines.contains("panicked"), "{what}: {}", node.last_lines());
     if status.code() != Some(0) {
@@ -73,7 +72,7 @@ fn read_all(node: &mut Node, what: &str) -> bool {
 }
 
 fn node_with_segments(test: &str) -> Cluster {
-    let mut cluster = Cluster::start_with_options(test, 1, &OPTIONS);
+    let mut cluster = Cluster::start_steady(test, 1, &OPTIONS);
     let mut client = cluster.client(0);
     for number in 0..KEYS {
         assert_eq!(client.put(&format!("key{number}"), &value(number)).unwrap().status, 200);
@@ -109,13 +108,15 @@ fn overwritten_pages_of_a_running_node_are_no_answers() {
     let mut cluster = node_with_segments("pages-running");
     let node = &mut cluster.nodes[0];
     node.start();
-    wait_for("an answer", || (node.client().get("/kv/key0").ok()?.status == 200).then_some(()));
+    wait_for("an answer", || {
+        (Client::new(node.client_port).get("/kv/key0").ok()?.status == 200).then_some(())
+    });
     let mut rng = Rng::new(1);
     for path in files(&node.folder) {
         overwrite_pages(&path, 300, &mut rng);
     }
     assert!(read_all(node, "running"), "most pages were overwritten");
-    run_to_completion(node.command()).expect(DAMAGED, ADVICE);
+    run(&mut node.command()).expect(DAMAGED, ADVICE);
 }
 
 #[test]
@@ -133,5 +134,5 @@ fn commands_that_read_a_damaged_folder_say_so() {
     let ended = archipel(&["doctor", "--dir", dir, "--cluster", &address]);
     assert!(ended.stdout.contains("damaged-data") && ended.stdout.contains(ADVICE), "{ended:?}");
     assert!(!ended.stderr.contains("panicked"), "{ended:?}");
-    run_to_completion(cluster.nodes[0].command()).expect(DAMAGED, ADVICE);
+    run(&mut cluster.nodes[0].command()).expect(DAMAGED, ADVICE);
 }

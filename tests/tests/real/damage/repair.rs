@@ -1,10 +1,12 @@
 //! A cluster of three with one damaged disk loses nothing and repairs that node.
 
-use std::{fs, sync::Arc, time::Duration};
+use std::{fs, sync::Arc};
+
+use harness::wait_for;
 
 use super::data_folder::flip_a_bit_at;
 use crate::{
-    cluster::{Cluster, wait_for},
+    cluster::Cluster,
     load::{Load, read_everything, wait_for_writes},
     members::{joiner, wait_for_role},
     recorder::Recorder,
@@ -14,15 +16,16 @@ use crate::{
 #[test]
 #[ignore = "long: `cargo xtask ci --only real` runs it"]
 fn a_damaged_node_comes_back_as_a_new_member_and_nothing_is_lost() {
-    let mut cluster = Cluster::start_with_options("repair", 3, &["--segment-mib", "8"]);
+    let mut cluster = Cluster::start("repair", 3, &["--segment-mib", "8"]);
     let recorder = Arc::new(Recorder::new());
     assert_eq!(cluster.client(1).put("needle", "in-the-haystack").unwrap().status, 200);
+    cluster.wait_until_replicated("needle", "in-the-haystack");
     let load = Load::start(&recorder, &cluster.client_ports(), 4);
     wait_for_writes(&recorder, 50);
     cluster.nodes[1].kill();
     flip_a_bit_at(&cluster.nodes[1].folder, "in-the-haystack");
     cluster.nodes[1].start();
-    let status = cluster.nodes[1].wait_for_end(Duration::from_secs(10));
+    let status = cluster.nodes[1].wait_for_end();
     assert_eq!(status.code(), Some(6), "{}", cluster.nodes[1].last_lines());
     wait_for_writes(&recorder, 50);
 
@@ -45,5 +48,5 @@ fn a_damaged_node_comes_back_as_a_new_member_and_nothing_is_lost() {
     read_everything(&recorder, &cluster.client_ports());
     let pairs = cluster.wait_until_replicas_agree();
     assert_eq!(pairs.get("needle").map(String::as_str), Some("in-the-haystack"));
-    report(&format!("repair: {:?}", recorder.judge(&cluster.folder.path)));
+    report(&format!("repair: {:?}", recorder.judge(&cluster.folder)));
 }

@@ -7,8 +7,10 @@ use std::{
     path::Path,
 };
 
+use harness::{Node, run};
+
 use super::data_folder::{copy, cut, flip_a_bit_at, flip_a_bit_in, overwrite, segment};
-use crate::cluster::{Cluster, Node, run_to_completion};
+use crate::cluster::Cluster;
 
 /// Exit codes, as listed by `archipel --help`.
 const USAGE: i32 = 2;
@@ -18,7 +20,7 @@ const SMALL_SEGMENTS: [&str; 2] = ["--segment-mib", "8"];
 
 /// Returns a stopped single-node cluster with several log segments.
 fn node_with_segments(test: &str) -> Cluster {
-    let mut cluster = Cluster::start_with_options(test, 1, &SMALL_SEGMENTS);
+    let mut cluster = Cluster::start_steady(test, 1, &SMALL_SEGMENTS);
     let mut client = cluster.client(0);
     for number in 0..20 {
         let value = format!("value-number-{number:02} {}", "x".repeat(1_000_000));
@@ -35,7 +37,7 @@ fn expect_start_failure(node: &Node, damage: impl FnOnce(&Path), code: i32, text
     let damaged = node.folder.with_extension("damaged");
     copy(&node.folder, &damaged);
     damage(&damaged);
-    let ended = run_to_completion(node.command_in(&damaged));
+    let ended = run(&mut node.command_in(&damaged));
     ended.expect(code, text);
     let _ = fs::set_permissions(&damaged, Permissions::from_mode(0o755));
     fs::remove_dir_all(&damaged).unwrap();
@@ -84,7 +86,7 @@ fn a_log_that_was_changed_is_not_used() {
 fn a_segment_of_another_cluster_is_not_used() {
     let cluster = node_with_segments("mixed-up");
     let node = &cluster.nodes[0];
-    let mut other = Cluster::start_with_options(
+    let mut other = Cluster::start_steady(
         "mixed-up-other",
         1,
         &["--segment-mib", "8", "--cluster-token", "other"],
@@ -104,7 +106,7 @@ fn a_segment_of_another_cluster_is_not_used() {
 
 #[test]
 fn an_old_copy_of_the_log_is_not_used() {
-    let mut cluster = Cluster::start("old-copy", 1);
+    let mut cluster = Cluster::start_steady("old-copy", 1, &[]);
     assert_eq!(cluster.client(0).put("a", "1").unwrap().status, 200);
     cluster.kill_all();
     let old = cluster.nodes[0].folder.with_extension("old");
@@ -156,15 +158,15 @@ fn other_files_of_the_folder_are_checked_too() {
 
 #[test]
 fn tables_that_were_changed_are_not_used() {
-    let mut cluster = Cluster::start("changed-tables", 1);
+    let mut cluster = Cluster::start_steady("changed-tables", 1, &[]);
     for key in ["one", "two", "three"] {
         assert_eq!(cluster.client(0).put(key, &format!("the value of {key}")).unwrap().status, 200);
     }
     assert!(cluster.nodes[0].stop().success(), "a clean stop flushes the tables");
     let node = &cluster.nodes[0];
     flip_a_bit_in(&node.folder.join("tables"), "the value of two");
-    run_to_completion(node.command()).expect(DAMAGED, "is not what was written there");
-    run_to_completion(node.command()).expect(DAMAGED, "To replace this node");
+    run(&mut node.command()).expect(DAMAGED, "is not what was written there");
+    run(&mut node.command()).expect(DAMAGED, "To replace this node");
 }
 
 #[test]

@@ -4,14 +4,14 @@
 
 use std::{fs, path::Path, time::Duration};
 
-use kernel::Record;
+use harness::{holds_for, wait_for};
 use kernel::{
-    Bytes, ClusterId, DiskId, Entry, EntryHead, EntryId, EntryKind, GroupId, Index, NodeId,
+    Bytes, ClusterId, DiskId, Entry, EntryHead, EntryId, EntryKind, GroupId, Index, NodeId, Record,
 };
 use log::{DiskOperation, Identity, Limits, Log, Recovery, SegmentNumber};
 
 use super::data_folder::{overwrite, segment};
-use crate::cluster::{Cluster, wait_for};
+use crate::cluster::Cluster;
 
 const SECTOR_BYTES: usize = 512;
 const GROUP: GroupId = GroupId(1);
@@ -20,7 +20,7 @@ const GROUP: GroupId = GroupId(1);
 #[ignore = "long: `cargo xtask ci --only real` runs it"]
 fn a_torn_write_at_the_end_is_cut_off_and_nothing_is_lost() {
     for kept_sectors in [1, 5] {
-        let mut cluster = Cluster::start(&format!("torn-{kept_sectors}"), 1);
+        let mut cluster = Cluster::start(&format!("torn-{kept_sectors}"), 1, &[]);
         for number in 0..10 {
             assert_eq!(cluster.client(0).put(&format!("key{number}"), "1").unwrap().status, 200);
         }
@@ -40,7 +40,7 @@ fn a_torn_write_at_the_end_is_cut_off_and_nothing_is_lost() {
 #[test]
 #[ignore = "long: `cargo xtask ci --only real` runs it"]
 fn a_node_with_an_uncertain_log_tail_does_not_vote_until_it_has_caught_up() {
-    let mut cluster = Cluster::start("doubt", 3);
+    let mut cluster = Cluster::start("doubt", 3, &[]);
     assert_eq!(cluster.client(0).put("a", "1").unwrap().status, 200);
     cluster.wait_until_replicas_agree();
     cluster.kill_all();
@@ -52,9 +52,10 @@ fn a_node_with_an_uncertain_log_tail_does_not_vote_until_it_has_caught_up() {
     cluster.nodes[0].start();
     wait_for("the doubt", || is_uncertain(&cluster).filter(|uncertain| *uncertain));
     cluster.nodes[1].start();
-    std::thread::sleep(Duration::from_millis(1000));
-    let roles = [0, 1].map(|index| cluster.status(index).expect("it runs")["role"].clone());
-    assert!(!roles.contains(&"leader".into()), "one vote and a doubt are no majority: {roles:?}");
+    wait_for("the second node", || cluster.status(1));
+    holds_for(Duration::from_secs(1), "one vote and a doubt are no majority", || {
+        (0..2).all(|index| cluster.status(index).expect("it runs")["role"] != "leader")
+    });
     cluster.start_all();
     for number in 0..10 {
         assert_eq!(cluster.client(1).put("a", &number.to_string()).unwrap().status, 200);

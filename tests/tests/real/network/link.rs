@@ -77,6 +77,7 @@ impl Switch {
             return false;
         };
         drop(state);
+        // The delay is the fault.
         thread::sleep(delay);
         true
     }

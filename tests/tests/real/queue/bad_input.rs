@@ -1,9 +1,10 @@
 //! Invalid requests get a clear error and change nothing.
 
+use harness::{free_port, run};
 use serde_json::json;
 
 use super::{email, put, start};
-use crate::cluster::{Cluster, MachineLock};
+use crate::cluster::Cluster;
 
 #[test]
 fn wrong_tasks_are_refused_with_a_reason() {
@@ -88,14 +89,14 @@ fn wrong_paths_parameters_and_leases_are_refused() {
 
 #[test]
 fn options_of_another_system_are_refused() {
-    let cluster = Cluster::new("queue-options", 1, MachineLock::shared());
+    let cluster = Cluster::new("queue-options", 1);
     let node = &cluster.nodes[0];
     let mut command = node.command();
-    command.args(["--beanstalkd-address", "127.0.0.1:1"]);
-    crate::cluster::run_to_completion(command).expect(2, "has no option --beanstalkd-address");
+    command.args(["--beanstalkd-address", &format!("127.0.0.1:{}", free_port())]);
+    run(&mut command).expect(2, "has no option --beanstalkd-address");
     let mut command = node.command();
     command.args(["--system", "chess"]);
-    let ended = crate::cluster::run_to_completion(command);
+    let ended = run(&mut command);
     assert_eq!(ended.code, Some(2));
     assert!(ended.stderr.contains("[possible values: kv, queue, "), "{}", ended.stderr);
 }

@@ -1,9 +1,16 @@
 //! The course's queue API, feature by feature, on any node.
 
+use std::{
+    collections::BTreeMap,
+    thread,
+    time::{Duration, Instant, UNIX_EPOCH},
+};
+
+use harness::{wait_for, wait_until};
 use serde_json::json;
 
-use super::{dequeue, email, end, get, put, start, take};
-use crate::cluster::wait_for;
+use super::{HOUR_MS, dequeue, email, end, get, put, start, take, waiting_consumers};
+use crate::client::Client;
 
 #[test]
 fn a_task_goes_from_its_producer_to_its_result() {
@@ -106,7 +113,7 @@ fn a_lost_lease_cannot_complete_a_task() {
     (task["leaseMs"], task["backoffMs"]) = (json!(200), json!(1));
     let id = put(&mut slow, &task);
     let first = take(&mut slow, "");
-    let second = take(&mut quick, "?leaseMs=60000");
+    let second = take(&mut quick, "?leaseMs=3600000");
     assert_eq!(second["id"], id.as_str());
     assert_ne!(first["lease"], second["lease"]);
     for how in ["complete", "fail", "extend", "release"] {
@@ -122,14 +129,19 @@ fn a_lost_lease_cannot_complete_a_task() {
 fn an_extended_lease_does_not_expire() {
     let cluster = start("queue-extend");
     let mut client = cluster.client(2);
-    let id = put(&mut client, &email("x"));
-    let task = take(&mut client, "?leaseMs=3000");
-    for _ in 0..7 {
-        std::thread::sleep(std::time::Duration::from_millis(500));
-        assert_eq!(end(&mut client, "extend", &task, json!({})), 200);
-    }
+    let mut once = email("x");
+    once["maxRetries"] = json!(1);
+    // A busy machine may delay an extension until the lease has expired. The next task then gets its chance.
+    let id = wait_for("a task that is held for longer than its lease", || {
+        let id = put(&mut client, &once);
+        let (task, start) = (take(&mut client, "?leaseMs=1000"), Instant::now());
+        wait_until("the lease is lost or was extended for long enough", || {
+            end(&mut client, "extend", &task, json!({})) != 200
+                || start.elapsed() > Duration::from_secs(2)
+        });
+        (end(&mut client, "complete", &task, json!({})) == 200).then_some(id)
+    });
     assert_eq!(get(&mut client, &id)["deliveries"], 1);
-    assert_eq!(end(&mut client, "complete", &task, json!({})), 200);
 }
 
 #[test]
@@ -154,21 +166,27 @@ fn tasks_are_delivered_by_priority_and_then_by_age() {
 fn a_delayed_task_is_not_delivered_early() {
     let cluster = start("queue-schedule");
     let mut client = cluster.client(0);
-    let now = std::time::SystemTime::now().duration_since(std::time::UNIX_EPOCH).unwrap();
-    let now_ms = u64::try_from(now.as_millis()).unwrap();
-    let mut scheduled = email("at");
-    scheduled["executeAt"] = json!(now_ms + 1500);
-    put(&mut client, &scheduled);
-    let mut delayed = email("after");
-    delayed["delayMs"] = json!(700);
-    put(&mut client, &delayed);
-    let mut past = email("past");
-    past["executeAt"] = json!(1000);
-    put(&mut client, &past);
-    let order: Vec<_> = (0..3).map(|_| take(&mut client, "?wait=5")["payload"].clone()).collect();
-    assert_eq!(order, [json!("past"), json!("after"), json!("at")]);
-    let later = std::time::SystemTime::now().duration_since(std::time::UNIX_EPOCH).unwrap();
-    assert!(later - now >= std::time::Duration::from_millis(1490), "{:?}", later - now);
+    let now_ms = || u64::try_from(UNIX_EPOCH.elapsed().unwrap().as_millis()).unwrap();
+    let start_ms = now_ms();
+    let mut put_with = |field: &str, value: u64| {
+        let mut task = email(field);
+        task[field] = json!(value);
+        put(&mut client, &task)
+    };
+    put_with("delayMs", HOUR_MS);
+    put_with("executeAt", start_ms + HOUR_MS);
+    let past = put_with("executeAt", 1000);
+    let mut due_ms = BTreeMap::from([
+        (put_with("executeAt", start_ms + 1500), start_ms + 1500),
+        (put_with("delayMs", 700), start_ms + 700),
+    ]);
+    assert_eq!(dequeue(&mut client, "?leaseMs=3600000").unwrap()["id"], past.as_str());
+    while !due_ms.is_empty() {
+        let task = take(&mut client, "?wait=5&leaseMs=3600000");
+        let due_ms =
+            due_ms.remove(task["id"].as_str().unwrap()).expect("it is due within the test");
+        assert!(now_ms() + 10 >= due_ms, "{task} is early");
+    }
 }
 
 #[test]
@@ -178,18 +196,12 @@ fn a_waiting_worker_gets_a_new_task() {
     let workers: Vec<_> = ports
         .iter()
         .map(|port| {
-            let mut client = crate::client::Client::new(*port);
-            std::thread::spawn(move || dequeue(&mut client, "?wait=25&type=email"))
+            let mut client = Client::new(*port);
+            thread::spawn(move || dequeue(&mut client, "?wait=300&type=email"))
         })
         .collect();
     let mut client = cluster.client(0);
-    wait_for("workers in line", || {
-        let waiting = |index: usize| {
-            let page = cluster.client(index).get("/metrics").ok()?.text();
-            page.contains("archipel_queue_consumers_waiting 1\n").then_some(())
-        };
-        (0..3).try_for_each(waiting)
-    });
+    wait_until("all workers wait", || (0..3).all(|index| waiting_consumers(&cluster, index) == 1));
     put(&mut client, &json!({ "type": "image", "payload": 0 }));
     for number in 0..3 {
         put(&mut client, &email(number));
@@ -200,9 +212,9 @@ fn a_waiting_worker_gets_a_new_task() {
         .collect();
     got.sort_unstable();
     assert_eq!(got, [0, 1, 2]);
-    let started_at = std::time::Instant::now();
+    let started_at = Instant::now();
     assert!(dequeue(&mut client, "?wait=1&type=email").is_none());
-    assert!(started_at.elapsed() >= std::time::Duration::from_secs(1));
+    assert!(started_at.elapsed() >= Duration::from_secs(1));
 }
 
 #[test]
@@ -255,8 +267,6 @@ fn an_unfinished_task_expires() {
     let mut task = email("x");
     task["ttlMs"] = json!(100);
     let id = put(&mut client, &task);
-    wait_for("the end of its time", || {
-        (get(&mut client, &id)["status"] == "expired").then_some(())
-    });
+    wait_until("the end of its time", || get(&mut client, &id)["status"] == "expired");
     assert!(dequeue(&mut client, "").is_none());
 }

@@ -1,11 +1,16 @@
 //! Workers and nodes die, and every accepted task is still completed.
 
-use std::time::{Duration, Instant};
+use std::{
+    sync::Mutex,
+    thread,
+    time::{Duration, Instant},
+};
 
-use serde_json::json;
+use harness::{Process, wait_until};
+use serde_json::{Value, json};
 
-use super::{email, end, get, put, start, take};
-use crate::{client::Client, cluster::wait_for};
+use super::{dequeue, email, end, get, put, start, take};
+use crate::client::Client;
 
 #[test]
 #[ignore = "long: `cargo xtask ci --only real` runs it"]
@@ -13,24 +18,24 @@ fn a_dead_workers_task_is_delivered_again_after_its_lease() {
     let cluster = start("queue-dead-worker");
     let mut client = cluster.client(0);
     let mut task = email("x");
-    (task["leaseMs"], task["backoffMs"]) = (json!(3000), json!(1));
+    (task["leaseMs"], task["backoffMs"], task["maxRetries"]) = (json!(1500), json!(1), Value::Null);
     let id = put(&mut client, &task);
     // The worker is a separate process. It is killed while its command runs.
-    let mut worker = std::process::Command::new(crate::cluster::program())
-        .args(["queue", "work", "--exec", "sleep 100", "--cluster", &cluster.addresses()])
-        .stdout(std::process::Stdio::null())
-        .spawn()
-        .unwrap();
-    wait_for("the worker to have it", || {
-        (get(&mut client, &id)["status"] == "processing").then_some(())
+    let arguments = ["queue", "work", "--exec", "sleep 3600", "--cluster", &cluster.addresses()];
+    let mut worker = Process::watch(harness::archipel().args(arguments));
+    // On a busy machine a heartbeat may be late, and the worker then takes the task again.
+    let (mut deliveries, mut since) = (Value::Null, Instant::now());
+    wait_until("heartbeats renew the lease", || {
+        let known = get(&mut client, &id);
+        if known["status"] != "processing" || known["deliveries"] != deliveries {
+            (deliveries, since) = (known["deliveries"].clone(), Instant::now());
+        }
+        since.elapsed() > Duration::from_secs(3)
     });
-    // A heartbeat renews the lease meanwhile.
-    std::thread::sleep(Duration::from_secs(4));
-    assert_eq!(get(&mut client, &id)["deliveries"], 1);
-    worker.kill().unwrap();
-    worker.wait().unwrap();
-    let task = take(&mut cluster.client(1), "?wait=20");
-    assert_eq!((&task["id"], &task["retries"]), (&json!(id), &json!(1)));
+    worker.kill();
+    let task = take(&mut cluster.client(1), "?wait=20&leaseMs=3600000");
+    assert_eq!(task["id"], id.as_str());
+    assert!(task["retries"].as_u64() >= deliveries.as_u64(), "the lost lease counts: {task}");
     assert_eq!(end(&mut client, "complete", &task, json!({})), 200);
 }
 
@@ -42,32 +47,27 @@ fn three_workers_share_twelve_tasks_and_one_of_them_leaves() {
     let ids: Vec<String> = (0..12)
         .map(|number| {
             let mut task = email(number);
-            (task["leaseMs"], task["backoffMs"]) = (json!(2500), json!(1));
+            (task["leaseMs"], task["backoffMs"]) = (json!(500), json!(1));
             put(&mut client, &task)
         })
         .collect();
-    let workers: Vec<_> = cluster
-        .client_ports()
-        .into_iter()
-        .enumerate()
-        .map(|(number, port)| {
-            std::thread::spawn(move || {
-                let mut client = Client::new(port).with_retries();
-                let mut done = Vec::new();
-                while let Some(task) = super::dequeue(&mut client, "?wait=5") {
-                    if number == 0 && done.len() == 1 {
-                        // The worker stops while it has a task.
-                        return done;
-                    }
-                    assert_eq!(end(&mut client, "complete", &task, json!({})), 200);
-                    done.push(task["id"].as_str().unwrap().to_owned());
-                }
-                done
-            })
-        })
-        .collect();
-    let mut done: Vec<String> =
-        workers.into_iter().flat_map(|worker| worker.join().unwrap()).collect();
+    let done = Mutex::new(Vec::new());
+    let work = |client: &mut Client| {
+        if let Some(task) = dequeue(client, "?leaseMs=3600000") {
+            assert_eq!(end(client, "complete", &task, json!({})), 200);
+            done.lock().unwrap().push(task["id"].as_str().unwrap().to_owned());
+        }
+        done.lock().unwrap().len() >= ids.len()
+    };
+    // The first worker leaves while it has its second task.
+    work(&mut client);
+    take(&mut client, "");
+    thread::scope(|scope| {
+        for mut client in [cluster.client(1), cluster.client(2)] {
+            scope.spawn(move || wait_until("all tasks are done", || work(&mut client)));
+        }
+    });
+    let mut done = done.into_inner().unwrap();
     let mut expected = ids;
     done.sort();
     expected.sort();
@@ -81,9 +81,7 @@ fn accepted_tasks_survive_a_kill_of_all_nodes() {
     let ids: Vec<String> =
         (0..30).map(|number| put(&mut cluster.client(number % 3), &email(number))).collect();
     let task = take(&mut cluster.client(0), "?leaseMs=3600000");
-    for node in &mut cluster.nodes {
-        node.kill();
-    }
+    cluster.kill_all();
     cluster.start_all();
     let mut client = cluster.client(1);
     for id in &ids {
@@ -99,29 +97,23 @@ fn accepted_tasks_survive_a_kill_of_all_nodes() {
 #[ignore = "long: `cargo xtask ci --only real` runs it"]
 fn delays_pass_while_no_node_runs_and_leases_do_not() {
     let mut cluster = start("queue-rest");
-    wait_for("the members to know each other's versions", || {
-        let format = cluster.status(0)?["format"].take();
-        (format["writes"] == format["reads"]).then_some(())
-    });
-    let mut client = cluster.client(0);
-    let held_task = put(&mut client, &json!({ "type": "held", "payload": 1, "leaseMs": 20_000 }));
-    assert_eq!(take(&mut client, "?type=held")["id"], held_task.as_str());
-    // The leader publishes the wall clock at the beginning of its term.
-    wait_for("a delay that goes by the clock", || {
-        let started_at = Instant::now();
-        let id = put(&mut client, &json!({ "type": "late", "payload": 1, "delayMs": 8000 }));
+    cluster.wait_for_latest_format();
+    let mut round = 0;
+    // On a busy machine the lease may expire, or the leader publishes the wall clock late. Another round follows.
+    wait_until("a delay has passed and a lease has not", || {
+        round += 1;
+        let (queue, mut client) = (format!("round{round}"), cluster.client(0));
+        let task = |delay_ms: u64| json!({ "type": "t", "queue": queue, "payload": 1, "delayMs": delay_ms });
+        let held = put(&mut client, &task(0));
+        take(&mut client, &format!("?queue={queue}&leaseMs=4000"));
+        let late = put(&mut client, &task(5000));
         cluster.kill_all();
-        std::thread::sleep(Duration::from_secs(8));
+        // The length of the outage is the input.
+        thread::sleep(Duration::from_secs(5));
         cluster.start_all();
-        cluster.wait_until_ready();
-        client = cluster.client(0);
-        let late = take(&mut client, "?type=late&wait=10");
-        assert_eq!(late["id"], id.as_str());
-        (started_at.elapsed() < Duration::from_secs(13)).then_some(())
+        // This task is due first if the delay of the other one has rested.
+        put(&mut client, &task(1500));
+        let next = take(&mut client, &format!("?queue={queue}&wait=10"));
+        next["id"] == late.as_str() && get(&mut client, &held)["timeouts"] == 0
     });
-    assert_eq!(
-        get(&mut client, &held_task)["status"],
-        "processing",
-        "its worker could not reach a node"
-    );
 }

@@ -5,26 +5,22 @@ use std::{
     net::TcpStream,
 };
 
+use harness::{TIMEOUT, wait_for};
 use serde_json::json;
 
 use super::{SYSTEM, email, end, get, put, take};
 use crate::{
-    cluster::{Cluster, MachineLock, free_port, wait_for},
+    cluster::Cluster,
     full_disk::{OPTIONS, SmallDisk, VALUE_BYTES},
 };
 
 #[test]
-#[ignore = "long: `cargo xtask ci --only real` runs it"]
+#[ignore = "needs root: `cargo xtask ci --only real` runs it"]
 fn a_full_disk_refuses_tasks_and_loses_none() {
-    let mut cluster = Cluster::new("queue-full", 1, MachineLock::shared());
-    let path = cluster.nodes[0].folder.parent().expect("it has a parent").join("disk");
-    let Some(disk) = SmallDisk::mount(&path, 100) else {
-        return;
-    };
-    cluster.nodes[0].folder = path.join("node1");
-    let port = free_port();
-    let beanstalkd = ["--beanstalkd-address", &format!("127.0.0.1:{port}")];
-    cluster.add_options(&[&OPTIONS[..], &SYSTEM, &beanstalkd].concat());
+    let mut cluster = Cluster::new("queue-full", 1);
+    let disk = SmallDisk::mount(&mut cluster, 100);
+    let port = cluster.add_ports("--beanstalkd-address")[0];
+    cluster.add_options(&[OPTIONS, SYSTEM].concat());
     cluster.start_all();
     let mut client = cluster.client(0);
     let first = put(&mut client, &email("small"));
@@ -58,12 +54,12 @@ fn a_full_disk_refuses_tasks_and_loses_none() {
         assert_eq!(get(&mut client, id)["payload"], task["payload"], "task {id} was accepted");
     }
     cluster.kill_all();
-    drop(disk);
 }
 
 /// Sends a beanstalkd request and returns the reply.
 fn reply_to(port: u16, request: &str) -> String {
     let mut stream = TcpStream::connect(("127.0.0.1", port)).unwrap();
+    stream.set_read_timeout(Some(TIMEOUT)).unwrap();
     stream.write_all(request.as_bytes()).unwrap();
     let mut reply = String::new();
     BufReader::new(stream).read_line(&mut reply).unwrap();

@@ -6,10 +6,28 @@ use std::{
     time::{Duration, Instant},
 };
 
+use harness::{TIMEOUT, wait_until};
 use serde_json::json;
 
-use super::{dequeue, email, end, get, put, start_with_beanstalkd, take};
-use crate::cluster::wait_for;
+use super::{SYSTEM, dequeue, email, end, get, put, take, waiting_consumers};
+use crate::cluster::Cluster;
+
+/// Starts a cluster of three nodes with a steady leader, and returns each node's beanstalkd port.
+fn start_with_beanstalkd(test: &str) -> (Cluster, Vec<u16>) {
+    let mut cluster = Cluster::new(test, 3);
+    let ports = cluster.add_ports("--beanstalkd-address");
+    cluster.start_all_steady(&SYSTEM);
+    (cluster, ports)
+}
+
+/// Like [`start_with_beanstalkd`], with the default timeouts.
+fn start_for_failovers(test: &str) -> (Cluster, Vec<u16>) {
+    let mut cluster = Cluster::new(test, 3);
+    let ports = cluster.add_ports("--beanstalkd-address");
+    cluster.add_options(&SYSTEM);
+    cluster.start_all();
+    (cluster, ports)
+}
 
 /// A beanstalkd client.
 struct Beanstalk(BufReader<TcpStream>);
@@ -17,7 +35,7 @@ struct Beanstalk(BufReader<TcpStream>);
 impl Beanstalk {
     fn connect(port: u16) -> Self {
         let stream = TcpStream::connect(("127.0.0.1", port)).unwrap();
-        stream.set_read_timeout(Some(Duration::from_secs(30))).unwrap();
+        stream.set_read_timeout(Some(TIMEOUT)).unwrap();
         Self(BufReader::new(stream))
     }
 
@@ -124,9 +142,8 @@ fn a_lost_nodes_reservations_end() {
     let leader = cluster.wait_for_leader();
     let victim = (leader + 1) % 3;
     let mut holder = Beanstalk::connect(ports[victim]);
-    holder.request("put 1 0 2 1\r\nx");
-    holder.request("put 1 0 1000 1\r\ny");
-    for _ in 0..2 {
+    for job in ["put 1 0 1000 1\r\ny", "put 1 0 2 1\r\nx"] {
+        holder.request(job);
         let line = holder.request("reserve");
         holder.body(&line);
     }
@@ -143,20 +160,16 @@ fn a_lost_nodes_reservations_end() {
 
 #[test]
 fn waiting_clients_do_not_notice_a_failover() {
-    let (mut cluster, ports) = start_with_beanstalkd("queue-failover");
+    let (mut cluster, ports) = start_for_failovers("queue-failover");
     let leader = cluster.wait_for_leader();
     let (mut waiting, mut producer) = {
         let others: Vec<u16> =
             (0..3).filter(|index| *index != leader).map(|index| ports[index]).collect();
         (Beanstalk::connect(others[0]), Beanstalk::connect(others[1]))
     };
-    waiting.send("reserve-with-timeout 25");
-    wait_for("a client in line", || {
-        producer.request("use default");
-        let other = (0..3).find(|index| *index != leader).unwrap();
-        let page = cluster.client(other).get("/metrics").ok()?.text();
-        page.contains("archipel_queue_consumers_waiting 1\n").then_some(())
-    });
+    waiting.send("reserve-with-timeout 3600");
+    let other = (0..3).find(|index| *index != leader).unwrap();
+    wait_until("a client waits", || waiting_consumers(&cluster, other) == 1);
     cluster.nodes[leader].kill();
     let reply = producer.request("put 1 0 60 1\r\nx");
     let job = reply.strip_prefix("INSERTED ").expect(&reply);
@@ -170,8 +183,19 @@ fn waiting_clients_do_not_notice_a_failover() {
 
 #[test]
 fn requests_in_flight_during_a_failover_take_effect_once() {
+    put_during_failovers(TIMEOUT);
+}
+
+#[test]
+#[ignore = "measures time: `cargo xtask soak` runs it"]
+fn benchmark_requests_in_flight_during_a_failover_are_repeated_together() {
+    put_during_failovers(Duration::from_secs(4));
+}
+
+/// Kills three leaders while requests are in flight, all of which must be answered within `limit`.
+fn put_during_failovers(limit: Duration) {
     const AT_ONCE: usize = 100;
-    let (mut cluster, ports) = start_with_beanstalkd("queue-repeated");
+    let (mut cluster, ports) = start_for_failovers("queue-repeated");
     let puts = "put 1 0 60 1\r\nx\r\n".repeat(AT_ONCE - 1) + "put 1 0 60 1\r\nx";
     let mut put = 0;
     for _ in 0..3 {
@@ -186,7 +210,7 @@ fn requests_in_flight_during_a_failover_take_effect_once() {
             let reply = producer.line();
             assert!(reply.starts_with("INSERTED "), "{reply}");
         }
-        assert!(killed.elapsed() < Duration::from_secs(4), "they waited one after another");
+        assert!(killed.elapsed() < limit, "they waited one after another");
         put += 2 * AT_ONCE;
         cluster.start_all();
     }
@@ -195,17 +219,28 @@ fn requests_in_flight_during_a_failover_take_effect_once() {
 
 #[test]
 #[ignore = "long: `cargo xtask ci --only real` runs it"]
-fn without_a_majority_all_requests_fail_in_time() {
+fn without_a_majority_all_requests_fail() {
+    put_without_a_majority(TIMEOUT);
+}
+
+#[test]
+#[ignore = "measures time: `cargo xtask soak` runs it"]
+fn benchmark_without_a_majority_all_requests_fail_in_time() {
+    put_without_a_majority(Duration::from_secs(25));
+}
+
+/// Sends many requests at once, all of which must fail within `limit`.
+fn put_without_a_majority(limit: Duration) {
     const AT_ONCE: usize = 50;
-    let (mut cluster, ports) = start_with_beanstalkd("queue-refused");
+    let (mut cluster, ports) = start_for_failovers("queue-refused");
     let mut producer = Beanstalk::connect(ports[0]);
     assert!(producer.request("put 1 0 60 1\r\nx").starts_with("INSERTED "));
     cluster.nodes[1].kill();
     cluster.nodes[2].kill();
-    let result = Instant::now();
+    let start = Instant::now();
     producer.send(&("put 1 0 60 1\r\nx\r\n".repeat(AT_ONCE - 1) + "put 1 0 60 1\r\nx"));
     for _ in 0..AT_ONCE {
         assert_eq!(producer.line(), "INTERNAL_ERROR");
+        assert!(start.elapsed() < limit, "they waited one after another");
     }
-    assert!(result.elapsed() < Duration::from_secs(25), "they waited one after another");
 }

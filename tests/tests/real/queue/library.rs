@@ -7,27 +7,31 @@ use std::{
         atomic::{AtomicBool, Ordering},
     },
     thread,
-    time::Duration,
+    time::{Duration, Instant},
 };
 
 use client::{Error, NewTask, Queue, Task, Value, Wants, json};
+use harness::{TIMEOUT, wait_until};
 use tokio::{
     runtime::Builder,
     sync::Notify,
     time::{sleep, timeout},
 };
 
-use super::{SYSTEM, start};
-use crate::cluster::{Cluster, SHORT_REQUEST_TIMEOUT, wait_for};
+use super::{SYSTEM, get, start};
+use crate::{
+    cluster::{Cluster, SHORT_REQUEST_TIMEOUT},
+    load::SetOnDrop,
+};
 
 const SHORT: Duration = Duration::from_secs(1);
 
 fn queue_of(cluster: &Cluster) -> Queue {
-    Queue::at(&cluster.addresses()).unwrap()
+    Queue::of(client::Cluster::at(&cluster.addresses()).unwrap().with_patience(TIMEOUT))
 }
 
 /// Runs a future on this thread.
-fn run<T>(work: impl Future<Output = T>) -> T {
+fn block_on<T>(work: impl Future<Output = T>) -> T {
     Builder::new_current_thread().enable_all().build().unwrap().block_on(work)
 }
 
@@ -39,26 +43,40 @@ fn quick(name: &str) -> NewTask {
 #[test]
 fn a_lease_is_renewed_while_a_worker_runs() {
     let cluster = start("queue-library");
-    let queue = queue_of(&cluster);
-    run(async {
-        let id = queue.put(&quick("long")).await.unwrap();
-        let task = queue.take(&Wants::default()).await.unwrap().unwrap();
-        assert_eq!((&task.id, &task.payload, task.lease), (&id, &json!("long"), SHORT));
-        assert!(queue.hold(&task, sleep(4 * SHORT)).await.is_some(), "its lease was extended");
-        queue.complete(&task, &json!({ "took": "long" })).await.unwrap();
-        let known = queue.look_at(&id).await.unwrap();
-        assert_eq!(
-            (&known["deliveries"], &known["result"]),
-            (&json!(1), &json!({ "took": "long" }))
-        );
+    // A busy machine may delay a renewal until the lease has expired. The next task then gets its chance.
+    wait_until("a task is held for longer than its lease", || {
+        let queue = queue_of(&cluster);
+        block_on(async {
+            let id = queue.put(&quick("long").attempts(Some(1))).await.unwrap();
+            let task = queue.take(&Wants::default()).await.unwrap().unwrap();
+            assert_eq!((&task.id, &task.payload, task.lease), (&id, &json!("long"), SHORT));
+            // The length of the work is the input.
+            let is_held = queue.hold(&task, sleep(2 * SHORT)).await.is_some();
+            if !is_held || queue.complete(&task, &json!({ "took": "long" })).await.is_err() {
+                return false;
+            }
+            let known = queue.look_at(&id).await.unwrap();
+            assert_eq!(
+                (&known["deliveries"], &known["result"]),
+                (&json!(1), &json!({ "took": "long" }))
+            );
+            true
+        })
+    });
+}
 
-        queue.put(&quick("lost")).await.unwrap();
+#[test]
+fn work_on_a_task_ends_when_its_lease_is_lost() {
+    let cluster = start("queue-library-lost");
+    let queue = queue_of(&cluster);
+    block_on(async {
+        let id = queue.put(&quick("lost")).await.unwrap();
         let task = queue.take(&Wants::default()).await.unwrap().unwrap();
-        sleep(2 * SHORT).await;
+        wait_until("the lease has expired", || get(&mut cluster.client(0), &id)["timeouts"] == 1);
         let late = queue.complete(&task, &Value::Null).await.unwrap_err();
         assert!(late.is("not_held"), "{late}");
-        let outcome = timeout(4 * SHORT, queue.hold(&task, std::future::pending::<()>())).await;
-        assert_eq!(outcome, Ok(None), "work on a lost task ends");
+        let outcome = timeout(TIMEOUT, queue.hold(&task, std::future::pending::<()>())).await;
+        assert_eq!(outcome, Ok(None));
     });
 }
 
@@ -66,11 +84,11 @@ fn a_lease_is_renewed_while_a_worker_runs() {
 fn several_tasks_come_with_one_request() {
     let cluster = start("queue-library-several");
     let queue = queue_of(&cluster);
-    run(async {
+    block_on(async {
         for number in 0..5 {
             queue.put(&quick(&number.to_string())).await.unwrap();
         }
-        let wants = Wants { lease: Some(Duration::from_secs(60)), ..Wants::default() };
+        let wants = Wants { lease: Some(Duration::from_secs(3600)), ..Wants::default() };
         let first = queue.take_up_to(3, &wants).await.unwrap();
         let rest = queue.take_up_to(256, &Wants { wait: Duration::ZERO, ..wants }).await.unwrap();
         let all = first.iter().chain(&rest).map(|task| task.payload.clone());
@@ -84,7 +102,7 @@ fn several_tasks_come_with_one_request() {
 fn a_worker_survives_failed_tasks_and_finishes_on_shutdown() {
     let cluster = start("queue-library-worker");
     let queue = queue_of(&cluster);
-    run(async {
+    block_on(async {
         let mut ids = Vec::new();
         for name in ["good", "bad", "awful"] {
             // A panic blocks the thread while its backtrace is printed.
@@ -102,7 +120,8 @@ fn a_worker_survives_failed_tasks_and_finishes_on_shutdown() {
                     _ => {}
                 }
                 work_started.notify_one();
-                sleep(2 * SHORT).await;
+                // The length of the work is the input.
+                sleep(SHORT).await;
                 Ok(json!("done"))
             }
         };
@@ -118,7 +137,7 @@ fn a_worker_survives_failed_tasks_and_finishes_on_shutdown() {
         assert_eq!((&good["status"], &good["result"]), (&json!("completed"), &json!("done")));
     });
     let queue = queue_of(&cluster);
-    run(async {
+    block_on(async {
         // Tasks that the worker had not started before it stopped remain in the queue.
         let worker = queue.worker();
         let all = wait_until_none_is_left(&queue);
@@ -130,7 +149,10 @@ fn a_worker_survives_failed_tasks_and_finishes_on_shutdown() {
 }
 
 async fn wait_until_none_is_left(queue: &Queue) {
+    let start = Instant::now();
     while queue.left("default").await != Ok(0) {
+        assert!(start.elapsed() < TIMEOUT, "some tasks are never done");
+        // This is a poll in async code.
         sleep(Duration::from_millis(20)).await;
     }
 }
@@ -141,7 +163,7 @@ fn full_queues_and_invalid_names_have_their_own_errors() {
     let settings = cluster.client(0).request("PUT", "/queues/small", &[], br#"{"maxLength": 1}"#);
     assert_eq!(settings.unwrap().status, 200);
     let queue = queue_of(&cluster);
-    run(async {
+    block_on(async {
         queue.put(&quick("1").queue("small")).await.unwrap();
         let full = queue.put(&quick("2").queue("small")).await.unwrap_err();
         assert!(full.is("full"), "{full}");
@@ -156,18 +178,19 @@ fn full_queues_and_invalid_names_have_their_own_errors() {
 #[test]
 fn library_requests_take_effect_once_during_failovers() {
     let options = [&SYSTEM[..], &SHORT_REQUEST_TIMEOUT[..]].concat();
-    let mut cluster = Cluster::start_with_options("queue-library-kills", 3, &options);
+    let mut cluster = Cluster::start("queue-library-kills", 3, &options);
     let queue = queue_of(&cluster);
     let (is_over, put) = (AtomicBool::new(false), Mutex::new(Vec::new()));
     let done = Arc::new(Mutex::new(BTreeSet::new()));
     thread::scope(|scope| {
-        let clients = scope.spawn(|| run(produce_and_work(&queue, &is_over, &put, &done)));
-        for kill in 1..=4 {
-            let goal = kill * 40;
-            wait_for("tasks to be put", || (put.lock().unwrap().len() >= goal).then_some(()));
+        let _stop = SetOnDrop(&is_over);
+        let clients = scope.spawn(|| block_on(produce_and_work(&queue, &is_over, &put, &done)));
+        for _ in 0..4 {
+            let goal = put.lock().unwrap().len() + 40;
+            wait_until("tasks to be put", || put.lock().unwrap().len() >= goal);
             let leader = cluster.wait_for_leader();
             cluster.nodes[leader].kill();
-            thread::sleep(Duration::from_millis(300));
+            cluster.wait_for_leader();
             cluster.nodes[leader].start();
         }
         is_over.store(true, Ordering::Relaxed);

@@ -3,7 +3,7 @@
 mod bad_input;
 mod course;
 mod crashes;
-pub(crate) mod examples;
+mod examples;
 mod full_disk;
 mod history;
 mod interfaces;
@@ -13,32 +13,25 @@ mod systems;
 mod under_kills;
 mod upgrade;
 
+use harness::wait_for;
 use serde_json::{Value, json};
 
-use crate::{
-    client::Client,
-    cluster::{Cluster, MachineLock, free_port, wait_for},
-};
+use crate::{client::Client, cluster::Cluster};
 
 /// Options for nodes that run the queue.
 const SYSTEM: [&str; 2] = ["--system", "queue"];
 
-/// Starts a cluster of three nodes.
+/// Starts a cluster of three nodes with a steady leader.
 fn start(test: &str) -> Cluster {
-    Cluster::start_with_options(test, 3, &SYSTEM)
+    Cluster::start_steady(test, 3, &SYSTEM)
 }
 
-/// Starts a cluster of three nodes, and returns each node's beanstalkd port.
-fn start_with_beanstalkd(test: &str) -> (Cluster, Vec<u16>) {
-    let mut cluster = Cluster::new(test, 3, MachineLock::shared());
-    cluster.set_peer_addresses(None);
-    cluster.add_options(&SYSTEM);
-    let ports: Vec<u16> = cluster.nodes.iter().map(|_| free_port()).collect();
-    for (node, port) in cluster.nodes.iter_mut().zip(&ports) {
-        node.options.extend(["--beanstalkd-address".to_owned(), format!("127.0.0.1:{port}")]);
-    }
-    cluster.start_all();
-    (cluster, ports)
+/// An hour, for leases and delays that must not end during a test.
+const HOUR_MS: u64 = 3_600_000;
+
+/// The number of consumers that wait at the node with this index.
+fn waiting_consumers(cluster: &Cluster, index: usize) -> u64 {
+    cluster.metric(index, "archipel_queue_consumers_waiting")
 }
 
 /// Puts a task and returns its id.

@@ -1,15 +1,12 @@
 //! `archipel queue` as people and scripts use it.
 
-use std::{
-    io::Read,
-    process::{Child, Command, Stdio},
-};
+use std::fs;
 
-use rustix::process::{Pid, Signal, kill_process};
+use harness::{CommandResult, Process, Signal, signal, wait_for, wait_until};
 use serde_json::{Value, json};
 
-use super::{email, get, put, start};
-use crate::cluster::{Cluster, CommandResult, archipel, program, wait_for};
+use super::{email, get, put, start, waiting_consumers};
+use crate::cluster::{Cluster, archipel};
 
 /// Runs `archipel queue` with these arguments against `cluster`.
 fn queue(cluster: &Cluster, args: &[&str]) -> CommandResult {
@@ -23,26 +20,33 @@ fn json_of(ended: &CommandResult) -> Value {
 }
 
 /// Starts a worker.
-fn worker(cluster: &Cluster, arguments: &[&str]) -> Child {
-    let mut command = Command::new(program());
+fn worker(cluster: &Cluster, arguments: &[&str]) -> Process {
+    let mut command = harness::archipel();
     command.args(["queue", "work", "--cluster", &cluster.addresses(), "--json"]).args(arguments);
-    command.stdout(Stdio::piped()).stderr(Stdio::piped()).stdin(Stdio::null());
-    command.spawn().unwrap()
+    Process::watch(command.current_dir(cluster.folder.path()))
 }
 
-fn interrupt(worker: &Child) {
-    kill_process(Pid::from_child(worker), Signal::INT).unwrap();
+/// Starts a worker with this command, and waits until it runs. Returns the ids of its shell and of the shell's parent.
+fn busy_worker(cluster: &Cluster, command: &str) -> (Process, [u32; 2]) {
+    let worker = worker(cluster, &["--exec", &format!("echo $$ $PPID >ids; {command}")]);
+    let file = cluster.folder.join("ids");
+    let ids = wait_for("the command to run", || {
+        let text = fs::read_to_string(&file).ok()?;
+        let (shell, parent) = text.strip_suffix('\n')?.split_once(' ')?;
+        Some([shell, parent].map(|id| id.parse().unwrap()))
+    });
+    fs::remove_file(file).unwrap();
+    (worker, ids)
+}
+
+/// Asks a worker to stop, and waits until it has got the signal.
+fn ask_to_stop(worker: &Process, signal: Signal) {
+    worker.signal(signal);
+    worker.wait_for_line("Stopping after the running commands have ended");
 }
 
 /// The signals that ask a process to stop: from a terminal, from systemd or Kubernetes, and when a terminal is closed.
 const STOP_SIGNALS: [Signal; 3] = [Signal::INT, Signal::TERM, Signal::HUP];
-
-/// Waits until the worker ends, and returns its exit code and output.
-fn finish(mut worker: Child) -> (Option<i32>, String) {
-    let mut output = String::new();
-    worker.stdout.take().unwrap().read_to_string(&mut output).unwrap();
-    (worker.wait().unwrap().code(), output)
-}
 
 #[test]
 fn tasks_are_put_shown_done_and_tried_again() {
@@ -99,13 +103,11 @@ fn a_worker_finishes_its_task_before_it_stops() {
     let mut first = put(&mut client, &email(0));
     for (number, signal) in (1..).zip(STOP_SIGNALS) {
         let second = put(&mut client, &email(number));
-        let worker = worker(&cluster, &["--exec", "sleep 1.5; echo done"]);
-        wait_for("the worker to have a task", || {
-            (get(&mut client, &first)["status"] == "processing").then_some(())
-        });
-        kill_process(Pid::from_child(&worker), signal).unwrap();
-        let (code, output) = finish(worker);
-        assert_eq!(code, Some(0), "{signal:?}: {output}");
+        let command = format!("until [ -e end{number} ]; do sleep 0.05; done; echo done");
+        let (mut worker, _) = busy_worker(&cluster, &command);
+        ask_to_stop(&worker, signal);
+        fs::write(cluster.folder.join(format!("end{number}")), "").unwrap();
+        assert_eq!(worker.wait().code(), Some(0), "{signal:?}");
         assert_eq!(get(&mut client, &first)["result"], "done");
         assert_eq!(get(&mut client, &second)["deliveries"], 0, "it took no other");
         first = second;
@@ -118,21 +120,10 @@ fn a_task_whose_command_is_stopped_too_loses_no_attempt() {
     let cluster = start("queue-shell-service");
     let mut client = cluster.client(0);
     let id = put(&mut client, &email(1));
-    let folder = std::env::temp_dir().join(format!("archipel-service-{}", std::process::id()));
-    let command = format!("echo $$ $PPID >{}; exec sleep 100", folder.display());
-    let worker = worker(&cluster, &["--exec", &command]);
-    let processes = wait_for("the command to run", || {
-        let text = std::fs::read_to_string(&folder).ok()?;
-        let ids: Option<Vec<Pid>> =
-            text.split_whitespace().map(|id| Pid::from_raw(id.parse().ok()?)).collect();
-        ids.filter(|ids| ids.len() == 2)
-    });
-    std::fs::remove_file(&folder).unwrap();
-    for process in processes.into_iter().chain([Pid::from_child(&worker)]) {
-        kill_process(process, Signal::TERM).unwrap();
-    }
-    let (code, output) = finish(worker);
-    assert_eq!(code, Some(0), "{output}");
+    let (mut worker, processes) = busy_worker(&cluster, "exec sleep 3600");
+    worker.signal(Signal::TERM);
+    processes.into_iter().for_each(|process| signal(process, Signal::TERM));
+    assert_eq!(worker.wait().code(), Some(0));
     let task = get(&mut client, &id);
     assert_eq!((&task["status"], &task["retries"]), (&json!("pending"), &json!(0)));
 }
@@ -142,14 +133,10 @@ fn a_second_signal_makes_a_worker_release_its_task() {
     let cluster = start("queue-shell-abandon");
     let mut client = cluster.client(0);
     let id = put(&mut client, &email(1));
-    let worker = worker(&cluster, &["--exec", "sleep 100"]);
-    wait_for("the worker to have a task", || {
-        (get(&mut client, &id)["status"] == "processing").then_some(())
-    });
-    interrupt(&worker);
-    std::thread::sleep(std::time::Duration::from_millis(300));
-    interrupt(&worker);
-    finish(worker);
+    let (mut worker, _) = busy_worker(&cluster, "sleep 3600");
+    ask_to_stop(&worker, Signal::INT);
+    worker.signal(Signal::INT);
+    worker.wait();
     let task = get(&mut client, &id);
     assert_eq!((&task["status"], &task["retries"]), (&json!("pending"), &json!(0)));
 }
@@ -158,16 +145,12 @@ fn a_second_signal_makes_a_worker_release_its_task() {
 fn a_waiting_worker_stops_at_once_without_taking_a_task() {
     let cluster = start("queue-shell-idle");
     let mut client = cluster.client(0);
-    let worker = worker(&cluster, &["--exec", "cat", "--concurrency", "3"]);
-    let waiting = |index: usize| {
-        let page = cluster.client(index).get("/metrics").unwrap().text();
-        let line = page.lines().find_map(|it| it.strip_prefix("archipel_queue_consumers_waiting "));
-        line.unwrap().parse::<u64>().unwrap()
-    };
-    wait_for("three in line", || ((0..3).map(waiting).sum::<u64>() == 3).then_some(()));
-    interrupt(&worker);
-    assert_eq!(finish(worker).0, Some(0));
-    wait_for("no worker is waiting", || ((0..3).map(waiting).sum::<u64>() == 0).then_some(()));
+    let mut worker = worker(&cluster, &["--exec", "cat", "--concurrency", "3"]);
+    let waiting = |index: usize| waiting_consumers(&cluster, index);
+    wait_until("three in line", || (0..3).map(waiting).sum::<u64>() == 3);
+    worker.signal(Signal::INT);
+    assert_eq!(worker.wait().code(), Some(0));
+    wait_until("no worker is waiting", || (0..3).map(waiting).sum::<u64>() == 0);
     let id = put(&mut client, &email(1));
     assert_eq!(get(&mut client, &id)["status"], "pending");
 }

@@ -3,23 +3,26 @@
 use std::{
     sync::atomic::{AtomicBool, Ordering},
     thread,
+    time::Duration,
 };
 
+use harness::{wait_for, wait_until};
 use kernel::Rng;
 
 use super::{SYSTEM, history::Recorder};
 use crate::{
     client::{Client, HttpClient},
-    cluster::{Cluster, SHORT_REQUEST_TIMEOUT, wait_for},
-    report::{is_long, number, report},
+    cluster::{Cluster, SHORT_REQUEST_TIMEOUT},
+    load::SetOnDrop,
+    report::{is_long, report, seed},
 };
 
 #[test]
 #[ignore = "long: `cargo xtask ci --only real` runs it"]
 fn nothing_is_lost_or_held_twice_while_leaders_die() {
     let options = [&SYSTEM[..], &SHORT_REQUEST_TIMEOUT[..]].concat();
-    let mut cluster = Cluster::start_with_options("queue-kills", 3, &options);
-    let seed = number("ARCHIPEL_SEED", u64::from(std::process::id()));
+    let mut cluster = Cluster::start("queue-kills", 3, &options);
+    let seed = seed();
     let kills = if is_long() { 30 } else { 5 };
     let done = during_work::<Client>(&mut cluster, seed, |cluster, recorder| {
         let mut random = Rng::new(seed);
@@ -27,7 +30,8 @@ fn nothing_is_lost_or_held_twice_while_leaders_die() {
             wait_for_tasks(recorder, 20 + random.below(40));
             let leader = cluster.wait_for_leader();
             cluster.nodes[leader].kill();
-            thread::sleep(std::time::Duration::from_millis(random.below(600)));
+            // The length of the fault is part of the input.
+            thread::sleep(Duration::from_millis(random.below(600)));
             cluster.nodes[leader].start();
         }
         cluster.wait_until_ready();
@@ -38,7 +42,7 @@ fn nothing_is_lost_or_held_twice_while_leaders_die() {
 /// Waits until `count` more tasks were accepted.
 pub(super) fn wait_for_tasks(recorder: &Recorder, count: u64) {
     let goal = recorder.accepted() + count;
-    wait_for("tasks to be accepted", || (recorder.accepted() >= goal).then_some(()));
+    wait_until("tasks to be accepted", || recorder.accepted() >= goal);
 }
 
 /// Runs producers and workers while `disturb` changes the cluster, and until all tasks are completed. Checks the
@@ -52,6 +56,7 @@ pub(super) fn during_work<C: HttpClient>(
     let (is_over, may_end) = (AtomicBool::new(false), AtomicBool::new(false));
     let ports = cluster.client_ports();
     thread::scope(|scope| {
+        let _stop = [SetOnDrop(&is_over), SetOnDrop(&may_end)];
         for number in 0..3 {
             let (recorder, is_over, ports) = (&recorder, &is_over, &ports);
             scope.spawn(move || produce::<C>(recorder, is_over, ports, number));
@@ -68,7 +73,6 @@ pub(super) fn during_work<C: HttpClient>(
             let left = stats["pending"].as_u64()? + stats["processing"].as_u64()?;
             (left == 0).then_some(())
         });
-        may_end.store(true, Ordering::Relaxed);
     });
     let operations = recorder.judge();
     format!("{} tasks accepted, {operations} operations judged", recorder.accepted())

@@ -7,7 +7,7 @@ use super::{
     under_kills::{during_work, wait_for_tasks},
 };
 use crate::{
-    report::{number, report},
+    report::{report, seed},
     upgrade::{FailoverClient, LOST_TAKES, start_old, upgrade},
 };
 
@@ -15,10 +15,10 @@ use crate::{
 const TASKS: u64 = 100;
 
 #[test]
-#[ignore = "it takes a program of an earlier build: `cargo xtask soak --upgrade`"]
-fn an_upgrade_of_a_queue_loses_and_refuses_no_task() {
+#[ignore = "needs the program of an earlier build: `cargo xtask soak --upgrade` runs it"]
+fn soak_an_upgrade_of_a_queue_loses_and_refuses_no_task() {
     let mut cluster = start_old("queue-upgrade", &SYSTEM);
-    let seed = number("ARCHIPEL_SEED", u64::from(std::process::id()));
+    let seed = seed();
     let done = during_work::<FailoverClient>(&mut cluster, seed, |cluster, recorder| {
         upgrade(cluster, || wait_for_tasks(recorder, TASKS));
     });

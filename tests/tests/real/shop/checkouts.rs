@@ -8,26 +8,31 @@ use std::{
 };
 
 use check::accounting::{OrderStatus, check_accounts};
+use harness::{holds_for, wait_for, wait_until};
 use serde_json::{Value, json};
 
 use super::{
     script::number,
     services::{ShopAndBank, end_of},
 };
-use crate::{cluster::wait_for, report::report};
+use crate::{
+    load::SetOnDrop,
+    report::{is_long, report},
+};
 
 const CUSTOMERS: u64 = 8;
 
-/// A customer who orders until enough orders were made, at least once, and returns the result of each order.
+/// A customer who orders until the shop closes, at least once, and returns the result of each order.
 fn shop(
     services: &ShopAndBank,
     index: u64,
-    (done, expected): (&AtomicU64, u64),
+    done: &AtomicU64,
+    is_closed: &AtomicBool,
 ) -> Vec<(u64, OrderStatus)> {
     let token = services.join(&format!("customer {index}"));
     let card = json!({ "cardNumber": number(index % 3 + 1) });
     let mut results = Vec::new();
-    while done.load(Ordering::Relaxed) < expected || results.is_empty() {
+    while !is_closed.load(Ordering::Relaxed) || results.is_empty() {
         let free = services.shop.request_ok("GET", "/animals?limit=20", "", &Value::Null);
         let free = free["animals"].as_array().unwrap();
         // All customers want the same animals, so most of them are sold by the time of the order.
@@ -41,49 +46,41 @@ fn shop(
         }
         let basket = services.shop.request_ok("GET", "/basket", &token, &Value::Null);
         let path = format!("/orders/{}", basket["number"]);
-        loop {
-            let response = services.shop.request("POST", &path, &token, &card);
-            let body = response.json();
-            match response.status {
-                200 => {
-                    done.fetch_add(1, Ordering::Relaxed);
-                    let state = end_of(body["state"].as_str().unwrap());
-                    results.push((body["number"].as_u64().unwrap(), state));
-                    break;
-                }
-                202 => {}
-                409 => {
-                    if let Some(sold) = body["animal"].as_u64() {
-                        services.shop.request(
-                            "DELETE",
-                            &format!("/basket/{sold}"),
-                            &token,
-                            &Value::Null,
-                        );
-                    }
-                    break;
-                }
-                _ => panic!("{response:?}"),
-            }
+        let response = wait_for("an answer of the bank", || {
+            Some(services.shop.request("POST", &path, &token, &card))
+                .filter(|response| response.status != 202)
+        });
+        let body = response.json();
+        if response.status == 200 {
+            done.fetch_add(1, Ordering::Relaxed);
+            results
+                .push((body["number"].as_u64().unwrap(), end_of(body["state"].as_str().unwrap())));
+            continue;
+        }
+        assert_eq!(response.status, 409, "{response:?}");
+        if let Some(sold) = body["animal"].as_u64() {
+            services.shop.request("DELETE", &format!("/basket/{sold}"), &token, &Value::Null);
         }
     }
     results
 }
 
-/// Adds animals to the shop until it closes.
-fn stock(services: &ShopAndBank, open: &AtomicBool) {
-    while open.load(Ordering::Relaxed) {
+/// Adds animals to the shop until all customers have left.
+fn stock(services: &ShopAndBank, is_empty: &AtomicBool) {
+    while !is_empty.load(Ordering::Relaxed) {
         let free = services.shop.request_ok("GET", "/animals?limit=30", "", &Value::Null);
         for index in free["animals"].as_array().unwrap().len()..30 {
             let body =
                 json!({ "species": "cat", "name": format!("cat {index}"), "price": 100 + index });
             services.shop.request_ok("POST", "/animals", "", &body);
         }
+        // The pause sets the pace of the load.
         thread::sleep(Duration::from_millis(20));
     }
 }
 
-fn check_out(test: &str, expected: u64) {
+/// Kills a leader `kills` times, at even distances among the `expected` checkouts.
+fn check_out(test: &str, expected: u64, kills: u64) {
     let services = ShopAndBank::start(test, "raft");
     // The first card has too little money for any animal.
     for (index, balance) in [(1, 50), (2, 10_000_000), (3, 10_000_000)] {
@@ -91,22 +88,29 @@ fn check_out(test: &str, expected: u64) {
         services.bank.request_ok("POST", "/cards", "", &body);
     }
     let (done, started_at) = (AtomicU64::new(0), Instant::now());
-    let (services, done, open) = (&services, &done, &AtomicBool::new(true));
-    let (results, kills) = thread::scope(|scope| {
+    let (services, done) = (&services, &done);
+    let (is_closed, is_empty) = (&AtomicBool::new(false), &AtomicBool::new(false));
+    let results: Vec<_> = thread::scope(|scope| {
+        let (closing, _stock_ends) = (SetOnDrop(is_closed), SetOnDrop(is_empty));
         let customers: Vec<_> = (0..CUSTOMERS)
-            .map(|index| scope.spawn(move || shop(services, index, (done, expected))))
+            .map(|index| scope.spawn(move || shop(services, index, done, is_closed)))
             .collect();
-        scope.spawn(|| stock(services, open));
-        let mut kills = 0;
-        while customers.iter().any(|customer| !customer.is_finished()) {
-            // A node that is killed often is restarted after a growing delay of up to eight seconds.
-            thread::sleep(Duration::from_secs(4));
-            services.press_button(["kill-shop-leader", "kill-bank-leader"][kills % 2]);
-            kills += 1;
+        scope.spawn(|| stock(services, is_empty));
+        let wait_for_checkouts = || {
+            let start = done.load(Ordering::Relaxed);
+            for goal in start + 1..=start + expected.div_ceil(kills + 1) {
+                wait_until("there is another checkout", || done.load(Ordering::Relaxed) >= goal);
+            }
+        };
+        for button in
+            ["kill-shop-leader", "kill-bank-leader"].iter().cycle().take(kills.try_into().unwrap())
+        {
+            wait_for_checkouts();
+            services.press_button(button);
         }
-        open.store(false, Ordering::Relaxed);
-        let results: Vec<_> = customers.into_iter().flat_map(|it| it.join().unwrap()).collect();
-        (results, kills)
+        wait_for_checkouts();
+        drop(closing);
+        customers.into_iter().flat_map(|it| it.join().unwrap()).collect()
     });
     let books = services.books();
     assert_eq!(check_accounts(&books, &results, true), None);
@@ -121,13 +125,13 @@ fn check_out(test: &str, expected: u64) {
 
 #[test]
 fn nobody_is_charged_twice_while_nodes_are_killed() {
-    check_out("kills", 30);
+    check_out("kills", 30, 2);
 }
 
 #[test]
 #[ignore = "long: `cargo xtask ci --only real` runs it"]
 fn a_thousand_checkouts_while_nodes_are_killed() {
-    check_out("thousand", 1000);
+    check_out("thousand", 1000, 6);
 }
 
 /// The bank becomes unreachable after a customer has ordered and before the response. Nothing is lost meanwhile, other
@@ -135,7 +139,7 @@ fn a_thousand_checkouts_while_nodes_are_killed() {
 #[test]
 fn an_order_during_a_bank_outage_is_paid_once() {
     let services = ShopAndBank::start("away", "raft");
-    let away_s = if std::env::var_os("ARCHIPEL_LONG").is_some() { 60 } else { 1 };
+    let away_s = if is_long() { 60 } else { 1 };
     services.bank.request_ok(
         "POST",
         "/cards",
@@ -154,7 +158,9 @@ fn an_order_during_a_bank_outage_is_paid_once() {
     services.press_button("cut-line");
     let reserved_order = services.shop.request_ok("POST", &ann.1, &ann.0, &card);
     assert_eq!(reserved_order["state"], "held", "{reserved_order}");
-    thread::sleep(Duration::from_secs(away_s));
+    holds_for(Duration::from_secs(away_s), "the order is held while the bank is away", || {
+        services.shop.request_ok("GET", &ann.1, &ann.0, &Value::Null)["state"] == "held"
+    });
     let refused = services.shop.request_once("POST", &bob.1, &bob.0, &card);
     assert_eq!((refused.status, &refused.json()["code"]), (503, &json!("bank_away")));
     assert_eq!(services.shop.request_ok("GET", &ann.1, &ann.0, &Value::Null)["state"], "held");

@@ -3,13 +3,13 @@
 use std::collections::BTreeSet;
 
 use check::accounting::check_accounts;
+use harness::{wait_for, wait_until};
 use serde_json::{Value, json};
 
 use super::{
     script::number,
     services::{Service, ShopAndBank},
 };
-use crate::cluster::wait_for;
 
 /// The shop's own first node, relative to the port of the page.
 const SHOP_PORT_OFFSET: u16 = 11;
@@ -27,6 +27,14 @@ fn open_card(services: &ShopAndBank) -> Value {
     let card = json!({ "cardNumber": number(1), "balance": 10_000_000 });
     services.bank.request_ok("POST", "/cards", "", &card);
     json!({ "cardNumber": number(1) })
+}
+
+/// Places an order, and repeats it until the bank has answered.
+fn pay(services: &ShopAndBank, path: &str, token: &str, order: &Value) -> Value {
+    wait_for("an answer of the bank", || {
+        Some(services.shop.request_ok("POST", path, token, order))
+            .filter(|order| order["state"] != "held")
+    })
 }
 
 #[test]
@@ -57,7 +65,7 @@ fn customers_see_their_own_orders_and_root_sees_all() {
             // Between two orders is the basket of somebody who never orders.
             services.join(&format!("guest {}", own_orders.len()));
             let path = fill_basket(&services, &token);
-            let paid = services.shop.request_ok("POST", &path, &token, &order);
+            let paid = pay(&services, &path, &token, &order);
             own_orders.push((name, paid["number"].as_u64().unwrap()));
         }
     }
@@ -106,7 +114,7 @@ fn customers_see_their_own_orders_and_root_sees_all() {
     assert_eq!(numbers(&all["orders"], "payment"), numbers(&payments["payments"], "number"));
 
     services.restart("calls");
-    assert!(services.read_log().contains("This shop has a customer root"));
+    wait_until("the shop warns", || services.output().contains("This shop has a customer root"));
     let path = fill_basket(&services, &tokens[0]);
-    assert_eq!(services.shop.request_ok("POST", &path, &tokens[0], &order)["state"], "paid");
+    assert_eq!(pay(&services, &path, &tokens[0], &order)["state"], "paid");
 }

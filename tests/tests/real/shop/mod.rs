@@ -10,9 +10,8 @@ mod teams;
 
 use std::{fs, path::Path};
 
-use services::ShopAndBank;
-
 use crate::client::Client;
+use services::ShopAndBank;
 
 /// Requests from other sites are refused, whatever host name they use.
 fn refuse_other_pages(page: u16) {

@@ -4,16 +4,13 @@ use std::{
     io::{BufRead, BufReader, Read, Write},
     net::{TcpListener, TcpStream},
     thread,
-    time::Duration,
 };
 
+use harness::{wait_for, wait_until};
 use serde_json::{Value, json};
 
 use super::{script::number, services::Service};
-use crate::{
-    client::Client,
-    cluster::{Cluster, wait_for},
-};
+use crate::{client::Client, cluster::Cluster};
 
 /// More than the shop sends at once.
 const UNDECIDED_ORDERS: u64 = 70;
@@ -70,7 +67,7 @@ fn serve(mut stream: BufReader<TcpStream>) {
 
 #[test]
 fn an_order_is_paid_while_the_bank_has_not_decided_about_many_others() {
-    let cluster = Cluster::start_with_options("shop-outbox", 1, &["--system", "shop"]);
+    let cluster = Cluster::start_steady("shop-outbox", 1, &["--system", "shop"]);
     let shop = Service { port: cluster.client_ports()[0], prefix: "" };
     let bank = json!({ "at": format!("127.0.0.1:{}", start_bank()), "posts": true });
     shop.request_ok("PUT", "/bank", "", &bank);
@@ -84,12 +81,14 @@ fn an_order_is_paid_while_the_bank_has_not_decided_about_many_others() {
         let basket = shop.request_ok("PUT", &path, &token, &Value::Null);
         let path = format!("/orders/{}", basket["number"]);
         // The response would wait for the bank.
-        let body = json!({ "cardNumber": number(1) });
-        wait_for("an order", || {
-            let client = Client::new(shop.port).with_timeout(Duration::from_millis(20));
-            let _ = shop.send(client, "POST", &path, &token, &body);
-            let order = shop.request_ok("GET", &path, &token, &Value::Null);
-            (order["state"] != "basket").then_some(())
+        let (service, order_path, order_token) = (shop.clone(), path.clone(), token.clone());
+        thread::spawn(move || {
+            let (client, body) =
+                (Client::new(service.port).with_retries(), json!({ "cardNumber": number(1) }));
+            service.send(client, "POST", &order_path, &order_token, &body)
+        });
+        wait_until("the order is placed", || {
+            shop.request_ok("GET", &path, &token, &Value::Null)["state"] != "basket"
         });
         path
     };

@@ -3,10 +3,10 @@
 use std::{collections::BTreeMap, error::Error, thread};
 
 use check::accounting::{self, OrderStatus};
+use harness::wait_for;
 use serde_json::{Value, json};
 
 use super::services::ShopAndBank;
-use crate::cluster::wait_for;
 
 /// The first digits of all card numbers in these tests.
 pub(super) const CARD_PREFIX: &str = "49927";

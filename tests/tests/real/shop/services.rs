@@ -1,22 +1,13 @@
 //! [`ShopAndBank`]: a running shop and bank, and requests from their customers.
 
-use std::{
-    fs::{self, File},
-    path::Path,
-    process::{Child, Command, Stdio},
-    thread,
-    time::{Duration, Instant},
-};
+use std::{fs, path::Path};
 
 use check::accounting::{AccountRecords, Card, Order, OrderStatus, Payment};
-use rustix::process::{Pid, Signal, kill_process};
+use harness::{Folder, Process, free_ports, wait_for};
 use serde_json::{Value, json};
 
 use super::script::CARD_PREFIX;
-use crate::{
-    client::{Client, Outcome, Response},
-    cluster::{Folder, MachineLock, WAIT_TIMEOUT, free_ports, program, wait_for},
-};
+use crate::client::{Client, Outcome, Response};
 
 /// The address of a service.
 #[derive(Clone, Debug)]
@@ -33,30 +24,22 @@ pub(super) struct ShopAndBank {
     pub(super) bank: Service,
     /// The port of the page of `archipel shop`, if that is running.
     pub(super) page: Option<u16>,
-    pub(super) processes: Vec<Child>,
+    pub(super) processes: Vec<Process>,
     pub(super) folder: Folder,
-    pub(super) _machine_lock: MachineLock,
 }
 
 impl Service {
     /// Repeats a request until its outcome is known. Only for requests that may be repeated.
     pub(super) fn request(&self, method: &str, path: &str, token: &str, body: &Value) -> Response {
-        let started_at = Instant::now();
         let path = format!("{}{path}", self.prefix);
         let body = if body.is_null() { String::new() } else { body.to_string() };
         let authorization = format!("Bearer {token}");
         let headers = [("Authorization", authorization.as_str())];
         let headers = if token.is_empty() { &headers[..0] } else { &headers[..] };
-        loop {
+        wait_for(&format!("a known outcome of {method} {path}"), || {
             let result = Client::new(self.port).request(method, &path, headers, body.as_bytes());
-            match result {
-                Ok(response) if response.status < 500 => return response,
-                other => {
-                    assert!(started_at.elapsed() < 2 * WAIT_TIMEOUT, "{method} {path}: {other:?}");
-                }
-            }
-            thread::sleep(Duration::from_millis(50));
-        }
+            result.ok().filter(|response| response.status < 500)
+        })
     }
 
     /// Sends a request once and returns any response.
@@ -115,48 +98,30 @@ impl ShopAndBank {
             page: Some(port),
             processes: Vec::new(),
             folder: Folder::new(&format!("shop-{test}")),
-            _machine_lock: MachineLock::shared(),
         };
-        services.run(by);
+        services.open(by);
         services
     }
 
     /// Runs `archipel shop`, and waits until the shop is open.
-    fn run(&mut self, by: &str) {
-        let log = File::create(self.folder.path.join("said.log")).unwrap();
-        let mut command = Command::new(program());
+    fn open(&mut self, by: &str) {
         let port = self.page.expect("it has a page").to_string();
-        command.args(["shop", "--by", by, "--port", &port, "--dir"]);
-        command.arg(self.folder.path.join("data")).stdin(Stdio::null());
-        self.processes.push(command.stdout(log.try_clone().unwrap()).stderr(log).spawn().unwrap());
-        wait_for("an open shop", || self.read_log().contains("The shop is open").then_some(()));
+        let mut command = harness::archipel();
+        command.args(["shop", "--by", by, "--port", &port, "--dir"]).arg(self.folder.join("data"));
+        let process = Process::watch(&mut command);
+        process.wait_for_line("The shop is open");
+        self.processes.push(process);
     }
 
     /// Stops `archipel shop` and starts it again.
     pub(super) fn restart(&mut self, by: &str) {
-        self.stop();
-        self.processes.clear();
-        self.run(by);
+        self.processes.pop().expect("it runs").stop();
+        self.open(by);
     }
 
-    fn stop(&mut self) {
-        for child in &self.processes {
-            let _ = kill_process(Pid::from_child(child), Signal::TERM);
-        }
-        for child in &mut self.processes {
-            let started_at = Instant::now();
-            while child.try_wait().is_ok_and(|status| status.is_none())
-                && started_at.elapsed() < WAIT_TIMEOUT
-            {
-                thread::sleep(Duration::from_millis(10));
-            }
-            let _ = child.kill();
-            let _ = child.wait();
-        }
-    }
-
-    pub(super) fn read_log(&self) -> String {
-        fs::read_to_string(self.folder.path.join("said.log")).unwrap_or_default()
+    /// All that the services have printed.
+    pub(super) fn output(&self) -> String {
+        self.processes.iter().map(Process::output).collect()
     }
 
     /// Presses a button on the page.
@@ -230,8 +195,9 @@ impl ShopAndBank {
             let text = metrics.map(|response| response.body).unwrap_or_default();
             expect_none(&text, numbers, "metrics");
         }
+        expect_none(self.output().as_bytes(), numbers, "the output");
         let mut searched = 0;
-        search(&self.folder.path, numbers, &mut searched);
+        search(&self.folder, numbers, &mut searched);
         assert!(
             self.page.is_none() || searched > 1 << 20,
             "{searched} bytes is not all they wrote"
@@ -288,13 +254,4 @@ fn base64(bytes: &[u8]) -> String {
         }
     }
     text
-}
-
-impl Drop for ShopAndBank {
-    fn drop(&mut self) {
-        if thread::panicking() {
-            eprintln!("{}", self.read_log());
-        }
-        self.stop();
-    }
 }

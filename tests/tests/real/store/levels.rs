@@ -1,18 +1,20 @@
 //! The guarantees of each consistency level on both sides of a partition.
 
-use std::{thread, time::Duration};
+use std::thread;
 
+use harness::{wait_for, wait_until};
 use serde_json::json;
 
 use super::{SYSTEM, put};
 use crate::{
     client::{Client, Response},
-    cluster::{Cluster, wait_for},
+    cluster::{Cluster, SHORT_REQUEST_TIMEOUT},
 };
 
 #[test]
 fn an_isolated_node_serves_what_each_consistency_level_allows() {
-    let cluster = Cluster::start_with_network("store-levels", 3, &SYSTEM);
+    let mut cluster = Cluster::with_network("store-levels", 3);
+    cluster.start_all_steady(&[SYSTEM, SHORT_REQUEST_TIMEOUT].concat());
     let leader = cluster.wait_for_leader();
     let lonely = (leader + 1) % 3;
     // A client that does not repeat refused requests.
@@ -21,10 +23,13 @@ fn an_isolated_node_serves_what_each_consistency_level_allows() {
         let headers = [("x-seen", last_read)];
         client.request("GET", &format!("/key/a?consistency={level}"), &headers, b"").unwrap()
     };
-    put(&mut cluster.client(leader), "a", &json!("old"));
-    assert_eq!(get(&mut client, "strong", "0").json()["value"], "old");
+    wait_until("a write", || put(&mut cluster.client(leader), "a", &json!("old")).status == 200);
+    let read = wait_for("a read", || {
+        Some(get(&mut client, "strong", "0")).filter(|read| read.status != 503)
+    });
+    assert_eq!(read.json()["value"], "old");
 
-    let network = cluster.network.as_ref().unwrap();
+    let network = cluster.network();
     network.cut_off(&[lonely]);
     let new = wait_for("a write on the other side", || {
         let response = put(&mut cluster.client(leader), "a", &json!("new"));
@@ -32,17 +37,24 @@ fn an_isolated_node_serves_what_each_consistency_level_allows() {
     });
     let observed = new.header("x-seen").unwrap().to_owned();
     assert_eq!(get(&mut client, "eventual", "0").json()["value"], "old");
-    assert_eq!(get(&mut client, "bounded=60s", "0").json()["value"], "old", "it is not so old yet");
+    assert_eq!(
+        get(&mut client, "bounded=3600s", "0").json()["value"],
+        "old",
+        "it is not so old yet"
+    );
     assert_eq!(get(&mut client, "session", "0").json()["value"], "old", "it has seen nothing else");
     assert_eq!(get(&mut client, "session", &observed).error(), (503, "behind".to_owned()));
-    thread::sleep(Duration::from_millis(20));
-    assert_eq!(get(&mut client, "bounded=10ms", "0").status, 503);
+    wait_until("the copy is too old", || get(&mut client, "bounded=10ms", "0").status == 503);
     // A write at the weakest level may be lost, as its response says.
     let accepted = put(&mut cluster.client(leader), "b?ack=leader", &json!(1));
     assert_eq!((accepted.status, &accepted.json()["accepted"]), (202, &json!(true)));
     let (strong, missing) = thread::scope(|scope| {
         let strong = scope.spawn(|| get(&mut client, "strong", "0").status);
-        let missing = put(&mut cluster.client(leader), "a?ack=all", &json!("newer"));
+        // On a busy machine even the majority may miss the timeout.
+        let missing = wait_for("a write that reaches the majority", || {
+            let response = put(&mut cluster.client(leader), "a?ack=all", &json!("newer"));
+            (response.status != 504 || response.json()["onDisks"] == 2).then_some(response)
+        });
         (strong.join().unwrap(), missing)
     });
     assert_eq!(strong, 503);

@@ -1,25 +1,19 @@
 //! The Rust client caches values until a node invalidates them.
 
+use std::time::{Duration, Instant};
+
 use client::{Error, Store, StoreReply};
+use harness::{TIMEOUT, wait_for};
 
 use super::SYSTEM;
-use crate::cluster::{Cluster, MachineLock, free_port, wait_for};
+use crate::cluster::Cluster;
 
 #[test]
 fn the_client_cache_is_invalidated_by_writes_on_any_node() {
-    let mut cluster = Cluster::new("store-cache", 3, MachineLock::shared());
-    cluster.set_peer_addresses(None);
-    cluster.add_options(&SYSTEM);
-    let addresses: Vec<String> = cluster
-        .nodes
-        .iter_mut()
-        .map(|node| {
-            let address = format!("127.0.0.1:{}", free_port());
-            node.options.extend(["--redis-address".to_owned(), address.clone()]);
-            address
-        })
-        .collect();
-    cluster.start_all();
+    let mut cluster = Cluster::new("store-cache", 3);
+    let ports = cluster.add_ports("--redis-address");
+    let addresses: Vec<String> = ports.iter().map(|port| format!("127.0.0.1:{port}")).collect();
+    cluster.start_all_steady(&SYSTEM);
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
     runtime.block_on(async {
         let reader = Store::at(&addresses.join(",")).unwrap().remembering();
@@ -39,32 +33,30 @@ fn the_client_cache_is_invalidated_by_writes_on_any_node() {
 
         writer.set(b"a", b"2").await.unwrap();
         writer.ask(&[b"rpush", b"list", b"x"]).await.unwrap();
-        wait_until(&reader, b"a", b"2").await;
+        wait_for_value(&reader, b"a", b"2").await;
         let more = reader.counts().await.misses - counts.misses;
         assert_eq!(more, 1, "only what has changed is read again");
         writer.ask(&[b"flushall"]).await.unwrap();
         writer.set(b"b", b"3").await.unwrap();
-        wait_until(&reader, b"b", b"3").await;
+        wait_for_value(&reader, b"b", b"3").await;
         assert_eq!(reader.get(b"a").await.unwrap(), None);
 
         let refused = writer.ask(&[b"incr", b"b", b"c"]).await;
         assert!(matches!(refused, Err(Error::Refused { code, .. }) if code == "err"));
         assert_eq!(writer.ask(&[b"incr", b"b"]).await.unwrap(), StoreReply::Integer(4));
     });
-    let leader = cluster.wait_for_leader();
-    cluster.nodes[leader].kill();
+    cluster.nodes[0].kill();
     let store = Store::at(&addresses.join(",")).unwrap().remembering();
     let value = wait_for("a read by the next node", || runtime.block_on(store.get(b"b")).ok());
     assert_eq!(value.unwrap(), b"4");
 }
 
 /// A cached value may be stale for a moment.
-async fn wait_until(reader: &Store, key: &[u8], value: &[u8]) {
-    for _ in 0..1000 {
-        if reader.get(key).await.unwrap().as_deref() == Some(value) {
-            return;
-        }
-        tokio::time::sleep(std::time::Duration::from_millis(5)).await;
+async fn wait_for_value(reader: &Store, key: &[u8], value: &[u8]) {
+    let start = Instant::now();
+    while reader.get(key).await.unwrap().as_deref() != Some(value) {
+        assert!(start.elapsed() < TIMEOUT, "the cache is never invalidated");
+        // This is a poll in async code.
+        tokio::time::sleep(Duration::from_millis(5)).await;
     }
-    panic!("the cache never forgets");
 }

@@ -3,11 +3,12 @@
 mod levels;
 mod library;
 
+use harness::{wait_for, wait_until};
 use serde_json::{Value, json};
 
 use crate::{
     client::{Client, Response},
-    cluster::{Cluster, wait_for},
+    cluster::{Cluster, SHORT_REQUEST_TIMEOUT},
 };
 
 const SYSTEM: [&str; 2] = ["--system", "store"];
@@ -19,7 +20,7 @@ fn put(client: &mut Client, path: &str, value: &Value) -> Response {
 /// The session in the course's chapter, with the responses printed there.
 #[test]
 fn the_session_of_the_chapter_gets_the_documented_responses() {
-    let cluster = Cluster::start_with_options("store-course", 1, &SYSTEM);
+    let cluster = Cluster::start_steady("store-course", 1, &SYSTEM);
     let mut client = cluster.client(0);
     let text_of = |response: Response| response.text().trim_end().to_owned();
     assert_eq!(
@@ -50,7 +51,7 @@ fn the_session_of_the_chapter_gets_the_documented_responses() {
 
 #[test]
 fn writes_can_be_conditional_and_expire() {
-    let cluster = Cluster::start_with_options("store-expect", 1, &SYSTEM);
+    let cluster = Cluster::start_steady("store-expect", 1, &SYSTEM);
     let mut client = cluster.client(0);
     let first = put(&mut client, "a?expect=absent", &json!(1));
     let revision = first.header("x-revision").unwrap().to_owned();
@@ -64,9 +65,10 @@ fn writes_can_be_conditional_and_expire() {
     let path = format!("/key/a?expect={revision}");
     assert_eq!(client.delete(&path).unwrap().status, 409);
 
-    put(&mut client, "soon?ttlSeconds=1", &json!("gone"));
-    assert_eq!(client.get("/key/soon").unwrap().status, 200);
+    put(&mut client, "later?ttlSeconds=3600", &json!("here"));
+    assert_eq!(put(&mut client, "soon?ttlSeconds=1", &json!("gone")).status, 200);
     wait_for("the end of its time", || (client.get("/key/soon").ok()?.status == 404).then_some(()));
+    assert_eq!(client.get("/key/later").unwrap().status, 200);
     for wrong in ["a?ttlSeconds=0", "a?ttlSeconds=x", "a?expect=1.5", "a?ack=most", "a?ttl=1"] {
         assert_eq!(put(&mut client, wrong, &json!(1)).status, 400, "{wrong}");
     }
@@ -77,10 +79,13 @@ fn writes_can_be_conditional_and_expire() {
 /// Without a majority no write is acknowledged.
 #[test]
 fn writes_go_on_without_the_leader_and_are_refused_without_a_majority() {
-    let mut cluster = Cluster::start_with_options("store-walk", 3, &SYSTEM);
+    let mut cluster =
+        Cluster::start_steady("store-walk", 3, &[SYSTEM, SHORT_REQUEST_TIMEOUT].concat());
     let leader = cluster.wait_for_leader();
     let follower = (leader + 1) % 3;
-    assert_eq!(put(&mut cluster.client(follower), "a", &json!(1)).status, 200, "any node takes it");
+    wait_until("any node takes a write", || {
+        put(&mut cluster.client(follower), "a", &json!(1)).status == 200
+    });
     let refused = put(&mut cluster.client_without_retries(follower), "a?forward=false", &json!(2));
     assert_eq!(refused.error(), (503, "not_leader".to_owned()));
     let address = refused.json()["leader"].as_str().unwrap().to_owned();
@@ -89,7 +94,7 @@ fn writes_go_on_without_the_leader_and_are_refused_without_a_majority() {
     cluster.nodes[leader].kill();
     let is_accepted =
         |cluster: &Cluster| put(&mut cluster.client(follower), "a", &json!(3)).status == 200;
-    wait_for("a write under the next leader", || is_accepted(&cluster).then_some(()));
+    wait_until("a write under the next leader", || is_accepted(&cluster));
     cluster.start_all();
     let back = wait_for("the old leader", || {
         let response = cluster.client(leader).get("/key/a?consistency=eventual").ok()?;
