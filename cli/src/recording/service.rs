@@ -115,6 +115,10 @@ impl ReplayService for ClusterReplay {
         Box::pin(async move {
             let text = String::from_utf8_lossy(&request.body).into_owned();
             let asks: Value = serde_json::from_str(&text).unwrap_or_default();
+            if !asks["ask"].is_string() {
+                let message = "The body must be a JSON object with the text field \"ask\".";
+                return Err(ApiError::bad_request("bad_field", message));
+            }
             if asks["ask"] == "recording"
                 && let Err(error) = self.open(front, viewer, request).await
             {

@@ -8,9 +8,9 @@ use std::{
 use harness::{Folder, TIMEOUT};
 use serde_json::{Value, json};
 
-use crate::{
+use crate::real::{
     cluster::start_node,
-    http::{get, post, send},
+    http::{delete, get, post, put_key, send},
     users::{PASSWORD, auth_header, queue_user, request, with_users},
 };
 
@@ -75,6 +75,7 @@ fn tasks_are_listed_by_state() {
     let counts = &get(port, "/queues?counts=true").body["counts"][0];
     assert_eq!((&counts["queue"], &counts["stats"]["ready"]), (&json!("web"), &json!(17)));
     assert_eq!(get(port, "/queues").body["counts"], Value::Null);
+    assert_eq!(get(port, "/queues?counts=null").code(), "bad_query");
     for queue in ["wea", "webcam", "wec"] {
         post(port, "/task", &format!(r#"{{"type":"a","queue":"{queue}","payload":1}}"#));
     }
@@ -159,4 +160,21 @@ fn a_node_says_what_its_caller_may_do() {
     let access = request(port, &ann, "GET", "/access?name=mail1", "").body;
     assert_eq!(access, json!({ "user": "ann", "root": false, "read": true, "write": false }));
     assert_eq!(request(port, &ann, "GET", "/access", "").body, access);
+}
+
+#[test]
+fn an_empty_prefix_deletes_all_pairs() {
+    let (_node, port) = start_node("kv", &[]);
+    for key in ["a", "z"] {
+        put_key(port, key, "1");
+    }
+    assert_eq!(delete(port, "/kv?prefix=").body, json!({ "prefix": "", "deleted": 2 }));
+}
+
+#[test]
+fn a_request_to_a_replay_says_what_it_asks() {
+    let (_node, port) = start_node("kv", &[]);
+    for body in ["", "{}", r#"{"ask":1}"#] {
+        assert_eq!(post(port, "/cluster/replay/run/x", body).status, 400, "{body}");
+    }
 }

@@ -180,6 +180,18 @@ impl Query {
         })
     }
 
+    /// The value of a boolean parameter; false if it was not sent.
+    pub fn flag(&self, name: &str) -> Result<bool, ApiError> {
+        match self.get(name) {
+            Some("true") => Ok(true),
+            None | Some("false") => Ok(false),
+            Some(_) => {
+                let message = format!("The parameter {name:?} is true or false.");
+                Err(ApiError::bad_request("bad_query", message))
+            }
+        }
+    }
+
     /// All values of a parameter in their order.
     pub fn all<'a>(&'a self, name: &'a str) -> impl Iterator<Item = &'a str> {
         self.pairs.iter().filter(move |(other, _)| other == name).map(|(_, value)| value.as_str())

@@ -73,14 +73,7 @@ pub(super) async fn remove(front: &Front, request: &ApiRequest) -> Result<ApiRes
     let node = find(&Membership::of_voters(members.collect()), &request.path_parameter)?;
     let member = status.members.iter().find(|member| member.node == node);
     let member = member.expect("it was found among them");
-    let is_lost = match request.query.get("lost") {
-        None | Some("false") => false,
-        Some("true") => true,
-        Some(_) => {
-            let message = "The parameter \"lost\" is true or false.";
-            return Err(ApiError::bad_request("bad_query", message));
-        }
-    };
+    let is_lost = request.query.flag("lost")?;
     if member.is_suspected && !is_lost {
         let message = format!(
             "{} does not respond, so it cannot give others what only it has stored. Start it again. If it will never \

@@ -31,7 +31,11 @@ pub(super) async fn delete_all(
         let message = "Name the keys with ?prefix=; an empty prefix deletes all pairs.";
         ApiError::bad_request("bad_query", message)
     })?;
-    let keys = KeyRange::with_prefix(Bytes::copy_from_slice(prefix.as_bytes()));
+    let keys = match prefix {
+        // A range begins at a valid key, and this is the smallest.
+        "" => KeyRange::From(Bytes::from_static(b"\0")),
+        _ => KeyRange::with_prefix(Bytes::copy_from_slice(prefix.as_bytes())),
+    };
     let delete = Operation::Delete(Delete { keys, return_previous: false });
     let response = execute(front, request, Command::Txn(delete.into_transaction())).await?;
     if let kv::Response::Txn { revision, result } = &response

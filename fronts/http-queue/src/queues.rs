@@ -34,7 +34,7 @@ pub(super) async fn list(
             let texts: Vec<Value> = names.iter().map(json::text).collect();
             let after = texts.last().filter(|_| more).cloned();
             let mut body = json!({ "queues": texts, "after": after });
-            if request.query.get("counts") == Some("true") {
+            if request.query.flag("counts")? {
                 let may_read = permissions::may_read(front, request).await?;
                 let names = names.into_iter().filter(may_read).collect();
                 body["counts"] = counts(front, view, names).await?.into();

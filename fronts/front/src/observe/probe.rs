@@ -51,14 +51,7 @@ pub(crate) async fn health_with_parameters(
     front: &Front,
     request: &ApiRequest,
 ) -> Result<ApiResponse, ApiError> {
-    let is_local = match request.query.get("serializable") {
-        Some("true") => true,
-        None | Some("false") => false,
-        Some(_) => {
-            let message = "The parameter \"serializable\" is true or false.";
-            return Err(ApiError::bad_request("bad_query", message));
-        }
-    };
+    let is_local = request.query.flag("serializable")?;
     let excluded: Vec<&str> = request.query.all("exclude").collect();
     let active_alarms = alarms(front).await?;
     let alarm = active_alarms.iter().find(|alarm| !excluded.contains(alarm));
