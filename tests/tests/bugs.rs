@@ -1,17 +1,13 @@
 //! The bug base: bugs that were found once must not return. `lab/bugs/README.md` explains it.
 
-// Links the allocator.
-use archipel_tests as _;
 use std::{
     fs,
     path::{Path, PathBuf},
-    thread,
 };
 
 use worlds::{Bug, BugKind, Scenario, SearchTotals};
 
-/// The number of additional runs for each bug, with other random choices. `cargo xtask ci --only seeds` does all of
-/// them; otherwise they stop as soon as one has exercised the bug's code.
+/// The number of additional runs for each bug, with other random choices.
 const OTHER_SEEDS: u64 = 5;
 
 fn base() -> Vec<(PathBuf, Bug)> {
@@ -38,15 +34,30 @@ fn scenarios(bug: &Bug) -> impl Iterator<Item = Scenario> {
 
 #[test]
 fn fixed_bugs_stay_fixed_and_their_runs_still_exercise_them() {
-    let base = base();
-    let fixed = base.iter().filter(|(_, bug)| bug.is_fixed);
-    thread::scope(|scope| {
-        fixed.for_each(|(path, bug)| drop(scope.spawn(|| check_fixed_bug(path, bug))));
-    });
+    check_fixed_bugs(Runs::UntilExercised);
 }
 
-fn check_fixed_bug(path: &Path, bug: &Bug) {
-    let has_time = std::env::var_os("ARCHIPEL_LONG").is_some();
+#[test]
+#[ignore = "long: `cargo xtask ci --only real` runs it"]
+fn fixed_bugs_stay_fixed_with_other_random_choices() {
+    check_fixed_bugs(Runs::All);
+}
+
+/// How many of a bug's scenarios run.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Runs {
+    UntilExercised,
+    All,
+}
+
+fn check_fixed_bugs(runs: Runs) {
+    base()
+        .iter()
+        .filter(|(_, bug)| bug.is_fixed)
+        .for_each(|(path, bug)| check_fixed_bug(path, bug, runs));
+}
+
+fn check_fixed_bug(path: &Path, bug: &Bug, runs: Runs) {
     let mut totals = SearchTotals::default();
     for scenario in scenarios(bug) {
         let outcome = scenario.run(None);
@@ -55,7 +66,7 @@ fn check_fixed_bug(path: &Path, bug: &Bug) {
             panic!("{path}: archipel sim {scenario} finds {}: {}", found.kind, found.description);
         }
         totals.add(&outcome);
-        if !has_time
+        if runs == Runs::UntilExercised
             && bug.missing_counters(&totals.all_counters()).is_ok_and(|unmet| unmet.is_empty())
         {
             break;

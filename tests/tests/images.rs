@@ -1,8 +1,6 @@
 //! A replica that is restored from its image behaves exactly like the original: simulations in which every node is
 //! repeatedly replaced by its image have the same events as those without.
 
-// Links the allocator.
-use archipel_tests as _;
 use kernel::{Bytes, Effects, Image, Input, Instant, Node, NodeId, ReadView, Rng, Session};
 use sim::{
     Boot, ClientRequest, OperatorChange, RegisterCall, Registers, Settings, SimulatedSystem, run,

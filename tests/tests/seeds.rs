@@ -1,20 +1,9 @@
 //! Simulates whole clusters of Raft and each system on it, and the hash table. Each seed gives one cluster with its own
 //! mix of faults, and every finding can be reproduced by its seed.
-//!
-//! ```text
-//! SEED=17 cargo test --test seeds one_seed -- --nocapture            again
-//! TRACE=1 SEED=17 cargo test --test seeds one_seed -- --nocapture    and tell all
-//! SEEDS=1000..5000 cargo test --test seeds many_seeds -- --nocapture others
-//! ```
-//! `SYSTEM=queue` selects the work queue; `store`, `chat`, `dht` and `market` are the others. `archipel sim` has more
-//! options.
 
-// Links the allocator.
-use archipel_tests as _;
-use std::{fmt::Write, ops::Range};
+use std::ops::Range;
 
-use sim::Observer;
-use worlds::{Scenario, Search, SearchTotals, SystemKind, trace::TraceWriter};
+use worlds::{Scenario, Search, SearchTotals, SystemKind};
 
 /// The seeds of the key/value store that every `cargo test` runs, and those that it runs twice.
 const SEEDS: Range<u64> = 0..120;
@@ -42,16 +31,6 @@ const MARKET_REPEATED_SEEDS: Range<u64> = 0..2;
 const DYNAMO_SEEDS: Range<u64> = 0..40;
 const DYNAMO_REPEATED_SEEDS: Range<u64> = 0..4;
 
-/// Writes the trace to standard error.
-struct StderrWriter;
-
-impl Write for StderrWriter {
-    fn write_str(&mut self, text: &str) -> std::fmt::Result {
-        eprint!("{text}");
-        Ok(())
-    }
-}
-
 /// Runs all seeds on two threads, and returns their totals and the hash of each. Findings are printed and fail the
 /// test.
 fn run_seeds(system: SystemKind, seeds: &Range<u64>) -> (SearchTotals, Vec<(u64, u64)>) {
@@ -69,8 +48,7 @@ fn run_seeds(system: SystemKind, seeds: &Range<u64>) -> (SearchTotals, Vec<(u64,
         hashes.push((seed, finished.outcome.hash));
         if let Some(found) = &finished.outcome.bug {
             findings.push(format!(
-                "seed {seed}: {}: {}\nrun it again: archipel sim {} --trace, or SYSTEM={system} SEED={seed} \
-                 cargo test --test seeds one_seed -- --nocapture\n",
+                "seed {seed}: {}: {}\nrun it again: archipel sim {} --trace\n",
                 found.kind, found.description, finished.scenario
             ));
         }
@@ -94,11 +72,6 @@ fn report(totals: &SearchTotals) {
     for (name, count) in totals.all_counters() {
         println!("{count:>12}  {name}");
     }
-}
-
-/// The selected system.
-fn system() -> SystemKind {
-    std::env::var("SYSTEM").map_or(SystemKind::Kv, |name| name.parse().expect("SYSTEM is a system"))
 }
 
 /// Runs the seeds, and some of them again.
@@ -172,33 +145,5 @@ fn leaderless_stores_keep_their_promises_and_runs_are_deterministic() {
         let groups = ["changes", "requests", "nodes"];
         let is_expected = groups.iter().any(|group| name.starts_with(group));
         assert!(*count > 0 || !is_expected, "no seed exercised: {name}");
-    }
-}
-
-#[test]
-fn many_seeds() {
-    let Ok(range) = std::env::var("SEEDS") else {
-        return;
-    };
-    let (first, last) = range.split_once("..").expect("SEEDS is FIRST..LAST");
-    let number = |text: &str| text.parse::<u64>().expect("SEEDS is FIRST..LAST");
-    let (totals, _) = run_seeds(system(), &(number(first)..number(last)));
-    report(&totals);
-}
-
-#[test]
-fn one_seed() {
-    let Ok(seed) = std::env::var("SEED") else {
-        return;
-    };
-    let seed: u64 = seed.parse().expect("SEED is a number");
-    let scenario = Scenario { system: system(), ..Scenario::from_seed(seed) };
-    println!("{:#?}", scenario.settings());
-    let is_traced = std::env::var("TRACE").is_ok();
-    let text = || Box::new(TraceWriter::new(Box::new(StderrWriter))) as Box<dyn Observer>;
-    let outcome = scenario.run(is_traced.then(text));
-    println!("hash {:016x}\n{}", outcome.hash, outcome.counters);
-    if let Some(found) = outcome.bug {
-        panic!("seed {seed}: {}: {}", found.kind, found.description);
     }
 }

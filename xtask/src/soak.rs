@@ -189,13 +189,13 @@ impl fmt::Display for Summary {
 
 /// Kills and restarts real processes.
 fn kill(root: &Path, kills: u32) -> Result<(), String> {
-    let mut tests = tests_of_release(root, "test(/^real::.*kills/)")?;
+    let mut tests = tests_of_release(root, "test(/^real::.*kills/) & package(archipel-tests)")?;
     succeed(tests.env("ARCHIPEL_KILLS", kills.to_string()))
 }
 
-/// Runs the tests that CI leaves out, and the long form of those with leases and logins.
+/// Runs the tests that CI leaves out.
 fn trials(root: &Path) -> Result<(), String> {
-    let filter = "test(/(^|::)(soak|benchmark)_|ten_thousand_leases|workers_with_a_password/)";
+    let filter = "test(/(^|::)(soak|benchmark)_/)";
     let mut tests = tests_of_release(root, &format!("{filter} - {}", upgrade::TESTS))?;
     succeed(tests.env("ARCHIPEL_LONG", "1"))
 }

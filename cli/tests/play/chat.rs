@@ -5,7 +5,7 @@ use std::time::Duration;
 use harness::{Cluster, holds_for};
 use serde_json::{Value, json};
 
-use crate::browser::Browser;
+use crate::play::browser::Browser;
 
 /// Starts a node that runs the chat.
 pub(crate) fn start_chat(options: &[&str]) -> Cluster {

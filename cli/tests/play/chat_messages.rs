@@ -2,7 +2,7 @@
 
 use serde_json::{Value, json};
 
-use crate::{
+use crate::play::{
     browser::Browser,
     chat::{OTHER, open, start_chat},
 };

@@ -4,7 +4,7 @@ use std::{env, fs, path::Path, thread, time::Duration};
 
 use harness::{Folder, Process, Signal, Up, archipel, free_ports, pause, signal, wait_until};
 
-use crate::browser::Browser;
+use crate::play::browser::Browser;
 
 /// The size of the picture in the README; `xtask/src/picture.rs` has the same.
 const PICTURE: (u32, u32) = (1000, 640);

@@ -3,7 +3,7 @@
 use harness::free_port;
 use serde_json::Value;
 
-use crate::{browser::Browser, cluster::Nodes};
+use crate::play::{browser::Browser, cluster::Nodes};
 
 /// The text beside the picture.
 const CONTROLS: &str = "(document.querySelector('#controls')?.innerText ?? '')";

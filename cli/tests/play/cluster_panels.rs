@@ -9,7 +9,7 @@ use std::{
 use harness::{Folder, TIMEOUT, archipel, is_ready, wait_until};
 use serde_json::Value;
 
-use crate::{
+use crate::play::{
     browser::Browser,
     cluster::Nodes,
     cluster_recording::{expect_refusal, wait_for_entry},
@@ -128,7 +128,7 @@ fn a_key_is_found_changed_and_deleted() {
     browser.wait_for(&format!("{PANEL}.querySelectorAll('.list .scroll tbody tr').length === 100"));
     click(&mut browser, "bytes");
     wait_for_text(&mut browser, "Binary, 3 bytes");
-    crate::click(&mut browser, "[data-prefix='users/']");
+    crate::play::click(&mut browser, "[data-prefix='users/']");
     browser.wait_for(&format!("!({}) && !!({})", control("bytes"), control("↑ all keys")));
     fill(&mut browser, "input[type=search]", "users/12");
     browser.wait_for(&format!("{PANEL}.querySelectorAll('.list .scroll tbody tr').length === 10"));
@@ -280,7 +280,7 @@ fn values_of_every_type_are_readable() {
         ],
     );
     click(&mut browser, "Refresh");
-    crate::click(&mut browser, "[data-prefix='user:']");
+    crate::play::click(&mut browser, "[data-prefix='user:']");
     browser.wait_for(&format!("{PANEL}.querySelectorAll('.list .scroll tbody tr').length === 6"));
     let expected = [
         ("user:1", "<i>Ann</i>"),
@@ -300,7 +300,7 @@ fn values_of_every_type_are_readable() {
     browser.wait_for("document.querySelector('#metrics').innerText.includes('Redis commands')");
     // The recording shows the beginning of a long command, and its size.
     run_redis(cluster.up.port, &[&format!("rpush long{}", " é".repeat(500))]);
-    crate::click(&mut browser, "#what-happened");
+    crate::play::click(&mut browser, "#what-happened");
     wait_for_entry(&mut browser, " bytes)");
 }
 
@@ -327,7 +327,7 @@ fn a_room_shows_who_is_there_and_what_they_say() {
     let cluster = start("chat", &[]);
     let mut browser = Browser::start();
     open(&mut browser, &cluster);
-    browser.evaluate(crate::chat::OTHER);
+    browser.evaluate(crate::play::chat::OTHER);
     browser.evaluate(
         "says({ type: 'login', user: 'bo' }, { type: 'join', room: 'general' }, \
          { type: 'message', room: 'general', content: '<u>hello</u>' })",
@@ -341,7 +341,7 @@ fn a_room_shows_who_is_there_and_what_they_say() {
     browser.evaluate("says({ type: 'message', room: 'general', content: 'and now' })");
     wait_for_text(&mut browser, "and now");
     browser.save_screenshot("panel-chat");
-    crate::click(&mut browser, "#what-happened");
+    crate::play::click(&mut browser, "#what-happened");
     wait_for_entry(&mut browser, "say(general:and");
 }
 
@@ -377,7 +377,7 @@ fn orders_and_accounts_are_listed() {
     assert_eq!(browser.evaluate("fetch('/recording').then((it) => it.status)"), 403);
     let root = format!(r#"{{"name":"root","password":"{PASSWORD}"}}"#);
     request(&mut browser, "POST", "/customers", &root);
-    crate::click(&mut browser, "dialog button");
+    crate::play::click(&mut browser, "dialog button");
     log_in(&mut browser, "root");
     wait_for_entry(&mut browser, "join(root)");
 }

@@ -3,7 +3,7 @@
 use harness::{Cluster, Folder, Node, archipel, wait_for};
 use serde_json::{Value, json};
 
-use crate::{
+use crate::play::{
     PlayServer,
     browser::Browser,
     click,

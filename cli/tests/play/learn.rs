@@ -2,7 +2,7 @@
 
 use book::{Task, exercises, site_files};
 
-use crate::{PlayServer, browser::Browser, click};
+use crate::play::{PlayServer, browser::Browser, click};
 
 /// A running `archipel learn`.
 struct Course(PlayServer);

@@ -8,7 +8,7 @@ use std::{
 
 use harness::free_port;
 
-use crate::{
+use crate::play::{
     browser::Browser,
     chat::{open, start_chat},
 };

@@ -4,7 +4,7 @@ use std::path::Path;
 
 use harness::{Folder, Process, archipel, free_ports};
 
-use crate::browser::Browser;
+use crate::play::browser::Browser;
 
 /// A running demo.
 struct Shop {

@@ -4,7 +4,7 @@ use std::{fs, path::Path};
 
 use harness::{Folder, Process, Up, archipel, free_port, free_ports};
 
-use crate::{
+use crate::real::{
     cluster::{run, start_cluster, start_node},
     http::{post, put_key, read_key},
 };

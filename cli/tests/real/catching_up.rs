@@ -4,7 +4,7 @@ use std::time::Instant;
 
 use harness::{Process, TIMEOUT, archipel, wait_for, wait_for_within};
 
-use crate::cluster::{start_cluster, status};
+use crate::real::cluster::{start_cluster, status};
 
 const WRITES: u64 = 100_000;
 

@@ -4,7 +4,7 @@ use std::{fs, path::PathBuf};
 
 use harness::Folder;
 
-use crate::cluster::run;
+use crate::real::cluster::run;
 
 const DOCUMENTATION: &str = include_str!("../../../docs/histories.md");
 

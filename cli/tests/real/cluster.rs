@@ -7,7 +7,7 @@ use harness::{
 };
 use serde_json::Value;
 
-use crate::users::ROOT_PASSWORD;
+use crate::real::users::ROOT_PASSWORD;
 
 /// Timeouts that no test reaches, for clients, for requests and for elections.
 const CLIENT_TIMEOUT: &str = "--client-timeout-ms=3600000";

@@ -2,7 +2,7 @@
 
 use harness::{CommandResult, free_ports, wait_until};
 
-use crate::cluster::{run, start_cluster};
+use crate::real::cluster::{run, start_cluster};
 
 struct Shell {
     cluster: String,

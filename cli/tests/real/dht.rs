@@ -4,7 +4,7 @@ use std::{io::ErrorKind, net::UdpSocket};
 
 use harness::{Folder, Process, archipel, free_ports};
 
-use crate::cluster::run;
+use crate::real::cluster::run;
 
 /// Several of our nodes in one process, which is stopped with the test.
 pub(crate) struct Nodes {

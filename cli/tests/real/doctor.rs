@@ -5,7 +5,7 @@ use std::fs;
 use harness::{Cluster, Folder, Up, free_ports, wait_for, wait_until};
 use serde_json::Value;
 
-use crate::{
+use crate::real::{
     cluster::{run, start_node},
     http::put_key,
 };

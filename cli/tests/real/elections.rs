@@ -9,7 +9,7 @@ use std::{
 
 use harness::{TIMEOUT, holds_for, wait_until};
 
-use crate::{cluster::start_node, http::post};
+use crate::real::{cluster::start_node, http::post};
 
 fn wait_for_two_candidates(port: u16) {
     let range = r#"{"key":"ZS8=","range_end":"ZTA="}"#;

@@ -5,7 +5,7 @@ use std::{fs, time::Duration};
 use harness::{Folder, Up, free_ports, holds_for, wait_for, wait_until};
 use serde_json::{Value, json};
 
-use crate::{
+use crate::real::{
     cluster::{run, status},
     http::{self, get, put_key, retry},
 };

@@ -10,7 +10,7 @@ use harness::{Folder, Process, archipel, free_port, free_ports, wait_until};
 use kernel::Rng;
 use serde_json::Value;
 
-use crate::{cluster::run, dht::Nodes};
+use crate::real::{cluster::run, dht::Nodes};
 
 const MIB: usize = 1 << 20;
 

@@ -1,6 +1,6 @@
 //! Two different requests with the same idempotency key: every system refuses the second one.
 
-use crate::{
+use crate::real::{
     cluster::start_node,
     http::{Response, send},
 };

@@ -2,7 +2,7 @@
 
 use harness::{Process, archipel, free_ports, wait_until};
 
-use crate::{
+use crate::real::{
     cluster::{run, start_cluster},
     http::{get, post, put_key, read_key},
 };

@@ -5,7 +5,7 @@ use std::fs::{self, File};
 use harness::{CommandResult, Process, Signal, archipel, free_ports, run_with_input};
 use serde_json::Value;
 
-use crate::cluster::{run, start_cluster, start_node};
+use crate::real::cluster::{run, start_cluster, start_node};
 
 struct Shell(String);
 

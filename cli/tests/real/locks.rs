@@ -8,7 +8,7 @@ use std::{
 
 use harness::{Process, Signal, archipel, is_running, wait_for, wait_until};
 
-use crate::{cluster::start_node, http::get};
+use crate::real::{cluster::start_node, http::get};
 
 /// Waits for a lock and runs a shell command while it is held.
 fn lock(port: u16, command: &str) -> Process {

@@ -14,7 +14,7 @@ use harness::{
 };
 use serde_json::Value;
 
-use crate::{
+use crate::real::{
     cluster::{process_id, run, run_until_ok, start_cluster, start_node, status},
     http::{get, metric, post, put_key, read_key, send},
 };

@@ -4,7 +4,7 @@ use std::fs;
 
 use harness::{Folder, Process, archipel, free_ports};
 
-use crate::{
+use crate::real::{
     cluster::{run, status},
     http::{put_key, read_key},
 };

@@ -8,7 +8,7 @@ use std::{
 
 use harness::TIMEOUT;
 
-use crate::{
+use crate::real::{
     cluster::start_node,
     http::{Response, raw, send},
     rights::{ENTRY_POINTS, SYSTEMS},

@@ -7,7 +7,7 @@ use std::{
 
 use harness::{Folder, Process, archipel, free_ports, wait_until};
 
-use crate::{
+use crate::real::{
     cluster::{start_node, status},
     http::{get, post, put_key},
 };

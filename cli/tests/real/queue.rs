@@ -9,7 +9,7 @@ use std::{
 
 use harness::{Process, archipel, is_running, wait_for, wait_until};
 
-use crate::{
+use crate::real::{
     cluster::{run, start_node},
     http::get,
 };

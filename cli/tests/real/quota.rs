@@ -4,7 +4,7 @@ use std::fs;
 
 use harness::wait_until;
 
-use crate::{
+use crate::real::{
     cluster::start_node,
     http::{get, post},
 };

@@ -16,7 +16,7 @@ use kernel::{
 use raft::{Config, Message, MessageBody, Raft};
 use serde_json::Value;
 
-use crate::{
+use crate::real::{
     cluster::{run, start_cluster},
     http::{metric, put_key},
 };

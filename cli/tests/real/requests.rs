@@ -8,7 +8,7 @@ use std::{
 
 use harness::{Cluster, TIMEOUT, wait_for, wait_until};
 
-use crate::{
+use crate::real::{
     cluster::{process_id, start_cluster, start_node},
     http::{delete, get, metric, post, put_key, raw, send},
 };

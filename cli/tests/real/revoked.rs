@@ -12,7 +12,7 @@ use client::Entry;
 use harness::{Folder, TIMEOUT, holds_for, wait_until};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 
-use crate::{
+use crate::real::{
     cluster::{run, start_node, start_up_with_tls},
     http::metric,
     users::{PASSWORD, ROOT_PASSWORD, auth_header, queue_user, request, with_users},

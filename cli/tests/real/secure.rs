@@ -12,7 +12,7 @@ use tokio::{
     time::timeout,
 };
 
-use crate::{
+use crate::real::{
     cluster::{run, run_until_ok, start_up_with_tls},
     http::get,
 };

@@ -4,7 +4,7 @@ use std::{fs::File, io, process::Stdio};
 
 use harness::{Process, archipel, program, wait_until};
 
-use crate::cluster::{run, start_node};
+use crate::real::cluster::{run, start_node};
 
 /// The completions that bash offers for the last argument.
 fn complete(arguments: &[&str]) -> String {

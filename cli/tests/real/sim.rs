@@ -5,7 +5,7 @@ use std::fs;
 use harness::Folder;
 use serde_json::Value;
 
-use crate::cluster::run;
+use crate::real::cluster::run;
 
 /// The exit code and standard output.
 fn sim(args: &[&str]) -> (i32, String) {

@@ -4,7 +4,7 @@ use std::{fs, net::TcpListener};
 
 use harness::{Folder, Signal, Up, free_ports, signal, wait_until};
 
-use crate::{
+use crate::real::{
     cluster::{process_id, run, start_node, status},
     http::{get, put_key, read_key, retry},
 };

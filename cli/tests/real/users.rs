@@ -10,7 +10,7 @@ use client::Entry;
 use harness::{Cluster, Folder, archipel, wait_for, wait_until};
 use serde_json::Value;
 
-use crate::{
+use crate::real::{
     cluster::{process_id, run, start_cluster, start_node},
     http::{Response, get, post, send},
 };

@@ -27,7 +27,7 @@ pub use foreign::{foreign, require_program};
 pub use node::Node;
 pub use ports::{free_port, free_ports};
 pub use process::{Process, command, is_running, pause, signal};
-pub use program::{archipel, example, program};
+pub use program::{archipel, example, next_program, program};
 pub use run::{CommandResult, run, run_with_input, run_within};
 pub use rustix::process::Signal;
 pub use status::{is_ready, status};

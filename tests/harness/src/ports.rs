@@ -59,7 +59,8 @@ impl Reservations {
         let ports = |first: u16| {
             offsets.iter().flat_map(move |offset| first + offset..first + offset + count)
         };
-        let is_available = |port| !self.is_reserved(port) && can_bind(port);
+        let is_available =
+            |port| !is_for_stored_data(port) && !self.is_reserved(port) && can_bind(port);
         let mut candidates = (cursor..end).chain(FIRST_PORT..cursor);
         let first = candidates.find(|first| ports(*first).all(is_available));
         let first = first.unwrap_or_else(|| panic!("no {count} consecutive ports are free"));
@@ -86,6 +87,11 @@ impl Reservations {
     }
 }
 
+/// The clusters in `tests/promises/stored` have their ports in their data: up to three nodes from a thousand and one.
+fn is_for_stored_data(port: u16) -> bool {
+    NODE_PORT_OFFSETS.iter().any(|offset| (1..=3).contains(&((port - offset) % 1000)))
+}
+
 /// The socket never listens. A child process started by another thread at this moment holds a copy of it until it runs
 /// its program, and a port with a listening socket cannot be bound again.
 fn can_bind(port: u16) -> bool {
@@ -110,10 +116,10 @@ mod tests {
             let of_nodes = NODE_PORT_OFFSETS.map(|offset| first + offset..first + offset + 3);
             of_nodes.into_iter().flatten().chain([free_port()]).collect::<Vec<u16>>()
         };
-        // More than a thousand HTTP ports, so that they reach the ports for other nodes.
-        let many = move || (0..40).flat_map(|_| reserve()).collect::<Vec<u16>>();
+        // So many HTTP ports that they reach the ports for other nodes.
+        let many = move || (0..32).flat_map(|_| reserve()).collect::<Vec<u16>>();
         let threads: Vec<_> = (0..8).map(|_| thread::spawn(many)).collect();
         let ports = threads.into_iter().flat_map(|thread| thread.join().expect("it ends well"));
-        assert_eq!(ports.collect::<BTreeSet<u16>>().len(), 8 * 40 * 16);
+        assert_eq!(ports.collect::<BTreeSet<u16>>().len(), 8 * 32 * 16);
     }
 }

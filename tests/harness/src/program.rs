@@ -34,6 +34,17 @@ pub fn example(name: &str) -> PathBuf {
     program().with_file_name("examples").join(name)
 }
 
+/// Returns the path of a next version of the program, which writes what this one cannot read.
+///
+/// # Panics
+/// If it has not been built.
+#[must_use]
+pub fn next_program() -> PathBuf {
+    let path = profile_folder().join("archipel-next");
+    assert!(path.exists(), "`cargo xtask ci --only upgrade` builds {}", path.display());
+    path
+}
+
 /// The target folder of the Cargo profile that these tests were built with.
 fn profile_folder() -> PathBuf {
     let own = env::current_exe().expect("a test knows where it is");

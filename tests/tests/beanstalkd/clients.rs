@@ -4,7 +4,7 @@ use std::{path::Path, time::Duration};
 
 use harness::{command, foreign, run_within};
 
-use crate::servers::Server;
+use crate::beanstalkd::servers::Server;
 
 /// Ends a script that hangs. It takes many seconds even on an idle machine.
 const SCRIPT_TIMEOUT: Duration = Duration::from_secs(480);

@@ -2,7 +2,7 @@
 
 use std::fs;
 
-use crate::typed::{follow, root};
+use crate::deploy::typed::{follow, root};
 
 macro_rules! pages {
     ($($name:ident: $page:literal,)*) => {

@@ -4,7 +4,7 @@ use std::net::TcpListener;
 
 use harness::{Folder, Process, command, free_port, require_program, wait_until};
 
-use crate::network::Network;
+use crate::dht::network::Network;
 
 const HASH: &str = "89abcdef0123456789abcdef0123456789abcdef";
 

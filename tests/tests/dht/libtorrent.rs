@@ -9,7 +9,7 @@ use std::{
 
 use harness::{Folder, Process, archipel, command, run, run_with_input, wait_until};
 
-use crate::network::{Network, output};
+use crate::dht::network::{Network, output};
 
 const SECRET: &str = "0101010101010101010101010101010101010101010101010101010101010101";
 const PUBLIC: &str = "8a88e3dd7409f195fd52db2d3cba5d72ca6709bf1d94121bf3748801b40f6f5c";

@@ -4,14 +4,14 @@ use std::process::{Command, Stdio};
 
 use harness::{Process, command, foreign};
 
-use crate::network::{Network, output, run_dht};
+use crate::dht::network::{Network, output, run_dht};
 
 const SECRET: &str = "0202020202020202020202020202020202020202020202020202020202020202";
 const PUBLIC: &str = "8139770ea87d175f56a35466c34c7ecccb8d8a91b4ee37a25df60f5b8fc9b394";
 const HASH: &str = "0123456789abcdef0123456789abcdef01234567";
 
 fn mainline() -> Command {
-    command(foreign("mainline/debug/mainline-calls"))
+    command(foreign("rust/debug/mainline-calls"))
 }
 
 /// Each client finds at `node` what the other has stored.

@@ -2,7 +2,7 @@
 
 use harness::{archipel, run};
 
-use crate::list::{List, check_promises};
+use crate::promises::list::{List, check_promises};
 
 #[test]
 fn every_command_and_option_is_still_there() {

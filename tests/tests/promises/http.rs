@@ -3,7 +3,7 @@
 use client::Value;
 use harness::{archipel, run};
 
-use crate::list::{List, check_promises};
+use crate::promises::list::{List, check_promises};
 
 #[test]
 fn every_route_and_field_of_the_store_is_still_there() {

@@ -14,7 +14,7 @@ use client::{
 };
 use harness::{Folder, TIMEOUT, free_ports};
 
-use crate::up::{Up, run};
+use crate::promises::up::{Up, run};
 
 const WAIT: Duration = TIMEOUT;
 

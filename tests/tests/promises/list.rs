@@ -15,7 +15,7 @@ use std::{
     path::PathBuf,
 };
 
-use crate::is_promising;
+use crate::promises::is_promising;
 
 /// The promised subjects, such as commands and routes, with the lines about each.
 #[derive(Debug, Default, PartialEq, Eq)]

@@ -9,7 +9,7 @@ use std::{
 use client::{Value, json};
 use harness::Folder;
 
-use crate::up::{IRC, REDIS, Up, request, talk};
+use crate::promises::up::{IRC, REDIS, Up, request, talk};
 
 /// Writes with a serial. Later builds repeat them, which must have no effect.
 const ONE_PUT: &str = r#"SERIAL 1 POST /kv {"key":"once","value":"1"}"#;

@@ -7,7 +7,7 @@ use client::Value;
 use harness::Folder;
 use kernel::FormatVersion;
 
-use crate::{
+use crate::promises::{
     is_promising,
     packed::{pack, unpack},
     sample_data::{

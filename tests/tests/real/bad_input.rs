@@ -9,7 +9,7 @@ use std::{
 use harness::TIMEOUT;
 use serde_json::json;
 
-use crate::{
+use crate::real::{
     client::{Response, read_response},
     cluster::Cluster,
 };

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use harness::wait_for;
 use serde_json::{Value, json};
 
-use crate::cluster::Cluster;
+use crate::real::cluster::Cluster;
 
 #[test]
 fn what_is_written_through_any_node_is_read_from_every_node() {

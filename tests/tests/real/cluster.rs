@@ -8,7 +8,7 @@ use std::{
 use harness::{CommandResult, free_port, run, wait_for, wait_until};
 use serde_json::json;
 
-use crate::{client::Client, network::Network};
+use crate::real::{client::Client, network::Network};
 
 /// Options for a shorter request timeout than by default, so that a client continues soon after its request was lost
 /// with a node.

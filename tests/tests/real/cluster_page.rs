@@ -8,7 +8,7 @@ use std::{
 use harness::{holds_for, wait_for, wait_until};
 use serde_json::Value;
 
-use crate::cluster::Cluster;
+use crate::real::cluster::Cluster;
 
 /// How many people watch at the same time.
 const VIEWERS: usize = 100;

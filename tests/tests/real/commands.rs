@@ -5,7 +5,7 @@ use std::fs;
 use harness::{CommandResult, Folder, free_port};
 use serde_json::Value;
 
-use crate::cluster::{Cluster, archipel};
+use crate::real::cluster::{Cluster, archipel};
 
 #[test]
 fn keys_are_written_and_read_from_a_shell() {

@@ -7,7 +7,7 @@ use harness::{Process, command, free_port, require_program, wait_for};
 use serde_json::{Value, json};
 use tonic::transport::Endpoint;
 
-use crate::{client::Client, cluster::Cluster};
+use crate::real::{client::Client, cluster::Cluster};
 
 const DASHBOARD: &str = include_str!("../../../deploy/grafana.json");
 const SETTINGS: &str = include_str!("../../../deploy/prometheus.yml");

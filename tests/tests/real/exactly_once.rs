@@ -3,7 +3,7 @@
 use harness::wait_for;
 use serde_json::{Value, json};
 
-use crate::{
+use crate::real::{
     client::Response,
     cluster::{Cluster, SHORT_REQUEST_TIMEOUT},
 };

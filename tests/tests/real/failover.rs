@@ -7,7 +7,7 @@ use std::{
 
 use harness::wait_for;
 
-use crate::{
+use crate::real::{
     cluster::{Cluster, SHORT_REQUEST_TIMEOUT},
     load::{Load, read_everything, wait_for_writes},
     recorder::Recorder,

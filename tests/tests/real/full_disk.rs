@@ -11,7 +11,7 @@ use std::{
 use harness::{command, run, wait_for, wait_until};
 use rustix::mount::{UnmountFlags, unmount};
 
-use crate::{
+use crate::real::{
     client::Response,
     cluster::{Cluster, SHORT_REQUEST_TIMEOUT, archipel},
     report::report,

@@ -7,7 +7,7 @@ use std::{
 
 use harness::{command, holds_for, run, wait_until};
 
-use crate::{
+use crate::real::{
     cluster::{Cluster, SHORT_REQUEST_TIMEOUT},
     full_disk::SmallDisk,
     report::report,

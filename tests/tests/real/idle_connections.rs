@@ -8,7 +8,7 @@ use std::{
 use harness::wait_until;
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 
-use crate::{cluster::Cluster, report::report};
+use crate::real::{cluster::Cluster, report::report};
 
 /// The number of connections to open.
 const CONNECTIONS: u64 = 10_000;

@@ -4,7 +4,7 @@ use std::{sync::Arc, thread, time::Duration};
 
 use kernel::Rng;
 
-use crate::{
+use crate::real::{
     client::Client,
     cluster::{Cluster, SHORT_REQUEST_TIMEOUT},
     load::{Load, read_everything, wait_for_writes},

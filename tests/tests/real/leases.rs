@@ -21,7 +21,7 @@ use tonic::{
     transport::{Channel, Endpoint},
 };
 
-use crate::{
+use crate::real::{
     cluster::{Cluster, SHORT_REQUEST_TIMEOUT},
     report::{is_long, number, report},
 };

@@ -12,7 +12,7 @@ use std::{
 
 use harness::{TIMEOUT, free_port, wait_until};
 
-use crate::{
+use crate::real::{
     cluster::{Cluster, archipel},
     memory::peak_kib,
     report::report,

@@ -14,7 +14,7 @@ use harness::{wait_for, wait_until};
 use kernel::Rng;
 use serde_json::{Value, json};
 
-use crate::{
+use crate::real::{
     client::{self, Client, HttpClient, RequestError},
     recorder::Recorder,
 };

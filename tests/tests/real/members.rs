@@ -5,7 +5,7 @@ use std::{fs, path::Path, sync::Arc};
 use harness::{Node, wait_for, wait_until};
 use serde_json::{Value, json};
 
-use crate::{
+use crate::real::{
     cluster::{Cluster, archipel},
     load::{Load, read_everything, wait_for_writes},
     recorder::Recorder,

@@ -21,7 +21,7 @@ use tonic::{
     transport::{Channel, Endpoint},
 };
 
-use crate::{
+use crate::real::{
     cluster::Cluster,
     report::{is_long, report},
 };

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use harness::{command, foreign, run_within};
 
-use crate::{
+use crate::real::{
     cluster::Cluster,
     report::{is_long, seed},
 };

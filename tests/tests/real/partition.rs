@@ -8,7 +8,7 @@ use std::{
 
 use harness::{TIMEOUT, holds_for, wait_for};
 
-use crate::{
+use crate::real::{
     client::{Client, Outcome},
     cluster::{Cluster, SHORT_REQUEST_TIMEOUT},
     load::{Load, read_everything, wait_for_writes},

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use crate::{
+use crate::real::{
     cluster::Cluster,
     load::{Load, read_everything, wait_for_writes},
     recorder::Recorder,

@@ -8,7 +8,7 @@ use std::{
 
 use harness::{TIMEOUT, free_port, wait_until};
 
-use crate::cluster::Cluster;
+use crate::real::cluster::Cluster;
 
 /// Without turns, the node serves a thousand pipelined requests or more before it polls other sockets.
 const REQUESTS_PER_TURN_MAX: u64 = 300;

@@ -2,7 +2,7 @@
 
 use harness::wait_for;
 
-use crate::cluster::{Cluster, SHORT_REQUEST_TIMEOUT};
+use crate::real::cluster::{Cluster, SHORT_REQUEST_TIMEOUT};
 
 #[test]
 #[ignore = "long: `cargo xtask ci --only real` runs it"]

@@ -11,7 +11,7 @@ use std::{
 use harness::wait_for;
 use serde_json::Value;
 
-use crate::cluster::Cluster;
+use crate::real::cluster::Cluster;
 
 const TRACE: &str = "0af7651916cd43dd8448eb211c80319c";
 

@@ -4,7 +4,7 @@ use std::{fs, net::TcpListener};
 
 use harness::{Folder, Process, Signal, free_ports, signal, wait_for, wait_until};
 
-use crate::{client::Client, cluster::archipel};
+use crate::real::{client::Client, cluster::archipel};
 
 /// Starts `archipel up` with these arguments.
 fn start(arguments: &[&str]) -> Process {

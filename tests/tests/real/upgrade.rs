@@ -14,7 +14,7 @@ use std::{
 use harness::{program, wait_for, wait_until};
 use serde_json::json;
 
-use crate::{
+use crate::real::{
     client::{Client, HttpClient, Outcome, RequestError},
     cluster::{Cluster, archipel},
     load::{Load, read_everything, wait_for_writes},

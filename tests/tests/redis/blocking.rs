@@ -1,6 +1,6 @@
 //! Blocked pops: no other client sees an item that was pushed for a client that waits at the same node.
 
-use crate::{
+use crate::redis::{
     resp::{Reply, text},
     servers::Server,
 };

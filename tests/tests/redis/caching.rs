@@ -1,6 +1,6 @@
 //! Client-side caching: which clients are told of which changes.
 
-use crate::{
+use crate::redis::{
     resp::{Connection, Reply, ok, text},
     servers::Server,
 };

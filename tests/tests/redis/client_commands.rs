@@ -4,7 +4,7 @@ use std::time::{Duration, Instant};
 
 use harness::holds_for;
 
-use crate::{
+use crate::redis::{
     resp::{Connection, Reply, ok, text},
     servers::Server,
 };

@@ -4,7 +4,7 @@ use std::{path::Path, process::Command, time::Duration};
 
 use harness::{command, foreign, require_program, run, run_within};
 
-use crate::servers::Server;
+use crate::redis::servers::Server;
 
 /// Ends a program that hangs. These take many seconds even on an idle machine.
 pub(crate) const PROGRAM_TIMEOUT: Duration = Duration::from_secs(480);

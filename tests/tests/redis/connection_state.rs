@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use harness::holds_for;
 
-use crate::{
+use crate::redis::{
     resp::{Connection, Reply, encode, ok, text},
     servers::Server,
 };

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use crate::{
+use crate::redis::{
     resp::{Connection, Reply},
     servers::Server,
 };

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use crate::{
+use crate::redis::{
     resp::{Connection, Reply},
     servers::Server,
 };

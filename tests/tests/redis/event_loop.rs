@@ -9,7 +9,7 @@ use std::{
 
 use harness::{wait_for, wait_until};
 
-use crate::{
+use crate::redis::{
     resp::{Connection, Reply, encode, ok, text},
     servers::Server,
 };

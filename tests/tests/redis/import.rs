@@ -15,7 +15,7 @@ use harness::{Process, Signal, holds_for, wait_for, wait_until};
 use kernel::Rng;
 use serde_json::Value;
 
-use crate::{
+use crate::redis::{
     resp::{Connection, Reply, ok},
     servers::Server,
 };

@@ -3,7 +3,7 @@
 
 use harness::{Folder, archipel, run, run_within, wait_until};
 
-use crate::{
+use crate::redis::{
     clients::{PROGRAM_TIMEOUT, python},
     resp::{Connection, Reply, ok, text},
     servers::Server,

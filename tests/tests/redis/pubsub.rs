@@ -2,7 +2,7 @@
 
 use harness::wait_until;
 
-use crate::{
+use crate::redis::{
     resp::{Connection, Reply, text},
     servers::Server,
 };

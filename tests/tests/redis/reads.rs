@@ -7,7 +7,7 @@ use std::{
 
 use harness::wait_until;
 
-use crate::{
+use crate::redis::{
     resp::{Connection, Reply, ok},
     servers::Server,
 };

@@ -2,7 +2,7 @@
 
 use harness::{wait_for, wait_until};
 
-use crate::{
+use crate::redis::{
     resp::{Connection, Reply, text},
     servers::Server,
 };

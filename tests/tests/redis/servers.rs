@@ -6,7 +6,7 @@ use harness::{
     Cluster, Folder, Node, Process, command, free_port, program, require_program, wait_until,
 };
 
-use crate::resp::{Connection, Reply};
+use crate::redis::resp::{Connection, Reply};
 
 /// Options that a test may replace. With them a busy machine seldom causes an election, and requests wait for its end.
 const DEFAULT_OPTIONS: [[&str; 2]; 4] = [

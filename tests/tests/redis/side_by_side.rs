@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use crate::servers::Server;
+use crate::redis::servers::Server;
 
 const SCRIPT: &str = include_str!("side_by_side.txt");
 

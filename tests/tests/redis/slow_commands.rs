@@ -1,6 +1,6 @@
 //! `SLOWLOG`, `LATENCY` and `MONITOR`: what operators see of the commands of a node.
 
-use crate::{
+use crate::redis::{
     resp::{Connection, Reply, ok, text},
     servers::Server,
 };

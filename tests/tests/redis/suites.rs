@@ -5,7 +5,7 @@ use std::{process::Command, thread, time::Duration};
 
 use harness::{command, foreign, free_port, run_within};
 
-use crate::servers::Server;
+use crate::redis::servers::Server;
 
 /// Ends a part of a suite that hangs.
 const PART_TIMEOUT: Duration = Duration::from_secs(480);

@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 
 use harness::{Node, wait_until};
 
-use crate::{
+use crate::redis::{
     event_loop::{connect_to_event_loop, enter_event_loop},
     resp::{Connection, Reply},
     servers::Server,

@@ -1,6 +1,6 @@
 //! Transactions that must have no effect, on ours and on Redis.
 
-use crate::{
+use crate::redis::{
     resp::{Connection, Reply, ok},
     servers::Server,
 };

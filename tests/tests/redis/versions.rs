@@ -1,10 +1,10 @@
 //! Commands and options of a new version while some nodes run the earlier one. The next version is this code with
 //! `tests/next-version.patch`: it adds the command `PUT`, which equals `SETNX`, and the option `IFNEW` of `SET`.
 
-use archipel_tests::next_program;
+use harness::next_program;
 use harness::{program, wait_until};
 
-use crate::{
+use crate::redis::{
     resp::{Reply, ok, text},
     servers::Server,
 };

@@ -15,7 +15,7 @@ use super::{
     ENTRY_POINTS,
     table::{OF_IRC, OF_SOCKET},
 };
-use crate::users::PASSWORD;
+use crate::real::users::PASSWORD;
 
 /// An IRC client.
 struct IrcClient(BufReader<TcpStream>);

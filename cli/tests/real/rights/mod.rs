@@ -18,7 +18,7 @@ use harness::{Folder, TIMEOUT};
 use queue::protocol::COMMAND_NAMES;
 use serde_json::Value;
 
-use crate::{
+use crate::real::{
     cluster::{run, start_node},
     http::begin,
     users::{PASSWORD, ROOT_PASSWORD, auth_header, queue_user, request, with_users},

@@ -10,7 +10,7 @@ use harness::TIMEOUT;
 use store::commands::COMMAND_TABLE;
 
 use super::{ENTRY_POINTS, table::OF_REDIS};
-use crate::users::{PASSWORD, ROOT_PASSWORD};
+use crate::real::users::{PASSWORD, ROOT_PASSWORD};
 
 /// Commands that need valid arguments before their keys are known.
 const SPECIAL: &[(&str, &str)] = &[

@@ -5,11 +5,10 @@
 //! that begins with `(` begins an operation that ends at the line with `)` and its process. `?` at the end leaves the
 //! outcome unknown.
 
-
+use crate::support::push;
 use archipel_check::{
     Consistency, ConsistencyReport, EventKind, History, Limits, ModelResult, OpInput, OpOutput,
 };
-use crate::support::push;
 
 fn history(script: &str) -> History {
     let mut history = History::default();

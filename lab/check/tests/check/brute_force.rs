@@ -1,11 +1,10 @@
 //! The search agrees with a brute-force checker on all small histories.
 
-
+use crate::support::{TestRng, all_orders, invoke, is_linearizable, perform, push};
 use archipel_check::{
     Counterexample, Event, EventKind, History, Limits, OpEnd, OpInput, OpOutput, Verdict,
     check_linearizability,
 };
-use crate::support::{TestRng, all_orders, invoke, is_linearizable, perform, push};
 
 /// An operation, and how it may end.
 type Choice = (OpInput, EventKind);

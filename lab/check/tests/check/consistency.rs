@@ -1,15 +1,14 @@
 //! Each model's check agrees with the definition on all small histories, and the evidence is correct.
 
-
-use archipel_check::{
-    Consistency::{self, Eventual, Linearizable, Sequential},
-    ConsistencyReport, Event, EventKind, Evidence, History, Limits, ModelResult, OpInput, OpOutput,
-    Process, UndecidedReason,
-};
 use crate::support::{
     TestRng,
     models::{is_closed, part, satisfies},
     perform, push,
+};
+use archipel_check::{
+    Consistency::{self, Eventual, Linearizable, Sequential},
+    ConsistencyReport, Event, EventKind, Evidence, History, Limits, ModelResult, OpInput, OpOutput,
+    Process, UndecidedReason,
 };
 
 fn invoke(history: &mut History, process: u64, key: u8, op: OpInput) {

@@ -1,11 +1,10 @@
 //! Histories that are made to use up time, memory or stack. Each gets a result, or a reason why there is none.
 
-
+use crate::support::{TestRng, invoke, push};
 use archipel_check::{
     Consistency, ConsistencyReport, EventKind, History, Limits, ModelResult, OpInput, OpOutput,
     UndecidedReason,
 };
-use crate::support::{TestRng, invoke, push};
 
 fn text(number: usize) -> Vec<u8> {
     number.to_string().into_bytes()

@@ -1,15 +1,14 @@
 //! Correct histories pass, the same ones with a wrong response do not, and reaching a limit is no error.
 
-
-use archipel_check::{
-    Consistency::Linearizable, ConsistencyReport, Event, EventKind, History, Limits, ModelResult,
-    OpEnd, OpInput, OpOutput, Process, ReachedLimit, UndecidedReason, Verdict,
-    check_linearizability,
-};
 use crate::support::{
     TestRng,
     generator::{Shape, correct_history, with_wrong_response},
     is_linearizable,
+};
+use archipel_check::{
+    Consistency::Linearizable, ConsistencyReport, Event, EventKind, History, Limits, ModelResult,
+    OpEnd, OpInput, OpOutput, Process, ReachedLimit, UndecidedReason, Verdict,
+    check_linearizability,
 };
 
 #[test]

@@ -3,15 +3,14 @@
 //!
 //! `cargo test --release -p archipel-check benchmark -- --ignored --nocapture` prints how long it takes.
 
-
 use std::time::Instant;
 
-use archipel_check::{
-    Consistency, ConsistencyReport, History, Limits, ModelResult, Verdict, check_linearizability,
-};
 use crate::support::{
     TestRng,
     generator::{Shape, correct_history, with_wrong_response},
+};
+use archipel_check::{
+    Consistency, ConsistencyReport, History, Limits, ModelResult, Verdict, check_linearizability,
 };
 
 const LONG: Shape =

@@ -1,7 +1,5 @@
 //! The store's state machine as a replica runs it: it applies entries and returns replies.
 
-mod options;
-mod work;
 mod consumer_groups;
 mod damaged_sets;
 mod extra_args;
@@ -11,8 +9,10 @@ mod large_collections;
 mod large_databases;
 mod model;
 mod node_reports;
+mod options;
 mod payloads;
 mod redis_7;
 mod replica;
 mod scans;
 mod watched;
+mod work;

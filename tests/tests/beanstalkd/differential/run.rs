@@ -3,7 +3,7 @@
 use std::{fmt, time::Duration};
 
 use super::{Step, endpoint::Endpoint};
-use crate::servers::{Server, members};
+use crate::beanstalkd::servers::{Server, members};
 
 /// A difference between two servers.
 #[derive(Debug)]

@@ -11,7 +11,7 @@ use super::{
     send,
     shrink::shrink,
 };
-use crate::servers::Server;
+use crate::beanstalkd::servers::Server;
 
 /// The number of steps in a script.
 const STEPS: usize = 400;

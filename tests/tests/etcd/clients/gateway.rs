@@ -8,7 +8,7 @@ use std::{
 use harness::TIMEOUT;
 use serde_json::{Value, json};
 
-use crate::servers::{Cluster, Program};
+use crate::etcd::servers::{Cluster, Program};
 
 /// Starts a new cluster with one member.
 fn start() -> Cluster {

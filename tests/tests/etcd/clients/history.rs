@@ -6,7 +6,7 @@ use etcd::etcdserverpb::{PutRequest, RangeRequest, kv_client::KvClient};
 use harness::wait_for;
 use tonic::{Code, transport::Endpoint};
 
-use crate::servers::{Cluster, Program, block_on};
+use crate::etcd::servers::{Cluster, Program, block_on};
 
 /// The configured retention of history.
 const RETENTION: Duration = Duration::from_secs(3);

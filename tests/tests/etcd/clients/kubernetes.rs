@@ -23,7 +23,7 @@ use tokio_stream::wrappers::ReceiverStream;
 use tonic::{Streaming, transport::Channel};
 
 use super::with_leader;
-use crate::servers::{Cluster, Program, block_on};
+use crate::etcd::servers::{Cluster, Program, block_on};
 
 /// A client like that of the API server, which requires a leader.
 struct Apiserver {

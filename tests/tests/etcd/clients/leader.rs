@@ -13,7 +13,7 @@ use tokio_stream::wrappers::ReceiverStream;
 use tonic::{Code, Request, Status, Streaming, transport::Channel};
 
 use super::with_leader;
-use crate::servers::{Cluster, Program, block_on};
+use crate::etcd::servers::{Cluster, Program, block_on};
 
 /// How much longer a stream that does not require a leader must stay open.
 const STILL_OPEN_AFTER: Duration = Duration::from_secs(2);

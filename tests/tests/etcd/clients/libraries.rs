@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 
 use harness::{TIMEOUT, command, foreign, run, run_within};
 
-use crate::servers::{Cluster, Program};
+use crate::etcd::servers::{Cluster, Program};
 
 /// Runs pytest with ten random examples for a test instead of a hundred, because each of them starts `etcdctl`.
 const PYTEST: &str = "import sys, pytest; from hypothesis import settings; \

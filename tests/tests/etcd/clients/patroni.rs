@@ -14,7 +14,7 @@ use harness::{
 };
 use rustix::process::getuid;
 
-use crate::servers::{Cluster, block_on};
+use crate::etcd::servers::{Cluster, block_on};
 
 /// The pause between two rows.
 const PAUSE: Duration = Duration::from_millis(100);

@@ -8,7 +8,7 @@ use harness::{
 };
 
 use super::{etcdctl_command, libraries::script};
-use crate::servers::Cluster;
+use crate::etcd::servers::Cluster;
 
 /// The number of workers in the script.
 const WORKERS: usize = 4;

@@ -21,7 +21,7 @@ use super::{
     run::{Difference, Pair},
     shrink::shrink,
 };
-use crate::servers::{Cluster, Program};
+use crate::etcd::servers::{Cluster, Program};
 
 /// The number of server pairs that run in parallel.
 const PAIRS_AT_ONCE: usize = 3;

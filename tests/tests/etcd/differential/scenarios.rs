@@ -7,7 +7,7 @@ use super::{
     operation::Operation,
     report::{Plan, run},
 };
-use crate::servers::Program;
+use crate::etcd::servers::Program;
 
 /// Several such values exceed the maximum message size; one does not.
 const LARGE_BYTES: usize = 700_000;

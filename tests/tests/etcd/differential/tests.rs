@@ -7,7 +7,7 @@ use super::{
     flaws::{FLAWS, Flaw, touches},
     report::{Plan, TWICE_ETCD, find, find_nothing},
 };
-use crate::servers::Program;
+use crate::etcd::servers::Program;
 
 /// The number of operations in a history.
 const HISTORY: usize = 1000;

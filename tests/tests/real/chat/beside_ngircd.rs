@@ -10,7 +10,6 @@ use std::{
     time::Instant,
 };
 
-use archipel_tests::compare_with_retry;
 use harness::{Folder, Process, TIMEOUT, command, free_port, require_program, wait_for};
 use kernel::Rng;
 
@@ -399,7 +398,7 @@ fn users_receive_the_same_lines_as_from_ngircd() {
     require_program("ngircd");
     let seeds = env::var("ARCHIPEL_IRC_SEEDS").map_or(1, |seeds| seeds.parse().unwrap());
     for seed in 0..seeds {
-        if let Err(difference) = compare_with_retry(&format!("seed {seed}"), || run(seed)) {
+        if let Err(difference) = run(seed) {
             panic!("seed {seed}: {difference}");
         }
     }

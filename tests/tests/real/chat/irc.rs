@@ -15,7 +15,7 @@ use tokio_tungstenite::{
 };
 
 use super::{SYSTEM, websocket_client::WebSocketClient};
-use crate::cluster::Cluster;
+use crate::real::cluster::Cluster;
 
 /// An IRC client.
 pub(super) struct IrcClient(BufReader<TcpStream>);

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use super::irc::{IrcClient, start, start_with_irc};
-use crate::cluster::Cluster;
+use crate::real::cluster::Cluster;
 
 impl IrcClient {
     /// Sends a line and returns all responses before the answer to a `PING` that follows. By then the client has also

@@ -10,7 +10,7 @@ use std::{
 use harness::{Process, command, require_program, wait_for, wait_until};
 
 use super::irc::{IrcClient, start};
-use crate::cluster::Cluster;
+use crate::real::cluster::Cluster;
 
 /// An IRC user who is in the room before the program joins, and talks with it.
 struct ProgramTest {

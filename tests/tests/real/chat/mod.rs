@@ -15,7 +15,7 @@ mod removed_users;
 mod under_kills;
 mod websocket_client;
 
-use crate::cluster::Cluster;
+use crate::real::cluster::Cluster;
 
 /// Options for nodes that run the chat.
 const SYSTEM: [&str; 2] = ["--system", "chat"];

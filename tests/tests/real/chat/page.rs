@@ -3,7 +3,7 @@
 use serde_json::json;
 
 use super::{start, start_current, websocket_client::WebSocketClient};
-use crate::client::Client;
+use crate::real::client::Client;
 
 #[tokio::test]
 async fn a_browser_gets_the_page_and_a_program_the_rooms() {

@@ -11,7 +11,7 @@ use serde_json::json;
 use tokio::time::timeout;
 
 use super::{SYSTEM, start, start_current, websocket_client::WebSocketClient};
-use crate::{cluster::Cluster, scripts::script};
+use crate::real::{cluster::Cluster, scripts::script};
 
 /// The messages of a room, as a node has stored them.
 fn said(cluster: &Cluster, room: &str) -> Vec<String> {

@@ -14,7 +14,7 @@ use serde_json::{Value, json};
 use tokio::time::{sleep, timeout};
 
 use super::{SYSTEM, websocket_client::WebSocketClient};
-use crate::cluster::Cluster;
+use crate::real::cluster::Cluster;
 
 const PEOPLE: usize = 99;
 /// The number of messages from each user.

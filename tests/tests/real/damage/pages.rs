@@ -11,7 +11,7 @@ use harness::{Node, run, wait_for, wait_until};
 use kernel::Rng;
 
 use super::data_folder::copy;
-use crate::{
+use crate::real::{
     client::Client,
     cluster::{Cluster, archipel},
     report::report,

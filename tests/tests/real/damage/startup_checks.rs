@@ -10,7 +10,7 @@ use std::{
 use harness::{Node, run};
 
 use super::data_folder::{copy, cut, flip_a_bit_at, flip_a_bit_in, overwrite, segment};
-use crate::cluster::Cluster;
+use crate::real::cluster::Cluster;
 
 /// Exit codes, as listed by `archipel --help`.
 const USAGE: i32 = 2;

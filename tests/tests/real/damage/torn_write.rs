@@ -11,7 +11,7 @@ use kernel::{
 use log::{DiskOperation, Identity, Limits, Log, Recovery, SegmentNumber};
 
 use super::data_folder::{overwrite, segment};
-use crate::cluster::Cluster;
+use crate::real::cluster::Cluster;
 
 const SECTOR_BYTES: usize = 512;
 const GROUP: GroupId = GroupId(1);

@@ -4,7 +4,7 @@ use harness::{free_port, run};
 use serde_json::json;
 
 use super::{email, put, start};
-use crate::cluster::Cluster;
+use crate::real::cluster::Cluster;
 
 #[test]
 fn wrong_tasks_are_refused_with_a_reason() {

@@ -10,7 +10,7 @@ use harness::{wait_for, wait_until};
 use serde_json::json;
 
 use super::{HOUR_MS, dequeue, email, end, get, put, start, take, waiting_consumers};
-use crate::client::Client;
+use crate::real::client::Client;
 
 #[test]
 fn a_task_goes_from_its_producer_to_its_result() {

@@ -10,7 +10,7 @@ use harness::{Process, wait_until};
 use serde_json::{Value, json};
 
 use super::{dequeue, email, end, get, put, start, take};
-use crate::client::Client;
+use crate::real::client::Client;
 
 #[test]
 #[ignore = "long: `cargo xtask ci --only real` runs it"]

@@ -6,7 +6,7 @@ use harness::{Process, Signal, command, example, run, wait_for_within, wait_unti
 use serde_json::{Value, json};
 
 use super::{email, get, put, start};
-use crate::{cluster::Cluster, report::report, scripts::script};
+use crate::real::{cluster::Cluster, report::report, scripts::script};
 
 /// The number of workers for each language.
 const WORKERS: usize = 2;

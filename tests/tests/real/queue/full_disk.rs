@@ -9,7 +9,7 @@ use harness::{TIMEOUT, wait_for};
 use serde_json::json;
 
 use super::{SYSTEM, email, end, get, put, take};
-use crate::{
+use crate::real::{
     cluster::Cluster,
     full_disk::{OPTIONS, SmallDisk, VALUE_BYTES},
 };

@@ -17,7 +17,7 @@ use check::{
 };
 use serde_json::{Value, json};
 
-use crate::client::{HttpClient, Outcome, RequestError};
+use crate::real::client::{HttpClient, Outcome, RequestError};
 
 const MILLISECOND: u64 = 1_000_000;
 

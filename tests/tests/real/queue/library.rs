@@ -19,7 +19,7 @@ use tokio::{
 };
 
 use super::{SYSTEM, get, start};
-use crate::{
+use crate::real::{
     cluster::{Cluster, SHORT_REQUEST_TIMEOUT},
     load::SetOnDrop,
 };

@@ -16,7 +16,7 @@ mod upgrade;
 use harness::wait_for;
 use serde_json::{Value, json};
 
-use crate::{client::Client, cluster::Cluster};
+use crate::real::{client::Client, cluster::Cluster};
 
 /// Options for nodes that run the queue.
 const SYSTEM: [&str; 2] = ["--system", "queue"];

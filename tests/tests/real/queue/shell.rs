@@ -6,7 +6,7 @@ use harness::{CommandResult, Process, Signal, signal, wait_for, wait_until};
 use serde_json::{Value, json};
 
 use super::{email, get, put, start, waiting_consumers};
-use crate::cluster::{Cluster, archipel};
+use crate::real::cluster::{Cluster, archipel};
 
 /// Runs `archipel queue` with these arguments against `cluster`.
 fn queue(cluster: &Cluster, args: &[&str]) -> CommandResult {

@@ -8,7 +8,7 @@ use std::{
 use harness::{Folder, Node, TIMEOUT, Up, free_ports, run};
 
 use super::{SYSTEM, email, put};
-use crate::{
+use crate::real::{
     client::Client,
     cluster::{Cluster, archipel},
 };

@@ -10,7 +10,7 @@ use harness::{wait_for, wait_until};
 use kernel::Rng;
 
 use super::{SYSTEM, history::Recorder};
-use crate::{
+use crate::real::{
     client::{Client, HttpClient},
     cluster::{Cluster, SHORT_REQUEST_TIMEOUT},
     load::SetOnDrop,

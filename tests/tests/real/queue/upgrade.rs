@@ -6,7 +6,7 @@ use super::{
     SYSTEM,
     under_kills::{during_work, wait_for_tasks},
 };
-use crate::{
+use crate::real::{
     report::{report, seed},
     upgrade::{FailoverClient, LOST_TAKES, start_old, upgrade},
 };

@@ -15,7 +15,7 @@ use super::{
     script::number,
     services::{ShopAndBank, end_of},
 };
-use crate::{
+use crate::real::{
     load::SetOnDrop,
     report::{is_long, report},
 };

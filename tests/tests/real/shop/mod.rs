@@ -10,7 +10,7 @@ mod teams;
 
 use std::{fs, path::Path};
 
-use crate::client::Client;
+use crate::real::client::Client;
 use services::ShopAndBank;
 
 /// Requests from other sites are refused, whatever host name they use.

@@ -10,7 +10,7 @@ use harness::{wait_for, wait_until};
 use serde_json::{Value, json};
 
 use super::{script::number, services::Service};
-use crate::{client::Client, cluster::Cluster};
+use crate::real::{client::Client, cluster::Cluster};
 
 /// More than the shop sends at once.
 const UNDECIDED_ORDERS: u64 = 70;

@@ -7,7 +7,7 @@ use harness::{Folder, Process, free_ports, wait_for};
 use serde_json::{Value, json};
 
 use super::script::CARD_PREFIX;
-use crate::client::{Client, Outcome, Response};
+use crate::real::client::{Client, Outcome, Response};
 
 /// The address of a service.
 #[derive(Clone, Debug)]

@@ -8,7 +8,7 @@ use super::{
     play,
     services::{Service, ShopAndBank},
 };
-use crate::{client::Client, scripts::script};
+use crate::real::{client::Client, scripts::script};
 
 /// Starts a service in another language, and returns its port once it is open.
 fn start(services: &mut ShopAndBank, name: &str) -> Service {

@@ -6,7 +6,7 @@ use harness::{wait_for, wait_until};
 use serde_json::json;
 
 use super::{SYSTEM, put};
-use crate::{
+use crate::real::{
     client::{Client, Response},
     cluster::{Cluster, SHORT_REQUEST_TIMEOUT},
 };

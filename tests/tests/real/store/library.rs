@@ -6,7 +6,7 @@ use client::{Error, Store, StoreReply};
 use harness::{TIMEOUT, wait_for};
 
 use super::SYSTEM;
-use crate::cluster::Cluster;
+use crate::real::cluster::Cluster;
 
 #[test]
 fn the_client_cache_is_invalidated_by_writes_on_any_node() {

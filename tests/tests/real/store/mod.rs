@@ -6,7 +6,7 @@ mod library;
 use harness::{wait_for, wait_until};
 use serde_json::{Value, json};
 
-use crate::{
+use crate::real::{
     client::{Client, Response},
     cluster::{Cluster, SHORT_REQUEST_TIMEOUT},
 };

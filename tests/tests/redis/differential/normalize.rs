@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use super::Request;
-use crate::resp::Reply;
+use crate::redis::resp::Reply;
 
 /// Commands whose replies have no specified order: that of Redis depends on the history of a value, ours on a hash.
 const WITHOUT_ORDER: [&str; 11] = [

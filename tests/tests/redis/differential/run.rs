@@ -8,7 +8,7 @@ use super::{
     Request,
     normalize::{are_equal, comparable},
 };
-use crate::resp::{Connection, Reply};
+use crate::redis::resp::{Connection, Reply};
 
 /// The maximum number of runs for shrinking.
 const RUNS_MAX: usize = 120;

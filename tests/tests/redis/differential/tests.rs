@@ -3,7 +3,7 @@
 use std::env;
 
 use super::{Request, draw, large, run::Pair};
-use crate::servers::{Server, members};
+use crate::redis::servers::{Server, members};
 
 /// The number of requests for each seed.
 const REQUESTS: usize = 300;

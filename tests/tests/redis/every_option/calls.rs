@@ -3,7 +3,7 @@
 
 use std::collections::BTreeSet;
 
-use crate::{differential::Request, resp::Reply};
+use crate::redis::{differential::Request, resp::Reply};
 
 /// Commands that are not about keys, or whose requests would disturb others.
 const SKIPPED: &str = "acl asking auth bgrewriteaof bgsave client cluster command config debug discard exec failover \

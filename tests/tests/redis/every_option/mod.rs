@@ -5,7 +5,7 @@ mod calls;
 
 use std::{fmt::Write as _, thread, time::Instant};
 
-use crate::{
+use crate::redis::{
     differential::{Request, are_equal, comparable},
     resp::{Connection, Reply, encode},
     servers::Server,

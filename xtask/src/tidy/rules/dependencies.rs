@@ -69,7 +69,8 @@ fn height(folder: &str) -> u8 {
 
 fn downward(member: &Crate) -> Vec<Finding> {
     // The harness depends on none of our crates, and the tests of any crate may use it.
-    let is_layered = |dependency: &&Dependency| dependency.is_ours && dependency.name != "tests/harness";
+    let is_layered =
+        |dependency: &&Dependency| dependency.is_ours && dependency.name != "tests/harness";
     let ours = member.dependencies.iter().filter(is_layered);
     let upward = ours.filter(|dependency| height(&dependency.name) >= height(&member.folder));
     upward

@@ -142,7 +142,10 @@ fn millis(duration: Duration) -> u64 {
 
 #[cfg(test)]
 mod tests {
-    use std::{thread::sleep, time::{Duration, Instant}};
+    use std::{
+        thread::sleep,
+        time::{Duration, Instant},
+    };
 
     use harness::wait_until;
 

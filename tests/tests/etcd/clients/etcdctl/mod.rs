@@ -22,7 +22,7 @@ use std::process::Command;
 use harness::{CommandResult, require_program, run, run_with_input};
 
 use super::etcdctl_command;
-use crate::servers::{Cluster, Program};
+use crate::etcd::servers::{Cluster, Program};
 
 /// A cluster, and `etcdctl` commands for it.
 struct Etcdctl {

@@ -3,7 +3,7 @@
 use harness::CommandResult;
 
 use super::{failure, run_at};
-use crate::servers::Cluster;
+use crate::etcd::servers::Cluster;
 
 /// A cluster with TLS. Only ours is tested; etcd's documentation describes the same behaviour.
 struct Secure(Cluster);

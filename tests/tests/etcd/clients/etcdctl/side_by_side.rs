@@ -10,7 +10,7 @@ use etcd::etcdserverpb::{
 use tonic::transport::Endpoint;
 
 use super::Etcdctl;
-use crate::servers::{Program, block_on};
+use crate::etcd::servers::{Program, block_on};
 
 /// The output that a user sees in a terminal.
 #[derive(Debug, PartialEq, Eq)]

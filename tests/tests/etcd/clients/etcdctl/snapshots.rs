@@ -5,7 +5,7 @@ use std::fs;
 use serde_json::Value;
 
 use super::{Etcdctl, run_at};
-use crate::servers::{Cluster, Program};
+use crate::etcd::servers::{Cluster, Program};
 
 #[test]
 #[ignore = "needs etcd: `cargo xtask ci --only foreign` runs it"]

@@ -2,7 +2,7 @@
 
 use harness::{Node, foreign, run};
 
-use crate::{
+use crate::etcd::{
     clients::etcdctl_command,
     servers::{Cluster, Program},
 };

@@ -6,7 +6,7 @@ use etcd::etcdserverpb::{
 };
 
 use super::Generator;
-use crate::differential::operation::step;
+use crate::etcd::differential::operation::step;
 
 /// The maximum nesting depth.
 const DEPTH_MAX: u64 = 2;

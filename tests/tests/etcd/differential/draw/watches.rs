@@ -3,7 +3,7 @@
 use etcd::etcdserverpb::WatchCreateRequest;
 
 use super::Generator;
-use crate::differential::{operation::Operation, stream::STREAMS};
+use crate::etcd::differential::{operation::Operation, stream::STREAMS};
 
 impl Generator {
     pub(super) fn watch(&mut self) -> Operation {

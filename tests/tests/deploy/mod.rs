@@ -12,7 +12,7 @@ mod page;
 mod typed;
 mod typed_pages;
 
-use archipel_tests::next_program;
+use harness::next_program;
 use harness::program;
 use hosts::Hosts;
 use kernel::FormatVersion;
@@ -74,7 +74,6 @@ fn nodes_are_restarted_one_after_the_other() {
 #[test]
 #[ignore = "long: `cargo xtask ci --only upgrade` runs it"]
 fn a_new_version_is_installed_without_a_failed_request() {
-    // This is built before clients start, because a build uses every processor for minutes.
     let next = next_program();
     let mut hosts = Hosts::new("upgrade.md");
     do_steps(&mut hosts, "hosts.md");
@@ -99,7 +98,7 @@ fn a_lost_majority_is_restored() {
 
 #[test]
 fn every_page_with_commands_is_tested() {
-    let followed = include_str!("main.rs");
+    let followed = include_str!("mod.rs");
     for (name, text) in page::all() {
         let mention = format!("\"{name}\"");
         assert!(!text.contains("```sh host") || followed.contains(&mention), "{name}");

@@ -1,0 +1,21 @@
+//! Tests with whole clusters. They are one program, so that simulations use the time in which real clusters wait.
+//!
+//! ```text
+//!   simulated   seeds  bugs  images
+//!   real        real  promises  deploy       etcd  redis  beanstalkd  dht: beside the originals and their clients
+//! ```
+
+mod beanstalkd;
+mod bugs;
+mod deploy;
+mod dht;
+mod etcd;
+mod images;
+mod promises;
+mod real;
+mod redis;
+mod seeds;
+
+/// The simulator makes many small allocations, for which this allocator is faster than the system's.
+#[global_allocator]
+static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
