@@ -10,8 +10,8 @@ use std::{
 
 use harness::{command, foreign, require_program, run};
 
-/// Runs each program, and compares what it prints with its text file. `command_for` runs the program with the path of that
-/// file, in one of the languages.
+/// Runs each program, and compares what it prints with its text file. `command_for` runs the program
+/// with the path of that file, in one of the languages.
 fn check_outputs(command_for: impl Fn(&Path) -> Command) {
     let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("programs");
     let files = fs::read_dir(folder).unwrap().map(|entry| entry.unwrap().path());

@@ -1,7 +1,7 @@
 //! Measures how long it takes to clone a replica, on the thread that runs it, and to record an input.
 //!
 //! ```text
-//! cargo test --release -p archipel-raft --test copies -- --nocapture        prints the figures
+//! cargo test --release -p archipel-raft --test copies -- --ignored --nocapture     prints the figures
 //! ```
 
 use std::{

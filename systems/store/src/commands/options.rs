@@ -1,7 +1,8 @@
 //! Options and subcommands that differ from their command: they were introduced later, or need other permissions.
 //!
 //! To add an option to a command, add a row with the format version that comes next, and parse it with
-//! [`CommandContext::is_option`], which needs the row. `tests/machine/options.rs` finds options that are parsed otherwise.
+//! [`CommandContext::is_option`], which needs the row. `tests/machine/options.rs` finds options that are parsed
+//! otherwise.
 
 use bytes::Bytes;
 use kernel::FormatVersion;

@@ -134,7 +134,7 @@ impl Stream {
 
     /// Waits until the watches of past revisions are synced. `revision` is that of a marker write.
     ///
-    /// etcd syncs all such watches in one pass, every 100 ms. The pass that serves a new one has also served the others.
+    /// etcd syncs all such watches in one pass, every 100 ms. The pass that serves a new one also serves the others.
     pub(crate) async fn catch_up(&mut self, revision: i64) {
         if !mem::take(&mut self.has_past_watch) {
             return;

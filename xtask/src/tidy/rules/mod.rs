@@ -2,6 +2,7 @@
 
 mod code;
 mod dependencies;
+mod disabled_tests;
 mod links;
 mod prose;
 mod references;
@@ -21,6 +22,7 @@ pub(crate) fn all(repository: &Repository, workspace: &Workspace) -> Vec<Finding
     let mut findings = dependencies::check(repository, workspace);
     findings.extend(references::check(repository));
     findings.extend(links::check(repository));
+    findings.extend(disabled_tests::check(repository));
     for file in &repository.files {
         findings.extend(one_file(file, &repository.root));
     }
