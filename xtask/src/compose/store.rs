@@ -29,10 +29,11 @@ fn walk(cluster: &Cluster<'_>) -> Result<(), String> {
     wait_for_reply(others[0], "set a 1", "+OK")?;
     cluster.docker("stop", leader)?;
     let next = cluster.leader(&others)?;
-    wait_for_reply(next, "incr a", ":2")?;
+    wait_for_reply(next, "set b 2", "+OK")?;
     cluster.docker("start", leader)?;
     cluster.wait_for_health(leader, "healthy")?;
-    wait_for_reply(leader, "incr a", ":3")?;
+    wait_for_reply(leader, "exists a b", ":2")?;
+    wait_for_reply(leader, "set c 3", "+OK")?;
     let now = cluster.leader(&[1, 2, 3])?;
     ensure(now != leader, || format!("node {leader}, which was stopped, took over again"))?;
     let alone = others[0];
@@ -51,7 +52,8 @@ fn walk(cluster: &Cluster<'_>) -> Result<(), String> {
 fn wait_for_reply(node: u32, command: &str, expected: &str) -> Result<(), String> {
     wait_until(&format!("node {node} answers {command:?} with {expected}"), || {
         let output = send_command(node, command).unwrap_or_default();
-        let is_late = output.is_empty() || output.starts_with("-LOADING");
+        // An error may come from an election. Every command here can be repeated.
+        let is_late = output.is_empty() || output.starts_with('-');
         ensure(is_late || output == expected, || {
             format!("node {node} answers {command:?}: {output}")
         })?;
