@@ -87,6 +87,7 @@ fn benchmark_the_command_of_a_killed_lock_holder_ends_before_its_lease() {
 }
 
 #[test]
+#[ignore = "long: `cargo xtask ci --only real` runs it"]
 fn a_command_that_lost_its_lock_is_killed_with_its_children() {
     let (mut node, port) = start_node("kv", &[]);
     let file = node.folder.join("processes");

@@ -292,6 +292,7 @@ fn the_shop_and_the_bank_enforce_the_access_table() {
 }
 
 #[test]
+#[ignore = "long: `cargo xtask ci --only real` runs it"]
 fn the_chat_enforces_the_access_table() {
     let (_node, port) = start_node("chat", &[]);
     for (name, password) in [("eve", PASSWORD), ("ann", PASSWORD), ("root", ROOT_PASSWORD)] {
