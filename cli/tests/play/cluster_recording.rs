@@ -1,13 +1,12 @@
 //! "What just happened?" on the page of a real cluster, after its leader was killed.
 
-use harness::{Cluster, Folder, Node, archipel, wait_for};
+use harness::{Cluster, Folder, Node, Process, archipel, free_ports, wait_for, wait_until};
 use serde_json::{Value, json};
 
 use crate::{
     PlayServer,
     browser::Browser,
     click,
-    cluster::Nodes,
     cluster_panels::{log_in, request_as, write_users_file},
 };
 
@@ -142,12 +141,20 @@ fn a_second_viewer_ends_the_replay_of_the_first() {
 #[test]
 #[ignore = "needs Chromium: `cargo xtask ci --only play` runs it"]
 fn with_tls_and_users_only_root_opens_the_recordings_of_all_nodes() {
-    let folder = Folder::new("users");
-    let cluster =
-        Nodes::start(3, &["--system=queue", "--tls"], &["--users", &write_users_file(&folder)]);
+    let (folder, port) = (Folder::new("tls"), free_ports(3));
+    let mut command = archipel();
+    command.args(["up", "--system=queue", "--tls", "--port", &port.to_string(), "--dir"]);
+    command.arg(folder.join("data")).args(["--", "--users", &write_users_file(&folder)]);
+    let _up = Process::watch(&mut command);
+    // `archipel up` reports only nodes whose handshake and status take less than 400 ms.
+    for log in [1, 2, 3].map(|number| folder.join(format!("data/node{number}.log"))) {
+        wait_until("the node has a leader", || {
+            std::fs::read_to_string(&log).is_ok_and(|lines| lines.contains("is now the leader"))
+        });
+    }
     let mut browser = Browser::start();
     browser.call("Security.setIgnoreCertificateErrors", json!({ "ignore": true }));
-    browser.open(&cluster.page());
+    browser.open(&format!("https://127.0.0.1:{port}/cluster/"));
     log_in(&mut browser, "ann");
     let task = json!({ "type": "mail", "queue": "mail", "payload": "x".repeat(5000) });
     request_as(&mut browser, "root", "POST", "/task", &task.to_string());

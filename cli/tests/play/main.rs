@@ -164,20 +164,28 @@ fn times(browser: &mut Browser, key: &str) -> Vec<f64> {
     times.as_array().unwrap().iter().filter_map(Value::as_f64).collect()
 }
 
-/// Steps through a scenario event by event without drawing, and returns the number of steps.
-const STEP_TO_THE_END: &str = "(async (scenario) => {
+/// Opens a scenario in a player that draws nothing.
+const OPEN_SCENARIO: &str = "(async (scenario) => {
     const { openCluster } = await import('./cluster.js');
     const { Player } = await import('./player.js');
     const ignore = () => {};
     const player = new Player(await openCluster(), { onOpen: ignore, onStep: ignore, onTime: ignore, onPanic: ignore });
     await player.open(scenario);
-    let steps = 0;
-    for (let last = -1; player.step !== last; steps += 1) {
-        last = player.step;
-        await player.stepBy(1);
-    }
-    return [steps, player.progress.isOver, player.step === player.progress.steps - 1];
+    window.stepped = { player, steps: 0, last: -1 };
 })";
+
+/// Steps through that scenario event by event, and returns the number of steps once it has ended. A call makes only
+/// some steps, so that the browser responds soon however long the run is.
+const STEP_FURTHER: &str = "(async () => {
+    const { player } = stepped;
+    while (player.step !== stepped.last) {
+        stepped.last = player.step;
+        await player.stepBy(1);
+        stepped.steps += 1;
+        if (stepped.steps % 200 === 0) return null;
+    }
+    return [stepped.steps, player.progress.isOver, player.step === player.progress.steps - 1];
+})()";
 
 #[test]
 #[ignore = "needs Chromium and the cluster for browsers: `cargo xtask ci --only play` runs it"]
@@ -188,7 +196,10 @@ fn every_run_can_be_stepped_through_to_its_end() {
     let own = "--seed 7 --calm 1 --nodes 5".to_owned();
     let seeds = (0..50).map(|seed| format!("--seed {seed} --chaos-ms 4000"));
     for scenario in std::iter::once(own).chain(seeds) {
-        let ended = browser.evaluate(&format!("{STEP_TO_THE_END}('{scenario}')"));
+        browser.evaluate(&format!("{OPEN_SCENARIO}('{scenario}')"));
+        let ended = std::iter::repeat_with(|| browser.evaluate(STEP_FURTHER))
+            .find(Value::is_array)
+            .unwrap();
         assert!(ended[0].as_u64().unwrap() > 50, "{scenario}: {ended}");
         assert!(ended[1] == true && ended[2] == true, "{scenario}: {ended}");
     }
