@@ -9,7 +9,10 @@
 
 use std::{
     fs, process,
-    sync::atomic::{AtomicBool, Ordering},
+    sync::{
+        atomic::{AtomicBool, Ordering},
+        mpsc,
+    },
     thread,
 };
 
@@ -57,9 +60,11 @@ pub(crate) fn stop_in_container() {
     if process::id() != 1 {
         return;
     }
+    let (subscribed, wait) = mpsc::channel::<()>();
     thread::spawn(|| {
         crate::block_on::<Exit>(async {
             let mut signals = StopSignals::subscribe()?;
+            drop(subscribed);
             loop {
                 let signal = signals.next().await;
                 if !IS_HANDLED.load(Ordering::Relaxed) {
@@ -68,6 +73,8 @@ pub(crate) fn stop_in_container() {
             }
         })
     });
+    // The command begins when the thread listens, so that a signal after its first output is not lost.
+    let _ = wait.recv();
 }
 
 /// Receives the signals that ask to stop. While such a value exists, they do not end the process.

@@ -68,15 +68,15 @@ pub(super) async fn run(options: &LockOptions) -> CommandResult {
     lease.extend(sent_at);
     let lock_request =
         json!({ "name": bytes::to_base64(options.name.as_bytes()), "lease": lease.id });
+    // One listener for waiting and holding, so that no signal is lost in between.
+    let mut signals = StopSignals::listen()?;
     let lock = tokio::select! {
         lock = call_gateway(&cluster, "lock/lock", &lock_request, LOCK_TIMEOUT) => lock,
         error = lease.keep_alive() => Err(error),
-        signal = stop_signal() => signal.and_then(|()| {
-            Err(CommandError::new(Exit::Refused, "Stopped waiting for the lock."))
-        }),
+        _ = signals.next() => Err(CommandError::new(Exit::Refused, "Stopped waiting for the lock.")),
     };
     let result = match lock {
-        Ok(lock) => hold_lock(options, &lease, &lock).await,
+        Ok(lock) => hold_lock(options, &lease, &lock, &mut signals).await,
         Err(error) => Err(error),
     };
     // If this request fails, the lock is released when the lease expires.
@@ -93,6 +93,7 @@ async fn hold_lock(
     options: &LockOptions,
     lease: &HeldLease<'_>,
     lock: &Value,
+    signals: &mut StopSignals,
 ) -> CommandResult<i32> {
     let key = String::from_utf8_lossy(&bytes::from_base64(&lock["key"])).into_owned();
     let revision = lock["header"]["revision"].as_str().unwrap_or_default().to_owned();
@@ -103,7 +104,7 @@ async fn hold_lock(
         }
         return tokio::select! {
             error = lease.keep_alive() => Err(error),
-            signal = stop_signal() => signal.map(|()| 0),
+            _ = signals.next() => Ok(0),
         };
     }
     let variables = [("ARCHIPEL_LOCK_KEY", key), ("ARCHIPEL_LOCK_REVISION", revision)];
@@ -121,11 +122,6 @@ async fn hold_lock(
     };
     command.kill().await;
     Err(error)
-}
-
-async fn stop_signal() -> CommandResult<()> {
-    StopSignals::listen()?.next().await;
-    Ok(())
 }
 
 impl HeldLease<'_> {

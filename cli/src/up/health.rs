@@ -4,12 +4,17 @@ use std::time::Duration;
 
 use client::{Cluster, Entry};
 use serde_json::Value;
-use tokio::time::timeout;
+use tokio::{
+    task::JoinSet,
+    time::{Instant, timeout_at},
+};
 
 use crate::status;
 
-/// How long one node may take to respond.
-const REQUEST_TIMEOUT: Duration = Duration::from_millis(400);
+/// How long the first node may take to respond. On a busy machine all of them are slow, above all with TLS.
+const FIRST_TIMEOUT: Duration = Duration::from_secs(3);
+/// How much longer the others may take. A node that hangs delays the news of the others by so much.
+const OTHERS_TIMEOUT: Duration = Duration::from_millis(400);
 
 /// The status of a node, as shown in the table.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -25,21 +30,18 @@ pub(super) struct Health {
 
 /// Queries all nodes at the same time. The result is `None` for one that does not respond.
 pub(super) async fn query_all(addresses: &[String], entry: &Entry) -> Vec<Option<Health>> {
-    let requests: Vec<_> = addresses
-        .iter()
-        .map(|address| {
-            let cluster = Cluster::new(vec![address.clone()]).with_entry(entry.clone());
-            let address = address.clone();
-            tokio::spawn(async move {
-                timeout(REQUEST_TIMEOUT, status::request_status(&cluster, &address))
-                    .await
-                    .unwrap_or_default()
-            })
-        })
-        .collect();
-    let mut healths = Vec::new();
-    for response in requests {
-        healths.push(response.await.ok().as_ref().and_then(of));
+    let mut requests = JoinSet::new();
+    for (index, address) in addresses.iter().cloned().enumerate() {
+        let cluster = Cluster::new(vec![address.clone()]).with_entry(entry.clone());
+        requests.spawn(async move { (index, status::request_status(&cluster, &address).await) });
+    }
+    let mut healths = vec![None; addresses.len()];
+    let mut deadline = Instant::now() + FIRST_TIMEOUT;
+    while let Ok(Some(Ok((index, status)))) = timeout_at(deadline, requests.join_next()).await {
+        healths[index] = of(&status);
+        if healths[index].is_some() {
+            deadline = deadline.min(Instant::now() + OTHERS_TIMEOUT);
+        }
     }
     healths
 }
