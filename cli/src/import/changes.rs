@@ -16,8 +16,8 @@ use tokio::{sync::Notify, time::Instant};
 use super::{
     feed::Feed,
     replica::Position,
+    reply::{Reply, parse_number, take_line, take_string},
     report::Report,
-    resp::{Reply, parse_number, take_line, take_string},
     snapshot::out_of_memory,
     target::{Args, Target, args},
 };

@@ -10,8 +10,8 @@ use store::DATABASES;
 use tokio::time::sleep;
 
 use super::{
+    reply::Reply,
     report::Report,
-    resp::Reply,
     server::Server,
     target::{Args, Target, args},
 };

@@ -15,6 +15,7 @@ mod comparison;
 mod feed;
 mod options;
 mod replica;
+mod reply;
 mod report;
 mod resp;
 mod scan;
@@ -41,8 +42,9 @@ use self::{
     feed::Feed,
     options::{Existing, Method},
     replica::{Position, Replica, Start},
+    reply::Reply,
     report::Report,
-    resp::{Connection, Reply},
+    resp::Connection,
     scan::ScanCopy,
     server::Server,
     snapshot::SnapshotCopy,

@@ -22,8 +22,9 @@ use tokio::{
 
 use super::{
     replica::unreachable,
+    reply::Reply,
     report::Report,
-    resp::{Connection, Reply},
+    resp::Connection,
     server::Server,
     snapshot::out_of_memory,
     target::{Args, KEYS_PER_STEP, Target, args},

@@ -15,8 +15,8 @@ use tokio::time::timeout;
 
 use super::{
     feed::Feed,
+    reply::Reply,
     report::Report,
-    resp::Reply,
     target::{Args, Target, args},
 };
 use crate::exit::{CommandError, CommandResult, Exit};

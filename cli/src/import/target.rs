@@ -8,10 +8,7 @@ use std::{io, time::Duration};
 use bytes::Bytes;
 use tokio::time::{Instant, sleep};
 
-use super::{
-    resp::{Connection, Reply},
-    server::Server,
-};
+use super::{reply::Reply, resp::Connection, server::Server};
 use crate::exit::{CommandError, CommandResult, Exit};
 
 const RETRY_PAUSE: Duration = Duration::from_millis(100);

@@ -8,6 +8,7 @@ mod lock;
 mod put;
 mod supervise;
 mod txn;
+mod txn_format;
 mod watch;
 
 use clap::Subcommand;

@@ -29,7 +29,8 @@ use clap::ArgMatches;
 use host::{FolderIdentity, HostConfig, StartError, StartMode};
 
 use options::CLUSTER_TOKEN;
-pub(crate) use options::{NodeOptions, PEER_PORT_OFFSET};
+pub(crate) use options::NodeOptions;
+pub(crate) use peer::PEER_PORT_OFFSET;
 pub(crate) use run::folder_error;
 use run::start_error;
 pub(crate) use security::OriginOptions;

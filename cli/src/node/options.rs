@@ -11,8 +11,6 @@ use clap::{Args, ValueEnum};
 use super::{memory::MIB_MIN, peer::Peer, security::SecurityOptions};
 use crate::system::{self, System};
 
-/// The difference between a node's port for other nodes and its port for clients.
-pub(crate) const PEER_PORT_OFFSET: u16 = 1000;
 /// The default token of a cluster.
 pub(super) const CLUSTER_TOKEN: &str = "archipel";
 

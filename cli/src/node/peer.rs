@@ -1,8 +1,9 @@
 //! [`Peer`]: an entry of `--peers`.
 
-use std::str::FromStr;
+use std::{net::Ipv6Addr, str::FromStr};
 
-use super::{options::PEER_PORT_OFFSET, plan::host_in_address};
+/// The difference between a node's port for other nodes and its port for clients.
+pub(crate) const PEER_PORT_OFFSET: u16 = 1000;
 
 /// One of the first members of a new cluster.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -57,6 +58,11 @@ impl FromStr for Peer {
             name_is_host: explicit_name.is_none(),
         })
     }
+}
+
+/// A host as it precedes a port: an IPv6 address has brackets there, `[::1]:3000`.
+pub(super) fn host_in_address(host: &str) -> String {
+    if host.parse::<Ipv6Addr>().is_ok() { format!("[{host}]") } else { host.to_owned() }
 }
 
 #[cfg(test)]

@@ -1,10 +1,6 @@
 //! Derives from the options which node this is, where it listens and how it starts.
 
-use std::{
-    collections::BTreeMap,
-    net::{IpAddr, Ipv6Addr},
-    path::PathBuf,
-};
+use std::{collections::BTreeMap, net::IpAddr, path::PathBuf};
 
 use host::StartMode;
 use kernel::{ClusterId, DiskId, Member, Membership, NodeId};
@@ -12,8 +8,8 @@ use xxhash_rust::xxh3::{xxh3_64, xxh3_128};
 
 use super::{
     leaderless,
-    options::{CLUSTER_TOKEN, NodeOptions, PEER_PORT_OFFSET},
-    peer::Peer,
+    options::{CLUSTER_TOKEN, NodeOptions},
+    peer::{PEER_PORT_OFFSET, Peer, host_in_address},
 };
 use crate::{
     exit::{CommandError, CommandResult},
@@ -74,11 +70,6 @@ pub(crate) fn addresses(options: &NodeOptions) -> CommandResult<Addresses> {
         peer_listen: format!("{listen}:{peer_port}"),
         peer: options.peer_advertised.clone().unwrap_or_else(|| format!("{host}:{peer_port}")),
     })
-}
-
-/// A host as it precedes a port: an IPv6 address has brackets there, `[::1]:3000`.
-pub(super) fn host_in_address(host: &str) -> String {
-    if host.parse::<Ipv6Addr>().is_ok() { format!("[{host}]") } else { host.to_owned() }
 }
 
 /// The entry for the node itself, if `--peers` contains one.

@@ -15,6 +15,7 @@
 use std::{
     borrow::Cow,
     collections::BTreeMap,
+    fmt::Display,
     fs,
     path::{Path, PathBuf},
     sync::{Arc, Mutex, PoisonError},
@@ -149,7 +150,15 @@ impl Users {
     /// # Errors
     /// A sentence that says what is wrong, and in which line.
     pub fn open(path: &Path) -> Result<Self, String> {
-        let config = Mutex::new(Arc::new(read(path)?));
+        Self::parse(path, read(path)?)
+    }
+
+    /// As [`Users::open`], if the content of the file is already read.
+    ///
+    /// # Errors
+    /// As for [`Users::open`].
+    pub fn parse(path: &Path, bytes: Vec<u8>) -> Result<Self, String> {
+        let config = Mutex::new(Arc::new(parse(path, bytes)?));
         Ok(Self { path: path.to_owned(), config, changes: watch::Sender::default() })
     }
 
@@ -158,7 +167,7 @@ impl Users {
     /// # Errors
     /// As for [`Users::open`]. The old users stay valid.
     pub fn reload(&self) -> Result<bool, String> {
-        let new = read(&self.path)?;
+        let new = parse(&self.path, read(&self.path)?)?;
         let has_changed = new.text != self.config().text;
         if has_changed {
             *self.config.lock().unwrap_or_else(PoisonError::into_inner) = Arc::new(new);
@@ -282,12 +291,17 @@ impl NamePermission {
     }
 }
 
-fn read(path: &Path) -> Result<UsersConfig, String> {
+fn cannot_read(path: &Path, why: &dyn Display) -> String {
+    format!("The users file {} cannot be read: {why}.", path.display())
+}
+
+fn read(path: &Path) -> Result<Vec<u8>, String> {
+    fs::read(path).map_err(|error| cannot_read(path, &error))
+}
+
+fn parse(path: &Path, bytes: Vec<u8>) -> Result<UsersConfig, String> {
     let file_name = path.display();
-    let cannot_read = |why: String| format!("The users file {file_name} cannot be read: {why}.");
-    let bytes = fs::read(path).map_err(|error| cannot_read(error.to_string()))?;
-    let text =
-        text_encoding::decode_lines(bytes).map_err(|error| cannot_read(error.to_string()))?;
+    let text = text_encoding::decode_lines(bytes).map_err(|error| cannot_read(path, &error))?;
     UsersConfig::read(text).map_err(|(line, what)| {
         let location = if line == 0 { String::new() } else { format!(" in line {line}") };
         format!("The users file {file_name} is invalid: {what}{location}.")
