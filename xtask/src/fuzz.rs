@@ -1,10 +1,10 @@
-//! `cargo xtask fuzz`: runs libFuzzer on every decoder of untrusted bytes. It generates inputs and measures which code
-//! they reach.
+//! `cargo xtask fuzz`: runs libFuzzer on the targets in `lab/fuzz`. It generates inputs and measures which code they
+//! reach.
 //!
 //! ```text
-//! lab/fuzz/targets/NAME.rs ─build, watched─▶ program ─┬─ lab/fuzz/corpus/NAME          seeds, real bytes: read
-//!                                                 ├─ target/fuzz/corpus/NAME   what reached new code: read and written
-//!                                                 └─ target/fuzz/found/        what brought it down
+//! lab/fuzz/libfuzzer ─instrumented─▶ program ─┬─ lab/fuzz/corpus/NAME      seeds and earlier findings: read
+//!                           FUZZ_TARGET=NAME  ├─ target/fuzz/corpus/NAME   what reached new code: read and written
+//!                                             └─ target/fuzz/found/        new findings
 //! ```
 //! This needs neither a nightly compiler nor `cargo fuzz`: the stable compiler can insert libFuzzer's counters.
 
@@ -74,7 +74,7 @@ pub(crate) fn needs(_: &Path) -> Result<(), String> {
     result.map(drop).map_err(|error| format!("c++ did not start ({error}); install g++ or clang"))
 }
 
-/// Builds the targets and runs as many at a time as there are processors.
+/// Builds the fuzzer and runs as many targets at a time as there are processors.
 ///
 /// # Errors
 /// The findings and how to reproduce them, or an error of the build.
@@ -89,10 +89,9 @@ pub(crate) fn run(root: &Path, plan: &Plan) -> Result<(), String> {
         }
         names = vec![expected.clone()];
     }
-    let built = build(root)?;
+    let program = build(root)?;
     if let Some(input) = &plan.input {
-        let program = built.join(&names[0]);
-        let status = Command::new(&program).arg(input).status();
+        let status = command(&program, &names[0]).arg(input).status();
         let status = status.map_err(|error| format!("{} did not start: {error}", names[0]))?;
         return if status.success() { Ok(()) } else { Err(format!("{} failed", names[0])) };
     }
@@ -102,8 +101,8 @@ pub(crate) fn run(root: &Path, plan: &Plan) -> Result<(), String> {
     let mut found = Vec::new();
     for group in names.chunks(at_once) {
         thread::scope(|scope| {
-            let built = &built;
-            let start = |name| scope.spawn(move || fuzz(root, built, name, seconds));
+            let program = &program;
+            let start = |name| scope.spawn(move || fuzz(root, program, name, seconds));
             let running: Vec<_> = group.iter().map(String::as_str).map(start).collect();
             let ended = running.into_iter().map(|thread| thread.join().expect("it does not panic"));
             found.extend(ended.filter_map(Result::err));
@@ -112,19 +111,19 @@ pub(crate) fn run(root: &Path, plan: &Plan) -> Result<(), String> {
     if found.is_empty() { Ok(()) } else { Err(found.join("\n")) }
 }
 
-/// The names of all targets.
+/// The names of all targets. A test of `lab/fuzz` checks that they are those of the folders in its corpus.
 fn targets(root: &Path) -> Result<Vec<String>, String> {
-    let folder = root.join("lab/fuzz/targets");
+    let folder = root.join("lab/fuzz/corpus");
     let entries =
         fs::read_dir(&folder).map_err(|error| format!("{}: {error}", folder.display()))?;
     let paths = entries.filter_map(|entry| Some(entry.ok()?.path()));
     let mut names: Vec<String> =
-        paths.filter_map(|path| Some(path.file_stem()?.to_str()?.to_owned())).collect();
+        paths.filter_map(|path| Some(path.file_name()?.to_str()?.to_owned())).collect();
     names.sort();
     Ok(names)
 }
 
-/// Builds all targets and returns their folder.
+/// Builds the program with all targets and returns its path.
 fn build(root: &Path) -> Result<PathBuf, String> {
     let target = crate::target_folder(root).join("fuzz");
     let machine = machine()?;
@@ -132,14 +131,21 @@ fn build(root: &Path) -> Result<PathBuf, String> {
     let built = crate::cargo()
         .args(["build", "--quiet", "--target", &machine, "--target-dir"])
         .arg(&target)
-        .current_dir(root.join("lab/fuzz"))
+        .current_dir(root.join("lab/fuzz/libfuzzer"))
         .env("RUSTFLAGS", WATCHED)
         .status()
         .map_err(|error| format!("cargo did not start: {error}"))?;
     if !built.success() {
         return Err("the targets in lab/fuzz/ could not be built".into());
     }
-    Ok(target.join(machine).join("debug"))
+    Ok(target.join(machine).join("debug/archipel-libfuzzer"))
+}
+
+/// The command that runs one target.
+fn command(program: &Path, name: &str) -> Command {
+    let mut command = Command::new(program);
+    command.env("FUZZ_TARGET", name).arg(format!("-timeout={INPUT_SECONDS_MAX}"));
+    command
 }
 
 /// The target triple of this machine.
@@ -150,16 +156,15 @@ fn machine() -> Result<String, String> {
 }
 
 /// Runs one target. Its output is shown only if it found something.
-fn fuzz(root: &Path, built: &Path, name: &str, seconds: u64) -> Result<(), String> {
+fn fuzz(root: &Path, program: &Path, name: &str, seconds: u64) -> Result<(), String> {
     let target = crate::target_folder(root).join("fuzz");
     let (corpus, found) = (target.join("corpus").join(name), target.join("found"));
     for folder in [&corpus, &found] {
         fs::create_dir_all(folder).map_err(|error| format!("{}: {error}", folder.display()))?;
     }
-    let ran = Command::new(built.join(name))
+    let ran = command(program, name)
         .args([&corpus, &root.join("lab/fuzz/corpus").join(name)])
         .arg(format!("-max_total_time={seconds}"))
-        .arg(format!("-timeout={INPUT_SECONDS_MAX}"))
         .arg(format!("-artifact_prefix={}/{name}-", found.display()))
         .output()
         .map_err(|error| format!("{name} did not start: {error}"))?;

@@ -59,7 +59,7 @@ fn height(folder: &str) -> u8 {
         "fronts/http-kv" | "fronts/http-queue" | "fronts/http-store" | "fronts/http-chat"
         | "lab/worlds" => 5,
         front if front.starts_with("fronts/") => 6,
-        "lab/play" => 6,
+        "lab/play" | "lab/fuzz" => 6,
         "book" => 7,
         "cli" => 8,
         "tests" | "lab/versus" => 9,

@@ -1,0 +1,16 @@
+//! Entries, records and memberships, as the log and other nodes contain them behind a checksum.
+
+use kernel::{Bytes, Entry, Membership, Record, checksum::crc32c};
+
+use crate::check_codec;
+
+pub(super) fn run(data: &[u8]) {
+    // An attacker can compute checksums, so the input gets the right one.
+    let frame = [&crc32c(data).to_le_bytes(), data].concat();
+    if let Ok(entry) = Entry::from_frame(Bytes::from(frame)) {
+        assert!(entry.is_intact(), "a decoded entry matches its checksum");
+        assert_eq!(Entry::new(*entry.head(), entry.data()), entry, "an entry has one encoding");
+    }
+    let _: Option<Record> = check_codec(data);
+    let _: Option<Membership> = check_codec(data);
+}

@@ -1,0 +1,90 @@
+//! Our own parsers for HTTP: the frames and header blocks of HTTP/2, and escapes in paths.
+
+#[path = "../../../../fronts/etcd/src/http2"]
+#[allow(dead_code)]
+mod http2 {
+    mod authority;
+    mod frame;
+    mod hpack;
+    mod router;
+    mod sender;
+
+    use std::sync::Arc;
+
+    use bytes::Bytes;
+
+    use frame::{Frame, PAYLOAD_BYTES_MAX};
+    use hpack::{Decoder, Field, put_field};
+    use router::{DirectCalls, Router};
+    use sender::{DirectResponse, Sender};
+
+    /// Takes every call with a body, and responds with that.
+    struct Echo(Vec<(u32, Bytes)>);
+
+    impl DirectCalls for Echo {
+        fn is_direct(&self, _: &[Arc<Field>]) -> bool {
+            true
+        }
+
+        fn start(&mut self, stream: u32, _: &[Arc<Field>], body: Bytes) -> bool {
+            let is_direct = !body.is_empty();
+            self.0.extend(is_direct.then_some((stream, body)));
+            is_direct
+        }
+
+        fn cancel(&mut self, _: u32) {}
+    }
+
+    pub(crate) fn check_block(data: &[u8]) {
+        if let Some(fields) = Decoder::default().decode(data) {
+            let mut block = Vec::new();
+            fields.iter().for_each(|field| put_field(&mut block, &field.name, &field.value));
+            assert_eq!(Decoder::default().decode(&block), Some(fields), "fields survive encoding");
+        }
+    }
+
+    pub(crate) fn check_frames(data: &[u8]) {
+        let (mut router, mut sender, mut calls) =
+            (Router::default(), Sender::default(), Echo(vec![]));
+        // Hyper's `SETTINGS`, and the client's preface.
+        sender.from_hyper.extend_from_slice(&[0, 0, 0, 4, 0, 0, 0, 0, 0]);
+        sender.send(&mut router.to_hyper);
+        router.received.extend_from_slice(&[0; 24]);
+        router.route(&mut sender, &mut calls).expect("the preface is passed on");
+        router.to_hyper.clear();
+        for part in data.chunks(100) {
+            router.received.extend_from_slice(part);
+            let Ok(waiting) = router.route(&mut sender, &mut calls) else {
+                return;
+            };
+            router.late_stream = waiting.unwrap_or(0);
+            for (stream, data) in calls.0.drain(..) {
+                sender.respond(
+                    stream,
+                    DirectResponse { head: None, data, trailers: vec![0x88].into() },
+                );
+            }
+            sender.send(&mut router.to_hyper);
+            for bytes in [&mut router.to_hyper, &mut sender.to_client] {
+                while let Some(frame) = Frame::take(bytes) {
+                    assert!(
+                        frame.payload.len() <= PAYLOAD_BYTES_MAX,
+                        "every peer accepts the frame"
+                    );
+                }
+                assert!(bytes.is_empty(), "both sides get whole frames");
+            }
+        }
+    }
+}
+
+use front::percent;
+
+pub(super) fn run(data: &[u8]) {
+    http2::check_block(data);
+    http2::check_frames(data);
+    if let Ok(text) = str::from_utf8(data) {
+        assert_eq!(percent::decode(&percent::encode(text)).as_deref(), Some(text));
+        let _ = percent::decode(text);
+    }
+}
