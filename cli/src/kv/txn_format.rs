@@ -44,12 +44,12 @@ pub(super) fn transaction(text: &str) -> Result<Value, String> {
 fn condition(line: &str) -> Result<Value, String> {
     let syntax = || r#"a condition is written as value("KEY") = "TEXT""#.to_owned();
     let (target, rest) = line.split_once('(').ok_or_else(syntax)?;
-    let (key, rest) = token(rest)?;
+    let (key, rest) = token(rest, Some(')'))?;
     let rest = rest.trim_start().strip_prefix(')').ok_or_else(syntax)?.trim_start();
     let relations = [("!=", "NOT_EQUAL"), ("=", "EQUAL"), ("<", "LESS"), (">", "GREATER")];
     let relation = relations.iter().find_map(|(sign, name)| Some((name, rest.strip_prefix(sign)?)));
     let (relation, rest) = relation.ok_or("the comparison must be =, !=, < or >")?;
-    let (operand, rest) = token(rest)?;
+    let (operand, rest) = token(rest, None)?;
     if !rest.trim().is_empty() {
         return Err(syntax());
     }
@@ -82,7 +82,8 @@ fn condition(line: &str) -> Result<Value, String> {
 fn operation(line: &str) -> Result<Value, String> {
     let (mut tokens, mut rest) = (Vec::new(), line);
     while !rest.trim().is_empty() {
-        let (token, after) = token(rest)?;
+        let (token, after) = token(rest, None)?;
+        assert!(after.len() < rest.len(), "a token has at least one character");
         tokens.push(token);
         rest = after;
     }
@@ -98,8 +99,9 @@ fn operation(line: &str) -> Result<Value, String> {
     }
 }
 
-/// Splits off the first token, which may be a string in quotes with JSON's escapes.
-fn token(text: &str) -> Result<(String, &str), String> {
+/// Splits off the first token, which may be a string in quotes with JSON's escapes. Without quotes it ends at
+/// white space or before `delimiter`.
+fn token(text: &str, delimiter: Option<char>) -> Result<(String, &str), String> {
     let text = text.trim_start();
     if let Some(quote) = text.chars().next().filter(|first| TYPOGRAPHIC_QUOTES.contains(first)) {
         return Err(format!(
@@ -108,7 +110,8 @@ fn token(text: &str) -> Result<(String, &str), String> {
         ));
     }
     if !text.starts_with('"') {
-        let end = text.find(|it: char| it.is_whitespace() || it == ')').unwrap_or(text.len());
+        let end =
+            text.find(|it: char| it.is_whitespace() || Some(it) == delimiter).unwrap_or(text.len());
         return Ok((text[..end].to_owned(), &text[end..]));
     }
     let mut strings = serde_json::Deserializer::from_str(text).into_iter::<String>();
@@ -143,6 +146,13 @@ mod tests {
             })
         );
         assert_eq!(transaction("").unwrap()["success"], json!([]));
+    }
+
+    #[test]
+    fn a_parenthesis_ends_only_the_key_of_a_condition() {
+        assert_eq!(operation("put r f(x)"), Ok(operation("put r \"f(x)\"").unwrap()));
+        assert_eq!(condition("value(r) = f(x)"), Ok(condition("value(r) = \"f(x)\"").unwrap()));
+        assert!(operation(")").is_err());
     }
 
     #[test]
