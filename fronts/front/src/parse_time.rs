@@ -107,10 +107,13 @@ fn parse_rfc3339(text: &str) -> Result<u64, String> {
     let local = ((days_before(year, month, day) * 24 + hour) * 60 + minute) * 60 + second;
     let offset = match zone.split_at(1) {
         ("Z" | "z", "") => 0,
-        (sign, offset) => {
-            let [hours, minutes] = split_numbers::<2>(offset, ':').ok_or_else(error)?;
+        (sign @ ("+" | "-"), offset) => {
+            let Some([hours @ 0..24, minutes @ 0..60]) = split_numbers::<2>(offset, ':') else {
+                return Err(error());
+            };
             (hours * 60 + minutes) * if sign == "-" { -60 } else { 60 }
         }
+        _ => return Err(error()),
     };
     u64::try_from((local - offset) * 1000).map_err(|_| error())
 }
@@ -174,6 +177,17 @@ mod tests {
         let message = parse_duration("soon").unwrap_err();
         for (text, ms) in [("90s", 90_000), ("1 day", 86_400_000), ("1h30m", 5_400_000)] {
             assert!(message.contains(text) && parse_duration(text) == Ok(ms), "{text}: {message}");
+        }
+    }
+
+    #[test]
+    fn an_offset_has_a_sign_and_is_less_than_a_day() {
+        assert!(parse_time("2026-12-21T12:00-23:59", NOW).is_ok());
+        for zone in
+            ["+9000000000000000000:00", "-00:9000000000000000", "+24:00", "+00:60", "Z01:00"]
+        {
+            let message = parse_time(&format!("2026-12-21T12:00{zone}"), NOW).unwrap_err();
+            assert!(message.contains("is not a time"), "{zone}: {message}");
         }
     }
 
