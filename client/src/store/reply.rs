@@ -112,9 +112,10 @@ fn take_reply(rest: &mut &[u8], depth: u32) -> io::Result<Option<StoreReply>> {
         Some(b'%') => {
             let mut pairs = Vec::new();
             for _ in 0..parse_number::<u32>(&line)? {
-                let (Some(name), Some(value)) =
-                    (take_reply(rest, depth + 1)?, take_reply(rest, depth + 1)?)
-                else {
+                let Some(name) = take_reply(rest, depth + 1)? else {
+                    return Ok(None);
+                };
+                let Some(value) = take_reply(rest, depth + 1)? else {
                     return Ok(None);
                 };
                 pairs.push((name, value));
@@ -146,5 +147,16 @@ mod tests {
             [Frame::Reply(list), Frame::Push(push), Frame::Refusal("ERR no".to_owned())]
         );
         assert!(decode(&mut b"HTTP/1.1 400 Bad Request\r\n".to_vec()).is_err());
+    }
+
+    #[test]
+    fn a_map_is_incomplete_while_one_of_its_names_is() {
+        let text = b"%1\r\n$4\r\na\r\nb\r\n:1\r\n";
+        for end in 0..text.len() {
+            assert_eq!(decode(&mut text[..end].to_vec()).unwrap(), None, "{end}");
+        }
+        let pair = (StoreReply::Bytes("a\r\nb".into()), StoreReply::Integer(1));
+        let map = Frame::Reply(StoreReply::Pairs(vec![pair]));
+        assert_eq!(decode(&mut text.to_vec()).unwrap(), Some(map));
     }
 }
