@@ -173,7 +173,11 @@ impl ImageField for Duration {
     }
 
     fn take(reader: &mut Reader) -> Result<Self, DecodeError> {
-        Ok(Self::from_nanos_u128(reader.take_u128()?))
+        let nanoseconds = reader.take_u128()?;
+        if nanoseconds > Self::MAX.as_nanos() {
+            return Err(DecodeError("a duration whose seconds fit into 64 bits"));
+        }
+        Ok(Self::from_nanos_u128(nanoseconds))
     }
 }
 
@@ -278,7 +282,7 @@ image!(enum Role {
 
 #[cfg(test)]
 mod tests {
-    use super::{ImageField, layout};
+    use super::{Duration, ImageField, layout};
     use kernel::{DecodeError, Reader, Writer};
 
     #[derive(Debug, PartialEq, Eq)]
@@ -305,6 +309,17 @@ mod tests {
         assert_eq!(read, Ok(Before { first: 1, second: 2 }));
         let refused = After::take(&mut Reader::new(bytes));
         assert_eq!(refused, Err(DecodeError("the fields of After in this build")));
+    }
+
+    #[test]
+    fn a_duration_that_overflows_is_refused() {
+        let take = |nanoseconds: u128| {
+            let mut writer = Writer::default();
+            writer.put_u128(nanoseconds);
+            Duration::take(&mut Reader::new(writer.into_bytes()))
+        };
+        assert_eq!(take(Duration::MAX.as_nanos()), Ok(Duration::MAX));
+        assert!(take(Duration::MAX.as_nanos() + 1).is_err());
     }
 
     #[test]
