@@ -11,7 +11,7 @@
 use alloc::{collections::BTreeMap, vec::Vec};
 
 use bytes::Bytes;
-use kernel::{FatalError, ReadView, TableId};
+use kernel::{ClusterTime, FatalError, ReadView, TableId};
 
 use crate::{
     settings::Counts,
@@ -185,8 +185,9 @@ fn check_timers(
             // This timer stays until it fires, whatever happens to its task.
             return Ok(());
         }
+        // A time beyond the end of cluster time saturates. Such a timer never fires, so it needs no deadline.
         assert!(
-            next_deadline.is_some_and(|first| first <= timer.1),
+            next_deadline.unwrap_or(ClusterTime(u64::MAX)) <= timer.1,
             "no timer may fire before the lower bound"
         );
         if !matches!(timer.2, TimerEvent::ReleaseConnections(_)) {
@@ -252,4 +253,32 @@ fn check_keys(
     })?;
     assert_eq!(found, expected, "{rule}");
     Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use kernel::{Bytes, FormatVersion, Wire};
+    use single::SingleReplica;
+
+    use crate::{Command, Put, QueueMachine, Schedule, TaskAttributes};
+
+    #[test]
+    fn a_delay_that_never_ends_needs_no_deadline() {
+        let mut replica = SingleReplica::<QueueMachine>::of_format(FormatVersion::LATEST);
+        let put = Put {
+            queue: Bytes::from("mail"),
+            attributes: TaskAttributes::default(),
+            payload: Bytes::new(),
+            priority: 0,
+            schedule: Schedule::AfterMs(u64::MAX),
+            lease_ms: None,
+            retry: None,
+            ttl_ms: None,
+        };
+        replica.apply_command(&Command::Put(put).to_bytes()).unwrap();
+        replica.wait_ms(86_400_000);
+        replica.run_ticks();
+        assert_eq!(replica.deadline(), None);
+        replica.machine.check_all(&replica.read_view()).unwrap();
+    }
 }
