@@ -33,31 +33,15 @@ fn scenarios(bug: &Bug) -> impl Iterator<Item = Scenario> {
 }
 
 #[test]
+#[ignore = "long: `cargo xtask ci --only models` runs it"]
 fn fixed_bugs_stay_fixed_and_their_runs_still_exercise_them() {
-    check_fixed_bugs(Runs::UntilExercised);
-}
-
-#[test]
-#[ignore = "long: `cargo xtask ci --only real` runs it"]
-fn fixed_bugs_stay_fixed_with_other_random_choices() {
-    check_fixed_bugs(Runs::All);
-}
-
-/// How many of a bug's scenarios run.
-#[derive(Clone, Copy, PartialEq, Eq)]
-enum Runs {
-    UntilExercised,
-    All,
-}
-
-fn check_fixed_bugs(runs: Runs) {
     base()
         .iter()
         .filter(|(_, bug)| bug.is_fixed)
-        .for_each(|(path, bug)| check_fixed_bug(path, bug, runs));
+        .for_each(|(path, bug)| check_fixed_bug(path, bug));
 }
 
-fn check_fixed_bug(path: &Path, bug: &Bug, runs: Runs) {
+fn check_fixed_bug(path: &Path, bug: &Bug) {
     let mut totals = SearchTotals::default();
     for scenario in scenarios(bug) {
         let outcome = scenario.run(None);
@@ -66,11 +50,6 @@ fn check_fixed_bug(path: &Path, bug: &Bug, runs: Runs) {
             panic!("{path}: archipel sim {scenario} finds {}: {}", found.kind, found.description);
         }
         totals.add(&outcome);
-        if runs == Runs::UntilExercised
-            && bug.missing_counters(&totals.all_counters()).is_ok_and(|unmet| unmet.is_empty())
-        {
-            break;
-        }
     }
     let unmet = bug
         .missing_counters(&totals.all_counters())

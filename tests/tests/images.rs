@@ -140,6 +140,7 @@ impl SimulatedSystem for RestoredFromImage {
 }
 
 #[test]
+#[ignore = "long: `cargo xtask ci --only models` runs it"]
 fn replicas_restored_from_images_behave_identically() {
     let mut snapshots = 0;
     for seed in 0..SEEDS {

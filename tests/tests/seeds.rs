@@ -5,7 +5,7 @@ use std::ops::Range;
 
 use worlds::{Scenario, Search, SearchTotals, SystemKind};
 
-/// The seeds of the key/value store that every `cargo test` runs, and those that it runs twice.
+/// The seeds of the key/value store, and those that run twice.
 const SEEDS: Range<u64> = 0..120;
 const REPEATED_SEEDS: Range<u64> = 0..20;
 
@@ -95,13 +95,24 @@ fn expect_all_exercised(totals: &SearchTotals) {
 }
 
 #[test]
+#[ignore = "long: `cargo xtask ci --only models` runs it"]
 fn clusters_keep_their_promises_and_runs_are_deterministic() {
     expect_all_exercised(&check_promises(SystemKind::Kv, &SEEDS, &REPEATED_SEEDS));
 }
 
 #[test]
+#[ignore = "long: `cargo xtask ci --only models` runs it"]
 fn queues_keep_their_promises_and_runs_are_deterministic() {
     expect_all_exercised(&check_promises(SystemKind::Queue, &QUEUE_SEEDS, &QUEUE_REPEATED_SEEDS));
+}
+
+/// The systems whose other seeds take too long for `cargo test`.
+#[test]
+fn a_few_seeds_find_nothing_and_runs_are_deterministic() {
+    for system in [SystemKind::Kv, SystemKind::Queue, SystemKind::Dht, SystemKind::Dynamo] {
+        let count = if system == SystemKind::Dht { 1 } else { 8 };
+        check_promises(system, &(0..count), &(0..1));
+    }
 }
 
 #[test]
@@ -130,6 +141,7 @@ fn shop_and_bank_agree_and_runs_are_deterministic() {
 }
 
 #[test]
+#[ignore = "long: `cargo xtask ci --only models` runs it"]
 fn hash_tables_keep_their_promises_and_runs_are_deterministic() {
     let totals = check_promises(SystemKind::Dht, &DHT_SEEDS, &DHT_REPEATED_SEEDS);
     let counters = &totals.counters;
@@ -137,6 +149,7 @@ fn hash_tables_keep_their_promises_and_runs_are_deterministic() {
 }
 
 #[test]
+#[ignore = "long: `cargo xtask ci --only models` runs it"]
 fn leaderless_stores_keep_their_promises_and_runs_are_deterministic() {
     let totals = check_promises(SystemKind::Dynamo, &DYNAMO_SEEDS, &DYNAMO_REPEATED_SEEDS);
     let counters = &totals.counters;

@@ -13,6 +13,9 @@ pub(crate) const FOREIGN: &str =
     "(test(/^(etcd|redis|beanstalkd|dht)::/) & package(archipel-tests) | package(archipel-bbolt))";
 pub(crate) const BROWSER: &str = "(test(/^play::/) & package(archipel))";
 pub(crate) const UPGRADE: &str = "test(a_new_version)";
+/// Tests that start no process.
+const MODELS: &str =
+    "(test(/^(seeds|bugs|images)::/) | not package(/^archipel(-tests|-host|-bbolt|-book)?$/))";
 const PAGES: &str = "test(/^deploy::/)";
 
 /// The number of tests at a time. Most of them wait for processes.
@@ -29,14 +32,25 @@ pub(crate) fn needs(root: &Path) -> Result<(), String> {
 }
 
 /// Clusters of real processes with kills, partitions, full and damaged disks and memory limits; the examples in all
-/// languages; long simulations.
+/// languages.
 ///
 /// # Errors
 /// If a test fails.
 pub(crate) fn real(root: &Path) -> Result<(), String> {
-    let filter = format!("not ({FOREIGN} | {BROWSER} | {UPGRADE} | {PAGES} | {NOT_IN_CI})");
+    let filter =
+        format!("not ({FOREIGN} | {BROWSER} | {UPGRADE} | {PAGES} | {MODELS} | {NOT_IN_CI})");
     let mut tests = nextest::command(root, Tests::Ignored, &filter, THREADS)?;
     succeed(tests.env("ARCHIPEL_IRC_SEEDS", "3"))
+}
+
+/// Long simulations, the bug base, the mutants that are built in, and comparisons with models.
+///
+/// # Errors
+/// If a test fails.
+pub(crate) fn models(root: &Path) -> Result<(), String> {
+    let mut tests = nextest::command(root, Tests::Ignored, &format!("{MODELS} - {NOT_IN_CI}"), 2)?;
+    // At the lowest priority, a test may get no processor for a long time.
+    succeed(tests.args(["--profile", "unhurried"]))
 }
 
 /// Follows the README, the pages in docs and the course.

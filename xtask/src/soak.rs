@@ -205,7 +205,7 @@ fn tests_of_release(root: &Path, filter: &str) -> Result<Command, String> {
     long::needs(root)?;
     play::needs(root)?;
     let mut tests = nextest::command(root, Tests::All, filter, 1)?;
-    tests.args(["--profile", "soak"]).env("ARCHIPEL_PROGRAM", release::program(root)?);
+    tests.args(["--profile", "unhurried"]).env("ARCHIPEL_PROGRAM", release::program(root)?);
     Ok(tests)
 }
 

@@ -34,7 +34,7 @@ pub(crate) fn run(root: &Path) -> Result<(), String> {
     };
     nextest::needs(root)?;
     let mut tests = nextest::command(root, Tests::Ignored, TESTS, 1)?;
-    succeed(tests.args(["--profile", "soak", "--no-capture"]).env(OLD, old)).map_err(|_| {
+    succeed(tests.args(["--profile", "unhurried", "--no-capture"]).env(OLD, old)).map_err(|_| {
         "soak: the upgrade broke a promise, see above; repeat it with `cargo xtask soak --upgrade`".into()
     })
 }

@@ -228,6 +228,7 @@ fn a_source_without_a_length_cannot_be_shared() {
 }
 
 #[test]
+#[ignore = "long: `cargo xtask ci --only real` runs it"]
 fn a_file_shared_before_the_network_exists_is_found_later() {
     let folder = Folder::new("files-early");
     let whole = file(&folder, "whole", 5);

@@ -69,6 +69,7 @@ fn certs(folder: &Path, args: &[&str]) {
 }
 
 #[test]
+#[ignore = "long: `cargo xtask ci --only real` runs it"]
 fn every_command_works_inside_tls() {
     let secure = Secure::start("tls-commands", 3, &[]);
     secure.run_ok(&["kv", "put", "greeting", "hello"]);

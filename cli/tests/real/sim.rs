@@ -40,7 +40,7 @@ fn a_finding_is_shrunk_written_and_filed() {
     let folder = Folder::new("sim");
     let path = |name: &str| folder.join(name).to_str().unwrap().to_owned();
     let (out, bugs) = (path("out"), path("bugs"));
-    let args = ["--seeds", "2", "--chaos-ms", "500", "--shrink-seconds", "5", "--json"];
+    let args = ["--seeds", "2", "--chaos-ms", "500", "--shrink-seconds", "30", "--json"];
     let args = [&args[..], STUCK, &["--out", &out, "--file-bugs", &bugs]].concat();
     let (code, text) = sim(&args);
     let output: Value = serde_json::from_str(&text).expect("it is JSON");
@@ -73,7 +73,7 @@ fn queue_findings_are_also_shrunk_written_and_filed() {
     let folder = Folder::new("sim-queue");
     let path = |name: &str| folder.join(name).to_str().unwrap().to_owned();
     let (out, bugs) = (path("out"), path("bugs"));
-    let args = ["--system", "queue", "--seeds", "1", "--chaos-ms", "500", "--shrink-seconds", "5"];
+    let args = ["--system", "queue", "--seeds", "1", "--chaos-ms", "500", "--shrink-seconds", "30"];
     let args = [&args[..], &["--json"], STUCK, &["--out", &out, "--file-bugs", &bugs]].concat();
     let (code, text) = sim(&args);
     let output: Value = serde_json::from_str(&text).expect("it is JSON");

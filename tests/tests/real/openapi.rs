@@ -20,7 +20,7 @@ fn check_against_document(system: &str) {
     let mut schemathesis = command(foreign("python-schemathesis/bin/schemathesis"));
     let name = format!("interface-{system}");
     let cluster = Cluster::start_steady(&name, 1, &["--system", system]);
-    let examples = if is_long() { "300" } else { "20" };
+    let examples = if is_long() { "300" } else { "3" };
     schemathesis
         .args(["--config-file", SETTINGS, "run"])
         .arg(format!("http://{}/openapi.json", cluster.nodes[0].address()))

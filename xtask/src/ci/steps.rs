@@ -92,6 +92,8 @@ pub(super) const STEPS: &[Step] = &[
         lane: Builds, after: &[], needs: nothing, run: workspace::format },
     Step { name: "tidy", holds: "the house rules, and every patch of the zoo applies",
         lane: Builds, after: &[], needs: nothing, run: tidy::check },
+    Step { name: "models", holds: "long simulations and models find no bug, and every built-in mutant is caught",
+        lane: Idle, after: &[TEST, "tools"], needs: nextest::needs, run: long::models },
     Step { name: "lints", holds: "clippy reports nothing, also in tests",
         lane: Idle, after: &["upgrade"], needs: nothing, run: workspace::lints },
     Step { name: "seeds", holds: "fixed seeds find no bug, and give the same runs in two builds",

@@ -247,6 +247,7 @@ fn the_work_queue_enforces_the_access_table() {
 }
 
 #[test]
+#[ignore = "long: `cargo xtask ci --only real` runs it"]
 fn the_replicated_store_enforces_the_access_table() {
     let folder = Folder::new("rights-store");
     let file = users_file(&folder);

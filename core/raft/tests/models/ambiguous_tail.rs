@@ -631,6 +631,7 @@ fn forgetting_the_vote_of_the_lost_batch_is_unsafe() {
 }
 
 #[test]
+#[ignore = "long: `cargo xtask ci --only models` runs it"]
 fn waiting_for_an_index_without_its_term_is_unsafe() {
     let violation = violation(run("by index alone", Rule::IndexOnly, [3, 1, 1, 0]));
     assert!(violation.contains("acknowledged"), "{violation}");
@@ -653,6 +654,7 @@ fn the_implemented_rule_is_safe_on_healthy_disks() {
 }
 
 #[test]
+#[ignore = "long: `cargo xtask ci --only models` runs it"]
 fn the_implemented_rule_is_safe_with_a_faulty_disk() {
     for bounds in [[2, 1, 2, 1], [2, 2, 1, 0], [3, 1, 1, 0]] {
         assert!(

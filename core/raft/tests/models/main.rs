@@ -2,7 +2,7 @@
 //! results.
 //!
 //! ```text
-//! cargo test --test models -- --nocapture      prints state counts and traces
+//! cargo test --test models -- --include-ignored --skip soak_ --nocapture      prints state counts and traces
 //! ```
 #![allow(missing_docs, unreachable_pub)]
 

@@ -466,6 +466,7 @@ fn a_vote_request_that_does_not_wait_for_the_disk_loses_an_acknowledged_entry() 
 }
 
 #[test]
+#[ignore = "long: `cargo xtask ci --only models` runs it"]
 fn in_the_mild_environment_either_rule_is_enough() {
     let waits_for_disk = run("gate, first model", true, IncarnationCheck::Never, Environment::Mild);
     let incarnation_check =
@@ -480,6 +481,7 @@ fn waiting_for_the_disk_alone_is_safe() {
 }
 
 #[test]
+#[ignore = "long: `cargo xtask ci --only models` runs it"]
 fn naming_the_incarnation_in_responses_alone_is_safe() {
     assert!(run("incarnations", false, IncarnationCheck::Replies, Environment::Harsh).is_safe());
 }

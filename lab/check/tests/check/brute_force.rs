@@ -125,6 +125,7 @@ fn the_search_agrees_with_brute_force_on_all_histories_of_up_to_three_operations
 }
 
 #[test]
+#[ignore = "long: `cargo xtask ci --only models` runs it"]
 fn the_search_agrees_with_brute_force_on_histories_of_four_to_seven_operations() {
     let choices = all_choices();
     let mut rng = TestRng(4);

@@ -225,6 +225,7 @@ fn mixed_history(
 }
 
 #[test]
+#[ignore = "long: `cargo xtask ci --only models` runs it"]
 fn every_model_agrees_with_its_definition_on_all_mixes_of_operations() {
     let (mut tried, mut undecided) = (0_u32, 0);
     let mut each = |history: &History| {

@@ -43,6 +43,7 @@ fn captions_of(client: usize, steps: &[Value]) -> Vec<String> {
 }
 
 #[test]
+#[ignore = "long: `cargo xtask ci --only models` runs it"]
 fn no_caption_is_longer_than_its_line() {
     for system in SYSTEMS.iter().filter(|system| **system != "dht") {
         let scenario = format!("--system {system} --seed 1 --calm 1");
@@ -70,6 +71,7 @@ fn assert_captions(scenario: &str, expected: &[[&str; 2]]) {
 }
 
 #[test]
+#[ignore = "long: `cargo xtask ci --only models` runs it"]
 fn clients_of_the_stores_write_and_read_keys() {
     let expected = [
         ["writes key0 = 4: done", "écrit key0 = 4: fait"],

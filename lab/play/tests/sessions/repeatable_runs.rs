@@ -13,6 +13,7 @@ fn run_to_end(scenario: &Scenario) -> FullRun {
 }
 
 #[test]
+#[ignore = "long: `cargo xtask ci --only models` runs it"]
 fn a_run_in_the_player_has_the_event_hash_of_archipel_sim() {
     for text in [
         "--seed 1",

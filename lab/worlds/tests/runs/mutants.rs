@@ -78,6 +78,7 @@ fn parse(text: &str) -> Scenario {
 }
 
 #[test]
+#[ignore = "long: `cargo xtask ci --only models` runs it"]
 fn the_simulator_finds_every_mutant_of_a_system() {
     let mut missed = Vec::new();
     for mutant in MUTANTS.iter().filter(|mutant| !mutant.is_in_raft()) {
@@ -101,6 +102,7 @@ fn every_mutant_of_raft_has_a_known_seed() {
 }
 
 #[test]
+#[ignore = "long: `cargo xtask ci --only models` runs it"]
 fn each_mutant_of_raft_breaks_a_guarantee_with_its_seed() {
     let mut wrong = Vec::new();
     for (name, seed, expected) in RAFT_MUTANTS {
@@ -119,6 +121,7 @@ fn each_mutant_of_raft_breaks_a_guarantee_with_its_seed() {
 }
 
 #[test]
+#[ignore = "long: `cargo xtask ci --only models` runs it"]
 fn correct_code_keeps_the_guarantees_with_the_seeds_of_the_mutants() {
     let seeds: BTreeSet<u64> = RAFT_MUTANTS.iter().map(|(_, seed, _)| *seed).collect();
     for seed in seeds {

@@ -3,6 +3,7 @@
 use archipel_worlds::{Scenario, Search, SystemKind};
 
 #[test]
+#[ignore = "long: `cargo xtask ci --only models` runs it"]
 fn every_system_tolerates_commands_that_are_rolled_back() {
     for system in
         [SystemKind::Kv, SystemKind::Queue, SystemKind::Store, SystemKind::Chat, SystemKind::Market]

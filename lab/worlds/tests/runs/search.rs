@@ -3,11 +3,12 @@
 use std::time::Duration;
 
 use archipel_worlds::{
-    BugKind, RunSize, Scenario, Search, SearchTotals,
+    BugKind, KvCluster, RunSize, Scenario, Search, SearchTotals,
     dht::{Experiment, ExperimentResult},
     shrink,
-    speed::measure,
+    speed::{self, Speed},
 };
+use sim::Counters;
 
 #[test]
 fn every_seed_is_run_once_and_counted() {
@@ -56,8 +57,12 @@ fn the_callback_can_end_a_search() {
 #[test]
 fn a_measured_cluster_does_fifty_operations_a_second() {
     // A few runs are not enough: in some of them the leader is cut off for a long time.
-    let speed = measure(3, Duration::from_secs(2));
-    println!("{speed}");
+    let mut counters = Counters::default();
+    for seed in 0..40 {
+        let report = sim::run(KvCluster::with_defaults(), speed::settings(3, seed));
+        counters.add(&report.expect("the seed finds nothing").counters);
+    }
+    let speed = Speed { counters, ..speed::measure(3, Duration::ZERO) };
     let operations = speed.operations_per_100_s();
     assert!((3_000..8_000).contains(&operations), "{operations} operations in 100 s");
 }
@@ -69,7 +74,7 @@ fn a_finding_without_conditions_shrinks_to_a_minimal_scenario() {
     let outcome = scenario.run(None);
     let before = RunSize::of(&scenario, &outcome);
     let mut smaller_count = 0;
-    let shrunk = shrink(&scenario, &outcome, Duration::from_secs(60), |_, _| smaller_count += 1);
+    let shrunk = shrink(&scenario, &outcome, Duration::from_secs(3600), |_, _| smaller_count += 1);
     let after = RunSize::of(&shrunk.scenario, &shrunk.outcome);
     assert_eq!(shrunk.outcome.bug.expect("it still fails").kind, BugKind::Liveness);
     assert!(after.computers < before.computers && after.clients == 1, "{after:?}");

@@ -111,6 +111,7 @@ fn node() -> Dht {
 }
 
 #[test]
+#[ignore = "long: `cargo xtask ci --only models` runs it"]
 fn a_million_corrupted_datagrams_do_no_harm() {
     let mut node = node();
     let samples = samples(&mut node);

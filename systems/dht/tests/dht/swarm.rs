@@ -283,6 +283,7 @@ fn corrupted(rng: &mut Rng, message: &Message) -> Option<Message> {
 }
 
 #[test]
+#[ignore = "long: `cargo xtask ci --only models` runs it"]
 fn a_peer_that_sends_corrupted_messages_does_no_harm() {
     let bytes = random_bytes(40 * PIECE_BYTES as usize);
     let (mut rng, mut finished) = (Rng::new(77), 0);

@@ -131,6 +131,7 @@ fn damage(seed: u64) -> Replica {
 }
 
 #[test]
+#[ignore = "long: `cargo xtask ci --only models` runs it"]
 fn damaged_sets_never_stop_a_replica_and_are_repaired() {
     for seed in 0..12 {
         let mut replica = damage(seed);

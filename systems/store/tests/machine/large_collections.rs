@@ -166,6 +166,7 @@ fn run(replica: &mut Replica, args: &[Vec<u8>]) -> ModelReply {
 }
 
 #[test]
+#[ignore = "long: `cargo xtask ci --only models` runs it"]
 fn large_collections_are_those_of_the_model() {
     let mut largest = 0;
     for seed in 0..SEEDS {

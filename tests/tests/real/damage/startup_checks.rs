@@ -44,6 +44,7 @@ fn expect_start_failure(node: &Node, damage: impl FnOnce(&Path), code: i32, text
 }
 
 #[test]
+#[ignore = "long: `cargo xtask ci --only real` runs it"]
 fn a_log_that_was_changed_is_not_used() {
     let cluster = node_with_segments("changed-log");
     let node = &cluster.nodes[0];

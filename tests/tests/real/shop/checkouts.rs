@@ -124,6 +124,7 @@ fn check_out(test: &str, expected: u64, kills: u64) {
 }
 
 #[test]
+#[ignore = "long: `cargo xtask ci --only real` runs it"]
 fn nobody_is_charged_twice_while_nodes_are_killed() {
     check_out("kills", 30, 2);
 }

@@ -40,11 +40,13 @@ fn play(services: ShopAndBank) {
 }
 
 #[test]
+#[ignore = "long: `cargo xtask ci --only real` runs it"]
 fn the_scripts_pass_if_the_customer_calls_the_bank() {
     play(ShopAndBank::start("calls", "calls"));
 }
 
 #[test]
+#[ignore = "long: `cargo xtask ci --only real` runs it"]
 fn the_scripts_pass_if_messages_are_lost_delayed_and_repeated() {
     play(ShopAndBank::start("letters", "letters"));
 }

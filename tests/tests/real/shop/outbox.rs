@@ -66,6 +66,7 @@ fn serve(mut stream: BufReader<TcpStream>) {
 }
 
 #[test]
+#[ignore = "long: `cargo xtask ci --only real` runs it"]
 fn an_order_is_paid_while_the_bank_has_not_decided_about_many_others() {
     let cluster = Cluster::start_steady("shop-outbox", 1, &["--system", "shop"]);
     let shop = Service { port: cluster.client_ports()[0], prefix: "" };
