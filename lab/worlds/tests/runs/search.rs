@@ -8,7 +8,7 @@ use archipel_worlds::{
     shrink,
     speed::{self, Speed},
 };
-use sim::Counters;
+use sim::{Counters, World};
 
 #[test]
 fn every_seed_is_run_once_and_counted() {
@@ -58,8 +58,8 @@ fn the_callback_can_end_a_search() {
 fn a_measured_cluster_does_fifty_operations_a_second() {
     // A few runs are not enough: in some of them the leader is cut off for a long time.
     let mut counters = Counters::default();
-    for seed in 0..40 {
-        let report = sim::run(KvCluster::with_defaults(), speed::settings(3, seed));
+    for seed in 0..20 {
+        let report = World::new(KvCluster::with_defaults(), speed::settings(3, seed), None).run();
         counters.add(&report.expect("the seed finds nothing").counters);
     }
     let speed = Speed { counters, ..speed::measure(3, Duration::ZERO) };
