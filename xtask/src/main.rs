@@ -12,6 +12,7 @@ mod kubernetes;
 mod long;
 mod next_version;
 mod nextest;
+mod once;
 mod package;
 mod packages;
 mod picture;

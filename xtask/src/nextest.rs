@@ -2,16 +2,11 @@
 //! and ends a test that hangs.
 
 use std::{
-    env, fs,
     path::{Path, PathBuf},
     process::Command,
 };
 
-use crate::{files, output_of, succeed::succeed};
-
-/// The variable with a folder in which the steps of one run share the list of test programs. A step that has the list
-/// does not call Cargo, and so does not wait until another step has finished a build.
-pub(crate) const LIST_FOLDER: &str = "ARCHIPEL_TEST_LIST";
+use crate::{files, once, output_of, succeed::succeed};
 
 /// Ignored tests that CI leaves out: too long, dependent on the machine's speed, or a part of another test.
 pub(crate) const NOT_IN_CI: &str = "test(/(^|::)(soak|benchmark|child)_/)";
@@ -66,20 +61,18 @@ pub(crate) fn tested_program(root: &Path) -> PathBuf {
 /// # Errors
 /// If the build fails.
 pub(crate) fn list(root: &Path) -> Result<[PathBuf; 2], String> {
-    let shared = env::var_os(LIST_FOLDER).map(PathBuf::from);
-    let folder = shared.clone().unwrap_or_else(|| crate::target_folder(root).join("nextest"));
-    let failed = |error| format!("{}: {error}", folder.display());
-    let _lock = files::lock(&folder.join("list.lock"))?;
-    let files = ["programs.json", "packages.json"].map(|name| folder.join(name));
-    if shared.is_some() && files.iter().all(|file| file.exists()) {
-        return Ok(files);
-    }
+    let folder = crate::target_folder(root).join("nextest");
+    let lists = ["programs.json", "packages.json"].map(|name| folder.join(name));
     let commands: [&[&str]; 2] = [
         &["nextest", "list", "--list-type", "binaries-only", "--message-format", "json"],
         &["metadata", "--format-version", "1", "--filter-platform", "host-tuple"],
     ];
-    for (file, args) in files.iter().zip(commands) {
-        fs::write(file, output_of(crate::cargo().args(args).current_dir(root))?).map_err(failed)?;
-    }
-    Ok(files)
+    // A step that called Cargo again would wait until another step has finished its build.
+    once::in_run("test-list", || {
+        lists.iter().zip(commands).try_for_each(|(list, args)| {
+            let json = output_of(crate::cargo().args(args).current_dir(root))?;
+            files::write_if_changed(list, json.as_bytes())
+        })
+    })?;
+    Ok(lists)
 }

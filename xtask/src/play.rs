@@ -11,7 +11,7 @@ use crate::{
     debian, files,
     long::BROWSER,
     nextest::{self, NOT_IN_CI, Tests},
-    release, rustup,
+    once, release, rustup,
     succeed::succeed,
 };
 
@@ -49,12 +49,16 @@ pub(crate) fn build(root: &Path) -> Result<(), String> {
 pub(crate) fn modules(root: &Path) -> Result<PathBuf, String> {
     needs_target(root)?;
     let target = crate::target_folder(root).join("play");
-    // Both modules are built under one name, so another process must not build between a build and its packing.
-    let _lock = files::lock(&target.join("modules.lock"))?;
+    // Cargo keeps only one of the two modules, so it would link both again at every call.
+    once::in_run("modules", || build_modules(root, &target))?;
+    Ok(target.join("modules"))
+}
+
+fn build_modules(root: &Path, target: &Path) -> Result<(), String> {
     for (name, features, bytes_max) in MODULES {
         let mut cargo = crate::cargo();
         cargo.args(["build", "--locked", "--release", "--target", TARGET]).args(features);
-        succeed(cargo.current_dir(root.join(PACKAGE)).env("CARGO_TARGET_DIR", &target))?;
+        succeed(cargo.current_dir(root.join(PACKAGE)).env("CARGO_TARGET_DIR", target))?;
         let packed = pack(&target.join(TARGET).join("release/archipel_play_module.wasm"))?;
         println!("{:>6} KiB  {name}", packed.len() / 1024);
         if packed.len() > bytes_max {
@@ -62,7 +66,7 @@ pub(crate) fn modules(root: &Path) -> Result<PathBuf, String> {
         }
         files::write_if_changed(&target.join("modules").join(name), &packed)?;
     }
-    Ok(target.join("modules"))
+    Ok(())
 }
 
 /// Installs the compiler target if it is missing.

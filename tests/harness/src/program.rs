@@ -74,7 +74,8 @@ fn build() -> PathBuf {
     // Cargo sets these variables for a test. Some dependencies are rebuilt when the variables change.
     for (name, _) in env::vars_os() {
         let text = name.to_string_lossy();
-        if text.starts_with("CARGO_PKG_") || text.starts_with("CARGO_MANIFEST_") {
+        if ["CARGO_PKG_", "CARGO_MANIFEST_", "OUT_DIR"].iter().any(|start| text.starts_with(start))
+        {
             cargo.env_remove(name);
         }
     }

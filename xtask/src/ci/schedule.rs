@@ -17,7 +17,7 @@ use super::{
     steps::{STEPS, Step, TEST},
     summary::{Outcome, Report},
 };
-use crate::nextest;
+use crate::once;
 
 /// Runs all steps, and returns their reports in the order in which they ended.
 ///
@@ -71,7 +71,7 @@ fn execute(
         command.arg(env::current_exe()?).args(["ci", "--only", step.name]);
     }
     let log = File::create(log)?;
-    command.env(nextest::LIST_FOLDER, folder).current_dir(root);
+    command.env(once::RUN_FOLDER, folder).current_dir(root);
     command.stdin(Stdio::null()).stdout(log.try_clone()?).stderr(log).status()
 }
 

@@ -49,7 +49,7 @@ impl Lane {
     pub(super) const fn niceness(self) -> &'static str {
         match self {
             Self::Clusters => "0",
-            Self::Builds => "8",
+            Self::Builds => "2",
             Self::Idle => "19",
         }
     }
