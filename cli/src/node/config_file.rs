@@ -3,7 +3,7 @@
 //! The lines of the file are turned into flags and parsed before the other arguments, so one parser checks both.
 //! `--print-config` takes its comments from the help texts, so they are always up to date.
 
-use std::{ffi::OsString, fs, path::Path};
+use std::{ffi::OsString, fmt::Display, fs, path::Path};
 
 use clap::{Arg, ArgAction, ArgMatches, Command, parser::ValueSource};
 use toml::{Table, Value};
@@ -21,12 +21,23 @@ pub(crate) fn flags(
     command: &Command,
     matches: &ArgMatches,
 ) -> CommandResult<Vec<OsString>> {
+    let bytes = fs::read(path).map_err(|error| read_error(path, &error))?;
+    parse(path, bytes, command, matches)
+}
+
+fn read_error(path: &Path, why: &dyn Display) -> CommandError {
+    CommandError::usage(format!("The configuration file {} cannot be read: {why}.", path.display()))
+}
+
+/// Like [`flags`], with the bytes of the file.
+pub(crate) fn parse(
+    path: &Path,
+    bytes: Vec<u8>,
+    command: &Command,
+    matches: &ArgMatches,
+) -> CommandResult<Vec<OsString>> {
     let path_text = path.display();
-    let read_error = |why: String| {
-        CommandError::usage(format!("The configuration file {path_text} cannot be read: {why}."))
-    };
-    let bytes = fs::read(path).map_err(|error| read_error(error.to_string()))?;
-    let text = text_encoding::decode_lines(bytes).map_err(|error| read_error(error.to_string()))?;
+    let text = text_encoding::decode_lines(bytes).map_err(|error| read_error(path, &error))?;
     let table: Table = text.parse().map_err(|error| {
         let advice =
             text.lines().position(|line| line.contains(['\u{a0}', '\u{202f}'])).map(|index| {
@@ -162,8 +173,9 @@ fn setting_line(setting: &Arg, matches: &ArgMatches) -> String {
     match raw.as_slice() {
         [] => format!("# {name} = {}\n", if is_list { "[]" } else { "..." }),
         [value] if !is_list => match value.parse::<i64>() {
-            Ok(number) => format!("{name} = {number}\n"),
-            Err(_) => format!("{name} = {}\n", Value::from(value.as_str())),
+            // A token such as 007 is no number.
+            Ok(number) if number.to_string() == *value => format!("{name} = {number}\n"),
+            _ => format!("{name} = {}\n", Value::from(value.as_str())),
         },
         values => format!("{name} = {}\n", Value::from(values.to_vec())),
     }

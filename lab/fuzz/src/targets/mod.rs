@@ -4,6 +4,7 @@ mod bbolt;
 mod beanstalkd;
 mod chat;
 mod commands;
+mod config;
 mod dynamo;
 mod entry;
 mod frame;
@@ -47,6 +48,7 @@ pub static TARGETS: &[Target] = &[
     target("beanstalkd", beanstalkd::run),
     target("chat", chat::run),
     target("commands", commands::run),
+    target("config", config::run),
     target("dynamo", dynamo::run),
     target("entry", entry::run),
     target("frame", frame::run),
