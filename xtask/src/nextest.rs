@@ -67,7 +67,6 @@ pub(crate) fn list(root: &Path) -> Result<[PathBuf; 2], String> {
         &["nextest", "list", "--list-type", "binaries-only", "--message-format", "json"],
         &["metadata", "--format-version", "1", "--filter-platform", "host-tuple"],
     ];
-    // A step that called Cargo again would wait until another step has finished its build.
     once::in_run("test-list", || {
         lists.iter().zip(commands).try_for_each(|(list, args)| {
             let json = output_of(crate::cargo().args(args).current_dir(root))?;

@@ -1,4 +1,5 @@
-//! Work whose result several steps of one CI run need.
+//! Work whose result several steps of one CI run need. Even a call of Cargo with nothing to do would wait for the
+//! lock of another step, which may have the lowest priority.
 
 use std::{env, path::PathBuf};
 

@@ -7,7 +7,7 @@ use std::{
     process::Command,
 };
 
-use crate::{play, rustup, succeed::succeed};
+use crate::{once, play, rustup, succeed::succeed};
 
 /// The Cargo profile of releases.
 pub(crate) const PROFILE: &str = "dist";
@@ -37,7 +37,7 @@ pub(crate) fn program_with_profile(root: &Path, profile: &str) -> Result<PathBuf
     let mut build = cargo(root, "build", profile)?;
     // In separate builds, dependencies would have different features and be built twice.
     build.args(["--package", "archipel", "--package", "archipel-client"]);
-    succeed(build.args(["--bin", "archipel", "--examples"]))?;
+    once::in_run(profile, || succeed(build.args(["--bin", "archipel", "--examples"])))?;
     // Cargo names the folder of this profile differently.
     let folder = if profile == "dev" { "debug" } else { profile };
     Ok(crate::target_folder(root).join(target()).join(folder).join("archipel"))

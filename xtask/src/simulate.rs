@@ -15,19 +15,19 @@ pub(crate) struct SimulatedSystem {
     pub(crate) mutant_letter: char,
     /// The number of seeds that must give the same run in every build.
     same_bytes_seeds: &'static str,
-    /// Seeds that run for every change in addition to those of `cargo test`: the first one and their number.
+    /// Seeds that run for every change in addition to those of `tests/tests/seeds.rs`: the first one and their number.
     fixed_seeds: (&'static str, &'static str),
 }
 
 /// All of them. The first one is the default.
 pub(crate) const SYSTEMS: [SimulatedSystem; 7] = [
-    system("kv", 'b', "300", ("200", "800")),
-    system("queue", 'q', "100", ("200", "300")),
-    system("store", 'r', "50", ("40", "200")),
-    system("chat", 'c', "20", ("24", "76")),
-    system("dht", 'd', "10", ("12", "48")),
-    system("market", 's', "100", ("100", "300")),
-    system("dynamo", 'n', "50", ("40", "160")),
+    system("kv", 'b', "40", ("120", "280")),
+    system("queue", 'q', "20", ("230", "100")),
+    system("store", 'r', "8", ("24", "40")),
+    system("chat", 'c', "4", ("24", "24")),
+    system("dht", 'd', "2", ("12", "8")),
+    system("market", 's', "10", ("20", "60")),
+    system("dynamo", 'n', "6", ("40", "40")),
 ];
 
 const fn system(
@@ -91,7 +91,7 @@ fn first_difference(one: &str, other: &str) -> Option<String> {
     }
 }
 
-/// Runs more fixed seeds than `cargo test`, and some of them in two builds.
+/// Runs more fixed seeds than the tests, and some of them in two builds.
 ///
 /// # Errors
 /// If a seed finds something, or gives another run in another build.

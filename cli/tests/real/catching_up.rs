@@ -30,13 +30,16 @@ fn a_member_catches_up_on_100_000_writes_under_load() {
         assert_eq!(load.exit_status(), None, "the clients write");
         applied(leader)
     };
-    let missed = wait_for_within(4 * TIMEOUT, "the majority serves", || {
-        written().filter(|written| *written >= before + WRITES)
-    });
+    // A slow machine takes long for all writes, so the timeout is for each thousand.
+    let mut missed = before;
+    while missed < before + WRITES {
+        let goal = missed + 1000;
+        missed = wait_for("the majority serves", || written().filter(|written| *written >= goal));
+    }
     let started_at = Instant::now();
     cluster.nodes[2].resume();
     wait_for_within(
-        2 * TIMEOUT,
+        4 * TIMEOUT,
         "the member has caught up, and the clients went on writing",
         || {
             let reached = applied(leader + 2).filter(|reached| *reached > missed)?;

@@ -2,7 +2,7 @@
 
 use std::{os::unix::fs::symlink, path::Path, process::Command};
 
-use crate::{debian, output_of, python, succeed::succeed};
+use crate::{debian, once, output_of, python, succeed::succeed};
 
 /// python-etcd3 is from 2020. These are the last versions that work with it and its tests.
 const ETCD3: &[&str] = &[
@@ -106,7 +106,7 @@ fn sources_of_redis(root: &Path) -> Result<(), String> {
 pub(crate) fn build_clients(root: &Path) -> Result<(), String> {
     let build =
         |name| succeed(&mut cargo_outside(root, "build", &root.join("tests/foreign").join(name)));
-    ["rust", "mainline"].into_iter().try_for_each(build)
+    once::in_run("clients", || ["rust", "mainline"].into_iter().try_for_each(build))
 }
 
 /// Returns a Cargo command for a package that is outside the workspace, so that our crates do not get its dependencies.
