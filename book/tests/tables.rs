@@ -54,7 +54,7 @@ fn measure(election_ms: u32) -> String {
 }
 
 #[test]
-#[ignore = "simulates minutes: `cargo xtask book` runs it"]
+#[ignore = "long: `cargo xtask ci --only models` runs it"]
 fn the_table_of_election_timeouts_is_what_the_simulator_measures() {
     let mut table = String::from(
         "shortest     needless elections     without a leader after a crash\n\

@@ -189,12 +189,22 @@ const STEP_FURTHER: &str = "(async () => {
 
 #[test]
 #[ignore = "needs Chromium and the cluster for browsers: `cargo xtask ci --only play` runs it"]
-fn every_run_can_be_stepped_through_to_its_end() {
+fn runs_can_be_stepped_through_to_their_end() {
+    step_through(0..3);
+}
+
+#[test]
+#[ignore = "takes minutes: `cargo xtask soak` runs it"]
+fn soak_fifty_runs_can_be_stepped_through_to_their_end() {
+    step_through(0..50);
+}
+
+fn step_through(seeds: std::ops::Range<u32>) {
     let server = PlayServer::start();
     let mut browser = Browser::start();
     open(&server, &mut browser, "#seed=7&calm=1&nodes=5&lang=en", &[]);
     let own = "--seed 7 --calm 1 --nodes 5".to_owned();
-    let seeds = (0..50).map(|seed| format!("--seed {seed} --chaos-ms 4000"));
+    let seeds = seeds.map(|seed| format!("--seed {seed} --chaos-ms 4000"));
     for scenario in std::iter::once(own).chain(seeds) {
         browser.evaluate(&format!("{OPEN_SCENARIO}('{scenario}')"));
         let ended = std::iter::repeat_with(|| browser.evaluate(STEP_FURTHER))

@@ -16,8 +16,8 @@ fn applied(port: u16) -> Option<u64> {
 }
 
 #[test]
-#[ignore = "long: `cargo xtask ci --only real` runs it"]
-fn a_member_catches_up_on_100_000_writes_under_load() {
+#[ignore = "takes minutes: `cargo xtask soak` runs it"]
+fn soak_a_member_catches_up_on_100_000_writes_under_load() {
     // With so little memory, the leader must read most of the missing entries from its log.
     let (cluster, leader) = start_cluster("kv", &["--memory-mib", "256"]);
     let before = wait_for("the leader responds", || applied(leader));

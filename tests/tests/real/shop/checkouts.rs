@@ -130,8 +130,8 @@ fn nobody_is_charged_twice_while_nodes_are_killed() {
 }
 
 #[test]
-#[ignore = "long: `cargo xtask ci --only real` runs it"]
-fn a_thousand_checkouts_while_nodes_are_killed() {
+#[ignore = "takes minutes: `cargo xtask soak` runs it"]
+fn soak_a_thousand_checkouts_while_nodes_are_killed() {
     check_out("thousand", 1000, 6);
 }
 
