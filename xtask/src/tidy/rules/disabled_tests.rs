@@ -51,7 +51,7 @@ mod tests {
     #[test]
     fn a_test_that_its_manifest_turns_off_is_found() {
         let source = "//! ```text\n//! ```\n/// ```\n/// ```\n#[test]\n";
-        assert_eq!(lines("[lib]\n", source), []);
+        assert_eq!(lines("[lib]\n", source), [0; 0]);
         assert_eq!(lines("[lib]\ndoctest = false\n", source), [3]);
         assert_eq!(lines("[lib]\ntest = false\n", source), [5]);
     }

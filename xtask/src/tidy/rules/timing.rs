@@ -79,14 +79,14 @@ mod tests {
     fn a_test_neither_sleeps_nor_spawns() {
         let text = "thread::sleep(pause);\nthread::spawn(work);\ncommand.spawn();";
         assert_eq!(lines("cli/tests/up.rs", text), [1, 3]);
-        assert_eq!(lines("cli/src/up.rs", text), []);
-        assert_eq!(lines("tests/harness/src/wait.rs", text), []);
+        assert_eq!(lines("cli/src/up.rs", text), [0; 0]);
+        assert_eq!(lines("tests/harness/src/wait.rs", text), [0; 0]);
         assert_eq!(lines("cli/src/up.rs", "#[cfg(test)]\nmod tests {\nsleep(pause);\n}"), [3]);
     }
 
     #[test]
     fn a_file_has_exactly_the_sleeps_that_remain_for_it() {
-        assert_eq!(lines("tests/load.rs", "\nsleep(a);"), []);
+        assert_eq!(lines("tests/load.rs", "\nsleep(a);"), [0; 0]);
         assert_eq!(lines("tests/load.rs", "\nsleep(a);\nsleep(b);"), [2, 3]);
         assert_eq!(lines("tests/load.rs", "\n"), [1]);
     }
