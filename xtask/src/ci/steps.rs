@@ -75,8 +75,9 @@ pub(super) const STEPS: &[Step] = &[
 
     Step { name: "foreign", holds: "third-party clients work, and we respond like etcd, Redis and beanstalkd",
         lane: Clusters, after: &[TEST, "clients"], needs: foreign::install, run: foreign::run_quickly },
+    // Chromium aborts its requests when a network interface comes or goes, as those of containers do.
     Step { name: "play", holds: "all pages work in a browser, and its runs are those of `archipel sim`",
-        lane: Clusters, after: &[TEST, "release"], needs: play::needs, run: play::run },
+        lane: Clusters, after: &[TEST, "release", "compose"], needs: play::needs, run: play::run },
     Step { name: "real", holds: "the long tests, with kills, cuts and bad disks, and the examples in all languages",
         lane: Clusters, after: &[TEST, "tools"], needs: long::needs, run: long::real },
     Step { name: "compose", holds: "the image and the compose files work, and pass the course's exercises",
