@@ -159,11 +159,12 @@ impl Checks<'_> {
     }
 
     fn command(&self, environment: &str, program: &str) -> Command {
-        let programs = python::folder(self.root, environment).join("bin");
+        let environment = python::folder(self.root, environment);
+        let programs = environment.join("bin");
         let mut command = Command::new(programs.join(program));
-        // tsc finds the environment's Node on the path.
+        // tsc finds the environment's Node on the path, and its own files below `CONDA_PREFIX`.
         let path = format!("{}:{}", programs.display(), env::var("PATH").unwrap_or_default());
-        command.env("PATH", path).current_dir(self.folder);
+        command.env("PATH", path).env("CONDA_PREFIX", environment).current_dir(self.folder);
         command
     }
 }
