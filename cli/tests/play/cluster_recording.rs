@@ -146,7 +146,7 @@ fn with_tls_and_users_only_root_opens_the_recordings_of_all_nodes() {
     command.args(["up", "--system=queue", "--tls", "--port", &port.to_string(), "--dir"]);
     command.arg(folder.join("data")).args(["--", "--users", &write_users_file(&folder)]);
     let _up = Process::watch(&mut command);
-    // `archipel up` reports only nodes whose handshake and status take less than 400 ms.
+    // `archipel up` reports only nodes whose handshake and status take less than a second.
     for log in [1, 2, 3].map(|number| folder.join(format!("data/node{number}.log"))) {
         wait_until("the node has a leader", || {
             std::fs::read_to_string(&log).is_ok_and(|lines| lines.contains("is now the leader"))

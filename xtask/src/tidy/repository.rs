@@ -1,11 +1,12 @@
 //! The files of the repository: all that git tracks, and new ones that it does not ignore.
 
-use std::{fs, ops::Range, path::Path, process::Command};
+use std::{fs, ops::Range, path::Path};
 
 use super::{
     regions::{test_modules, test_regions},
     source::Source,
 };
+use crate::files::source_files;
 
 /// Crates that are `no_std`, in addition to all of `core/` and `systems/`. The compiler ensures that they use no
 /// operating system.
@@ -122,28 +123,14 @@ impl Repository {
     /// # Errors
     /// If git fails, or a file cannot be read.
     pub(crate) fn read(root: &Path) -> Result<Self, String> {
-        let listed = Command::new("git")
-            .args(["ls-files", "-z", "--cached", "--others", "--exclude-standard"])
-            .current_dir(root)
-            .output()
-            .map_err(|error| {
-                format!("tidy needs git for the list of files, and git did not start: {error}")
-            })?;
-        if !listed.status.success() {
-            let reason = String::from_utf8_lossy(&listed.stderr).into_owned();
-            return Err(format!("tidy needs git for the list of files, and git failed: {reason}"));
-        }
         let mut files = Vec::new();
-        let listed = String::from_utf8_lossy(&listed.stdout);
         // Generated files do not follow the rules.
-        let ours = listed.split_terminator('\0').filter(|path| !path.contains("/generated/"));
-        for path in ours {
-            match fs::read(root.join(path)) {
-                Ok(bytes) => files.push(File::new(path, bytes)),
-                // The file was deleted, but is still in the index.
-                Err(error) if error.kind() == std::io::ErrorKind::NotFound => {}
-                Err(error) => return Err(format!("{path} cannot be read: {error}")),
-            }
+        for path in source_files(root)?.iter().filter(|path| !path.contains("/generated/")) {
+            let bytes = fs::read(root.join(path));
+            files.push(File::new(
+                path,
+                bytes.map_err(|error| format!("{path} cannot be read: {error}"))?,
+            ));
         }
         Ok(Self::of_files(&root.to_string_lossy(), files))
     }
