@@ -57,11 +57,8 @@ impl Endpoint {
                 self.close(*connection);
                 Vec::new()
             }
-            Step::Until { job, line } => {
-                let request = self.with_numbers(&format!("stats-job {job}"));
-                wait_until(&format!("job {job} has `{line}`"), || {
-                    self.observe(&request).lines().any(|it| it == *line)
-                });
+            Step::UntilReady { connection, job } => {
+                self.wait_until_ready(*connection, job);
                 Vec::new()
             }
             Step::Lasting { ms, steps } => {
@@ -98,6 +95,16 @@ impl Endpoint {
         // A client that does not have to wait gets its reply.
         wait_until("the client waits", || {
             self.count("current-waiting") > before || self.has_reply(connection)
+        });
+    }
+
+    /// Polls over the connection that holds the job. beanstalkd 1.12 drops a connection's timer if it fires in the very
+    /// microsecond of a job's deadline, and sets it again only at the next request on that connection.
+    fn wait_until_ready(&mut self, connection: usize, job: &str) {
+        let request = self.with_numbers(&format!("stats-job {job}"));
+        wait_until(&format!("job {job} is ready"), || {
+            let page = page(&mut self.connections[connection], &request);
+            page.lines().any(|line| line == "state: ready")
         });
     }
 
@@ -145,16 +152,9 @@ impl Endpoint {
         });
     }
 
-    /// Returns a page of statistics.
-    fn observe(&mut self, request: &str) -> String {
-        self.observer.get_mut().write_all(format!("{request}\r\n").as_bytes()).unwrap();
-        let reply = Reply::read(&mut self.observer).unwrap();
-        String::from_utf8(reply.body.unwrap_or_default()).unwrap()
-    }
-
     /// Returns a number from the server's statistics.
     fn count(&mut self, name: &str) -> usize {
-        let page = self.observe("stats");
+        let page = page(&mut self.observer, "stats");
         let number = page.lines().find_map(|line| line.strip_prefix(name)?.strip_prefix(": "));
         number.unwrap().parse().unwrap()
     }
@@ -172,6 +172,12 @@ impl Endpoint {
         }
         out
     }
+}
+
+/// Returns a page of statistics.
+fn page(connection: &mut BufReader<TcpStream>, request: &str) -> String {
+    connection.get_mut().write_all(format!("{request}\r\n").as_bytes()).unwrap();
+    String::from_utf8(Reply::read(connection).unwrap().body.unwrap_or_default()).unwrap()
 }
 
 fn connect(port: u16) -> BufReader<TcpStream> {

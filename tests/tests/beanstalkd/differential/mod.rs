@@ -30,8 +30,8 @@ enum Step {
     End { connection: usize },
     /// Close a connection and open another one in its place.
     Close { connection: usize },
-    /// Wait until the statistics of a job have this line.
-    Until { job: &'static str, line: &'static str },
+    /// Wait until a job that this connection has inserted or reserved is ready.
+    UntilReady { connection: usize, job: &'static str },
     /// Steps that wait for a timer of this many milliseconds, and must not end sooner.
     Lasting { ms: u64, steps: Vec<Self> },
     /// Steps whose replies are only certain if they end within this many milliseconds.

@@ -10,8 +10,8 @@ const fn end(connection: usize) -> Step {
     Step::End { connection }
 }
 
-const fn until_ready(job: &'static str) -> Step {
-    Step::Until { job, line: "state: ready" }
+const fn until_ready(connection: usize, job: &'static str) -> Step {
+    Step::UntilReady { connection, job }
 }
 
 const fn lasting(ms: u64, steps: Vec<Step>) -> Step {
@@ -46,7 +46,7 @@ fn delayed() -> Vec<Step> {
         send(0, "reserve-with-timeout 0"),
         send(0, "peek-delayed"),
         send(0, "delete #1"),
-        lasting(1000, vec![send(0, "put 1 1 1000 1\r\nb"), until_ready("#2")]),
+        lasting(1000, vec![send(0, "put 1 1 1000 1\r\nb"), until_ready(0, "#2")]),
         send(0, "peek-delayed"),
         send(0, "stats-job #2"),
         send(0, "reserve-with-timeout 0"),
@@ -57,7 +57,7 @@ fn delayed() -> Vec<Step> {
 fn timed_out() -> Vec<Step> {
     vec![
         send(0, "put 1 0 1 1\r\na"),
-        lasting(1000, vec![send(0, "reserve-with-timeout 0"), until_ready("#1")]),
+        lasting(1000, vec![send(0, "reserve-with-timeout 0"), until_ready(0, "#1")]),
         send(0, "delete #9"),
         send(1, "stats-job #1"),
         send(0, "touch #1"),
@@ -115,7 +115,7 @@ fn touched() -> Vec<Step> {
         send(0, "put 1 0 2 1\r\na"),
         // The second request ends in the job's last second. Half of that is left for the touch.
         within(1500, vec![send(0, "reserve"), send(0, "reserve")]),
-        lasting(2000, vec![within(500, vec![send(0, "touch #1")]), until_ready("#1")]),
+        lasting(2000, vec![within(500, vec![send(0, "touch #1")]), until_ready(0, "#1")]),
         send(0, "delete #1"),
     ]
 }
