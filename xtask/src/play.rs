@@ -77,13 +77,13 @@ pub(crate) fn needs_target(root: &Path) -> Result<(), String> {
     rustup::require_target(root, TARGET)
 }
 
-/// Installs a browser if it is missing.
+/// Installs the browsers if they are missing.
 ///
 /// # Errors
-/// If it cannot be installed.
+/// If one cannot be installed.
 pub(crate) fn needs(root: &Path) -> Result<(), String> {
     nextest::needs(root)?;
-    debian::install(&["chromium"])
+    debian::install(&["chromium", "firefox-esr"])
 }
 
 /// Tests the pages of the released program in a real browser.

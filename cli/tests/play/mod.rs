@@ -12,7 +12,7 @@ mod cluster_recording;
 mod learn;
 mod mutants;
 mod origins;
-
+mod rebinding;
 mod shop;
 
 use harness::{Process, archipel};

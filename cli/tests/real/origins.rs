@@ -6,7 +6,7 @@ use std::{
     net::TcpStream,
 };
 
-use harness::TIMEOUT;
+use harness::{TIMEOUT, wait_until};
 
 use crate::real::{
     cluster::start_node,
@@ -16,6 +16,7 @@ use crate::real::{
 };
 
 const EVIL: &str = "origin: http://evil.example.org\r\n";
+const BROWSER: &str = "accept-language: en\r\n";
 const APP: &str = "https://app.example.org";
 
 /// Sends a request with this `Host` header.
@@ -29,7 +30,7 @@ fn request(port: u16, host: &str, method: &str, path: &str, headers: &str) -> Re
 #[test]
 fn cross_origin_pages_cannot_use_any_system() {
     for (system, _) in SYSTEMS {
-        let (_node, port) = start_node(system, &[]);
+        let (cluster, port) = start_node(system, &[]);
         let own = format!("127.0.0.1:{port}");
         let refused = |host: &str, method, path, headers: &str| {
             let response = request(port, host, method, path, headers);
@@ -50,7 +51,7 @@ fn cross_origin_pages_cannot_use_any_system() {
         ] {
             let what = format!("{system} {method} {path}");
             // The page's owner makes its host name resolve to the node (DNS rebinding).
-            assert_eq!(refused("evil.example.org", method, path, ""), by("host"), "{what}");
+            assert_eq!(refused("evil.example.org", method, path, BROWSER), by("host"), "{what}");
             assert_eq!(refused(&own, method, path, EVIL), by("origin"), "{what}");
             let other_port = "origin: http://localhost:8000\r\nsec-fetch-site: same-site\r\n";
             assert_eq!(refused(&own, method, path, other_port), by("origin"), "{what}");
@@ -63,20 +64,33 @@ fn cross_origin_pages_cannot_use_any_system() {
             (&*own, link),
             (&*own, &*format!("origin: http://{own}\r\n")),
             (&*own, "sec-fetch-site: same-origin\r\n"),
-            ("localhost", ""),
-            ("node1:3000", ""),
-            ("archipel.shop.svc.cluster.local", ""),
+            ("localhost", BROWSER),
+            ("node1:3000", BROWSER),
+            ("db.home.arpa", BROWSER),
+            ("archipel.shop.svc.cluster.local", BROWSER),
+            ("db.lan", "user-agent: curl/8.5.0\r\n"),
         ] {
             let response = request(port, host, "GET", "/status", headers);
             assert_eq!(response.status, 200, "{system} {host} {headers}");
         }
         // Load balancers and schedulers may use any host name.
         for path in ["/health", "/livez", "/readyz", "/ready"] {
-            assert_eq!(request(port, "probe.example.org", "GET", path, "").status, 200, "{path}");
+            assert_eq!(
+                request(port, "probe.example.org", "GET", path, BROWSER).status,
+                200,
+                "{path}"
+            );
         }
         // No page can send this request.
-        let program = request(port, "db.example.org", "GET", "/status", "sec-program: test\r\n");
+        let headers = format!("{BROWSER}sec-program: test\r\n");
+        let program = request(port, "db.example.org", "GET", "/status", &headers);
         assert_eq!(program.status, 200, "{program:?}");
+        // The log names the option for the first refusal of each kind.
+        let advice =
+            ["--allow-origins evil.example.org.", "--allow-origins http://evil.example.org."];
+        let log = || cluster.nodes[0].lines();
+        wait_until("the refusals are logged", || advice.iter().all(|text| log().contains(text)));
+        assert_eq!(log().matches("status 403").count(), 2, "{}", log());
     }
 }
 
@@ -127,10 +141,13 @@ fn allowed_origins_and_host_names_are_served() {
 #[test]
 fn authentication_replaces_the_host_check_but_not_the_origin_check() {
     let (_node, port) = start_node("kv", &[]);
-    assert_eq!(request(port, "db.example.org", "GET", "/kv", "").code(), "host");
+    assert_eq!(request(port, "db.example.org", "GET", "/kv", BROWSER).code(), "host");
     with_users(port);
     let root = auth_header("root", ROOT_PASSWORD);
-    assert_eq!(request(port, "db.example.org", "GET", "/kv", &root).status, 200);
+    assert_eq!(
+        request(port, "db.example.org", "GET", "/kv", &format!("{root}{BROWSER}")).status,
+        200
+    );
     // The browser adds the password that it has saved.
     let response =
         request(port, "localhost", "POST", "/v3/auth/user/add", &format!("{root}{EVIL}"));

@@ -1,15 +1,19 @@
 //! The host name in a request, and which names a node accepts.
 
-use std::{fs, sync::LazyLock};
+use std::{
+    fs,
+    sync::{LazyLock, Once},
+};
 
 use hyper::{Method, Version, header::HOST, http::request::Parts};
 use kernel::Membership;
 
-use super::ALLOW_ORIGINS_OPTION;
+use super::{ALLOW_ORIGINS_OPTION, browser::may_be_browser, log_first_refusal};
 use crate::error::ApiError;
 
-/// Top-level domains that do not exist in public DNS, so they cannot be used for DNS rebinding.
-const LOCAL_DOMAINS: [&str; 4] = ["localhost", "local", "internal", "svc"];
+/// Domains that do not exist in public DNS (RFC 6761, 6762 and 8375), so they cannot be used for DNS rebinding.
+const LOCAL_DOMAINS: [&str; 6] =
+    [".localhost", ".local", ".internal", ".svc", ".home.arpa", ".test"];
 
 /// Health checks are allowed with any host name, because load balancers use their own. They only reveal whether the
 /// node is healthy.
@@ -22,9 +26,11 @@ const RESOLVER: &str = "/etc/resolv.conf";
 static NAMESPACE: LazyLock<Option<String>> =
     LazyLock::new(|| namespace(&fs::read_to_string(RESOLVER).ok()?).map(str::to_owned));
 
-/// The host name in a request. Browsers use HTTP/2 only with TLS, so without TLS any name is accepted there.
+/// The host name in a request that a browser may have sent. Only browsers are open to DNS rebinding, and they use HTTP/2
+/// only with TLS.
 pub(super) fn requested_host(head: &Parts) -> Option<&str> {
-    let host = head.headers.get(HOST).filter(|_| head.version < Version::HTTP_2)?;
+    let is_checked = head.version < Version::HTTP_2 && may_be_browser(&head.headers);
+    let host = head.headers.get(HOST).filter(|_| is_checked)?;
     // A header that is not text becomes an invalid name, which is refused.
     let host = host.to_str().map_or("?.?", without_port);
     Some(host).filter(|host| !host.is_empty())
@@ -43,7 +49,11 @@ pub(super) fn without_port(authority: &str) -> &str {
 pub(super) fn is_local(host: &str) -> bool {
     let last = host.rsplit('.').next().unwrap_or_default();
     let is_address = host.contains(':') || last.bytes().all(|byte| byte.is_ascii_digit());
-    is_address || last == host || LOCAL_DOMAINS.iter().any(|local| local.eq_ignore_ascii_case(last))
+    let is_below = |domain: &&str| {
+        let end = host.len().checked_sub(domain.len()).and_then(|start| host.get(start..));
+        end.is_some_and(|end| end.eq_ignore_ascii_case(domain))
+    };
+    is_address || last == host || LOCAL_DOMAINS.iter().any(is_below)
 }
 
 /// True if a member has this name or address.
@@ -81,12 +91,6 @@ fn namespace(resolver: &str) -> Option<&str> {
     domains.find_map(|domain| domain.split_once(".svc.").map(|(namespace, _)| namespace))
 }
 
-/// True if the client declares that it is not a web page. Scripts cannot set headers that begin with `Sec-` (forbidden
-/// request-headers of the Fetch standard).
-pub(super) fn is_program(head: &Parts) -> bool {
-    head.headers.contains_key("sec-program")
-}
-
 /// True for health checks.
 pub(super) fn is_probe(head: &Parts) -> bool {
     matches!(head.method, Method::GET | Method::HEAD) && PROBE_PATHS.contains(&head.uri.path())
@@ -95,8 +99,11 @@ pub(super) fn is_probe(head: &Parts) -> bool {
 pub(super) fn unknown_host(host: &str) -> ApiError {
     let host: String = host.chars().take(255).collect();
     let message = format!(
-        "{host:?} is not a known name of this node. If it is one, start the node with {ALLOW_ORIGINS_OPTION} {host}."
+        "Browsers may not reach this node by the name {host:?}. If that is a name of the node, start it with \
+         {ALLOW_ORIGINS_OPTION} {host}. A program that is no browser can also send the header Sec-Program."
     );
+    static FIRST: Once = Once::new();
+    FIRST.call_once(|| log_first_refusal(&message));
     ApiError::new(hyper::StatusCode::FORBIDDEN, "host", message)
 }
 
@@ -126,6 +133,8 @@ mod tests {
             "archipel:3000",
             "archipel.shop.svc.cluster.local:3000",
             "archipel.shop.svc",
+            "db.Home.Arpa:3000",
+            "db.test",
         ] {
             assert!(is_local(without_port(local)), "{local}");
         }
@@ -136,6 +145,8 @@ mod tests {
             "localhost.evil.org",
             "evil.org.",
             "1.2.3.x.com",
+            "db.myhome.arpa",
+            "db.contest",
         ] {
             assert!(!is_local(without_port(public)), "{public}");
         }

@@ -11,8 +11,10 @@
 //!              403 host                      403 origin
 //! ```
 //! The first check prevents DNS rebinding: after a page has been loaded, the owner of its domain could let the name
-//! resolve to a node's address. The browser would then treat the node as the page's own server.
+//! resolve to a node's address. The browser would then treat the node as the page's own server. Other programs are
+//! not open to that, and may use any name.
 
+mod browser;
 mod cors;
 mod host;
 mod page;
@@ -39,6 +41,11 @@ pub fn is_http_line(line: &[u8]) -> bool {
 
 /// The command line option for more names and origins.
 pub const ALLOW_ORIGINS_OPTION: &str = "--allow-origins";
+
+/// Tells the operator about a refusal. Any page can cause them, so only the first one of a kind is logged.
+fn log_first_refusal(message: &str) {
+    tracing::warn!("A request was refused with status 403: {message} Further ones are not logged.");
+}
 
 /// An allowed host name, or an origin whose pages are allowed.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -198,7 +205,6 @@ impl Front {
         // With TLS or authentication, a rebound name is harmless: browsers do not send passwords or certificates to
         // another name.
         let is_known = host::is_probe(head)
-            || host::is_program(head)
             || self.speaks_tls()
             || host::is_member(host, &self.node.membership())
             || !self.system.user_store(&self.node).await?.has_root_access(None)?;

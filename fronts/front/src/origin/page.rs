@@ -1,6 +1,6 @@
 //! Finds out which web page has sent a request, if any.
 
-use std::net::IpAddr;
+use std::{net::IpAddr, sync::Once};
 
 use hyper::{
     HeaderMap, Method, StatusCode,
@@ -8,7 +8,7 @@ use hyper::{
     http::request::Parts,
 };
 
-use super::ALLOW_ORIGINS_OPTION;
+use super::{ALLOW_ORIGINS_OPTION, log_first_refusal};
 use crate::error::ApiError;
 
 /// The relation between the page's site and this server. Browsers send it only over TLS and to this machine.
@@ -106,6 +106,8 @@ pub(super) fn foreign_page_error(origin: &HeaderValue) -> ApiError {
              origin that you allow with {ALLOW_ORIGINS_OPTION}."
         ),
     };
+    static FIRST: Once = Once::new();
+    FIRST.call_once(|| log_first_refusal(&message));
     ApiError::new(StatusCode::FORBIDDEN, "origin", message)
 }
 
