@@ -101,6 +101,12 @@ pub(super) fn parse_node_options(args: &[String]) -> CommandResult<NodeOptions> 
     }
 }
 
+/// Checks that a snapshot is whole, without importing it.
+pub(super) fn check_snapshot(file: &Path) -> CommandResult<()> {
+    let snapshot = EtcdSnapshot::open(file).map_err(CommandError::usage)?;
+    snapshot.summary().map(drop).map_err(CommandError::usage)
+}
+
 /// Creates the data folder in `config` from a snapshot.
 pub(super) fn import_snapshot(config: &HostConfig, file: &Path) -> CommandResult<()> {
     let snapshot = EtcdSnapshot::open(file).map_err(CommandError::usage)?;

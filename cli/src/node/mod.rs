@@ -31,9 +31,11 @@ use host::{FolderIdentity, HostConfig, StartError, StartMode};
 use options::CLUSTER_TOKEN;
 pub(crate) use options::NodeOptions;
 pub(crate) use peer::PEER_PORT_OFFSET;
+use plan::Addresses;
 pub(crate) use run::folder_error;
 use run::start_error;
 pub(crate) use security::OriginOptions;
+use security::Security;
 
 use crate::{
     arguments::node_command,
@@ -62,18 +64,7 @@ pub(crate) fn run(options: &NodeOptions, matches: &ArgMatches) -> CommandResult 
     let folder = plan::folder(options);
     let identity = host::read_identity(&folder).map_err(|error| start_error(&error))?;
     if options.check {
-        if options.join.is_empty() {
-            plan::first_member(options, &addresses, identity.as_ref())?;
-        }
-        let path = folder.display();
-        match identity {
-            None => println!("The configuration is valid. The data folder {path} is still empty."),
-            Some(identity) => {
-                check_folder(&folder, &identity).map_err(|error| start_error(&error))?;
-                println!("The configuration is valid. The data of {} is in {path}.", identity.name);
-            }
-        }
-        return Ok(Exit::Success);
+        return check(options, &addresses, identity.as_ref());
     }
     log_lines::init(options.log, options.log_level);
     // The first use of a transparent huge page stops its thread for milliseconds. A node also works if this fails.
@@ -93,4 +84,27 @@ pub(crate) fn run(options: &NodeOptions, matches: &ArgMatches) -> CommandResult 
     let result = runtime.block_on(run::run(options, addresses, identity));
     runtime.shutdown_background();
     result
+}
+
+/// `--check`: reads everything that a start would read, but opens no port and changes no file.
+fn check(
+    options: &NodeOptions,
+    addresses: &Addresses,
+    identity: Option<&FolderIdentity>,
+) -> CommandResult {
+    Security::open(&options.security)?;
+    options.traces.as_deref().map(traces::address).transpose()?;
+    if options.join.is_empty() || identity.is_some() {
+        plan::first_member(options, addresses, identity)?;
+    }
+    let folder = plan::folder(options);
+    let path = folder.display();
+    if let Some(identity) = identity {
+        check_folder(&folder, identity).map_err(|error| start_error(&error))?;
+        println!("The configuration is valid. The data of {} is in {path}.", identity.name);
+    } else {
+        options.import.as_deref().map(import::check_snapshot).transpose()?;
+        println!("The configuration is valid. The data folder {path} is still empty.");
+    }
+    Ok(Exit::Success)
 }

@@ -44,7 +44,7 @@ pub(crate) struct NodeOptions {
     #[arg(long)]
     pub(crate) print_config: bool,
 
-    /// Check the configuration and the data folder, and exit without starting the node.
+    /// Check the configuration, the files that it names and the data folder, and exit without starting the node.
     #[arg(long)]
     pub(crate) check: bool,
 

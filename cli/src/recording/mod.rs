@@ -134,15 +134,22 @@ impl CollectedRecordings {
             }
         }
         if nodes.is_empty() {
-            let reasons = self.missing.iter().map(|one| format!("{}: {}", one.name, one.reason));
-            let reasons = reasons.collect::<Vec<_>>().join(" ");
-            return Err(CommandError::usage(format!("No node has a recording. {reasons}")));
+            return Err(self.no_recording());
         }
         Ok(Recording { system, nodes: latest_processes(nodes), missing: self.missing })
     }
 
+    fn no_recording(&self) -> CommandError {
+        let reasons = self.missing.iter().map(|one| format!("{}: {}", one.name, one.reason));
+        let reasons = reasons.collect::<Vec<_>>().join(" ");
+        CommandError::usage(format!("No node has a recording. {reasons}"))
+    }
+
     /// Writes a file for each node to a folder, and returns their names. Only their owner may read them.
     pub(crate) fn save(&self, folder: &Path) -> CommandResult<Vec<String>> {
+        if self.files.is_empty() {
+            return Err(self.no_recording());
+        }
         let name = |file: &RecordingFile| format!("{}.{EXTENSION}", file_name(&file.member));
         let names: Vec<String> = self.files.iter().map(name).collect();
         let write = |(name, file): (&String, &RecordingFile)| {

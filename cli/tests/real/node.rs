@@ -5,8 +5,9 @@ use std::fs;
 use harness::{Folder, Process, archipel, free_ports};
 
 use crate::real::{
-    cluster::{run, status},
+    cluster::{run, start_node, status},
     http::{put_key, read_key},
+    users::{PASSWORD, with_users},
 };
 
 #[test]
@@ -56,6 +57,51 @@ fn a_wrong_configuration_is_explained() {
     let output = run(&["node", "--check", "--dir", dir.to_str().unwrap()]);
     assert_eq!(output.code, Some(0));
     assert!(!dir.exists(), "checking makes nothing");
+}
+
+#[test]
+fn the_check_refuses_what_a_start_refuses() {
+    let folder = Folder::new("check");
+    let at = |name: &str| folder.join(name).display().to_string();
+    let (dir, port) = (at("data"), free_ports(1).to_string());
+    let refuses = |options: &[&str], text: &str| {
+        let start = [&["node", "--dir", &dir, "--port", &port], options].concat();
+        for arguments in [[&start[..], &["--check"]].concat(), start] {
+            let output = run(&arguments);
+            assert_eq!(output.code, Some(2), "{arguments:?}: {}", output.stderr);
+            assert!(output.stderr.contains(text), "{arguments:?}: {}", output.stderr);
+        }
+    };
+    fs::write(folder.join("garbage"), "not a user\n").unwrap();
+    for name in ["missing", "garbage"] {
+        let file = at(name);
+        refuses(&["--system", "queue", "--users", &file], name);
+        refuses(&["--cacert", &file, "--cert", &file], name);
+        refuses(&["--import", &file], name);
+    }
+    refuses(&["--traces", "https://localhost"], "trace collector");
+    let mut node = Process::watch(archipel().args(["node", "--dir", &dir, "--port", &port]));
+    node.wait_for_line("is ready for clients");
+    node.stop();
+    refuses(&["--name", "other", "--join", &format!("127.0.0.1:{}", free_ports(1))], "belongs to");
+}
+
+#[test]
+fn saving_fails_if_no_node_has_a_recording() {
+    let (_cluster, port) = start_node("kv", &[]);
+    with_users(port);
+    let folder = Folder::new("no-recording");
+    let saved = folder.join("saved");
+    // Only root may read recordings.
+    let mut play = archipel();
+    play.args(["play", "--cluster", &port.to_string(), "--user", "ann", "--save"]).arg(&saved);
+    let output = harness::run(play.env("ARCHIPEL_PASSWORD", PASSWORD));
+    assert_eq!(output.code, Some(2), "{}{}", output.stdout, output.stderr);
+    assert!(
+        output.stderr.contains("No node has a recording") && !saved.exists(),
+        "{}",
+        output.stderr
+    );
 }
 
 #[test]

@@ -47,7 +47,7 @@ pub(super) fn start(options: &NodeOptions) -> CommandResult<Option<Traces>> {
 }
 
 /// The collector's `host:port`, from a URL or an address.
-fn address(text: &str) -> CommandResult<String> {
+pub(super) fn address(text: &str) -> CommandResult<String> {
     let bare = text.strip_prefix("http://").unwrap_or(text);
     let bare = bare.trim_end_matches('/').trim_end_matches("/v1/traces");
     if bare.is_empty() || bare.contains('/') {
