@@ -206,7 +206,16 @@ pub(crate) async fn request_all(cluster: &Cluster) -> Vec<(String, Value)> {
 
 /// Requests the status of the node at `address`. It is null if the node does not respond.
 pub(crate) async fn request_status(cluster: &Cluster, address: &str) -> Value {
-    match cluster.ask_one(address, &Request::get("/status"), REQUEST_TIMEOUT).await {
+    request_status_within(cluster, address, REQUEST_TIMEOUT).await
+}
+
+/// Like [`request_status`], with another timeout.
+pub(crate) async fn request_status_within(
+    cluster: &Cluster,
+    address: &str,
+    timeout: Duration,
+) -> Value {
+    match cluster.ask_one(address, &Request::get("/status"), timeout).await {
         Ok(reply) if reply.status == 200 => reply.body,
         _ => Value::Null,
     }

@@ -33,7 +33,9 @@ pub(super) async fn query_all(addresses: &[String], entry: &Entry) -> Vec<Option
     let mut requests = JoinSet::new();
     for (index, address) in addresses.iter().cloned().enumerate() {
         let cluster = Cluster::new(vec![address.clone()]).with_entry(entry.clone());
-        requests.spawn(async move { (index, status::request_status(&cluster, &address).await) });
+        requests.spawn(async move {
+            (index, status::request_status_within(&cluster, &address, FIRST_TIMEOUT).await)
+        });
     }
     let mut healths = vec![None; addresses.len()];
     let mut deadline = Instant::now() + FIRST_TIMEOUT;
