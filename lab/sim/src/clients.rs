@@ -118,9 +118,9 @@ impl<W: Workload> Clients<W> {
     pub(crate) fn describe_calls(&self) -> impl Iterator<Item = String> {
         self.list.iter().filter_map(|client| {
             let in_flight = client.in_flight.as_ref()?;
-            let at = in_flight.final_call.as_ref().map(|(node, _)| *node);
+            let at = in_flight.final_call.as_ref().map(|(node, _)| format!(" at node {node}"));
             let (process, call) = (client.process, self.workload.describe_call(&in_flight.call));
-            Some(format!("client {process} calls {call} on {at:?}"))
+            Some(format!("client {process} calls {call}{}", at.unwrap_or_default()))
         })
     }
 

@@ -1,6 +1,6 @@
 //! Fault injection: what each kind of fault does, and how it ends.
 
-use alloc::{format, vec, vec::Vec};
+use alloc::{vec, vec::Vec};
 
 use kernel::{Membership, NodeId, Rng, Role};
 
@@ -524,26 +524,4 @@ fn ring_gaps(nodes: &[NodeId]) -> Vec<Link> {
         }
     }
     links
-}
-
-/// Describes the state of each node for people.
-pub(crate) fn describe<C: SimulatedSystem>(computers: &[&Computer<C>]) -> alloc::string::String {
-    let mut text = alloc::string::String::new();
-    for computer in computers {
-        let node = computer.node();
-        text += &match computer.process() {
-            None => format!("\n  {node}: down"),
-            Some(process) => format!(
-                "\n  {}: {} in term {}, leader {:?}, applied {}, waiting {}, status {:?}",
-                process.me,
-                process.role.name(),
-                process.term,
-                process.leader,
-                process.applier.applied(),
-                process.requests.len(),
-                kernel::Node::status(&process.node)
-            ),
-        };
-    }
-    text
 }

@@ -17,7 +17,7 @@
 //!     ScriptedAction     what a reader does, as part of the settings      scripted_action, perform_action
 //!   Oracle               checks the invariants of the cluster             oracle, expected_log
 //!   Observer             sees all events, if there is one                 trace_event, observer_feed
-//!   run                  faults, recovery, trials, Report or Finding      run, trial
+//!   run                  faults, recovery, trials, Report or Finding      run, trial, state_report
 //!   OpenNetwork          the same time and links, for nodes without log   open_network
 //!   LeaderlessNetwork    the same, for nodes with disks but no leader     leaderless_network
 //! ```
@@ -68,6 +68,7 @@ mod scripted_action;
 mod settings;
 mod simulated_system;
 mod snapshots;
+mod state_report;
 mod tables_disk;
 mod trace_event;
 mod trial;

@@ -1,14 +1,12 @@
 //! Runs a world from its first event to the verdict.
 
-use alloc::{boxed::Box, format, string::String, vec::Vec};
-use core::fmt::Write;
+use alloc::{boxed::Box, format, vec::Vec};
 
 use kernel::NodeId;
 
 use crate::{
     computer::Computer,
     counters::Counters,
-    faults::describe,
     finding::Finding,
     node_process::NodeProcess,
     settings::Settings,
@@ -127,16 +125,6 @@ impl<C: SimulatedSystem> World<C> {
             return self.step();
         }
         Err(Finding::Liveness(format!("{problem}{}", self.describe_state())))
-    }
-
-    /// Describes the state of clients and nodes for people.
-    pub(crate) fn describe_state(&self) -> String {
-        let mut text = String::new();
-        for call in self.clients.describe_calls() {
-            let _ = write!(text, "\n  {call}");
-        }
-        let computers: Vec<&Computer<C>> = self.computers.iter().collect();
-        text + &describe(&computers)
     }
 
     /// Requires a stable cluster: all members follow one leader and know the same membership, no change of it is

@@ -19,7 +19,7 @@ use crate::{
 
 const MILLISECOND: u64 = 1_000_000;
 
-/// How long a majority may take to elect a leader and to execute its final calls.
+/// How long a majority may take to elect a leader and to execute a call.
 const TRIAL_TIMEOUT_NS: u64 = 10_000 * MILLISECOND;
 
 /// How long the leader must then stay the same.
@@ -72,10 +72,15 @@ impl<C: SimulatedSystem> World<C> {
         for node in &minority {
             self.break_node(*node, &majority);
         }
-        let deadline_ns = self.now_ns + TRIAL_TIMEOUT_NS;
+        let mut deadline_ns = self.now_ns + TRIAL_TIMEOUT_NS;
         self.set_final_calls(FinalPhase::Service);
         while !self.clients.is_finished() {
+            let answered = self.answered_calls();
             self.step_before(deadline_ns, "a majority with working links does not serve clients")?;
+            // Each call has its own time: if the majority needs a far node, all calls together take seconds.
+            if self.answered_calls() > answered {
+                deadline_ns = self.now_ns + TRIAL_TIMEOUT_NS;
+            }
         }
         // A node whose disk stands still can lead for a while, because the disks of the others suffice.
         while self.latest_leader().is_none() {
@@ -84,6 +89,10 @@ impl<C: SimulatedSystem> World<C> {
         self.expect_stable_leader()?;
         self.trial_majority = None;
         self.recover_from_trial(&minority)
+    }
+
+    const fn answered_calls(&self) -> u64 {
+        self.counters.reads + self.counters.writes + self.counters.mismatches
     }
 
     /// Waits until all calls have ended. Clients begin no new ones.
