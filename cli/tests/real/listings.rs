@@ -75,7 +75,7 @@ fn tasks_are_listed_by_state() {
     let counts = &get(port, "/queues?counts=true").body["counts"][0];
     assert_eq!((&counts["queue"], &counts["stats"]["ready"]), (&json!("web"), &json!(17)));
     assert_eq!(get(port, "/queues").body["counts"], Value::Null);
-    assert_eq!(get(port, "/queues?counts=null").code(), "bad_query");
+    assert_eq!(get(port, "/queues?counts=False").body["queues"], json!(["web"]));
     for queue in ["wea", "webcam", "wec"] {
         post(port, "/task", &format!(r#"{{"type":"a","queue":"{queue}","payload":1}}"#));
     }

@@ -34,7 +34,8 @@ pub(super) async fn list(
             let texts: Vec<Value> = names.iter().map(json::text).collect();
             let after = texts.last().filter(|_| more).cloned();
             let mut body = json!({ "queues": texts, "after": after });
-            if request.query.flag("counts")? {
+            // Any other value means no: programs send `False` and `0`.
+            if request.query.get("counts") == Some("true") {
                 let may_read = permissions::may_read(front, request).await?;
                 let names = names.into_iter().filter(may_read).collect();
                 body["counts"] = counts(front, view, names).await?.into();
