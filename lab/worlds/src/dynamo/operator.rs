@@ -162,8 +162,12 @@ impl Trial {
     /// The nodes that should be in the ring in the end.
     pub(super) fn wanted_nodes(&self) -> Vec<NodeId> {
         let leaves = |node: &NodeId| {
+            // A node that has left still runs until the operator notices.
+            let has_left = |status: &Status| status.me.node == *node && status.has_left;
+            let is_going =
+                |status| has_left(&status) || has_state(&status, *node, MemberState::Leaving);
             self.operator.decisions.contains(&AdminRequest::Leave { node: *node })
-                || self.statuses().any(|status| has_state(&status, *node, MemberState::Leaving))
+                || self.statuses().any(is_going)
         };
         self.nodes.iter().copied().filter(|node| !leaves(node)).collect()
     }

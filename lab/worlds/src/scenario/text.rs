@@ -8,7 +8,11 @@ use super::{OVERRIDES, Scenario, SystemKind, find_mutant};
 
 /// Options that are not plain numbers of the settings: name, placeholder for the value, help.
 pub const LIST_OPTIONS: &[(&str, &str, &str)] = &[
-    ("system", "NAME", "The simulated system: kv (the default), queue, store, chat, dht or market"),
+    (
+        "system",
+        "NAME",
+        "The simulated system: kv (the default), queue, store, chat, dht, market or dynamo",
+    ),
     (
         "mutant",
         "NAME",
