@@ -49,5 +49,5 @@ pub use rng::Rng;
 pub use state_machine::{
     AppliedResponses, StateMachine, apply_with_limit, command_name, variant_name,
 };
-pub use tables::{DurableView, ReadView, TableId, Tables, TablesMeta};
+pub use tables::{Budget, DurableView, ReadView, TableId, Tables, TablesMeta};
 pub use time::{ClusterTime, Instant};

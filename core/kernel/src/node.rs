@@ -48,6 +48,11 @@ pub trait Node {
 
     /// Asserts all invariants that the node can check by itself.
     fn check(&self);
+
+    /// About how many bytes a request has. A host passes large ones to the node a few at a time.
+    fn request_bytes(_request: &Self::Request) -> u64 {
+        0
+    }
 }
 
 /// A node whose whole state can be saved between two inputs, to run its last inputs again.

@@ -69,8 +69,8 @@ pub trait StateMachine: Send + 'static {
     }
 }
 
-/// Applies an entry with a work limit, in the units of [`Tables::work`]. Returns false if the entry exceeds it. The
-/// entry is then rolled back, and the fields of the machine are rebuilt.
+/// Applies an entry with a work limit, in the units of [`Tables::work`]. Returns false if the entry exceeds it or
+/// exhausts the budget of the tables. The entry is then rolled back, and the fields of the machine are rebuilt.
 ///
 /// # Errors
 /// As [`StateMachine::apply`].

@@ -447,6 +447,10 @@ impl Node for Raft {
     fn check(&self) {
         self.check_invariants();
     }
+
+    fn request_bytes(request: &Request) -> u64 {
+        request.size()
+    }
 }
 
 image!(struct Raft {

@@ -16,7 +16,7 @@ pub mod sessions;
 pub mod snapshot;
 pub mod startup_check;
 
-pub use applier::{Applier, ApplierOutput};
+pub use applier::{Applier, ApplierOutput, SHORT_WORK_MAX, ShortLimits, ShortProgress};
 pub use durability_gate::DurabilityGate;
 pub use envelope::Envelope;
 pub use freshness::{Freshness, LastReadIndex, ReadPath};

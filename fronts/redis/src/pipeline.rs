@@ -6,7 +6,7 @@ use std::{io, sync::Arc, time::Duration};
 use bytes::Bytes;
 use host::RequestError;
 use http_store::{RetryBudget, level::WriteConcern};
-use kernel::{ClusterTime, FatalError, ReadView, Refusal};
+use kernel::{Budget, ClusterTime, FatalError, ReadView, Refusal, tables::TURN_WORK_MAX};
 use store::{
     Batch, CommandArgs, ReadConditions, ReadResult, Reply, ReplyLimits,
     commands::{CommandSpec, lookup_command},
@@ -189,15 +189,25 @@ impl Client {
         // Long-running reads are executed one by one, so that the rest is skipped if the client disconnects.
         let count = if is_long_running { 1 } else { calls.len() };
         let now = self.server.service.cluster_time();
-        let run = move || {
-            let result = read_now(&view, database, &calls[..count], now, (&mut reply, room));
-            (reply, calls, result)
-        };
-        let (reply, mut calls, result) = if is_long_running {
-            let _permit = self.server.long_reads.acquire().await;
-            tokio::task::spawn_blocking(run).await.expect("a read does not panic")
-        } else {
-            run()
+        // Other clients share this thread, so reads that turn out to be long are repeated on another one.
+        let budget = Budget::new(TURN_WORK_MAX);
+        let short_result = (!is_long_running)
+            .then(|| {
+                read_now(&view.with_budget(&budget), database, &calls, now, (&mut reply, room))
+            })
+            .filter(|_| !budget.is_exhausted());
+        let (reply, mut calls, result) = match short_result {
+            Some(result) => (reply, calls, result),
+            None => {
+                reply.bytes.truncate(begin);
+                let run = move || {
+                    let result =
+                        read_now(&view, database, &calls[..count], now, (&mut reply, room));
+                    (reply, calls, result)
+                };
+                let _permit = self.server.long_reads.acquire().await;
+                tokio::task::spawn_blocking(run).await.expect("a read does not panic")
+            }
         };
         self.reply = reply;
         let result = result.map_err(|fault| io::Error::other(fault.to_string()))?;

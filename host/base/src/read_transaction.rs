@@ -56,16 +56,29 @@ impl<P: DatabaseFile> DurableView for ReadTransaction<P> {
         to: &[u8],
         limit: usize,
     ) -> Result<Vec<(Bytes, Bytes)>, FatalError> {
+        self.scan_within((from, to), limit, usize::MAX)
+    }
+
+    fn scan_within(
+        &self,
+        (from, to): (&[u8], &[u8]),
+        limit: usize,
+        bytes_max: usize,
+    ) -> Result<Vec<(Bytes, Bytes)>, FatalError> {
         if from >= to {
             return Ok(Vec::new());
         }
         catch_panics(self.database.file(), || {
             let range = self.pairs.range::<&[u8]>(from..to).map_err(fatal_error)?;
-            let mut pairs = Vec::new();
+            let (mut pairs, mut bytes) = (Vec::new(), 0);
             for pair in range.take(limit) {
                 let (key, value) = pair.map_err(fatal_error)?;
                 let key = Bytes::copy_from_slice(key.value());
+                bytes += key.len() + value.value().len();
                 pairs.push((key, Bytes::copy_from_slice(value.value())));
+                if bytes > bytes_max {
+                    break;
+                }
             }
             Ok(pairs)
         })

@@ -8,10 +8,10 @@ use std::{
 };
 
 use kernel::{
-    Bytes, ClusterTime, Entry, FatalError, Generation, Index, Node, NodeId, QueryId, ReadView,
-    SnapshotMeta, StateMachine, Ticket,
+    Budget, Bytes, ClusterTime, Entry, FatalError, Generation, Index, Node, NodeId, QueryId,
+    ReadView, SnapshotMeta, StateMachine, Ticket,
 };
-use replica::{Applier, ApplierOutput};
+use replica::{Applier, ApplierOutput, SHORT_WORK_MAX, ShortLimits};
 
 use crate::{
     config::Limits,
@@ -65,9 +65,6 @@ const REPORT_BYTES: u64 = 1 << 20;
 
 /// The consensus thread applies entries itself if together they have at most this many bytes.
 const SHORT_BYTES_MAX: u64 = 256 << 10;
-
-/// The most work of such an entry, in the units of [`Tables::work`](kernel::Tables::work): about two milliseconds.
-const SHORT_WORK_MAX: u64 = 20_000;
 
 /// How long a clean stop waits for a flush. Service managers kill a process that takes 10 seconds to stop.
 const STOP_WAIT: Duration = Duration::from_secs(5);
@@ -166,11 +163,11 @@ impl<N: Node, S: StateMachine> ApplierThread<N, S> {
             && self.shared.log_disk.is_responsive(self.shared.clock)
     }
 
-    /// Does the first items of `work` that are short, and removes them.
-    pub(crate) fn perform_short(&mut self, work: &mut Vec<ApplierWork>) {
+    /// Does the first items of `work` that fit into `budget`, and removes them.
+    pub(crate) fn perform_short(&mut self, work: &mut Vec<ApplierWork>, budget: &Budget) {
         let mut count = 0;
         while let Some(item) = work.get_mut(count)
-            && self.is_done_shortly(item)
+            && self.is_done_shortly(item, budget)
         {
             count += 1;
         }
@@ -180,9 +177,9 @@ impl<N: Node, S: StateMachine> ApplierThread<N, S> {
     }
 
     /// Does an item if it is short. Errors are left to the applier's thread, which finds the same one.
-    fn is_done_shortly(&mut self, work: &mut ApplierWork) -> bool {
+    fn is_done_shortly(&mut self, work: &mut ApplierWork, budget: &Budget) -> bool {
         match work {
-            ApplierWork::Apply(entries) => self.apply_short(entries),
+            ApplierWork::Apply(entries) => self.apply_short(entries, budget),
             ApplierWork::MayFlush(through) => {
                 self.applier.allow_flush(*through);
                 true
@@ -194,24 +191,26 @@ impl<N: Node, S: StateMachine> ApplierThread<N, S> {
         }
     }
 
-    /// Applies entries up to the first one that is too long, and removes them. True if none is left.
-    fn apply_short(&mut self, entries: &mut Vec<Entry>) -> bool {
+    /// Applies entries up to the first one that is too long, and removes them. True if nothing is left for the
+    /// applier's thread.
+    fn apply_short(&mut self, entries: &mut Vec<Entry>, budget: &Budget) -> bool {
         if bytes_of(entries) > SHORT_BYTES_MAX {
             return false;
         }
         let start = self.shared.traces.is_some().then(SystemTime::now);
-        let apply = || self.applier.apply_short(entries, SHORT_WORK_MAX, &mut self.outputs);
-        let count = match catch_unwind(AssertUnwindSafe(apply)) {
-            Ok(Ok(count)) => count,
+        let limits = ShortLimits { work_max: SHORT_WORK_MAX, budget };
+        let apply = || self.applier.apply_short(entries, limits, &mut self.outputs);
+        let progress = match catch_unwind(AssertUnwindSafe(apply)) {
+            Ok(Ok(progress)) => progress,
             Ok(Err(_)) => return false,
             Err(payload) => {
                 self.panic = Some(broken_invariant(&*payload));
                 return false;
             }
         };
-        self.record_applied(&entries[..count], start);
-        entries.drain(..count);
-        entries.is_empty()
+        self.record_applied(&entries[..progress.applied], start);
+        entries.drain(..progress.applied);
+        progress.is_complete
     }
 
     /// A view of what is applied now; nothing after an error.

@@ -1,6 +1,6 @@
 //! The consensus thread runs the node and its connections. It passes everything that arrives to the node and executes
 //! the resulting effects. It also applies short entries, and serves clients that need nothing else. It never writes or
-//! flushes, and never waits for another thread.
+//! flushes, never waits for another thread, and has a budget for each [`Turn`].
 
 use std::{
     collections::VecDeque,
@@ -11,7 +11,7 @@ use std::{
 
 use bytes::Bytes;
 use kernel::{
-    Effect, Effects, FatalError, Generation, Input, Instant, LogDiskStatus, Node, NodeId,
+    Budget, Effect, Effects, FatalError, Generation, Input, Instant, LogDiskStatus, Node, NodeId,
     PersistNumber, Role, Term, Wire,
 };
 use mio::{Events, Poll};
@@ -32,6 +32,7 @@ use crate::{
     snapshot_thread::SnapshotWork,
     start::Hosted,
     transport::{Received, Transport, WAKER, group_payload},
+    turn::Turn,
 };
 
 /// Shortest time between two updates of the published status.
@@ -129,9 +130,10 @@ impl<N: Hosted> ConsensusThread<N> {
             {
                 return End::Failed(FatalError::Storage(format!("waiting for sockets: {error}")));
             }
-            let now = self.shared.clock.now();
+            let turn = Turn::begin(self.shared.clock);
+            let now = turn.start;
             // Its requests are among the arrivals.
-            self.run_event_handler(now, &events);
+            self.run_event_handler(&turn, &events);
             self.shared.inbox.take(&mut arrivals);
             for event in events.iter().filter(|event| event.token() != WAKER) {
                 self.transport.ready(event, now);
@@ -140,7 +142,7 @@ impl<N: Hosted> ConsensusThread<N> {
                 self.handle_event(now, event);
             }
             has_more = !is_paused && self.receive_messages(now);
-            self.handle_requests(now, &mut arrivals);
+            self.handle_requests(&turn, &mut arrivals);
             self.copy_recording(&mut arrivals);
             self.report_unreachable(now);
             // A timer that ran out during the poll may be one for the silence of other nodes, whose messages may have
@@ -151,19 +153,20 @@ impl<N: Hosted> ConsensusThread<N> {
             if is_due && !has_more && !is_paused {
                 self.handle_input(now, Input::Timeout);
             }
-            if let Some(end) = self.finish_iteration(now) {
+            if let Some(end) = self.finish_iteration(&turn) {
                 return end;
             }
             if self.event_handler.is_some() && self.shared.inbox.awake() {
-                self.call_event_handler(|handler| handler.serve_ended(now));
+                self.call_event_handler(|handler| handler.serve_ended(&turn));
             }
+            turn.end(self.shared.clock, &self.shared.metrics);
         }
     }
 
-    fn run_event_handler(&mut self, now: Instant, events: &Events) {
+    fn run_event_handler(&mut self, turn: &Turn, events: &Events) {
         if self.event_handler.is_some() {
             let is_notified = self.shared.inbox.awake();
-            self.call_event_handler(|handler| handler.serve(now, events, is_notified));
+            self.call_event_handler(|handler| handler.serve(turn, events, is_notified));
         }
     }
 
@@ -300,11 +303,15 @@ impl<N: Hosted> ConsensusThread<N> {
         }
     }
 
-    fn handle_requests(&mut self, now: Instant, arrivals: &mut Arrivals<N>) {
+    fn handle_requests(&mut self, turn: &Turn, arrivals: &mut Arrivals<N>) {
         if arrivals.requests.is_empty() {
             return;
         }
-        let wall_ms = wall_ms();
+        let count = turn.admit::<N>(&arrivals.requests);
+        if count < arrivals.requests.len() {
+            self.shared.inbox.put_back(arrivals.requests.split_off(count));
+        }
+        let (now, wall_ms) = (turn.start, wall_ms());
         for (ticket, request) in arrivals.requests.drain(..) {
             self.handle_input(now, Input::Request { ticket, request, wall_ms });
         }
@@ -407,9 +414,9 @@ impl<N: Hosted> ConsensusThread<N> {
     }
 
     /// Permission to flush wakes the applier only if it waits for that. Otherwise it arrives with the next entries.
-    fn send_to_applier(&mut self) {
+    fn send_to_applier(&mut self, budget: &Budget) {
         let work = &mut self.state.applier_work;
-        self.shared.applier.perform_short(work);
+        self.shared.applier.perform_short(work, budget);
         let is_only_flush_permission =
             work.iter().all(|work| matches!(work, ApplierWork::MayFlush(_)));
         if is_only_flush_permission && !self.shared.has_held_flush.load(Ordering::Relaxed) {
@@ -420,14 +427,15 @@ impl<N: Hosted> ConsensusThread<N> {
     }
 
     /// Sends the collected work to the other threads and wakes each of them once.
-    fn finish_iteration(&mut self, now: Instant) -> Option<End> {
+    fn finish_iteration(&mut self, turn: &Turn) -> Option<End> {
+        let now = turn.start;
         if let Some(end) = self.state.end.take() {
             self.shared.queues.applier.push_all(&mut self.state.applier_work);
             return Some(end);
         }
         self.shared.queues.log.push_all(&mut self.state.log_work);
         self.transport.flush(now);
-        self.send_to_applier();
+        self.send_to_applier(&turn.budget);
         if self.transport.deadline().is_some_and(|deadline| deadline <= now) {
             self.transport.tick(now);
         }

@@ -17,10 +17,10 @@ use std::{
     time::Duration,
 };
 
-use kernel::{FatalError, Instant, Node};
+use kernel::{Budget, FatalError, Instant, Node};
 use mio::{Events, Interest, Poll, Registry, Token, event::Event, unix::SourceFd};
 
-use crate::{running::broken_invariant, shared::Shared};
+use crate::{running::broken_invariant, shared::Shared, turn::Turn};
 
 /// The tokens from this one on belong to the handler's sockets.
 const FIRST_TOKEN: usize = 1 << (usize::BITS - 1);
@@ -30,9 +30,10 @@ pub trait EventHandler: Debug + Send {
     /// Receives the registry for the clients' sockets, before the first call of [`EventHandler::serve`].
     fn begin(&mut self, sockets: HandlerSockets);
 
-    /// Serves the clients whose sockets are ready or whose requests have ended. Must return within a few milliseconds,
-    /// because the node sends no heartbeats meanwhile. Returns when it must be called again.
-    fn serve(&mut self, ready: &[ReadySocket]) -> NextServe;
+    /// Serves the clients whose sockets are ready or whose requests have ended. The node sends no heartbeats
+    /// meanwhile, so all work spends `budget`, and what does not fit must wait or go to another thread. Returns when it
+    /// must be called again.
+    fn serve(&mut self, ready: &[ReadySocket], budget: &Budget) -> NextServe;
 }
 
 /// A client's socket that has become readable.
@@ -131,31 +132,31 @@ impl ScheduledHandler {
     /// Returns false once it has no more clients.
     pub(crate) fn serve(
         &mut self,
-        now: Instant,
+        turn: &Turn,
         events: &Events,
         is_notified: bool,
     ) -> Result<bool, FatalError> {
         self.ready.clear();
         self.ready.extend(events.iter().filter_map(ready_socket));
-        let is_due = self.next_at.is_some_and(|at| at <= now);
+        let is_due = self.next_at.is_some_and(|at| at <= turn.start);
         if self.ready.is_empty() && !is_notified && !is_due {
             return Ok(true);
         }
-        self.call(now)
+        self.call(turn)
     }
 
     /// Calls the handler because requests have ended.
-    pub(crate) fn serve_ended(&mut self, now: Instant) -> Result<bool, FatalError> {
+    pub(crate) fn serve_ended(&mut self, turn: &Turn) -> Result<bool, FatalError> {
         self.ready.clear();
-        self.call(now)
+        self.call(turn)
     }
 
-    fn call(&mut self, now: Instant) -> Result<bool, FatalError> {
-        let serve = AssertUnwindSafe(|| self.handler.serve(&self.ready));
+    fn call(&mut self, turn: &Turn) -> Result<bool, FatalError> {
+        let serve = AssertUnwindSafe(|| self.handler.serve(&self.ready, &turn.budget));
         let next = catch_unwind(serve).map_err(|payload| broken_invariant(&*payload))?;
         self.next_at = match next {
-            NextServe::AfterPoll => Some(now),
-            NextServe::Within(time) => Some(now.after(time)),
+            NextServe::AfterPoll => Some(turn.start),
+            NextServe::Within(time) => Some(turn.start.after(time)),
             NextServe::WhenReady => None,
             NextServe::Never => return Ok(false),
         };

@@ -162,6 +162,13 @@ impl<N: Node> Inbox<N> {
         self.update(false, |arrivals| arrivals.requests.push((ticket, request)))
     }
 
+    /// Returns requests that the consensus thread has taken, and leaves for its next turn. They stay before newer ones.
+    pub(crate) fn put_back(&self, mut requests: Vec<(Ticket, N::Request)>) {
+        let waiting = &mut lock(&self.state).arrivals.requests;
+        requests.append(waiting);
+        *waiting = requests;
+    }
+
     /// Asks for a copy of the recording. If the node stops first, the sender is dropped.
     pub(crate) fn request_recording(&self, copy_to: oneshot::Sender<RecordingCopy<N>>) {
         self.update(true, |arrivals| arrivals.recording_requests.push(copy_to));

@@ -12,7 +12,9 @@
 //!                                         verify thread (checks the database in the background)
 //! ```
 //! Threads pass whole queues to each other, with one wake-up per batch. The consensus thread never writes to a disk. It
-//! applies short entries itself (`short_work.rs`), and serves clients that need nothing else (`event_handler.rs`).
+//! applies short entries itself (`short_work.rs`), and serves clients that need nothing else (`event_handler.rs`),
+//! within one budget for each turn (`turn.rs`).
+//!
 //! This crate contains no consensus rules: the node's effects say which writes must be durable before a message may be
 //! sent, and the [`DurabilityGate`](replica::DurabilityGate) enforces it.
 //!
@@ -63,6 +65,7 @@ mod tickets;
 mod timing;
 mod traces;
 mod transport;
+mod turn;
 mod write_delay;
 
 pub use ::base::catches_panics;
@@ -96,6 +99,7 @@ pub use stopped_node::{StoppedNode, check_folder, read_stopped_nodes};
 pub use timing::{Times, Timing};
 pub use traces::{Span, TraceContext, TracedWork, Traces, with_trace_context};
 pub use transport::{ANOTHER_DISK, LinkState, LinkStatus, PeerCounts};
+pub use turn::turn_budget;
 
 /// The only consensus group that a host runs so far.
 pub(crate) const GROUP: kernel::GroupId = kernel::GroupId(1);

@@ -36,6 +36,13 @@ impl Counter {
         self.0.store(number, Ordering::Relaxed);
     }
 
+    /// Sets the number if it is larger. Only one thread may do so.
+    fn raise(&self, number: u64) {
+        if number > self.get() {
+            self.set(number);
+        }
+    }
+
     pub(crate) fn get(&self) -> u64 {
         self.0.load(Ordering::Relaxed)
     }
@@ -67,6 +74,12 @@ pub struct HostMetrics {
     pub log_flush_times: Times,
     /// Durations of table flushes.
     pub table_flush_times: Times,
+    /// Durations of the consensus thread's turns.
+    pub turn_times: Times,
+    /// The longest turn since the start, in microseconds.
+    pub turn_us_max: u64,
+    /// The most work of a turn since the start, in the units of [`Budget`](kernel::Budget).
+    pub turn_work_max: u64,
     /// Metrics for each other member.
     pub peers: BTreeMap<NodeId, PeerCounts>,
     /// Number of log flushes.
@@ -160,6 +173,9 @@ pub(crate) struct Metrics {
     log_flushes: Mutex<FlushHistogram>,
     log_flush_times: Timing,
     pub(crate) table_flush_times: Timing,
+    turn_times: Timing,
+    turn_us_max: Counter,
+    turn_work_max: Counter,
     pub(crate) peers: PeerMetrics,
     pub(crate) role_info: Mutex<RoleInfo>,
     pub(crate) log_bytes_written: Counter,
@@ -228,6 +244,12 @@ impl Metrics {
         self.log_flush_times.add(took);
     }
 
+    pub(crate) fn record_turn(&self, took: Duration, work: u64) {
+        self.turn_times.add(took);
+        self.turn_us_max.raise(microseconds(took));
+        self.turn_work_max.raise(work);
+    }
+
     pub(crate) fn role_info(&self) -> RoleInfo {
         *lock(&self.role_info)
     }
@@ -246,6 +268,9 @@ impl Metrics {
             uptime_ms: microseconds(self.start.0.elapsed()) / 1000,
             log_flush_times: self.log_flush_times.times(),
             table_flush_times: self.table_flush_times.times(),
+            turn_times: self.turn_times.times(),
+            turn_us_max: self.turn_us_max.get(),
+            turn_work_max: self.turn_work_max.get(),
             peers: self.peers.counts(),
             fsyncs: fsync_us.count,
             fsync_us,

@@ -10,7 +10,7 @@ use std::{
     time::Duration,
 };
 
-use kernel::{Instant, Node, ReadView, StateMachine};
+use kernel::{Budget, Instant, Node, ReadView, StateMachine};
 
 use crate::{
     applier_thread::{ApplierThread, ApplierWork},
@@ -23,8 +23,9 @@ const DISK_RESPONSE_MAX: Duration = Duration::from_millis(50);
 
 /// The applier, as other threads use it.
 pub(crate) trait SharedApplier: Send + Sync {
-    /// Does the first items of `work` that are short, if the applier's thread is idle. The others stay in `work`.
-    fn perform_short(&self, work: &mut Vec<ApplierWork>);
+    /// Does the first items of `work` that fit into `budget`, if the applier's thread is idle. The others stay in
+    /// `work`.
+    fn perform_short(&self, work: &mut Vec<ApplierWork>, budget: &Budget);
 
     /// A view of what is applied now, unless the applier's thread is busy.
     fn read_view(&self) -> Option<ReadView>;
@@ -46,11 +47,11 @@ impl ApplierSlot {
     }
 
     /// As [`SharedApplier::perform_short`].
-    pub(crate) fn perform_short(&self, work: &mut Vec<ApplierWork>) {
+    pub(crate) fn perform_short(&self, work: &mut Vec<ApplierWork>, budget: &Budget) {
         if !work.is_empty()
             && let Some(applier) = self.0.get().and_then(Weak::upgrade)
         {
-            applier.perform_short(work);
+            applier.perform_short(work, budget);
         }
     }
 
@@ -65,13 +66,13 @@ where
     N: Node<Message: Send, Request: Send, Status: Send + Sync> + Send + 'static,
     S: StateMachine,
 {
-    fn perform_short(&self, work: &mut Vec<ApplierWork>) {
+    fn perform_short(&self, work: &mut Vec<ApplierWork>, budget: &Budget) {
         // After a panic of the applier's thread, the node ends.
         let Ok(mut applier) = self.try_lock() else {
             return;
         };
         if applier.may_perform_short() {
-            applier.perform_short(work);
+            applier.perform_short(work, budget);
         }
     }
 

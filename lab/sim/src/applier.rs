@@ -2,8 +2,10 @@
 
 use alloc::{format, vec::Vec};
 
-use kernel::{Entry, FatalError, Input, NodeId, PeerId, StateMachine};
-use replica::{Applier, ApplierOutput};
+use kernel::{
+    Budget, Entry, FatalError, Input, NodeId, PeerId, StateMachine, tables::TURN_WORK_MAX,
+};
+use replica::{Applier, ApplierOutput, ShortLimits};
 
 use crate::{
     clients::AttemptResult,
@@ -285,11 +287,12 @@ fn apply<S: StateMachine>(
     entries: &[Entry],
     outputs: &mut Vec<ApplierOutput>,
 ) -> Result<(), FatalError> {
-    let count = applier.apply_short(entries, SHORT_WORK_MAX, outputs)?;
-    if count == entries.len() {
+    let limits = ShortLimits { work_max: SHORT_WORK_MAX, budget: &Budget::new(TURN_WORK_MAX) };
+    let progress = applier.apply_short(entries, limits, outputs)?;
+    if progress.is_complete {
         return Ok(());
     }
     // The node hears of all entries at once.
     outputs.pop_if(|output| matches!(output, ApplierOutput::Applied { .. }));
-    applier.apply(&entries[count..], outputs)
+    applier.apply(&entries[progress.applied..], outputs)
 }

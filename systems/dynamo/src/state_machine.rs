@@ -35,6 +35,7 @@ impl StateMachine for DynamoMachine {
         if entry.kind() != EntryKind::Command {
             return Ok(());
         }
+        store::reserve_objects(tables, entry.data().len())?;
         let command = Command::from_bytes(entry.data().clone()).map_err(|error| {
             FatalError::StateMachine(format!("entry {} of this node's log: {error}", entry.id()))
         })?;
@@ -42,11 +43,15 @@ impl StateMachine for DynamoMachine {
             Command::Change { key, change, seen, actor, is_last_write_wins, object_bytes_max } => {
                 let by = (actor, entry.head().wall_ms);
                 let limits = (is_last_write_wins, object_bytes_max);
+                store::reserve_change(tables, &key)?;
                 make_change(tables, &key, (&change, seen.as_ref()), by, limits)
             }
-            Command::Join { objects, is_last_write_wins } => objects
-                .iter()
-                .try_for_each(|(key, object)| join(tables, key, object, is_last_write_wins)),
+            Command::Join { objects, is_last_write_wins } => {
+                objects.iter().try_for_each(|(key, object)| {
+                    store::reserve_change(tables, key)?;
+                    join(tables, key, object, is_last_write_wins)
+                })
+            }
             Command::Remove(hashes) => {
                 hashes.iter().try_for_each(|(key, hash)| remove(tables, key, *hash))
             }
@@ -116,6 +121,7 @@ fn join(
 }
 
 fn remove(tables: &mut Tables, key: &Key, hash: u128) -> Result<(), FatalError> {
+    store::reserve_change(tables, key)?;
     match store::get(tables, key)? {
         Some(row) if store::hash(key, &row.object) == hash => {
             store::replace(tables, key, Some(&row), None)

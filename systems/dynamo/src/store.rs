@@ -79,6 +79,20 @@ pub(crate) fn get(view: &impl ReadTables, key: &Key) -> Result<Option<Row>, Fata
     view.get(OBJECTS, &place_of(key).2)?.map(Row::read).transpose()
 }
 
+/// Reserves the budget for changing an object. It is decoded, copied and encoded as a whole.
+pub(crate) fn reserve_change(tables: &mut Tables, key: &Key) -> Result<(), FatalError> {
+    if tables.budget().left().is_none() {
+        return Ok(());
+    }
+    let row = tables.without_counting(|tables| tables.get(OBJECTS, &place_of(key).2))?;
+    reserve_objects(tables, row.map_or(0, |row| row.len()))
+}
+
+/// Reserves the budget for objects of so many bytes. A set has a member for every few bytes.
+pub(crate) fn reserve_objects(tables: &Tables, bytes: usize) -> Result<(), FatalError> {
+    tables.budget().reserve(bytes as u64 / 4)
+}
+
 /// Replaces an object, or removes it. `old` is what [`get`] has returned.
 pub(crate) fn replace(
     tables: &mut Tables,

@@ -52,6 +52,7 @@ pub(crate) fn reassemble(
         }
         tables.mark_garbage(chunked.object)?;
         if chunked.argument == ChunkedArg::ALL {
+            tables.budget().reserve(kernel::tables::coding_cost(bytes.len()))?;
             match Reader::new(Bytes::from(bytes)).take_list() {
                 Ok(all) => calls = all,
                 Err(_) => return Ok(None),

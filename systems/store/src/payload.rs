@@ -23,6 +23,9 @@ use crate::{
 /// The most memory that a decoded payload may take, in bytes. Small items take more memory than bytes in the payload.
 const DECODED_BYTES_MAX: usize = 256 << 20;
 
+/// How many bytes of a decoded value a unit of the budget allows.
+const DECODED_BYTES_PER_UNIT: usize = 16;
+
 /// How many items are added to a tree at once.
 const ITEMS_PER_SPLICE: usize = 512;
 
@@ -153,7 +156,13 @@ fn encode_groups(
 /// Stores the value of a payload, whose footer was removed.
 pub(crate) fn decode(tables: &mut StoreTables<'_>, payload: &Bytes) -> Result<Value, PayloadError> {
     tables.add_work(payload.len() as u64 / BYTES_PER_WORK)?;
-    Ok(match rdb::decode(payload, DECODED_BYTES_MAX).map_err(PayloadError::Invalid)? {
+    // A short payload can be compressed from a long value.
+    let bytes_max = DECODED_BYTES_MAX.min(tables.budget().bytes_left(DECODED_BYTES_PER_UNIT));
+    let decoded = rdb::decode(payload, bytes_max);
+    if decoded.is_err() {
+        tables.budget().reserve(u64::MAX)?;
+    }
+    Ok(match decoded.map_err(PayloadError::Invalid)? {
         rdb::Value::String(bytes) => Value::String(StringValue::new(tables, &bytes)?),
         rdb::Value::List(items) => {
             let items = items.iter().map(|item| (Vec::new(), item));

@@ -1,6 +1,6 @@
 //! Executes reads until their replies reach a limit, so that slow clients do not fill the memory.
 
-use kernel::{ClusterTime, FatalError, ReadView, Rng};
+use kernel::{ClusterTime, FatalError, ReadView, Rng, tables::CODED_BYTES_PER_UNIT};
 
 use crate::{
     command::CommandArgs,
@@ -43,7 +43,8 @@ const TOO_LONG: &[u8] =
 /// As [`run_read_only`](crate::run_read_only()), until the replies reach a limit. At least one command is executed.
 ///
 /// # Errors
-/// A [`FatalError`] if the tables cannot be read.
+/// A [`FatalError`] if the tables cannot be read, or [`FatalError::TooMuchWork`] if the view's budget is exhausted.
+/// The replies are incomplete then.
 ///
 /// # Panics
 /// If a command can write.
@@ -58,15 +59,22 @@ pub fn run_read_only_within(
     keyspace.reported_time = conditions.cluster_time.max(keyspace.now.cluster_time);
     let mut rng = Rng::new(conditions.seed);
     let mut result = ReadResult::default();
-    reply.bytes_max = limits.reply_bytes_max.unwrap_or(usize::MAX);
+    let (budget, bytes_max) = (view.budget(), limits.reply_bytes_max.unwrap_or(usize::MAX));
     for CommandArgs(args) in calls {
         assert!(
             lookup_command(&args[0]).is_some_and(|spec| !spec.has(CommandSpec::WRITE)),
             "a read must not write"
         );
         let start = reply.bytes.len();
-        execute_one(&mut keyspace, args, reply, &mut rng)?;
-        if core::mem::take(&mut reply.is_truncated) {
+        reply.bytes_max =
+            bytes_max.min(start.saturating_add(budget.bytes_left(CODED_BYTES_PER_UNIT)));
+        let executed = execute_one(&mut keyspace, args, reply, &mut rng);
+        reply.bytes_max = usize::MAX;
+        let is_truncated = core::mem::take(&mut reply.is_truncated);
+        executed?;
+        if is_truncated {
+            // Only a read without a budget shows whether the reply is too long for the node.
+            budget.reserve(u64::MAX)?;
             reply.bytes.truncate(start);
             reply.error(TOO_LONG);
         }
@@ -75,7 +83,6 @@ pub fn run_read_only_within(
             break;
         }
     }
-    reply.bytes_max = usize::MAX;
     result.lookups = keyspace.lookups;
     Ok(result)
 }

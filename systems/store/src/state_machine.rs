@@ -12,7 +12,8 @@ use alloc::{format, string::String, vec::Vec};
 use bytes::Bytes;
 use kernel::{
     AppliedResponses, ClusterTime, Entry, EntryKind, FatalError, FormatVersion, ReadView, Rng,
-    StateMachine, TableId, Tables, Wire, Writer, format::FORMATS, variant_name,
+    StateMachine, TableId, Tables, Wire, Writer, format::FORMATS, tables::coding_cost,
+    variant_name,
 };
 
 use crate::{
@@ -352,6 +353,8 @@ pub(crate) fn execute_one(
     reply: &mut Reply,
     rng: &mut Rng,
 ) -> Result<(), FatalError> {
+    let bytes = args.iter().map(Bytes::len).sum();
+    keyspace.tables.budget().reserve(args.len() as u64 + coding_cost(bytes))?;
     let Some(spec) = lookup_enabled_command(&args[0], &keyspace.tables)? else {
         reply.error(&unknown_command_error(args));
         return Ok(());

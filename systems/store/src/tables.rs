@@ -18,7 +18,10 @@
 use alloc::vec::Vec;
 
 use bytes::Bytes;
-use kernel::{FatalError, FormatVersion, ReadView, TableId, Tables, tables::Savepoint};
+use kernel::{
+    Budget, FatalError, FormatVersion, ReadView, TableId, Tables,
+    tables::{Savepoint, coding_cost},
+};
 
 use crate::{
     dirty_nodes::{DirtyNode, DirtyNodes, NodeBytes},
@@ -50,10 +53,13 @@ const NODES_PER_KEY: usize = 4;
 const SEARCH_WORK: u64 = 4;
 
 /// How many steps of a script count as one row.
-const STEPS_PER_WORK: u64 = 16;
+pub(crate) const STEPS_PER_WORK: u64 = 16;
 
 /// How many bytes of names times bytes of a pattern count as one row.
 const MATCHED_BYTES_PER_WORK: u64 = 1024;
+
+/// How many of those cost a unit of the budget.
+const MATCHED_BYTES_PER_UNIT: u64 = 64;
 
 const READS_ONLY: &str = "a read-only command must not write";
 
@@ -183,10 +189,19 @@ impl<'t> StoreTables<'t> {
         }
     }
 
-    /// Adds work that is no operation on the tables, if an entry is applied.
+    /// The budget of the thread. Commands reserve some of it before they do what takes long and is not counted as the
+    /// entry's work. Counting more as work would change which entries are refused.
+    pub(crate) const fn budget(&self) -> &Budget {
+        match &self.source {
+            Source::Read(view) => view.budget(),
+            Source::Write(tables) => tables.budget(),
+        }
+    }
+
+    /// Adds work that is no operation on the tables.
     pub(crate) fn add_work(&self, work: u64) -> Result<(), FatalError> {
         match &self.source {
-            Source::Read(_) => Ok(()),
+            Source::Read(view) => view.budget().reserve(work),
             Source::Write(tables) => tables.add_work(work),
         }
     }
@@ -199,7 +214,14 @@ impl<'t> StoreTables<'t> {
 
     /// Adds the work of comparing names of this many bytes with a pattern.
     pub(crate) fn add_matching(&self, pattern: &[u8], names: usize) -> Result<(), FatalError> {
+        self.reserve_matching(pattern.len(), names)?;
         self.add_work((pattern.len() as u64).saturating_mul(names as u64) / MATCHED_BYTES_PER_WORK)
+    }
+
+    /// Reserves the budget for comparing names with patterns, given the bytes of both.
+    pub(crate) fn reserve_matching(&self, patterns: usize, names: usize) -> Result<(), FatalError> {
+        self.budget()
+            .reserve((patterns as u64).saturating_mul(names as u64) / MATCHED_BYTES_PER_UNIT)
     }
 
     /// Adds the work of a script.
@@ -209,12 +231,11 @@ impl<'t> StoreTables<'t> {
 
     /// Adds the size of a reply, from an offset on.
     pub(crate) fn add_reply(&self, reply: &Reply, from: usize) -> Result<(), FatalError> {
+        let bytes = reply.bytes.len().saturating_sub(from);
         match &self.source {
             Source::Write(tables) if reply.is_truncated => tables.add_work(u64::MAX),
-            Source::Write(tables) => {
-                tables.add_response_bytes(reply.bytes.len().saturating_sub(from))
-            }
-            Source::Read(_) => Ok(()),
+            Source::Write(tables) => tables.add_response_bytes(bytes),
+            Source::Read(view) => view.budget().spend(coding_cost(bytes)),
         }
     }
 

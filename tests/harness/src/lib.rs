@@ -30,6 +30,6 @@ pub use process::{Process, command, is_running, pause, signal};
 pub use program::{archipel, example, next_program, program};
 pub use run::{CommandResult, run, run_with_input, run_within};
 pub use rustix::process::Signal;
-pub use status::{is_ready, status};
+pub use status::{is_ready, metric, status};
 pub use up::Up;
 pub use wait::{TIMEOUT, holds_for, wait_for, wait_for_within, wait_until};

@@ -23,6 +23,13 @@ pub fn is_ready(port: u16) -> bool {
     get(port, "/ready").is_some_and(|response| response.split(' ').nth(1) == Some("200"))
 }
 
+/// The value of a metric without labels; nothing if the node does not respond or has no such metric.
+#[must_use]
+pub fn metric(port: u16, name: &str) -> Option<f64> {
+    let page = get(port, "/metrics")?;
+    page.lines().find_map(|line| line.strip_prefix(name)?.strip_prefix(' ')?.parse().ok())
+}
+
 fn get(port: u16, path: &str) -> Option<String> {
     let mut stream = TcpStream::connect((Ipv4Addr::LOCALHOST, port)).ok()?;
     stream.set_read_timeout(Some(RESPONSE_TIMEOUT)).ok()?;

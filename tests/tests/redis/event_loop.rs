@@ -7,7 +7,8 @@ use std::{
     net::TcpStream,
 };
 
-use harness::{wait_for, wait_until};
+use harness::{metric, wait_for, wait_until};
+use kernel::tables::TURN_WORK_MAX;
 
 use crate::redis::{
     resp::{Connection, Reply, encode, ok, text},
@@ -116,6 +117,44 @@ fn slow_readers_and_large_requests_do_not_block_others() {
         assert!(client.read().unwrap() == text(&long), "all of it, and nothing else");
     }
     enter_event_loop(&mut client);
+}
+
+#[test]
+fn long_reads_and_many_pipelines_stay_within_the_budget_of_a_turn() {
+    let mut server = Server::archipel(1);
+    let mut client = connect_to_event_loop(&server);
+    let long = "x".repeat(1 << 20);
+    assert_eq!(client.execute(&["set", "long", &long]).unwrap(), ok());
+    enter_event_loop(&mut client);
+    let many = client.execute(&[&["mget"][..], &["long"; 30]].concat()).unwrap();
+    assert!(many == Reply::List(vec![text(&long); 30]));
+    enter_event_loop(&mut client);
+    let script = "return redis.call('mget', 'long', 'long', 'long', 'long', 'long', 'long')";
+    assert!(client.execute(&["eval", script, "0"]).unwrap() == Reply::List(vec![text(&long); 6]));
+
+    // Each `RANDOMKEY` passes the deleted keys.
+    assert_eq!(client.execute(&["select", "1"]).unwrap(), ok());
+    let script = "for i = 1, 20000 do redis.call('set', i, 1) redis.call('del', i) end";
+    assert_eq!(client.execute(&["eval", script, "0"]).unwrap(), Reply::Nothing);
+    enter_event_loop(&mut client);
+    client.send_raw(&encode(&["randomkey"]).unwrap().repeat(30)).unwrap();
+    (0..30).for_each(|_| assert_eq!(client.read().unwrap(), text("settled")));
+
+    let mut clients: Vec<_> = (0..20).map(|_| connect_to_event_loop(&server)).collect();
+    let pipelines = [encode(&["strlen", "long"]), encode(&["setrange", "short", "1", "x"])];
+    let pipelines = pipelines.map(|request| request.unwrap().repeat(1000));
+    for (client, pipeline) in clients.iter_mut().zip(pipelines.iter().cycle()) {
+        client.send_raw(pipeline).unwrap();
+    }
+    for (client, length) in clients.iter_mut().zip([1 << 20, 2].into_iter().cycle()) {
+        (0..1000).for_each(|_| assert_eq!(client.read().unwrap(), Reply::Integer(length)));
+    }
+
+    let port = server.cluster().client_ports()[0];
+    let work = metric(port, "archipel_consensus_turn_work_max").unwrap();
+    // The step that exhausts the budget counts too.
+    assert!(0.0 < work && work <= 3.0 * TURN_WORK_MAX as f64, "{work}");
+    assert!(metric(port, "archipel_consensus_longest_turn_seconds").unwrap() > 0.0);
 }
 
 #[test]

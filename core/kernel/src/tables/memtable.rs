@@ -51,6 +51,11 @@ impl MemTable {
         self.bytes
     }
 
+    /// True if a clone has the same writes.
+    pub(super) fn is_shared(&self) -> bool {
+        Arc::strong_count(&self.trees) > 1
+    }
+
     /// Adds an empty table.
     pub(super) fn add_table(&mut self, table: u8) {
         if !self.contains_table(table) {

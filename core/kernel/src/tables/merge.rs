@@ -6,8 +6,8 @@ use core::iter::Peekable;
 use bytes::{Buf, Bytes};
 
 use super::{
-    DurableView, MemTable, TableId, full_key, memtable::table_of, successor, with_full_key,
-    write::Write,
+    Budget, COPIED_BYTES_PER_UNIT, DurableView, MemTable, TableId, budget::SEARCH_COST, copy_cost,
+    full_key, memtable::table_of, successor, with_full_key, write::Write,
 };
 use crate::outcome::FatalError;
 
@@ -67,16 +67,18 @@ impl Layers<'_> {
     }
 }
 
-/// The first `limit` pairs of `table` in the range, with keys as in the table.
+/// The first `limit` pairs of `table` in the range, with keys as in the table. Each row costs some of the budget,
+/// also a deleted one.
 pub(super) fn scan(
     view: Layers<'_>,
     table: TableId,
     (from, to): (&[u8], Option<&[u8]>),
     limit: usize,
+    budget: &Budget,
 ) -> Result<Vec<(Bytes, Bytes)>, FatalError> {
     with_full_key(table, from, |first| match to {
-        Some(to) => with_full_key(table, to, |end| scan_full(view, (first, end), limit)),
-        None => scan_full(view, (first, &table_end(table)), limit),
+        Some(to) => with_full_key(table, to, |end| scan_full(view, (first, end), limit, budget)),
+        None => scan_full(view, (first, &table_end(table)), limit, budget),
     })
 }
 
@@ -84,7 +86,9 @@ fn scan_full(
     view: Layers<'_>,
     (first, end): (&[u8], &[u8]),
     limit: usize,
+    budget: &Budget,
 ) -> Result<Vec<(Bytes, Bytes)>, FatalError> {
+    budget.read(first.len())?;
     let mut rows = Vec::new();
     if first >= end {
         return Ok(rows);
@@ -95,7 +99,7 @@ fn scan_full(
     let mut base_head = None;
     while rows.len() < limit {
         if base_head.is_none() {
-            base_head = base.next()?;
+            base_head = base.next(budget)?;
         }
         let layers = [active.peek(), frozen.peek()];
         let newest_write = layers.into_iter().flatten().copied().min_by_key(|write| write.key());
@@ -110,7 +114,9 @@ fn scan_full(
         };
         let active_value = take_matching(&mut active, &key);
         let frozen_value = take_matching(&mut frozen, &key);
-        if let Some(value) = active_value.or(frozen_value).unwrap_or(base_value) {
+        let value = active_value.or(frozen_value).unwrap_or(base_value);
+        budget.spend(1 + copy_cost(key.len() + value.as_ref().map_or(0, Bytes::len)))?;
+        if let Some(value) = value {
             key.advance(1);
             rows.push((key, value));
         }
@@ -148,10 +154,14 @@ impl<'a> BasePages<'a> {
         Self { base, first, end, length, page, next: None, is_last: false }
     }
 
-    fn next(&mut self) -> Result<Option<(Bytes, Bytes)>, FatalError> {
+    fn next(&mut self, budget: &Budget) -> Result<Option<(Bytes, Bytes)>, FatalError> {
         if self.page.len() == 0 && !self.is_last {
             let from = self.next.as_deref().unwrap_or(self.first);
-            let page = self.base.scan(from, self.end, self.length)?;
+            // A page that is cut short for its bytes exhausts the budget, so it is not taken for the last one.
+            let bytes_max = budget.bytes_left(COPIED_BYTES_PER_UNIT);
+            let page = self.base.scan_within((from, self.end), self.length, bytes_max)?;
+            let bytes = page.iter().map(|(key, value)| key.len() + value.len()).sum();
+            budget.spend(SEARCH_COST + page.len() as u64 + copy_cost(bytes))?;
             self.is_last = page.len() < self.length;
             self.next = page.last().map(|(key, _)| successor(key));
             self.page = page.into_iter();

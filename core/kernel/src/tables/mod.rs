@@ -13,8 +13,10 @@
 //! A [`ReadView`] shows the tables at one moment. It costs a few reference counts, and does not change.
 //!
 //! The work of an entry can be limited ([`Tables::begin_entry`]). Once the limit is exceeded, every operation returns
-//! [`FatalError::TooMuchWork`], and the entry must be rolled back.
+//! [`FatalError::TooMuchWork`], and the entry must be rolled back. The same happens when the [`Budget`] of the
+//! thread is exhausted ([`Tables::set_budget`]).
 
+mod budget;
 mod key;
 mod last_read;
 mod memtable;
@@ -40,14 +42,17 @@ use crate::{
     time::ClusterTime,
 };
 
+pub use budget::{
+    Budget, CODED_BYTES_PER_UNIT, COPIED_BYTES_PER_UNIT, TURN_WORK_MAX, coding_cost, copy_cost,
+};
 pub use key::{Key, KeyRef};
 use last_read::LastRead;
 pub use memtable::{Flush, MemTable};
 pub use read_tables::{ReadTables, each_row};
 pub use read_view::ReadView;
 use undo::{Step, UndoLog};
-use work::Meter;
 pub use work::WORK_MAX;
+use work::{Meter, write_cost};
 pub use write::Write;
 
 /// Pairs of up to this size are hashed from a buffer on the stack, including the length of the key.
@@ -84,6 +89,19 @@ pub trait DurableView: Send + Sync + Debug {
     /// As [`DurableView::get`].
     fn scan(&self, from: &[u8], to: &[u8], limit: usize)
     -> Result<Vec<(Bytes, Bytes)>, FatalError>;
+
+    /// As [`DurableView::scan`], but may stop as soon as the keys and values have more than `bytes_max` bytes.
+    ///
+    /// # Errors
+    /// As [`DurableView::get`].
+    fn scan_within(
+        &self,
+        (from, to): (&[u8], &[u8]),
+        limit: usize,
+        _bytes_max: usize,
+    ) -> Result<Vec<(Bytes, Bytes)>, FatalError> {
+        self.scan(from, to, limit)
+    }
 }
 
 /// The tables of a replica, owned by its applier.
@@ -100,6 +118,7 @@ pub struct Tables {
     /// What the writes of the current entry have replaced.
     undo: UndoLog,
     work: Meter,
+    budget: Budget,
     last_read: LastRead,
 }
 
@@ -133,6 +152,7 @@ impl Tables {
             growth_bytes: 0,
             undo,
             work,
+            budget: Budget::default(),
             last_read: LastRead::default(),
         }
     }
@@ -168,7 +188,7 @@ impl Tables {
             Some(write) => Ok(write.shared_value()),
             None => self.last_read.get(self.layers(), full_key),
         })?;
-        self.work.read(value.as_ref().map_or(0, Bytes::len))?;
+        self.count_read(key, value.as_ref().map_or(0, Bytes::len))?;
         Ok(value)
     }
 
@@ -185,8 +205,12 @@ impl Tables {
         let (result, bytes) = with_full_key(table, key, |full_key| {
             self.layers().with_value(full_key, |value| (with(value), value.map_or(0, <[u8]>::len)))
         })?;
-        self.work.read(bytes)?;
+        self.count_read(key, bytes)?;
         Ok(result)
+    }
+
+    fn count_read(&self, key: &[u8], value_bytes: usize) -> Result<(), FatalError> {
+        self.work.read(value_bytes).and(self.budget.read(key.len() + value_bytes))
     }
 
     /// Sets `key` to `value`.
@@ -195,6 +219,7 @@ impl Tables {
     /// A [`FatalError`] if the base cannot be read. The digest needs the old value.
     pub fn put(&mut self, table: TableId, key: &[u8], value: &[u8]) -> Result<(), FatalError> {
         self.work.write(value.len())?;
+        self.budget.reserve(write_cost(key.len() + value.len()))?;
         with_full_key(table, key, |full_key| {
             let new = pair_totals(full_key, value);
             let before = self.active.set(full_key, Write::put(full_key, value));
@@ -206,6 +231,7 @@ impl Tables {
                 }
             };
             self.undo.record(full_key, before, &self.active);
+            self.count_replaced(old);
             self.replace_totals(Some(new), old);
             Ok(())
         })
@@ -218,6 +244,7 @@ impl Tables {
     /// If the last writes contain the key.
     pub fn insert(&mut self, table: TableId, key: &[u8], value: &[u8]) {
         let _ = self.work.write(value.len());
+        self.budget.count(write_cost(key.len() + value.len()));
         with_full_key(table, key, |full_key| {
             let before = self.active.set(full_key, Write::put(full_key, value));
             let is_new = before.as_ref().is_none_or(|before| before.value().is_none());
@@ -225,6 +252,12 @@ impl Tables {
             self.undo.record(full_key, before, &self.active);
             self.replace_totals(Some(pair_totals(full_key, value)), None);
         });
+    }
+
+    /// Counts that the old pair was read and hashed.
+    fn count_replaced(&self, old: Option<PairTotals>) {
+        let bytes = old.map_or(0, |old| old.bytes.unsigned_abs());
+        self.budget.count(bytes / COPIED_BYTES_PER_UNIT as u64);
     }
 
     /// Updates the digest and the size after a pair was replaced.
@@ -248,13 +281,15 @@ impl Tables {
     /// # Errors
     /// A [`FatalError`] if the base cannot be read.
     pub fn delete(&mut self, table: TableId, key: &[u8]) -> Result<bool, FatalError> {
-        self.work.read(0)?;
+        self.count_read(key, 0)?;
         with_full_key(table, key, |full_key| {
             let old = self
                 .layers()
                 .with_value(full_key, |value| value.map(|value| pair_totals(full_key, value)))?;
             if old.is_some() {
                 self.work.write(0)?;
+                self.count_replaced(old);
+                self.budget.reserve(write_cost(key.len()))?;
                 let before = self.active.set(full_key, Write::deletion(full_key));
                 self.undo.record(full_key, before, &self.active);
                 self.replace_totals(None, old);
@@ -274,7 +309,8 @@ impl Tables {
         to: Option<&[u8]>,
         limit: usize,
     ) -> Result<Vec<(Bytes, Bytes)>, FatalError> {
-        let rows = merge::scan(self.layers(), table, (from, to), limit.min(self.work.rows_left()))?;
+        let limit = limit.min(self.work.rows_left());
+        let rows = merge::scan(self.layers(), table, (from, to), limit, &self.budget)?;
         self.work.read(0)?;
         rows.iter().try_for_each(|(_, value)| self.work.read(value.len()))?;
         Ok(rows)
@@ -285,7 +321,20 @@ impl Tables {
     pub fn read_view(&self) -> ReadView {
         let (active, frozen) = (self.active.clone(), self.frozen.clone());
         let (pinned, base) = (self.pinned.clone(), Arc::clone(&self.base));
-        ReadView { active, frozen, pinned, base, meta: Arc::clone(&self.meta) }
+        let (meta, budget) = (Arc::clone(&self.meta), Budget::default());
+        ReadView { active, frozen, pinned, base, meta, budget }
+    }
+
+    /// Lets all operations spend this budget too, until [`Tables::remove_work_limit`].
+    pub fn set_budget(&mut self, budget: Budget) {
+        self.budget = budget;
+    }
+
+    /// The budget of the thread. A state machine spends it for what takes long and is not part of [`Tables::work`].
+    /// Results must not depend on it, unless it is exhausted afterwards.
+    #[must_use]
+    pub const fn budget(&self) -> &Budget {
+        &self.budget
     }
 
     /// Starts an entry with a work limit, in the units of [`Tables::work`]. The entry can be rolled back to the result.
@@ -307,7 +356,7 @@ impl Tables {
     /// # Errors
     /// [`FatalError::TooMuchWork`] beyond the limit.
     pub fn add_work(&self, work: u64) -> Result<(), FatalError> {
-        self.work.add(work)
+        self.work.add(work).and(self.budget.reserve(work))
     }
 
     /// Adds bytes of the response to the work. If a response can be much longer than its entry, its parts are counted
@@ -316,7 +365,7 @@ impl Tables {
     /// # Errors
     /// [`FatalError::TooMuchWork`] beyond the limit.
     pub fn add_response_bytes(&self, bytes: usize) -> Result<(), FatalError> {
-        self.work.respond(bytes)
+        self.work.respond(bytes).and(self.budget.spend(coding_cost(bytes)))
     }
 
     /// How many bytes the response may still have.
@@ -326,7 +375,8 @@ impl Tables {
     }
 
     /// Executes an operation without counting its work. This is for reads that only some replicas need, because others
-    /// have the result in memory. Otherwise one replica could refuse an entry that another one applies.
+    /// have the result in memory. Otherwise one replica could refuse an entry that another one applies. The budget
+    /// still counts it.
     pub fn without_counting<T>(&mut self, operation: impl FnOnce(&mut Self) -> T) -> T {
         let work = core::mem::take(&mut self.work);
         let result = operation(self);
@@ -334,12 +384,12 @@ impl Tables {
         result
     }
 
-    /// Removes the work limit. Returns true if the entry has exceeded it and must be rolled back, even if its error was
-    /// ignored.
+    /// Removes the work limit and the budget. Returns true if the entry has exceeded one of them and must be rolled
+    /// back, even if its error was ignored.
     pub fn remove_work_limit(&mut self) -> bool {
         let is_exceeded = self.work.is_exceeded();
         self.work.remove_limit();
-        is_exceeded
+        core::mem::take(&mut self.budget).is_exhausted() || is_exceeded
     }
 
     /// The current state, to roll back a part of the entry.

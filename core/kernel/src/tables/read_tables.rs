@@ -4,7 +4,7 @@ use alloc::vec::Vec;
 
 use bytes::Bytes;
 
-use super::{ReadView, TableId, Tables, successor};
+use super::{ReadView, TableId, Tables, coding_cost, successor};
 use crate::outcome::FatalError;
 
 /// How many rows are read at a time, so that long values do not need much memory.
@@ -41,8 +41,8 @@ pub trait ReadTables {
         limit: usize,
     ) -> Result<Vec<(Bytes, Bytes)>, FatalError>;
 
-    /// Adds bytes of a response to the work of the current entry, see [`Tables::add_response_bytes`]. Does nothing for
-    /// queries.
+    /// Adds bytes of a response to the work of the current entry, see [`Tables::add_response_bytes`]. A query has no
+    /// work limit, but may have a budget.
     ///
     /// # Errors
     /// [`FatalError::TooMuchWork`] beyond the limit.
@@ -102,9 +102,8 @@ impl ReadTables for ReadView {
         Self::scan(self, table, from, to, limit)
     }
 
-    fn add_response_bytes(&self, _bytes: usize) -> Result<(), FatalError> {
-        // A slow query delays no other requests, so it has no limit.
-        Ok(())
+    fn add_response_bytes(&self, bytes: usize) -> Result<(), FatalError> {
+        self.budget.spend(coding_cost(bytes))
     }
 }
 

@@ -4,7 +4,7 @@ use alloc::{sync::Arc, vec::Vec};
 
 use bytes::Bytes;
 
-use super::{DurableView, MemTable, TableId, TablesMeta, merge, with_full_key};
+use super::{Budget, DurableView, MemTable, TableId, TablesMeta, merge, with_full_key};
 use crate::outcome::FatalError;
 
 /// A read-only view of the tables at one moment, for any thread.
@@ -15,9 +15,29 @@ pub struct ReadView {
     pub(super) pinned: MemTable,
     pub(super) base: Arc<dyn DurableView>,
     pub(super) meta: Arc<TablesMeta>,
+    pub(super) budget: Budget,
 }
 
 impl ReadView {
+    /// The same view, whose reads spend `budget`. They fail with [`FatalError::TooMuchWork`] once it is exhausted.
+    #[must_use]
+    pub fn with_budget(&self, budget: &Budget) -> Self {
+        Self { budget: budget.clone(), ..self.clone() }
+    }
+
+    /// The budget that reads spend. It has no limit unless [`ReadView::with_budget`] has set one.
+    #[must_use]
+    pub const fn budget(&self) -> &Budget {
+        &self.budget
+    }
+
+    /// True if only this view still has the writes of a flush that has ended. Dropping it then frees them all, which
+    /// takes long.
+    #[must_use]
+    pub fn is_slow_to_drop(&self) -> bool {
+        self.frozen.as_ref().is_some_and(|frozen| !frozen.is_shared())
+    }
+
     /// The metadata at that moment.
     #[must_use]
     pub fn meta(&self) -> &TablesMeta {
@@ -29,7 +49,9 @@ impl ReadView {
     /// # Errors
     /// A [`FatalError`] if the base cannot be read.
     pub fn get(&self, table: TableId, key: &[u8]) -> Result<Option<Bytes>, FatalError> {
-        with_full_key(table, key, |full_key| self.layers().get(full_key))
+        let value = with_full_key(table, key, |full_key| self.layers().get(full_key))?;
+        self.budget.read(key.len() + value.as_ref().map_or(0, Bytes::len))?;
+        Ok(value)
     }
 
     /// Calls `with` with the value of `key`, without copying the value.
@@ -42,7 +64,11 @@ impl ReadView {
         key: &[u8],
         with: impl FnOnce(Option<&[u8]>) -> T,
     ) -> Result<T, FatalError> {
-        with_full_key(table, key, |full_key| self.layers().with_value(full_key, with))
+        let (result, bytes) = with_full_key(table, key, |full_key| {
+            self.layers().with_value(full_key, |value| (with(value), value.map_or(0, <[u8]>::len)))
+        })?;
+        self.budget.read(key.len() + bytes)?;
+        Ok(result)
     }
 
     /// The first `limit` pairs with `from <= key < to`, ascending. Without `to`, up to the end of the table.
@@ -56,7 +82,7 @@ impl ReadView {
         to: Option<&[u8]>,
         limit: usize,
     ) -> Result<Vec<(Bytes, Bytes)>, FatalError> {
-        merge::scan(self.layers(), table, (from, to), limit)
+        merge::scan(self.layers(), table, (from, to), limit, &self.budget)
     }
 
     const fn layers(&self) -> merge::Layers<'_> {

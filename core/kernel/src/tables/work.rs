@@ -2,7 +2,7 @@
 //!
 //! Work is counted in rows and bytes, not in time. Reading a row costs 1, and 1 more for each 4 KiB. Writes stay in
 //! memory until the next flush, and a response until it is sent, so both cost more. Rows that a read only skips cost
-//! nothing, because their number depends on what has been flushed.
+//! nothing, because their number depends on what has been flushed. A [`Budget`](super::Budget) counts them.
 
 use core::cell::Cell;
 
@@ -21,6 +21,11 @@ const WRITE_BYTES_PER_UNIT: usize = 256;
 
 /// Each so many bytes of a response cost 1.
 const RESPONSE_BYTES_PER_UNIT: usize = 2;
+
+/// The work of writing a row of so many bytes.
+pub(super) const fn write_cost(bytes: usize) -> u64 {
+    ROW_WRITE_COST * (1 + (bytes / WRITE_BYTES_PER_UNIT) as u64)
+}
 
 /// Counts the work of an entry, which may have a limit.
 #[derive(Debug)]
@@ -87,7 +92,7 @@ impl Meter {
 
     /// Adds the work of writing a row of so many bytes.
     pub(super) fn write(&self, bytes: usize) -> Result<(), FatalError> {
-        self.add(ROW_WRITE_COST * (1 + (bytes / WRITE_BYTES_PER_UNIT) as u64))
+        self.add(write_cost(bytes))
     }
 
     /// Adds the work of so many bytes of a response.

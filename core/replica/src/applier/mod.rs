@@ -17,6 +17,7 @@
 //! A [`FatalError`] stops the applier. The faulty entry may be applied in part, so the applier neither responds nor
 //! reads nor flushes any more. The durable tables and the log are still correct.
 
+mod short;
 #[cfg(test)]
 mod tests;
 mod work_limit;
@@ -35,6 +36,7 @@ use crate::{
     formats,
     sessions::{DuplicateCheck, Sessions},
 };
+pub use short::{SHORT_WORK_MAX, ShortLimits, ShortProgress};
 use work_limit::WorkLimit;
 
 /// The default of [`Applier::set_flush_bytes`].
@@ -98,7 +100,7 @@ enum MachineResult {
     Applied,
     /// All replicas refuse it.
     Refused,
-    /// It exceeds the limit for short entries, and is to be applied later.
+    /// It exceeds the limits for short entries, and is to be applied later.
     TooLong,
 }
 
@@ -203,32 +205,6 @@ impl<S: StateMachine> Applier<S> {
             }
             applier.finish_batch(outputs)
         })
-    }
-
-    /// Applies entries one by one until one of them exceeds `work_max`, in the units of [`Tables::work`]. Returns how
-    /// many were applied. The next entry was rolled back and has had no effect; [`Applier::apply`] applies it with its
-    /// usual limit.
-    ///
-    /// # Errors
-    /// As [`Applier::apply`].
-    pub fn apply_short(
-        &mut self,
-        entries: &[Entry],
-        work_max: u64,
-        outputs: &mut Vec<ApplierOutput>,
-    ) -> Result<usize, FatalError> {
-        let mut applied = 0;
-        self.guard(|applier| {
-            applier.view = None;
-            for entry in entries {
-                if !applier.apply_one(entry, Some(work_max), outputs)? {
-                    break;
-                }
-                applied += 1;
-            }
-            if applied > 0 { applier.finish_batch(outputs) } else { Ok(()) }
-        })?;
-        Ok(applied)
     }
 
     /// Outputs a [`ApplierOutput::ReadReady`] for `ticket` once `index` is applied, perhaps at once. The
@@ -454,11 +430,11 @@ impl<S: StateMachine> Applier<S> {
         Ok(())
     }
 
-    /// Applies an entry. Returns false if it exceeds `short_work_max`, and then has no effect.
+    /// Applies an entry. Returns false if it exceeds the limits for short entries, and then has no effect.
     fn apply_one(
         &mut self,
         entry: &Entry,
-        short_work_max: Option<u64>,
+        short: Option<ShortLimits<'_>>,
         outputs: &mut Vec<ApplierOutput>,
     ) -> Result<bool, FatalError> {
         self.check_next(entry)?;
@@ -467,17 +443,21 @@ impl<S: StateMachine> Applier<S> {
             (EntryKind::Configuration, _) => self.apply_configuration(entry, outputs)?,
             (EntryKind::Format, _) => self.apply_format(entry, outputs)?,
             (EntryKind::Command, Some(_)) => {
-                if !self.apply_once(entry, short_work_max, outputs)? {
+                if !self.apply_once(entry, short, outputs)? {
                     return Ok(false);
                 }
             }
-            _ => match self.run_machine(entry, short_work_max)? {
+            _ => match self.run_machine(entry, short)? {
                 MachineResult::Applied => self.deliver_responses(outputs),
                 MachineResult::Refused => self.respond_with_refusal(entry, outputs),
                 MachineResult::TooLong => return Ok(false),
             },
         }
+        let work_before = self.tables.work();
         self.sessions.expire(entry.cluster_time(), &mut self.tables)?;
+        if let Some(short) = short {
+            short.budget.count(self.tables.work() - work_before);
+        }
         self.tables.advance(entry.id(), entry.cluster_time());
         self.entry_bytes += entry.size();
         Ok(true)
@@ -487,19 +467,22 @@ impl<S: StateMachine> Applier<S> {
     fn run_machine(
         &mut self,
         entry: &Entry,
-        short_work_max: Option<u64>,
+        short: Option<ShortLimits<'_>>,
     ) -> Result<MachineResult, FatalError> {
         if self.refused.contains(&entry.id()) {
             return Ok(MachineResult::Refused);
         }
         let work_max = self.work_limit.for_entry(entry, self.format);
-        let short_work_max = short_work_max.filter(|short| *short < work_max);
+        let limit = short.map_or(work_max, |short| short.work_max.min(work_max));
+        if let Some(short) = short {
+            self.tables.set_budget(short.budget.clone());
+        }
         let collectors = (&mut self.tables, &mut self.responses);
-        let limit = short_work_max.unwrap_or(work_max);
         if apply_with_limit(&mut self.machine, entry, limit, collectors)? {
             return Ok(MachineResult::Applied);
         }
-        if short_work_max.is_some() {
+        // Only the entry's own limit refuses it. The budget differs between replicas.
+        if limit < work_max || short.is_some_and(|short| short.budget.is_exhausted()) {
             return Ok(MachineResult::TooLong);
         }
         if entry.kind() == EntryKind::Tick {
@@ -577,7 +560,7 @@ impl<S: StateMachine> Applier<S> {
     fn apply_once(
         &mut self,
         entry: &Entry,
-        short_work_max: Option<u64>,
+        short: Option<ShortLimits<'_>>,
         outputs: &mut Vec<ApplierOutput>,
     ) -> Result<bool, FatalError> {
         let Some(session) = entry.session() else {
@@ -586,7 +569,7 @@ impl<S: StateMachine> Applier<S> {
         let ticket = self.own_ticket(entry);
         match Sessions::check_duplicate(session, &self.tables)? {
             DuplicateCheck::New => {
-                match self.run_machine(entry, short_work_max)? {
+                match self.run_machine(entry, short)? {
                     MachineResult::Applied => {}
                     MachineResult::TooLong => return Ok(false),
                     MachineResult::Refused => {
@@ -642,6 +625,16 @@ impl<S: StateMachine> Applier<S> {
     fn finish_batch(&mut self, outputs: &mut Vec<ApplierOutput>) -> Result<(), FatalError> {
         let view = self.current_view().clone();
         let deadline = self.machine.deadline(&view)?;
+        self.report_batch(&view, deadline, outputs);
+        Ok(())
+    }
+
+    fn report_batch(
+        &mut self,
+        view: &ReadView,
+        deadline: Option<ClusterTime>,
+        outputs: &mut Vec<ApplierOutput>,
+    ) {
         self.next_deadline = deadline.map(|deadline| deadline.max(self.next_tick_after));
         let applied = self.applied().index;
         while let Some(first) = self.waiting.first_entry() {
@@ -656,7 +649,6 @@ impl<S: StateMachine> Applier<S> {
             );
         }
         outputs.push(self.applied_output());
-        Ok(())
     }
 
     fn applied_output(&self) -> ApplierOutput {

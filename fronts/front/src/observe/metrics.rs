@@ -16,6 +16,7 @@ pub(crate) async fn metrics(front: &Front) -> ApiResponse {
         raft_metrics(front, &mut page);
     }
     host_metrics(front, &mut page);
+    turn_metrics(front, &mut page);
     http_metrics(front, &mut page);
     for write in front.api.metrics {
         write(front, &mut page).await;
@@ -131,6 +132,24 @@ fn host_metrics(front: &Front, page: &mut MetricsPage) {
     );
     page.counter("snapshots_sent_total", "Sent snapshots.", host.snapshots_sent);
     page.counter("snapshots_received_total", "Received snapshots.", host.snapshots_received);
+}
+
+/// How long the consensus thread is busy without sending heartbeats.
+fn turn_metrics(front: &Front, page: &mut MetricsPage) {
+    let host = front.node.metrics();
+    page.describe(
+        "consensus_turn_seconds",
+        "Duration of a turn of the consensus thread.",
+        "histogram",
+    );
+    page.histogram("consensus_turn_seconds", &[], &host.turn_times);
+    page.describe("consensus_longest_turn_seconds", "The longest turn since the start.", "gauge");
+    page.float_sample("consensus_longest_turn_seconds", &[], seconds(host.turn_us_max));
+    page.gauge(
+        "consensus_turn_work_max",
+        "The most work for clients in a turn since the start, in counted units.",
+        host.turn_work_max,
+    );
 }
 
 fn http_metrics(front: &Front, page: &mut MetricsPage) {

@@ -11,7 +11,7 @@ use std::{
 use bytes::Bytes;
 use host::RequestError;
 use http_store::{StoreService, count_fitting};
-use kernel::{ReadView, Refusal};
+use kernel::{Budget, ReadView, Refusal};
 use raft::Request;
 use store::{Batch, CommandArgs, Reply};
 
@@ -163,23 +163,29 @@ pub(super) fn start_reads(reads: &mut Reads, service: &StoreService, waker: &Wak
     }
 }
 
-/// Executes a client's reads. If the replies are long or there is no memory for them, the client's task continues.
-pub(super) fn execute_reads(client: &mut Client, view: Option<&ReadView>) -> Outcome {
+/// Executes a client's reads. If they exhaust the budget, if the replies are long, or if there is no memory for them,
+/// the client's task continues.
+pub(super) fn execute_reads(
+    client: &mut Client,
+    view: Option<&ReadView>,
+    budget: &Budget,
+) -> Outcome {
     let calls = std::mem::take(&mut client.pipeline.calls);
-    let Some(view) = view else {
+    let Some(view) = view.map(|view| view.with_budget(budget)) else {
         return Outcome::NotDone(calls);
     };
     let (mut reply, database) = (Reply::new(client.reply.version), client.database);
     let room = client.reply_room();
     let now = client.server.service.cluster_time();
-    let execute = AssertUnwindSafe(|| read_now(view, database, &calls, now, (&mut reply, room)));
+    let execute = AssertUnwindSafe(|| read_now(&view, database, &calls, now, (&mut reply, room)));
     // A panic ends one connection, as it does in a client's own task.
     match catch_unwind(execute) {
+        Ok(_) if budget.is_exhausted() => Outcome::NotDone(calls),
         Ok(Ok(result)) => {
-            client.server.stats.record_lookups(result.lookups);
             let length = reply.bytes.len();
             let has_room = length <= SMALL_BYTES_MAX || client.usage.replies.resize(length);
             if result.executed == calls.len() && has_room {
+                client.server.stats.record_lookups(result.lookups);
                 Outcome::Done(Bytes::from(reply.bytes), calls)
             } else {
                 Outcome::NotDone(calls)

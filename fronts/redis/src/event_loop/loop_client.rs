@@ -8,6 +8,10 @@ use std::{
 };
 
 use bytes::Bytes;
+use kernel::{
+    Budget,
+    tables::{COPIED_BYTES_PER_UNIT, copy_cost},
+};
 use store::commands::lookup_command;
 use tokio::{sync::oneshot, time::Instant};
 
@@ -15,6 +19,12 @@ use super::{READ_BYTES, batch::Outcome};
 use crate::{
     client::Client, decoder::Decoder, limits::SMALL_BYTES_MAX, pipeline::Pipeline, stats::index_of,
 };
+
+/// What a call of the system costs of the budget.
+const SYSTEM_CALL_COST: u64 = 16;
+
+/// Decoding requests costs 1 for each so many bytes: about 2 for each argument, if they are short.
+const REQUEST_BYTES_PER_UNIT: usize = 8;
 
 /// A client while it is transferred between its task and an event loop.
 pub(crate) struct TransferredClient {
@@ -27,7 +37,23 @@ pub(crate) struct TransferredClient {
 pub(crate) type NextRequest = Result<Vec<Bytes>, String>;
 
 /// The way back to the client's task.
-pub(super) type ReturnSender = oneshot::Sender<(TransferredClient, Option<NextRequest>)>;
+pub(super) type ReturnSender = oneshot::Sender<ReturnedClient>;
+
+/// A client on its way back to its task.
+pub(super) struct ReturnedClient {
+    connection: TransferredClient,
+    next: Option<NextRequest>,
+    /// The rest of its replies. It can be long, so only the task copies it.
+    unsent: Bytes,
+}
+
+impl ReturnedClient {
+    /// Receives the client in its task. Returns it and its next request.
+    pub(super) fn receive(mut self) -> (TransferredClient, Option<NextRequest>) {
+        self.connection.client.reply.bytes.extend_from_slice(&self.unsent);
+        (self.connection, self.next)
+    }
+}
 
 /// The result of reading from a client.
 pub(super) enum ReadOutcome {
@@ -57,11 +83,13 @@ pub(super) enum WriteOutcome {
 pub(super) struct LoopClient {
     pub(super) connection: TransferredClient,
     return_sender: ReturnSender,
+    /// Replies that the client's task has to send.
+    unsent: Bytes,
     /// True while the client waits for replies.
     pub(super) is_waiting: bool,
     /// When it began to wait.
     waiting_since: Instant,
-    /// True if more bytes have arrived meanwhile.
+    /// True if bytes have arrived that are not read yet.
     pub(super) has_unread_input: bool,
     /// True if the client has to return to its task.
     pub(super) is_recalled: bool,
@@ -75,6 +103,7 @@ impl LoopClient {
         Self {
             connection,
             return_sender,
+            unsent: Bytes::new(),
             is_waiting: false,
             waiting_since,
             has_unread_input: false,
@@ -90,30 +119,38 @@ impl LoopClient {
     /// Returns the client to its task.
     pub(super) fn return_to_task(self, next: Option<NextRequest>) {
         // The task is missing only if the runtime has stopped.
-        let _ = self.return_sender.send((self.connection, next));
+        let _ = self.return_sender.send(ReturnedClient {
+            connection: self.connection,
+            next,
+            unsent: self.unsent,
+        });
     }
 
-    pub(super) fn read(&mut self, scratch: &mut [u8]) -> ReadOutcome {
+    pub(super) fn read(&mut self, scratch: &mut [u8], budget: &Budget) -> ReadOutcome {
         self.has_unread_input = self.is_waiting;
         if self.is_waiting {
             return ReadOutcome::Incomplete;
         }
         let TransferredClient { decoder, stream, .. } = &mut self.connection;
+        budget.count(SYSTEM_CALL_COST);
         match stream.read(scratch) {
             Ok(0) => return ReadOutcome::Disconnected,
             Ok(count) => decoder.received.extend_from_slice(&scratch[..count]),
             Err(error) if error.kind() == io::ErrorKind::WouldBlock => {
                 return ReadOutcome::Incomplete;
             }
-            Err(error) if error.kind() == io::ErrorKind::Interrupted => return self.read(scratch),
+            Err(error) if error.kind() == io::ErrorKind::Interrupted => {
+                return self.read(scratch, budget);
+            }
             Err(_) => return ReadOutcome::Disconnected,
         }
         if decoder.received.len() >= READ_BYTES {
             return ReadOutcome::NotForLoop(None);
         }
+        budget.count((decoder.received.len() / REQUEST_BYTES_PER_UNIT) as u64);
         // After the last bytes only the end of the stream is left, so read on.
         match self.decode_requests() {
-            ReadOutcome::Incomplete if self.is_read_closed => self.read(scratch),
+            ReadOutcome::Incomplete if self.is_read_closed => self.read(scratch, budget),
             outcome => outcome,
         }
     }
@@ -156,7 +193,7 @@ impl LoopClient {
         !self.is_waiting && !self.connection.decoder.received.is_empty()
     }
 
-    pub(super) fn write_reply(&mut self, outcome: Outcome) -> WriteOutcome {
+    pub(super) fn write_reply(&mut self, outcome: Outcome, budget: &Budget) -> WriteOutcome {
         self.is_waiting = false;
         let TransferredClient { client, stream, .. } = &mut self.connection;
         let (replies, calls) = match outcome {
@@ -171,7 +208,10 @@ impl LoopClient {
         let took = self.waiting_since.elapsed();
         client.record_commands((&calls, &client.pipeline.commands), took, &replies);
         client.pipeline = Pipeline::default();
-        let sent = stream.write(&replies).unwrap_or(0);
+        let allowed =
+            replies.len().min(budget.bytes_left(COPIED_BYTES_PER_UNIT).max(SMALL_BYTES_MAX));
+        let sent = stream.write(&replies[..allowed]).unwrap_or(0);
+        budget.count(SYSTEM_CALL_COST + calls.len() as u64 + copy_cost(sent));
         client.server.stats.output_bytes.fetch_add(sent as u64, Ordering::Relaxed);
         if sent == replies.len() {
             if sent > SMALL_BYTES_MAX {
@@ -180,7 +220,7 @@ impl LoopClient {
             return WriteOutcome::Sent;
         }
         // The client's task sends the rest, or notices the error.
-        client.reply.bytes.extend_from_slice(&replies[sent..]);
+        self.unsent = replies.slice(sent..);
         WriteOutcome::Unsent
     }
 }

@@ -8,6 +8,10 @@
 //! ```
 //! A task for each client would cost as much as the requests themselves. Here a request costs a read, some decoding and
 //! a write.
+//!
+//! All of this spends the [`Budget`] of the thread's turn. When that has no room for another client, the others wait
+//! for the next turn, in the order of their arrival. A client whose own reads or replies exhaust it returns to its
+//! task.
 
 mod batch;
 mod loop_client;
@@ -15,7 +19,7 @@ mod waker;
 
 use std::{
     collections::{HashMap, VecDeque},
-    fmt, io, iter,
+    fmt, io, iter, mem,
     num::NonZero,
     sync::{Arc, Mutex, MutexGuard, PoisonError, atomic::Ordering},
     task::Waker,
@@ -24,14 +28,17 @@ use std::{
 };
 
 use front::{server::wait_for_stop, supervise_thread};
-use host::{EventHandler, HandlerSockets, NextServe, ReadySocket, ready_socket};
+use host::{EventHandler, HandlerSockets, NextServe, ReadySocket, ready_socket, turn_budget};
 use http_store::StoreService;
-use kernel::{FatalError, ReadView};
+use kernel::{Budget, FatalError, ReadView};
 use mio::{Events, Poll};
-use tokio::sync::{oneshot, watch};
+use tokio::{
+    runtime,
+    sync::{oneshot, watch},
+};
 
 use batch::{Outcome, Reads, Writes, execute_reads, finish_writes, start_reads, start_writes};
-use loop_client::{LoopClient, ReadOutcome, ReturnSender, WriteOutcome};
+use loop_client::{LoopClient, ReadOutcome, ReturnSender, ReturnedClient, WriteOutcome};
 pub(super) use loop_client::{NextRequest, TransferredClient};
 use waker::LoopWaker;
 
@@ -44,9 +51,6 @@ const EVENTS_MAX: usize = 1024;
 /// does if too many clients have incomplete requests; each of them may use `READ_BYTES` of memory.
 const PARTIAL_REQUEST_AGE_MAX: Duration = Duration::from_millis(100);
 const PARTIAL_REQUESTS_MAX: usize = 64;
-
-/// How long the loop may execute reads before it is the node's turn.
-const TURN_MAX: Duration = Duration::from_millis(2);
 
 /// The most event loops on any machine.
 const EVENT_LOOPS_MAX: usize = 8;
@@ -139,7 +143,7 @@ impl EventLoop {
             arrivals.arrived.push((connection, return_sender));
         }
         self.waker.wake_by_ref();
-        returned.await.ok()
+        returned.await.ok().map(ReturnedClient::receive)
     }
 
     /// Returns a client to its task, if the loop serves it.
@@ -171,7 +175,7 @@ fn run(state: &mut LoopState, mut poll: Poll, waker: &LoopWaker) -> Result<(), F
             _ => {}
         }
         let ready: Vec<ReadySocket> = events.iter().filter_map(ready_socket).collect();
-        next = state.serve(&ready);
+        next = state.serve(&ready, &turn_budget());
     }
 }
 
@@ -185,6 +189,12 @@ struct LoopState {
     /// The number of the next client.
     next_number: usize,
     scratch: Vec<u8>,
+    /// The clients that wait for no reply and whose sockets are to be read.
+    unread: VecDeque<usize>,
+    /// The outcomes of writes that are not sent yet.
+    written: VecDeque<(usize, Outcome)>,
+    /// Has threads for what takes long.
+    runtime: runtime::Handle,
     reads: Reads,
     /// The clients whose reads can be executed, and their read view.
     readable: Option<(VecDeque<usize>, Option<ReadView>)>,
@@ -206,23 +216,34 @@ impl EventHandler for LoopState {
         self.sockets = Some(sockets);
     }
 
-    fn serve(&mut self, ready: &[ReadySocket]) -> NextServe {
-        let mut is_quiet = ready.is_empty();
+    fn serve(&mut self, ready: &[ReadySocket], budget: &Budget) -> NextServe {
+        let mut is_quiet = ready.is_empty() && self.unread.is_empty();
         for socket in ready {
             if let Some(client) = self.clients.get_mut(&socket.number) {
                 client.is_read_closed |= socket.is_read_closed;
+                if !mem::replace(&mut client.has_unread_input, true) && !client.is_waiting {
+                    self.unread.push_back(socket.number);
+                }
             }
-            self.read_client(socket.number);
+        }
+        self.accept_clients();
+        // Replies come first. They run out unless requests are read, so every client gets its turn.
+        self.finish_writes(&mut is_quiet, budget);
+        self.finish_reads(&mut is_quiet, budget);
+        while let Some(number) = self.unread.pop_front_if(|_| budget.has_room()) {
+            self.read_client(number, budget);
         }
         self.release_partial_requests();
-        self.accept_clients();
-        self.finish_writes(&mut is_quiet);
-        self.finish_reads(&mut is_quiet);
-        let must_poll = self.start_batches(is_quiet);
+        // Under a load that fills every turn, no poll is ever quiet.
+        let must_poll = self.start_batches(is_quiet || !budget.has_room());
         if self.is_stopping && self.release_idle() {
             return NextServe::Never;
         }
-        if must_poll || self.readable.is_some() {
+        if must_poll
+            || self.readable.is_some()
+            || !self.unread.is_empty()
+            || !self.written.is_empty()
+        {
             NextServe::AfterPoll
         } else if self.partial_requests.is_empty() {
             NextServe::WhenReady
@@ -239,7 +260,7 @@ impl Drop for LoopState {
         let arrived = {
             let mut arrivals = self.event_loop.arrivals();
             arrivals.is_stopping = true;
-            std::mem::take(&mut arrivals.arrived)
+            mem::take(&mut arrivals.arrived)
         };
         for (connection, return_sender) in arrived {
             LoopClient::new(connection, return_sender).return_to_task(None);
@@ -257,6 +278,9 @@ impl LoopState {
             clients: HashMap::new(),
             next_number: 0,
             scratch: vec![0; READ_BYTES],
+            unread: VecDeque::new(),
+            written: VecDeque::new(),
+            runtime: runtime::Handle::current(),
             reads: Reads::default(),
             readable: None,
             writes: Writes::default(),
@@ -270,7 +294,7 @@ impl LoopState {
         let (arrived, recalled) = {
             let mut arrivals = self.event_loop.arrivals();
             self.is_stopping = arrivals.is_stopping;
-            (std::mem::take(&mut arrivals.arrived), std::mem::take(&mut arrivals.recalled))
+            (mem::take(&mut arrivals.arrived), mem::take(&mut arrivals.recalled))
         };
         for (connection, return_sender) in arrived {
             let (number, client) = (self.next_number, LoopClient::new(connection, return_sender));
@@ -345,11 +369,11 @@ impl LoopState {
     }
 
     /// Reads from a client and adds it to the next batch.
-    fn read_client(&mut self, number: usize) {
+    fn read_client(&mut self, number: usize, budget: &Budget) {
         let Some(client) = self.clients.get_mut(&number) else {
             return;
         };
-        match client.read(&mut self.scratch) {
+        match client.read(&mut self.scratch, budget) {
             ReadOutcome::Incomplete => self.track_partial_request(number),
             ReadOutcome::Read => self.reads.waiting.push(number),
             ReadOutcome::Write => self.writes.waiting.push(number),
@@ -360,16 +384,19 @@ impl LoopState {
     }
 
     /// Writes the replies of the writes that have ended.
-    fn finish_writes(&mut self, is_quiet: &mut bool) {
+    fn finish_writes(&mut self, is_quiet: &mut bool, budget: &Budget) {
         while let Some(outcomes) = finish_writes(&mut self.writes, &self.event_loop.waker) {
-            *is_quiet = false;
-            outcomes.into_iter().for_each(|(number, outcome)| self.respond(number, outcome));
+            self.written.extend(outcomes);
+        }
+        *is_quiet &= self.written.is_empty();
+        while let Some((number, outcome)) = self.written.pop_front_if(|_| budget.has_room()) {
+            self.respond(number, outcome, budget);
         }
     }
 
-    /// Executes reads whose view is there, one client after the other, because their replies may be long. After a few
-    /// milliseconds it is the node's turn, and the rest follows.
-    fn finish_reads(&mut self, is_quiet: &mut bool) {
+    /// Executes reads whose view is there, one client after the other, because their replies may be long. Those that
+    /// the budget has no room for follow in the next turn.
+    fn finish_reads(&mut self, is_quiet: &mut bool, budget: &Budget) {
         if self.readable.is_none() {
             let finished = self.reads.try_finish(&self.event_loop.waker);
             self.readable = finished.map(|(numbers, view)| (numbers.into(), view.ok()));
@@ -378,16 +405,16 @@ impl LoopState {
             return;
         };
         *is_quiet = false;
-        let started = Instant::now();
-        while let Some(number) = numbers.pop_front() {
+        while let Some(number) = numbers.pop_front_if(|_| budget.has_room()) {
             if let Some(client) = self.clients.get_mut(&number) {
-                let outcome = execute_reads(&mut client.connection.client, view.as_ref());
-                self.respond(number, outcome);
+                let outcome = execute_reads(&mut client.connection.client, view.as_ref(), budget);
+                self.respond(number, outcome, budget);
             }
-            if !numbers.is_empty() && started.elapsed() >= TURN_MAX {
-                self.readable = Some((numbers, view));
-                return;
-            }
+        }
+        if !numbers.is_empty() {
+            self.readable = Some((numbers, view));
+        } else if let Some(view) = view.filter(ReadView::is_slow_to_drop) {
+            self.runtime.spawn_blocking(move || drop(view));
         }
     }
 
@@ -407,16 +434,17 @@ impl LoopState {
         self.writes.can_start()
     }
 
-    fn respond(&mut self, number: usize, outcome: Outcome) {
+    fn respond(&mut self, number: usize, outcome: Outcome, budget: &Budget) {
         let Some(client) = self.clients.get_mut(&number) else {
             return;
         };
-        match client.write_reply(outcome) {
+        match client.write_reply(outcome, budget) {
             WriteOutcome::Sent if self.is_stopping || client.is_recalled => {
                 self.release(number, None);
             }
             WriteOutcome::Sent if client.has_unread_input || client.is_read_closed => {
-                self.read_client(number);
+                client.has_unread_input = true;
+                self.unread.push_back(number);
             }
             WriteOutcome::Sent => self.track_partial_request(number),
             WriteOutcome::Unsent => self.release(number, None),

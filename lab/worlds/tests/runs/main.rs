@@ -7,6 +7,7 @@ mod rolled_back;
 mod search;
 mod shared_text;
 mod trace;
+mod turns;
 
 /// The simulator makes many small allocations, for which this allocator is faster than the system's.
 #[global_allocator]

@@ -68,6 +68,7 @@ fn parse_bit_range(
     range: &[Bytes],
 ) -> Result<(Bytes, core::ops::Range<u64>), CommandError> {
     let bytes = context.string_bytes(&context.args[1])?.unwrap_or_default();
+    context.keyspace.tables.budget().reserve(bit_cost(bytes.len()))?;
     let length = bytes.len() as u64;
     let bits = match range {
         [] => 0..length * 8,
@@ -89,6 +90,11 @@ fn parse_bit_range(
         _ => return refuse(SYNTAX),
     };
     Ok((bytes, bits))
+}
+
+/// What it costs of the budget to count or combine the bits of so many bytes.
+const fn bit_cost(bytes: usize) -> u64 {
+    bytes as u64 / 32
 }
 
 fn bit_at(bytes: &[u8], offset: u64) -> u8 {
@@ -199,6 +205,7 @@ pub(super) fn bitop(context: &mut CommandContext<'_, '_>) -> CommandResult {
         }
         () => return refuse(SYNTAX),
     };
+    context.keyspace.tables.budget().reserve(bit_cost(length.saturating_mul(strings.len())))?;
     let mut result = vec![0; length];
     for (index, result) in result.iter_mut().enumerate() {
         let joined = strings.iter().map(|string| byte(string, index)).reduce(combine).unwrap_or(0);

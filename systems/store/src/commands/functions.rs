@@ -3,7 +3,7 @@
 use alloc::{format, string::String, vec::Vec};
 
 use bytes::Bytes;
-use lua::{Lua, Program};
+use lua::Program;
 
 use super::scripts::{self, Origin};
 use crate::{
@@ -73,6 +73,7 @@ fn compile(context: &mut CommandContext<'_, '_>, source: &[u8]) -> Result<Progra
     if let Some(library) = context.keyspace.script_cache.get(&digest) {
         return Ok(library.program);
     }
+    scripts::reserve_compiling(context, source)?;
     match lua::compile(CHUNK_NAME, &script::without_shebang(source)) {
         Ok(program) => {
             let library = CachedScript { program: program.clone(), flags: Ok(None) };
@@ -200,14 +201,17 @@ fn register(
     context: &CommandContext<'_, '_>,
     program: &Program,
 ) -> Result<Vec<LibraryFunction>, CommandError> {
-    let (mut lua, mut host) = (Lua::new(program, scripts::LIMITS), LibraryHost::default());
+    let budget = context.keyspace.tables.budget();
+    let ((mut lua, steps), mut host) = (scripts::start(program, budget)?, LibraryHost::default());
     let result = script::prepare_library(&mut lua).and_then(|_| lua.run(&mut host));
-    context.keyspace.tables.add_steps(scripts::LIMITS.steps - lua.steps_left())?;
+    context.keyspace.tables.add_steps(steps - lua.steps_left())?;
+    scripts::check_limits(budget, &lua, result.as_ref().err())?;
     match result {
         Ok(_) if host.functions.is_empty() => refuse("ERR No functions registered"),
         Ok(_) => Ok(host.functions),
         Err(lua::Error::Raised(error)) => {
             let text = values::error_text(&mut lua, error);
+            scripts::check_limits(budget, &lua, None)?;
             refuse_with(format!("ERR Error registering functions: {text}"))
         }
         Err(error) => {
@@ -256,6 +260,11 @@ fn list(context: &mut CommandContext<'_, '_>, mut options: &[Bytes]) -> CommandR
         };
     }
     let mut libraries = Library::all(&mut context.keyspace.tables)?;
+    let name_bytes = libraries.iter().map(|(name, _)| name.len()).sum();
+    context
+        .keyspace
+        .tables
+        .reserve_matching(pattern.map_or(0, |pattern| pattern.len()), name_bytes)?;
     libraries.retain(|(name, _)| pattern.is_none_or(|pattern| glob::matches(pattern, name)));
     let reply = &mut *context.reply;
     reply.list(libraries.len() as u64);
@@ -316,6 +325,8 @@ fn restore(context: &mut CommandContext<'_, '_>, payload: &Bytes, policy: &[u8])
         return refuse(WRONG_PAYLOAD);
     };
     let limit = usize::try_from(VALUE_BYTES_MAX).expect("a value fits in memory");
+    // The sources may be compressed.
+    context.keyspace.tables.budget().reserve(content.len() as u64)?;
     let Ok(sources) = rdb::decode_libraries(&content, limit) else {
         return refuse("ERR given type is not a function");
     };

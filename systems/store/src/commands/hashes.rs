@@ -283,7 +283,7 @@ pub(super) fn random_members(context: &mut CommandContext<'_, '_>) -> CommandRes
     if count.unsigned_abs() > 1 << 24 {
         return refuse("ERR value is out of range");
     }
-    let indexes = pick_indexes(context, &tree, count);
+    let indexes = pick_indexes(context, &tree, count)?;
     let is_nested = with_values && context.reply.version == crate::reply::ProtocolVersion::Resp3;
     context.reply.list(indexes.len() as u64 * if with_values && !is_nested { 2 } else { 1 });
     for index in indexes {
@@ -308,14 +308,15 @@ pub(super) fn pick_indexes(
     context: &mut CommandContext<'_, '_>,
     tree: &Tree,
     count: i64,
-) -> Vec<u64> {
+) -> Result<Vec<u64>, kernel::FatalError> {
     if tree.len() == 0 {
-        return Vec::new();
+        return Ok(Vec::new());
     }
+    let picked_count = count.unsigned_abs().min(if count < 0 { u64::MAX } else { tree.len() });
+    context.keyspace.tables.budget().reserve(picked_count)?;
     if count < 0 {
-        return (0..count.unsigned_abs()).map(|_| context.rng.below(tree.len())).collect();
+        return Ok((0..picked_count).map(|_| context.rng.below(tree.len())).collect());
     }
-    let picked_count = count.unsigned_abs().min(tree.len());
     // Floyd's algorithm: each set of indexes is equally likely.
     let mut indexes = alloc::collections::BTreeSet::new();
     for last in tree.len() - picked_count..tree.len() {
@@ -324,5 +325,5 @@ pub(super) fn pick_indexes(
             indexes.insert(last);
         }
     }
-    indexes.into_iter().collect()
+    Ok(indexes.into_iter().collect())
 }

@@ -11,6 +11,12 @@ use crate::{
     value::Value,
 };
 
+/// What it costs of the budget to pass all registers of a sketch.
+const REGISTERS_COST: u64 = 512;
+
+/// The search for a register in the sparse encoding costs 1 for each so many bytes.
+const SPARSE_BYTES_PER_UNIT: usize = 32;
+
 impl From<Corrupt> for CommandError {
     fn from(_: Corrupt) -> Self {
         Self::Refused("INVALIDOBJ Corrupted HLL object detected".into())
@@ -32,6 +38,17 @@ fn find(
     }
 }
 
+/// Reserves the budget for a pass over all registers.
+fn reserve_pass(context: &CommandContext<'_, '_>) -> CommandResult {
+    Ok(context.keyspace.tables.budget().reserve(REGISTERS_COST)?)
+}
+
+/// Reserves the budget for raising a register.
+fn reserve_raise(context: &CommandContext<'_, '_>, sketch: &HyperLogLog) -> CommandResult {
+    let searched = if sketch.is_dense() { 0 } else { sketch.as_bytes().len() };
+    Ok(context.keyspace.tables.budget().reserve((searched / SPARSE_BYTES_PER_UNIT) as u64)?)
+}
+
 fn store(
     context: &mut CommandContext<'_, '_>,
     previous: PreviousEntry,
@@ -50,6 +67,7 @@ pub(super) fn pfadd(context: &mut CommandContext<'_, '_>) -> CommandResult {
     let (mut sketch, previous) =
         found.unwrap_or_else(|| (HyperLogLog::new(), PreviousEntry::Nothing));
     for element in context.args_from(2) {
+        reserve_raise(context, &sketch)?;
         has_changed |= sketch.add(element)?;
     }
     if has_changed {
@@ -60,6 +78,7 @@ pub(super) fn pfadd(context: &mut CommandContext<'_, '_>) -> CommandResult {
 }
 
 pub(super) fn pfcount(context: &mut CommandContext<'_, '_>) -> CommandResult {
+    reserve_pass(context)?;
     let count = if let [key] = context.args_from(1) {
         match find(context, key)? {
             Some((sketch, _)) => sketch.count()?,
@@ -69,6 +88,7 @@ pub(super) fn pfcount(context: &mut CommandContext<'_, '_>) -> CommandResult {
         let mut registers = HyperLogLog::no_registers();
         for key in context.args_from(1) {
             if let Some((sketch, _)) = find(context, key)? {
+                reserve_pass(context)?;
                 sketch.merge_into(&mut registers)?;
             }
         }
@@ -80,9 +100,11 @@ pub(super) fn pfcount(context: &mut CommandContext<'_, '_>) -> CommandResult {
 
 /// `PFMERGE`: the destination is also a source.
 pub(super) fn pfmerge(context: &mut CommandContext<'_, '_>) -> CommandResult {
+    reserve_pass(context)?;
     let (mut registers, mut is_dense) = (HyperLogLog::no_registers(), false);
     for key in context.args_from(1) {
         if let Some((sketch, _)) = find(context, key)? {
+            reserve_pass(context)?;
             sketch.merge_into(&mut registers)?;
             is_dense |= sketch.is_dense();
         }
@@ -94,6 +116,7 @@ pub(super) fn pfmerge(context: &mut CommandContext<'_, '_>) -> CommandResult {
         sketch.make_dense()?;
     }
     for (index, value) in registers.iter().enumerate().filter(|(_, value)| **value > 0) {
+        reserve_raise(context, &sketch)?;
         sketch.raise(index, *value)?;
     }
     store(context, previous, sketch)?;
@@ -107,6 +130,7 @@ pub(super) fn pfdebug(context: &mut CommandContext<'_, '_>) -> CommandResult {
     let Some((mut sketch, previous)) = find(context, key)? else {
         return refuse("ERR The specified key does not exist");
     };
+    reserve_pass(context)?;
     let was_dense = sketch.is_dense();
     match () {
         () if is(subcommand, "encoding") => {
@@ -142,6 +166,8 @@ pub(super) fn pfdebug(context: &mut CommandContext<'_, '_>) -> CommandResult {
 
 /// `PFSELFTEST`: adds many elements to sketches and checks the estimates.
 pub(super) fn pfselftest(context: &mut CommandContext<'_, '_>) -> CommandResult {
+    // It is too long for any budget.
+    context.keyspace.tables.budget().reserve(u64::MAX)?;
     if !passes_self_test()? {
         return refuse("ERR TESTFAILED An estimate is wrong, or the encodings differ");
     }

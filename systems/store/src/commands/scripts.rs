@@ -4,7 +4,7 @@
 use alloc::{format, string::String, vec::Vec};
 
 use bytes::Bytes;
-use kernel::FatalError;
+use kernel::{Budget, FatalError};
 use lua::{Limits, Lua, Program, Value};
 
 use crate::{
@@ -16,11 +16,20 @@ use crate::{
         shebang::{self, ScriptFlags},
         values::{self, UnsupportedValue},
     },
-    tables::SCRIPTS,
+    tables::{SCRIPTS, STEPS_PER_WORK},
 };
 
 /// The limits of a script.
-pub(super) const LIMITS: Limits = Limits { steps: 50_000_000, memory_bytes: 256 << 20, depth: 180 };
+const LIMITS: Limits = Limits { steps: 50_000_000, memory_bytes: 256 << 20, depth: 180 };
+
+/// What it costs of the budget to create an interpreter.
+const START_COST: u64 = 32;
+
+/// A script that builds a longer string does not fit into any budget.
+const SHORT_STRING_BYTES_MAX: u64 = 64 << 10;
+
+/// Compiling a script costs 1 for each so many bytes.
+const COMPILED_BYTES_PER_UNIT: usize = 4;
 
 /// The name in front of line numbers in error messages.
 const CHUNK_NAME: &str = "user_script";
@@ -37,6 +46,35 @@ pub(super) struct Origin<'o> {
     /// The digest of a script, or the name of a function.
     pub(super) label: &'o str,
     pub(super) is_read_only: bool,
+}
+
+/// An interpreter and its steps. It has lower limits than [`LIMITS`] if the budget does not pay for those.
+pub(super) fn start(program: &Program, budget: &Budget) -> Result<(Lua, u64), FatalError> {
+    budget.reserve(START_COST)?;
+    let Some(left) = budget.left() else {
+        return Ok((Lua::new(program, LIMITS), LIMITS.steps));
+    };
+    let steps = left.saturating_mul(STEPS_PER_WORK).min(LIMITS.steps);
+    let mut lua = Lua::new(program, Limits { steps, ..LIMITS });
+    lua.limit_new_strings(SHORT_STRING_BYTES_MAX);
+    Ok((lua, steps))
+}
+
+/// Exhausts the budget if a run may have reached a limit that [`start`] has lowered. Its outcome is not that of other
+/// replicas then.
+pub(super) fn check_limits(
+    budget: &Budget,
+    lua: &Lua,
+    error: Option<&lua::Error>,
+) -> Result<(), FatalError> {
+    let has_run_out = lua.steps_left() == 0
+        || matches!(error, Some(lua::Error::TooManySteps | lua::Error::TooMuchMemory));
+    if has_run_out { budget.reserve(u64::MAX) } else { Ok(()) }
+}
+
+/// Reserves the budget for compiling a text.
+pub(super) fn reserve_compiling(context: &CommandContext<'_, '_>, text: &[u8]) -> CommandResult {
+    Ok(context.keyspace.tables.budget().reserve((text.len() / COMPILED_BYTES_PER_UNIT) as u64)?)
 }
 
 /// `EVAL`, `EVALSHA`, and both with `_RO`.
@@ -133,6 +171,7 @@ fn compile(
     digest: &Digest,
     text: &[u8],
 ) -> Result<CachedScript, CommandError> {
+    reserve_compiling(context, text)?;
     match lua::compile(CHUNK_NAME, &script::without_shebang(text)) {
         Ok(program) => {
             let script = CachedScript { program, flags: shebang::script_flags(text) };
@@ -155,7 +194,8 @@ pub(super) fn run(
     execute: impl FnOnce(&mut Lua, &mut ScriptHost<'_, '_>) -> Result<Vec<Value>, lua::Error>,
 ) -> CommandResult {
     let (savepoint, database) = (context.keyspace.tables.savepoint()?, context.keyspace.database);
-    let mut lua = Lua::new(program, LIMITS);
+    let budget = context.keyspace.tables.budget().clone();
+    let (mut lua, steps) = start(program, &budget)?;
     let mut prepared = Ok(());
     if context.keyspace.tables.writes_format(FOLLOWS_REDIS_7) {
         let seed = context.rng.below(1 << 31);
@@ -165,25 +205,26 @@ pub(super) fn run(
     let mut host = ScriptHost::new(context.keyspace, context.rng, origin.is_read_only);
     let result = prepared.and_then(|()| execute(&mut lua, &mut host));
     let (fatal_error, version) = (host.fatal_error.take(), host.version);
-    context.keyspace.tables.add_steps(LIMITS.steps - lua.steps_left())?;
+    context.keyspace.tables.add_steps(steps - lua.steps_left())?;
     context.keyspace.database = database;
     if let Some(error) = fatal_error {
         return Err(CommandError::Fatal(error));
     }
+    check_limits(&budget, &lua, result.as_ref().err())?;
     let reason = match result {
         Ok(results) => {
-            match values::reply(
-                &mut lua,
-                results.first().copied().unwrap_or(Value::Nil),
-                if context.follows_redis_7() { version } else { context.reply.version },
-                context.reply,
-            ) {
+            let value = results.first().copied().unwrap_or(Value::Nil);
+            let booleans = if context.follows_redis_7() { version } else { context.reply.version };
+            let written = values::reply(&mut lua, value, (booleans, &budget), context.reply);
+            check_limits(&budget, &lua, None)?;
+            match written {
                 Ok(()) => return Ok(()),
                 Err(UnsupportedValue) => "its reply is nested too deeply or too large",
             }
         }
         Err(lua::Error::Raised(error)) => {
             let text = values::error_text(&mut lua, error);
+            check_limits(&budget, &lua, None)?;
             let line = lua.raised_at().map_or_else(String::new, |line| format!(":{line}"));
             let Origin { chunk, label, .. } = origin;
             return refuse_with(format!("{text} script: {label}, on @{chunk}{line}."));

@@ -19,7 +19,7 @@ use alloc::{
 };
 
 use bytes::Bytes;
-use kernel::{FatalError, FormatVersion, Rng};
+use kernel::{FatalError, FormatVersion, Rng, tables::coding_cost};
 use lua::{Error, Host, Lua, Program, TableId, Value};
 use sha1::{Digest as _, Sha1};
 use shebang::ScriptFlags;
@@ -322,6 +322,10 @@ impl<'h, 't> ScriptHost<'h, 't> {
 
 impl Host for ScriptHost<'_, '_> {
     fn call(&mut self, function: u16, lua: &mut Lua, arguments: &[Value]) -> Result<Value, Error> {
+        // The functions copy or hash their arguments, which takes no steps.
+        let bytes = arguments.iter().filter_map(|value| lua.bytes(*value)).map(<[u8]>::len).sum();
+        let reserved = self.keyspace.tables.budget().reserve(coding_cost(bytes));
+        reserved.map_err(|error| self.broken(error))?;
         let text = |lua: &Lua| arguments.first().and_then(|value| lua.text(*value));
         match FUNCTIONS[usize::from(function)] {
             "call" => {

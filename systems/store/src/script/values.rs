@@ -2,6 +2,7 @@
 
 use alloc::{format, string::String, vec::Vec};
 
+use kernel::{Budget, tables::coding_cost};
 use lua::{Error, Lua, TableId, Value};
 
 use crate::{
@@ -14,6 +15,9 @@ const DEPTH_MAX: u32 = 100;
 
 /// The size limit of a script's reply, in bytes.
 const REPLY_BYTES_MAX: usize = 64 << 20;
+
+/// What it costs of the budget to find out which kind of reply a table stands for.
+const TABLE_COST: u64 = 4;
 
 /// A value that is nested too deeply or too large for a reply.
 #[derive(Clone, Copy, Debug)]
@@ -109,26 +113,29 @@ pub(crate) fn error_text(lua: &mut Lua, error: Value) -> String {
 }
 
 /// Writes the value that a script returned as a reply. `booleans` is the version of the protocol by which booleans are
-/// written: the one that the script has chosen.
+/// written: the one that the script has chosen. Tables may contain each other many times, so this spends the budget,
+/// and fails if that is exhausted.
 pub(crate) fn reply(
     lua: &mut Lua,
     value: Value,
-    booleans: ProtocolVersion,
+    (booleans, budget): (ProtocolVersion, &Budget),
     reply: &mut Reply,
 ) -> Result<(), UnsupportedValue> {
-    write(lua, value, booleans, reply, 0)
+    write(lua, value, (booleans, budget), reply, 0)
 }
 
 fn write(
     lua: &mut Lua,
     value: Value,
-    booleans: ProtocolVersion,
+    (booleans, budget): (ProtocolVersion, &Budget),
     reply: &mut Reply,
     depth: u32,
 ) -> Result<(), UnsupportedValue> {
     if depth > DEPTH_MAX || reply.bytes.len() > REPLY_BYTES_MAX {
         return Err(UnsupportedValue);
     }
+    let cost = if matches!(value, Value::Table(_)) { TABLE_COST } else { 1 };
+    budget.spend(cost).map_err(|_| UnsupportedValue)?;
     if let Some(bytes) = lua.bytes(value) {
         reply.bulk(bytes);
         return Ok(());
@@ -142,7 +149,7 @@ fn write(
                 reply.bytes.extend_from_slice(if truth { b"#t\r\n" } else { b"#f\r\n" });
             }
         },
-        Value::Table(table) => return write_table(lua, table, booleans, reply, depth),
+        Value::Table(table) => return write_table(lua, table, (booleans, budget), reply, depth),
         _ => reply.null(),
     }
     Ok(())
@@ -155,13 +162,14 @@ fn field(lua: &mut Lua, table: TableId, name: &str) -> Result<Value, Unsupported
 fn write_table(
     lua: &mut Lua,
     table: TableId,
-    booleans: ProtocolVersion,
+    (booleans, budget): (ProtocolVersion, &Budget),
     reply: &mut Reply,
     depth: u32,
 ) -> Result<(), UnsupportedValue> {
     for (name, is_error) in [("err", true), ("ok", false)] {
         let text = field(lua, table, name)?;
         if let Some(text) = lua.bytes(text) {
+            budget.reserve(coding_cost(text.len())).map_err(|_| UnsupportedValue)?;
             let text = String::from_utf8_lossy(text).into_owned();
             if is_error {
                 reply.error(text.as_bytes());
@@ -188,9 +196,9 @@ fn write_table(
                 reply.set(pairs.len() as u64);
             }
             for (name, value) in pairs {
-                write(lua, name, booleans, reply, depth + 1)?;
+                write(lua, name, (booleans, budget), reply, depth + 1)?;
                 if has_values {
-                    write(lua, value, booleans, reply, depth + 1)?;
+                    write(lua, value, (booleans, budget), reply, depth + 1)?;
                 }
             }
             return Ok(());
@@ -203,5 +211,5 @@ fn write_table(
         items.push(item);
     }
     reply.list(items.len() as u64);
-    items.into_iter().try_for_each(|item| write(lua, item, booleans, reply, depth + 1))
+    items.into_iter().try_for_each(|item| write(lua, item, (booleans, budget), reply, depth + 1))
 }

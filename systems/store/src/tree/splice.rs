@@ -7,7 +7,7 @@ use alloc::{vec, vec::Vec};
 use core::ops::Range;
 
 use bytes::Bytes;
-use kernel::FormatVersion;
+use kernel::{FormatVersion, tables::copy_cost};
 
 use super::{
     CHILDREN_MAX, KEEPS_SEVERAL_CHILDREN, NODE_BYTES_MAX, NODE_BYTES_MIN, NewItem, Tree, TreeError,
@@ -56,6 +56,7 @@ impl Tree {
         items: &[NewItem<'_>],
     ) -> Result<(), TreeError> {
         tables.add_search()?;
+        tables.budget().reserve(items.len() as u64 + copy_cost(self.root.len()))?;
         assert!(range.start <= range.end, "a range does not end before its start");
         if range.end > self.count {
             return Err(TreeError::Damaged);

@@ -7,7 +7,7 @@ use core::{
 };
 
 use bytes::Bytes;
-use kernel::tables::KeyRef;
+use kernel::tables::{KeyRef, copy_cost};
 
 use super::{
     Tree, TreeError,
@@ -75,6 +75,7 @@ impl Tree {
             }
             node = tables.node(self.object, child.node)?;
         }
+        tables.budget().reserve(copy_cost(node.len()))?;
         let mut cursor = Cursor::new(&node);
         while let Some(item) = cursor.item() {
             match KeyRef::new(item.key).cmp(&target) {
@@ -134,6 +135,7 @@ impl Tree {
         visit: &mut dyn FnMut(Item<'_>) -> ControlFlow<()>,
     ) -> Result<ControlFlow<()>, TreeError> {
         if is_leaf(node) {
+            tables.budget().reserve(range.end - range.start + copy_cost(node.len()))?;
             return Ok(walk_leaf(node, range, direction, visit));
         }
         let below = height.checked_sub(1).ok_or(TreeError::Damaged)?;

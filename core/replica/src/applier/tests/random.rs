@@ -202,12 +202,16 @@ impl Simulation {
             let mut outputs = Vec::new();
             // An entry that is too long for the first attempt leaves no trace.
             let short = match self.rng.ratio(1, 2) {
-                true => self.applier.apply_short(&batch, self.rng.below(40), &mut outputs),
-                false => Ok(0),
+                true => {
+                    let budget = &kernel::Budget::new(self.rng.below(400));
+                    let limits = crate::ShortLimits { work_max: self.rng.below(40), budget };
+                    self.applier.apply_short(&batch, limits, &mut outputs).expect("the log is good")
+                }
+                false => crate::ShortProgress::default(),
             };
-            let rest = &batch[short.expect("the log is good")..];
+            let rest = &batch[short.applied..];
             self.take(core::mem::take(&mut outputs));
-            if !rest.is_empty() {
+            if !short.is_complete {
                 self.applier.apply(rest, &mut outputs).expect("the log is good");
             }
             self.take(outputs);

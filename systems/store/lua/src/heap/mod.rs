@@ -64,6 +64,8 @@ pub(crate) struct Heap {
     pinned: Vec<StringId>,
     pub(crate) used_bytes: u64,
     bytes_max: u64,
+    /// See [`Lua::limit_new_strings`](crate::Lua::limit_new_strings).
+    pub(crate) string_bytes_max: u64,
     /// The bytes in use that trigger the next garbage collection.
     collect_at_bytes: u64,
     pub(crate) steps_left: u64,
@@ -92,6 +94,7 @@ impl Heap {
             pinned: Vec::new(),
             used_bytes: 0,
             bytes_max: limits.memory_bytes,
+            string_bytes_max: u64::MAX,
             collect_at_bytes: collect::FIRST_BYTES.min(limits.memory_bytes / 2),
             steps_left: limits.steps,
         }
@@ -133,9 +136,9 @@ impl Heap {
         if self.used_bytes > self.bytes_max { Err(Error::TooMuchMemory) } else { Ok(()) }
     }
 
-    /// The number of bytes until the memory limit.
+    /// How long a string that is being built may become.
     pub(crate) fn bytes_left(&self) -> u64 {
-        self.bytes_max.saturating_sub(self.used_bytes)
+        self.bytes_max.saturating_sub(self.used_bytes).min(self.string_bytes_max)
     }
 
     /// The bytes of a string.

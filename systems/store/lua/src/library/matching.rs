@@ -274,6 +274,9 @@ fn add_replacement(
             },
             other => result.push(other),
         }
+        if result.len() as u64 > call.lua.heap.string_bytes_max {
+            return Err(Error::TooMuchMemory);
+        }
     }
     call.lua.heap.charge(position as u64 / 8)
 }

@@ -177,6 +177,12 @@ impl Lua {
         self.heap.steps_left
     }
 
+    /// Ends the run with [`Error::TooMuchMemory`] when it builds a string of more than about `bytes_max`. The steps of
+    /// a string are counted after it is built, so a few steps can otherwise take long.
+    pub const fn limit_new_strings(&mut self, bytes_max: u64) {
+        self.heap.string_bytes_max = bytes_max;
+    }
+
     /// Seeds `math.random`. Without a seed, each run draws the same numbers as a Redis server that has just started.
     pub fn seed(&mut self, seed: i32) {
         self.settings.random.seed(seed);

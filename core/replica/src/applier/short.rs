@@ -1,0 +1,82 @@
+//! Applies short entries on a thread that must not be busy for long. The others are left to [`Applier::apply`].
+
+use alloc::vec::Vec;
+
+use kernel::{Budget, Entry, FatalError, StateMachine, tables::coding_cost};
+
+use super::{Applier, ApplierOutput};
+
+/// The most work of an entry on the consensus thread, in the units of [`Tables::work`](kernel::Tables::work).
+pub const SHORT_WORK_MAX: u64 = 20_000;
+
+/// The cost of an entry besides its bytes and the work of the state machine.
+const ENTRY_COST: u64 = 8;
+
+/// The cost of checking and updating a session.
+const SESSION_COST: u64 = 32;
+
+/// When entries are no longer short.
+#[derive(Clone, Copy, Debug)]
+pub struct ShortLimits<'a> {
+    /// The most work of each entry, in the units of [`Tables::work`](kernel::Tables::work).
+    pub work_max: u64,
+    /// The budget that all entries share with the other work of the thread's turn.
+    pub budget: &'a Budget,
+}
+
+/// How far [`Applier::apply_short`] has come.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct ShortProgress {
+    /// How many entries were applied. The next one has had no effect.
+    pub applied: usize,
+    /// False if [`Applier::apply`] must follow with the other entries, even if there are none: the search for the next
+    /// deadline can be long too.
+    pub is_complete: bool,
+}
+
+impl<S: StateMachine> Applier<S> {
+    /// Applies entries one by one, until one of them exceeds the limits or the budget has no room for another.
+    ///
+    /// # Errors
+    /// As [`Applier::apply`].
+    pub fn apply_short(
+        &mut self,
+        entries: &[Entry],
+        limits: ShortLimits<'_>,
+        outputs: &mut Vec<ApplierOutput>,
+    ) -> Result<ShortProgress, FatalError> {
+        let (mut progress, budget) = (ShortProgress::default(), limits.budget);
+        self.guard(|applier| {
+            applier.view = None;
+            for entry in entries {
+                let may_begin = budget.has_room() && budget.reserve(fixed_cost(entry)).is_ok();
+                if !may_begin || !applier.apply_one(entry, Some(limits), outputs)? {
+                    break;
+                }
+                progress.applied += 1;
+            }
+            let has_deadline = progress.applied == 0 || applier.finish_short(budget, outputs)?;
+            progress.is_complete = has_deadline && progress.applied == entries.len();
+            Ok(())
+        })?;
+        Ok(progress)
+    }
+
+    /// As [`Applier::finish_batch`]. Reports no deadline and returns false if the search for it exhausts the budget.
+    fn finish_short(
+        &mut self,
+        budget: &Budget,
+        outputs: &mut Vec<ApplierOutput>,
+    ) -> Result<bool, FatalError> {
+        let view = self.current_view().clone();
+        let deadline = self.machine.deadline(&view.with_budget(budget));
+        let is_found = !budget.is_exhausted();
+        self.report_batch(&view, if is_found { deadline? } else { None }, outputs);
+        Ok(is_found)
+    }
+}
+
+/// What an entry costs whatever the state machine does: it is checked and decoded, and may have a session.
+fn fixed_cost(entry: &Entry) -> u64 {
+    ENTRY_COST + coding_cost(entry.data().len()) + entry.session().map_or(0, |_| SESSION_COST)
+}
