@@ -176,59 +176,58 @@ fn every_command_of_the_queue_stays_within_a_turn() {
     ]);
 }
 
+const ROOM: Bytes = Bytes::from_static(b"room");
+const OWNER: Bytes = Bytes::from_static(b"ann");
+
+fn claim(name: Bytes, client: u128) -> chat::Command {
+    let (client, password_hash) = (ClientId(client), Bytes::new());
+    chat::Command::ClaimNick(chat::ClaimNick {
+        name,
+        client,
+        password_hash,
+        allow_multiple: false,
+        reserve_ms: 1000,
+        address: None,
+    })
+}
+
+fn fields() -> Vec<(Bytes, Bytes)> {
+    let field = |number| (numbered("field", number), filler(chat::FIELD_BYTES_MAX));
+    (0..chat::FIELDS_MAX).map(field).collect()
+}
+
+fn post(user: Bytes) -> chat::Command {
+    let (kind, text) = (chat::MessageKind::Message, filler(chat::TEXT_BYTES_MAX));
+    chat::Command::PostMessage(chat::PostMessage {
+        room: ROOM,
+        user,
+        kind,
+        text,
+        reply_to: 0,
+        fields: fields(),
+    })
+}
+
+fn report(incarnation: u64, first: usize) -> chat::Command {
+    let present = chat::PresenceChange::Present(chat::PresenceStatus::Online);
+    let change = |number| (ROOM, numbered("user", number), present.clone());
+    let changes = (first..first + chat::REPORT_MAX).map(change).collect();
+    let (node, incarnation) = (NodeId(1), Incarnation(incarnation));
+    chat::Command::ReportPresence(chat::PresenceReport { node, incarnation, changes })
+}
+
 #[test]
 fn every_command_of_the_chat_stays_within_a_turn() {
-    use chat::{Command, MaskList, Mode, PresenceChange, RoomChange};
+    use chat::{Command, MaskList, Mode, RoomChange};
     let mut replica = Replica::<chat::ChatMachine>::new();
-    let (room, user, text) =
-        (Bytes::from("room"), Bytes::from("ann"), filler(chat::TEXT_BYTES_MAX));
-    let claim = |name, client| {
-        let (client, password_hash) = (ClientId(client), Bytes::new());
-        Command::ClaimNick(chat::ClaimNick {
-            name,
-            client,
-            password_hash,
-            allow_multiple: false,
-            reserve_ms: 1000,
-            address: None,
-        })
-    };
-    let field = |number| (numbered("field", number), filler(chat::FIELD_BYTES_MAX));
-    let fields: Vec<_> = (0..chat::FIELDS_MAX).map(field).collect();
-    let post = |user: &Bytes| {
-        let (room, user, text, fields) = (room.clone(), user.clone(), text.clone(), fields.clone());
-        Command::PostMessage(chat::PostMessage {
-            room,
-            user,
-            kind: chat::MessageKind::Message,
-            text,
-            reply_to: 0,
-            fields,
-        })
-    };
-    let report = |incarnation, first: usize| {
-        let present = PresenceChange::Present(chat::PresenceStatus::Online);
-        let change = |number| (room.clone(), numbered("user", number), present.clone());
-        let changes = (first..first + chat::REPORT_MAX).map(change).collect();
-        Command::ReportPresence(chat::PresenceReport {
-            node: NodeId(1),
-            incarnation: Incarnation(incarnation),
-            changes,
-        })
-    };
-    let change = |change| Command::ChangeRoom { room: room.clone(), user: user.clone(), change };
-    let ban = |number| {
-        change(RoomChange::Modes(vec![Mode::Mask(
-            MaskList::Bans,
-            numbered("*a*a*a*a*a*!*@*", number),
-            true,
-        )]))
-    };
-    let open = |room| Command::OpenRoom { room, user: user.clone() };
-    replica.run(&claim(user.clone(), 1));
-    replica.run(&open(room.clone()));
+    let change = |change| Command::ChangeRoom { room: ROOM, user: OWNER, change };
+    let mask = |number| Mode::Mask(MaskList::Bans, numbered("*a*a*a*a*a*!*@*", number), true);
+    let ban = |number| change(RoomChange::Modes(vec![mask(number)]));
+    let open = |room| Command::OpenRoom { room, user: OWNER };
+    replica.run(&claim(OWNER, 1));
+    replica.run(&open(ROOM));
     for number in 0..2000 {
-        replica.run(&post(&user));
+        replica.run(&post(OWNER));
         replica.run(&claim(numbered("user", number), number + 2));
     }
     for number in 0..chat::BANS_MAX {
@@ -237,29 +236,21 @@ fn every_command_of_the_chat_stays_within_a_turn() {
     for number in 0..20 {
         replica.run(&report(1, number * chat::REPORT_MAX));
     }
-    let (guest, hash) = (Bytes::from("user1"), filler(60));
-    let message = chat::UnstoredMessage {
-        command: chat::UnstoredCommand::Message,
-        text: text.clone(),
-        tags: fields.clone(),
-    };
+    let (guest, hash, text) = (Bytes::from("user1"), filler(60), filler(chat::TEXT_BYTES_MAX));
+    let command = chat::UnstoredCommand::Message;
+    let message = chat::UnstoredMessage { command, text: text.clone(), tags: fields() };
     replica.check_all(&[
         claim(filler(chat::USER_BYTES_MAX), 0),
         Command::Register {
-            name: user.clone(),
+            name: OWNER,
             client: ClientId(1),
             old_password_hash: Bytes::new(),
             password_hash: hash.clone(),
             secret: hash,
         },
         open(filler(chat::ROOM_BYTES_MAX)),
-        post(&guest),
-        Command::EditMessage(chat::EditMessage {
-            room: room.clone(),
-            user: user.clone(),
-            number: 1,
-            text: text.clone(),
-        }),
+        post(guest.clone()),
+        Command::EditMessage(chat::EditMessage { room: ROOM, user: OWNER, number: 1, text }),
         change(RoomChange::Topic(filler(chat::TOPIC_BYTES_MAX))),
         change(RoomChange::Private(true)),
         change(RoomChange::Retention { lines: 1, ms: 1000 }),
@@ -270,12 +261,12 @@ fn every_command_of_the_chat_stays_within_a_turn() {
         report(1, 0),
         report(2, 0),
         Command::EnterRoom {
-            room: room.clone(),
+            room: ROOM,
             user: guest.clone(),
             key: Bytes::new(),
             takes_operator: true,
         },
-        Command::SendUnstored { room: room.clone(), user: guest, message },
+        Command::SendUnstored { room: ROOM, user: guest, message },
     ]);
 }
 
