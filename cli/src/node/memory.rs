@@ -3,8 +3,9 @@
 /// The minimum of `--memory-mib`. With less, a request of the maximum size would not fit into each part.
 pub(super) const MIB_MIN: u64 = 256;
 
-/// The number of shares into which the memory is divided. The parts below take 28 of them. The rest is for the program
-/// itself, for buffers of connections and pages in use, and for memory that the allocator returns a second later.
+/// The number of shares into which the memory is divided. The parts below take about 30 of them, with the reserves for
+/// small messages. The rest is for the program itself, for buffers of connections and pages in use, and for memory that
+/// the allocator returns a second later.
 const SHARES: u64 = 88;
 
 /// The size of one share, in bytes.

@@ -108,6 +108,16 @@ pub(super) fn message_too_large(bytes: usize, bytes_max: usize) -> Status {
     Status::resource_exhausted(text)
 }
 
+/// The headers of a call are above their limit.
+pub(super) fn metadata_too_large(bytes_max: usize) -> Status {
+    Status::resource_exhausted(format!("grpc: received metadata larger than max ({bytes_max})"))
+}
+
+/// The deadline of a call has passed. The outcome of a write is unknown.
+pub(super) fn deadline_exceeded() -> Status {
+    Status::deadline_exceeded("context deadline exceeded")
+}
+
 /// A write, or another request through the log, failed. If its outcome is unknown, the code is one after which clients
 /// do not retry.
 pub(super) fn write_error(error: RequestError) -> Status {

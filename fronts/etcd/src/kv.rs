@@ -163,6 +163,16 @@ fn check_size<M: Message>(request: Request<M>) -> Result<M, Status> {
     Ok(request)
 }
 
+/// True if no branch of a transaction writes.
+pub(super) fn is_read_only(request: &TxnRequest) -> bool {
+    use ::etcd::etcdserverpb::request_op::Request;
+    request.success.iter().chain(&request.failure).all(|operation| match &operation.request {
+        Some(Request::RequestRange(_)) => true,
+        Some(Request::RequestTxn(nested)) => is_read_only(nested),
+        _ => false,
+    })
+}
+
 /// True if all reads of a transaction are serializable, so that a node may answer from its own tables.
 fn is_serializable(request: &TxnRequest) -> bool {
     use ::etcd::etcdserverpb::request_op::Request;

@@ -10,7 +10,9 @@
 mod auth;
 mod auto_compaction;
 mod cluster;
+mod compression;
 mod convert;
+mod deadline;
 mod election;
 mod errors;
 mod gateway;
@@ -50,6 +52,7 @@ use http_kv::{AUTH_RETRIES_MAX, is_auth_outdated, quota};
 use hyper::body::Incoming;
 use tokio::sync::watch::Receiver;
 
+use deadline::Deadline;
 pub use import::{EtcdSnapshot, SnapshotSummary};
 pub use metrics::write as write_metrics;
 pub use snapshot::save_snapshot;
@@ -79,6 +82,8 @@ pub struct EtcdService {
     client: Arc<ClientInfo>,
     /// The request shall fail if there is no leader.
     requires_leader: bool,
+    /// When the client gives up on the request.
+    deadline: Deadline,
     /// The session of the request, if it has an idempotency key: repeated, it takes effect once. gRPC clients have
     /// none.
     session: Option<Session>,
@@ -98,6 +103,7 @@ impl EtcdService {
             token: None,
             client: Arc::default(),
             requires_leader: false,
+            deadline: Deadline::default(),
             session: None,
         }
     }
@@ -133,6 +139,9 @@ impl EtcdService {
                 None => command.to_bytes(),
             };
             let request = Request::Command { data, session: user_session };
+            if self.deadline.is_set() {
+                self.wait_for_leader().await?;
+            }
             let response = self.front.request(&request).await.map_err(errors::write_error)?;
             let response = KvResponse::from_bytes(response)
                 .map_err(|_| errors::internal_error("a response cannot be decoded"))?;

@@ -22,7 +22,8 @@ use tokio_stream::{Stream, wrappers::ReceiverStream};
 use tonic::{Request, Response, Status};
 
 use super::{
-    EtcdService, VERSION, convert::revision_or_zero, errors, snapshot, unexpected_response,
+    EtcdService, VERSION, convert::revision_or_zero, errors, metrics::database_bytes, snapshot,
+    unexpected_response,
 };
 
 /// How long a leadership transfer may take.
@@ -72,7 +73,7 @@ impl Maintenance for EtcdService {
         Ok(Response::new(StatusResponse {
             header: self.header(revision),
             version: VERSION.to_owned(),
-            db_size: metrics.tables_file_bytes.cast_signed(),
+            db_size: database_bytes(&metrics).cast_signed(),
             leader: status.leader.map_or(0, |leader| leader.0),
             raft_index: status.commit.0,
             raft_term: status.term.0,

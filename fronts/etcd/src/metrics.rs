@@ -44,10 +44,16 @@ fn server(front: &Front, page: &mut MetricsPage) {
     );
 }
 
+/// The size of the database: that of the tables' file, but at least that of all keys and values. The latest of these
+/// are not in the file yet, and tools subtract the two sizes to decide whether to defragment.
+pub(super) fn database_bytes(metrics: &host::HostMetrics) -> u64 {
+    metrics.tables_file_bytes.max(metrics.tables_used_bytes)
+}
+
 fn disk(front: &Front, page: &mut MetricsPage) {
     let host = front.node.metrics();
-    let size = host.tables_file_bytes;
-    page.gauge("mvcc_db_total_size_in_bytes", "The size of the tables' file.", size);
+    let size = database_bytes(&host);
+    page.gauge("mvcc_db_total_size_in_bytes", "The size of the tables.", size);
     let used = host.tables_used_bytes;
     page.gauge("mvcc_db_total_size_in_use_in_bytes", "The size of all keys and values.", used);
     // Without a quota, the limit is the disk.

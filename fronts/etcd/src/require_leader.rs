@@ -19,6 +19,9 @@ const LEADER_TIMEOUT: Duration = Duration::from_secs(3);
 /// How often to check for a leader.
 const POLL_INTERVAL: Duration = Duration::from_millis(500);
 
+/// How often a write that waits for a leader checks for one.
+const WRITE_POLL_INTERVAL: Duration = Duration::from_millis(10);
+
 /// True if a request with these headers requires a leader.
 pub(super) fn is_required(headers: &HeaderMap) -> bool {
     headers.get(METADATA_KEY).is_some_and(|value| value == "true")
@@ -32,6 +35,19 @@ impl EtcdService {
     /// Refuses a request that requires a leader if there is none.
     pub(super) fn check_leader(&self) -> Result<(), Status> {
         if self.requires_leader && !self.has_leader() { Err(no_leader()) } else { Ok(()) }
+    }
+
+    /// Holds a write back while there is no leader. The node would keep it for the next one, and could not drop it when
+    /// its deadline passes.
+    pub(super) async fn wait_for_leader(&self) -> Result<(), Status> {
+        let start = Instant::now();
+        while !self.has_leader() && !self.front.node.is_stopped() {
+            if start.elapsed() >= self.front.limits.request_timeout {
+                return Err(no_leader());
+            }
+            sleep(WRITE_POLL_INTERVAL).await;
+        }
+        Ok(())
     }
 
     /// Waits until there has been no leader for too long, and returns the error for the client. Never returns if the

@@ -17,20 +17,24 @@ use etcd::{
 };
 use http::{Request, Response, header::CONTENT_TYPE};
 use http_body_util::Full;
-use hyper::{body::Incoming, server::conn::http2::Builder, service::service_fn};
-use hyper_util::rt::{TokioExecutor, TokioIo, TokioTimer};
+use hyper::{body::Incoming, service::service_fn};
+use hyper_util::rt::{TokioIo, TokioTimer};
 use tokio::{io::DuplexStream, sync::watch};
 use tonic::{Status, body::Body, codegen::Service};
 
 use super::{
     EtcdService,
-    errors::too_many_requests,
+    compression::{ENCODING_HEADER, Encoding},
+    errors::{metadata_too_large, too_many_requests},
     http2::{self, DirectService, ResponseFuture},
-    methods::CallInFlight,
+    kv::is_read_only,
+    methods::{CallInFlight, MethodKind, kind_of},
     unary::{self, RequestBody},
 };
 use front::{
     SharedPortProtocol,
+    connection::head_too_large,
+    memory::UNREAD_BYTES_MAX,
     origin::{check_origin, needs_origin_check},
     server::wait_for_stop,
     stalled_responses::StalledResponses,
@@ -38,12 +42,9 @@ use front::{
     trace_context::{self, from_headers},
 };
 
-/// The most requests of a connection that are in flight at once.
-const STREAMS_MAX: u32 = 4096;
-
-/// The HTTP/2 flow-control window of a connection, in bytes. It also limits how many small messages may wait, and a
-/// client renews all its leases at once when it reconnects.
-const CONNECTION_BYTES_MAX: u32 = 8 << 20;
+/// The part of a connection's flow-control window that requests which wait for memory cannot occupy, in bytes. It also
+/// limits how many small messages may wait, and a client renews all its leases at once when it reconnects.
+const CONNECTION_BYTES_MIN: u32 = 8 << 20;
 
 const RANGE: &str = "/etcdserverpb.KV/Range";
 const PUT: &str = "/etcdserverpb.KV/Put";
@@ -66,6 +67,7 @@ pub(crate) async fn serve(stream: Stream, etcd: EtcdService, stop: watch::Receiv
 
 async fn serve_with_hyper(pipe: DuplexStream, etcd: EtcdService, mut stop: watch::Receiver<bool>) {
     let client_timeout = etcd.front.limits.client_timeout;
+    let window = CONNECTION_BYTES_MIN + etcd.front.request_memory.unread_bytes_max();
     let stalled_responses = StalledResponses::default();
     let (responses, watch_hub) = (stalled_responses.clone(), Arc::clone(&etcd.watch_hub));
     let service = service_fn(move |request: Request<Incoming>| {
@@ -77,12 +79,12 @@ async fn serve_with_hyper(pipe: DuplexStream, etcd: EtcdService, mut stop: watch
         })
     });
     // Idle connections are checked with HTTP/2 pings.
-    let connection = Builder::new(TokioExecutor::new())
+    let connection = http2::hyper_builder()
         .timer(TokioTimer::new())
         .keep_alive_interval(client_timeout)
         .keep_alive_timeout(client_timeout)
-        .max_concurrent_streams(STREAMS_MAX)
-        .initial_connection_window_size(CONNECTION_BYTES_MAX)
+        .initial_stream_window_size(UNREAD_BYTES_MAX)
+        .initial_connection_window_size(window.min(i32::MAX.cast_unsigned()))
         .serve_connection(TokioIo::new(pipe), service);
     tokio::pin!(connection);
     tokio::select! {
@@ -103,14 +105,16 @@ impl DirectService for EtcdService {
             return None;
         }
         let (etcd, trace) = (self.clone().for_request(&head.headers), from_headers(&head.headers));
-        let uri = head.uri;
+        let (uri, encoding) = (head.uri, Encoding::of(&head.headers));
         Some(Box::pin(async move {
             etcd.check_rate()?;
             let call = CallInFlight::new(&etcd.front.traffic.calls, uri.path());
             let respond = pin!(async {
                 etcd.check_leader()?;
-                etcd.respond_kv(uri.path(), unary::admit_body(&etcd.front, body)?).await
+                let body = unary::admit_body(&etcd.front, body, encoding).await?;
+                etcd.respond_kv(uri.path(), body).await
             });
+            let respond = pin!(etcd.deadline.limit(respond));
             call.track_outcome(trace_context::in_trace(trace, respond).await)
         }))
     }
@@ -128,10 +132,17 @@ impl EtcdService {
         if let Err(status) = self.check_rate() {
             return status.into_http();
         }
+        let content_type = request.headers().get(CONTENT_TYPE);
+        let is_grpc = content_type.is_some_and(|it| unary::is_grpc(it.as_bytes()));
+        if request.headers().contains_key(http2::TOO_LARGE_HEADER) {
+            if is_grpc {
+                return metadata_too_large(http2::HEADER_LIST_BYTES_MAX).into_http();
+            }
+            return head_too_large().into_api_response().into_response().map(Body::new);
+        }
         let front = Arc::clone(&self.front);
         let respond = |request: Request<Incoming>| async move {
-            let content_type = request.headers().get(CONTENT_TYPE);
-            if content_type.is_some_and(|it| unary::is_grpc(it.as_bytes())) {
+            if is_grpc {
                 Ok(self.respond_grpc(request).await)
             } else {
                 Ok(self.respond_http(request).await)
@@ -145,11 +156,17 @@ impl EtcdService {
     async fn respond_grpc(self, request: Request<Incoming>) -> Response<Body> {
         let call = CallInFlight::new(&self.front.traffic.calls, request.uri().path());
         let (etcd, trace) = (self.for_request(request.headers()), from_headers(request.headers()));
-        if let Err(status) = etcd.check_leader() {
-            return call.track_response(status.into_http());
-        }
-        let response = pin!(etcd.dispatch(request));
-        call.track_response(trace_context::in_trace(trace, response).await)
+        let (deadline, kind) = (etcd.deadline, kind_of(request.uri().path()));
+        let respond = pin!(async {
+            etcd.check_leader()?;
+            etcd.dispatch(request).await
+        });
+        let respond = pin!(deadline.limit(respond));
+        call.track_response(match trace_context::in_trace(trace, respond).await {
+            Ok(response) if kind == MethodKind::Unary => response,
+            Ok(response) => deadline.limit_stream(response),
+            Err(status) => status.into_http(),
+        })
     }
 
     /// Responds to a request that is no gRPC, as over HTTP/1.1.
@@ -163,26 +180,26 @@ impl EtcdService {
     }
 
     /// Passes a call to its service.
-    async fn dispatch(self, request: Request<Incoming>) -> Response<Body> {
-        let (head, body) = request.into_parts();
-        let path = head.uri.path();
+    async fn dispatch(self, request: Request<Incoming>) -> Result<Response<Body>, Status> {
+        let (mut head, body) = request.into_parts();
+        let (path, encoding) = (head.uri.path(), Encoding::of(&head.headers));
+        // The services get all messages decompressed.
+        head.headers.remove(ENCODING_HEADER);
         // A single request message is received whole, within the limits of time and memory. Streams have small messages
         // only.
         let is_bidi = BIDI_METHODS.contains(&path);
         let (body, _permit) = if is_bidi {
-            (Body::new(body), None)
+            (encoding.decompress_stream(body, STREAM_MESSAGE_BYTES_MAX), None)
         } else {
-            match unary::receive_body(&self.front, body).await {
-                Ok(body) if Self::PATHS.contains(&path) => {
-                    return unary::into_response(self.respond_kv(path, body).await);
-                }
-                Ok((bytes, permit)) => (Body::new(Full::new(bytes)), permit),
-                Err(status) => return status.into_http(),
+            let (bytes, permit) = unary::receive_body(&self.front, body, encoding).await?;
+            if Self::PATHS.contains(&path) {
+                return self.respond_kv(path, (bytes, permit)).await.map(unary::into_response);
             }
+            (Body::new(Full::new(bytes)), Some(permit))
         };
         let service = path.split('/').nth(1).unwrap_or_default().to_owned();
         let request = Request::from_parts(head, body);
-        match service.as_str() {
+        Ok(match service.as_str() {
             "etcdserverpb.Watch" if is_bidi => {
                 self.watch_by_grpc(request.into_body(), STREAM_MESSAGE_BYTES_MAX)
             }
@@ -199,16 +216,19 @@ impl EtcdService {
             "v3electionpb.Election" => call_service(ElectionServer::new(self), request).await,
             "grpc.health.v1.Health" => call_service(HealthServer::new(self), request).await,
             other => Status::unimplemented(format!("unknown service {other}")).into_http(),
-        }
+        })
     }
 
     /// Responds to one of the frequent calls of the service KV, without tonic's server.
     async fn respond_kv(&self, path: &str, body: RequestBody) -> Result<Bytes, Status> {
+        let front = &self.front;
         match path {
-            RANGE => unary::respond_to_read(&self.front, body, |it| self.range(it)).await,
-            PUT => unary::respond(body, |request| self.put(request)).await,
-            DELETE_RANGE => unary::respond(body, |request| self.delete_range(request)).await,
-            TXN => unary::respond(body, |request| self.txn(request)).await,
+            RANGE => unary::respond(front, body, |_| true, |it| self.range(it)).await,
+            PUT => unary::respond(front, body, |_| false, |it| self.put(it)).await,
+            DELETE_RANGE => {
+                unary::respond(front, body, |_| false, |it| self.delete_range(it)).await
+            }
+            TXN => unary::respond(front, body, is_read_only, |it| self.txn(it)).await,
             _ => unreachable!("the caller has found the path in `PATHS`"),
         }
     }

@@ -2,12 +2,11 @@
 //! both directions of each call.
 //!
 //! ```text
-//! body:  0 u8, not compressed | length u32, big-endian | message        after a response: trailers with the status
+//! body:  1 if compressed, u8 | length u32, big-endian | message         after a response: trailers with the status
 //! ```
 
 use std::{
     pin::Pin,
-    sync::Arc,
     task::{Context, Poll},
 };
 
@@ -16,14 +15,15 @@ use http::{HeaderMap, HeaderValue, Response, header::CONTENT_TYPE};
 use http_body_util::BodyExt;
 use hyper::body::{Body as HttpBody, Frame, Incoming, SizeHint};
 use prost::Message;
-use tokio::{
-    sync::{OwnedSemaphorePermit, Semaphore},
-    time::timeout,
-};
+use tokio::time::{Instant, timeout_at};
 use tonic::{Status, body::Body};
 
-use super::{MESSAGE_BYTES_MAX, errors};
-use front::{Front, body::MemoryPermit, response::with_permit};
+use super::{
+    MESSAGE_BYTES_MAX,
+    compression::{self, Encoding},
+    errors,
+};
+use front::{Front, memory::MemoryPermit};
 
 pub(super) const PREFIX_BYTES: usize = 5;
 
@@ -31,39 +31,33 @@ pub(super) const PREFIX_BYTES: usize = 5;
 const SMALL_BYTES_MAX: usize = 1 << 10;
 
 /// The whole body of a call, with its share of the memory for all requests.
-pub(super) type RequestBody = (Bytes, Option<OwnedSemaphorePermit>);
+pub(super) type RequestBody = (Bytes, MemoryPermit);
 
-/// Responds to a call that changes nothing, like [`respond`]. If there is no memory for the response, the call is
-/// refused, and the client can repeat it.
-pub(super) async fn respond_to_read<Req, Resp, Fut>(
+/// Responds to a call with the result of `handle`. If there is no memory for the response, a call that `is_read` waits
+/// for it and is executed again. A write has been executed by then, so its response is sent in any case.
+pub(super) async fn respond<Req, Resp, Fut>(
     front: &Front,
     (bytes, _permit): RequestBody,
-    handle: impl FnOnce(tonic::Request<Req>) -> Fut,
+    is_read: impl Fn(&Req) -> bool,
+    handle: impl Fn(tonic::Request<Req>) -> Fut,
 ) -> Result<Bytes, Status>
 where
     Req: Message + Default,
     Resp: Message,
     Fut: Future<Output = Result<tonic::Response<Resp>, Status>>,
 {
-    let response = handle(tonic::Request::new(decode_message(bytes)?)).await?.into_inner();
-    // A response above the whole limit is sent alone, since etcd's protocol has no paging.
-    let length = response.encoded_len().min(front.limits.responses_bytes_max as usize);
-    Ok(encode_message(&response, reserve_memory(length, &front.response_memory)?))
-}
-
-/// Responds to a call with the result of `handle`. A write has been executed by then, so its response needs no memory
-/// permit.
-pub(super) async fn respond<Req, Resp, Fut>(
-    (bytes, permit): RequestBody,
-    handle: impl FnOnce(tonic::Request<Req>) -> Fut,
-) -> Result<Bytes, Status>
-where
-    Req: Message + Default,
-    Resp: Message,
-    Fut: Future<Output = Result<tonic::Response<Resp>, Status>>,
-{
-    let response = handle(tonic::Request::new(decode_message(bytes)?)).await?;
-    Ok(encode_message(response.get_ref(), permit))
+    let mut permit = front.response_memory_permit(SMALL_BYTES_MAX);
+    loop {
+        let request = decode_message(bytes.clone())?;
+        let may_repeat = is_read(&request);
+        let response = handle(tonic::Request::new(request)).await?.into_inner();
+        let length = response.encoded_len();
+        if permit.resize(length) || !may_repeat {
+            return Ok(permit.attach_to(encode_message(&response, length)));
+        }
+        drop(response);
+        permit.wait_to_repeat(length).await;
+    }
 }
 
 /// False for the content types of other requests over HTTP/2.
@@ -72,72 +66,91 @@ pub(super) fn is_grpc(content_type: &[u8]) -> bool {
 }
 
 fn decode_message<M: Message + Default>(mut bytes: Bytes) -> Result<M, Status> {
-    if message_length(&bytes).is_none_or(|length| bytes.len() < PREFIX_BYTES + length) {
+    if !is_complete(&bytes) {
         return Err(Status::internal("one message was expected, and it is incomplete"));
     }
     bytes.advance(PREFIX_BYTES);
     M::decode(bytes).map_err(|error| Status::internal(error.to_string()))
 }
 
-/// Checks a body that has already arrived, and takes its share of the memory for all requests.
-pub(super) fn admit_body(front: &Front, bytes: Bytes) -> Result<RequestBody, Status> {
-    check_prefix(&bytes)?;
-    let permit = reserve_memory(bytes.len(), &front.request_memory)?;
-    Ok((bytes, permit))
+fn is_complete(bytes: &[u8]) -> bool {
+    message_length(bytes).is_some_and(|length| bytes.len() >= PREFIX_BYTES + length)
+}
+
+/// Checks a body that has already arrived, and waits for its share of the memory for all requests.
+pub(super) async fn admit_body(
+    front: &Front,
+    bytes: Bytes,
+    encoding: Encoding,
+) -> Result<RequestBody, Status> {
+    check_prefix(&bytes, encoding)?;
+    let mut permit = front.request_memory_permit(SMALL_BYTES_MAX);
+    permit.wait_to_grow(bytes.len()).await;
+    decompress((bytes, permit)).await
 }
 
 /// Receives the whole body of a unary call, with its share of the memory for all requests. A client that is too slow
-/// gets an error.
-pub(super) async fn receive_body(front: &Front, body: Incoming) -> Result<RequestBody, Status> {
-    let mut permit = MemoryPermit::new(Arc::clone(&front.request_memory), SMALL_BYTES_MAX);
-    let collected = timeout(front.limits.client_timeout, collect(body, &mut permit)).await;
-    let bytes = collected
-        .map_err(|_| Status::deadline_exceeded("the message did not arrive in time"))??;
-    Ok((bytes, permit.into_permit()))
-}
-
-/// Reserves memory for a message of this length. Small ones need none.
-fn reserve_memory(
-    length: usize,
-    room: &Arc<Semaphore>,
-) -> Result<Option<OwnedSemaphorePermit>, Status> {
-    let mut permit = MemoryPermit::new(Arc::clone(room), SMALL_BYTES_MAX);
-    if permit.grow(length) { Ok(permit.into_permit()) } else { Err(errors::too_many_requests()) }
-}
-
-/// Receives the whole body. Mostly it is one chunk, which is not copied.
-async fn collect(mut body: Incoming, permit: &mut MemoryPermit) -> Result<Bytes, Status> {
+/// gets an error. Mostly the body is one chunk, which is not copied.
+pub(super) async fn receive_body(
+    front: &Front,
+    mut body: Incoming,
+    encoding: Encoding,
+) -> Result<RequestBody, Status> {
+    let deadline = Instant::now() + front.limits.client_timeout;
+    let too_slow = |_| Status::deadline_exceeded("the message did not arrive in time");
+    let mut permit = front.request_memory_permit(SMALL_BYTES_MAX);
     let (mut first, mut all) = (Bytes::new(), BytesMut::new());
-    while let Some(frame) = body.frame().await {
+    while let Some(frame) = timeout_at(deadline, body.frame()).await.map_err(too_slow)? {
         let frame = frame.map_err(|error| Status::cancelled(error.to_string()))?;
         let Ok(chunk) = frame.into_data() else {
             continue;
         };
-        if !permit.grow(first.len().max(all.len()) + chunk.len()) {
+        let received: &[u8] = if first.is_empty() {
+            first = chunk;
+            &first
+        } else {
+            if all.is_empty() {
+                all.extend_from_slice(&first);
+            }
+            all.extend_from_slice(&chunk);
+            &all
+        };
+        check_prefix(received, encoding)?;
+        permit.announce(message_length(received).unwrap_or(0));
+        if timeout_at(deadline, permit.wait_to_receive(received.len())).await != Ok(true) {
             return Err(errors::too_many_requests());
         }
-        if first.is_empty() {
-            check_prefix(&chunk)?;
-            first = chunk;
-            continue;
-        }
-        if all.is_empty() {
-            all.extend_from_slice(&first);
-        }
-        all.extend_from_slice(&chunk);
-        check_prefix(&all)?;
     }
-    Ok(if all.is_empty() { first } else { all.freeze() })
+    decompress((if all.is_empty() { first } else { all.freeze() }, permit)).await
+}
+
+/// Decompresses a message if it is compressed. Unless it is short and there is memory for it, it waits for the memory
+/// of the largest message, and is decompressed on a blocking thread.
+async fn decompress((bytes, mut permit): RequestBody) -> Result<RequestBody, Status> {
+    if !is_complete(&bytes) || bytes[0] == 0 {
+        return Ok((bytes, permit));
+    }
+    if let Some(message) = compression::decompress_if_short(&bytes) {
+        let message = message?;
+        if permit.grow(message.len()) {
+            return Ok((message, permit));
+        }
+    }
+    permit.wait_to_grow(MESSAGE_BYTES_MAX).await;
+    let decompress = move || {
+        let message = compression::decompress(&bytes, MESSAGE_BYTES_MAX)?;
+        permit.resize(message.len());
+        Ok((message, permit))
+    };
+    tokio::task::spawn_blocking(decompress).await.expect("decompression does not panic")
 }
 
 /// Refuses a message that is too long before all of it has arrived.
-fn check_prefix(bytes: &[u8]) -> Result<(), Status> {
+fn check_prefix(bytes: &[u8], encoding: Encoding) -> Result<(), Status> {
     let Some(length) = message_length(bytes) else {
         return Ok(());
     };
-    if bytes[0] != 0 {
-        return Err(Status::unimplemented("compressed messages are not supported"));
-    }
+    encoding.check_flag(bytes[0])?;
     if length > MESSAGE_BYTES_MAX {
         return Err(errors::message_too_large(length, MESSAGE_BYTES_MAX));
     }
@@ -148,29 +161,22 @@ fn check_prefix(bytes: &[u8]) -> Result<(), Status> {
 }
 
 /// The length of the message, according to its prefix.
-fn message_length(bytes: &[u8]) -> Option<usize> {
+pub(super) fn message_length(bytes: &[u8]) -> Option<usize> {
     let [_, length @ ..] = bytes.first_chunk::<PREFIX_BYTES>()?;
     Some(usize::try_from(u32::from_be_bytes(*length)).expect("a length fits the memory"))
 }
 
-/// Encodes a message with its prefix. `permit` is held until the client has received it.
-fn encode_message(message: &impl Message, permit: Option<OwnedSemaphorePermit>) -> Bytes {
-    let length = message.encoded_len();
+/// Encodes a message of this length with its prefix.
+fn encode_message(message: &impl Message, length: usize) -> Bytes {
     let mut bytes = BytesMut::with_capacity(PREFIX_BYTES + length);
     put_prefix(&mut bytes, length);
     message.encode(&mut bytes).expect("the buffer has the encoded length");
-    let bytes = bytes.freeze();
-    match permit {
-        Some(permit) => with_permit(bytes, permit),
-        None => bytes,
-    }
+    bytes.freeze()
 }
 
-/// The outcome of a call as a response for hyper.
-pub(super) fn into_response(outcome: Result<Bytes, Status>) -> Response<Body> {
-    outcome.map_or_else(Status::into_http, |message| {
-        grpc_response(Body::new(ResponseBody::Message(message)))
-    })
+/// The response of a successful call, for hyper.
+pub(super) fn into_response(message: Bytes) -> Response<Body> {
+    grpc_response(Body::new(ResponseBody::Message(message)))
 }
 
 /// Writes the prefix of a message of this length.

@@ -9,12 +9,10 @@ use hyper::{
     body::{Body, Incoming},
     header::EXPECT,
 };
-use tokio::{
-    sync::{OwnedSemaphorePermit, Semaphore},
-    time::{Instant, timeout_at},
-};
+use tokio::time::{Instant, timeout_at};
 
-use crate::error::ApiError;
+pub use crate::memory::MemoryPermit;
+use crate::{error::ApiError, memory::MemoryPool};
 
 /// Size limit of a value, payload or result in any system, in bytes.
 pub const VALUE_BYTES_MAX: usize = 1 << 20;
@@ -27,94 +25,24 @@ pub const SMALL_BYTES_MAX: usize = 16 << 10;
 /// How much of an oversized body is read and discarded, so that the client receives the response.
 const DRAINED_BYTES_MAX: usize = 64 << 20;
 
-/// A share of the memory for large messages. It grows with the received data, not with the announced size: a large
-/// announcement costs a client nothing, and must not block others.
-#[derive(Debug)]
-pub struct MemoryPermit {
-    budget: Arc<Semaphore>,
-    permit: Option<OwnedSemaphorePermit>,
-    small_bytes_max: usize,
-    /// A slot for one message that exceeds the whole budget.
-    oversize_slot: Option<Arc<Semaphore>>,
-    /// Set while this message uses that slot.
-    oversize_permit: Option<OwnedSemaphorePermit>,
-}
-
-impl MemoryPermit {
-    /// The permit for a message that will arrive. Up to `small_bytes_max` it uses no budget.
-    #[must_use]
-    pub const fn new(budget: Arc<Semaphore>, small_bytes_max: usize) -> Self {
-        Self { budget, permit: None, small_bytes_max, oversize_slot: None, oversize_permit: None }
-    }
-
-    /// Lets the message exceed the budget if `oversize_slot` is free. So even small nodes can receive the largest
-    /// messages, one at a time.
-    #[must_use]
-    pub fn or_one_oversize(self, oversize_slot: Arc<Semaphore>) -> Self {
-        Self { oversize_slot: Some(oversize_slot), ..self }
-    }
-
-    /// Changes the size to `bytes` and returns unused memory. Returns false and changes nothing if there is not enough
-    /// memory.
-    pub fn resize(&mut self, bytes: usize) -> bool {
-        if bytes <= self.small_bytes_max {
-            (self.permit, self.oversize_permit) = (None, None);
-            return true;
-        }
-        if let Some(permit) = &mut self.permit {
-            drop(permit.split(permit.num_permits().saturating_sub(bytes)));
-        }
-        self.grow(bytes)
-    }
-
-    /// Increases the size to at least `bytes`; false if there is not enough memory.
-    pub fn grow(&mut self, bytes: usize) -> bool {
-        let held_bytes = self.permit.as_ref().map_or(0, OwnedSemaphorePermit::num_permits);
-        if bytes <= self.small_bytes_max.max(held_bytes) {
-            return true;
-        }
-        if self.oversize_permit.is_some() {
-            return true;
-        }
-        let more = u32::try_from(bytes - held_bytes).unwrap_or(u32::MAX);
-        let Ok(more) = Arc::clone(&self.budget).try_acquire_many_owned(more) else {
-            let oversize_slot = self.oversize_slot.as_ref();
-            self.oversize_permit =
-                oversize_slot.and_then(|one| Arc::clone(one).try_acquire_owned().ok());
-            return self.oversize_permit.is_some();
-        };
-        match &mut self.permit {
-            Some(permit) => permit.merge(more),
-            None => self.permit = Some(more),
-        }
-        true
-    }
-
-    /// The semaphore permit, if one is held.
-    #[must_use]
-    pub fn into_permit(self) -> Option<OwnedSemaphorePermit> {
-        self.permit
-    }
-}
-
 /// A received body, with its share of the memory for large bodies.
 pub struct ReceivedBody {
     /// The whole body.
     pub bytes: Bytes,
-    /// Its memory permit; `None` for small bodies.
-    pub permit: Option<OwnedSemaphorePermit>,
+    /// Its memory.
+    pub permit: MemoryPermit,
 }
 
-/// Receives the whole body of a request until `deadline`. `budget` bounds the memory for large bodies.
+/// Receives the whole body of a request until `deadline`. A large one may have to wait for `memory`.
 pub async fn receive(
     headers: &HeaderMap,
     mut body: Incoming,
     deadline: Instant,
-    budget: &Arc<Semaphore>,
+    memory: &Arc<MemoryPool>,
 ) -> Result<ReceivedBody, ApiError> {
-    let hint = body.size_hint();
+    let (hint, mut permit) = (body.size_hint(), memory.permit(SMALL_BYTES_MAX));
     if hint.exact() == Some(0) {
-        return Ok(ReceivedBody { bytes: Bytes::new(), permit: None });
+        return Ok(ReceivedBody { bytes: Bytes::new(), permit });
     }
     let announced_bytes = hint.upper().and_then(|upper| usize::try_from(upper).ok());
     if announced_bytes.is_some_and(|length| length > BODY_BYTES_MAX) {
@@ -128,13 +56,14 @@ pub async fn receive(
             refuse_large(body, deadline).await
         });
     }
-    let mut permit = MemoryPermit::new(Arc::clone(budget), SMALL_BYTES_MAX);
+    permit.announce(announced_bytes.unwrap_or(0));
     let mut collected = BytesMut::new();
     while let Some(chunk) = next_chunk(&mut body, deadline).await? {
         if collected.len() + chunk.len() > BODY_BYTES_MAX {
             return Err(refuse_large(body, deadline).await);
         }
-        if !permit.grow(collected.len() + chunk.len()) {
+        let has_memory = permit.wait_to_receive(collected.len() + chunk.len());
+        if timeout_at(deadline, has_memory).await != Ok(true) {
             return Err(ApiError::unavailable(
                 "busy",
                 "Too many large requests are in progress. Try again soon.",
@@ -142,11 +71,11 @@ pub async fn receive(
             .closing_connection());
         }
         if collected.is_empty() && body.is_end_stream() {
-            return Ok(ReceivedBody { bytes: chunk, permit: permit.into_permit() });
+            return Ok(ReceivedBody { bytes: chunk, permit });
         }
         collected.extend_from_slice(&chunk);
     }
-    Ok(ReceivedBody { bytes: collected.freeze(), permit: permit.into_permit() })
+    Ok(ReceivedBody { bytes: collected.freeze(), permit })
 }
 
 async fn next_chunk(body: &mut Incoming, deadline: Instant) -> Result<Option<Bytes>, ApiError> {
@@ -192,43 +121,4 @@ fn too_large() -> ApiError {
 fn too_slow() -> ApiError {
     let message = "The request did not arrive in time. Send it again over a faster connection.";
     ApiError::new(StatusCode::REQUEST_TIMEOUT, "too_slow", message).closing_connection()
-}
-
-#[cfg(test)]
-mod tests {
-    use super::{Arc, MemoryPermit, Semaphore};
-
-    #[test]
-    fn a_permit_grows_up_to_the_memory_budget() {
-        let budget = Arc::new(Semaphore::new(100));
-        let mut permit = MemoryPermit::new(Arc::clone(&budget), 10);
-        assert!(permit.grow(10) && budget.available_permits() == 100, "small bodies need none");
-        assert!(permit.grow(30) && permit.grow(60) && budget.available_permits() == 40);
-        assert!(permit.grow(50) && budget.available_permits() == 40, "it never shrinks");
-        assert!(!permit.grow(101) && budget.available_permits() == 40);
-        drop(permit);
-        assert_eq!(budget.available_permits(), 100);
-    }
-
-    #[test]
-    fn a_permit_gives_back_unused_memory() {
-        let budget = Arc::new(Semaphore::new(100));
-        let mut permit = MemoryPermit::new(Arc::clone(&budget), 10);
-        assert!(permit.resize(80) && budget.available_permits() == 20);
-        assert!(!permit.resize(101) && budget.available_permits() == 20);
-        assert!(permit.resize(30) && budget.available_permits() == 70);
-        assert!(permit.resize(10) && budget.available_permits() == 100);
-    }
-
-    #[test]
-    fn one_message_at_a_time_may_exceed_the_budget() {
-        let (budget, oversize_slot) = (Arc::new(Semaphore::new(100)), Arc::new(Semaphore::new(1)));
-        let permit = || {
-            MemoryPermit::new(Arc::clone(&budget), 10).or_one_oversize(Arc::clone(&oversize_slot))
-        };
-        let (mut one, mut other) = (permit(), permit());
-        assert!(one.resize(60) && one.resize(500) && one.resize(5000));
-        assert!(!other.resize(200) && other.resize(40), "the others share the budget");
-        assert!(one.resize(0) && other.resize(200));
-    }
 }

@@ -232,7 +232,8 @@ fn head_bytes<B>(request: &Request<B>) -> usize {
     target + request.headers().iter().map(header).sum::<usize>()
 }
 
-fn head_too_large() -> ApiError {
+/// The error for a request whose path and headers are too long.
+pub fn head_too_large() -> ApiError {
     let message = format!(
         "The path and the headers of a request may have {} KiB together. Send a shorter path, or fewer cookies.",
         HEAD_BYTES_MAX >> 10

@@ -15,20 +15,21 @@ use hyper::{Request, Response, StatusCode, body::Incoming};
 use kernel::{ClusterId, FormatVersion};
 use tls::Credentials;
 use tokio::{
-    sync::{OwnedSemaphorePermit, Semaphore},
-    time::{Instant, timeout},
+    sync::Semaphore,
+    time::{Instant, timeout_at},
 };
 
 use crate::{
     access::{self, Passwords},
     api_request::{ApiRequest, Query},
-    body::{self, MemoryPermit},
+    body,
     client_info::ClientInfo,
     cluster_report::ClusterReports,
     error::ApiError,
     formats::Formats,
     handshake::RefusalLog,
     limits::Limits,
+    memory::{MemoryPermit, MemoryPool},
     method_metrics::{ByteCounters, MethodMetrics},
     node_handle::NodeHandle,
     origin::Origins,
@@ -71,12 +72,10 @@ pub struct Front {
     pub(crate) started: Instant,
     /// Counters for connections and requests.
     pub traffic: Traffic,
-    /// Memory in bytes that is left for large request bodies.
-    pub request_memory: Arc<Semaphore>,
-    /// Memory in bytes that is left for large responses.
-    pub response_memory: Arc<Semaphore>,
-    /// One slot for an oversized request and one for an oversized response.
-    oversize_slots: [Arc<Semaphore>; 2],
+    /// The memory for request bodies.
+    pub request_memory: Arc<MemoryPool>,
+    /// The memory for responses.
+    pub response_memory: Arc<MemoryPool>,
     /// A slot for each connection, whatever its protocol.
     pub(crate) connection_slots: Arc<Semaphore>,
     /// Slots for HTTP clients while another protocol uses all others, because health checks must always get a response.
@@ -124,9 +123,8 @@ impl Front {
         (api, system): (&'static HttpApi, Arc<dyn SystemService>),
         limits: Limits,
     ) -> Self {
-        let semaphore = |bytes: u32| Arc::new(Semaphore::new(bytes as usize));
-        let request_memory = semaphore(limits.bodies_bytes_max);
-        let response_memory = semaphore(limits.responses_bytes_max);
+        let request_memory = MemoryPool::new(limits.bodies_bytes_max);
+        let response_memory = MemoryPool::new(limits.responses_bytes_max);
         let formats = Formats::follow(node.clone());
         let connection_slots = Arc::new(Semaphore::new(limits.connections_max as usize));
         Self {
@@ -145,7 +143,6 @@ impl Front {
             traffic: Traffic::default(),
             request_memory,
             response_memory,
-            oversize_slots: [(); 2].map(|()| Arc::new(Semaphore::new(1))),
             connection_slots,
             reserved_slots: Arc::new(Semaphore::new(RESERVED_CONNECTIONS)),
             rate_limiters: RateLimiters::default(),
@@ -161,17 +158,13 @@ impl Front {
     /// A permit for the memory of a request. Requests of up to `small` bytes need none.
     #[must_use]
     pub fn request_memory_permit(&self, small: usize) -> MemoryPermit {
-        let [oversize_slot, _] = &self.oversize_slots;
-        MemoryPermit::new(Arc::clone(&self.request_memory), small)
-            .or_one_oversize(Arc::clone(oversize_slot))
+        self.request_memory.permit(small)
     }
 
     /// The same for the memory of a response.
     #[must_use]
     pub fn response_memory_permit(&self, small: usize) -> MemoryPermit {
-        let [_, oversize_slot] = &self.oversize_slots;
-        MemoryPermit::new(Arc::clone(&self.response_memory), small)
-            .or_one_oversize(Arc::clone(oversize_slot))
+        self.response_memory.permit(small)
     }
 
     /// Uses TLS for all clients if there are credentials.
@@ -325,34 +318,32 @@ impl Front {
         request.query.check_names(route.query)?;
         request.session()?;
         let time_limit = self.limits.response_timeout + route.action.wait_time(&request)?;
-        let response_future =
-            trace_context::in_trace(from_headers(&request.headers), self.dispatch(&request));
-        let result = timeout(time_limit, response_future).await;
-        let is_write = route.method != RouteMethod::Get;
-        let response = result.unwrap_or_else(|_| Err(outcome::timeout_error(is_write)))?;
-        self.reserve_response_memory(response, body.permit, route.is_read_only)
+        self.execute(&request, Instant::now() + time_limit).await
     }
 
-    /// Reserves memory for a large response until the client has received it. If there is none, a read is refused
-    /// because it can be repeated, but the result of a write must be sent in any case.
-    fn reserve_response_memory(
+    /// Executes a request, and reserves memory for a large response until the client has received it. If there is none,
+    /// a read waits for it and is repeated, but the result of a write must be sent in any case.
+    async fn execute(
         &self,
-        response: ApiResponse,
-        body_permit: Option<OwnedSemaphorePermit>,
-        is_read_only: bool,
+        request: &ApiRequest,
+        deadline: Instant,
     ) -> Result<ApiResponse, ApiError> {
-        if response.length() <= body::SMALL_BYTES_MAX {
-            return Ok(response);
-        }
-        let length = u32::try_from(response.length()).unwrap_or(u32::MAX);
-        let new_permit = || Arc::clone(&self.response_memory).try_acquire_many_owned(length).ok();
-        match body_permit.or_else(new_permit) {
-            Some(permit) => Ok(response.holding(permit)),
-            None if is_read_only => Err(ApiError::unavailable(
-                "busy",
-                "Too many large responses are in progress. Try again soon.",
-            )),
-            None => Ok(response),
+        let mut permit = self.response_memory_permit(body::SMALL_BYTES_MAX);
+        loop {
+            let response_future =
+                trace_context::in_trace(from_headers(&request.headers), self.dispatch(request));
+            let result = timeout_at(deadline, response_future).await;
+            let is_write = request.route.method != RouteMethod::Get;
+            let response = result.unwrap_or_else(|_| Err(outcome::timeout_error(is_write)))?;
+            let length = response.length();
+            if permit.resize(length) || !request.route.is_read_only {
+                return Ok(response.holding(permit));
+            }
+            drop(response);
+            timeout_at(deadline, permit.wait_to_repeat(length)).await.map_err(|_| {
+                let message = "Too many large responses are in progress. Try again soon.";
+                ApiError::unavailable("busy", message)
+            })?;
         }
     }
 

@@ -19,11 +19,26 @@ const RETRY_INTERVAL: Duration = Duration::from_millis(10);
 /// How long [`retry_write`] pauses: an election takes longer than a transfer.
 const WRITE_RETRY_INTERVAL: Duration = Duration::from_millis(50);
 
+/// The pause before a request is sent to a busy node again. It doubles from the first value up to the second.
+const BUSY_PAUSE_MIN: Duration = Duration::from_millis(5);
+const BUSY_PAUSE_MAX: Duration = Duration::from_millis(160);
+
 impl Front {
-    /// Sends a request to the node.
+    /// Sends a request to the node. While the node's queues are full, the request waits for up to its timeout.
     pub async fn request(&self, request: &Request) -> Result<Bytes, RequestError> {
-        retry_on_leadership_change(|| self.node.request(request.clone()), is_leadership_change)
-            .await
+        let (start, mut pause) = (Instant::now(), BUSY_PAUSE_MIN);
+        loop {
+            let send = || self.node.request(request.clone());
+            match retry_on_leadership_change(send, is_leadership_change).await {
+                Err(RequestError::Refused(Refusal::Busy))
+                    if start.elapsed() + pause < self.limits.request_timeout =>
+                {
+                    sleep(pause).await;
+                    pause = (2 * pause).min(BUSY_PAUSE_MAX);
+                }
+                result => return result,
+            }
+        }
     }
 
     /// A linearizable read view.

@@ -29,6 +29,7 @@ pub mod leadership_transfer;
 pub mod level;
 mod limits;
 pub mod members;
+pub mod memory;
 pub mod method_metrics;
 mod node_handle;
 mod observe;

@@ -1,4 +1,5 @@
-//! [`Limits`]: limits of the HTTP server for connections, memory and time. Requests beyond them are refused.
+//! [`Limits`]: limits of the HTTP server for connections, memory and time. Requests beyond them wait or are
+//! refused.
 
 use std::time::Duration;
 

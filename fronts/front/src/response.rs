@@ -8,7 +8,8 @@ use hyper::{
     header::{CONTENT_TYPE, HeaderName, HeaderValue, X_CONTENT_TYPE_OPTIONS},
 };
 use serde_json::Value;
-use tokio::sync::OwnedSemaphorePermit;
+
+use crate::memory::MemoryPermit;
 
 const JSON: HeaderValue = HeaderValue::from_static("application/json");
 const PLAIN: HeaderValue = HeaderValue::from_static("text/plain; charset=utf-8");
@@ -19,23 +20,6 @@ const BYTES: HeaderValue = HeaderValue::from_static("application/octet-stream");
 
 /// The header with a pair's revision: the index of the entry that last wrote it.
 pub const REVISION: HeaderName = HeaderName::from_static("x-revision");
-
-/// A body with its memory permit.
-struct BytesWithPermit {
-    bytes: Bytes,
-    _permit: OwnedSemaphorePermit,
-}
-
-/// Attaches a memory permit, which is released with the last reference to the bytes.
-pub fn with_permit(bytes: Bytes, permit: OwnedSemaphorePermit) -> Bytes {
-    Bytes::from_owner(BytesWithPermit { bytes, _permit: permit })
-}
-
-impl AsRef<[u8]> for BytesWithPermit {
-    fn as_ref(&self) -> &[u8] {
-        &self.bytes
-    }
-}
 
 /// A response with its complete body.
 #[derive(Debug)]
@@ -128,10 +112,10 @@ impl ApiResponse {
     }
 
     /// Holds a memory permit until the client has received the whole body.
-    pub fn holding(self, permit: OwnedSemaphorePermit) -> Self {
+    pub fn holding(self, permit: MemoryPermit) -> Self {
         let response = self
             .response
-            .map(|body| Full::new(with_permit(body.into_inner().unwrap_or_default(), permit)));
+            .map(|body| Full::new(permit.attach_to(body.into_inner().unwrap_or_default())));
         Self { response }
     }
 

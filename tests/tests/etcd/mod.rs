@@ -2,10 +2,12 @@
 //!
 //! ```text
 //!   servers        clusters of real processes: Debian's etcd, or ours      differential   both, side by side
+//!   clients        third-party programs and libraries                      grpc           deadlines, gzip, memory
 //! ```
 //! Tests that need a third-party program are ignored by default. `cargo xtask ci --only foreign` runs them.
 #![expect(clippy::unwrap_used, reason = "what a test cannot have fails it")]
 
 mod clients;
 mod differential;
+mod grpc;
 mod servers;

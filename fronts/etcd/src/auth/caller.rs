@@ -8,7 +8,7 @@ use tonic::Status;
 
 use front::access::{Token, TokenOwner};
 
-use crate::{EtcdService, errors, into_result, require_leader};
+use crate::{Deadline, EtcdService, errors, into_result, require_leader};
 
 /// The headers that may have the token: that of gRPC clients, that of HTTP clients, and gRPC metadata through the
 /// gateway.
@@ -28,7 +28,8 @@ impl EtcdService {
     pub(crate) fn for_request(self, headers: &HeaderMap) -> Self {
         let token = TOKEN_HEADERS.iter().find_map(|name| headers.get(*name)?.to_str().ok());
         let token = token.map(|token| Token::received_now(token.trim_start_matches("Bearer ")));
-        Self { token, requires_leader: require_leader::is_required(headers), ..self }
+        let requires_leader = require_leader::is_required(headers);
+        Self { token, requires_leader, deadline: Deadline::of(headers), ..self }
     }
 
     /// The caller, according to this node's tables. `None` if the request names nobody or authentication is off.

@@ -20,7 +20,7 @@ mod routes;
 #[cfg(test)]
 mod tests;
 
-use std::error::Error;
+use std::{error::Error, pin::pin};
 
 use etcd::{
     etcdserverpb::{
@@ -74,7 +74,12 @@ impl EtcdService {
                 Ok(body) => match self.for_http_request(&mut head, &body.bytes).await {
                     Ok(etcd) => {
                         let body = Full::new(body.bytes.clone());
-                        respond(&etcd, Request::from_parts(head, body)).await
+                        let response =
+                            async { Ok(respond(&etcd, Request::from_parts(head, body)).await) };
+                        match etcd.deadline.limit(pin!(response)).await {
+                            Ok(response) => response,
+                            Err(status) => GatewayError::Status(status).into_response(),
+                        }
                     }
                     Err(error) => error.into_api_response().into_response().map(Body::new),
                 },

@@ -19,7 +19,7 @@ use tonic::Status;
 use super::{
     hpack::{Field, put_field},
     router::DirectCalls,
-    sender::DirectResponse,
+    sender::{Part, Sender},
 };
 use crate::unary::is_grpc;
 
@@ -30,10 +30,9 @@ const STATUS_OK: u8 = 0x88;
 const OK_HEAD: &[u8] = b"\x88\x0f\x10\x10application/grpc";
 const OK_TRAILERS: &[u8] = b"\x00\x0bgrpc-status\x010";
 
-/// Headers that gRPC clients send with every call and that no service reads. Most calls have no others, so their map of
+/// Headers that gRPC clients send with every call and that no service reads. Many calls have no others, so their map of
 /// headers needs no memory.
-const UNREAD_HEADERS: [&str; 5] =
-    ["content-type", "te", "user-agent", "grpc-timeout", "grpc-accept-encoding"];
+const UNREAD_HEADERS: [&str; 4] = ["content-type", "te", "user-agent", "grpc-accept-encoding"];
 
 /// The outcome of a direct call: the response's message with its prefix, or an error.
 pub(crate) type ResponseFuture = BoxFuture<'static, Result<Bytes, Status>>;
@@ -72,30 +71,32 @@ impl<S: DirectService> Calls<S> {
         Self { service, uris, running: FuturesUnordered::new(), by_stream: BTreeMap::new() }
     }
 
-    /// The next call that has ended, if there is one.
-    pub(super) fn next_ended(
-        &mut self,
-        context: &mut Context<'_>,
-    ) -> Option<(u32, DirectResponse)> {
-        while let Poll::Ready(Some((stream, response))) = self.running.poll_next_unpin(context) {
+    /// Runs the calls, and queues the responses of those that end.
+    pub(super) fn poll(&mut self, sender: &mut Sender, context: &mut Context<'_>) {
+        while let Poll::Ready(Some((stream, outcome))) = self.running.poll_next_unpin(context) {
             self.by_stream.remove(&stream);
-            if let Some(response) = response {
-                return Some((stream, encode_response(response)));
+            if let Some(outcome) = outcome {
+                respond(sender, stream, outcome);
             }
         }
-        None
     }
 
     /// The path of a gRPC call, if it is that of a direct method.
     fn uri(&self, fields: &[Arc<Field>]) -> Option<&Uri> {
         let value_of = |name: &str| Some(&fields.iter().find(|field| field.name == name)?.value);
-        let is_call = value_of(":method")? == "POST" && is_grpc(value_of("content-type")?);
+        let is_call = value_of(":method")? == "POST"
+            && matches!(&value_of(":scheme")?[..], b"http" | b"https")
+            && is_grpc(value_of("content-type")?);
         let path = value_of(":path").filter(|_| is_call)?;
         self.uris.iter().find(|uri| uri.path() == path)
     }
 
     /// The request, if it is valid. Hyper responds to all others.
     fn request(&self, fields: &[Arc<Field>], body: Bytes) -> Option<Request<Bytes>> {
+        let mut lengths = fields.iter().filter(|field| field.name == "content-length");
+        if lengths.any(|length| length.value != body.len().to_string()) {
+            return None;
+        }
         let mut request = Request::new(body);
         (*request.method_mut(), *request.version_mut()) = (Method::POST, Version::HTTP_2);
         *request.uri_mut() = self.uri(fields)?.clone();
@@ -131,16 +132,21 @@ impl<S: DirectService> DirectCalls for Calls<S> {
     }
 }
 
-fn encode_response(outcome: Result<Bytes, Status>) -> DirectResponse {
-    match outcome {
-        Ok(data) => DirectResponse { head: Some(OK_HEAD), data, trailers: OK_TRAILERS.into() },
+fn respond(sender: &mut Sender, stream: u32, outcome: Result<Bytes, Status>) {
+    let last_block = match outcome {
+        Ok(data) => {
+            sender.push(stream, Part::Headers { block: OK_HEAD.into(), ends_stream: false });
+            sender.push(stream, Part::Data { data, ends_stream: false });
+            OK_TRAILERS.into()
+        }
         // The status of an error is in the only header block.
         Err(status) => {
             let mut block = vec![STATUS_OK];
             for (name, value) in status.into_http::<()>().headers() {
                 put_field(&mut block, name.as_str().as_bytes(), value.as_bytes());
             }
-            DirectResponse { head: None, data: Bytes::new(), trailers: block.into() }
+            block.into()
         }
-    }
+    };
+    sender.push(stream, Part::Headers { block: last_block, ends_stream: true });
 }

@@ -19,6 +19,7 @@ pub(super) const DATA: u8 = 0;
 pub(super) const HEADERS: u8 = 1;
 pub(super) const RST_STREAM: u8 = 3;
 pub(super) const SETTINGS: u8 = 4;
+#[cfg(test)]
 pub(super) const PING: u8 = 6;
 pub(super) const GOAWAY: u8 = 7;
 pub(super) const WINDOW_UPDATE: u8 = 8;
@@ -37,6 +38,7 @@ pub(super) enum ConnectionError {
     FlowControl = 3,
     FrameSize = 6,
     Compression = 9,
+    EnhanceYourCalm = 11,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]

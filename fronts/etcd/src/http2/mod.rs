@@ -13,6 +13,7 @@
 
 mod authority;
 mod calls;
+mod fields;
 mod frame;
 mod hpack;
 mod router;
@@ -30,6 +31,8 @@ use std::{
 
 use bytes::{Buf, BytesMut};
 use front::method_metrics::ByteCounters;
+use hyper::server::conn::http2::Builder;
+use hyper_util::rt::TokioExecutor;
 use tokio::{
     io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt, DuplexStream, duplex},
     time::{Instant, Interval, MissedTickBehavior, Sleep, interval_at, sleep, timeout},
@@ -37,9 +40,14 @@ use tokio::{
 
 use calls::Calls;
 pub(crate) use calls::{DirectService, ResponseFuture};
-use frame::ConnectionError;
+pub(crate) use fields::TOO_LARGE_HEADER;
+use frame::{ConnectionError, HEAD_BYTES};
+pub(crate) use hpack::HEADER_LIST_BYTES_MAX;
 use router::Router;
 use sender::Sender;
+
+/// The most requests of a connection that hyper has in flight at once.
+const STREAMS_MAX: u32 = 4096;
 
 /// The capacity of each direction of the pipe, in bytes.
 const PIPE_BYTES: usize = 64 << 10;
@@ -56,6 +64,20 @@ const PERIODS: u32 = 20;
 /// The two ends of the pipe: one for [`serve`], and one for hyper to serve.
 pub(crate) fn pipe() -> (DuplexStream, DuplexStream) {
     duplex(PIPE_BYTES)
+}
+
+/// The settings that hyper needs behind the pipe.
+pub(crate) fn hyper_builder() -> Builder<TokioExecutor> {
+    let mut builder = Builder::new(TokioExecutor::new());
+    // Calls that expire are reset by the client or the server, and any number of them may do so at once. Hyper would
+    // take that for an attack, and end the connection with its watches. Instead, the router drops calls that are reset
+    // before they start, and limits the resets that can wait for a client.
+    builder.max_pending_accept_reset_streams(usize::MAX).max_local_error_reset_streams(None);
+    // Hyper refuses a list that reaches its limit.
+    builder
+        .max_header_list_size(HEADER_LIST_BYTES_MAX as u32 + 1)
+        .max_concurrent_streams(STREAMS_MAX);
+    builder
 }
 
 /// Serves a client until it disconnects or hyper ends the connection. A client is disconnected if it sends no first
@@ -142,9 +164,7 @@ impl<C: AsyncRead + AsyncWrite + Unpin, S: DirectService> Connection<'_, C, S> {
             self.sender.close(error);
             return Err(io::ErrorKind::InvalidData.into());
         }
-        while let Some((stream, response)) = self.calls.next_ended(context) {
-            self.sender.respond(stream, response);
-        }
+        self.calls.poll(&mut self.sender, context);
         let piped = self.exchange_with_hyper(context);
         let sent = write(&mut self.client, &mut self.sender.to_client, context)?;
         self.byte_counters.add_sent(sent);
@@ -173,6 +193,9 @@ impl<C: AsyncRead + AsyncWrite + Unpin, S: DirectService> Connection<'_, C, S> {
                 Ok(bytes) => piped = bytes,
                 Err(_) => self.hyper = None,
             }
+            // Unless the pipe was full, hyper has written all that it had. Otherwise, it may have been only resets.
+            let answered = if piped < PIPE_BYTES { usize::MAX } else { piped / (HEAD_BYTES + 4) };
+            self.router.unanswered_frames = self.router.unanswered_frames.saturating_sub(answered);
         }
         let to_hyper = &mut self.router.to_hyper;
         self.sender.send(to_hyper);

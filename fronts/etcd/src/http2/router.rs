@@ -2,26 +2,32 @@
 //!
 //! A call is direct only if its request is short and has arrived completely. Streams must begin in ascending order, so
 //! all frames behind a request wait until that is decided. The caller ends the wait after a moment.
+//!
+//! A call whose reset has arrived with it is dropped: its client has given up, as it does when a node was paused.
 
-use std::{collections::VecDeque, sync::Arc};
+use std::{
+    collections::{BTreeMap, VecDeque},
+    sync::Arc,
+};
 
 use bytes::{Bytes, BytesMut};
 
 use super::{
-    authority::host_and_port,
+    fields,
     frame::{
         ACK, CONTINUATION, ConnectionError, DATA, END_HEADERS, END_STREAM, Frame, HEADERS,
         PAYLOAD_BYTES_MAX, RST_STREAM, SETTINGS, WINDOW_UPDATE, put_headers,
     },
-    hpack::{self, Field},
+    hpack::{self, Field, FieldList},
     sender::Sender,
 };
 
 /// The length of the connection preface, which hyper checks.
 const PREFACE_BYTES: usize = 24;
 
-/// The most bytes of a header block, and the most frames that it may be split into.
-const BLOCK_MAX: (usize, usize) = (64 << 10, 64);
+/// The most bytes of a header block, and the most frames that it may be split into. Even a block that is refused
+/// has to be decoded, because it may change HPACK's table.
+const BLOCK_MAX: (usize, usize) = (4 << 20, 1024);
 
 /// How many frames are searched for the rest of a request. Some clients send the headers of all their calls first.
 const LOOKAHEAD_MAX: usize = 512;
@@ -32,6 +38,10 @@ const BODY_BYTES_MAX: usize = 16 << 10;
 /// Nothing more is routed while this many bytes wait for hyper.
 const TO_HYPER_BYTES_MAX: usize = 64 << 10;
 
+/// The limit of [`Router::unanswered_frames`]. Hyper may respond to any frame with a reset, and would keep all of those
+/// for a client that does not read.
+const UNANSWERED_FRAMES_MAX: usize = 64 << 10;
+
 /// Executes direct calls.
 pub(super) trait DirectCalls {
     /// True if the headers name a direct method.
@@ -40,14 +50,14 @@ pub(super) trait DirectCalls {
     /// Starts a call. False if it is one for hyper after all.
     fn start(&mut self, stream: u32, fields: &[Arc<Field>], body: Bytes) -> bool;
 
-    /// The client has reset the stream of a call that was started.
+    /// Cancels the call of a stream, if it has one.
     fn cancel(&mut self, stream: u32);
 }
 
 /// What a client has sent.
 #[derive(Debug)]
 enum Item {
-    Headers { stream: u32, ends_stream: bool, fields: Vec<Arc<Field>> },
+    Headers { stream: u32, ends_stream: bool, list: FieldList },
     Frame(Frame),
 }
 
@@ -73,6 +83,10 @@ pub(super) struct Router {
     open_block: Vec<Frame>,
     /// What is parsed and not routed yet.
     items: VecDeque<Item>,
+    /// The streams with a reset among the items, and whether their call was dropped for that.
+    resets: BTreeMap<u32, bool>,
+    /// How many frames hyper has got whose responses it may not have been able to write yet.
+    pub(super) unanswered_frames: usize,
     /// The highest stream that the client has begun, and the highest one that hyper has seen.
     last_stream: u32,
     last_of_hyper: u32,
@@ -99,50 +113,53 @@ impl Router {
             self.to_hyper.extend_from_slice(&self.received.split_to(PREFACE_BYTES));
             self.has_preface = true;
         }
+        self.parse()?;
         while self.has_room() {
-            self.parse()?;
             match self.items.pop_front() {
-                Some(Item::Headers { stream, ends_stream, fields }) => {
-                    let is_new = stream > self.last_stream && stream % 2 == 1 && !ends_stream;
-                    let is_direct = is_new && sender.can_open() && calls.is_direct(&fields);
-                    match if is_direct { self.find_body(stream) } else { Body::ForHyper } {
-                        Body::Whole(body, last) if calls.start(stream, &fields, body.clone()) => {
-                            self.open_stream(stream, last, sender);
-                        }
-                        Body::Incomplete if stream != self.late_stream => {
-                            self.items.push_front(Item::Headers { stream, ends_stream, fields });
-                            return Ok(Some(stream));
-                        }
-                        _ => self.forward_headers(stream, &fields, ends_stream),
+                Some(Item::Headers { stream, ends_stream, list }) => {
+                    if !self.route_headers((stream, ends_stream), &list, sender, calls)? {
+                        self.items.push_front(Item::Headers { stream, ends_stream, list });
+                        return Ok(Some(stream));
                     }
-                    self.last_stream = self.last_stream.max(stream);
                 }
-                Some(Item::Frame(frame)) => self.route_frame(&frame, sender, calls)?,
+                Some(Item::Frame(frame)) => self.route_frame(frame, sender, calls)?,
                 None => break,
             }
+        }
+        if self.unanswered_frames > UNANSWERED_FRAMES_MAX {
+            return Err(ConnectionError::EnhanceYourCalm);
         }
         Ok(None)
     }
 
     fn parse(&mut self) -> Result<(), ConnectionError> {
-        while self.items.len() < LOOKAHEAD_MAX {
+        loop {
             if Frame::payload_length(&self.received).is_some_and(|it| it > PAYLOAD_BYTES_MAX) {
                 return Err(ConnectionError::FrameSize);
             }
             let Some(frame) = Frame::take(&mut self.received) else {
-                break;
+                return Ok(());
             };
-            self.has_frame = true;
+            if !std::mem::replace(&mut self.has_frame, true) && frame.kind != SETTINGS {
+                return Err(ConnectionError::Protocol);
+            }
             match (self.open_block.first(), frame.kind) {
                 (None, HEADERS) => self.add_to_block(frame)?,
                 (Some(first), CONTINUATION) if first.stream == frame.stream => {
                     self.add_to_block(frame)?;
                 }
                 (Some(_), _) | (None, CONTINUATION) => return Err(ConnectionError::Protocol),
-                (None, _) => self.items.push_back(Item::Frame(frame)),
+                (None, RST_STREAM) if frame.payload.len() != 4 => {
+                    return Err(ConnectionError::FrameSize);
+                }
+                (None, kind) => {
+                    if kind == RST_STREAM {
+                        self.resets.entry(frame.stream).or_insert(false);
+                    }
+                    self.items.push_back(Item::Frame(frame));
+                }
             }
         }
-        Ok(())
     }
 
     /// Decodes a header block once its last frame is added.
@@ -151,23 +168,71 @@ impl Router {
         self.open_block.push(frame);
         let bytes: usize = self.open_block.iter().map(|frame| frame.payload.len()).sum();
         if bytes > BLOCK_MAX.0 || self.open_block.len() > BLOCK_MAX.1 {
-            return Err(ConnectionError::Compression);
+            return Err(ConnectionError::EnhanceYourCalm);
         }
         if is_last {
             let first = &self.open_block[0];
             let rest = self.open_block[1..].iter().map(|frame| frame.payload.clone());
-            let fields = self.decoder.decode(&rest.fold(first.content()?, join));
-            let fields = fields.ok_or(ConnectionError::Compression)?;
+            let list = self.decoder.decode(&rest.fold(first.content()?, join));
+            let list = list.ok_or(ConnectionError::Compression)?;
             let (stream, ends_stream) = (first.stream, first.has(END_STREAM));
-            self.items.push_back(Item::Headers { stream, ends_stream, fields });
+            self.items.push_back(Item::Headers { stream, ends_stream, list });
             self.open_block.clear();
         }
         Ok(())
     }
 
+    /// Starts a direct call, or passes headers on to hyper. False if they have to wait for their body.
+    fn route_headers(
+        &mut self,
+        (stream, ends_stream): (u32, bool),
+        list: &FieldList,
+        sender: &mut Sender,
+        calls: &mut impl DirectCalls,
+    ) -> Result<bool, ConnectionError> {
+        let is_new = stream > self.last_stream && stream % 2 == 1;
+        if let Some(is_dropped) = self.resets.get_mut(&stream).filter(|it| is_new || **it) {
+            (*is_dropped, self.last_stream) = (true, self.last_stream.max(stream));
+            return Ok(true);
+        }
+        if self.is_closed_unseen(stream) {
+            return Err(ConnectionError::Protocol);
+        }
+        let is_valid = fields::are_valid(&list.fields);
+        let is_direct = is_new
+            && is_valid
+            && !ends_stream
+            && !list.is_too_large
+            && sender.can_open_direct()
+            && calls.is_direct(&list.fields);
+        match if is_direct { self.find_body(stream) } else { Body::ForHyper } {
+            Body::Whole(body, last) if calls.start(stream, &list.fields, body.clone()) => {
+                self.open_stream(stream, last, sender);
+            }
+            Body::Incomplete if stream != self.late_stream => return Ok(false),
+            _ => {
+                if is_new && is_valid {
+                    sender.open(stream, false);
+                }
+                let block = if is_valid { fields::encode(list) } else { fields::malformed() };
+                put_headers(&mut self.to_hyper, stream, &block, ends_stream);
+                self.unanswered_frames += 1;
+                self.last_of_hyper = self.last_of_hyper.max(stream);
+            }
+        }
+        self.last_stream = self.last_stream.max(stream);
+        Ok(true)
+    }
+
+    /// True if the client has used or skipped a stream, but for hyper it has not begun, so that a frame of it is an
+    /// error. Hyper ignores those of streams below its last one.
+    const fn is_closed_unseen(&self, stream: u32) -> bool {
+        stream > self.last_of_hyper && stream <= self.last_stream && stream % 2 == 1
+    }
+
     /// Opens the stream of a direct call, and removes the frames of its body up to the position `last`.
     fn open_stream(&mut self, stream: u32, last: usize, sender: &mut Sender) {
-        sender.open(stream);
+        sender.open(stream, true);
         for position in (0..=last).rev() {
             if let Item::Frame(frame) = &self.items[position]
                 && (frame.kind, frame.stream) == (DATA, stream)
@@ -180,7 +245,7 @@ impl Router {
 
     fn find_body(&self, stream: u32) -> Body {
         let mut body = Bytes::new();
-        for (position, item) in self.items.iter().enumerate() {
+        for (position, item) in self.items.iter().enumerate().take(LOOKAHEAD_MAX) {
             match item {
                 Item::Headers { stream: other, .. } if *other != stream => {}
                 Item::Frame(frame) if frame.stream != stream || frame.kind == WINDOW_UPDATE => {}
@@ -197,44 +262,52 @@ impl Router {
                 Item::Frame(_) | Item::Headers { .. } => return Body::ForHyper,
             }
         }
-        // The headers themselves were one of the items.
-        if self.items.len() + 1 < LOOKAHEAD_MAX { Body::Incomplete } else { Body::ForHyper }
-    }
-
-    /// Hyper misses the blocks of direct calls, so its table would differ from the client's. It gets each field whole.
-    fn forward_headers(&mut self, stream: u32, fields: &[Arc<Field>], ends_stream: bool) {
-        let mut block = Vec::with_capacity(256);
-        for field in fields {
-            let corrected = (field.name == ":authority").then(|| host_and_port(&field.value));
-            hpack::put_field(&mut block, &field.name, corrected.flatten().unwrap_or(&field.value));
-        }
-        put_headers(&mut self.to_hyper, stream, &block, ends_stream);
-        self.last_of_hyper = self.last_of_hyper.max(stream);
+        if self.items.len() < LOOKAHEAD_MAX { Body::Incomplete } else { Body::ForHyper }
     }
 
     fn route_frame(
         &mut self,
-        frame: &Frame,
+        mut frame: Frame,
         sender: &mut Sender,
         calls: &mut impl DirectCalls,
     ) -> Result<(), ConnectionError> {
         let stream = frame.stream;
-        // For hyper, such a stream has not begun, and a frame of it is an error. It ignores those of lower ones.
-        let was_direct = stream > self.last_of_hyper && stream <= self.last_stream;
-        match frame.kind {
-            WINDOW_UPDATE if stream == 0 || sender.is_open(stream) => {
-                return sender.widen(stream, frame.increment()?);
+        let is_for_hyper = match frame.kind {
+            WINDOW_UPDATE if stream == 0 => return sender.widen_connection(frame.increment()?),
+            WINDOW_UPDATE => {
+                if !sender.widen_stream(stream, frame.increment()?) {
+                    calls.cancel(stream);
+                }
+                !self.is_closed_unseen(stream)
             }
-            RST_STREAM if sender.is_open(stream) => {
-                sender.reset(stream);
+            RST_STREAM => {
+                self.resets.remove(&stream);
+                sender.remove(stream);
                 calls.cancel(stream);
-                return Ok(());
+                !self.is_closed_unseen(stream)
             }
-            WINDOW_UPDATE | RST_STREAM if was_direct => return Ok(()),
-            SETTINGS if !frame.has(ACK) => sender.note_settings(&frame.payload)?,
-            _ => {}
+            DATA if self.resets.get(&stream) == Some(&true) => {
+                sender.grant_client(frame.payload.len());
+                false
+            }
+            // Hyper counts frames that are empty or too late, and ends the connection after many of them.
+            DATA if !frame.has(END_STREAM)
+                && (1..=self.last_stream).contains(&stream)
+                && (frame.payload.is_empty() || !sender.is_open(stream)) =>
+            {
+                sender.grant_client(frame.payload.len());
+                false
+            }
+            SETTINGS if !frame.has(ACK) => {
+                frame.payload = sender.note_settings(&frame.payload)?;
+                true
+            }
+            _ => true,
+        };
+        if is_for_hyper {
+            frame.put_into(&mut self.to_hyper);
+            self.unanswered_frames += 1;
         }
-        frame.put_into(&mut self.to_hyper);
         Ok(())
     }
 }

@@ -1,19 +1,24 @@
 //! [`Sender`]: merges hyper's frames and the responses of direct calls, within the client's flow control.
 //!
-//! The window of the connection is kept here alone. Hyper has one of its own, towards this sender, which gives back
-//! whatever has gone on to the client. Each side keeps the windows of its own streams.
+//! Each stream has a queue, and the streams take turns. Only data waits for a window: the frames of the connection,
+//! and the headers of other streams, overtake it. That needs two things:
+//!
+//! - All of the client's windows are kept here, so that new settings also apply to what hyper has already written.
+//!   Hyper's own window of the connection is towards this sender, which gives back whatever has left its queues.
+//! - No header block uses HPACK's dynamic table, so that blocks may be reordered or dropped. Hyper is told that the
+//!   client has none.
 
 use std::collections::{BTreeMap, VecDeque};
 
-use bytes::{Bytes, BytesMut};
+use bytes::{Buf, Bytes, BytesMut};
 
 use super::{
     frame::{
-        ACK, CONTINUATION, ConnectionError, Credit, DATA, END_HEADERS, Frame, GOAWAY, HEADERS,
-        INITIAL_WINDOW, PAYLOAD_BYTES_MAX, PING, SETTINGS, WINDOW_MAX, WINDOW_UPDATE, put_frame,
+        ACK, CONTINUATION, ConnectionError, Credit, DATA, END_HEADERS, END_STREAM, Frame, GOAWAY,
+        HEADERS, INITIAL_WINDOW, PAYLOAD_BYTES_MAX, RST_STREAM, SETTINGS, WINDOW_MAX, put_frame,
         put_headers,
     },
-    hpack::TABLE_BYTES,
+    hpack::NO_TABLE,
 };
 
 /// The most direct calls of a connection. Further ones go to hyper, which has the limit that the client was told.
@@ -22,67 +27,71 @@ const CALLS_MAX: usize = 256;
 /// Frames are encoded until this many bytes wait for the socket.
 const TO_CLIENT_BYTES_MAX: usize = 64 << 10;
 
-/// The most frames of hyper that wait for the window. A client that respects the limit on streams causes fewer, so its
-/// `WINDOW_UPDATE` is never stuck behind requests that hyper cannot read because it cannot write.
-const QUEUE_MAX: usize = 16 << 10;
-
 /// A response makes progress if the client accepts this many bytes of it.
 const PROGRESS_BYTES: usize = 64 << 10;
 
 const SETTINGS_HEADER_TABLE_SIZE: u16 = 1;
 const SETTINGS_INITIAL_WINDOW_SIZE: u16 = 4;
 
-/// The response of a direct call.
+/// A part of a response.
 #[derive(Debug)]
-pub(super) struct DirectResponse {
-    /// The header block before the data, if there is one.
-    pub(super) head: Option<&'static [u8]>,
-    pub(super) data: Bytes,
-    /// The header block that ends the stream.
-    pub(super) trailers: Bytes,
+pub(super) enum Part {
+    Headers {
+        block: Bytes,
+        ends_stream: bool,
+    },
+    Data {
+        data: Bytes,
+        ends_stream: bool,
+    },
+    /// The payload of `RST_STREAM`.
+    Reset(Bytes),
 }
 
-/// The stream of a direct call.
+/// A stream whose response has not ended.
 #[derive(Debug)]
-struct DirectStream {
+struct Stream {
+    is_direct: bool,
     window: i64,
-    /// What is not sent yet; `None` while the call runs.
-    response: Option<DirectResponse>,
+    /// What is not sent yet.
+    parts: VecDeque<Part>,
+    /// True while the stream is in [`Sender::ready`] or [`Sender::blocked`].
     is_queued: bool,
     /// How often [`Sender::count_stall`] was called since the response made progress.
     stalls: u32,
 }
 
-/// What waits to be sent.
-#[derive(Debug)]
-enum Queued {
-    /// A frame of hyper.
-    Frame(Frame),
-    /// All frames of one of hyper's header blocks, between which no other frame may be sent.
-    Block(Bytes),
-    /// The next frames of a direct response.
-    Direct(u32),
+/// What a `SETTINGS` frame of the client changes here.
+#[derive(Debug, Default)]
+struct Settings {
+    stream_window: Option<i64>,
+    has_table_size: bool,
 }
 
 #[derive(Debug)]
 pub(super) struct Sender {
     pub(super) from_hyper: BytesMut,
     pub(super) to_client: BytesMut,
-    queue: VecDeque<Queued>,
-    open_block: BytesMut,
+    streams: BTreeMap<u32, Stream>,
+    /// The streams that wait for their turn, and those that wait for the window of the connection.
+    ready: VecDeque<u32>,
+    blocked: VecDeque<u32>,
+    /// A header block of hyper that has not ended, and whether it ends its stream.
+    open_block: (BytesMut, bool),
     window: i64,
-    streams: BTreeMap<u32, DirectStream>,
+    direct_calls: usize,
     last_direct: u32,
     /// The window with which a stream begins.
     stream_window: i64,
-    /// The stream window in each of the client's `SETTINGS` that is not acknowledged yet. It counts only from then on.
-    unacknowledged: VecDeque<Option<i64>>,
+    /// The client's settings that hyper has not acknowledged yet. They count only from then on.
+    unacknowledged: VecDeque<Settings>,
     /// True once hyper has sent its `SETTINGS`, which must be the first frame.
     has_begun: bool,
     /// True once hyper has sent `GOAWAY`.
     pub(super) is_closing: bool,
-    /// True if the client wants a smaller HPACK table. The next header block must confirm that, so it must be hyper's.
-    has_small_table: bool,
+    /// True if the client has set the size of HPACK's table. The next header block must confirm that (RFC 7541, section
+    /// 4.2).
+    is_table_size_due: bool,
     client_credit: Credit,
     hyper_credit: Credit,
 }
@@ -92,16 +101,18 @@ impl Default for Sender {
         Self {
             from_hyper: BytesMut::new(),
             to_client: BytesMut::new(),
-            queue: VecDeque::new(),
-            open_block: BytesMut::new(),
-            window: INITIAL_WINDOW,
             streams: BTreeMap::new(),
+            ready: VecDeque::new(),
+            blocked: VecDeque::new(),
+            open_block: (BytesMut::new(), false),
+            window: INITIAL_WINDOW,
+            direct_calls: 0,
             last_direct: 0,
             stream_window: INITIAL_WINDOW,
             unacknowledged: VecDeque::new(),
             has_begun: false,
             is_closing: false,
-            has_small_table: false,
+            is_table_size_due: false,
             client_credit: Credit::default(),
             hyper_credit: Credit::default(),
         }
@@ -111,80 +122,111 @@ impl Default for Sender {
 impl Sender {
     /// Backpressure: false while the client has to read first.
     pub(super) fn has_room(&self) -> bool {
-        self.queue.len() < QUEUE_MAX && self.to_client.len() < TO_CLIENT_BYTES_MAX
+        self.to_client.len() < TO_CLIENT_BYTES_MAX
     }
 
-    /// True if all calls have ended and everything is sent.
+    /// True if all direct calls have ended and everything is sent.
     pub(super) fn is_idle(&self) -> bool {
-        self.streams.is_empty() && self.queue.is_empty() && self.to_client.is_empty()
+        self.direct_calls == 0
+            && self.to_client.is_empty()
+            && self.streams.values().all(|stream| stream.parts.is_empty())
     }
 
     /// True if another direct call may begin.
-    pub(super) fn can_open(&self) -> bool {
-        let is_allowed = self.has_begun && !self.is_closing && !self.has_small_table;
-        is_allowed && self.streams.len() < CALLS_MAX && self.has_room()
+    pub(super) fn can_open_direct(&self) -> bool {
+        self.has_begun && !self.is_closing && self.direct_calls < CALLS_MAX && self.has_room()
     }
 
-    pub(super) fn open(&mut self, stream: u32) {
-        let window = self.stream_window;
-        self.streams
-            .insert(stream, DirectStream { window, response: None, is_queued: false, stalls: 0 });
-        self.last_direct = stream;
-    }
-
-    pub(super) fn is_open(&self, stream: u32) -> bool {
-        self.streams.contains_key(&stream)
-    }
-
-    pub(super) fn reset(&mut self, stream: u32) {
-        self.streams.remove(&stream);
-    }
-
-    /// Queues the response of a call, unless the client has reset it.
-    pub(super) fn respond(&mut self, stream: u32, response: DirectResponse) {
-        if let Some(direct) = self.streams.get_mut(&stream) {
-            direct.response = Some(response);
-            direct.enqueue(stream, &mut self.queue);
+    pub(super) fn open(&mut self, id: u32, is_direct: bool) {
+        let (window, parts) = (self.stream_window, VecDeque::new());
+        self.streams.insert(id, Stream { is_direct, window, parts, is_queued: false, stalls: 0 });
+        if is_direct {
+            self.direct_calls += 1;
+            self.last_direct = id;
         }
     }
 
-    /// Lets the client send as many bytes again as a direct call has used.
+    /// True until the response of a stream has ended.
+    pub(super) fn is_open(&self, id: u32) -> bool {
+        self.streams.contains_key(&id)
+    }
+
+    /// Drops a stream with all that is not sent yet.
+    pub(super) fn remove(&mut self, id: u32) {
+        let Some(stream) = self.streams.remove(&id) else {
+            return;
+        };
+        if stream.is_queued {
+            self.ready.retain(|other| *other != id);
+            self.blocked.retain(|other| *other != id);
+        }
+        if stream.is_direct {
+            self.direct_calls -= 1;
+        } else {
+            stream.parts.iter().for_each(|part| self.hyper_credit.add(part.data_bytes()));
+        }
+    }
+
+    /// Queues a part of a response. False if the stream has ended or was reset.
+    pub(super) fn push(&mut self, id: u32, part: Part) -> bool {
+        let Some(stream) = self.streams.get_mut(&id) else {
+            return false;
+        };
+        stream.parts.push_back(part);
+        stream.enqueue(id, &mut self.ready);
+        true
+    }
+
+    /// Lets the client send as many bytes again as hyper has not seen.
     pub(super) fn grant_client(&mut self, bytes: usize) {
         self.client_credit.add(bytes);
         self.client_credit.grant(&mut self.to_client);
     }
 
-    /// Widens the window of a direct stream, or with 0 that of the connection.
-    pub(super) fn widen(&mut self, stream: u32, increment: i64) -> Result<(), ConnectionError> {
-        let window = match self.streams.get_mut(&stream) {
-            Some(direct) => {
-                direct.enqueue(stream, &mut self.queue);
-                &mut direct.window
-            }
-            None => &mut self.window,
-        };
-        *window += increment;
-        if *window > WINDOW_MAX { Err(ConnectionError::FlowControl) } else { Ok(()) }
+    pub(super) fn widen_connection(&mut self, increment: i64) -> Result<(), ConnectionError> {
+        self.window += increment;
+        if self.window > WINDOW_MAX { Err(ConnectionError::FlowControl) } else { Ok(()) }
     }
 
-    /// Notes the payload of a `SETTINGS` frame. Hyper checks and acknowledges it.
-    pub(super) fn note_settings(&mut self, payload: &[u8]) -> Result<(), ConnectionError> {
-        let (settings, []) = payload.as_chunks::<6>() else {
+    /// Widens the window of a stream. False if it has become too large, and the stream was reset for that. Hyper checks
+    /// that for its own streams.
+    pub(super) fn widen_stream(&mut self, id: u32, increment: i64) -> bool {
+        let Some(stream) = self.streams.get_mut(&id) else {
+            return true;
+        };
+        stream.window += increment;
+        if stream.window <= WINDOW_MAX || !stream.is_direct {
+            stream.enqueue(id, &mut self.ready);
+            return true;
+        }
+        self.remove(id);
+        let code = ConnectionError::FlowControl as u32;
+        put_frame(&mut self.to_client, (RST_STREAM, 0), id, &code.to_be_bytes());
+        false
+    }
+
+    /// Notes the payload of a `SETTINGS` frame, and returns the one for hyper, which checks and acknowledges it.
+    pub(super) fn note_settings(&mut self, payload: &[u8]) -> Result<Bytes, ConnectionError> {
+        let (pairs, []) = payload.as_chunks::<6>() else {
             return Err(ConnectionError::FrameSize);
         };
-        let mut stream_window = None;
-        for [high, low, value @ ..] in settings {
-            let value = u32::from_be_bytes(*value);
+        let mut settings = Settings::default();
+        let mut for_hyper = [&SETTINGS_HEADER_TABLE_SIZE.to_be_bytes()[..], &[0; 4]].concat();
+        for pair @ [high, low, value @ ..] in pairs {
             match u16::from_be_bytes([*high, *low]) {
                 SETTINGS_HEADER_TABLE_SIZE => {
-                    self.has_small_table |= (value as usize) < TABLE_BYTES;
+                    settings.has_table_size = true;
+                    continue;
                 }
-                SETTINGS_INITIAL_WINDOW_SIZE => stream_window = Some(i64::from(value)),
+                SETTINGS_INITIAL_WINDOW_SIZE => {
+                    settings.stream_window = Some(i64::from(u32::from_be_bytes(*value)));
+                }
                 _ => {}
             }
+            for_hyper.extend_from_slice(pair);
         }
-        self.unacknowledged.push_back(stream_window);
-        Ok(())
+        self.unacknowledged.push_back(settings);
+        Ok(for_hyper.into())
     }
 
     /// Tells the client why the connection is closed. Any stream may have been processed.
@@ -193,12 +235,12 @@ impl Sender {
         put_frame(&mut self.to_client, (GOAWAY, 0), 0, payload.as_flattened());
     }
 
-    /// Counts a period of time for all responses that wait. Returns the most periods without progress.
+    /// Counts a period of time for all direct responses that wait. Returns the most periods without progress.
     pub(super) fn count_stall(&mut self) -> u32 {
-        let waiting = self.streams.values_mut().filter(|direct| direct.response.is_some());
-        let count = |direct: &mut DirectStream| {
-            direct.stalls += 1;
-            direct.stalls
+        let waiting = self.streams.values_mut().filter(|it| it.is_direct && !it.parts.is_empty());
+        let count = |stream: &mut Stream| {
+            stream.stalls += 1;
+            stream.stalls
         };
         waiting.map(count).max().unwrap_or(0)
     }
@@ -208,118 +250,144 @@ impl Sender {
         while let Some(frame) = Frame::take(&mut self.from_hyper) {
             self.accept(frame);
         }
-        while self.to_client.len() < TO_CLIENT_BYTES_MAX
-            && let Some(queued) = self.queue.pop_front()
-        {
-            let rest = match queued {
-                Queued::Frame(frame) => self.send_frame(frame),
-                Queued::Direct(stream) => self.send_direct(stream),
-                Queued::Block(frames) => {
-                    self.to_client.extend_from_slice(&frames);
-                    None
-                }
-            };
-            if let Some(rest) = rest {
-                self.queue.push_front(rest);
+        while self.has_room() {
+            let unblocked = if self.window > 0 { self.blocked.pop_front() } else { None };
+            let Some(id) = unblocked.or_else(|| self.ready.pop_front()) else {
                 break;
-            }
+            };
+            self.take_turn(id);
         }
         self.hyper_credit.grant(to_hyper);
     }
 
-    /// Queues a frame of hyper. Those that must not wait for the window are sent at once.
+    /// Queues a frame of hyper for its stream. All other frames are sent at once.
     fn accept(&mut self, mut frame: Frame) {
         match frame.kind {
-            HEADERS | CONTINUATION => {
-                frame.put_into(&mut self.open_block);
-                if frame.has(END_HEADERS) {
-                    self.queue.push_back(Queued::Block(self.open_block.split().freeze()));
+            HEADERS | CONTINUATION => return self.add_to_block(&frame),
+            DATA => {
+                let (length, ends_stream) = (frame.payload.len(), frame.has(END_STREAM));
+                if !self.push(frame.stream, Part::Data { data: frame.payload, ends_stream }) {
+                    self.hyper_credit.add(length);
                 }
+                return;
             }
+            RST_STREAM if self.push(frame.stream, Part::Reset(frame.payload.clone())) => return,
             GOAWAY => {
-                // The client repeats the calls after the last stream, and hyper does not know of the direct ones.
+                // The client repeats the calls after the last stream, and hyper has not seen the direct ones.
                 let mut payload = frame.payload.to_vec();
                 let last = payload.first_chunk_mut().expect("hyper's GOAWAY has a stream");
                 *last = u32::from_be_bytes(*last).max(self.last_direct).to_be_bytes();
                 frame.payload = payload.into();
-                frame.put_into(&mut self.to_client);
                 self.is_closing = true;
             }
-            PING | WINDOW_UPDATE => frame.put_into(&mut self.to_client),
-            SETTINGS if !frame.has(ACK) => {
-                frame.put_into(&mut self.to_client);
-                self.has_begun = true;
+            SETTINGS if frame.has(ACK) => self.apply_settings(),
+            SETTINGS => self.has_begun = true,
+            _ => {}
+        }
+        frame.put_into(&mut self.to_client);
+    }
+
+    fn add_to_block(&mut self, frame: &Frame) {
+        let (block, ends_stream) = &mut self.open_block;
+        block.extend_from_slice(&frame.payload);
+        *ends_stream |= frame.has(END_STREAM);
+        if frame.has(END_HEADERS) {
+            // This confirms what hyper was told, not what the client has set.
+            if block.starts_with(&[NO_TABLE]) {
+                block.advance(1);
             }
-            _ => self.queue.push_back(Queued::Frame(frame)),
+            let (block, ends_stream) = (block.split().freeze(), std::mem::take(ends_stream));
+            self.push(frame.stream, Part::Headers { block, ends_stream });
         }
     }
 
-    /// Returns the part that has to wait for the window of the connection.
-    fn send_frame(&mut self, mut frame: Frame) -> Option<Queued> {
-        if frame.kind == DATA {
-            let length = frame.payload.len().min(usable(self.window));
-            self.window -= length as i64;
-            self.hyper_credit.add(length);
-            if length < frame.payload.len() {
-                if length > 0 {
-                    let part = frame.payload.split_to(length);
-                    put_frame(&mut self.to_client, (DATA, 0), frame.stream, &part);
-                }
-                return Some(Queued::Frame(frame));
-            }
-        } else if frame.kind == SETTINGS
-            && let Some(Some(window)) = self.unacknowledged.pop_front()
-        {
-            for (stream, direct) in &mut self.streams {
-                direct.window += window - self.stream_window;
-                direct.enqueue(*stream, &mut self.queue);
+    fn apply_settings(&mut self) {
+        let settings = self.unacknowledged.pop_front().unwrap_or_default();
+        self.is_table_size_due |= settings.has_table_size;
+        if let Some(window) = settings.stream_window {
+            for (id, stream) in &mut self.streams {
+                stream.window += window - self.stream_window;
+                stream.enqueue(*id, &mut self.ready);
             }
             self.stream_window = window;
         }
-        frame.put_into(&mut self.to_client);
-        None
     }
 
-    /// Sends one frame of data, so that long responses take turns. Returns the stream if it has to wait for the window
-    /// of the connection.
-    fn send_direct(&mut self, stream: u32) -> Option<Queued> {
-        let direct = self.streams.get_mut(&stream)?;
-        let response = direct.response.as_mut().expect("only responses are queued");
-        if let Some(head) = response.head.take() {
-            put_headers(&mut self.to_client, stream, head, false);
+    /// Sends the next parts of a stream, with at most one frame of data, so that long responses take turns.
+    fn take_turn(&mut self, id: u32) {
+        let stream = self.streams.get_mut(&id).expect("only open streams are queued");
+        let (mut has_ended, mut has_sent_data) = (false, false);
+        while let Some(part) = stream.parts.front_mut() {
+            match part {
+                Part::Headers { block, ends_stream } => {
+                    if std::mem::take(&mut self.is_table_size_due) {
+                        *block = [&[NO_TABLE], &block[..]].concat().into();
+                    }
+                    put_headers(&mut self.to_client, id, block, *ends_stream);
+                    has_ended |= *ends_stream;
+                }
+                Part::Reset(code) => {
+                    put_frame(&mut self.to_client, (RST_STREAM, 0), id, code);
+                    has_ended = true;
+                    break;
+                }
+                // Some clients accept only a hundred empty frames.
+                Part::Data { data, ends_stream: false } if data.is_empty() => {}
+                Part::Data { data, ends_stream } => {
+                    let before = data.len();
+                    let window = usable(stream.window.min(self.window));
+                    if has_sent_data || window == 0 && before > 0 {
+                        break;
+                    }
+                    let payload = data.split_to(before.min(PAYLOAD_BYTES_MAX).min(window));
+                    has_ended |= *ends_stream && data.is_empty();
+                    let flags = if has_ended { END_STREAM } else { 0 };
+                    put_frame(&mut self.to_client, (DATA, flags), id, &payload);
+                    has_sent_data = true;
+                    self.window -= payload.len() as i64;
+                    stream.window -= payload.len() as i64;
+                    if !stream.is_direct {
+                        self.hyper_credit.add(payload.len());
+                    }
+                    if before / PROGRESS_BYTES != data.len() / PROGRESS_BYTES {
+                        stream.stalls = 0;
+                    }
+                    if !data.is_empty() {
+                        break;
+                    }
+                }
+            }
+            stream.parts.pop_front();
         }
-        let before = response.data.len();
-        let wanted = before.min(PAYLOAD_BYTES_MAX).min(usable(direct.window));
-        let length = wanted.min(usable(self.window));
-        if length > 0 {
-            put_frame(&mut self.to_client, (DATA, 0), stream, &response.data.split_to(length));
-            self.window -= length as i64;
-            direct.window -= length as i64;
-        } else if wanted > 0 {
-            return Some(Queued::Direct(stream));
+        stream.is_queued = false;
+        if has_ended {
+            return self.remove(id);
         }
-        if response.data.is_empty() {
-            put_headers(&mut self.to_client, stream, &response.trailers, true);
-            self.streams.remove(&stream);
-            return None;
+        // Without a window of its own, a stream is queued again when it gets one.
+        match stream.parts.front().map(Part::data_bytes) {
+            Some(1..) if stream.window <= 0 => {}
+            Some(1..) if self.window <= 0 => stream.enqueue(id, &mut self.blocked),
+            _ => stream.enqueue(id, &mut self.ready),
         }
-        if before / PROGRESS_BYTES != response.data.len() / PROGRESS_BYTES {
-            direct.stalls = 0;
-        }
-        direct.is_queued = false;
-        if direct.window > 0 {
-            direct.enqueue(stream, &mut self.queue);
-        }
-        None
     }
 }
 
-impl DirectStream {
-    /// Gives the response a turn, if there is one and it has none.
-    fn enqueue(&mut self, stream: u32, queue: &mut VecDeque<Queued>) {
-        if self.response.is_some() && !self.is_queued {
+impl Stream {
+    /// Gives the stream a turn, if it has something to send and is not queued yet.
+    fn enqueue(&mut self, id: u32, queue: &mut VecDeque<u32>) {
+        if !self.parts.is_empty() && !self.is_queued {
             self.is_queued = true;
-            queue.push_back(Queued::Direct(stream));
+            queue.push_back(id);
+        }
+    }
+}
+
+impl Part {
+    /// What the part takes from the windows.
+    const fn data_bytes(&self) -> usize {
+        match self {
+            Self::Data { data, .. } => data.len(),
+            Self::Headers { .. } | Self::Reset(_) => 0,
         }
     }
 }

@@ -122,7 +122,7 @@ impl WatchStream {
                         is_reading = false;
                         Ok(())
                     }
-                    Err(_) => Err(Disconnected),
+                    Err(status) => Err(self.end(status).await),
                 },
                 changed = self.auth_status.changed() => match changed {
                     Ok(()) => self.recheck_permissions().await,

@@ -4,6 +4,7 @@
 #[allow(dead_code)]
 mod http2 {
     mod authority;
+    mod fields;
     mod frame;
     mod hpack;
     mod router;
@@ -14,9 +15,9 @@ mod http2 {
     use bytes::Bytes;
 
     use frame::{Frame, PAYLOAD_BYTES_MAX};
-    use hpack::{Decoder, Field, put_field};
+    use hpack::{Decoder, Field, FieldList, put_field};
     use router::{DirectCalls, Router};
-    use sender::{DirectResponse, Sender};
+    use sender::{Part, Sender};
 
     /// Takes every call with a body, and responds with that.
     struct Echo(Vec<(u32, Bytes)>);
@@ -36,20 +37,22 @@ mod http2 {
     }
 
     pub(crate) fn check_block(data: &[u8]) {
-        if let Some(fields) = Decoder::default().decode(data) {
+        if let Some(FieldList { fields, .. }) = Decoder::default().decode(data) {
             let mut block = Vec::new();
             fields.iter().for_each(|field| put_field(&mut block, &field.name, &field.value));
-            assert_eq!(Decoder::default().decode(&block), Some(fields), "fields survive encoding");
+            let decoded = Decoder::default().decode(&block).map(|list| list.fields);
+            assert_eq!(decoded, Some(fields), "fields survive encoding");
         }
     }
 
     pub(crate) fn check_frames(data: &[u8]) {
         let (mut router, mut sender, mut calls) =
             (Router::default(), Sender::default(), Echo(vec![]));
-        // Hyper's `SETTINGS`, and the client's preface.
+        // Hyper's `SETTINGS`, and the client's preface with its own.
         sender.from_hyper.extend_from_slice(&[0, 0, 0, 4, 0, 0, 0, 0, 0]);
         sender.send(&mut router.to_hyper);
         router.received.extend_from_slice(&[0; 24]);
+        router.received.extend_from_slice(&[0, 0, 0, 4, 0, 0, 0, 0, 0]);
         router.route(&mut sender, &mut calls).expect("the preface is passed on");
         router.to_hyper.clear();
         for part in data.chunks(100) {
@@ -59,10 +62,8 @@ mod http2 {
             };
             router.late_stream = waiting.unwrap_or(0);
             for (stream, data) in calls.0.drain(..) {
-                sender.respond(
-                    stream,
-                    DirectResponse { head: None, data, trailers: vec![0x88].into() },
-                );
+                sender.push(stream, Part::Data { data, ends_stream: false });
+                sender.push(stream, Part::Headers { block: vec![0x88].into(), ends_stream: true });
             }
             sender.send(&mut router.to_hyper);
             for bytes in [&mut router.to_hyper, &mut sender.to_client] {

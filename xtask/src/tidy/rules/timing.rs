@@ -10,7 +10,7 @@ const SLEEPS: &[(&str, usize)] = &[
     ("cli/src/up/controls/clients/experience.rs", 1),
     ("cli/tests/play/cluster.rs", 1),
     ("client/src/attempts.rs", 1),
-    ("fronts/etcd/src/http2/tests.rs", 1),
+    ("fronts/etcd/src/http2/tests/mod.rs", 1),
     ("fronts/front/src/head_timeout.rs", 2),
     ("lab/worlds/src/stopwatch.rs", 1),
     ("tests/tests/deploy/load.rs", 1),

@@ -9,11 +9,14 @@ use std::{
 
 use bytes::Bytes;
 
-/// The size of the dynamic table in bytes, unless the peer makes it smaller.
-pub(super) const TABLE_BYTES: usize = 4096;
+/// The most bytes of a request's headers, as [`Field::size`] counts them (RFC 9113, section 6.5.2).
+pub(crate) const HEADER_LIST_BYTES_MAX: usize = 64 << 10;
 
-/// The most bytes of a decoded block, as [`Field::size`] counts them. One byte can stand for a whole field.
-const DECODED_BYTES_MAX: usize = 64 << 10;
+/// The size of the dynamic table in bytes, unless the peer makes it smaller.
+const TABLE_BYTES: usize = 4096;
+
+/// At the start of a block, this sets the size of the dynamic table to 0 (section 6.3).
+pub(super) const NO_TABLE: u8 = 0x20;
 
 /// Set in the first byte of a Huffman-coded string.
 const HUFFMAN: u8 = 0x80;
@@ -50,6 +53,14 @@ impl Field {
     }
 }
 
+/// The fields of a block.
+#[derive(Debug, PartialEq, Eq)]
+pub(super) struct FieldList {
+    pub(super) fields: Vec<Arc<Field>>,
+    /// True if some are left out, because they exceed [`HEADER_LIST_BYTES_MAX`]. One byte can stand for a whole field.
+    pub(super) is_too_large: bool,
+}
+
 /// Decodes the header blocks of one connection, in the order in which they were sent.
 #[derive(Debug)]
 pub(super) struct Decoder {
@@ -66,9 +77,9 @@ impl Default for Decoder {
 }
 
 impl Decoder {
-    /// Decodes a block; `None` if it is invalid or too large. No later block can be decoded then.
-    pub(super) fn decode(&mut self, mut block: &[u8]) -> Option<Vec<Arc<Field>>> {
-        let (mut fields, mut decoded_bytes) = (Vec::with_capacity(8), 0);
+    /// Decodes a block; `None` if it is invalid. No later block can be decoded then.
+    pub(super) fn decode(&mut self, mut block: &[u8]) -> Option<FieldList> {
+        let (mut fields, mut decoded_bytes, mut is_too_large) = (Vec::with_capacity(8), 0, false);
         while let Some(first) = block.first() {
             let field = match first {
                 0x80.. => Arc::clone(self.field(take_integer(&mut block, 7)?)?),
@@ -87,13 +98,14 @@ impl Decoder {
                 }
                 _ => self.take_literal(&mut block, 4)?,
             };
-            decoded_bytes += field.size();
-            if decoded_bytes > DECODED_BYTES_MAX {
-                return None;
+            if decoded_bytes + field.size() > HEADER_LIST_BYTES_MAX {
+                is_too_large = true;
+                continue;
             }
+            decoded_bytes += field.size();
             fields.push(field);
         }
-        Some(fields)
+        Some(FieldList { fields, is_too_large })
     }
 
     fn field(&self, index: usize) -> Option<&Arc<Field>> {
@@ -170,7 +182,7 @@ mod tests {
     use super::{Decoder, STATIC_TABLE, put_field};
 
     fn decode(decoder: &mut Decoder, block: &[u8]) -> Option<String> {
-        let fields = decoder.decode(block)?;
+        let fields = decoder.decode(block)?.fields;
         let texts = fields.iter().map(|field| [&field.name[..], &field.value].join(&b'='));
         String::from_utf8(texts.collect::<Vec<_>>().join(&b' ')).ok()
     }
@@ -218,11 +230,10 @@ mod tests {
     }
 
     #[test]
-    fn truncated_invalid_and_huge_blocks_are_refused() {
+    fn truncated_and_invalid_blocks_are_refused() {
         let whole = b"\x82\x86\x84\x41\x0fwww.example.com";
         let truncated = (4..whole.len()).map(|length| &whole[..length]);
-        let invalid =
-            [&b"\x80"[..], b"\x41\xff\xff\xff\xff\xff\xff", b"\x3f\xe2\x1f", &[0x82; 2000]];
+        let invalid = [&b"\x80"[..], b"\x41\xff\xff\xff\xff\xff\xff", b"\x3f\xe2\x1f"];
         for block in truncated.chain(invalid) {
             assert_eq!(Decoder::default().decode(block), None, "{block:x?}");
         }

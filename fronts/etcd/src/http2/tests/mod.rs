@@ -1,11 +1,12 @@
 //! Hyper's client talks to a connection whose service repeats each request's body some number of times.
 
+mod generated;
+
 use std::{
-    convert::Infallible,
     future::pending,
     sync::{
         Arc,
-        atomic::{AtomicUsize, Ordering},
+        atomic::{AtomicBool, AtomicUsize, Ordering},
     },
     time::Duration,
 };
@@ -14,7 +15,7 @@ use bytes::{Bytes, BytesMut};
 use futures_util::future::join_all;
 use http::{Request, Response};
 use http_body_util::{BodyExt, Full};
-use hyper::{body::Incoming, client, server, service::service_fn};
+use hyper::{body::Incoming, client, service::service_fn};
 use hyper_util::rt::{TokioExecutor, TokioIo};
 use tokio::{
     io::{AsyncReadExt, AsyncWriteExt, DuplexStream, duplex},
@@ -22,13 +23,13 @@ use tokio::{
 };
 
 use super::{
-    BODY_WAIT, DirectService, ResponseFuture,
+    BODY_WAIT, DirectService, ResponseFuture, TOO_LARGE_HEADER,
     frame::{
-        ConnectionError, DATA, END_STREAM, Frame, GOAWAY, HEAD_BYTES, HEADERS, PING, RST_STREAM,
-        SETTINGS, WINDOW_UPDATE, put_frame, put_headers,
+        ACK, ConnectionError, DATA, END_STREAM, Frame, GOAWAY, HEAD_BYTES, HEADERS, PING,
+        RST_STREAM, SETTINGS, WINDOW_UPDATE, put_frame, put_headers,
     },
-    hpack::{Decoder, put_field},
-    pipe, serve,
+    hpack::{Decoder, NO_TABLE, put_field},
+    hyper_builder, pipe, serve,
 };
 
 const TIMEOUT: Duration = Duration::from_secs(10);
@@ -39,6 +40,8 @@ const GRPC: &str = "application/grpc";
 #[derive(Default)]
 struct Shared {
     direct_calls: AtomicUsize,
+    /// All calls are left to hyper.
+    declines: AtomicBool,
     stop: Notify,
     /// Calls with an empty body never end, and hold this.
     held: Arc<()>,
@@ -48,6 +51,9 @@ impl DirectService for Arc<Shared> {
     const PATHS: &'static [&'static str] = &["/direct"];
 
     fn start(&self, request: Request<Bytes>) -> Option<ResponseFuture> {
+        if self.declines.load(Ordering::Relaxed) {
+            return None;
+        }
         self.direct_calls.fetch_add(1, Ordering::Relaxed);
         let held = Arc::clone(&self.held);
         Some(Box::pin(async move {
@@ -58,7 +64,8 @@ impl DirectService for Arc<Shared> {
 }
 
 fn repeat(request: &Request<Bytes>) -> Bytes {
-    let times = request.headers()["times"].to_str().unwrap().parse().unwrap();
+    let times =
+        request.headers().get("times").map_or(1, |it| it.to_str().unwrap().parse().unwrap());
     Bytes::from(request.body().repeat(times))
 }
 
@@ -69,15 +76,18 @@ fn connect(capacity: usize) -> (DuplexStream, Arc<Shared>) {
     let (for_hyper, direct) = (service(&shared), service(&shared));
     let respond = service_fn(|request: Request<Incoming>| async {
         let (head, body) = request.into_parts();
-        let request = Request::from_parts(head.clone(), body.collect().await.unwrap().to_bytes());
+        let request = Request::from_parts(head.clone(), body.collect().await?.to_bytes());
         let mut response = Response::new(Full::new(repeat(&request)));
-        response
-            .headers_mut()
-            .insert("host", head.uri.authority().unwrap().as_str().parse().unwrap());
-        Ok::<_, Infallible>(response)
+        if let Some(authority) = head.uri.authority() {
+            response.headers_mut().insert("host", authority.as_str().parse().unwrap());
+        }
+        if head.headers.contains_key(TOO_LARGE_HEADER) {
+            *response.body_mut() = Full::from("too large");
+        }
+        Ok::<_, hyper::Error>(response)
     });
     tokio::spawn(async move {
-        let builder = server::conn::http2::Builder::new(TokioExecutor::new());
+        let builder = hyper_builder();
         let mut connection = Box::pin(builder.serve_connection(TokioIo::new(hypers), respond));
         tokio::select! {
             _ = connection.as_mut() => return,
@@ -149,7 +159,7 @@ impl RawClient {
         socket.write_all(b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n").await.unwrap();
         let mut client = Self { socket, received: BytesMut::new(), shared };
         client.send(SETTINGS, 0, b"").await;
-        client.next(SETTINGS).await.unwrap();
+        while !client.next(SETTINGS).await.unwrap().has(ACK) {}
         client
     }
 
@@ -177,6 +187,14 @@ impl RawClient {
         }
     }
 
+    /// Sends settings, and waits for their acknowledgement.
+    async fn set(&mut self, settings: &[(u16, u32)]) {
+        let encode =
+            |(id, value): &(u16, u32)| [&id.to_be_bytes()[..], &value.to_be_bytes()].concat();
+        self.send(SETTINGS, 0, &settings.iter().flat_map(encode).collect::<Vec<u8>>()).await;
+        assert!(self.next(SETTINGS).await.unwrap().has(ACK));
+    }
+
     /// Waits until the server has handled everything that was sent. False if it has closed the connection.
     async fn ping(&mut self) -> bool {
         self.send(PING, 0, &[0; 8]).await;
@@ -190,7 +208,7 @@ async fn a_direct_response_has_the_headers_and_trailers_of_grpc() {
     client.call(1, ["host", "/direct", "1", "a"]).await;
     for expected in [&[":status: 200", "content-type: application/grpc"][..], &["grpc-status: 0"]] {
         let block = client.next(HEADERS).await.unwrap().payload;
-        let fields = Decoder::default().decode(&block).unwrap();
+        let fields = Decoder::default().decode(&block).unwrap().fields;
         let lines = fields.iter().map(|field| [&field.name[..], b": ", &field.value].concat());
         assert!(lines.eq(expected.iter().map(|line| line.as_bytes())), "{fields:?}");
     }
@@ -200,8 +218,8 @@ async fn a_direct_response_has_the_headers_and_trailers_of_grpc() {
 async fn hyper_sees_the_host_and_port_of_a_url() {
     let mut client = RawClient::connect().await;
     client.call(1, ["#initially=[http://one:2379;http://two:2379]", "/other", "1", "a"]).await;
-    let fields = Decoder::default().decode(&client.next(HEADERS).await.unwrap().payload).unwrap();
-    assert!(fields.iter().any(|field| field.name == "host" && field.value == "one:2379"));
+    let list = Decoder::default().decode(&client.next(HEADERS).await.unwrap().payload).unwrap();
+    assert!(list.fields.iter().any(|field| field.name == "host" && field.value == "one:2379"));
 }
 
 #[tokio::test(start_paused = true)]
@@ -273,4 +291,82 @@ async fn a_violation_of_the_protocol_is_named() {
         assert_eq!(code[..], (error as u32).to_be_bytes());
         assert_eq!(client.next(PING).await, None);
     }
+}
+
+#[tokio::test]
+async fn only_data_waits_for_the_window_of_the_connection() {
+    for path in ["/direct", "/other"] {
+        let mut client = RawClient::connect().await;
+        client.set(&[(4, 1 << 20)]).await;
+        client.call(1, ["host", "/direct", "65535", "a"]).await;
+        while !client.next(HEADERS).await.unwrap().has(END_STREAM) {}
+        for stream in [3, 5] {
+            client.call(stream, ["host", path, "1000", "a"]).await;
+            assert_eq!(client.next(HEADERS).await.unwrap().stream, stream);
+        }
+        // What hyper has written by now must respect the new window.
+        client.set(&[(4, 10)]).await;
+        client.send(WINDOW_UPDATE, 0, &10_000_u32.to_be_bytes()).await;
+        for _ in [3, 5] {
+            assert_eq!(client.next(DATA).await.unwrap().payload.len(), 10);
+        }
+        client.send(WINDOW_UPDATE, 5, &10_000_u32.to_be_bytes()).await;
+        let rest = client.next(DATA).await.unwrap();
+        assert_eq!((rest.stream, rest.payload.len()), (5, 990));
+    }
+}
+
+#[tokio::test]
+async fn the_next_header_block_confirms_a_new_size_of_the_table() {
+    for path in ["/direct", "/other"] {
+        let mut client = RawClient::connect().await;
+        for (stream, sizes) in [(1, &[(1, 0), (1, 4096)][..]), (3, &[(1, 100)]), (5, &[])] {
+            client.set(sizes).await;
+            client.call(stream, ["host", path, "1", "a"]).await;
+            let block = client.next(HEADERS).await.unwrap().payload;
+            let updates = block.iter().take_while(|byte| **byte == NO_TABLE).count();
+            assert_eq!(updates, sizes.len().min(1), "{path} {sizes:?}");
+            assert!(Decoder::default().decode(&block).is_some(), "it needs no earlier block");
+        }
+    }
+}
+
+#[tokio::test]
+async fn calls_that_arrive_with_their_resets_are_not_started() {
+    let (mut client, mut frames) = (RawClient::connect().await, BytesMut::new());
+    let streams = (1..800).step_by(2);
+    for stream in streams.clone() {
+        let path = if stream % 4 == 1 { "/direct" } else { "/other" };
+        frames.extend(call_frames(stream, ["host", path, "1", "a"]));
+    }
+    streams.for_each(|stream| put_frame(&mut frames, (RST_STREAM, 0), stream, &[0, 0, 0, 8]));
+    client.socket.write_all(&frames).await.unwrap();
+    client.call(801, ["host", "/other", "1", "a"]).await;
+    assert_eq!(client.next(HEADERS).await.unwrap().stream, 801);
+    assert_eq!(client.shared.direct_calls.load(Ordering::Relaxed), 0);
+}
+
+#[tokio::test]
+async fn the_data_of_calls_that_are_reset_does_not_use_up_a_window() {
+    let mut client = RawClient::connect().await;
+    client.call(1, ["host", "/direct", "65535", "a"]).await;
+    while !client.next(HEADERS).await.unwrap().has(END_STREAM) {}
+    for stream in (3..21).step_by(2) {
+        client.call(stream, ["host", "/other", "30000", "a"]).await;
+        client.next(HEADERS).await.unwrap();
+        client.send(RST_STREAM, stream, &[0, 0, 0, 8]).await;
+    }
+    client.send(WINDOW_UPDATE, 0, &1_u32.to_be_bytes()).await;
+    client.call(21, ["host", "/other", "1", "a"]).await;
+    assert_eq!(client.next(DATA).await.unwrap().stream, 21);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_client_that_causes_resets_without_reading_them_is_disconnected() {
+    let ((mut socket, _), mut frames) = (connect(1 << 10), BytesMut::new());
+    frames.extend_from_slice(b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n");
+    put_frame(&mut frames, (SETTINGS, 0), 0, b"");
+    // A request with `:status` is malformed.
+    (1..200_000).step_by(2).for_each(|stream| put_headers(&mut frames, stream, b"\x88", true));
+    assert!(tokio::time::timeout(TIMEOUT, socket.write_all(&frames)).await.unwrap().is_err());
 }

@@ -1,0 +1,263 @@
+//! Requests that are compressed with gzip (RFC 1952). Responses are never compressed, which gRPC leaves to the server.
+//!
+//! ```text
+//! message:  one or more members
+//! member:   1f 8b 08 | flags u8 | 6 bytes | optional fields | DEFLATE data | CRC-32 u32 | length u32    little-endian
+//! ```
+//! The limits of size apply to a message both before and after decompression.
+
+use std::{
+    pin::Pin,
+    task::{Context, Poll, ready},
+};
+
+use bytes::{Bytes, BytesMut};
+use http::HeaderMap;
+use hyper::body::{Body as HttpBody, Frame, Incoming};
+use miniz_oxide::inflate::{
+    TINFLStatus,
+    core::{self as inflate, DecompressorOxide, inflate_flags},
+};
+use tonic::{Code, Status, body::Body, metadata::MetadataValue};
+
+use super::{
+    errors::message_too_large,
+    unary::{PREFIX_BYTES, message_length},
+};
+
+/// The header that names the compression of a call's messages.
+pub(super) const ENCODING_HEADER: &str = "grpc-encoding";
+
+/// The most bytes of a short message, before and after decompression.
+const SHORT_BYTES_MAX: (usize, usize) = (4 << 10, 64 << 10);
+
+/// The flags of the optional fields.
+const HEADER_CRC: u8 = 0x02;
+const EXTRA: u8 = 0x04;
+const NAME: u8 = 0x08;
+const COMMENT: u8 = 0x10;
+
+/// The CRC-32 of each byte.
+const CRC_TABLE: [u32; 256] = {
+    let (mut table, mut step) = ([0; 256], 0_usize);
+    while step < 256 * 8 {
+        let crc = if step.is_multiple_of(8) { step as u32 / 8 } else { table[step / 8] };
+        table[step / 8] = if crc & 1 == 0 { crc >> 1 } else { (crc >> 1) ^ 0xedb8_8320 };
+        step += 1;
+    }
+    table
+};
+
+/// How the messages of a call are compressed. Each of them has a flag that says whether it is.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Encoding {
+    Identity,
+    Gzip,
+    Unknown,
+}
+
+impl Encoding {
+    pub(super) fn of(headers: &HeaderMap) -> Self {
+        match headers.get(ENCODING_HEADER).map(|value| value.as_bytes()) {
+            None | Some(b"identity") => Self::Identity,
+            Some(b"gzip") => Self::Gzip,
+            Some(_) => Self::Unknown,
+        }
+    }
+
+    /// Checks the first byte of a message's prefix.
+    pub(super) fn check_flag(self, flag: u8) -> Result<(), Status> {
+        match (flag, self) {
+            (0, _) | (1, Self::Gzip) => Ok(()),
+            (1, Self::Identity) => {
+                Err(Status::internal("grpc: compressed flag set with identity or empty encoding"))
+            }
+            (1, Self::Unknown) => {
+                let mut status = Status::unimplemented("grpc: the only supported encoding is gzip");
+                let accepted = MetadataValue::from_static("gzip");
+                status.metadata_mut().insert("grpc-accept-encoding", accepted);
+                Err(status)
+            }
+            _ => Err(Status::internal(format!("grpc: received unexpected payload format {flag}"))),
+        }
+    }
+
+    /// A stream of requests with each message decompressed.
+    pub(super) fn decompress_stream(self, body: Incoming, message_bytes_max: usize) -> Body {
+        if self == Self::Identity {
+            return Body::new(body);
+        }
+        let (body, received) = (Body::new(body), BytesMut::new());
+        Body::new(DecompressedStream { body, received, encoding: self, message_bytes_max })
+    }
+}
+
+/// Like [`decompress`], but `None` if the message is not short.
+pub(super) fn decompress_if_short(message: &[u8]) -> Option<Result<Bytes, Status>> {
+    let result =
+        (message.len() <= SHORT_BYTES_MAX.0).then(|| decompress(message, SHORT_BYTES_MAX.1));
+    result.filter(|it| !it.as_ref().is_err_and(|status| status.code() == Code::ResourceExhausted))
+}
+
+/// Decompresses a message to at most `bytes_max`. It has its prefix before and after.
+pub(super) fn decompress(message: &[u8], bytes_max: usize) -> Result<Bytes, Status> {
+    let invalid =
+        || Status::internal("grpc: failed to decompress the message: it is not valid gzip");
+    let (mut input, mut output) = (&message[PREFIX_BYTES..], vec![0; PREFIX_BYTES]);
+    loop {
+        let start = output.len();
+        skip_header(&mut input).ok_or_else(invalid)?;
+        // One more byte shows that the message is too long.
+        let is_whole = inflate_member(&mut input, &mut output, PREFIX_BYTES + bytes_max + 1);
+        if output.len() > PREFIX_BYTES + bytes_max {
+            return Err(Status::resource_exhausted(format!(
+                "grpc: received message after decompression larger than max ({bytes_max})"
+            )));
+        }
+        let data = &output[start..];
+        let trailer = [crc32(data), data.len() as u32].map(u32::to_le_bytes);
+        if !is_whole || input.split_off(..8) != Some(trailer.as_flattened()) {
+            return Err(invalid());
+        }
+        if input.is_empty() {
+            let length =
+                u32::try_from(output.len() - PREFIX_BYTES).expect("it is within its limit");
+            output[1..PREFIX_BYTES].copy_from_slice(&length.to_be_bytes());
+            output.shrink_to_fit();
+            return Ok(output.into());
+        }
+    }
+}
+
+fn skip_header(input: &mut &[u8]) -> Option<()> {
+    let &[0x1f, 0x8b, 8, flags @ ..0x20, ..] = input.split_off(..10)? else {
+        return None;
+    };
+    if flags & EXTRA != 0 {
+        let length = u16::from_le_bytes(input.split_off(..2)?.try_into().ok()?);
+        input.split_off(..usize::from(length))?;
+    }
+    for text in [NAME, COMMENT] {
+        if flags & text != 0 {
+            input.split_off(..=input.iter().position(|byte| *byte == 0)?)?;
+        }
+    }
+    if flags & HEADER_CRC != 0 {
+        input.split_off(..2)?;
+    }
+    Some(())
+}
+
+/// Appends the DEFLATE data at the start of `input` until `output` has `bytes_max`. True if it has reached its end.
+fn inflate_member(input: &mut &[u8], output: &mut Vec<u8>, bytes_max: usize) -> bool {
+    const FLAGS: u32 = inflate_flags::TINFL_FLAG_USING_NON_WRAPPING_OUTPUT_BUF;
+    let (mut decompressor, start, mut length) = (DecompressorOxide::new(), output.len(), 0);
+    loop {
+        output.resize((start + 2 * length + 1024).min(bytes_max), 0);
+        let (status, read, written) =
+            inflate::decompress(&mut decompressor, input, &mut output[start..], length, FLAGS);
+        *input = &input[read..];
+        length += written;
+        if status != TINFLStatus::HasMoreOutput || output.len() == bytes_max {
+            output.truncate(start + length);
+            return status == TINFLStatus::Done;
+        }
+    }
+}
+
+fn crc32(bytes: &[u8]) -> u32 {
+    !bytes.iter().fold(!0, |crc, byte| CRC_TABLE[usize::from(crc as u8 ^ byte)] ^ (crc >> 8))
+}
+
+struct DecompressedStream {
+    body: Body,
+    /// What has arrived of the next messages.
+    received: BytesMut,
+    encoding: Encoding,
+    message_bytes_max: usize,
+}
+
+impl DecompressedStream {
+    /// The next message, if all of it has arrived.
+    fn take_message(&mut self) -> Result<Option<Bytes>, Status> {
+        let Some(length) = message_length(&self.received) else {
+            return Ok(None);
+        };
+        self.encoding.check_flag(self.received[0])?;
+        if length > self.message_bytes_max {
+            return Err(message_too_large(length, self.message_bytes_max));
+        }
+        if self.received.len() < PREFIX_BYTES + length {
+            return Ok(None);
+        }
+        let message = self.received.split_to(PREFIX_BYTES + length).freeze();
+        Ok(Some(if message[0] == 0 {
+            message
+        } else {
+            decompress(&message, self.message_bytes_max)?
+        }))
+    }
+}
+
+impl HttpBody for DecompressedStream {
+    type Data = Bytes;
+    type Error = Status;
+
+    fn poll_frame(
+        mut self: Pin<&mut Self>,
+        context: &mut Context<'_>,
+    ) -> Poll<Option<Result<Frame<Bytes>, Status>>> {
+        loop {
+            if let Some(message) = self.take_message()? {
+                return Poll::Ready(Some(Ok(Frame::data(message))));
+            }
+            match ready!(Pin::new(&mut self.body).poll_frame(context)) {
+                Some(frame) => {
+                    let data = frame?.into_data().unwrap_or_default();
+                    self.received.extend_from_slice(&data);
+                }
+                None if self.received.is_empty() => return Poll::Ready(None),
+                None => {
+                    self.received.clear();
+                    return Poll::Ready(Some(Err(Status::internal("a message is incomplete"))));
+                }
+            }
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::{Code, PREFIX_BYTES, decompress};
+
+    /// What Python's module `gzip` writes for a file named `a` with 3,000 times `ab`.
+    const MEMBER: &[u8] = b"\
+        \x1f\x8b\x08\x08\x00\x00\x00\x00\x02\xff\x61\x00\xed\xc2\x31\x0d\x00\x00\x00\x02\xa0\xac\xda\x3f\x84\x21\
+        \x7c\x19\xa4\x01\x00\x00\x00\x00\x00\x4e\x03\xe5\x9e\x14\x3e\x70\x17\x00\x00";
+
+    fn decompress_members(members: &[u8], bytes_max: usize) -> Result<Vec<u8>, Code> {
+        let message = decompress(&[&[1; PREFIX_BYTES], members].concat(), bytes_max);
+        message.map(|message| message[PREFIX_BYTES..].to_vec()).map_err(|status| status.code())
+    }
+
+    #[test]
+    fn members_are_concatenated_up_to_the_limit() {
+        assert_eq!(decompress_members(MEMBER, 6000), Ok(b"ab".repeat(3000)));
+        assert_eq!(decompress_members(&MEMBER.repeat(2), 12_000), Ok(b"ab".repeat(6000)));
+        assert_eq!(decompress_members(MEMBER, 5999), Err(Code::ResourceExhausted));
+        assert_eq!(decompress_members(&MEMBER.repeat(2), 11_999), Err(Code::ResourceExhausted));
+    }
+
+    #[test]
+    fn a_truncated_or_damaged_member_never_gives_other_data() {
+        for position in 0..MEMBER.len() {
+            assert_eq!(decompress_members(&MEMBER[..position], 6000), Err(Code::Internal));
+            for bit in 0..8 {
+                let mut damaged = MEMBER.to_vec();
+                damaged[position] ^= 1 << bit;
+                let data = decompress_members(&damaged, 10_000);
+                assert!(data.ok().is_none_or(|data| data == b"ab".repeat(3000)), "{position}");
+            }
+        }
+    }
+}

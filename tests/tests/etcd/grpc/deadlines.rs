@@ -1,0 +1,107 @@
+//! Calls that reach their deadline.
+
+use std::{
+    io::{Read, Write},
+    net::TcpStream,
+};
+
+use etcd::{etcdserverpb::LeaseTimeToLiveRequest, v3lockpb::LockRequest};
+use harness::{TIMEOUT, wait_until};
+use tonic::Code;
+
+use super::{Client, PUT, SIZES, TIME_TO_LIVE, WATCH, plain, put, watch};
+use crate::etcd::servers::{Cluster, Program, block_on};
+
+const SOON: &[(&str, &str)] = &[("grpc-timeout", "100m")];
+
+const DATA: u8 = 0;
+const HEADERS: u8 = 1;
+const RST_STREAM: u8 = 3;
+const SETTINGS: u8 = 4;
+const GOAWAY: u8 = 7;
+
+#[test]
+fn a_call_ends_at_its_deadline() {
+    let cluster = Cluster::start(Program::Archipel, 1);
+    block_on(async {
+        let client = Client::connect(&cluster).await;
+        for size in SIZES {
+            let outcome = client.call(PUT, &[("grpc-timeout", "1n")], plain(&put("a", size))).await;
+            assert_eq!(outcome, Err(Code::DeadlineExceeded));
+        }
+        let lock = plain(&LockRequest { name: "lock".into(), lease: 0 });
+        client.call("/v3lockpb.Lock/Lock", &[("grpc-timeout", "1H")], lock.clone()).await.unwrap();
+        for (path, body) in [("/v3lockpb.Lock/Lock", lock), (WATCH, plain(&watch("a")))] {
+            assert_eq!(client.call(path, SOON, body).await, Err(Code::DeadlineExceeded), "{path}");
+        }
+        assert_eq!(client.value("a").await, None);
+    });
+}
+
+#[test]
+fn a_write_that_expires_without_a_leader_is_not_left_to_the_next_one() {
+    let mut cluster = Cluster::start(Program::Archipel, 2);
+    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
+    let client = runtime.block_on(Client::connect(&cluster));
+    cluster.kill_member(1);
+    wait_until("there is no leader", || cluster.status(0).is_some_and(|it| it["leader"].is_null()));
+    let outcome = runtime.block_on(client.call(PUT, SOON, plain(&put("a", 1))));
+    assert_eq!(outcome, Err(Code::DeadlineExceeded));
+    cluster.start_member(1);
+    cluster.wait_until_ready();
+    runtime.block_on(client.call(PUT, &[], plain(&put("later", 1)))).unwrap();
+    assert_eq!(runtime.block_on(client.value("a")), None);
+}
+
+fn frame(kind: u8, flags: u8, stream: u32, payload: &[u8]) -> Vec<u8> {
+    let length = u32::try_from(payload.len()).unwrap().to_be_bytes();
+    [&length[1..], &[kind, flags], &stream.to_be_bytes(), payload].concat()
+}
+
+fn call_frames(stream: u32, path: &str, body: &[u8]) -> Vec<u8> {
+    // By their numbers in HPACK's static table: POST, http, the path and the content type.
+    let start = b"\x83\x86\x04";
+    let length = [u8::try_from(path.len()).unwrap()];
+    let block = [start, &length[..], path.as_bytes(), b"\x0f\x10\x10application/grpc"].concat();
+    [frame(HEADERS, 0x4, stream, &block), frame(DATA, 0x1, stream, body)].concat()
+}
+
+/// Reads frames until one of this stream has data.
+fn wait_for_data(mut socket: &TcpStream, stream: u32) {
+    loop {
+        let mut head = [0; 9];
+        socket.read_exact(&mut head).unwrap();
+        let mut payload = vec![0; u32::from_be_bytes([0, head[0], head[1], head[2]]) as usize];
+        socket.read_exact(&mut payload).unwrap();
+        assert_ne!(head[3], GOAWAY, "{}", payload.escape_ascii());
+        if head[3] == DATA && head[5..] == stream.to_be_bytes() {
+            return;
+        }
+    }
+}
+
+#[test]
+fn calls_that_expire_while_the_node_is_paused_leave_a_watch_running() {
+    let cluster = Cluster::start(Program::Archipel, 1);
+    let mut socket = TcpStream::connect(cluster.nodes[0].address()).unwrap();
+    socket.set_read_timeout(Some(TIMEOUT)).unwrap();
+    socket.write_all(b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n").unwrap();
+    socket.write_all(&frame(SETTINGS, 0, 0, b"")).unwrap();
+    socket.write_all(&call_frames(1, WATCH, &plain(&watch("a")))).unwrap();
+    wait_for_data(&socket, 1);
+
+    let (mut streams, request) = ((3..).step_by(2), plain(&LeaseTimeToLiveRequest::default()));
+    let mut expired_calls = |count| {
+        let streams: Vec<u32> = streams.by_ref().take(count).collect();
+        let calls = streams.iter().flat_map(|stream| call_frames(*stream, TIME_TO_LIVE, &request));
+        let resets = streams.iter().flat_map(|stream| frame(RST_STREAM, 0, *stream, &[0, 0, 0, 8]));
+        calls.chain(resets).collect::<Vec<u8>>()
+    };
+    cluster.nodes[0].pause();
+    socket.write_all(&expired_calls(40)).unwrap();
+    cluster.nodes[0].resume();
+    // The node reads these calls before it gets to their resets.
+    socket.write_all(&expired_calls(2000)).unwrap();
+    socket.write_all(&call_frames(streams.next().unwrap(), PUT, &plain(&put("a", 1)))).unwrap();
+    wait_for_data(&socket, 1);
+}

@@ -1,0 +1,84 @@
+//! Requests that need more memory than a node has left. Here it has 6.1 MB for requests, and as much for
+//! responses.
+
+use std::pin::pin;
+
+use bytes::Bytes;
+use client::Request;
+use etcd::etcdserverpb::{RangeRequest, RangeResponse, RequestOp, TxnRequest, request_op};
+use futures_util::future::{join, join_all};
+use harness::TIMEOUT;
+use tonic::Code;
+
+use super::{Client, PUT, RANGE, decode, get, plain, put};
+use crate::etcd::servers::{Cluster, Program, block_on};
+
+const VALUE_BYTES: usize = 1_000_000;
+
+fn start() -> Cluster {
+    let options = ["--memory-mib=256", "--client-timeout-ms=3600000"];
+    Cluster::new(Program::Archipel, 1).start_with(&options)
+}
+
+/// Lists this many large values.
+fn list(limit: i64) -> RangeRequest {
+    RangeRequest { range_end: "large0".into(), limit, ..get("large/") }
+}
+
+async fn status_over_http(cluster: &Cluster, request: Request<'_>) -> u16 {
+    let address = cluster.nodes[0].address();
+    let client = client::Cluster::new(vec![address.clone()]);
+    client.ask_one(&address, &request, TIMEOUT).await.unwrap().status
+}
+
+#[test]
+fn large_reads_wait_for_memory_and_small_ones_do_not() {
+    let cluster = start();
+    block_on(async {
+        let (client, slow) = (Client::connect(&cluster).await, Client::connect(&cluster).await);
+        for number in 0..7 {
+            let large = put(&format!("large/{number}"), VALUE_BYTES);
+            client.call(PUT, &[], plain(&large)).await.unwrap();
+        }
+        client.call(PUT, &[], plain(&put("small", 20_000))).await.unwrap();
+        // The first response is above the whole budget, and the second one leaves less than a large value of it.
+        let mut unread = vec![slow.send(RANGE, &[], plain(&list(7))).await];
+        assert!(client.value("small").await.is_some() && client.value("large/0").await.is_some());
+        unread.push(slow.send(RANGE, &[], plain(&list(6))).await);
+
+        let lists = join_all((0..10).map(|_| client.call(RANGE, &[], plain(&list(2)))));
+        let over_http = status_over_http(&cluster, Request::get("/kv/large/0"));
+        let mut waiting = pin!(join(lists, over_http));
+        let meanwhile = async {
+            let operation = RequestOp { request: Some(request_op::Request::RequestRange(list(2))) };
+            let txn = plain(&TxnRequest { success: vec![operation], ..TxnRequest::default() });
+            for (path, body) in [(RANGE, plain(&list(2))), ("/etcdserverpb.KV/Txn", txn)] {
+                let outcome = client.call(path, &[("grpc-timeout", "200m")], body).await;
+                assert_eq!(outcome.map(drop), Err(Code::DeadlineExceeded), "{path}");
+            }
+            assert!(client.value("small").await.is_some());
+            assert_eq!(status_over_http(&cluster, Request::get("/kv/small")).await, 200);
+        };
+        tokio::select! {
+            () = meanwhile => drop(unread),
+            (_, status) = &mut waiting => panic!("the large reads have not waited: {status}"),
+        }
+        let (lists, status) = waiting.await;
+        let count = |list: Result<Bytes, Code>| decode::<RangeResponse>(list.unwrap()).kvs.len();
+        assert_eq!((lists.into_iter().map(count).sum::<usize>(), status), (20, 200));
+    });
+}
+
+#[test]
+fn large_writes_wait_for_memory() {
+    let cluster = start();
+    let json = format!(r#"{{"key": "a", "value": "{}"}}"#, "x".repeat(VALUE_BYTES));
+    block_on(async {
+        let (client, body) = (Client::connect(&cluster).await, plain(&put("a", VALUE_BYTES)));
+        let by_grpc = join_all((0..14).map(|_| client.call(PUT, &[], body.clone())));
+        let over_http = (0..6).map(|_| status_over_http(&cluster, Request::post("/kv", &json)));
+        let (by_grpc, over_http) = join(by_grpc, join_all(over_http)).await;
+        assert!(by_grpc.iter().all(Result::is_ok), "{by_grpc:?}");
+        assert_eq!(over_http, [200; 6]);
+    });
+}
