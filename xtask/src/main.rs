@@ -4,6 +4,7 @@ mod bom;
 mod book;
 mod ci;
 mod compose;
+mod conda;
 mod debian;
 mod files;
 mod foreign;

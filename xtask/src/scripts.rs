@@ -8,7 +8,7 @@ use std::{
     process::Command,
 };
 
-use crate::{files, output_of, python, succeed::succeed};
+use crate::{conda, files, output_of, python, succeed::succeed};
 
 const EXEMPT: &str = include_str!("../exempt-scripts.txt");
 /// Only files of this commit can be exempt.
@@ -29,16 +29,7 @@ const TSC_OPTIONS: &str = "--strict --noEmit --allowJs --checkJs --allowImportin
 /// If one cannot be installed.
 pub(crate) fn needs(root: &Path) -> Result<(), String> {
     python::install(root, "python-checks", FROM_PYPI)?;
-    let folder = python::folder(root, "javascript-checks");
-    python::create_once(&folder, FROM_CONDA_FORGE, || {
-        let mut micromamba = Command::new("micromamba");
-        micromamba.args(["create", "--quiet", "--yes", "--channel", "conda-forge", "--prefix"]);
-        succeed(micromamba.arg(&folder).args(FROM_CONDA_FORGE)).map_err(|error| {
-            format!(
-                "{error}; Biome and tsc are installed with micromamba: https://mamba.readthedocs.io"
-            )
-        })
-    })
+    conda::install(root, "javascript-checks", FROM_CONDA_FORGE)
 }
 
 /// Checks the list of exempt files, and all other files.

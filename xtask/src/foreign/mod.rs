@@ -1,9 +1,9 @@
 //! `cargo xtask foreign`: tests our protocols with third-party servers and clients.
 //!
 //! Installs the requirements first: etcd, `etcdctl`, beanstalkd, Redis, IRC clients, Prometheus, libtorrent and aria2
-//! from Debian, and libraries from their package registries, below `target/foreign`. Then it runs the tests in
-//! `tests/tests/etcd`, `tests/tests/beanstalkd`, `tests/tests/redis` and `tests/tests/dht`, for longer than `cargo
-//! test` does.
+//! from Debian, Kubernetes from conda-forge, and libraries from their package registries, below `target/foreign`. Then
+//! it runs the tests in `tests/tests/etcd`, `tests/tests/beanstalkd`, `tests/tests/redis` and `tests/tests/dht`, for
+//! longer than `cargo test` does.
 
 mod libraries;
 
@@ -12,7 +12,7 @@ use std::path::Path;
 pub(crate) use libraries::{build_clients, cargo_outside};
 
 use crate::{
-    debian,
+    conda, debian,
     long::{FOREIGN, THREADS, UPGRADE},
     nextest::{self, NOT_IN_CI, Tests},
     succeed::succeed,
@@ -77,6 +77,7 @@ pub(crate) fn install(root: &Path) -> Result<(), String> {
     debian::install(&[
         "aria2",
         "beanstalkd",
+        "curl",
         "etcd-client",
         "etcd-server",
         "ii",
@@ -94,6 +95,7 @@ pub(crate) fn install(root: &Path) -> Result<(), String> {
         "weechat-plugins",
     ])?;
     nextest::needs(root)?;
+    conda::install(root, "kubernetes", &["kubernetes-server=1.34.3"])?;
     libraries::install(root)
 }
 

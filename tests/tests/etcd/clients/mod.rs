@@ -3,6 +3,7 @@
 mod etcdctl;
 mod gateway;
 mod history;
+mod kube_apiserver;
 mod kubernetes;
 mod leader;
 mod libraries;
