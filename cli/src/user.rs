@@ -8,7 +8,10 @@ use std::{
 };
 
 use clap::{Args, Subcommand};
-use front::{access::Users, text_encoding};
+use front::{
+    access::{Users, items_of_line},
+    text_encoding,
+};
 
 use crate::exit::{CommandError, CommandResult, Exit};
 
@@ -24,7 +27,7 @@ const HEADER: &str =
 ///
 /// A user has roles, and a role has permissions. In a work queue, write:NAME allows putting tasks into a queue, and
 /// read:NAME allows taking them from it. NAME* means all queues whose names begin with NAME. The role root may do
-/// everything.
+/// everything. Names cannot contain spaces.
 #[derive(Debug, Subcommand)]
 #[command(after_help = "\
 Examples:
@@ -93,24 +96,21 @@ pub(crate) fn run(command: &UserCommand) -> CommandResult {
     let (file, kind, name, line) = match command {
         UserCommand::Add(options) => {
             let credential = credential(options)?;
-            let tokens =
-                [&["user", &options.name, &credential][..], &as_strs(&options.roles)].concat();
-            (&options.file.file, "user", &options.name, Some(tokens.join(" ")))
+            options.roles.iter().filter(|it| !it.is_empty()).try_for_each(|it| check_name(it))?;
+            let line = join(&["user", &options.name, &credential], &options.roles);
+            (&options.file.file, "user", &options.name, Some(line))
         }
         UserCommand::Role(options) => {
-            let tokens = [&["role", &options.name][..], &as_strs(&options.rights)].concat();
-            (&options.file.file, "role", &options.name, Some(tokens.join(" ")))
+            options.rights.iter().try_for_each(|it| check_permission(it))?;
+            let line = join(&["role", &options.name], &options.rights);
+            (&options.file.file, "role", &options.name, Some(line))
         }
         UserCommand::Remove(options) => (&options.file.file, "user", &options.name, None),
     };
-    if name.is_empty() || name.contains(|c: char| c.is_whitespace() || c == '#' || c == ':') {
-        return Err(CommandError::usage(format!(
-            "{name:?} cannot be used as a name: it must be one word without # and :."
-        )));
-    }
+    check_name(name)?;
     let mut lines = read(file)?;
     let old_count = lines.len();
-    let is_entry = |line: &String| line.split_whitespace().take(2).eq([kind, name]);
+    let is_entry = |line: &String| items_of_line(line).starts_with(&[kind, name]);
     let position = lines.iter().position(is_entry);
     lines.retain(|line| !is_entry(line));
     if line.is_none() && lines.len() == old_count {
@@ -125,8 +125,37 @@ pub(crate) fn run(command: &UserCommand) -> CommandResult {
     Ok(Exit::Success)
 }
 
-fn as_strs(texts: &[String]) -> Vec<&str> {
-    texts.iter().map(String::as_str).collect()
+/// Checks that the name of a user or a role reads back the same from the file.
+fn check_name(name: &str) -> CommandResult<()> {
+    if name.is_empty() || name.contains(|c: char| c.is_whitespace() || c == '#' || c == ':') {
+        return Err(CommandError::usage(format!(
+            "{name:?} cannot be used as a name: it must be one word without # and :."
+        )));
+    }
+    Ok(())
+}
+
+/// Checks that a permission reads back the same from the file. A part of it could permit other names.
+fn check_permission(permission: &str) -> CommandResult<()> {
+    let reason = if permission.contains(char::is_whitespace) {
+        "it contains a space or a line break. Give each permission as an argument of its own"
+    } else if matches!(permission, "read:" | "write:") {
+        "the name is missing. Write * for all names"
+    } else if permission.is_empty()
+        || permission.contains(':')
+            && items_of_line(&format!("role name {permission}"))[2..] == [permission]
+    {
+        return Ok(());
+    } else {
+        "it must be read:NAME, write:NAME or level:LEVEL"
+    };
+    Err(CommandError::usage(format!("{permission:?} cannot be used as a permission: {reason}.")))
+}
+
+/// A line of the file.
+fn join(first: &[&str], rest: &[String]) -> String {
+    let items: Vec<&str> = first.iter().copied().chain(rest.iter().map(String::as_str)).collect();
+    items.join(" ")
 }
 
 /// The user's password hash, or the word that stands for a certificate.

@@ -100,6 +100,18 @@ fn value_text(value: &Value) -> Option<String> {
     }
 }
 
+/// Checks that [`print()`] loses nothing: a path can be any bytes, but TOML is UTF-8.
+pub(crate) fn check_printable(command: &Command, matches: &ArgMatches) -> CommandResult<()> {
+    let values = |setting: &Arg| matches.get_raw(setting.get_id().as_str()).into_iter().flatten();
+    match settings(command).flat_map(values).find(|value| value.to_str().is_none()) {
+        Some(value) => Err(CommandError::usage(format!(
+            "{} is not UTF-8, so a configuration file cannot contain it. Choose another name.",
+            value.display()
+        ))),
+        None => Ok(()),
+    }
+}
+
 /// The current configuration as a TOML file with comments, which can be loaded again.
 pub(crate) fn print(command: &Command, matches: &ArgMatches) -> String {
     let mut page = String::from(

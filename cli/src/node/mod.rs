@@ -58,6 +58,7 @@ pub(crate) fn run(options: &NodeOptions, matches: &ArgMatches) -> CommandResult 
     security::check(options, &addresses)?;
     if options.print_config {
         let matches = matches.subcommand_matches("node").expect("the command is node");
+        config_file::check_printable(&node_command(), matches)?;
         print!("{}", config_file::print(&node_command(), matches));
         return Ok(Exit::Success);
     }

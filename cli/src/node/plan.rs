@@ -103,12 +103,24 @@ pub(crate) fn check(options: &NodeOptions) -> CommandResult<()> {
              elections although the leader is well.",
         ));
     }
+    check_line_breaks(options)?;
     check_names(options)?;
     check_system(options)?;
     if options.name.is_empty() {
         return Err(CommandError::usage("The node's name is empty. Set it with --name."));
     }
     Ok(())
+}
+
+/// The data folder has one line for the address of each member, so a host with a line break would not read back.
+fn check_line_breaks(options: &NodeOptions) -> CommandResult<()> {
+    let mut hosts = options.peers.iter().map(|peer| &peer.host).chain(&options.host);
+    match hosts.find(|host| host.contains(['\n', '\r'])) {
+        Some(host) => Err(CommandError::usage(format!(
+            "{host:?} cannot be the host of a node: it contains a line break."
+        ))),
+        None => Ok(()),
+    }
 }
 
 /// Names must be unique. An entry with the node's own name must have the node's own ports, or else it means another

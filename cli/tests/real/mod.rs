@@ -34,3 +34,4 @@ mod shell;
 mod sim;
 mod up;
 mod users;
+mod written_files;

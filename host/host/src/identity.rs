@@ -6,7 +6,7 @@
 //! cluster 5f0c...        32 hexadecimal digits
 //! node 1
 //! disk 9ab3...           32 hexadecimal digits
-//! name node1
+//! name node1             a line break in it is a zero byte, then `n` or `r`
 //! incarnation 4          incremented by each start
 //! complete yes           no: the folder is still being created, and its node has never sent a message
 //! checksum 1a2b3c4d      CRC-32C of all lines above
@@ -58,7 +58,7 @@ impl IdentityFile {
              incarnation {incarnation}\ncomplete {complete}\n",
             cluster.0,
             disk.0,
-            name.replace('\n', " "),
+            name.replace('\n', "\0n").replace('\r', "\0r"),
         );
         with_checksum(lines)
     }
@@ -87,7 +87,7 @@ impl IdentityFile {
             cluster: ClusterId(hexadecimal(field("cluster")?)?),
             node: NodeId(number(field("node")?)?),
             disk: DiskId(hexadecimal(field("disk")?)?),
-            name: String::from(field("name")?),
+            name: field("name")?.replace("\0n", "\n").replace("\0r", "\r"),
             incarnation: Incarnation(number(field("incarnation")?)?),
         };
         let is_complete = field("complete")? == "yes";

@@ -32,7 +32,7 @@ pub use proof::{is_proof, prove};
 pub use session::{session_after_refusal, session_of_caller};
 pub use token::{Token, TokenOwner, random_key};
 pub use user_store::{AuthStatus, NameAccess, UserStore};
-pub use users_file::{Access, Users, user_store_of, wait_for_change};
+pub use users_file::{Access, Users, items_of_line, user_store_of, wait_for_change};
 
 /// An authenticated user.
 #[derive(Clone, Debug, PartialEq, Eq)]

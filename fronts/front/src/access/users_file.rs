@@ -8,9 +8,10 @@
 //! user  worker1  certificate           mailers
 //! user  root     $2a$10$...            root
 //! ```
-//! Each line has items separated by spaces; `#` starts a comment. A role may read some names and write others: names of
-//! queues or of keys. `*` at the end of a name stands for any text. The role `root` has full access. In the store, a
-//! role can also set the default consistency level of requests.
+//! Each line has items separated by spaces. `#` starts a comment, except inside a permission: `read:room#1` names the
+//! key `room#1`. A role may read some names and write others: names of queues or of keys. `*` at the end of a name
+//! stands for any text. The role `root` has full access. In the store, a role can also set the default consistency
+//! level of requests.
 
 use std::{
     borrow::Cow,
@@ -291,6 +292,29 @@ impl NamePermission {
     }
 }
 
+/// The items of a line of a users file, without its comment.
+///
+/// A `#` inside a permission belongs to the name, because the part before it would permit other names. It starts a
+/// comment only if a word follows that is no permission, as in `read:mail# for ann`.
+#[must_use]
+pub fn items_of_line(line: &str) -> Vec<&str> {
+    let words: Vec<&str> = line.split_whitespace().take_while(|it| !it.starts_with('#')).collect();
+    let mut items = Vec::new();
+    for (index, word) in words.iter().enumerate() {
+        let is_permission = || {
+            words[0] == "role"
+                && NamePermission::read(word).is_some()
+                && words[index..].iter().all(|later| later.contains(':'))
+        };
+        if let Some((item, _)) = word.split_once('#').filter(|_| !is_permission()) {
+            items.push(item);
+            break;
+        }
+        items.push(word);
+    }
+    items
+}
+
 fn cannot_read(path: &Path, why: &dyn Display) -> String {
     format!("The users file {} cannot be read: {why}.", path.display())
 }
@@ -313,10 +337,8 @@ impl UsersConfig {
     /// never repeats the line, because that may contain a secret, but it may name a user and a role.
     fn read(text: String) -> Result<Self, (usize, Cow<'static, str>)> {
         let mut config = Self::default();
-        let lines = text.lines().map(|line| line.split('#').next().unwrap_or_default());
-        for (number, line) in lines.enumerate() {
-            let items: Vec<&str> = line.split_whitespace().collect();
-            let read = match items.as_slice() {
+        for (number, line) in text.lines().enumerate() {
+            let read = match items_of_line(line).as_slice() {
                 [] => Ok(()),
                 ["key", key] if key.len() >= KEY_LENGTH_MIN => {
                     config.key = Bytes::copy_from_slice(key.as_bytes());
@@ -357,8 +379,10 @@ impl UsersConfig {
         }
         let permissions: Option<Vec<NamePermission>> =
             permissions.iter().map(|item| NamePermission::read(item)).collect();
-        let permissions =
+        let mut permissions =
             permissions.ok_or("a permission must be read:NAME, write:NAME or level:LEVEL")?;
+        // Commands such as `FLUSHALL` ask for the empty name, which only `*` may match.
+        permissions.retain(|permission| !permission.names.is_empty());
         let old = self.roles.insert(name.to_owned(), permissions);
         if old.is_some() || name == ROOT { Err("a role is defined twice") } else { Ok(()) }
     }
