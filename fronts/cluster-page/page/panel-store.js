@@ -49,7 +49,7 @@ export async function open(section, context) {
       if (after !== null) parameters.set("after", after);
       if (type.value) parameters.set("type", type.value);
       const page = await context.request("GET", `/entries?${parameters}`);
-      total.textContent = `${plural(page.total, "key")} in the store`;
+      total.textContent = page.countsAll ? `${plural(page.total, "key")} in the store` : "";
       const exact = after === null ? await findExact(context, text, type.value) : [];
       exactKey = exact[0]?.key ?? exactKey;
       return { items: [...exact, ...page.keys.filter(({ key }) => key !== exactKey)], after: page.after };

@@ -3,14 +3,14 @@
 use bytes::Bytes;
 use chat::{Query, Response, names::casefold, query::HistoryRange};
 use front::{
-    Front, access, api_request::ApiRequest, consistency::read_view, error::ApiError, outcome,
-    response,
+    Front, access, api_request::ApiRequest, consistency::read_view, error::ApiError, response,
 };
 use serde_json::{Value, json};
 
 use crate::{
-    errors::{into_result, unexpected_response},
+    errors::unexpected_response,
     events::{epoch_id, message_json, room_summary, text},
+    secret_rooms, service,
     websocket::user_json,
 };
 
@@ -32,10 +32,13 @@ async fn run_query(
     query: Query,
 ) -> Result<Response, ApiError> {
     let view = read_view(front, request).await?;
-    let response = tokio::task::spawn_blocking(move || query.respond(&view)).await;
-    into_result(
-        response.expect("a read does not panic").map_err(|fault| outcome::storage_error(&fault))?,
-    )
+    let read = move || {
+        if let Query::History { room, user, .. } | Query::Users { room, user } = &query {
+            secret_rooms::check_caller(&view, room, user)?;
+        }
+        service::run_query(&view, &query)
+    };
+    tokio::task::spawn_blocking(read).await.expect("a read does not panic")
 }
 
 fn limit(request: &ApiRequest) -> Result<u32, ApiError> {

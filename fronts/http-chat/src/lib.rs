@@ -16,6 +16,7 @@ mod errors;
 mod events;
 mod history;
 mod metrics;
+mod secret_rooms;
 mod service;
 mod session;
 mod system;

@@ -14,7 +14,7 @@ use serde_json::{Map, Value, json};
 use store::{ListedKey, ReadConditions, Reply, ReplyLimits, RespItem, glob};
 
 use super::{
-    ReplicatedStore,
+    ReplicatedStore, may_count_keys,
     part::{self, Cursor},
     read::{consistency, missing_key, read_blocking, read_view, refusal_error},
 };
@@ -43,6 +43,8 @@ pub(super) async fn list(
     let (users, now) = (system.users.clone(), system.service.cluster_time());
     let consistency = consistency(front, request, caller.as_ref())?;
     let view = read_view(front, request, consistency).await?;
+    let counts_all = (users.as_ref().zip(caller.as_ref()))
+        .is_none_or(|(users, caller)| may_count_keys(users, &caller.user));
     let mut page = read_blocking(move || {
         let may_read = |key: &Bytes| match (&users, &caller) {
             (Some(users), Some(caller)) => {
@@ -65,7 +67,9 @@ pub(super) async fn list(
     let keys: Vec<Value> = page.keys.iter().map(key_json).collect();
     // Positions can be too large for exact JSON numbers, so they are texts.
     let after = page.next.map(|next| next.to_string());
-    Ok(ApiResponse::ok(&json!({ "keys": keys, "after": after, "total": page.total })))
+    let total = if counts_all { page.total } else { keys.len() as u64 };
+    let body = json!({ "keys": keys, "after": after, "total": total, "countsAll": counts_all });
+    Ok(ApiResponse::ok(&body))
 }
 
 /// `GET /entry`: a part of the value of any type.

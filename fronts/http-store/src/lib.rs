@@ -31,7 +31,7 @@ use front::{Front, api_request::ApiRequest, error::ApiError, response::ApiRespon
 
 pub use front::level::{self, ConsistencyLevel};
 pub use metrics::write as write_metrics;
-pub use permissions::{is_allowed, script_permissions};
+pub use permissions::{is_allowed, may_count_keys, script_permissions};
 pub use service::{
     ChannelFilter, Invalidation, InvalidationStream, KeyTracker, PopGuard, PushedMessage,
     ReadGuard, RetryBudget, StoreService, Subscription, TrackingCounts, count_fitting,

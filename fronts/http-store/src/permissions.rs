@@ -36,6 +36,13 @@ pub fn is_allowed(users: &Users, user: &str, command: &CommandSpec, args: &[Byte
     })
 }
 
+/// True if a user may learn how many keys there are, as by `DBSIZE`.
+#[must_use]
+pub fn may_count_keys(users: &Users, user: &str) -> bool {
+    let command = lookup_command(b"dbsize").expect("the store has this command");
+    is_allowed(users, user, command, &[Bytes::from_static(b"dbsize")])
+}
+
 /// The permissions of a user's scripts; nothing if they may do everything.
 #[must_use]
 pub fn script_permissions(users: &Users, user: &str) -> Option<Permissions> {

@@ -83,7 +83,12 @@ pub const ROUTES: &[Route] = &[
                 "Those that you may read. A page may have fewer keys than the limit, even none.",
             ),
             NEXT,
-            Field::new("total", COUNT, "The number of all keys."),
+            Field::new(
+                "total",
+                COUNT,
+                "The number of all keys if you may read all of them; otherwise of those on this page.",
+            ),
+            Field::new("countsAll", Boolean, "True if `total` is the number of all keys."),
         ]))]),
     Route::get("/entry", &Action::Entry, "Read a part of a value of any type")
         .query(&[

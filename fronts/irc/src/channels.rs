@@ -192,12 +192,16 @@ impl Client {
     }
 
     /// Returns the users of a channel and its operators. There are none if the channel does not exist or the client may
-    /// not enter it.
+    /// not see who is in it.
     pub(crate) async fn visible_members(
         &self,
         room: &Bytes,
     ) -> Result<(ChannelUsers, Nicks), ApiError> {
-        let people = match self.read_members(room).await {
+        let members = async {
+            self.session.check_secrecy(room).await?;
+            self.read_members(room).await
+        };
+        let people = match members.await {
             Err(error) if matches!(error.code(), "not_found" | "private" | "banned" | "key") => {
                 return Ok(Default::default());
             }

@@ -46,6 +46,13 @@ impl Client {
         self.user.as_ref().is_some_and(|user| users.is_allowed(user, Access::Read, names))
     }
 
+    /// True if the client may learn how many keys there are.
+    pub(super) fn may_count_keys(&self) -> bool {
+        self.server.users().is_none_or(|users| {
+            self.user.as_ref().is_some_and(|user| http_store::may_count_keys(users, user))
+        })
+    }
+
     /// True if the client may see another one in `CLIENT LIST`. Without the role root it sees only clients of its own
     /// user.
     pub(super) fn may_see(&self, other: &ClientEntry) -> bool {

@@ -7,7 +7,7 @@ use std::{
 };
 
 use client::{Cluster, Request, Value};
-use harness::{Process, TIMEOUT, archipel, wait_for};
+use harness::{Process, TIMEOUT, archipel, wait_for, wait_until};
 use tokio::runtime::Builder;
 
 /// A cluster on this machine. Unlike [`harness::Up`], it can take its ports and nodes from a stored folder.
@@ -95,6 +95,25 @@ fn request_with(address: &str, headers: &str, line: &str) -> Value {
     serde_json::from_str(body).expect("it is JSON")
 }
 
+/// Sends a request about the chat room `room` as a user who has joined it, because it is secret in some folders.
+fn request_from_room(address: &str, line: &str) -> Value {
+    let mut irc: SocketAddr = address.parse().expect("it has a port");
+    irc.set_port(irc.port() + IRC.0);
+    let lines =
+        "PASS secret\r\nNICK reader\r\nUSER reader\r\nREGISTER * * secret\r\nJOIN #room\r\n";
+    let mut stream = connect(irc);
+    stream.write_all(lines.as_bytes()).expect("the node takes it");
+    let mut replies = BufReader::new(&stream).lines().map(|line| line.expect("the node replies"));
+    assert!(replies.any(|reply| reply.contains(" JOIN #room")), "the reader can join");
+    // The base64 text of `reader:secret`.
+    let login = "authorization: Basic cmVhZGVyOnNlY3JldA==";
+    wait_until("the reader counts as present", || {
+        let list = request_with(address, login, "GET /rooms");
+        list["rooms"].as_array().into_iter().flatten().any(|it| it["room"] == "room")
+    });
+    request_with(address, login, line)
+}
+
 /// Sends a request, given as a method, a path and an optional body with spaces between them. Before them can be
 /// `SERIAL 1` for a write that is repeated, or `ANN` for a request of the customer ann. `REDIS` begins a Redis command.
 /// Returns the response.
@@ -116,6 +135,9 @@ pub(crate) fn request(address: &str, line: &str) -> Value {
     if let Some(request) = line.strip_prefix("ANN ") {
         // The base64 text of `ann:secret`.
         return request_with(address, "authorization: Basic YW5uOnNlY3JldA==", request);
+    }
+    if line.starts_with("GET /rooms/room/") {
+        return request_from_room(address, line);
     }
     let mut parts = line.splitn(3, ' ');
     let mut part = || parts.next().unwrap_or_default();

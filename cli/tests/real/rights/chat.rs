@@ -18,10 +18,10 @@ use super::{
 use crate::real::users::PASSWORD;
 
 /// An IRC client.
-struct IrcClient(BufReader<TcpStream>);
+pub(super) struct IrcClient(BufReader<TcpStream>);
 
 impl IrcClient {
-    fn connect(port: u16) -> Self {
+    pub(super) fn connect(port: u16) -> Self {
         let entry = ENTRY_POINTS.iter().find(|entry| entry.front == "irc").unwrap();
         let stream = TcpStream::connect(("127.0.0.1", port + entry.offset)).unwrap();
         stream.set_read_timeout(Some(TIMEOUT)).unwrap();
@@ -29,7 +29,7 @@ impl IrcClient {
     }
 
     /// Connects with a nickname, and a password unless it is empty.
-    fn connect_as(port: u16, name: &str, password: &str) -> Self {
+    pub(super) fn connect_as(port: u16, name: &str, password: &str) -> Self {
         let mut client = Self::connect(port);
         if !password.is_empty() {
             client.send(&format!("PASS {password}"));
@@ -40,7 +40,7 @@ impl IrcClient {
     }
 
     /// Sends lines, and returns everything before the reply to a ping, or until the connection ends.
-    fn send(&mut self, text: &str) -> String {
+    pub(super) fn send(&mut self, text: &str) -> String {
         let _ = self.0.get_mut().write_all(format!("{text}\r\nPING :end\r\n").as_bytes());
         let mut response = String::new();
         while !response.contains(":end") {
@@ -60,10 +60,10 @@ pub(super) fn register(port: u16, name: &str, password: &str) {
 }
 
 /// A client that sends JSON over a WebSocket, in small frames masked with zeros.
-struct WebSocketClient(TcpStream);
+pub(super) struct WebSocketClient(TcpStream);
 
 impl WebSocketClient {
-    fn connect(port: u16) -> Self {
+    pub(super) fn connect(port: u16) -> Self {
         let mut stream = TcpStream::connect(("127.0.0.1", port)).unwrap();
         stream.set_read_timeout(Some(TIMEOUT)).unwrap();
         let head = "GET / HTTP/1.1\r\nhost: localhost\r\nconnection: upgrade\r\nupgrade: websocket\r\n\
@@ -107,22 +107,25 @@ impl WebSocketClient {
         }
     }
 
-    /// Sends a message, and returns the outcome as a letter of the table.
-    fn outcome_of(&mut self, message: &Value) -> char {
+    /// Sends a message, and returns everything before the response to a ping.
+    pub(super) fn ask(&mut self, message: &Value) -> Vec<Value> {
         self.send(message);
         self.send(&json!({ "type": "ping", "ref": "end" }));
+        let is_last = |it: &Value| it["type"] == "pong" && it["data"]["ref"] == "end";
+        std::iter::repeat_with(|| self.next()).take_while(|it| !is_last(it)).collect()
+    }
+
+    /// Sends a message, and returns the outcome as a letter of the table.
+    fn outcome_of(&mut self, message: &Value) -> char {
         let mut outcome = 'y';
-        loop {
-            let response = self.next();
+        for response in self.ask(message) {
             match response["data"]["code"].as_str().filter(|_| response["type"] == "error") {
                 Some("who") => outcome = 'w',
                 Some("auth" | "private" | "banned") => outcome = 'n',
-                _ if response["type"] == "pong" && response["data"]["ref"] == "end" => {
-                    return outcome;
-                }
                 _ => {}
             }
         }
+        outcome
     }
 }
 

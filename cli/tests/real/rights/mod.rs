@@ -2,6 +2,7 @@
 
 mod chat;
 mod redis;
+mod room_modes;
 mod table;
 
 use std::{
@@ -260,6 +261,24 @@ fn the_replicated_store_enforces_the_access_table() {
     ];
     check(port, "store", &callers, || unreachable!("the store has no tasks"));
     redis::check(port);
+}
+
+#[test]
+fn only_users_who_may_run_dbsize_learn_the_number_of_keys() {
+    let folder = Folder::new("rights-count");
+    let (_node, port) = start_node("store", &["--users", &users_file(&folder)]);
+    let root = auth_header("root", ROOT_PASSWORD);
+    for key in ["mail1", "other1", "other2"] {
+        assert!(request(port, &root, "PUT", &format!("/key/{key}"), "1").status < 300);
+    }
+    for (user, password, total) in [("ann", PASSWORD, 1), ("root", ROOT_PASSWORD, 3)] {
+        let page = request(port, &auth_header(user, password), "GET", "/entries", "").body;
+        assert_eq!(page["total"], total, "{user}");
+        let replies = redis::replies(port, (user, password), "INFO keyspace\r\nMEMORY STATS");
+        for count in ["keys=3", "keys.count\r\n:3"] {
+            assert_eq!(replies.contains(count), user == "root", "{user}: {replies}");
+        }
+    }
 }
 
 #[test]

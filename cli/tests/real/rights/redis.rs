@@ -47,6 +47,18 @@ const SPECIAL: &[(&str, &str)] = &[
     ("zunion", "1 mail1"),
 ];
 
+/// Logs in, runs commands and returns all replies.
+pub(super) fn replies(port: u16, (name, password): (&str, &str), commands: &str) -> String {
+    let entry = ENTRY_POINTS.iter().find(|entry| entry.front == "redis").unwrap();
+    let mut stream = TcpStream::connect(("127.0.0.1", port + entry.offset)).unwrap();
+    stream.set_read_timeout(Some(TIMEOUT)).unwrap();
+    let requests = format!("AUTH {name} {password}\r\n{commands}\r\nQUIT\r\n");
+    stream.write_all(requests.as_bytes()).unwrap();
+    let mut replies = String::new();
+    stream.read_to_string(&mut replies).unwrap();
+    replies
+}
+
 /// The outcome of a command as a letter of the table.
 fn outcome_of(port: u16, (name, password): (&str, &str), command: &str) -> char {
     let entry = ENTRY_POINTS.iter().find(|entry| entry.front == "redis").unwrap();

@@ -392,6 +392,35 @@ pub(super) const OF_IRC: &[(&str, &str)] = &[
     ("QUIT", "yyyy"),
 ];
 
+/// The modes of a room, and what a user without a role can do who has not joined it. `{out}` is that user, and a mode
+/// with a slash is a setting of the page. The three columns are HTTP, WebSocket and IRC, and their letters mean:
+///
+/// ```text
+/// l  find it in the list    u  see its users    r  read its messages    w  write from outside    j  join it
+/// then, after joining:      s  speak            t  set the topic
+/// ```
+pub(super) const OF_ROOM_MODES: &[(&str, [&str; 3])] = &[
+    ("+n", ["lur", "lurwjs", "lurjs"]),
+    ("-n", ["lur", "lurwjs", "lurwjs"]),
+    ("+t", ["lur", "lurwjs", "lurjs"]),
+    ("-t", ["lur", "lurwjst", "lurjst"]),
+    ("+m", ["lur", "lurj", "lurj"]),
+    ("+mv {out}", ["lur", "lurwjs", "lurjs"]),
+    ("+mo {out}", ["lur", "lurwjst", "lurjst"]),
+    ("+l 1", ["lur", "lurw", "lur"]),
+    ("+k key", ["lu", "l", "lu"]),
+    ("+b {out}", ["u", "", "u"]),
+    ("+b ou*", ["lu", "l", "lu"]),
+    ("+be ou* {out}", ["lur", "lurwjs", "lurjs"]),
+    ("+i", ["u", "", "u"]),
+    ("+iI {out}", ["ur", "urwjs", "urjs"]),
+    ("/private", ["", "", ""]),
+    ("+s", ["", "wjs", "js"]),
+    ("+is", ["", "", ""]),
+    ("+ks key", ["", "", ""]),
+    ("+bs {out}", ["", "", ""]),
+];
+
 /// The Redis commands, and their outcomes for callers that use the keys of the role.
 pub(super) const OF_REDIS: &[(&str, &str)] = &[
     // Login.

@@ -22,7 +22,7 @@ use std::{
 
 use bytes::Bytes;
 use chat::{
-    Command, Query, Response,
+    Command, Flag, Query, Response, channel,
     feed::{self, Event},
 };
 use front::{
@@ -334,10 +334,11 @@ fn to_room_event(view: &ReadView, event: Event) -> Result<Option<RoomEvent>, Fat
     })
 }
 
-/// True if everybody may enter the room, and it still exists.
+/// True if everybody may see and enter the room, and it still exists.
 fn is_public(view: &ReadView, room: &Bytes) -> Result<bool, FatalError> {
     let query = Query::Room { room: room.clone(), user: Bytes::new() };
-    Ok(matches!(query.respond(view)?, Response::Room(_)))
+    let is_secret = channel::room_modes(view, room)?.has(Flag::Secret);
+    Ok(!is_secret && matches!(query.respond(view)?, Response::Room(_)))
 }
 
 fn decode_response(response: Bytes) -> Result<Response, ApiError> {

@@ -32,7 +32,8 @@ pub(crate) use messages::earlier_version;
 
 use crate::{
     errors::{storage_error, unexpected_response},
-    service::{ChatService, Disconnect, Subscription},
+    secret_rooms,
+    service::{ChatService, Disconnect, Subscription, run_query},
     system::Chat,
 };
 
@@ -478,6 +479,17 @@ impl ChatSession {
         Ok(channel::room_modes(&view, room).map_err(storage_error)?.has(Flag::Secret))
     }
 
+    /// Checks that the client may read a room as far as the mode `s` is concerned.
+    ///
+    /// # Errors
+    /// If the room is secret, and the client has neither joined it nor a role in it.
+    pub async fn check_secrecy(&self, room: &Bytes) -> Result<(), ApiError> {
+        if self.has_joined(room) {
+            return Ok(());
+        }
+        secret_rooms::check_outsider(&self.service.local_view().await?, room, &self.user)
+    }
+
     /// Leaves a room.
     pub fn leave_room(&mut self, room: &Bytes) {
         if self.cursors.remove(room).is_some() && direct_room_users(room).is_none() {
@@ -547,8 +559,13 @@ impl ChatSession {
         range: HistoryRange,
         limit: u32,
     ) -> Result<Page, ApiError> {
+        // One view serves both, so that no message is read that was posted after the room became secret.
+        let view = self.service.local_view().await?;
+        if !self.has_joined(room) {
+            secret_rooms::check_outsider(&view, room, &self.user)?;
+        }
         let (room, user) = (room.clone(), self.user.clone());
-        match self.service.query_local(&Query::History { room, user, range, limit }).await? {
+        match run_query(&view, &Query::History { room, user, range, limit })? {
             Response::Page(page) => Ok(page),
             response => Err(unexpected_response(&response)),
         }

@@ -112,7 +112,8 @@ impl Client {
             Err(error) => return self.reply_error(&error, 1),
         };
         let info = store::store_info(&view).map_err(|fault| io::Error::other(fault.to_string()))?;
-        let (keys, memory) = (info.keys.iter().sum::<u64>(), process::memory());
+        let keys: u64 = if self.may_count_keys() { info.keys.iter().sum() } else { 0 };
+        let memory = process::memory();
         let fields = [
             ("peak.allocated", memory.peak_bytes),
             ("total.allocated", memory.resident_bytes),
@@ -180,7 +181,10 @@ impl Client {
             };
             if wanted.is_empty() { is_default } else { wanted.iter().any(selects) }
         };
-        let sections = self.server.sections(&view, is_selected).await?;
+        let mut sections = self.server.sections(&view, is_selected).await?;
+        if !self.may_count_keys() {
+            sections.iter_mut().filter(|it| it.name == "keyspace").for_each(|it| it.lines.clear());
+        }
         let mut text = String::new();
         for Section { name, lines } in sections {
             let mut title = name.to_owned();
