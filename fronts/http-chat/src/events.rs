@@ -9,6 +9,8 @@ use serde_json::{Map, Value, json};
 use tokio_tungstenite::tungstenite::Utf8Bytes;
 use xxhash_rust::xxh3::xxh3_64;
 
+use crate::unpack_fields;
+
 /// The encoded forms of a message. Each is made once, and shared by all subscribers that get the same.
 #[derive(Debug, Default)]
 pub struct EncodedMessage {
@@ -149,7 +151,8 @@ pub(crate) fn message_json(
         set_field("edited", message.edited_ms.into());
     }
     if !message.fields.is_empty() {
-        let fields = message.fields.iter().map(|(name, value)| (text(name), text(value).into()));
+        let fields = unpack_fields(&message.fields);
+        let fields = fields.iter().map(|(name, value)| (text(name), text(value).into()));
         set_field("fields", Value::Object(fields.collect::<Map<_, _>>()));
     }
     json

@@ -2,11 +2,11 @@
 
 use bytes::Bytes;
 use chat::{
-    ChatMessage, Flag, MessageKind, PresenceStatus, UnstoredCommand, UnstoredMessage, channel,
-    names::direct_room_users,
+    ChatMessage, FIELD_BYTES_MAX, Flag, MessageKind, PresenceStatus, UnstoredCommand,
+    UnstoredMessage, channel, names::direct_room_users,
 };
 use front::error::ApiError;
-use http_chat::{epoch_id, message_id, storage_error};
+use http_chat::{epoch_id, message_id, pack_fields, storage_error, unpack_fields};
 use tokio::time::sleep;
 
 use crate::{
@@ -89,7 +89,7 @@ impl Client {
             None => 0,
         };
         let content = (kind, Bytes::copy_from_slice(body.as_bytes()));
-        let tags = message.client_tags(&["+reply", "+draft/reply", "+typing"]);
+        let tags = pack_fields(message.client_tags(&["+reply", "+draft/reply", "+typing"]));
         let (_, number, _) = self.session.post(&room, content, (reply_to, tags), None).await?;
         // Clients without `echo-message` already display their own message.
         if !self.capabilities.has("echo-message") {
@@ -124,6 +124,10 @@ impl Client {
         }
         if command == UnstoredCommand::Tags && tags.is_empty() {
             return Ok(());
+        }
+        // The tags of an unstored message can be many and have long values, but no long names.
+        if tags.iter().any(|(name, _)| name.len() > FIELD_BYTES_MAX) {
+            tags = pack_fields(tags);
         }
         let id = format!("{:016x}", host::random_u64());
         tags.push((Bytes::from_static(b"msgid"), id.into()));
@@ -250,6 +254,7 @@ fn format_tags(tags: &[(Bytes, Bytes)]) -> Vec<String> {
         let is_valid = |byte: &u8| byte.is_ascii_alphanumeric() || b"+-/._".contains(byte);
         name == "msgid" || name.starts_with(b"+") && name.iter().all(is_valid)
     };
+    let tags = unpack_fields(tags);
     let tags = tags.iter().filter(|(name, _)| is_tag(name));
     tags.map(|(name, value)| match escape_tag(&text(value)) {
         value if value.is_empty() => text(name),

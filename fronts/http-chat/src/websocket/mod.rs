@@ -64,6 +64,7 @@ use crate::{
     events::{RoomEvent, epoch_id, message_json, room_name_for, text},
     service::{Disconnect, SubscriptionEvent},
     session::ChatSession,
+    unpack_fields,
 };
 
 /// The message types that clients may send.
@@ -360,7 +361,7 @@ impl Client {
     fn matches_filter(&self, room: &Bytes, message: &ChatMessage) -> bool {
         let filter = self.filters.get(room).map_or(&[][..], Vec::as_slice);
         filter.iter().all(|(name, value)| {
-            message.fields.iter().any(|field| (&field.0, &field.1) == (name, value))
+            unpack_fields(&message.fields).iter().any(|field| (&field.0, &field.1) == (name, value))
                 || name == "user" && value.eq_ignore_ascii_case(&message.user)
         })
     }

@@ -226,3 +226,36 @@ fn all_recipients_get_a_message_and_reactions_are_forwarded() {
         !anna.ask("LIST #b").contains(" 322 ") && anna.ask("LIST #a").contains(" 322 anna #a 2")
     );
 }
+
+#[test]
+fn client_tags_of_any_shape_arrive_up_to_the_limit_of_ircv3() {
+    let mut cluster = Cluster::new("chat-irc-tags", 1);
+    let port = cluster.add_ports("--irc-address")[0];
+    cluster.start_all_steady(&super::SYSTEM);
+    cluster.wait_for_latest_format();
+    let [mut anna, mut bo] = ["anna", "bo"].map(|name| {
+        let mut client = IrcClient::connect_as(port, name);
+        client.ask("CAP REQ message-tags");
+        client.join("#den");
+        client
+    });
+    let many: Vec<String> = (0..700).map(|number| format!("+{number}")).collect();
+    for tags in [
+        format!("+a={}", "x".repeat(300)),
+        format!("+{}", "n".repeat(300)),
+        format!("+a={}", "x".repeat(4091)),
+        format!(r"+a={};+b=1:=\:\s\\", "😀".repeat(1015)),
+        many.join(";"),
+        ["+a"; 1365].join(";"),
+    ] {
+        for command in ["PRIVMSG #den :hello", "NOTICE bo :hello", "TAGMSG #den"] {
+            assert!(!anna.ask(&format!("@{tags} {command}")).contains(" 400 "), "{command}");
+            let line = bo.read_line_with(command);
+            assert!(line.contains(&tags), "{line}");
+        }
+        assert!(bo.ask("CHATHISTORY LATEST #den * 1").contains(&tags));
+    }
+    assert!(anna.ask(&format!("@+a={} PRIVMSG #den :x", "x".repeat(4092))).contains(" 417 "));
+    let stored = cluster.client(0).get("/rooms/den/messages").unwrap().json();
+    assert_eq!(stored["messages"][0]["fields"], serde_json::json!({ "+a": "x".repeat(300) }));
+}
