@@ -63,6 +63,8 @@ pub struct Chat {
     /// The epoch of the room that `last_sequence` belongs to.
     epoch: Value,
     last_sequence: Option<u64>,
+    /// The time of that message. It tells the room from one of a new cluster that has the same epoch.
+    last_timestamp: Value,
     serial: u64,
     received: VecDeque<ChatLine>,
     has_gap: bool,
@@ -112,6 +114,7 @@ impl Chat {
             node_index: 0,
             epoch: Value::Null,
             last_sequence: None,
+            last_timestamp: Value::Null,
             serial: 0,
             received: VecDeque::new(),
             has_gap: false,
@@ -257,7 +260,7 @@ impl Chat {
             (self.epoch, self.last_sequence) = (epoch.into(), None);
         }
         if self.last_sequence.is_none_or(|last| sequence > last) {
-            self.last_sequence = Some(sequence);
+            (self.last_sequence, self.last_timestamp) = (Some(sequence), line["timestamp"].clone());
             let kind = line["kind"].as_str().unwrap_or("message").to_owned();
             self.received.push_back(ChatLine {
                 sequence,
@@ -340,6 +343,7 @@ impl Chat {
         let mut join = json!({ "type": "join", "room": self.room, "epoch": self.epoch });
         if let Some(last) = self.last_sequence {
             join["since"] = last.into();
+            join["sinceTimestamp"] = self.last_timestamp.clone();
         }
         for message in [login, join] {
             let sent = socket.send(Message::text(message.to_string())).await;
@@ -356,8 +360,8 @@ impl Chat {
             match message["type"].as_str().unwrap_or_default() {
                 "joined" => {
                     self.has_gap |= self.last_sequence.is_some() && data["recovered"] == false;
-                    if self.epoch != data["epoch"] {
-                        // This is another room of the same name: its numbers start again.
+                    if self.epoch != data["epoch"] || data["recovered"] == false {
+                        // All messages that follow are new. In another room of the same name, the numbers start again.
                         self.last_sequence = None;
                     }
                     self.epoch = data["epoch"].clone();

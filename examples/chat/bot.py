@@ -13,7 +13,7 @@ ROOM = os.environ.get("CHAT_ROOM", "general").lower()
 NAME = os.environ.get("BOT_NAME", "echo_py")
 
 secret = str(uuid.uuid4())  # Identifies the bot at every node, so that repeated messages count once.
-epoch, last_sequence = None, None
+epoch, last_sequence, last_timestamp = None, None, None
 serials = itertools.count(1)  # One for each message of the bot.
 unacknowledged = {}  # Messages without an acknowledgement, by their serial.
 
@@ -26,10 +26,12 @@ def enter_epoch(current):
 
 
 def handle_message(post, line):
-    global last_sequence
+    global last_sequence, last_timestamp
     if line["room"] != ROOM:
         return  # Private messages arrive as well.
     enter_epoch(line["id"].split("-")[0])
+    if line["sequence"] >= last_sequence:
+        last_timestamp = line["timestamp"]
     if line["sequence"] > last_sequence:
         last_sequence = line["sequence"]
         question = line["content"].removeprefix(f"{NAME}: ")
@@ -52,7 +54,7 @@ def connect(node):
         send(type="message", room=ROOM, content=unacknowledged[serial], serial=serial)
 
     send(type="login", user=NAME, client=secret, session=secret)
-    send(type="join", room=ROOM, since=last_sequence, epoch=epoch)
+    send(type="join", room=ROOM, since=last_sequence, sinceTimestamp=last_timestamp, epoch=epoch)
     while (text := socket.receive()) is not None:
         message = json.loads(text)
         kind, data = message["type"], message.get("data", {})
@@ -60,6 +62,8 @@ def connect(node):
             if last_sequence is None:
                 # The bot ignores messages from before it joined.
                 epoch, last_sequence = data["epoch"], data["sequence"]
+            elif not data["recovered"]:
+                last_sequence = 0  # Messages are missing, and all that follow are new, whatever their numbers.
             enter_epoch(data["epoch"])
             print(f"{NAME} is in {ROOM} at {node}", flush=True)
             for serial in sorted(unacknowledged):

@@ -3,7 +3,15 @@
 import { randomUUID } from "node:crypto";
 import { setTimeout as sleep } from "node:timers/promises";
 
-type Line = { id: string; room: string; sequence: number; user: string; content: string; kind?: string };
+type Line = {
+  id: string;
+  room: string;
+  sequence: number;
+  timestamp: number;
+  user: string;
+  content: string;
+  kind?: string;
+};
 
 const here = "localhost:3001,localhost:3002,localhost:3003";
 const nodes = (process.env.CHAT_URL ?? here).split(",");
@@ -15,6 +23,7 @@ let serial = 0; // The serial of the bot's last message.
 const unacknowledged = new Map<number, string>(); // Messages without an acknowledgement, by their serial.
 let epoch: string | null = null;
 let lastSequence: number | null = null;
+let lastTimestamp: number | null = null;
 
 // A room that was deleted and created again has another epoch, and its messages begin with number 1.
 function enterEpoch(current: string) {
@@ -29,6 +38,7 @@ function connect(node: string): Promise<void> {
     const handleMessage = (line: Line) => {
       if (line.room !== room) return; // Private messages arrive as well.
       enterEpoch(line.id.split("-")[0]);
+      if (line.sequence >= lastSequence!) lastTimestamp = line.timestamp;
       if (line.sequence <= lastSequence!) return;
       lastSequence = line.sequence;
       // Other kinds are notices, which bots must not answer, and changes of the room or of a message.
@@ -40,13 +50,15 @@ function connect(node: string): Promise<void> {
     };
     socket.onopen = () => {
       send({ type: "login", user: name, client: secret, session: secret });
-      send({ type: "join", room, since: lastSequence, epoch });
+      send({ type: "join", room, since: lastSequence, sinceTimestamp: lastTimestamp, epoch });
     };
     socket.onmessage = (event) => {
       const { type, data } = JSON.parse(event.data);
       if (type === "joined") {
         // The bot ignores messages from before it joined.
         if (lastSequence === null) [epoch, lastSequence] = [data.epoch, data.sequence];
+        // Messages are missing, and all that follow are new, whatever their numbers.
+        else if (!data.recovered) lastSequence = 0;
         enterEpoch(data.epoch);
         console.log(`${name} is in ${room} at ${node}`);
         for (const serial of unacknowledged.keys()) post(serial);

@@ -176,6 +176,10 @@ pub(crate) fn first_member(
     if let Some(identity) = identity {
         return resume(options, identity, cluster);
     }
+    // The ids of a chat's rooms and messages depend on that of the cluster, and must not repeat after a start on an
+    // empty folder. A random id is possible if no other node has to derive it.
+    let is_random = options.system.name() == "chat" && !names_cluster(options);
+    let cluster = if is_random { host::random_cluster_id() } else { cluster };
     let mut members = BTreeMap::new();
     let own = member(&options.name, &addresses.peer, &addresses.client);
     members.insert(node_id(cluster, &options.name), own);
@@ -188,6 +192,11 @@ pub(crate) fn first_member(
     let membership = Membership::of_voters(members);
     let start_mode = StartMode::Bootstrap { cluster, membership };
     Ok(StartPlan { node: node_id(cluster, &options.name), start_mode })
+}
+
+/// True if the options say which cluster the node belongs to.
+fn names_cluster(options: &NodeOptions) -> bool {
+    !options.peers.is_empty() || options.cluster_token != CLUSTER_TOKEN
 }
 
 /// Checks that the options do not contradict the identity in the data folder.
@@ -216,8 +225,7 @@ fn resume(
             options.system
         )));
     }
-    let names_cluster = !options.peers.is_empty() || options.cluster_token != CLUSTER_TOKEN;
-    if names_cluster && options.join.is_empty() && identity.cluster != cluster {
+    if names_cluster(options) && options.join.is_empty() && identity.cluster != cluster {
         return Err(CommandError::usage(format!(
             "The data folder {} belongs to another cluster than the one that these options describe. Choose another \
              folder with --dir. If the folder is right, start the node with the same --peers and --cluster-token as \

@@ -170,3 +170,36 @@ fn a_draft_stays_in_its_room() {
     browser.evaluate(to_general);
     assert_eq!(browser.evaluate("$('quoted').hidden"), true);
 }
+
+#[test]
+#[ignore = "needs Chromium: `cargo xtask ci --only play` runs it"]
+fn an_open_page_follows_a_cluster_that_starts_again_on_an_empty_folder() {
+    let mut node = start_chat(&["--cluster-token", "same"]);
+    let mut browser = Browser::start();
+    open(&mut browser, &node);
+    let post = |browser: &mut Browser, messages: &[&str]| {
+        browser.evaluate(OTHER);
+        browser.evaluate("says({ type: 'login', user: 'bo' }, { type: 'join', room: 'general' })");
+        for message in messages {
+            browser.evaluate(&format!("says({{ type: 'message', content: '{message}' }})"));
+        }
+        let stored = "fetch('/rooms/general/messages').then(it => it.json())";
+        browser.wait_for_value(&format!(
+            "{stored}.then(it => it.last === {} && it.epoch)",
+            messages.len()
+        ))
+    };
+    post(&mut browser, &["old 1", "old 2"]);
+    browser.wait_for("shown.last === 2");
+    for messages in [&["fewer"][..], &["more 1", "more 2"]] {
+        browser.evaluate("reconnect(3600000)");
+        node.kill_all();
+        std::fs::remove_dir_all(&node.nodes[0].folder).unwrap();
+        node.start_all();
+        // Whether the epoch repeats depends on the order of the first log entries, so the test makes it so.
+        let epoch = post(&mut browser, messages);
+        browser.evaluate(&format!("shown.epoch = {epoch}; connect()"));
+        let texts = "[...shown.list.querySelectorAll('.text')].map(it => it.textContent).join()";
+        browser.wait_for(&format!("{texts} === '{}'", messages.join(",")));
+    }
+}

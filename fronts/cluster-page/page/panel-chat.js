@@ -44,7 +44,8 @@ class Room {
   #messages = element("ol", { class: "messages" });
   #earlier;
   #problem = element("p", { class: "bad", role: "status" });
-  #last = 0;
+  /** The last message that is shown, or null. */
+  #last = null;
   #first = null;
 
   constructor(detail, context, name) {
@@ -56,21 +57,33 @@ class Room {
   async refresh() {
     if (!this.#messages.isConnected) return;
     try {
-      const range = this.#last === 0 ? "" : `&after=${this.#last}`;
-      const [{ members, total }, page] = await Promise.all([
-        this.#read(`members?limit=${MEMBERS}`), this.#read(`messages?limit=${MESSAGES}${range}`),
-      ]);
+      const [{ members, total }, page] = await Promise.all([this.#read(`members?limit=${MEMBERS}`), this.#readNew()]);
       const names = members.map(({ user, status }) => status === "online" ? user : `${user} (${status})`).join(", ");
       const others = total > members.length ? ` and ${plural(total - members.length, "other")}` : "";
       this.#members.textContent = total === 0 ? "Nobody is here now." : `Here now: ${names}${others}`;
       this.#messages.append(...page.messages.map(messageRow));
       this.#first ??= page.messages[0]?.sequence ?? null;
-      this.#last = page.messages.at(-1)?.sequence ?? this.#last;
+      this.#last = page.messages.at(-1) ?? this.#last;
       this.#earlier.hidden = this.#first === null || this.#first <= page.first;
-      this.#problem.textContent = this.#last === 0 ? "No message was written here yet." : "";
+      this.#problem.textContent = this.#last === null ? "No message was written here yet." : "";
     } catch (error) {
       this.#problem.textContent = problemOf(error);
     }
+  }
+
+  /** The messages after those that are shown. If those are outdated, it removes them and reads the last ones. */
+  async #readNew() {
+    if (this.#last !== null) {
+      const page = await this.#read(`messages?limit=${MESSAGES}&after=${this.#last.sequence - 1}`);
+      const [known, ...messages] = page.messages;
+      // A cluster that was started again on empty folders can repeat the ids of messages.
+      const isSame = known?.id === this.#last.id && known.timestamp === this.#last.timestamp;
+      if (isSame && !messages.some((message) => message.edits)) return { ...page, messages };
+    }
+    const page = await this.#read(`messages?limit=${MESSAGES}`);
+    [this.#first, this.#last] = [null, null];
+    this.#messages.replaceChildren();
+    return page;
   }
 
   /** Reads a part of the room. It never asks for a login, because it is called again and again. */

@@ -98,7 +98,7 @@ pub fn epoch_id(cluster: ClusterId, epoch: u64) -> String {
     format!("{:016x}", xxh3_64(&[&cluster.0.to_le_bytes()[..], &epoch.to_le_bytes()].concat()))
 }
 
-/// A message's id, which is unique across rooms and clusters.
+/// A message's id, which is unique across rooms, and across clusters with different ids.
 #[must_use]
 pub fn message_id(cluster: ClusterId, epoch: u64, number: u64) -> String {
     format!("{}-{number}", epoch_id(cluster, epoch))

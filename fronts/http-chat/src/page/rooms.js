@@ -51,13 +51,15 @@ function joinRoom(room) {
   room.isJoined = false;
   if (room.isRemoved) return;
   send({ type: "join", room: room.name, since: room.epoch ? room.last : undefined, epoch: room.epoch ?? undefined,
-    key: room.key });
+    sinceTimestamp: room.lastAt, key: room.key });
 }
 
 function handleJoined(room, data) {
   const isFirst = room.epoch === null;
   if (!isFirst && (room.epoch !== data.epoch || !data.recovered) && room.last > 0) {
-    if (room.epoch !== data.epoch) forgetMessages(room); else hideBefore(room, data.first);
+    // Unless deleted messages explain the gap, it is another room, even if a new cluster has given it the same epoch.
+    const isSameRoom = room.epoch === data.epoch && data.first > room.last + 1;
+    if (isSameRoom) hideBefore(room, data.first); else forgetMessages(room);
     addNotice(room, texts.gone);
   }
   Object.assign(room, { isJoined: true, epoch: data.epoch, isRemoved: false });
@@ -78,7 +80,11 @@ function handleSettings(room, data) {
 // The room is another one of the same name: its messages have the numbers of earlier ones.
 function forgetMessages(room) {
   updateList(room, () => room.list.querySelectorAll(".message:not(.unsent), .note, .day").forEach(it => it.remove()));
-  [room.last, room.first, room.mark] = [0, 0, null];
+  Object.assign(room, { last: 0, lastAt: undefined, first: 0, mark: null, read: 0, unread: 0, called: false });
+  saveSetting("read:" + room.name);
+  room.acknowledged.forEach(it => it.node?.remove());
+  room.acknowledged.clear();
+  setQuoted(room, null, false);
 }
 
 // Removes messages that the cluster has deleted. Returns true if there were any.
@@ -219,7 +225,7 @@ function addMessage(room, line, isFirst) {
     room.epoch = epoch;
   }
   if (line.sequence <= room.last) return;
-  room.last = line.sequence;
+  [room.last, room.lastAt] = [line.sequence, line.timestamp];
   room.typing.delete(line.user);
   room.wroteAt.set(line.user, Date.now());
   room.acknowledged.get(line.sequence)?.node?.remove();

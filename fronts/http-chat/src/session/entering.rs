@@ -5,6 +5,7 @@ use chat::{
     Command, Failure, MODES_SINCE, Query, ReadCursor, Response, RoomDetails,
     channel::{self, Entrance},
     names::{direct_room_users, is_group_room},
+    query::HistoryRange,
 };
 use front::error::ApiError;
 
@@ -63,13 +64,34 @@ impl ChatSession {
             }
         })?;
         let read_position = self.read_position(&details).await?;
-        let (cursor, is_complete) = self.start_cursor(&details, since, read_position);
+        let (cursor, is_complete) = if self.is_foreign_message(room, &since).await {
+            (self.start_cursor(&details, ResumeFrom::Recent, None).0, false)
+        } else {
+            self.start_cursor(&details, since, read_position)
+        };
         if is_new && direct_room_users(room).is_none() {
             self.service.add_presence(room, &self.user, self.status);
         }
         self.cursors.insert(room.clone(), cursor);
         self.removed_from.remove(room);
         Ok(JoinedRoom { details, is_complete })
+    }
+
+    /// True if the room's message with the client's number has another time than the one that the client knows. A
+    /// cluster that is started again on empty folders has the same id, so its epochs can repeat.
+    async fn is_foreign_message(&self, room: &Bytes, since: &ResumeFrom) -> bool {
+        let ResumeFrom::Message { number, time_ms: Some(time_ms), .. } = *since else {
+            return false;
+        };
+        let range = HistoryRange::After(number.saturating_sub(1));
+        let query = Query::History { room: room.clone(), user: self.user.clone(), range, limit: 1 };
+        // A direct conversation may not exist yet. Other errors recur when the messages are read.
+        let Ok(Response::Page(page)) = self.service.query_local(&query).await else {
+            return false;
+        };
+        page.messages
+            .iter()
+            .any(|(stored, message)| *stored == number && message.time_ms != time_ms)
     }
 
     /// After which message the user has stopped reading a room. If that is not stored, it is from now on. Otherwise the
@@ -103,7 +125,7 @@ impl ChatSession {
             ResumeFrom::Recent => {
                 (last_messages(RECENT_MESSAGES), last <= RECENT_MESSAGES && first == 1)
             }
-            ResumeFrom::Message { epoch: requested, number } => {
+            ResumeFrom::Message { epoch: requested, number, .. } => {
                 let is_same_epoch = requested
                     .is_none_or(|requested| requested == epoch_id(self.front.cluster, epoch));
                 // No room has the epoch 0.

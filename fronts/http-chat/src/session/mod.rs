@@ -71,6 +71,8 @@ pub enum ResumeFrom {
         epoch: Option<String>,
         /// The message's number.
         number: u64,
+        /// The message's time, in milliseconds since 1970, if the client has it.
+        time_ms: Option<u64>,
     },
     /// After the last message that the user has read; at the end if that is unknown.
     LastRead,

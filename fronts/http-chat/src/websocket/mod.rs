@@ -4,8 +4,8 @@
 //! client ─▶ node                                             node ─▶ client
 //! login      user, client?, session?, password?, token?      connected  clientId, user, account, node, nodes, token?
 //! register   password                                        connected
-//! join       room, since?, epoch?, key?, filter?             joined     room, epoch, sequence, recovered, ...
-//!                                                            presence   room, users, whole
+//! join       room, since?, sinceTimestamp?, epoch?,          joined     room, epoch, sequence, recovered, ...
+//!            key?, filter?                                   presence   room, users, whole
 //!                                                            history    room, epoch, first, last, messages
 //! message    room, content, replyTo?, fields?, kind?,        ack        serial, id, sequence
 //!            serial?, session?                               message    id, room, ...

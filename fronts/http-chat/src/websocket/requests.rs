@@ -284,8 +284,9 @@ impl Client {
         let room = self.room_field(message)?;
         let filter = text_pairs(message, "filter")?;
         let epoch = optional_text(message, "epoch")?.map(str::to_owned);
+        let time_ms = optional_number(message, "sinceTimestamp")?;
         let resume_from = match optional_number(message, "since")? {
-            Some(number) => ResumeFrom::Message { epoch, number },
+            Some(number) => ResumeFrom::Message { epoch, number, time_ms },
             None => ResumeFrom::Recent,
         };
         let is_resuming = matches!(resume_from, ResumeFrom::Message { .. });

@@ -166,3 +166,68 @@ async fn programs_follow_a_room_that_is_created_again() {
     }
     assert_eq!(next(&mut reader).await.sequence, 1);
 }
+
+/// Starts the node again on an empty folder, and posts messages before any client of the earlier cluster finds it.
+async fn replace_cluster(cluster: &mut Cluster, messages: &[&str]) {
+    cluster.kill_all();
+    let _ = std::fs::remove_dir_all(&cluster.nodes[0].folder);
+    let port = std::mem::replace(&mut cluster.nodes[0].client_port, harness::free_port());
+    cluster.start_all();
+    cluster.wait_for_latest_format();
+    let mut anna = Chat::join(&nodes_at(&cluster.addresses()), "anna", "den").await.unwrap();
+    for message in messages {
+        anna.say(message).await.unwrap();
+    }
+    cluster.kill_all();
+    cluster.nodes[0].client_port = port;
+    cluster.start_all();
+}
+
+/// With a token, the new cluster has the same id, and usually gives the room the same epoch.
+fn cluster_with_token(test: &str) -> Cluster {
+    let mut cluster = Cluster::new(test, 1);
+    cluster.add_options(&[&SYSTEM[..], &["--cluster-token", "same"]].concat());
+    cluster
+}
+
+#[tokio::test]
+async fn the_library_follows_a_cluster_that_starts_again_on_an_empty_folder() {
+    let mut cluster = cluster_with_token("chat-empty");
+    replace_cluster(&mut cluster, &["old 1", "old 2"]).await;
+    let mut reader = Chat::join(&nodes_at(&cluster.addresses()), "reader", "den").await.unwrap();
+    while next(&mut reader).await.sequence < 2 {}
+    for messages in [&["fewer"][..], &["more 1", "more 2"]] {
+        replace_cluster(&mut cluster, messages).await;
+        for (index, message) in messages.iter().enumerate() {
+            let line = next(&mut reader).await;
+            assert_eq!((line.content.as_str(), line.is_after_gap), (*message, index == 0));
+        }
+    }
+}
+
+#[tokio::test]
+#[ignore = "needs Python and Node: `cargo xtask ci --only real` runs it"]
+async fn the_bots_follow_a_cluster_that_starts_again_on_an_empty_folder() {
+    let mut cluster = cluster_with_token("chat-empty-bots");
+    replace_cluster(&mut cluster, &["old"; 5]).await;
+    let bots = ["bot.py", "bot.ts"].map(|file| start_bot(file, &cluster.addresses(), "den"));
+    for bot in &bots {
+        bot.wait_for_line(" is in den ");
+    }
+    for messages in [2, 6].map(|count| ["echo_py: hello", "echo_ts: hello"].repeat(count / 2)) {
+        replace_cluster(&mut cluster, &messages).await;
+        wait_until("the bots reply to all", || said(&cluster, "den").len() >= 2 * messages.len());
+    }
+}
+
+#[tokio::test]
+async fn a_single_node_on_an_empty_folder_repeats_no_epoch() {
+    let mut cluster = Cluster::new("chat-epochs", 1);
+    cluster.add_options(&SYSTEM);
+    let mut epochs = Vec::new();
+    for _ in 0..2 {
+        replace_cluster(&mut cluster, &[]).await;
+        epochs.push(cluster.client(0).get("/rooms/den/messages").unwrap().json()["epoch"].take());
+    }
+    assert_ne!(epochs[0], epochs[1]);
+}
