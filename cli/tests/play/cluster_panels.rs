@@ -6,8 +6,9 @@ use std::{
     path::Path,
 };
 
+use base64::{Engine as _, prelude::BASE64_STANDARD};
 use harness::{Folder, TIMEOUT, archipel, is_ready, wait_until};
-use serde_json::Value;
+use serde_json::{Value, json};
 
 use crate::play::{
     browser::Browser,
@@ -319,6 +320,7 @@ fn a_reader_of_the_store_sees_the_keys_of_their_role() {
     click(&mut browser, "mail1");
     browser.wait_for(&format!("{PANEL}.querySelectorAll('.detail tbody tr').length === 1"));
     assert!(!has_control(&mut browser, "secret") && !has_control(&mut browser, "Delete"));
+    assert_eq!(browser.evaluate(&format!("{PANEL}.innerText.includes('in the store')")), false);
 }
 
 #[test]
@@ -326,6 +328,7 @@ fn a_reader_of_the_store_sees_the_keys_of_their_role() {
 fn a_room_shows_who_is_there_and_what_they_say() {
     let cluster = start("chat", &[]);
     let mut browser = Browser::start();
+    browser.resize(1280, 1400);
     open(&mut browser, &cluster);
     browser.evaluate(crate::play::chat::OTHER);
     browser.evaluate(
@@ -340,6 +343,15 @@ fn a_room_shows_who_is_there_and_what_they_say() {
     wait_for_text(&mut browser, "Here now: bo");
     browser.evaluate("says({ type: 'message', room: 'general', content: 'and now' })");
     wait_for_text(&mut browser, "and now");
+    browser.evaluate(r"says({ type: 'message', room: 'general', content: 'a\u2069\u202ebc' })");
+    browser.evaluate(r"says({ type: 'message', room: 'general', content: 'שלום\nעולם' })");
+    wait_for_text(&mut browser, "עולם");
+    wait_for_text(&mut browser, "a⟨U+2069⟩⟨U+202E⟩bc");
+    let is_in_order = "[...document.querySelectorAll('.messages li')].every((row) => row.querySelector('time')
+        .getBoundingClientRect().left >= row.querySelector(':scope > bdi').getBoundingClientRect().right)";
+    assert_eq!(browser.evaluate(is_in_order), true);
+    browser.evaluate("says({ type: 'delete', room: 'general', sequence: 2 })");
+    browser.wait_for(&format!("!{PANEL}.innerText.includes('and now')"));
     browser.save_screenshot("panel-chat");
     crate::play::click(&mut browser, "#what-happened");
     wait_for_entry(&mut browser, "say(general:and");
@@ -401,5 +413,73 @@ fn siblings_are_shown_and_replaced_by_the_next_write() {
     click_and_confirm(&mut browser, "Write");
     browser.wait_for(&format!("!{PANEL}.innerText.includes('coffee')"));
     wait_for_text(&mut browser, "water");
+    request(&mut browser, "POST", "/counter/drink", r#"{"add":9007199254740991}"#);
+    request(&mut browser, "POST", "/counter/drink", r#"{"add":2}"#);
+    fill(&mut browser, "[name=kind]", "counter");
+    click(&mut browser, "Read");
+    wait_for_text(&mut browser, "9007199254740993");
     expect_refusal(&mut browser, "There is no recording");
+}
+
+/// JSON that changes if JavaScript parses it and writes it again.
+const EXACT_JSON: &str =
+    r#"{"user":1234567890123456789,"price":10.00,"2":1e2,"1":[],"1":"\u0041"}"#;
+
+/// Waits until a value is shown as [`EXACT_JSON`], except for white space.
+fn wait_for_exact_json(browser: &mut Browser) {
+    browser.wait_for(&format!(
+        "{PANEL}.querySelector('pre.value').innerText.replace(/\\s/g, '') === {EXACT_JSON:?}"
+    ));
+}
+
+#[test]
+#[ignore = "needs Chromium: `cargo xtask ci --only play` runs it"]
+fn an_edited_key_keeps_its_lease_and_its_line_ends() {
+    let cluster = start("kv", &[]);
+    let mut browser = Browser::start();
+    browser.resize(1280, 1400);
+    open(&mut browser, &cluster);
+    request(&mut browser, "POST", "/v3/lease/grant", r#"{"ID":"7","TTL":"3600"}"#);
+    for (key, value) in
+        [("crlf", "a\r\nb\r\n"), ("mixed", "a\r\nb\nc\rd⟨CR⟩"), ("json", EXACT_JSON)]
+    {
+        let [encoded_key, encoded] = [key, value].map(|text| BASE64_STANDARD.encode(text));
+        let put = json!({ "key": encoded_key, "value": encoded, "lease": "7" });
+        request(&mut browser, "POST", "/v3/kv/put", &put.to_string());
+        click(&mut browser, "Refresh");
+        click(&mut browser, key);
+        wait_for_text(&mut browser, "write 1");
+        if key == "json" {
+            wait_for_exact_json(&mut browser);
+            browser.save_screenshot("panel-kv-json");
+        }
+        click(&mut browser, "Edit");
+        browser.evaluate(&format!("{PANEL}.querySelector('textarea').value += 'more'"));
+        browser.save_screenshot(&format!("panel-kv-edit-{key}"));
+        click_and_confirm(&mut browser, "Write");
+        wait_for_text(&mut browser, "write 2");
+        let range = json!({ "key": encoded_key }).to_string();
+        let stored = &request(&mut browser, "POST", "/v3/kv/range", &range)["kvs"][0];
+        assert_eq!(stored["value"], BASE64_STANDARD.encode(format!("{value}more")), "{key}");
+        assert_eq!(stored["lease"], "7", "{key}");
+    }
+    let missing = "fetch('/kv', { method: 'POST', body: '{\"key\":\"k\",\"value\":\"\",\"keepLease\":true}' })";
+    assert_eq!(browser.evaluate(&format!("{missing}.then((it) => it.status)")), 409);
+}
+
+#[test]
+#[ignore = "needs Chromium: `cargo xtask ci --only play` runs it"]
+fn a_payload_is_put_and_shown_as_it_was_typed() {
+    let cluster = start("queue", &[]);
+    let mut browser = Browser::start();
+    browser.resize(1280, 1400);
+    open(&mut browser, &cluster);
+    click(&mut browser, "Put a task");
+    fill(&mut browser, "[name=type]", "bill");
+    fill(&mut browser, "textarea", EXACT_JSON);
+    click_and_confirm(&mut browser, "Put");
+    wait_for_text(&mut browser, EXACT_JSON);
+    crate::play::click(&mut browser, "#panel [aria-expanded]");
+    wait_for_exact_json(&mut browser);
+    browser.save_screenshot("panel-queue-json");
 }

@@ -7,6 +7,9 @@ import { button, element } from "./elements.js";
 const TIMEOUT_MS = 5000;
 const TOKEN_KEY = "archipel-token";
 
+/** How a token of JSON changes the depth of nesting. */
+export const DEPTH_CHANGES = new Map([["{", 1], ["[", 1], ["}", -1], ["]", -1]]);
+
 /** A request that a node has refused. `code` is a stable name, and the message is for people. */
 export class RefusedRequest extends Error {
   constructor(status, { error, code } = {}) {
@@ -15,6 +18,37 @@ export class RefusedRequest extends Error {
     this.code = code;
   }
 }
+
+/** The strings, literals and punctuation of valid JSON, exactly as they are written. */
+export const jsonTokens = (text) => text.match(/"[^"\\]*(?:\\.[^"\\]*)*"|[{}[\],:]|[^\s{}[\],:"]+/g) ?? [];
+
+/**
+ * Parses JSON. The values of the fields in `verbatim` stay JSON text unless they are strings or null, because parsing
+ * rounds large numbers, turns 10.00 into 10, and drops or reorders fields.
+ */
+function parseJson(text, verbatim) {
+  if (verbatim.length === 0) return JSON.parse(text);
+  const [tokens, parts] = [jsonTokens(text), []];
+  for (let at = 0; at < tokens.length;) {
+    const isField = tokens[at - 1] === ":" && verbatim.includes(tokens[at - 2].slice(1, -1));
+    const isVerbatim = isField && !tokens[at].startsWith("\"") && tokens[at] !== "null";
+    let [source, depth] = ["", 0];
+    do {
+      depth += DEPTH_CHANGES.get(tokens[at]) ?? 0;
+      source += tokens[at];
+      at += 1;
+    } while (isVerbatim && depth > 0 && at < tokens.length);
+    parts.push(isVerbatim ? JSON.stringify(source) : source);
+  }
+  return JSON.parse(parts.join(""));
+}
+
+/**
+ * Replaces control characters with their code, as in ⟨U+202E⟩. They would be invisible, or reverse the text around
+ * them.
+ */
+export const visible = (text) => text.replace(/(?![\t\n\r])[\p{Cc}\u202a-\u202e\u2066-\u2069]/gu,
+  (character) => `⟨U+${character.charCodeAt(0).toString(16).toUpperCase().padStart(4, "0")}⟩`);
 
 const basicAuthorization = (user, password) => {
   const bytes = new TextEncoder().encode(`${user}:${password}`);
@@ -75,14 +109,18 @@ export class Context {
   /**
    * Sends a request to the node that serves this page, such as `request("GET", "/status")`. Returns the JSON of the
    * response. Asks for a login if the node requires one. Throws a `RefusedRequest`, or another error if the node does
-   * not respond.
+   * not respond. `body` is an object or JSON text. `verbatim` names the fields that hold data of users: see
+   * `parseJson`.
    */
-  async request(method, path, body, { quiet = false } = {}) {
+  async request(method, path, body, { quiet = false, verbatim = [] } = {}) {
+    if (/^[^?]*\/\.\.?(\/|\?|$)/.test(path)) {
+      throw new Error("A browser removes the names . and .. from an address. Use a program such as curl for them.");
+    }
     const response = await this.#send(method, path, body);
-    if (response.status === 401 && !quiet && await this.logIn()) return this.request(method, path, body);
+    if (response.status === 401 && !quiet && await this.logIn()) return this.request(method, path, body, { verbatim });
     const text = await response.text();
     const isJson = (response.headers.get("content-type") ?? "").startsWith("application/json");
-    const content = isJson ? JSON.parse(text) : text;
+    const content = isJson ? parseJson(text, verbatim) : text;
     if (!response.ok) throw new RefusedRequest(response.status, isJson ? content : { error: text });
     return content;
   }
@@ -90,7 +128,7 @@ export class Context {
   #send(method, path, body) {
     const headers = this.authorization;
     if (body !== undefined) headers["Content-Type"] = "application/json";
-    return fetch(path, { method, headers, body: body === undefined ? undefined : JSON.stringify(body),
+    return fetch(path, { method, headers, body: typeof body === "object" ? JSON.stringify(body) : body,
       signal: AbortSignal.timeout(TIMEOUT_MS) });
   }
 
@@ -129,7 +167,8 @@ export class Context {
 
   /** Asks once before something is changed. True if the user agrees. `label` names the action: "Delete the key". */
   confirm(question, label) {
-    const form = element("form", {}, element("p", {}, question), element("button", { class: "main" }, label), " ");
+    const form = element("form", {}, element("p", {}, visible(question)), element("button", { class: "main" }, label),
+      " ");
     return this.#ask(form, async () => true);
   }
 

@@ -1,7 +1,8 @@
 // The chat: the rooms that the user may enter, who is in them, and their last messages.
 
-import { button, element } from "./elements.js";
-import { PagedTable, count, link, plural, problemOf, repeat, time, twoColumns } from "./panel-parts.js";
+import {
+  PagedTable, button, count, element, link, plural, problemOf, repeat, time, twoColumns,
+} from "./panel-parts.js";
 
 const PAGE_ROOMS = 50;
 const MESSAGES = 30;
@@ -58,9 +59,10 @@ class Room {
     if (!this.#messages.isConnected) return;
     try {
       const [{ members, total }, page] = await Promise.all([this.#read(`members?limit=${MEMBERS}`), this.#readNew()]);
-      const names = members.map(({ user, status }) => status === "online" ? user : `${user} (${status})`).join(", ");
+      const names = members.flatMap(({ user, status }, index) =>
+        [index === 0 ? "" : ", ", element("bdi", {}, user), status === "online" ? "" : ` (${status})`]);
       const others = total > members.length ? ` and ${plural(total - members.length, "other")}` : "";
-      this.#members.textContent = total === 0 ? "Nobody is here now." : `Here now: ${names}${others}`;
+      this.#members.replaceChildren(total === 0 ? "Nobody is here now." : "Here now: ", ...names, others);
       this.#messages.append(...page.messages.map(messageRow));
       this.#first ??= page.messages[0]?.sequence ?? null;
       this.#last = page.messages.at(-1) ?? this.#last;
@@ -106,7 +108,10 @@ class Room {
 function messageRow(message) {
   const kinds = { topic: "changed the topic: ", kick: "removed ", edit: "edited a message: ",
     delete: "deleted a message" };
-  const text = `${kinds[message.kind] ?? ""}${message.subject ?? ""}${message.content}`;
-  return element("li", { value: message.sequence }, element("strong", {}, message.user), " ",
-    message.deleted ? element("em", {}, "deleted") : text, " ", element("small", {}, time(message.timestamp)));
+  // A text that is written from right to left must not move the parts around it.
+  const isolated = (text) => element("bdi", {}, text);
+  const subject = message.subject ? [isolated(message.subject), message.content ? ": " : ""] : [];
+  return element("li", { value: message.sequence }, element("strong", {}, isolated(message.user)), " ",
+    kinds[message.kind] ?? "", ...subject, message.deleted ? element("em", {}, "deleted") : isolated(message.content),
+    " ", element("small", {}, time(message.timestamp)));
 }

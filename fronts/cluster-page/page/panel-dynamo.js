@@ -1,7 +1,8 @@
 // The store without a leader: the value of a key or its siblings, and which nodes have it.
 
-import { element } from "./elements.js";
-import { accessTo, changeButton, duration, facts, messageLine, plural, problemOf, valueView } from "./panel-parts.js";
+import {
+  accessTo, changeButton, duration, element, messageLine, plural, problemOf, textEditor, valueView,
+} from "./panel-parts.js";
 
 const KINDS = { key: "value", counter: "counter", set: "set", map: "map" };
 
@@ -25,7 +26,7 @@ async function showKey(detail, context, kind, key) {
   const [message, controls] = [messageLine(), element("div", { class: "controls" })];
   let found;
   try {
-    found = await context.request("GET", path);
+    found = await context.request("GET", path, undefined, { verbatim: ["value", "fields"] });
   } catch (error) {
     if (error.status !== 404) {
       detail.replaceChildren(element("p", { class: "bad" }, problemOf(error)));
@@ -60,8 +61,8 @@ function valueOf(kind, found) {
       + "this key at the same time. The next write replaces all of these values:"),
     ...found.siblings.map(({ value, valueBase64 }) => valueView(value, valueBase64)));
   }
-  if (kind === "set") return valueView(found.elements.join("\n"));
-  if (kind === "map") return valueView(JSON.stringify(found.fields));
+  if (kind === "set") return valueView(JSON.stringify(found.elements));
+  if (kind === "map") return valueView(found.fields);
   return valueView(String(found.value), found.valueBase64);
 }
 
@@ -81,17 +82,17 @@ function nodesTable(owners, nodes, { members }) {
 }
 
 function writeForm(context, path, key, found, done, message) {
-  const value = element("textarea", { name: "value", rows: 3, spellcheck: "false" });
-  value.value = found?.value ?? "";
+  // The text of a binary value is an approximation, and writing it back would change the bytes.
+  const value = textEditor(found?.valueBase64 === undefined ? found?.value ?? "" : "", 3);
   return element("form", { class: "edit", onsubmit: async (event) => {
     event.preventDefault();
     if (!await context.confirm(`Write the key ${JSON.stringify(key)}?`, "Write")) return;
     try {
-      await context.request("PUT", path, { value: value.value, context: found?.context ?? null });
+      await context.request("PUT", path, { value: value.read(), context: found?.context ?? null });
       await done();
     } catch (error) {
       message.className = "bad";
       message.textContent = problemOf(error);
     }
-  } }, element("label", {}, "New value ", value), element("button", {}, "Write"));
+  } }, element("label", {}, "New value ", value.field), value.note, element("button", {}, "Write"));
 }

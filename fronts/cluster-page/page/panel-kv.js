@@ -1,9 +1,8 @@
 // The key/value store: its keys, the value and the history of a key, and its changes as they happen.
 
-import { button, element } from "./elements.js";
 import {
-  PagedTable, accessTo, changeButton, count, facts, link, messageLine, problemOf, searchField, searchFor, shortValue,
-  size, twoColumns, valueView,
+  PagedTable, accessTo, button, changeButton, count, element, facts, link, messageLine, problemOf, searchField,
+  searchFor, shortValue, size, textEditor, twoColumns, valueView,
 } from "./panel-parts.js";
 import { Prefixes, prefixOf } from "./prefixes.js";
 
@@ -110,7 +109,7 @@ async function showKey(detail, context, item, changed) {
   content.replaceChildren(
     exists ? valueView(latest.value, latest.valueBase64) : element("p", {}, "This key does not exist now."),
     facts([["Revision", latest.revision && count(latest.revision)], ["Writes since it was created", latest.version],
-      ["Time to live", latest.ttlSeconds && `${count(latest.ttlSeconds)} s after the last write`]]),
+      ["Lease", latest.ttlSeconds && `ends ${count(latest.ttlSeconds)} s after its last renewal`]]),
     controls, element("h2", {}, "History"), history.element);
   if (!(await accessTo(context, key)).write || item.keyBase64 !== undefined) return;
   if (latest.valueBase64 === undefined) {
@@ -134,16 +133,20 @@ function editKey(detail, context, pair, changed) {
   const exists = pair?.type === "put";
   const message = messageLine();
   const key = element("input", { name: "key", required: true, maxlength: 4096, autocomplete: "off" });
-  const value = element("textarea", { name: "value", rows: 8, spellcheck: "false" });
+  const value = textEditor(pair?.value ?? "", 8);
   const seconds = element("input", { name: "seconds", type: "number", min: 1, placeholder: "none" });
-  value.value = pair?.value ?? "";
   if (pair?.ttlSeconds) seconds.value = pair.ttlSeconds;
   const submit = async (event) => {
     event.preventDefault();
     const name = pair?.key ?? key.value;
-    if (!await context.confirm(`Write the key ${JSON.stringify(name)}?`, "Write")) return;
-    const body = { key: name, value: value.value, expect: exists ? { revision: pair.revision } : null };
-    if (seconds.value) body.ttlSeconds = Number(seconds.value);
+    // A program may keep the lease alive or revoke it, so the key stays on it unless the user changes the time.
+    const hasLease = pair?.ttlSeconds !== undefined;
+    const keepsLease = hasLease && Number(seconds.value) === pair.ttlSeconds;
+    const warning = hasLease && !keepsLease ? " It leaves its lease, because you have changed the time to live." : "";
+    if (!await context.confirm(`Write the key ${JSON.stringify(name)}?${warning}`, "Write")) return;
+    const body = { key: name, value: value.read(), expect: exists ? { revision: pair.revision } : null };
+    if (keepsLease) body.keepLease = true;
+    else if (seconds.value) body.ttlSeconds = Number(seconds.value);
     try {
       await context.request("POST", "/kv", body);
       changed();
@@ -155,10 +158,10 @@ function editKey(detail, context, pair, changed) {
     }
   };
   const form = element("form", { class: "edit", onsubmit: submit },
-    pair ? null : element("label", {}, "Key ", key), element("label", {}, "Value ", value),
+    pair ? null : element("label", {}, "Key ", key), element("label", {}, "Value ", value.field), value.note,
     element("label", {}, "Time to live in seconds ", seconds), message, element("button", { class: "main" }, "Write"));
   detail.replaceChildren(element("h2", {}, pair ? pair.key : "New key"), form);
-  (pair ? value : key).focus();
+  (pair ? value.field : key).focus();
 }
 
 /** The changes of the keys that the list shows, as they happen. */

@@ -1,6 +1,7 @@
 // What the panels have in common: lists that are read page by page, values, and requests that change something.
 
-import { button, element } from "./elements.js";
+import { DEPTH_CHANGES, jsonTokens, visible } from "./context.js";
+import { element as plainElement } from "./elements.js";
 
 /** How many characters of a value are shown at first, and how many more with each click. */
 const TEXT_LENGTH = 2000;
@@ -12,7 +13,17 @@ const REQUESTS_MAX = 10;
 /** How often a node is asked what the user may do, if it does not respond. */
 const ACCESS_ATTEMPTS = 5;
 
+/** JSON that is nested deeper is shown as it is, because its indentation would be longer than its content. */
+const DEPTH_MAX = 32;
+
 const numberFormat = new Intl.NumberFormat("en");
+
+/** Like the functions of elements.js, for texts that users have stored: their control characters become visible. */
+export const element = (tag, attributes = {}, ...children) =>
+  plainElement(tag, attributes, ...children.map((child) => typeof child === "string" ? visible(child) : child));
+
+export const button = (label, onclick, attributes = {}) =>
+  element("button", { type: "button", onclick, ...attributes }, label);
 
 export const count = (number) => numberFormat.format(number);
 
@@ -46,7 +57,7 @@ export function ago(ms) {
 export function problemOf(error) {
   if (error.name === "TimeoutError") return "The node has not responded in time. Try again.";
   if (error instanceof TypeError) return "The node does not respond. Try again, or open the page of another node.";
-  return error.message;
+  return visible(error.message);
 }
 
 const bytesOf = (base64) => Uint8Array.from(atob(base64), (character) => character.charCodeAt(0));
@@ -63,16 +74,44 @@ function hexRows(bytes) {
   return rows.join("\n");
 }
 
-/** JSON objects and lists with indentation, other texts as they are. */
+/** JSON objects and lists with indentation, other texts as they are. Only the white space between tokens changes. */
 function readable(text) {
   if (!/^\s*[[{]/.test(text) || text.length > 1 << 17) return text;
   try {
-    const pretty = JSON.stringify(JSON.parse(text), null, 2);
-    // Large numbers would lose digits.
-    return /\d{16}/.test(text) ? text : pretty;
+    JSON.parse(text);
   } catch {
     return text;
   }
+  let [pretty, depth, previous] = ["", 0, ""];
+  for (const token of jsonTokens(text)) {
+    const [isFirst, isEnd] = [DEPTH_CHANGES.get(previous) === 1, DEPTH_CHANGES.get(token) === -1];
+    depth += Number(isFirst) - Number(isEnd);
+    if (depth > DEPTH_MAX) return text;
+    if (previous === "," || isFirst !== isEnd) pretty += `\n${"  ".repeat(depth)}`;
+    pretty += token === ":" ? ": " : token;
+    previous = token;
+  }
+  return pretty;
+}
+
+/**
+ * A field in which `text` is edited, and a function that returns the result. A browser turns all line ends in a field
+ * into LF. So CRLF is restored if all lines ended with it, and otherwise each CR is a sign that the text does not have.
+ */
+export function textEditor(text, rows) {
+  const field = element("textarea", { name: "value", rows, spellcheck: "false" });
+  const editor = (shown, read, note) => {
+    field.value = shown;
+    return { field, read, note: note ? element("p", { class: "note" }, note) : null };
+  };
+  if (!text.includes("\r")) return editor(text, () => field.value);
+  if (!/[\r\n]/.test(text.replaceAll("\r\n", ""))) {
+    return editor(text, () => field.value.replaceAll("\n", "\r\n"), "Lines end with CRLF.");
+  }
+  let sign = "⟨CR⟩";
+  for (let number = 1; text.includes(sign); number += 1) sign = `⟨CR${number}⟩`;
+  return editor(text.replaceAll("\r", sign), () => field.value.replaceAll(sign, "\r"),
+    `${sign} stands for a carriage return.`);
 }
 
 /** A value: text, or bytes that are not text. A long one is cut, with a button that shows more. */
@@ -80,12 +119,12 @@ export function valueView(text, base64) {
   const bytes = base64 === undefined ? null : bytesOf(base64);
   const whole = bytes ? hexRows(bytes.subarray(0, 1 << 16)) : readable(text);
   const content = element("pre", { class: "value", tabindex: 0 });
-  const length = bytes ? size(bytes.length) : plural(whole.length, "character");
+  const length = bytes ? size(bytes.length) : plural(text.length, "character");
   const more = button(`Show more of ${length}`, () => show(shown * 10));
   let shown = 0;
   const show = (end) => {
     shown = end;
-    content.textContent = whole.slice(0, end);
+    content.textContent = visible(whole.slice(0, end));
     more.hidden = end >= whole.length;
   };
   show(TEXT_LENGTH);

@@ -1,9 +1,9 @@
 // The work queue: its queues with their numbers and rates, and the tasks of one queue by state.
 
-import { button, element, svgElement } from "./elements.js";
+import { svgElement } from "./elements.js";
 import {
-  PagedTable, accessTo, ago, changeButton, count, duration, facts, link, messageLine, plural, problemOf, repeat,
-  searchField, shortValue, time, twoColumns, valueView,
+  PagedTable, accessTo, ago, button, changeButton, count, duration, element, facts, link, messageLine, plural,
+  problemOf, repeat, searchField, shortValue, time, twoColumns, valueView,
 } from "./panel-parts.js";
 
 const PAGE_QUEUES = 50;
@@ -136,8 +136,8 @@ function putTask(detail, context, done) {
     event.preventDefault();
     if (!await context.confirm(`Put a task into ${queue.value}?`, "Put")) return;
     try {
-      const body = { queue: queue.value, type: type.value, payload: parsed(payload.value) };
-      await context.request("POST", "/task", body);
+      const [name, kind] = [JSON.stringify(queue.value), JSON.stringify(type.value)];
+      await context.request("POST", "/task", `{"queue":${name},"type":${kind},"payload":${asJson(payload.value)}}`);
       await done(queue.value);
     } catch (error) {
       message.className = "bad";
@@ -150,20 +150,14 @@ function putTask(detail, context, done) {
   type.focus();
 }
 
-/** JSON as a value, and anything else as a text. */
-function parsed(text) {
-  let value;
+/** JSON exactly as it was typed, and anything else as a JSON string. */
+function asJson(text) {
   try {
-    value = JSON.parse(text);
-  } catch {
+    JSON.parse(text);
     return text;
+  } catch {
+    return JSON.stringify(text);
   }
-  const withoutStrings = text.replace(/"(\\.|[^"\\])*"/g, "");
-  if (/\d{16}/.test(withoutStrings)) {
-    throw new Error("A browser changes the last digits of a number with more than 15 digits. Write it as a string, or "
-      + "use `archipel queue put`.");
-  }
-  return value;
 }
 
 /** A queue and its tasks. */
@@ -253,7 +247,8 @@ class Queue {
       load: async (after) => {
         const next = after === null ? "" : `&after=${after}`;
         const page = await this.#context.request("GET",
-          `/tasks?${query(this.name)}&state=${state}&limit=${PAGE_TASKS}${next}`);
+          `/tasks?${query(this.name)}&state=${state}&limit=${PAGE_TASKS}${next}`, undefined,
+          { verbatim: ["payload", "result"] });
         return { items: page.tasks, after: page.after };
       },
       row: (task) => this.#row(task),

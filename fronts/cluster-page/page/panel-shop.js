@@ -1,11 +1,10 @@
 // The shop and its bank: orders with their state and payment, animals, payments and cards.
 
-import { button, element } from "./elements.js";
-import { PagedTable, count, twoColumns } from "./panel-parts.js";
+import { PagedTable, button, count, element, twoColumns } from "./panel-parts.js";
 
 const PAGE = 50;
 
-const amount = (cents) => (cents / 100).toLocaleString("en", { minimumFractionDigits: 2 });
+const amount = (cents) => `${count((cents - cents % 100) / 100)}.${String(cents % 100).padStart(2, "0")}`;
 const ORDER_STATES = {
   basket: "in the basket", held: "being paid", cancelling: "being cancelled", paid: "paid",
   declined: "declined by the bank", cancelled: "cancelled",
@@ -17,7 +16,9 @@ function listOf(context, { title, path, name, id, columns, empty, row }) {
     columns, empty,
     load: async (after) => {
       const next = after === null ? "" : `&after=${encodeURIComponent(after)}`;
-      const items = (await context.request("GET", `${path}?limit=${PAGE}${next}`))[name];
+      // Customers choose the numbers of their orders, which can be too large for JavaScript's numbers.
+      const page = await context.request("GET", `${path}?limit=${PAGE}${next}`, undefined, { verbatim: ["number"] });
+      const items = page[name];
       return { items, after: items.length === PAGE ? String(items.at(-1)[id]) : null };
     },
     row,

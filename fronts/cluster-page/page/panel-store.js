@@ -1,9 +1,8 @@
 // The replicated store: its keys with their types and sizes, and values of every type.
 
-import { button, element } from "./elements.js";
 import {
-  PagedTable, accessTo, changeButton, count, duration, facts, link, messageLine, plural, searchField, searchFor, size,
-  twoColumns, valueView,
+  PagedTable, accessTo, button, changeButton, count, duration, element, facts, link, messageLine, plural, searchField,
+  searchFor, size, twoColumns, valueView,
 } from "./panel-parts.js";
 import { Prefixes } from "./prefixes.js";
 

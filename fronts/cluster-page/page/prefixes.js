@@ -1,7 +1,6 @@
 // Keys grouped by their prefixes, such as `users/` or `cart:`. A click on a prefix narrows the search to it.
 
-import { button, element } from "./elements.js";
-import { count } from "./panel-parts.js";
+import { button, count, element } from "./panel-parts.js";
 
 /** How many prefixes are shown. */
 const PREFIXES_MAX = 24;

@@ -2,6 +2,7 @@
 //!
 //! ```text
 //! POST   /kv  {key, value, expect?, ttlSeconds?}   200 {key, value}     409 if expect does not hold
+//!             keepLease: true instead of ttlSeconds leaves the pair on its lease
 //! GET    /kv/{key}                                 200 {key, value}     404
 //! DELETE /kv/{key}  {expect?}                      200 {key, deleted}   409 if expect does not hold
 //! DELETE /kv?prefix=                               200 {prefix, deleted}

@@ -2,8 +2,8 @@
 
 use bytes::Bytes;
 use kv::{
-    Command, Comparison, Expect, KeyRange, LEASE_SECONDS_MAX, LeaseId, OpResultKind, Operation,
-    Put, Range, Relation, Target, Transaction,
+    Command, Comparison, Expect, Failure, KeyRange, LEASE_SECONDS_MAX, LeaseId, OpResultKind,
+    Operation, Put, Range, Relation, Target, Transaction,
 };
 use serde_json::{Map, Value};
 
@@ -16,14 +16,17 @@ pub(super) async fn put(front: &Front, request: &ApiRequest) -> Result<ApiRespon
     let key = json::bytes_field(&object, "key", "bad_key")?;
     let value = json::bytes_field(&object, "value", "bad_value")?;
     let expect = expect::parse(object.get("expect"))?;
-    let command = match parse_ttl(&object)? {
-        None => Command::Put { key: key.clone(), value: value.clone(), expect },
-        Some(seconds) => {
+    let command = match parse_lifetime(&object)? {
+        Lifetime::Unlimited => Command::Put { key: key.clone(), value: value.clone(), expect },
+        lifetime => {
             // A pair with a lease has the same limits as any other.
             let without_lease =
                 Command::Put { key: key.clone(), value: value.clone(), expect: Expect::Any };
             without_lease.check().map_err(super::invalid_error)?;
-            let lease = grant_lease(front, request, seconds).await?;
+            let lease = match lifetime {
+                Lifetime::Seconds(seconds) => Some(grant_lease(front, request, seconds).await?),
+                _ => None,
+            };
             Command::Txn(put_with_lease(&key, &value, lease, expect))
         }
     };
@@ -31,6 +34,7 @@ pub(super) async fn put(front: &Front, request: &ApiRequest) -> Result<ApiRespon
         kv::Response::Put { revision, .. } => revision,
         kv::Response::Txn { revision, result } if result.succeeded => revision,
         kv::Response::Mismatch { current } => return Err(expect::mismatch(current)),
+        kv::Response::Failed(Failure::KeyNotFound) => return Err(expect::mismatch(None)),
         kv::Response::Txn { result: replies, .. } => {
             let found = replies.results.into_iter().next().map(|reply| reply.kind);
             let Some(OpResultKind::Range(found)) = found else {
@@ -41,6 +45,29 @@ pub(super) async fn put(front: &Front, request: &ApiRequest) -> Result<ApiRespon
         response => return Err(response_error(&response)),
     };
     Ok(ApiResponse::ok(&Value::from(json::pair(&key, &value))).revision(revision))
+}
+
+/// How long a pair lasts.
+#[derive(Clone, Copy)]
+enum Lifetime {
+    Unlimited,
+    /// It gets a lease of its own.
+    Seconds(u64),
+    /// It must exist, and stays on its lease if it has one.
+    Unchanged,
+}
+
+fn parse_lifetime(object: &Map<String, Value>) -> Result<Lifetime, ApiError> {
+    match (object.get("keepLease"), parse_ttl(object)?) {
+        (None | Some(Value::Null | Value::Bool(false)), seconds) => {
+            Ok(seconds.map_or(Lifetime::Unlimited, Lifetime::Seconds))
+        }
+        (Some(Value::Bool(true)), None) => Ok(Lifetime::Unchanged),
+        _ => Err(ApiError::bad_request(
+            "bad_field",
+            "The field \"keepLease\" must be true or false, and cannot be true together with \"ttlSeconds\".",
+        )),
+    }
 }
 
 /// The lifetime of the pair in seconds, from `ttlSeconds`.
@@ -77,8 +104,13 @@ pub fn random_lease_id() -> LeaseId {
     LeaseId(number.max(1).cast_signed())
 }
 
-/// Like [`Command::Put`], but with a lease.
-fn put_with_lease(key: &Bytes, value: &Bytes, lease: LeaseId, expect: Expect) -> Transaction {
+/// Like [`Command::Put`], but with this lease, or with the one that the pair has.
+fn put_with_lease(
+    key: &Bytes,
+    value: &Bytes,
+    lease: Option<LeaseId>,
+    expect: Expect,
+) -> Transaction {
     let target = match expect {
         Expect::Any => None,
         Expect::Absent => Some(Target::Version(0)),
@@ -90,10 +122,10 @@ fn put_with_lease(key: &Bytes, value: &Bytes, lease: LeaseId, expect: Expect) ->
     let put = Put {
         key: key.clone(),
         value: value.clone(),
-        lease,
+        lease: lease.unwrap_or(LeaseId(0)),
         return_previous: false,
         keep_value: false,
-        keep_lease: false,
+        keep_lease: lease.is_none(),
     };
     Transaction {
         comparisons: target.map(comparison).into_iter().collect(),

@@ -69,6 +69,11 @@ pub const ROUTES: &[Route] = &[
                 Nullable(&Integer(1, LEASE_SECONDS_MAX)),
                 "The pair is deleted after this time, unless it is written again.",
             ),
+            Field::optional(
+                "keepLease",
+                Boolean,
+                "Instead of `ttlSeconds`: the pair stays on its lease. The status is 409 if it does not exist.",
+            ),
         ])
         .responses(&[ResponseSpec::ok_with_revision(PAIR)]),
     Route::get("/kv/{+key}", &Action::Get, "Read a pair")
