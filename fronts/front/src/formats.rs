@@ -9,11 +9,11 @@ use std::{
 };
 
 use host::{RequestError, formats};
-use kernel::{ClusterTime, FormatVersion};
+use kernel::{ClusterTime, FormatVersion, ReadView};
 use raft::Request;
-use tokio::time::sleep;
+use tokio::time::{Instant, sleep};
 
-use crate::{node_handle::NodeHandle, supervise::supervise};
+use crate::{front::Front, node_handle::NodeHandle, supervise::supervise};
 
 /// The first format version whose members support proofs, which let one member verify data that another has given to a
 /// client.
@@ -36,6 +36,9 @@ const NEW_CLUSTER_AGE: Duration = Duration::from_secs(60);
 #[derive(Debug)]
 pub(crate) struct Formats {
     written: AtomicU16,
+    /// From when on `written` counts as the cluster's format even if it is the first one. Not set until this process
+    /// has read it.
+    known_at: OnceLock<Instant>,
     /// True if every member supports proofs.
     supports_proofs: AtomicBool,
     /// Since when that has been so, in cluster time. Set only if this process has seen members of an earlier version
@@ -49,6 +52,39 @@ struct ClusterFormat {
     cluster_time: ClusterTime,
 }
 
+impl ClusterFormat {
+    fn of(view: &ReadView) -> Self {
+        Self {
+            written: formats::group_format(view).unwrap_or(FormatVersion::FIRST),
+            cluster_time: view.meta().cluster_time,
+        }
+    }
+}
+
+impl Front {
+    /// False from the start of this node until it has learned the cluster's format. [`Front::written_format`] is the
+    /// first one meanwhile.
+    #[must_use]
+    pub fn knows_format(&self) -> bool {
+        self.formats.is_known()
+    }
+
+    /// Learns the cluster's format if this node has just started. A request that depends on the format waits for this,
+    /// or it would be treated as if some nodes ran the first version.
+    ///
+    /// # Errors
+    /// If the node cannot reach a majority.
+    pub async fn learn_format(&self) -> Result<(), RequestError> {
+        while !self.knows_format() {
+            self.formats.update(&ClusterFormat::of(&self.read().await?), false);
+            if !self.knows_format() {
+                sleep(CHECK_INTERVAL / QUICK_CHECKS).await;
+            }
+        }
+        Ok(())
+    }
+}
+
 impl Formats {
     /// Announces the formats that `node` can read. Then checks regularly until the cluster writes the latest format of
     /// this build.
@@ -57,12 +93,14 @@ impl Formats {
         if let NodeHandle::Leaderless(_) = node {
             return Arc::new(Self {
                 written: AtomicU16::new(FormatVersion::LATEST.0),
+                known_at: OnceLock::new(),
                 supports_proofs: AtomicBool::new(true),
                 proofs_since: OnceLock::new(),
             });
         }
         let formats = Arc::new(Self {
             written: AtomicU16::new(FormatVersion::FIRST.0),
+            known_at: OnceLock::new(),
             supports_proofs: AtomicBool::new(false),
             proofs_since: OnceLock::new(),
         });
@@ -91,7 +129,12 @@ impl Formats {
 
     /// The format that may be written.
     pub(crate) fn written(&self) -> FormatVersion {
-        FormatVersion(self.written.load(Ordering::Relaxed))
+        FormatVersion(self.written.load(Ordering::Acquire))
+    }
+
+    fn is_known(&self) -> bool {
+        self.written() > FormatVersion::FIRST
+            || self.known_at.get().is_some_and(|at| *at <= Instant::now())
     }
 
     /// True if every member supports proofs, so that clients may get them.
@@ -113,10 +156,7 @@ impl Formats {
         had_old_members: bool,
     ) -> Result<FormatVersion, RequestError> {
         let view = node.read(Request::Read).await?;
-        let current = ClusterFormat {
-            written: formats::group_format(&view).unwrap_or(FormatVersion::FIRST),
-            cluster_time: view.meta().cluster_time,
-        };
+        let current = ClusterFormat::of(&view);
         self.update(&current, had_old_members);
         let read_by_this_node = formats::node_format(&view, node.me().node);
         if read_by_this_node.is_ok_and(|announced| announced != FormatVersion::LATEST) {
@@ -130,10 +170,14 @@ impl Formats {
         if supports_proofs && had_old_members && !self.supports_proofs() {
             let _ = self.proofs_since.set(current.cluster_time.after(NOTICE_DELAY_MAX));
         }
-        if supports_proofs || current.cluster_time < ClusterTime::default().after(NEW_CLUSTER_AGE) {
+        let is_new = current.cluster_time < ClusterTime::default().after(NEW_CLUSTER_AGE);
+        if supports_proofs || is_new {
             self.supports_proofs.store(true, Ordering::Relaxed);
         }
-        self.written.store(current.written.0, Ordering::Relaxed);
+        self.written.fetch_max(current.written.0, Ordering::Release);
+        // The members of a new cluster are about to announce their formats.
+        let wait = if is_new { CHECK_INTERVAL } else { Duration::ZERO };
+        self.known_at.get_or_init(|| Instant::now() + wait);
     }
 }
 
@@ -147,6 +191,7 @@ mod tests {
     fn after(current: &[(FormatVersion, ClusterTime)]) -> (bool, Option<ClusterTime>) {
         let formats = Formats {
             written: AtomicU16::new(1),
+            known_at: OnceLock::new(),
             supports_proofs: AtomicBool::new(false),
             proofs_since: OnceLock::new(),
         };

@@ -423,6 +423,9 @@ impl Client {
         stop: &mut watch::Receiver<bool>,
     ) -> io::Result<NextStep> {
         self.key_requests = 0;
+        if spec.is_some_and(|spec| self.lacks_format(spec, &args)) {
+            self.wait_for_format(decoder, input).await;
+        }
         let blocks = spec.is_some_and(|spec| {
             spec.has(CommandSpec::BLOCKING)
                 && spec.runs_in_store()

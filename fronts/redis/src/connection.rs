@@ -351,12 +351,7 @@ impl Client {
     /// The error for a command that the client may not run; nothing if it may.
     pub(super) fn permission_error(&self, spec: &CommandSpec, args: &[Bytes]) -> Option<Vec<u8>> {
         let written = self.server.front.written_format();
-        if spec.required_format(args) > written {
-            let text = format!(
-                "ERR Not done: some nodes run an earlier version, which does not support '{}' with these arguments. \
-                 Try again when all nodes run the new version.",
-                spec.name
-            );
+        if let Some(text) = self.format_error(spec, args) {
             return Some(text.into_bytes());
         }
         let users = self.server.front.system::<ReplicatedStore>().users.as_ref()?;

@@ -22,6 +22,7 @@ mod config;
 mod connection;
 mod decoder;
 mod event_loop;
+mod format;
 mod info;
 mod latency;
 mod level;

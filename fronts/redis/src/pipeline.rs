@@ -22,6 +22,10 @@ use super::{
 /// The most requests in a batch, and their total size in bytes.
 const PIPELINE_MAX: (usize, usize) = (1024, 512 << 10);
 
+/// The error for a request that has waited for a majority in vain. Clients retry after it.
+pub(super) const NO_MAJORITY: &str = "LOADING This node cannot reach a majority of the cluster, so nothing was done. \
+                                      Try again, or ask another node.";
+
 /// The delay before a client is told that there is no memory for its replies.
 const REFUSAL_DELAY: Duration = Duration::from_millis(100);
 
@@ -234,9 +238,7 @@ impl Client {
     pub(super) fn reply_error(&mut self, error: &RequestError, replies: usize) -> io::Result<()> {
         let text = match error {
             RequestError::Refused(Refusal::NoLeader | Refusal::LeadershipLost | Refusal::Transferring) => {
-                "LOADING This node cannot reach a majority of the cluster, so nothing was done. Try again, or ask \
-                 another node."
-                    .to_owned()
+                NO_MAJORITY.to_owned()
             }
             RequestError::Refused(Refusal::DiskFull) => {
                 "MISCONF The disk is full, so nothing was written. Reads still work, and writes will when there is \

@@ -3,7 +3,7 @@
 
 use std::time::{Duration, Instant};
 
-use harness::{Node, wait_until};
+use harness::{Node, wait_for, wait_until};
 
 use crate::redis::{
     event_loop::{connect_to_event_loop, enter_event_loop},
@@ -74,4 +74,25 @@ fn an_abandoned_request_is_not_executed() {
     server.cluster().nodes[1..].iter().for_each(Node::resume);
     assert_eq!(again.read().unwrap(), Reply::Integer(1));
     assert_eq!(again.execute(&["incr", "count"]).unwrap(), Reply::Integer(2));
+}
+
+#[test]
+fn a_restarted_node_treats_new_commands_like_all_others() {
+    let mut server = Server::archipel_with(3, &["--request-timeout-ms", "500"]);
+    server.cluster().wait_for_latest_format();
+    server.cluster().kill_all();
+    server.cluster().nodes[0].start();
+    let mut client = wait_for("the node listens", || Connection::open(server.ports[0]).ok());
+    let commands = [
+        &["get", "a"][..],
+        &["xreadgroup", "group", "g", "c", "streams", "s", ">"],
+        &["fcall", "f", "0"],
+    ];
+    let mut is_loading = |args: &[&str]| match client.execute(args).unwrap() {
+        Reply::Error(text) if text.contains("earlier version") => panic!("{args:?}: {text}"),
+        reply => matches!(reply, Reply::Error(text) if text.starts_with("LOADING")),
+    };
+    assert!(commands.into_iter().all(&mut is_loading));
+    server.cluster().nodes[1].start();
+    wait_until("the commands are executed", || !commands.into_iter().any(&mut is_loading));
 }

@@ -63,7 +63,7 @@ const ADMISSIONS_MAX: usize = 32;
 const ADMISSION_WAIT_MAX: Duration = Duration::from_secs(5);
 
 /// How long a command is retried: longer than an election takes.
-const COMMAND_TIMEOUT: Duration = Duration::from_secs(5);
+pub(crate) const COMMAND_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// How long a client waits at most until others can see what it has done, or it can see what they have done.
 const SYNC_MAX: Duration = Duration::from_secs(1);

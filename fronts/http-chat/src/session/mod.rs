@@ -21,6 +21,8 @@ use front::{
     ClientInfo, Front,
     access::{Login, Token, TokenOwner, hash_password, random_key},
     error::ApiError,
+    leadership_transfer::retry_write,
+    outcome,
 };
 use host::{LinkState, random_u64};
 use hyper::StatusCode;
@@ -33,7 +35,7 @@ pub(crate) use messages::earlier_version;
 use crate::{
     errors::{storage_error, unexpected_response},
     secret_rooms,
-    service::{ChatService, Disconnect, Subscription, run_query},
+    service::{COMMAND_TIMEOUT, ChatService, Disconnect, Subscription, run_query},
     system::Chat,
 };
 
@@ -202,6 +204,7 @@ impl ChatSession {
             may_share: allow_multiple,
             hold_ms: reserve_ms,
         } = request;
+        self.learn_format().await?;
         let enters_password = password.is_some();
         let password_hash = self.verify_password(&name, password, token).await?;
         // Password checks are slow and have a queue of their own, so this wait begins after them.
@@ -264,6 +267,15 @@ impl ChatSession {
         (self.client_id, self.has_password, self.is_nick_claimed) = (client, has_password, true);
         self.has_entered_password = has_password && enters_password;
         Ok(inaccessible)
+    }
+
+    /// Waits until a node that has just started knows the cluster's format. Otherwise it would leave out what earlier
+    /// versions do not store, such as real names and addresses.
+    pub(crate) async fn learn_format(&self) -> Result<(), ApiError> {
+        let deadline = Instant::now() + COMMAND_TIMEOUT;
+        retry_write(false, deadline, || self.front.learn_format())
+            .await
+            .map_err(outcome::read_error)
     }
 
     /// True if a user counts as connected only because the cluster does not know yet that their node has failed.

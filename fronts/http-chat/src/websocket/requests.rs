@@ -178,6 +178,9 @@ impl Client {
             let message = format!("There is no message type {kind:?}.");
             return Err(ApiError::bad_request("bad_type", message));
         }
+        if !matches!(kind, "ping" | "heartbeat" | "pong" | "ack") {
+            self.session.learn_format().await?;
+        }
         match kind {
             "login" => self.login(message).await,
             "register" => {

@@ -1,6 +1,12 @@
 //! What IRC users do with channels every day: modes, bans, invitations and reasons, on several nodes.
 
-use std::time::Duration;
+use std::{
+    io::{BufRead, BufReader, Write},
+    net::TcpStream,
+    time::Duration,
+};
+
+use harness::{TIMEOUT, holds_for, is_ready, wait_for, wait_until};
 
 use super::irc::{IrcClient, start, start_with_irc};
 use crate::real::cluster::Cluster;
@@ -258,4 +264,32 @@ fn client_tags_of_any_shape_arrive_up_to_the_limit_of_ircv3() {
     assert!(anna.ask(&format!("@+a={} PRIVMSG #den :x", "x".repeat(4092))).contains(" 417 "));
     let stored = cluster.client(0).get("/rooms/den/messages").unwrap().json();
     assert_eq!(stored["messages"][0]["fields"], serde_json::json!({ "+a": "x".repeat(300) }));
+}
+
+#[test]
+fn a_client_of_a_restarted_node_keeps_its_real_name() {
+    let mut cluster = Cluster::new("chat-irc-restarted", 3);
+    let ports = cluster.add_ports("--irc-address");
+    cluster.add_options(&super::SYSTEM);
+    cluster.start_all();
+    cluster.wait_for_latest_format();
+    cluster.kill_all();
+    // When the node's own reads of the format have failed many times, it pauses between them.
+    cluster.nodes[0].add_options(&["--request-timeout-ms", "100"]);
+    cluster.nodes[0].start();
+    let port = cluster.nodes[0].client_port;
+    holds_for(Duration::from_millis(2800), "there is no majority", || !is_ready(port));
+    cluster.nodes[1].start();
+    // Without a majority, the node refuses the nickname or closes the connection.
+    let _anna = wait_for("the client is registered", || {
+        let mut stream = TcpStream::connect(("127.0.0.1", ports[0])).ok()?;
+        stream.set_read_timeout(Some(TIMEOUT)).unwrap();
+        stream.write_all(b"PASS mine\r\nNICK anna\r\nUSER anna 0 * :Anna Real\r\n").ok()?;
+        let mut line = String::new();
+        BufReader::new(&stream).read_line(&mut line).ok()?;
+        line.contains(" 001 ").then_some(stream)
+    });
+    cluster.wait_until_nodes_are_ready(&[1]);
+    let mut bo = IrcClient::connect_as(ports[1], "bo");
+    wait_until("the real name is shown", || bo.ask("WHOIS anna").contains(":Anna Real"));
 }
