@@ -3,77 +3,153 @@
 //! They arrive as commands: those of clients, made deterministic, so that a relative time has become a date, and a
 //! script has become the writes that it made. Each transaction on the target stores the position behind its last
 //! command.
+//!
+//! A stale key is read from the source together with the source's offset. Its copy is written exactly at that offset,
+//! so it replaces the effect of all earlier changes, and the later ones apply to it.
 
 use std::{
     cell::{Cell, RefCell},
+    collections::VecDeque,
     io,
 };
 
 use bytes::{Buf, Bytes, BytesMut};
-use store::{DATABASES, VALUE_BYTES_MAX, commands::lookup_command};
-use tokio::{sync::Notify, time::Instant};
+use store::{DATABASES, VALUE_BYTES_MAX};
+use tokio::{
+    sync::{Mutex, Notify},
+    time::Instant,
+};
 
 use super::{
+    change::Change,
     feed::Feed,
+    ledger::Key,
     replica::Position,
     reply::{Reply, parse_number, take_line, take_string},
     report::Report,
-    snapshot::out_of_memory,
-    target::{Args, Target, args},
+    source::SourceInfo,
+    stale::{self, StaleKeys},
+    target::{Args, Target, args, select},
+    writer::Writer,
 };
 use crate::exit::{CommandError, CommandResult, Exit};
 
 /// How many bytes and commands a transaction has at most, unless the source has sent more as one transaction.
 const TRANSACTION_MAX: (usize, usize) = (1 << 20, 1000);
 
+/// How many stale keys are read at once. They stay in memory until their offsets are reached.
+const STALE_KEYS_MAX: usize = 50;
+
 /// Copies changes, and says how far.
 pub(super) struct ChangeCopy<'i> {
     pub(super) feed: &'i Feed,
     pub(super) report: &'i Report,
+    pub(super) stale: &'i StaleKeys,
     pub(super) only_database: Option<u64>,
     /// Behind the last change that was copied.
     pub(super) position: RefCell<Position>,
     /// When the last change was copied that was no sign of life.
-    pub(super) last_change: Cell<Instant>,
+    pub(super) last_change: &'i Cell<Instant>,
     /// Wakes those who wait for a position.
     pub(super) copied: Notify,
 }
 
-/// Commands for one transaction.
+/// Changes for one transaction.
 #[derive(Debug, Default)]
 struct Transaction {
-    commands: Vec<Args>,
+    changes: Vec<Change>,
     bytes: usize,
-    /// The database that its last command selected.
-    selected: Option<u64>,
-    /// Changes of the source, without the commands that select a database.
-    changes: u64,
+    /// How many of them are the source's.
+    received: u64,
+    /// The stale keys that it replaces.
+    replaced: Vec<Key>,
 }
 
+/// Copies of stale keys, each with the offset at which it was read.
+type Copies = VecDeque<(u64, Key, Change)>;
+
 impl ChangeCopy<'_> {
-    /// Copies changes until there is an error. `buffer` has what was read already.
-    pub(super) async fn run(&self, target: &mut Target, mut buffer: BytesMut) -> CommandResult<()> {
+    /// Copies changes until there is an error. `buffer` has what was read already. Changes up to the offset
+    /// `expired_before` may refer to keys that have expired on the store.
+    pub(super) async fn run(
+        &self,
+        (source, writer): (&mut Target, &Mutex<Writer<'_>>),
+        mut buffer: BytesMut,
+        expired_before: u64,
+    ) -> CommandResult<()> {
+        let (mut copies, mut transaction) = (Copies::new(), Transaction::default());
+        let mut position = self.position.borrow().clone();
+        // The first transaction is empty, and only stores the position.
         loop {
-            let mut position = self.position.borrow().clone();
-            let transaction = self.next_transaction(&mut buffer, &mut position).await?;
-            let replies = target.transact(&transaction.commands, &position.to_text()).await?;
-            for (command, reply) in transaction.commands.iter().zip(replies) {
-                match reply {
-                    Reply::Error(text) if text.starts_with("OOM") => {
-                        return Err(out_of_memory(&text));
-                    }
-                    Reply::Error(text) => self.skip(position.database, command, &text),
-                    _ => {}
-                }
+            let losses = {
+                let mut writer = writer.lock().await;
+                writer.is_catching_up = self.position.borrow().offset < expired_before;
+                let losses = writer.write(&transaction.changes, &position.to_text()).await?;
+                writer.is_catching_up = position.offset < expired_before;
+                losses
+            };
+            for (change, loss) in transaction.changes.iter().zip(losses) {
+                loss.inspect(|reason| self.skip(change, reason));
             }
-            self.report.numbers.borrow_mut().changes += transaction.changes;
-            if transaction.changes > 0 {
+            transaction.replaced.iter().for_each(|key| self.stale.remove(key));
+            self.report.numbers.borrow_mut().changes += transaction.received;
+            if transaction.received > 0 {
                 self.last_change.set(Instant::now());
             }
             self.report.show("keys are copied", self.feed.waiting());
-            self.position.replace(position);
+            self.position.replace(position.clone());
             self.copied.notify_waiters();
+            while copies.is_empty() && !self.stale.is_empty() {
+                copies = self.read_stale_keys(source).await?;
+            }
+            transaction = self.next_transaction(&mut buffer, &mut position, &mut copies).await?;
         }
+    }
+
+    /// Reads some stale keys, each in a transaction of its own: in a Redis Cluster, one cannot have several slots.
+    async fn read_stale_keys(&self, source: &mut Target) -> CommandResult<Copies> {
+        let (keys, mut copies) = (self.stale.next(STALE_KEYS_MAX), Copies::new());
+        let Some((_, first)) = keys.first() else {
+            return Ok(copies);
+        };
+        // An unknown command would make Redis 6 refuse the transaction.
+        let probe = source.call(vec!["pexpiretime".into(), first.clone()]).await?;
+        let has_dates = probe.error().is_none();
+        let mut commands = Vec::new();
+        for (database, name) in &keys {
+            let [payload, date, ttl] = stale::reads(name);
+            commands.extend([
+                select(*database),
+                args(&["multi"]),
+                payload,
+                if has_dates { date } else { ttl },
+            ]);
+            commands.extend([args(&["info", "replication"]), args(&["exec"])]);
+        }
+        let replies = source.call_all(&commands).await?;
+        for (key, replies) in keys.into_iter().zip(replies.as_chunks::<6>().0) {
+            let copy = match &replies[5] {
+                Reply::List(items) if items.len() == 3 => {
+                    let offset = SourceInfo::parse(&items[2].text()).offset;
+                    let date = if has_dates { &items[1] } else { &probe };
+                    let state = [&items[0], date, &items[1]].map(Reply::clone);
+                    stale::copy_of(&key, &state).map(|change| (offset, change))
+                }
+                _ => Err(replies
+                    .iter()
+                    .find_map(Reply::error)
+                    .unwrap_or("an unexpected reply")
+                    .to_owned()),
+            };
+            match copy {
+                Ok((offset, change)) => copies.push_back((offset, key, change)),
+                Err(reason) => {
+                    self.report.skip(key.0, &key.1, reason);
+                    self.stale.remove(&key);
+                }
+            }
+        }
+        Ok(copies)
     }
 
     /// Waits until all changes up to an offset are copied.
@@ -92,12 +168,22 @@ impl ChangeCopy<'_> {
         &self,
         buffer: &mut BytesMut,
         position: &mut Position,
+        copies: &mut Copies,
     ) -> CommandResult<Transaction> {
         let (mut transaction, mut is_open, mut has_read) = (Transaction::default(), false, false);
         loop {
-            let is_full = transaction.bytes >= TRANSACTION_MAX.0
-                || transaction.commands.len() >= TRANSACTION_MAX.1;
-            if is_full && !is_open {
+            let is_full = |it: &Transaction| {
+                it.bytes >= TRANSACTION_MAX.0 || it.changes.len() >= TRANSACTION_MAX.1
+            };
+            while !is_open
+                && !is_full(&transaction)
+                && copies.front().is_some_and(|(offset, ..)| *offset <= position.offset)
+                && let Some((_, key, change)) = copies.pop_front()
+            {
+                transaction.push(change);
+                transaction.replaced.push(key);
+            }
+            if !is_open && (is_full(&transaction) || !transaction.replaced.is_empty()) {
                 return Ok(transaction);
             }
             match next_command(buffer).map_err(|error| malformed(&error))? {
@@ -109,7 +195,8 @@ impl ChangeCopy<'_> {
                         b"exec" => is_open = false,
                         b"select" => position.database = database(&command)?,
                         b"ping" | b"replconf" => {}
-                        _ => self.add(&mut transaction, position.database, command),
+                        _ => self
+                            .add(&mut transaction, Change { database: position.database, command }),
                     }
                 }
                 // What has arrived is copied, unless the source's transaction is not complete.
@@ -118,46 +205,73 @@ impl ChangeCopy<'_> {
                         return Ok(transaction);
                     }
                 }
-                None => self.feed.read(buffer).await?,
+                None => tokio::select! {
+                    read = self.feed.read(buffer) => read?,
+                    () = self.stale.wait_for_any(), if !is_open && copies.is_empty() => return Ok(transaction),
+                },
             }
         }
     }
 
-    fn add(&self, transaction: &mut Transaction, database: u64, mut command: Args) {
-        if self.only_database.is_some_and(|only| only != database) {
-            // Everything includes the database that is copied.
-            if !command[0].eq_ignore_ascii_case(b"flushall") {
-                return;
-            }
+    fn add(&self, transaction: &mut Transaction, change: Change) {
+        let Some(mut change) = self.restrict(change) else {
+            return;
+        };
+        if change.is(&["flushall", "swapdb", "function"]) {
+            change.database = 0;
         }
-        let database = self.only_database.unwrap_or(database);
-        if self.only_database.is_some() && command[0].eq_ignore_ascii_case(b"flushall") {
-            command[0] = Bytes::from("flushdb");
-        }
-        if database >= u64::from(DATABASES) {
+        if change.database >= u64::from(DATABASES) {
             let reason = format!("the replicated store has the databases 0 to {}", DATABASES - 1);
-            return self.skip(database, &command, &reason);
+            return self.skip(&change, &reason);
         }
-        if command.iter().any(|arg| arg.len() as u64 > VALUE_BYTES_MAX) {
+        if change.command.iter().any(|arg| arg.len() as u64 > VALUE_BYTES_MAX) {
             let reason = format!("it has a value of more than {} MiB", VALUE_BYTES_MAX >> 20);
-            return self.skip(database, &command, &reason);
+            return self.skip(&change, &reason);
         }
-        if transaction.selected != Some(database) {
-            transaction.selected = Some(database);
-            transaction.commands.push(args(&["select", &database.to_string()]));
+        change.remove_trim_limit();
+        let reset = change.read_counter_reset();
+        transaction.received += 1;
+        transaction.push(change);
+        reset.into_iter().for_each(|reset| transaction.push(reset));
+    }
+
+    /// What a change means for the only database that is copied, if there is one.
+    fn restrict(&self, change: Change) -> Option<Change> {
+        let Some(only) = self.only_database.filter(|_| !change.is(&["function"])) else {
+            return Some(change);
+        };
+        if change.is(&["flushall"]) {
+            return Some(Change { database: only, command: args(&["flushdb"]) });
         }
-        transaction.bytes += command.iter().map(Bytes::len).sum::<usize>();
-        transaction.changes += 1;
-        transaction.commands.push(command);
+        if change.is(&["swapdb"]) {
+            if change.whole_databases().contains(&only) {
+                self.skip(&change, "it brings the keys of a database that is not copied");
+            }
+            return None;
+        }
+        let (inside, outside): (Vec<Key>, Vec<Key>) =
+            change.keys().into_iter().partition(|key| key.0 == only);
+        if outside.is_empty() {
+            return Some(change).filter(|change| change.database == only);
+        }
+        // `MOVE` or `COPY` from or to another database.
+        inside.into_iter().for_each(|key| self.stale.add(key));
+        None
     }
 
     /// Reports a change that cannot be copied, with the first key that it affects.
-    fn skip(&self, database: u64, command: &Args, reason: &str) {
-        let keys = lookup_command(&command[0]).map(|spec| spec.keys_in(command));
-        let key = keys.unwrap_or_default().first().copied().or_else(|| command.get(1));
-        let name = String::from_utf8_lossy(&command[0]).to_uppercase();
-        let key = key.cloned().unwrap_or_default();
-        self.report.skip(database, &key, format!("{name} was not copied: {reason}"));
+    fn skip(&self, change: &Change, reason: &str) {
+        let key = change.keys().into_iter().next().map(|(_, name)| name);
+        let key = key.or_else(|| change.command.get(1).cloned()).unwrap_or_default();
+        let name = String::from_utf8_lossy(&change.command[0]).to_uppercase();
+        self.report.skip(change.database, &key, format!("{name} was not copied: {reason}"));
+    }
+}
+
+impl Transaction {
+    fn push(&mut self, change: Change) {
+        self.bytes += change.bytes();
+        self.changes.push(change);
     }
 }
 
@@ -219,7 +333,7 @@ mod tests {
     use bytes::BytesMut;
     use tokio::{sync::Notify, time::Instant};
 
-    use super::{ChangeCopy, Transaction};
+    use super::{Change, ChangeCopy, Copies, StaleKeys, Transaction};
     use crate::import::{feed::Feed, replica::Position, report::Report, target::args};
 
     fn stream(commands: &[&str]) -> Vec<u8> {
@@ -238,7 +352,8 @@ mod tests {
         let runtime = tokio::runtime::Builder::new_current_thread().enable_time().build().unwrap();
         let mut position = copy.position.borrow().clone();
         let next = async {
-            let next = copy.next_transaction(buffer, &mut position);
+            let mut copies = Copies::new();
+            let next = copy.next_transaction(buffer, &mut position, &mut copies);
             tokio::time::timeout(std::time::Duration::from_millis(20), next).await
         };
         let transaction = runtime.block_on(next).ok()?.unwrap();
@@ -248,12 +363,14 @@ mod tests {
     #[test]
     fn a_transaction_of_the_source_stays_whole() {
         let (feed, report) = (Feed::new(&std::env::temp_dir()), Report::new(true));
+        let (stale, last_change) = (StaleKeys::default(), Cell::new(Instant::now()));
         let copy = |only_database| ChangeCopy {
+            stale: &stale,
             feed: &feed,
             report: &report,
             only_database,
             position: RefCell::default(),
-            last_change: Cell::new(Instant::now()),
+            last_change: &last_change,
             copied: Notify::new(),
         };
         let all = ["select 2", "incr a", "ping", "multi", "select 3", "incr b", "flushall", "exec"];
@@ -262,13 +379,17 @@ mod tests {
         assert!(next(&copy(None), &mut BytesMut::new()).is_none(), "the last byte is missing");
         feed.push(&whole).unwrap();
         let (transaction, position) = next(&copy(None), &mut BytesMut::new()).unwrap();
-        let expected = ["select 2", "incr a", "select 3", "incr b", "flushall"];
-        let split = |line: &&str| args(&line.split(' ').collect::<Vec<_>>());
-        assert_eq!(transaction.commands, expected.iter().map(split).collect::<Vec<_>>());
+        let change = |(database, line): (u64, &str)| Change {
+            database,
+            command: args(&line.split(' ').collect::<Vec<_>>()),
+        };
+        assert_eq!(
+            transaction.changes,
+            [(2, "incr a"), (3, "incr b"), (0, "flushall")].map(change)
+        );
         assert_eq!((position.offset, position.database), (whole.len() as u64, 3));
         feed.push(&whole).unwrap();
         let (transaction, _) = next(&copy(Some(2)), &mut BytesMut::new()).unwrap();
-        let expected = ["select 2", "incr a", "flushdb"];
-        assert_eq!(transaction.commands, expected.iter().map(split).collect::<Vec<_>>());
+        assert_eq!(transaction.changes, [(2, "incr a"), (2, "flushdb")].map(change));
     }
 }

@@ -1,18 +1,24 @@
 //! `archipel import --from redis://...`: copies a live Redis into a running replicated store.
 //!
 //! ```text
-//!   source ─snapshot, changes▶ replica ─▶ feed ─┬▶ snapshot ─┬▶ target
-//!      ▲                          │             └▶ changes ──┘     ▲
-//!      ├──── acknowledgements ────┘                                │
-//!      └──────────────────────── comparison ───────────────────────┘
+//!   source ─snapshot, changes▶ replica ─▶ feed ─┬▶ snapshot ─┬▶ writer ─▶ store
+//!      ▲                          │             └▶ changes ──┘    │         ▲
+//!      ├──── acknowledgements ────┘                             ledger      │
+//!      └──────────────────────── comparison ────────────────────────────────┘
 //! ```
 //! The program connects as a replica, so the source sends a snapshot and then each change. The position in the changes
 //! is stored on the target with them, so an interrupted import continues where it was, and no change is copied twice.
-//! Until the end, the target keeps keys that have expired: a change that is on its way may set a later date.
+//! While the import runs, the target keeps keys that have expired: a change that is on its way may set a later date.
+//!
+//! The store is not changed before the source has accepted the import. What clients write on the store is never undone:
+//! the ledger tells their keys from those of the import.
 
+mod change;
 mod changes;
 mod comparison;
 mod feed;
+mod ledger;
+mod libraries;
 mod options;
 mod replica;
 mod reply;
@@ -21,19 +27,20 @@ mod resp;
 mod scan;
 mod server;
 mod snapshot;
+mod source;
+mod stale;
 mod target;
+mod writer;
 
 use std::{
     cell::{Cell, RefCell},
-    io,
     time::Duration,
 };
 
 use bytes::BytesMut;
-use store::DATABASES;
 use tokio::{
-    sync::Notify,
-    time::{Instant, sleep},
+    sync::{Mutex, Notify},
+    time::{Instant, sleep, timeout},
 };
 
 use self::{
@@ -42,13 +49,14 @@ use self::{
     feed::Feed,
     options::{Existing, Method},
     replica::{Position, Replica, Start},
-    reply::Reply,
     report::Report,
-    resp::Connection,
     scan::ScanCopy,
     server::Server,
     snapshot::SnapshotCopy,
-    target::{Args, Target, args},
+    source::SourceInfo,
+    stale::StaleKeys,
+    target::Target,
+    writer::{RENEW_INTERVAL, Writer},
 };
 use crate::{
     exit::{CommandError, CommandResult, Exit},
@@ -59,47 +67,132 @@ pub(crate) use options::RedisImportOptions;
 /// How often it is checked whether the source is idle.
 const IDLE_CHECK_INTERVAL: Duration = Duration::from_millis(100);
 
+/// How long the end of an import waits for a write that is on its way.
+const LAST_WRITE_TIMEOUT: Duration = Duration::from_secs(10);
+
 /// Copies a Redis server until its clients have switched.
 pub(crate) async fn run(options: &RedisImportOptions) -> CommandResult {
     let (source, only_database) = options.source()?;
+    let (report, stale) = (Report::new(options.json), StaleKeys::default());
+    let name = only_database
+        .map_or_else(|| source.address.clone(), |only| format!("{}/{only}", source.address));
     let import = Import {
         options,
-        report: Report::new(options.json),
+        writer: Mutex::new(Writer::new(Target::new(options.target()?), &name, &report, &stale)),
+        report: &report,
+        stale: &stale,
         feed: Feed::new(&options.buffer_dir()),
         only_database,
         source,
+        is_complete: Cell::new(false),
+        last_change: Cell::new(Instant::now()),
+        has_switched: Notify::new(),
     };
     import.run().await?;
-    import.report.print(options.dry_run);
-    Ok(if import.report.has_problems() { Exit::Missing } else { Exit::Success })
+    report.print(options.dry_run, options.one_shard);
+    Ok(if report.has_problems() { Exit::Missing } else { Exit::Success })
 }
 
-struct Import<'o> {
-    options: &'o RedisImportOptions,
+struct Import<'i> {
+    options: &'i RedisImportOptions,
     source: Server,
     only_database: Option<u64>,
-    report: Report,
+    writer: Mutex<Writer<'i>>,
+    report: &'i Report,
+    stale: &'i StaleKeys,
     feed: Feed,
-}
-
-/// What the source says about itself.
-struct SourceInfo {
-    version: String,
-    /// The databases that have keys.
-    databases: Vec<u64>,
-    /// How many bytes of changes it has had.
-    offset: u64,
+    /// True once all keys are copied, and only changes follow.
+    is_complete: Cell<bool>,
+    last_change: Cell<Instant>,
+    /// Notified by the Ctrl-C that ends the import.
+    has_switched: Notify,
 }
 
 impl Import<'_> {
+    /// Copies, and cleans up however that ends.
     async fn run(&self) -> CommandResult<()> {
-        let info = self.source_info().await?;
-        let mut target = Target::new(self.options.target()?);
-        if self.options.method == Method::Scan {
-            return self.scan(&info, &mut target).await;
+        let mut signals = StopSignals::listen()?;
+        let result = tokio::select! {
+            result = self.copy() => result,
+            error = self.wait_for_interruption(&mut signals) => Err(error),
+        };
+        if self.options.dry_run {
+            return result;
         }
-        let resumed = self.prepare_target(&mut target).await?;
-        let replica = Replica::new(self.source.clone(), &self.feed);
+        let mut writer = self.writer.lock().await;
+        let cleanup = async {
+            let Err(error) = result else {
+                return writer.end().await;
+            };
+            let left =
+                writer.abort(self.is_complete.get(), self.options.method == Method::Replica).await;
+            Err(CommandError::new(error.exit, format!("{} {left}", error.message)))
+        };
+        tokio::select! {
+            result = cleanup => result,
+            signal = signals.next() => Err(CommandError::new(Exit::Unavailable, format!(
+                "Stopped by {} while cleaning up. The replicated store may keep keys that were copied.",
+                signal.name()
+            ))),
+        }
+    }
+
+    /// Waits for a signal, other than the one that says that the clients have switched.
+    async fn wait_for_interruption(&self, signals: &mut StopSignals) -> CommandError {
+        let mut signal = self.between_writes(signals.next()).await;
+        if self.is_complete.get() && !self.options.once {
+            self.has_switched.notify_one();
+            signal = self.between_writes(signals.next()).await;
+        }
+        let rest = match (self.is_complete.get(), self.options.method) {
+            (false, _) => "all keys were copied.",
+            (true, Method::Replica) => {
+                "the last changes were copied and both sides compared. Start the same import again within an hour, and \
+                 it continues."
+            }
+            (true, Method::Scan) => {
+                "the last changes were copied and both sides compared. Unless the clients have switched, start the \
+                 import again with --existing replace."
+            }
+        };
+        CommandError::new(Exit::Unavailable, format!("Stopped by {} before {rest}", signal.name()))
+    }
+
+    /// Returns the result of a future that ends the import, once no write is on its way: that one could take effect
+    /// after the cleanup.
+    async fn between_writes<T>(&self, end: impl Future<Output = T>) -> T {
+        let result = end.await;
+        drop(timeout(LAST_WRITE_TIMEOUT, self.writer.lock()).await);
+        result
+    }
+
+    async fn copy(&self) -> CommandResult<()> {
+        let (options, mut source) = (self.options, self.connect_to_source());
+        if options.dry_run && options.method == Method::Scan {
+            return Err(CommandError::usage(
+                "--dry-run reads a snapshot, so it needs --method replica.",
+            ));
+        }
+        let info = SourceInfo::read(&self.source).await?;
+        if !options.one_shard {
+            info.require_all_keys(&mut source).await?;
+        }
+        let resumed = self.inspect_store().await?;
+        let is_scan = options.method == Method::Scan;
+        if is_scan || !options.dry_run && !options.no_check {
+            let database = self.only_database.or_else(|| info.databases.first().copied());
+            source::require_reads(&mut source, database.unwrap_or(0), is_scan).await?;
+        }
+        match resumed {
+            Some(_) if is_scan => Err(cannot_resume()),
+            None if is_scan => self.scan().await,
+            resumed => self.replicate(&info, resumed).await,
+        }
+    }
+
+    /// Copies the source as its replica.
+    async fn replicate(&self, info: &SourceInfo, resumed: Option<Position>) -> CommandResult<()> {
+        let replica = Replica::new(self.source.clone(), &self.feed, self.report);
         let subscription = replica.subscribe(resumed.as_ref()).await?;
         let (position, is_resumed) = match &subscription.start {
             Start::Changes(position) => (position.clone(), true),
@@ -112,215 +205,197 @@ impl Import<'_> {
         } else {
             format!("Copying {address} (Redis {}).", info.version)
         });
+        let copy = async {
+            if is_resumed {
+                self.is_complete.set(true);
+                let has_expired = self.writer.lock().await.resume(position.to_text()).await?;
+                let offset =
+                    if has_expired { SourceInfo::read(&self.source).await?.offset } else { 0 };
+                return self.copy_changes(position, BytesMut::new(), offset).await;
+            }
+            let buffer = self.copy_snapshot(&replica).await?;
+            if self.options.dry_run {
+                return Ok(());
+            }
+            self.is_complete.set(true);
+            self.copy_changes(position, buffer, 0).await
+        };
         tokio::select! {
-            result = replica.receive(subscription) => result,
-            result = self.copy(&mut target, position, is_resumed) => result,
+            result = self.between_writes(replica.receive(subscription)) => result,
+            result = self.keep_expired_keys(&replica.is_connected) => result,
+            result = copy => result,
         }
     }
 
-    /// Copies what arrives, and ends as the options say.
-    async fn copy(
-        &self,
-        target: &mut Target,
-        start: Position,
-        is_resumed: bool,
-    ) -> CommandResult<()> {
-        let mut buffer = BytesMut::new();
-        if !is_resumed {
-            let is_dry_run = self.options.dry_run;
-            let target = if is_dry_run { None } else { Some(&mut *target) };
-            let mut copy = SnapshotCopy::new(&self.feed, &self.report, target);
-            copy.only_database = self.only_database;
-            copy.replaces_functions = self.options.existing == Existing::Replace;
-            buffer = copy.run().await?;
-            if is_dry_run {
-                return Ok(());
+    /// Copies the snapshot. Returns what has arrived behind it.
+    async fn copy_snapshot(&self, replica: &Replica<'_>) -> CommandResult<BytesMut> {
+        let writer = Some(&self.writer).filter(|_| !self.options.dry_run);
+        let mut copy = SnapshotCopy::new(&self.feed, self.report, writer);
+        copy.only_database = self.only_database;
+        copy.replaces_functions = self.options.existing == Existing::Replace;
+        copy.read_header().await?;
+        if let Some(writer) = writer {
+            // Keys that are deleted or overwritten cannot be brought back if the source breaks off.
+            let has_keys = writer.lock().await.has_found_keys();
+            if has_keys {
+                replica.has_snapshot.notified().await;
             }
+            writer.lock().await.begin(self.options.existing).await?;
         }
+        copy.run().await
+    }
+
+    /// Copies changes, and ends as the options say.
+    async fn copy_changes(
+        &self,
+        start: Position,
+        buffer: BytesMut,
+        expired_before: u64,
+    ) -> CommandResult<()> {
         let changes = ChangeCopy {
             feed: &self.feed,
-            report: &self.report,
+            report: self.report,
+            stale: self.stale,
             only_database: self.only_database,
             position: RefCell::new(start),
-            last_change: Cell::new(Instant::now()),
+            last_change: &self.last_change,
             copied: Notify::new(),
         };
+        let catch_up = async || {
+            let info = SourceInfo::read(&self.source).await?;
+            changes.wait_for(info.offset).await;
+            self.stale.wait_until_copied().await;
+            Ok(info)
+        };
+        let mut source = self.connect_to_source();
+        self.last_change.set(Instant::now());
         tokio::select! {
-            result = changes.run(target, buffer) => result?,
-            result = self.finish(&changes) => result?,
+            result = changes.run((&mut source, &self.writer), buffer, expired_before) => result,
+            result = self.between_writes(self.finish(catch_up)) => result,
         }
-        // The store may delete expired keys again. The last transaction may have been given up half-way.
-        target.reconnect();
-        target.call(args(&["importing", "0"])).await.map(drop)
     }
 
     /// Copies a source that accepts no replica.
-    async fn scan(&self, info: &SourceInfo, target: &mut Target) -> CommandResult<()> {
-        if self.options.dry_run {
-            return Err(CommandError::usage(
-                "--dry-run reads a snapshot, so it needs --method replica.",
-            ));
-        }
-        if self.prepare_target(target).await?.is_some() {
-            return Err(cannot_resume());
-        }
-        let copy = ScanCopy::new(self.source.clone(), &self.report, self.only_database);
+    async fn scan(&self) -> CommandResult<()> {
+        let copy = ScanCopy {
+            source: self.source.clone(),
+            writer: &self.writer,
+            report: self.report,
+            only_database: self.only_database,
+            stale: self.stale,
+            last_change: &self.last_change,
+            libraries: Mutex::default(),
+        };
         let events = copy.subscribe().await?;
+        // A database that gets its first key from now on is known by the event.
+        let info = SourceInfo::read(&self.source).await?;
         self.report
             .say(&format!("Copying {} (Redis {}) key by key.", self.source.address, info.version));
-        let copied_all = Notify::new();
-        let finish = async {
-            copied_all.notified().await;
-            copy.wait_until_idle(Duration::ZERO).await;
-            self.wait_for_end(&copy.last_change).await?;
-            let last_steps = async {
-                copy.wait_until_idle(IDLE_CHECK_INTERVAL).await;
-                self.compare(&self.source_info().await?).await
-            };
-            unless_interrupted(last_steps, "Start the import again with --existing replace.").await
-        };
-        tokio::select! {
-            result = copy.collect(events) => result?,
-            result = copy.run(target, &info.databases, &copied_all) => result?,
-            result = finish => result?,
-        }
-        target.reconnect();
-        target.call(args(&["importing", "0"])).await.map(drop)
-    }
-
-    /// Waits until the import may end and everything is copied, and compares both sides.
-    async fn finish(&self, changes: &ChangeCopy<'_>) -> CommandResult<()> {
-        changes.wait_for(self.source_info().await?.offset).await;
-        self.wait_for_end(&changes.last_change).await?;
-        let last_steps = async {
-            let info = self.source_info().await?;
-            changes.wait_for(info.offset).await;
-            self.compare(&info).await
-        };
-        unless_interrupted(
-            last_steps,
-            "Start the same import again within an hour, and it continues.",
-        )
-        .await
-    }
-
-    /// Waits as long as changes are to be copied.
-    async fn wait_for_end(&self, last_change: &Cell<Instant>) -> CommandResult<()> {
-        if self.options.once {
-            return Ok(());
-        }
-        self.report.say(
-            "All keys are copied, and changes are copied as they happen. Switch your clients to the replicated store. \
-             Then press Ctrl-C here.",
-        );
-        let Some(idle_time) = self.options.idle_time() else {
-            StopSignals::listen()?.next().await;
-            return Ok(());
-        };
-        while last_change.get().elapsed() < idle_time {
+        let catch_up = async || {
+            let info = SourceInfo::read(&self.source).await?;
+            copy.copy_libraries(&mut self.connect_to_source()).await?.ok();
+            // The last events are on their way.
             sleep(IDLE_CHECK_INTERVAL).await;
+            self.stale.wait_until_copied().await;
+            Ok(info)
+        };
+        let copy_all = async {
+            let mut source = self.connect_to_source();
+            self.writer.lock().await.begin(self.options.existing).await?;
+            copy.copy_all(&mut source, &info.databases).await?;
+            self.is_complete.set(true);
+            tokio::select! {
+                result = copy.copy_changes(&mut source) => result,
+                result = self.between_writes(copy.poll()) => result,
+                result = self.between_writes(self.finish(catch_up)) => result,
+            }
+        };
+        let is_connected = Cell::new(true);
+        tokio::select! {
+            result = self.between_writes(copy.collect(events)) => result,
+            result = self.keep_expired_keys(&is_connected) => result,
+            result = copy_all => result,
         }
-        Ok(())
     }
 
-    async fn compare(&self, info: &SourceInfo) -> CommandResult<()> {
+    /// Makes the store keep expired keys while changes can arrive. Never ends without an error.
+    async fn keep_expired_keys(&self, is_connected: &Cell<bool>) -> CommandResult<()> {
+        loop {
+            sleep(RENEW_INTERVAL).await;
+            if is_connected.get() {
+                self.writer.lock().await.renew().await?;
+            }
+        }
+    }
+
+    /// Waits until the import may end and everything is copied, and compares both sides. `catch_up` waits until the
+    /// source's changes so far are copied.
+    async fn finish(
+        &self,
+        catch_up: impl AsyncFn() -> CommandResult<SourceInfo>,
+    ) -> CommandResult<()> {
+        let mut info = catch_up().await?;
+        if !self.options.once {
+            self.report.ask_for_switch();
+            tokio::select! {
+                () = self.has_switched.notified() => {}
+                () = self.wait_until_idle() => {}
+            }
+            info = catch_up().await?;
+        }
         if self.options.no_check {
             return Ok(());
         }
-        let (source, target) = (self.source.clone(), self.options.target()?);
-        let mut comparison = Comparison::new(source, target, &self.report, self.only_database);
+        let mut comparison = Comparison {
+            source: self.connect_to_source(),
+            target: Target::new(self.options.target()?),
+            writer: &self.writer,
+            stale: self.stale,
+            report: self.report,
+            only_database: self.only_database,
+            is_one_shard: self.options.one_shard,
+        };
         comparison.run(&info.databases).await
     }
 
-    async fn source_info(&self) -> CommandResult<SourceInfo> {
-        let failed = |error: io::Error| replica::unreachable(&self.source, &error);
-        let connection = Connection::open(&self.source).await.map_err(failed)?;
-        let mut connection = connection.map_err(replica::refused)?;
-        let reply = connection.call(&["info", "everything"]).await.map_err(failed)?;
-        if let Some(text) = reply.error() {
-            return Err(replica::refused(text.to_owned()));
+    /// Never ends without the option `--until-idle`.
+    async fn wait_until_idle(&self) {
+        let Some(idle_time) = self.options.idle_time() else {
+            return std::future::pending().await;
+        };
+        while self.last_change.get().elapsed() < idle_time {
+            sleep(IDLE_CHECK_INTERVAL).await;
         }
-        Ok(SourceInfo::parse(&reply.text()))
     }
 
-    /// Applies the option `--existing`. Returns the position of an interrupted import that can continue.
-    async fn prepare_target(&self, target: &mut Target) -> CommandResult<Option<Position>> {
+    fn connect_to_source(&self) -> Target {
+        Target::new(vec![self.source.clone()])
+    }
+
+    /// Checks the option `--existing`. Returns the position of an interrupted import that can continue.
+    async fn inspect_store(&self) -> CommandResult<Option<Position>> {
         if self.options.dry_run {
             return Ok(None);
         }
-        let interrupted = target.position().await?;
-        let databases = 0..u64::from(DATABASES);
-        let count = |database: u64| [args(&["select", &database.to_string()]), args(&["dbsize"])];
-        let counts = target.call_all(&databases.flat_map(count).collect::<Vec<Args>>()).await?;
-        let keys: i64 = counts
-            .iter()
-            .map(|reply| if let Reply::Integer(keys) = reply { *keys } else { 0 })
-            .sum();
-        match self.options.existing {
-            Existing::Refuse => match interrupted.as_deref().map(Position::parse) {
-                Some(Some(position)) => return Ok(Some(position)),
-                Some(None) if keys > 0 => return Err(interrupted_early(keys)),
-                _ if keys > 0 => return Err(not_empty(keys)),
-                _ => {}
-            },
-            Existing::Replace => {}
-            Existing::Delete => {
-                self.report
-                    .say(&format!("Deleting the {keys} keys that the replicated store has."));
-                target.call_all(&[args(&["flushall"]), args(&["function", "flush"])]).await?;
-            }
+        let refuses_keys = self.options.existing == Existing::Refuse;
+        let (keys, interrupted) = self.writer.lock().await.inspect(refuses_keys).await?;
+        match interrupted.as_deref().map(Position::parse) {
+            Some(Some(position)) => Ok(Some(position)),
+            Some(None) if keys > 0 => Err(interrupted_early(keys)),
+            _ if keys > 0 && refuses_keys => Err(not_empty(keys)),
+            _ => Ok(None),
         }
-        target.call(args(&["importing", "3600", snapshot::IN_SNAPSHOT])).await?;
-        Ok(None)
-    }
-}
-
-impl SourceInfo {
-    /// Parses the reply to `INFO`.
-    fn parse(text: &str) -> Self {
-        let mut info =
-            Self { version: "of unknown version".to_owned(), databases: Vec::new(), offset: 0 };
-        for (name, value) in text.lines().filter_map(|line| line.trim_end().split_once(':')) {
-            match name {
-                "redis_version" => value.clone_into(&mut info.version),
-                "master_repl_offset" => info.offset = value.parse().unwrap_or(0),
-                _ => info
-                    .databases
-                    .extend(name.strip_prefix("db").and_then(|number| number.parse::<u64>().ok())),
-            }
-        }
-        info
-    }
-}
-
-/// Runs the last steps of an import, which a second Ctrl-C ends.
-async fn unless_interrupted(
-    steps: impl Future<Output = CommandResult<()>>,
-    advice: &str,
-) -> CommandResult<()> {
-    let mut signals = StopSignals::listen()?;
-    tokio::select! {
-        result = steps => result,
-        signal = signals.next() => Err(CommandError::new(
-            Exit::Unavailable,
-            format!(
-                "Stopped by {} before the last changes were copied and both sides compared. {advice}",
-                signal.name()
-            ),
-        )),
     }
 }
 
 const CHOICE: &str = "With --existing delete they are deleted first. With --existing replace, keys that the source has \
                       too are overwritten, and the others stay.";
 
-fn not_empty(keys: i64) -> CommandError {
-    CommandError::usage(format!(
-        "The replicated store already has {keys} keys, and nothing was changed. {CHOICE}"
-    ))
+fn not_empty(keys: u64) -> CommandError {
+    CommandError::usage(format!("The replicated store already has {keys} keys. {CHOICE}"))
 }
 
-fn interrupted_early(keys: i64) -> CommandError {
+fn interrupted_early(keys: u64) -> CommandError {
     CommandError::usage(format!(
         "An import was interrupted before it had copied everything, and has left {keys} keys here. {CHOICE}"
     ))
@@ -331,19 +406,4 @@ fn cannot_resume() -> CommandError {
         "An import was interrupted, and the source no longer has the changes since then, so all keys must be copied \
          again. {CHOICE}"
     ))
-}
-
-#[cfg(test)]
-mod tests {
-    use super::SourceInfo;
-
-    #[test]
-    fn the_source_tells_its_version_databases_and_offset() {
-        let info = SourceInfo::parse(
-            "# Server\r\nredis_version:7.0.12\r\nmaster_repl_offset:42\r\n# Keyspace\r\n\
-             db0:keys=1,expires=0,avg_ttl=0\r\ndb12:keys=9,expires=0,avg_ttl=0\r\n",
-        );
-        assert_eq!((info.version.as_str(), info.offset), ("7.0.12", 42));
-        assert_eq!(info.databases, [0, 12]);
-    }
 }

@@ -44,6 +44,10 @@ pub(crate) struct RedisImportOptions {
     #[arg(long, value_enum, default_value_t, requires = "from", help_heading = "From Redis")]
     pub(super) method: Method,
 
+    /// Copy only the keys of this node of a Redis Cluster. Each shard needs an import of its own.
+    #[arg(long, requires = "from", help_heading = "From Redis")]
+    pub(super) one_shard: bool,
+
     /// Read and check everything, and write nothing.
     #[arg(long, requires = "from", help_heading = "From Redis")]
     pub(super) dry_run: bool,
@@ -86,7 +90,7 @@ pub(super) enum Existing {
     Refuse,
     /// Overwrite keys that the source has too, and keep the others.
     Replace,
-    /// Delete all keys and functions first.
+    /// Delete all keys and functions, once the source has accepted the import.
     Delete,
 }
 

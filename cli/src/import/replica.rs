@@ -8,15 +8,20 @@
 //! ```
 //! The history (Redis calls it the replication id) names a sequence of changes, and the offset counts its bytes.
 
-use std::{cell::RefCell, io, time::Duration};
+use std::{
+    cell::{Cell, RefCell},
+    io,
+    time::Duration,
+};
 
 use bytes::Buf;
 use tokio::{
     io::AsyncReadExt,
+    sync::Notify,
     time::{Instant, interval, sleep},
 };
 
-use super::{feed::Feed, resp::Connection, server::Server};
+use super::{feed::Feed, report::Report, resp::Connection, server::Server};
 use crate::exit::{CommandError, CommandResult, Exit};
 
 const ACK_INTERVAL: Duration = Duration::from_secs(1);
@@ -68,6 +73,11 @@ pub(super) struct Replica<'f> {
     feed: &'f Feed,
     /// Behind the last change that has arrived.
     received: RefCell<Position>,
+    report: &'f Report,
+    /// Notified when the whole snapshot is in the feed.
+    pub(super) has_snapshot: Notify,
+    /// False while the connection is broken.
+    pub(super) is_connected: Cell<bool>,
 }
 
 /// A source that sends what a replica receives.
@@ -77,8 +87,9 @@ pub(super) struct Subscription {
 }
 
 impl<'f> Replica<'f> {
-    pub(super) fn new(server: Server, feed: &'f Feed) -> Self {
-        Self { server, feed, received: RefCell::default() }
+    pub(super) fn new(server: Server, feed: &'f Feed, report: &'f Report) -> Self {
+        let (has_snapshot, is_connected) = (Notify::new(), Cell::new(true));
+        Self { server, feed, received: RefCell::default(), report, has_snapshot, is_connected }
     }
 
     /// Asks the source for everything, or for the changes behind a position if it still has them.
@@ -140,10 +151,18 @@ impl<'f> Replica<'f> {
         let Subscription { mut connection, start } = subscription;
         if let Start::Snapshot(_) = start {
             self.receive_snapshot(&mut connection).await?;
+            self.has_snapshot.notify_one();
         }
         loop {
             let error = self.receive_changes(&mut connection).await?;
+            self.report.warn(&format!(
+                "The connection to the source broke: {}. No changes are copied until it is back.",
+                client::said(&error)
+            ));
+            self.is_connected.set(false);
             connection = self.reconnect(&error).await?;
+            self.is_connected.set(true);
+            self.report.warn("The source is back.");
         }
     }
 

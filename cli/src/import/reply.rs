@@ -8,7 +8,7 @@ use bytes::Bytes;
 const DEPTH_MAX: u32 = 8;
 
 /// A reply.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub(super) enum Reply {
     Nothing,
     Status(String),
@@ -33,6 +33,14 @@ impl Reply {
             Self::Bytes(bytes) => String::from_utf8_lossy(bytes).into_owned(),
             Self::Status(text) => text.clone(),
             _ => String::new(),
+        }
+    }
+
+    /// A number that is not negative; 0 for other replies.
+    pub(super) fn count(&self) -> u64 {
+        match self {
+            Self::Integer(number) => u64::try_from(*number).unwrap_or(0),
+            _ => 0,
         }
     }
 

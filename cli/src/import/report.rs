@@ -40,6 +40,8 @@ pub(super) struct Numbers {
     pub(super) skipped: Problems,
     pub(super) different: Problems,
     pub(super) compared: Option<u64>,
+    /// Keys and libraries that are not as in the source because clients have written them on the store.
+    pub(super) written_by_clients: u64,
 }
 
 /// The state of an import, which several tasks update.
@@ -117,21 +119,49 @@ impl Report {
         self.progress.show_count(count(keys), count(keys_total.max(keys)), &what);
     }
 
+    /// Prints a warning, also beside JSON.
+    pub(super) fn warn(&self, sentence: &str) {
+        self.progress.clear();
+        eprintln!("archipel: {}", escape_line(sentence));
+    }
+
+    /// Records something that cannot be copied. The first ones are printed at once, while the switch can be put off.
     pub(super) fn skip(&self, database: u64, key: &[u8], reason: impl Into<String>) {
-        self.numbers.borrow_mut().skipped.add(database, key, reason);
+        let (skipped, reason) = (&mut self.numbers.borrow_mut().skipped, reason.into());
+        if skipped.count < PRINTED_MAX as u64 {
+            self.warn(&format!("{} in database {database} is not copied: {reason}", shown(key)));
+        }
+        skipped.add(database, key, reason);
+    }
+
+    pub(super) fn has_skipped(&self) -> bool {
+        self.numbers.borrow().skipped.count > 0
+    }
+
+    /// Says that the clients can switch.
+    pub(super) fn ask_for_switch(&self) {
+        let copied = match self.numbers.borrow().skipped.count {
+            0 => "All keys are copied".to_owned(),
+            count => format!("All keys are copied except for {count} (see above)"),
+        };
+        self.say(&format!(
+            "{copied}, and changes are copied as they happen. Switch your clients to the replicated store. Then press \
+             Ctrl-C here: until then, no key expires there."
+        ));
     }
 
     /// Prints the summary.
-    pub(super) fn print(&self, is_dry_run: bool) {
+    pub(super) fn print(&self, is_dry_run: bool, is_one_shard: bool) {
         self.progress.clear();
         let numbers = self.numbers.borrow();
         let Numbers { keys, functions, changes, skipped, different, compared, .. } = &*numbers;
+        let written = numbers.written_by_clients;
         let seconds = self.started.elapsed().as_secs_f64();
         if self.wants_json {
             crate::table::print_json(&json!({
                 "dryRun": is_dry_run, "keys": keys, "functions": functions, "changes": changes, "seconds": seconds,
                 "skipped": skipped.count, "skippedKeys": skipped.json(), "compared": compared,
-                "different": different.count, "differentKeys": different.json(),
+                "different": different.count, "differentKeys": different.json(), "writtenByClients": written,
             }));
             return;
         }
@@ -146,13 +176,20 @@ impl Report {
             "{} could not be copied:",
             things(skipped.count, "key or change", "keys or changes")
         ));
+        let source = if is_one_shard { "this shard" } else { "the source" };
+        let except = match written {
+            0 => String::new(),
+            _ => {
+                format!(", except for {written} that clients have written on the replicated store")
+            }
+        };
         match compared {
             Some(compared) if different.count == 0 => {
                 let compared = things(*compared, "key", "keys");
-                println!("Compared {compared} with the source: all are equal.");
+                println!("Compared {compared} with {source}: all are equal{except}.");
             }
             Some(compared) => different.print(&format!(
-                "Compared {compared} keys with the source, and {}:",
+                "Compared {compared} keys with {source}, and {}:",
                 things(different.count, "differs", "differ")
             )),
             None => {}

@@ -4,62 +4,58 @@
 //!   SCAN ─▶ names ──────────┬▶ DUMP, PEXPIRETIME ─▶ RESTORE, or DEL if the key is gone
 //!   keyspace events ─▶ set ─┘
 //! ```
-//! A key that changes is copied again as a whole, so it does not matter how often.
+//! A key that changes is copied again as a whole, so it does not matter how often. Redis has no events for
+//! functions, nor for the reads and acknowledgements of consumer groups, so these are polled.
 
-use std::{
-    cell::{Cell, RefCell},
-    collections::BTreeSet,
-    io,
-    time::Duration,
-};
+use std::{cell::Cell, collections::BTreeMap, io, time::Duration};
 
-use bytes::Bytes;
-use store::{DATABASES, VALUE_BYTES_MAX};
+use store::DATABASES;
 use tokio::{
-    sync::Notify,
+    sync::Mutex,
     time::{Instant, sleep},
 };
 
 use super::{
+    change::Change,
+    ledger::Key,
+    libraries::{self, Libraries},
     replica::unreachable,
     reply::Reply,
     report::Report,
     resp::Connection,
     server::Server,
-    snapshot::out_of_memory,
-    target::{Args, KEYS_PER_STEP, Target, args},
+    stale::{self, StaleKeys},
+    target::{Args, KEYS_PER_STEP, Target, args, select},
+    writer::Writer,
 };
 use crate::exit::{CommandError, CommandResult, Exit};
 
 /// How long changes are collected, so that a key that changes all the time is not copied each time.
 const COLLECT_TIME: Duration = Duration::from_millis(50);
 
+/// The pause between two polls of consumer groups and functions.
+const POLL_INTERVAL: Duration = Duration::from_millis(500);
+
+/// How many bytes a transaction has before it ends.
+const TRANSACTION_BYTES: usize = 1 << 20;
+
+/// The position of such an import, from which none can continue.
+const POSITION: &str = "scan";
+
 /// Copies keys one by one.
-pub(super) struct ScanCopy<'i> {
+pub(super) struct ScanCopy<'i, 'w> {
     pub(super) source: Server,
+    pub(super) writer: &'i Mutex<Writer<'w>>,
     pub(super) report: &'i Report,
     pub(super) only_database: Option<u64>,
     /// Changed keys that are not copied yet.
-    changed: RefCell<BTreeSet<(u64, Bytes)>>,
-    has_changed: Notify,
-    pub(super) last_change: Cell<Instant>,
-    /// True while keys are being copied.
-    is_copying: Cell<bool>,
+    pub(super) stale: &'i StaleKeys,
+    pub(super) last_change: &'i Cell<Instant>,
+    /// The libraries of the source that were copied last.
+    pub(super) libraries: Mutex<Libraries>,
 }
 
-impl<'i> ScanCopy<'i> {
-    pub(super) fn new(source: Server, report: &'i Report, only_database: Option<u64>) -> Self {
-        Self {
-            source,
-            report,
-            only_database,
-            changed: RefCell::default(),
-            has_changed: Notify::new(),
-            last_change: Cell::new(Instant::now()),
-            is_copying: Cell::new(false),
-        }
-    }
-
+impl ScanCopy<'_, '_> {
     /// Subscribes to the events of all keys.
     pub(super) async fn subscribe(&self) -> CommandResult<Connection> {
         let failed = |error: io::Error| unreachable(&self.source, &error);
@@ -109,22 +105,22 @@ impl<'i> ScanCopy<'i> {
                 channel.strip_prefix("__keyevent@").and_then(|rest| rest.split("__").next());
             let Some(database) = database.and_then(|number| number.parse().ok()) else { continue };
             if self.only_database.is_none_or(|only| only == database) {
-                self.changed.borrow_mut().insert((database, key.clone()));
+                self.stale.add((database, key.clone()));
                 self.last_change.set(Instant::now());
-                self.has_changed.notify_one();
             }
         }
     }
 
-    /// Copies all keys, and then those that change. Never ends without an error.
-    pub(super) async fn run(
+    /// Copies the functions, and all keys of these databases.
+    pub(super) async fn copy_all(
         &self,
-        target: &mut Target,
+        source: &mut Target,
         databases: &[u64],
-        copied_all: &Notify,
     ) -> CommandResult<()> {
-        let mut source = Target::new(vec![self.source.clone()]);
-        self.copy_functions(&mut source, target).await?;
+        match self.copy_libraries(source).await? {
+            Ok(count) => self.report.numbers.borrow_mut().functions += count,
+            Err(reason) => self.report.skip(0, b"functions", reason),
+        }
         let wanted = databases
             .iter()
             .filter(|number| self.only_database.is_none_or(|only| only == **number));
@@ -132,7 +128,8 @@ impl<'i> ScanCopy<'i> {
             let mut cursor = "0".to_owned();
             loop {
                 let (next, names) = source.scan(*database, &cursor).await?;
-                let copied = self.copy_keys(&mut source, target, *database, &names).await?;
+                let keys: Vec<Key> = names.into_iter().map(|name| (*database, name)).collect();
+                let copied = self.copy_keys(source, &keys).await?;
                 self.report.numbers.borrow_mut().keys += copied;
                 self.report.show("keys are copied", 0);
                 if next == "0" {
@@ -141,120 +138,132 @@ impl<'i> ScanCopy<'i> {
                 cursor = next;
             }
         }
-        copied_all.notify_one();
+        Ok(())
+    }
+
+    /// Copies the keys that change. Never ends without an error.
+    pub(super) async fn copy_changes(&self, source: &mut Target) -> CommandResult<()> {
         loop {
-            let changed = std::mem::take(&mut *self.changed.borrow_mut());
-            if changed.is_empty() {
-                self.is_copying.set(false);
-                self.has_changed.notified().await;
-                self.is_copying.set(true);
+            if self.stale.is_between_rounds() {
+                self.stale.wait_for_any().await;
                 sleep(COLLECT_TIME).await;
-                continue;
             }
-            self.is_copying.set(true);
-            let changed: Vec<(u64, Bytes)> = changed.into_iter().collect();
-            for keys in changed.chunk_by(|one, other| one.0 == other.0) {
-                for keys in keys.chunks(KEYS_PER_STEP) {
-                    let names: Vec<Bytes> = keys.iter().map(|(_, name)| name.clone()).collect();
-                    self.copy_keys(&mut source, target, keys[0].0, &names).await?;
-                    self.report.numbers.borrow_mut().changes += names.len() as u64;
-                }
-            }
+            let keys = self.stale.next(KEYS_PER_STEP);
+            self.copy_keys(source, &keys).await?;
+            keys.iter().for_each(|key| self.stale.remove(key));
+            self.report.numbers.borrow_mut().changes += keys.len() as u64;
             self.report.show("keys are copied", 0);
         }
     }
 
-    /// Waits until all changes are copied of which the source has told.
-    pub(super) async fn wait_until_idle(&self, idle_time: Duration) {
-        let is_idle = || {
-            !self.is_copying.get()
-                && self.changed.borrow().is_empty()
-                && self.last_change.get().elapsed() >= idle_time
-        };
-        while !is_idle() {
-            sleep(COLLECT_TIME).await;
-        }
-    }
-
-    async fn copy_functions(&self, source: &mut Target, target: &mut Target) -> CommandResult<()> {
-        // Redis 6 has no functions.
-        if let Reply::Bytes(payload) = source.call(args(&["function", "dump"])).await? {
-            let restore = vec!["function".into(), "restore".into(), payload, "replace".into()];
-            if let Reply::Error(text) = target.call(restore).await? {
-                self.report.skip(0, b"functions", text);
+    /// Looks for the changes that have no event. Never ends without an error.
+    pub(super) async fn poll(&self) -> CommandResult<()> {
+        let (mut source, mut seen) = (Target::new(vec![self.source.clone()]), BTreeMap::new());
+        loop {
+            sleep(POLL_INTERVAL).await;
+            // A source that does not tell its libraries is reported once, at the beginning.
+            self.copy_libraries(&mut source).await?.ok();
+            let (streams, before) =
+                (self.writer.lock().await.ledger.groups(), std::mem::take(&mut seen));
+            for streams in streams.chunks(KEYS_PER_STEP) {
+                let read = |((database, name), _): &(Key, u64)| {
+                    [select(*database), vec!["xinfo".into(), "groups".into(), name.clone()]]
+                };
+                let replies =
+                    source.call_all(&streams.iter().flat_map(read).collect::<Vec<Args>>()).await?;
+                let writer = self.writer.lock().await;
+                for ((key, copied), reply) in
+                    streams.iter().zip(replies.into_iter().skip(1).step_by(2))
+                {
+                    let Some(groups) = writer.ledger.hash_groups(reply) else { continue };
+                    seen.insert(key.clone(), groups);
+                    // A stream that cannot be copied is tried again only when it changes.
+                    if groups != *copied && before.get(key) != Some(&groups) {
+                        self.stale.add(key.clone());
+                        self.last_change.set(Instant::now());
+                    }
+                }
             }
         }
-        Ok(())
     }
 
-    /// Copies the present state of some keys. Returns how many exist.
-    async fn copy_keys(
+    /// Copies the libraries that have changed. Returns how many it has loaded, or why the source does not tell them.
+    pub(super) async fn copy_libraries(
         &self,
         source: &mut Target,
-        target: &mut Target,
-        database: u64,
-        names: &[Bytes],
-    ) -> CommandResult<u64> {
-        if database >= u64::from(DATABASES) {
+    ) -> CommandResult<Result<u64, String>> {
+        let mut copied = self.libraries.lock().await;
+        let current = match libraries::read(source).await? {
+            Ok(current) if current == *copied => return Ok(Ok(0)),
+            Ok(current) => current,
+            Err(reason) => return Ok(Err(reason)),
+        };
+        let change = |words: &[&str], last| Change {
+            database: 0,
+            command: [args(words), vec![last]].concat(),
+        };
+        let (removed, added) = (copied.difference(&current), current.difference(&copied));
+        let deletions =
+            removed.clone().map(|code| change(&["function", "delete"], libraries::name(code)));
+        let loads =
+            added.clone().map(|code| change(&["function", "load", "replace"], code.clone()));
+        let changes: Vec<Change> = deletions.chain(loads).collect();
+        let losses = self.writer.lock().await.write(&changes, POSITION).await?;
+        let mut loaded = 0;
+        for (code, loss) in removed.chain(added).zip(losses) {
+            match loss {
+                Some(reason) => self.report.skip(0, libraries::first_line(code), reason),
+                None => loaded += u64::from(current.contains(code)),
+            }
+        }
+        *copied = current;
+        Ok(Ok(loaded))
+    }
+
+    /// Copies the present state of some keys of one database. Returns how many exist.
+    async fn copy_keys(&self, source: &mut Target, keys: &[Key]) -> CommandResult<u64> {
+        let Some((database, _)) = keys.first() else {
+            return Ok(0);
+        };
+        if *database >= u64::from(DATABASES) {
             let reason = format!("the replicated store has the databases 0 to {}", DATABASES - 1);
-            names.iter().for_each(|name| self.report.skip(database, name, &reason));
+            keys.iter().for_each(|(_, name)| self.report.skip(*database, name, &reason));
             return Ok(0);
         }
-        let select = args(&["select", &database.to_string()]);
-        let mut reads: Vec<Args> = vec![select.clone()];
-        for name in names {
-            for command in ["dump", "pexpiretime", "pttl"] {
-                reads.push(vec![command.into(), name.clone()]);
-            }
-        }
+        let mut reads = vec![select(*database)];
+        reads.extend(keys.iter().flat_map(|(_, name)| stale::reads(name)));
         let replies = source.call_all(&reads).await?;
-        let (found, _) = replies[1..].as_chunks::<3>();
-        let (mut writes, mut written) = (vec![select], Vec::new());
-        for (name, [payload, date, ttl]) in names.iter().zip(found) {
-            match payload {
-                Reply::Bytes(payload) if payload.len() as u64 > VALUE_BYTES_MAX => {
-                    let reason = format!(
-                        "a value of {} MiB; try without --method scan",
-                        payload.len() >> 20
-                    );
-                    self.report.skip(database, name, reason);
-                    continue;
+        let (mut changes, mut bytes, mut copied) = (Vec::new(), 0, 0);
+        for (key, state) in keys.iter().zip(replies[1..].as_chunks::<3>().0) {
+            match stale::copy_of(key, state) {
+                Ok(change) => {
+                    bytes += change.bytes();
+                    changes.push(change);
                 }
-                Reply::Bytes(payload) => writes.push(restore(name, payload, (date, ttl))),
-                Reply::Error(text) => {
-                    self.report.skip(database, name, text);
-                    continue;
-                }
-                _ => writes.push(vec!["del".into(), name.clone()]),
+                Err(reason) => self.report.skip(*database, &key.1, reason),
             }
-            written.push((name, matches!(payload, Reply::Bytes(_))));
+            if bytes >= TRANSACTION_BYTES {
+                copied += self.write(&std::mem::take(&mut changes)).await?;
+                bytes = 0;
+            }
         }
-        let mut copied = 0;
-        for ((name, exists), reply) in
-            written.into_iter().zip(target.call_all(&writes).await?.into_iter().skip(1))
-        {
-            match reply {
-                Reply::Error(text) if text.starts_with("OOM") => return Err(out_of_memory(&text)),
-                Reply::Error(text) => self.report.skip(database, name, text),
-                _ => copied += u64::from(exists),
+        Ok(copied + self.write(&changes).await?)
+    }
+
+    /// Writes copies of keys. Returns how many of them exist.
+    async fn write(&self, changes: &[Change]) -> CommandResult<u64> {
+        if changes.is_empty() {
+            return Ok(0);
+        }
+        let (losses, mut copied) = (self.writer.lock().await.write(changes, POSITION).await?, 0);
+        for (change, loss) in changes.iter().zip(losses) {
+            match loss {
+                Some(reason) => self.report.skip(change.database, &change.command[1], reason),
+                None => copied += u64::from(!change.is_deletion()),
             }
         }
         Ok(copied)
     }
-}
-
-/// The command that stores a payload with its time of expiry.
-fn restore(name: &Bytes, payload: &Bytes, (date, ttl): (&Reply, &Reply)) -> Args {
-    // Redis 6 tells only how long a key lives.
-    let (time, is_date) = match (date, ttl) {
-        (Reply::Integer(date), _) => (*date, true),
-        (_, Reply::Integer(ttl)) => (*ttl, false),
-        _ => (0, false),
-    };
-    let time = Bytes::from(time.max(0).to_string());
-    let mut restore = vec!["restore".into(), name.clone(), time, payload.clone(), "replace".into()];
-    restore.extend(is_date.then(|| Bytes::from("absttl")));
-    restore
 }
 
 fn refused(reason: String) -> CommandError {

@@ -11,13 +11,16 @@ use rdb::{
     snapshot::{self, CHECKSUM_BYTES, HEADER_BYTES, Record},
 };
 use store::{DATABASES, VALUE_BYTES_MAX};
-use tokio::time::timeout;
+use tokio::{sync::Mutex, time::timeout};
 
 use super::{
+    change::Change,
     feed::Feed,
+    libraries::first_line,
     reply::Reply,
     report::Report,
-    target::{Args, Target, args},
+    target::{Args, args},
+    writer::Writer,
 };
 use crate::exit::{CommandError, CommandResult, Exit};
 
@@ -34,11 +37,11 @@ const PAUSE: Duration = Duration::from_millis(50);
 pub(super) const IN_SNAPSHOT: &str = "snapshot";
 
 /// Copies a snapshot.
-pub(super) struct SnapshotCopy<'i> {
+pub(super) struct SnapshotCopy<'i, 'w> {
     pub(super) feed: &'i Feed,
     pub(super) report: &'i Report,
     /// `None` for a dry run.
-    pub(super) target: Option<&'i mut Target>,
+    writer: Option<&'i Mutex<Writer<'w>>>,
     /// The only database to copy.
     pub(super) only_database: Option<u64>,
     /// Replaces libraries of functions that exist already.
@@ -47,7 +50,6 @@ pub(super) struct SnapshotCopy<'i> {
     checksum: u64,
     database: u64,
     batch: Batch,
-    parts: u64,
 }
 
 /// Commands that are sent together, and the key to which each belongs.
@@ -58,27 +60,34 @@ struct Batch {
     bytes: usize,
 }
 
-impl<'i> SnapshotCopy<'i> {
-    pub(super) fn new(feed: &'i Feed, report: &'i Report, target: Option<&'i mut Target>) -> Self {
+impl<'i, 'w> SnapshotCopy<'i, 'w> {
+    pub(super) fn new(
+        feed: &'i Feed,
+        report: &'i Report,
+        writer: Option<&'i Mutex<Writer<'w>>>,
+    ) -> Self {
         Self {
             feed,
             report,
-            target,
+            writer,
             only_database: None,
             replaces_functions: false,
             buffer: BytesMut::new(),
             checksum: 0,
             database: 0,
             batch: Batch::default(),
-            parts: 0,
         }
     }
 
-    /// Copies everything. Returns what has arrived behind the snapshot.
-    pub(super) async fn run(mut self) -> CommandResult<BytesMut> {
+    /// Waits for the beginning of the snapshot, and checks that its version can be read.
+    pub(super) async fn read_header(&mut self) -> CommandResult<()> {
         let header = self.take(HEADER_BYTES).await?;
         let header = header.first_chunk().expect("so many bytes were taken");
-        snapshot::check_header(header).map_err(malformed)?;
+        snapshot::check_header(header).map_err(malformed)
+    }
+
+    /// Copies everything behind the header. Returns what has arrived behind the snapshot.
+    pub(super) async fn run(mut self) -> CommandResult<BytesMut> {
         loop {
             let (record, bytes) = self.next_record().await?;
             match record {
@@ -141,7 +150,7 @@ impl<'i> SnapshotCopy<'i> {
 
     async fn copy_function(&mut self, code: Bytes) -> CommandResult<()> {
         self.report.numbers.borrow_mut().functions += 1;
-        let Some(target) = &mut self.target else {
+        let Some(writer) = self.writer else {
             return Ok(());
         };
         let mut command = args(&["function", "load"]);
@@ -149,10 +158,10 @@ impl<'i> SnapshotCopy<'i> {
             command.extend(args(&["replace"]));
         }
         command.push(code.clone());
-        if let Reply::Error(text) = target.call(command).await? {
+        let change = Change { database: 0, command };
+        if let Some(text) = writer.lock().await.write(&[change], IN_SNAPSHOT).await?.remove(0) {
             self.report.numbers.borrow_mut().functions -= 1;
-            let line = code.split(|byte| *byte == b'\n').next().unwrap_or_default();
-            self.report.skip(0, line, text);
+            self.report.skip(0, first_line(&code), text);
         }
         Ok(())
     }
@@ -168,7 +177,7 @@ impl<'i> SnapshotCopy<'i> {
             self.report.skip(self.database, &name, reason);
             return Ok(());
         }
-        if self.target.is_none() || object.len() > OBJECT_BYTES_MAX {
+        if self.writer.is_none() || object.len() > OBJECT_BYTES_MAX {
             return self.copy_decoded(name, expires_ms, (kind, object)).await;
         }
         let expires = expires_ms.unwrap_or(0).to_string();
@@ -187,14 +196,12 @@ impl<'i> SnapshotCopy<'i> {
 
     /// Sends the keys that wait.
     async fn flush(&mut self) -> CommandResult<()> {
-        let Batch { mut commands, names, .. } = std::mem::take(&mut self.batch);
-        let Some(target) = self.target.as_mut().filter(|_| !commands.is_empty()) else {
+        let Batch { commands, names, .. } = std::mem::take(&mut self.batch);
+        let Some(writer) = self.writer.filter(|_| !commands.is_empty()) else {
             return Ok(());
         };
-        let select = args(&["select", &self.database.to_string()]);
-        commands.splice(..0, [select, args(&["importing", "3600", IN_SNAPSHOT])]);
-        let replies = target.call_all(&commands).await?;
-        for (name, reply) in names.iter().zip(replies.into_iter().skip(2)) {
+        let replies = writer.lock().await.restore(self.database, commands).await?;
+        for (name, reply) in names.iter().zip(replies) {
             match reply {
                 Reply::Error(text) if text.starts_with("OOM") => return Err(out_of_memory(&text)),
                 Reply::Error(text) => self.report.skip(self.database, name, text),
@@ -225,25 +232,18 @@ impl<'i> SnapshotCopy<'i> {
             }
         };
         self.flush().await?;
-        if let Some(target) = &mut self.target {
-            for part in commands {
-                self.parts += 1;
-                let select = args(&["select", &self.database.to_string()]);
-                // Each part has a position of its own, so that none is copied twice.
-                let position = format!("{IN_SNAPSHOT} {}", self.parts);
-                let replies = target.transact(&[select, part], &position).await?;
-                if let Some(text) = replies.iter().find_map(Reply::error) {
-                    if text.starts_with("OOM") {
-                        return Err(out_of_memory(text));
-                    }
-                    self.report.skip(self.database, &name, text);
-                    target
-                        .call_all(&[
-                            args(&["select", &self.database.to_string()]),
-                            vec!["del".into(), name],
-                        ])
-                        .await?;
-                    return Ok(());
+        if let Some(writer) = self.writer {
+            let (mut writer, database) = (writer.lock().await, self.database);
+            for command in commands {
+                if let Some(text) =
+                    writer.write(&[Change { database, command }], IN_SNAPSHOT).await?.remove(0)
+                {
+                    self.report.skip(database, &name, text);
+                    let command = vec!["del".into(), name];
+                    return writer
+                        .write(&[Change { database, command }], IN_SNAPSHOT)
+                        .await
+                        .map(drop);
                 }
             }
         }

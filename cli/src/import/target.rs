@@ -1,7 +1,4 @@
-//! [`Target`]: the replicated store to which the data is copied.
-//!
-//! Each transaction stores the position up to which the source was copied (`IMPORTING`). When the outcome of one is
-//! unknown, that position says whether it took effect, so nothing is copied twice.
+//! [`Target`]: a client that goes on to the next node when one fails. It is also used to read the source.
 
 use std::{io, time::Duration};
 
@@ -17,9 +14,6 @@ const RETRY_PAUSE: Duration = Duration::from_millis(100);
 const FIRST_TIMEOUT: Duration = Duration::from_secs(10);
 const RETRY_TIMEOUT: Duration = Duration::from_secs(120);
 
-/// For how long the store keeps the position, and the keys that have expired, if the import is interrupted.
-const IMPORTING_SECONDS: &str = "3600";
-
 /// How many keys are listed, copied or compared in one step.
 pub(super) const KEYS_PER_STEP: usize = 200;
 
@@ -33,7 +27,22 @@ pub(super) struct Target {
     /// The index of the node in use.
     current: usize,
     connection: Option<Connection>,
-    has_responded: bool,
+    timeout: Duration,
+    /// False once the timeout is to stay short.
+    is_patient: bool,
+}
+
+/// How an attempt to execute a transaction has ended.
+#[derive(Debug)]
+pub(super) enum Outcome {
+    /// With a reply for each command, which may be an error.
+    Done(Vec<Reply>),
+    /// Nothing was done, because the commands with these indexes are refused.
+    Refused(Vec<(usize, Reply)>),
+    /// Nothing was done, because a watched key has changed.
+    Conflict,
+    /// The node has failed or has no majority. The next request goes to another one.
+    Unknown,
 }
 
 /// Makes the arguments of a command from texts.
@@ -41,22 +50,28 @@ pub(super) fn args(texts: &[&str]) -> Args {
     texts.iter().map(|text| Bytes::copy_from_slice(text.as_bytes())).collect()
 }
 
+/// The command that selects a database.
+pub(super) fn select(database: u64) -> Args {
+    args(&["select", &database.to_string()])
+}
+
 impl Target {
     pub(super) fn new(servers: Vec<Server>) -> Self {
-        Self { servers, current: 0, connection: None, has_responded: false }
+        Self { servers, current: 0, connection: None, timeout: FIRST_TIMEOUT, is_patient: true }
     }
 
     /// Sends commands and reads their replies, on the first node that responds. After a failure they are sent again, so
     /// they must have the same effect when they are executed twice.
     pub(super) async fn call_all(&mut self, commands: &[Args]) -> CommandResult<Vec<Reply>> {
-        let timeout = if self.has_responded { RETRY_TIMEOUT } else { FIRST_TIMEOUT };
-        let deadline = Instant::now() + timeout;
+        let deadline = Instant::now() + self.timeout;
         loop {
             let reason = match self.try_all(commands).await {
                 // The node has no majority, and nothing was done.
                 Ok(replies) => match replies.iter().find_map(unavailable) {
                     None => {
-                        self.has_responded = true;
+                        if self.is_patient {
+                            self.timeout = RETRY_TIMEOUT;
+                        }
                         return Ok(replies);
                     }
                     Some(text) => text.to_owned(),
@@ -79,10 +94,8 @@ impl Target {
         database: u64,
         cursor: &str,
     ) -> CommandResult<(String, Vec<Bytes>)> {
-        let commands = [
-            args(&["select", &database.to_string()]),
-            args(&["scan", cursor, "count", &KEYS_PER_STEP.to_string()]),
-        ];
+        let commands =
+            [select(database), args(&["scan", cursor, "count", &KEYS_PER_STEP.to_string()])];
         let reply = self.call_all(&commands).await?.pop().expect("each command has a reply");
         if let Reply::Error(text) = &reply {
             let address = &self.servers[self.current].address;
@@ -116,122 +129,62 @@ impl Target {
         Ok(())
     }
 
-    async fn connect(&mut self) -> io::Result<&mut Connection> {
-        if self.connection.is_none() {
-            let connection = Connection::open(&self.servers[self.current]).await?;
-            self.connection = Some(connection.map_err(io::Error::other)?);
-        }
-        Ok(self.connection.as_mut().expect("it is open"))
-    }
-
+    /// The connection is put back only after the last reply, so a call that is dropped leaves no replies behind.
     async fn try_all(&mut self, commands: &[Args]) -> io::Result<Vec<Reply>> {
-        let connection = self.connect().await?;
+        let mut connection = match self.connection.take() {
+            Some(connection) => connection,
+            None => {
+                Connection::open(&self.servers[self.current]).await?.map_err(io::Error::other)?
+            }
+        };
         commands.iter().for_each(|command| connection.add(command));
         connection.send().await?;
         let mut replies = Vec::with_capacity(commands.len());
         for _ in commands {
             replies.push(connection.reply().await?);
         }
+        self.connection = Some(connection);
         Ok(replies)
     }
 
-    /// Executes commands in one transaction, exactly once, and stores the position with them. Returns for each command
-    /// its reply, which may be an error.
+    /// Until when a transaction that begins now is tried again.
+    pub(super) fn deadline() -> Instant {
+        Instant::now() + RETRY_TIMEOUT
+    }
+
+    /// Sends commands as a transaction, once, on the connection of the last call.
     pub(super) async fn transact(
         &mut self,
-        commands: &[Args],
-        position: &str,
-    ) -> CommandResult<Vec<Reply>> {
-        let deadline = Instant::now() + RETRY_TIMEOUT;
-        let mut refused = vec![None; commands.len()];
-        let mut is_uncertain = false;
-        loop {
-            let refused_before = refused.iter().flatten().count();
-            let outcome = match self.was_done(is_uncertain, position).await {
-                // Only the replies are lost.
-                Ok(true) => return Ok(vec![Reply::Status("OK".to_owned()); commands.len()]),
-                Ok(false) => self.try_transaction(commands, position, &mut refused).await,
-                Err(error) => Err(error),
-            };
-            let reason = match outcome {
-                Ok(Reply::List(replies)) => return Ok(merge(refused, replies)),
-                // The commands that were refused are left out now.
-                Ok(Reply::Error(_)) if refused.iter().flatten().count() > refused_before => {
-                    continue;
+        commands: Vec<Args>,
+        deadline: Instant,
+    ) -> CommandResult<Outcome> {
+        let all: Vec<Args> =
+            [args(&["multi"])].into_iter().chain(commands).chain([args(&["exec"])]).collect();
+        let reason = match self.try_all(&all).await {
+            Ok(mut replies) => {
+                let result = replies.pop().expect("each command has a reply");
+                let queued = replies.into_iter().skip(1).enumerate();
+                let refused: Vec<_> = queued.filter(|(_, reply)| reply.error().is_some()).collect();
+                let errors = refused.iter().map(|(_, reply)| reply);
+                let reason = errors.chain([&result]).find_map(unavailable).map(str::to_owned);
+                match (reason, result) {
+                    (_, Reply::List(replies)) => return Ok(Outcome::Done(replies)),
+                    (Some(text), _) => text,
+                    (None, Reply::Nothing) => return Ok(Outcome::Conflict),
+                    (None, _) if !refused.is_empty() => return Ok(Outcome::Refused(refused)),
+                    (None, reply) => return Err(refusal(&reply)),
                 }
-                Ok(reply) => match unavailable(&reply) {
-                    Some(text) => text.to_owned(),
-                    None => return Err(refusal(&reply)),
-                },
-                Err(error) => {
-                    is_uncertain = true;
-                    client::said(&error)
-                }
-            };
-            self.retry(deadline, &reason).await?;
-        }
-    }
-
-    /// True if a transaction whose outcome is unknown took effect.
-    async fn was_done(&mut self, is_uncertain: bool, position: &str) -> io::Result<bool> {
-        if !is_uncertain {
-            return Ok(false);
-        }
-        let reply = self.connect().await?.call(&["importing"]).await?;
-        if let Some(text) = unavailable(&reply) {
-            return Err(io::Error::other(text.to_owned()));
-        }
-        Ok(reply.items().get(1).is_some_and(|stored| stored.text() == position))
-    }
-
-    /// Sends a transaction without the commands that were refused before, and notes those that are refused now.
-    async fn try_transaction(
-        &mut self,
-        commands: &[Args],
-        position: &str,
-        refused: &mut [Option<Reply>],
-    ) -> io::Result<Reply> {
-        let connection = self.connect().await?;
-        connection.add(&["multi"]);
-        let sent: Vec<usize> =
-            (0..commands.len()).filter(|index| refused[*index].is_none()).collect();
-        sent.iter().for_each(|index| connection.add(&commands[*index]));
-        connection.add(&["importing", IMPORTING_SECONDS, position]);
-        connection.add(&["exec"]);
-        connection.send().await?;
-        connection.reply().await?;
-        for index in sent {
-            let reply = connection.reply().await?;
-            if reply.error().is_some() {
-                refused[index] = Some(reply);
             }
-        }
-        connection.reply().await?;
-        connection.reply().await
+            Err(error) => client::said(&error),
+        };
+        self.retry(deadline, &reason).await?;
+        Ok(Outcome::Unknown)
     }
 
-    /// Forgets replies that nobody waits for any more.
-    pub(super) fn reconnect(&mut self) {
-        self.connection = None;
+    /// Waits only briefly for the nodes from now on.
+    pub(super) const fn give_up_early(&mut self) {
+        (self.timeout, self.is_patient) = (FIRST_TIMEOUT, false);
     }
-
-    /// What an interrupted import has left: its position, if the store still keeps it.
-    pub(super) async fn position(&mut self) -> CommandResult<Option<String>> {
-        let reply = self.call(args(&["importing"])).await?;
-        if reply.error().is_some() {
-            return Err(refusal(&reply));
-        }
-        Ok(reply.items().get(1).map(Reply::text))
-    }
-}
-
-/// Puts the replies of a transaction between those of the commands that were left out.
-fn merge(refused: Vec<Option<Reply>>, replies: Vec<Reply>) -> Vec<Reply> {
-    let mut replies = replies.into_iter();
-    refused
-        .into_iter()
-        .map(|reply| reply.or_else(|| replies.next()).unwrap_or(Reply::Nothing))
-        .collect()
 }
 
 /// The text of an error after which the same request can be sent again.
@@ -239,7 +192,8 @@ fn unavailable(reply: &Reply) -> Option<&str> {
     reply.error().filter(|text| text.starts_with("LOADING") || text.starts_with("ERR Not done"))
 }
 
-fn refusal(reply: &Reply) -> CommandError {
+/// The error for a command that the store refuses.
+pub(super) fn refusal(reply: &Reply) -> CommandError {
     let text = reply.error().unwrap_or("an unexpected reply");
     let text = text.split(", with args").next().unwrap_or_default().trim_end_matches('.');
     let advice = match text.split(' ').next().unwrap_or_default() {

@@ -2,7 +2,7 @@
 
 use std::{
     io,
-    process::Stdio,
+    process::{Command, Stdio},
     sync::{
         Arc,
         atomic::{AtomicBool, Ordering},
@@ -205,17 +205,21 @@ impl Writer {
     }
 }
 
-fn import(redis: &Server, archipel: &Server, options: &[&str]) -> Process {
+pub(super) fn import(redis: &Server, archipel: &Server, options: &[&str]) -> Process {
+    let mut import = import_command(redis.ports[0], archipel, options);
+    Process::start(import.arg("--json").stdout(Stdio::piped()))
+}
+
+pub(super) fn import_command(source_port: u16, archipel: &Server, options: &[&str]) -> Command {
     let to: Vec<String> = archipel.ports.iter().map(|port| format!("127.0.0.1:{port}")).collect();
     let mut import = harness::archipel();
-    import.args(["import", "--from", &format!("redis://127.0.0.1:{}", redis.ports[0])]);
-    Process::start(
-        import.args(["--to", &to.join(","), "--json"]).args(options).stdout(Stdio::piped()),
-    )
+    import.args(["import", "--from", &format!("redis://127.0.0.1:{source_port}")]);
+    import.args(["--to", &to.join(",")]).args(options);
+    import
 }
 
 /// Waits for the end of an import, and returns its summary, which is short enough for the pipe.
-fn summary(mut import: Process) -> (i32, Value) {
+pub(super) fn summary(mut import: Process) -> (i32, Value) {
     let status = import.wait().code().unwrap_or(-1);
     let printed = io::read_to_string(import.take_stdout()).unwrap();
     (status, serde_json::from_str(&printed).expect(&printed))
@@ -237,7 +241,7 @@ fn wait_for_expiry(source: &mut Connection) {
     });
 }
 
-fn integer(client: &mut Connection, args: &[&str]) -> i64 {
+pub(super) fn integer(client: &mut Connection, args: &[&str]) -> i64 {
     match client.execute(args).unwrap() {
         Reply::Integer(number) => number,
         Reply::Bulk(text) => text.parse().unwrap(),

@@ -19,6 +19,7 @@ mod documented;
 mod event_loop;
 mod every_option;
 mod import;
+mod import_safety;
 mod permissions;
 mod pubsub;
 mod reads;

@@ -38,10 +38,16 @@ pub(crate) fn members() -> usize {
 impl Server {
     /// Debian's Redis, without persistence.
     pub(crate) fn redis() -> Self {
+        Self::redis_with(&[])
+    }
+
+    /// Debian's Redis with additional options.
+    pub(crate) fn redis_with(options: &[&str]) -> Self {
         require_program("redis-server");
         let (port, folder) = (free_port(), Folder::new("redis-server"));
         let mut redis = command("redis-server");
         redis.args(["--bind", "127.0.0.1", "--save", "", "--repl-diskless-sync-delay", "0"]);
+        redis.args(options);
         let process =
             Process::watch(redis.args(["--port", &port.to_string(), "--dir"]).arg(folder.path()));
         process.wait_for_line("Ready to accept connections");

@@ -1,0 +1,353 @@
+//! [`Writer`]: all writes of an import to the store, from the first to those that clean up.
+//!
+//! ```text
+//!   inspect ─▶ begin ─▶ restore, write, renew ... ─▶ end, or abort
+//!   reads only   └──── the store keeps expired keys ────┘
+//! ```
+//! The store keeps expired keys for a few seconds at a time (`IMPORTING`), so they expire again even if the import is
+//! killed. The position has to last longer, so it is the value of a key, the bookmark:
+//!
+//! ```text
+//!   position | revisions in which only the import wrote | true if nothing is missing | serial number
+//! ```
+
+mod guard;
+
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    time::Duration,
+};
+
+use bytes::Bytes;
+use store::DATABASES;
+
+use super::{
+    change::Change,
+    ledger::{Author, Key, KeyState, Ledger, OwnRevisions},
+    libraries::{self, Libraries},
+    options::Existing,
+    reply::Reply,
+    report::Report,
+    snapshot::IN_SNAPSHOT,
+    stale::StaleKeys,
+    target::{Args, Target, args, refusal, select},
+};
+use crate::exit::CommandResult;
+
+/// For how long the store keeps expired keys, and how often that is renewed.
+const KEEP_SECONDS: u64 = 10;
+pub(super) const RENEW_INTERVAL: Duration = Duration::from_secs(2);
+
+/// The bookmark of an import is in the last database. Its name ends with the source, since several can run at once.
+const BOOKMARK_DATABASE: u64 = DATABASES as u64 - 1;
+const BOOKMARK_PREFIX: &str = "archipel:import:";
+const BOOKMARK_SECONDS: &str = "3600";
+
+/// Writes to the store.
+pub(super) struct Writer<'i> {
+    target: Target,
+    report: &'i Report,
+    stale: &'i StaleKeys,
+    pub(super) ledger: Ledger,
+    /// The libraries as the import has left them.
+    pub(super) libraries: Libraries,
+    found: Found,
+    /// The option `--existing`, once the store may have been changed.
+    begun: Option<Existing>,
+    bookmark: Bytes,
+    /// The value that the bookmark had after the last transaction.
+    bookmark_text: Option<String>,
+    position: String,
+    serial: u64,
+    /// The store's counters at the beginning.
+    removals: Removals,
+    /// True if an earlier run of this import has not copied everything up to its position.
+    has_inherited_gaps: bool,
+    /// True while changes may refer to keys that expired here during an interruption.
+    pub(super) is_catching_up: bool,
+}
+
+/// What the store had before the import.
+#[derive(Debug, Default)]
+struct Found {
+    keys: u64,
+    libraries: Libraries,
+}
+
+/// How many keys the store has removed by itself.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+struct Removals {
+    expired: u64,
+    evicted: u64,
+}
+
+/// True for the bookmark of any import.
+pub(super) fn is_bookmark((database, name): &Key) -> bool {
+    *database == BOOKMARK_DATABASE && name.starts_with(BOOKMARK_PREFIX.as_bytes())
+}
+
+impl<'i> Writer<'i> {
+    /// `source` names what is copied.
+    pub(super) fn new(
+        target: Target,
+        source: &str,
+        report: &'i Report,
+        stale: &'i StaleKeys,
+    ) -> Self {
+        Self {
+            target,
+            report,
+            stale,
+            ledger: Ledger::default(),
+            libraries: Libraries::new(),
+            found: Found::default(),
+            begun: None,
+            bookmark: format!("{BOOKMARK_PREFIX}{source}").into(),
+            bookmark_text: None,
+            position: IN_SNAPSHOT.to_owned(),
+            serial: 0,
+            removals: Removals::default(),
+            has_inherited_gaps: false,
+            is_catching_up: false,
+        }
+    }
+
+    /// Reads the store without changing it. Returns how many keys it has, and with `may_resume` the position of an
+    /// interrupted import.
+    pub(super) async fn inspect(
+        &mut self,
+        may_resume: bool,
+    ) -> CommandResult<(u64, Option<String>)> {
+        let importing = self.call(args(&["importing"])).await?.items();
+        let count = |database| [select(database), args(&["dbsize"])];
+        let counts: Vec<Args> = (0..u64::from(DATABASES)).flat_map(count).collect();
+        let keys: u64 = self.target.call_all(&counts).await?.iter().map(Reply::count).sum();
+        let (mut cursor, mut bookmarks) = (Some("0".to_owned()), Vec::new());
+        while let Some(page) = self.next_page(BOOKMARK_DATABASE, &mut cursor).await? {
+            bookmarks.extend(page.into_iter().filter(is_bookmark).map(|(_, name)| name));
+        }
+        let keys = keys.saturating_sub(bookmarks.len() as u64);
+        self.found = Found { keys, libraries: self.read_libraries().await? };
+        if !may_resume {
+            return Ok((keys, None));
+        }
+        // The source may have another address now. It decides by the position whether it is the same.
+        if let [only] = &bookmarks[..] {
+            self.bookmark = only.clone();
+        }
+        let reads = [select(BOOKMARK_DATABASE), vec!["get".into(), self.bookmark.clone()]];
+        let text = self.target.call_all(&reads).await?[1].text();
+        self.bookmark_text = Some(text).filter(|text| !text.is_empty());
+        let position = match (&self.bookmark_text, &importing[..]) {
+            (Some(text), _) => text.split('|').next().map(str::to_owned),
+            // Earlier versions have no bookmark, and keep expired keys for an hour.
+            (None, [seconds, position]) if seconds.count() > KEEP_SECONDS => Some(position.text()),
+            (None, _) => None,
+        };
+        Ok((keys, position))
+    }
+
+    /// True if the store has something that a failed import could not bring back.
+    pub(super) const fn has_found_keys(&self) -> bool {
+        self.found.keys > 0
+    }
+
+    /// Makes the first changes to the store, for an import from the beginning.
+    pub(super) async fn begin(&mut self, existing: Existing) -> CommandResult<()> {
+        self.begun = Some(existing);
+        self.remove_bookmark().await?;
+        if existing == Existing::Delete {
+            let keys = self.found.keys;
+            self.report.say(&format!("Deleting the {keys} keys that the replicated store has."));
+            self.call(args(&["flushall"])).await?;
+            self.call(args(&["function", "flush"])).await?;
+        }
+        let revision = self.read_baseline().await?;
+        self.ledger = Ledger::new(OwnRevisions::through(revision), false);
+        Ok(())
+    }
+
+    /// Continues an interrupted import. Returns true if keys may have expired since.
+    pub(super) async fn resume(&mut self, position: String) -> CommandResult<bool> {
+        (self.begun, self.position) = (Some(Existing::Refuse), position);
+        let replies = self.target.call_all(&[args(&["importing"]), self.renewal()]).await?;
+        let revision = self.read_baseline().await?;
+        let text = self.bookmark_text.clone().unwrap_or_default();
+        let parts: Vec<&str> = text.split('|').collect();
+        let own = parts.get(1).and_then(|own| OwnRevisions::parse(own));
+        let mut own = own.unwrap_or_else(|| OwnRevisions::through(revision));
+        // The bookmark cannot contain the revision of its own transaction.
+        let bookmark = (BOOKMARK_DATABASE, self.bookmark.clone());
+        own.add(self.read_states(&[bookmark]).await?[0].revision);
+        self.ledger = Ledger::new(own, true);
+        self.has_inherited_gaps = parts.get(2) != Some(&"true");
+        Ok(replies[0] == Reply::Nothing)
+    }
+
+    /// Makes the store keep expired keys, and reads what later states are compared with. Returns the store's revision.
+    async fn read_baseline(&mut self) -> CommandResult<u64> {
+        self.renew().await?;
+        self.removals = self.read_removals().await?;
+        self.libraries = self.read_libraries().await?;
+        Ok(self.call(args(&["revision"])).await?.count())
+    }
+
+    /// Makes the store keep expired keys for some more seconds, if the import has begun.
+    pub(super) async fn renew(&mut self) -> CommandResult<()> {
+        if self.begun.is_some() {
+            self.call(self.renewal()).await?;
+        }
+        Ok(())
+    }
+
+    fn renewal(&self) -> Args {
+        args(&["importing", &KEEP_SECONDS.to_string(), &self.position])
+    }
+
+    /// Sends `RESTORE` commands of the snapshot, whatever the store has under their keys. Returns their replies.
+    pub(super) async fn restore(
+        &mut self,
+        database: u64,
+        commands: Vec<Args>,
+    ) -> CommandResult<Vec<Reply>> {
+        let (mut keys, mut all) = (BTreeMap::new(), vec![self.renewal(), select(database)]);
+        let count = commands.len();
+        for command in commands {
+            let change = Change { database, command };
+            keys.insert((database, change.command[1].clone()), change.may_write_stream());
+            all.push(change.command);
+        }
+        guard::add_state_reads(&keys, &mut all);
+        let mut replies = self.target.call_all(&all).await?.into_iter().skip(2);
+        let results = replies.by_ref().take(count).collect();
+        let states = self.parse_states(&keys, &mut replies);
+        for (key, state) in keys.keys().zip(&states) {
+            self.ledger.record(key, *state);
+        }
+        // A long pipeline can take several log entries.
+        let revisions: BTreeSet<u64> = states.iter().map(|state| state.revision).collect();
+        revisions.into_iter().for_each(|revision| self.ledger.own.add(revision));
+        Ok(results)
+    }
+
+    /// Ends an import that has succeeded.
+    pub(super) async fn end(&mut self) -> CommandResult<()> {
+        self.remove_bookmark().await?;
+        self.call(args(&["importing", "0"])).await.map(drop)
+    }
+
+    /// Cleans up after a failure, and returns what it has left of the import, in sentences. `is_complete` says that all
+    /// keys were copied, so clients may have switched.
+    pub(super) async fn abort(&mut self, is_complete: bool, can_resume: bool) -> String {
+        let Some(existing) = self.begun else {
+            return "The replicated store was not changed.".to_owned();
+        };
+        self.target.give_up_early();
+        let keys = self.found.keys;
+        let removes_copy = !is_complete && (keys == 0 || existing == Existing::Delete);
+        let cleanup = async {
+            self.call(args(&["importing", "0"])).await?;
+            if removes_copy {
+                self.remove_copy().await?;
+            }
+            if is_complete && can_resume { Ok(()) } else { self.remove_bookmark().await }
+        };
+        let left = match cleanup.await {
+            Err(_) => format!(
+                "The replicated store could not be cleaned up, so it keeps the keys that were copied. They expire \
+                 again after {KEEP_SECONDS} seconds."
+            ),
+            Ok(()) if is_complete && can_resume => format!(
+                "The replicated store keeps the keys that were copied, and keys expire there again. For an hour, the \
+                 key {} in database {BOOKMARK_DATABASE} says where the import can continue.",
+                String::from_utf8_lossy(&self.bookmark)
+            ),
+            Ok(()) if removes_copy => {
+                "What was copied is removed from the replicated store.".to_owned()
+            }
+            Ok(()) => {
+                "The replicated store keeps the keys that were copied, and keys expire there again."
+                    .to_owned()
+            }
+        };
+        match existing {
+            Existing::Delete if keys > 0 => {
+                format!("{left} The {keys} keys that it had before are deleted.")
+            }
+            Existing::Replace if keys > 0 => {
+                format!("{left} Its own keys of the same names are overwritten.")
+            }
+            _ => left,
+        }
+    }
+
+    /// Deletes the keys that the import has written, and brings back the libraries that the store had.
+    async fn remove_copy(&mut self) -> CommandResult<()> {
+        for database in 0..u64::from(DATABASES) {
+            let mut cursor = Some("0".to_owned());
+            while let Some(keys) = self.next_page(database, &mut cursor).await? {
+                let states = self.read_states(&keys).await?;
+                let is_copy = |(key, state): &(&Key, KeyState)| {
+                    self.ledger.contains(key) && self.ledger.author(key, *state) == Author::Import
+                };
+                let mut delete = args(&["del"]);
+                delete
+                    .extend(keys.iter().zip(states).filter(is_copy).map(|(key, _)| key.1.clone()));
+                if delete.len() > 1 {
+                    self.target.call_all(&[select(database), delete]).await?;
+                }
+            }
+        }
+        if self.libraries != self.found.libraries && self.read_libraries().await? == self.libraries
+        {
+            let payload =
+                rdb::seal(rdb::encode_libraries(self.found.libraries.iter().map(|code| &code[..])));
+            self.call(vec!["function".into(), "restore".into(), payload.into(), "flush".into()])
+                .await?;
+        }
+        Ok(())
+    }
+
+    async fn remove_bookmark(&mut self) -> CommandResult<()> {
+        self.bookmark_text = None;
+        let delete = vec!["del".into(), self.bookmark.clone()];
+        self.target.call_all(&[select(BOOKMARK_DATABASE), delete]).await.map(drop)
+    }
+
+    /// The next keys of a database; `None` behind the last ones.
+    async fn next_page(
+        &mut self,
+        database: u64,
+        cursor: &mut Option<String>,
+    ) -> CommandResult<Option<Vec<Key>>> {
+        let Some(from) = cursor.take() else {
+            return Ok(None);
+        };
+        let (next, names) = self.target.scan(database, &from).await?;
+        *cursor = Some(next).filter(|next| next != "0");
+        Ok(Some(names.into_iter().map(|name| (database, name)).collect()))
+    }
+
+    /// The libraries that the store has now.
+    pub(super) async fn read_libraries(&mut self) -> CommandResult<Libraries> {
+        libraries::read(&mut self.target).await?.map_err(|text| refusal(&Reply::Error(text)))
+    }
+
+    async fn read_removals(&mut self) -> CommandResult<Removals> {
+        let info = self.call(args(&["info", "stats"])).await?.text();
+        let field =
+            |name| info.lines().find_map(|line| line.strip_prefix(name)?.trim().parse().ok());
+        Ok(Removals {
+            expired: field("expired_keys:").unwrap_or(0),
+            evicted: field("evicted_keys:").unwrap_or(0),
+        })
+    }
+
+    /// Sends a command that the store must not refuse.
+    async fn call(&mut self, command: Args) -> CommandResult<Reply> {
+        match self.target.call(command).await? {
+            reply @ Reply::Error(_) => Err(refusal(&reply)),
+            reply => Ok(reply),
+        }
+    }
+}
