@@ -70,7 +70,7 @@ impl Change {
         match () {
             () if self.is(&["flushall"]) => (0..u64::from(DATABASES)).collect(),
             () if self.is(&["flushdb"]) => vec![self.database],
-            () if self.is(&["swapdb"]) => {
+            () if self.is(&["swapdb"]) && self.database_at(1) != self.database_at(2) => {
                 (1..=2).filter_map(|index| self.database_at(index)).collect()
             }
             () => Vec::new(),

@@ -28,6 +28,8 @@ const ACK_INTERVAL: Duration = Duration::from_secs(1);
 const RETRY_PAUSE: Duration = Duration::from_millis(500);
 /// How long the source may be unreachable before the import ends.
 const RECONNECT_TIMEOUT: Duration = Duration::from_secs(300);
+/// After so long without a byte the connection counts as broken. By default Redis sends a ping every ten seconds.
+const SILENCE_TIMEOUT: Duration = Duration::from_secs(60);
 /// Redis announces the end of a snapshot of unknown length by a mark of this length.
 const MARK_BYTES: usize = 40;
 
@@ -214,9 +216,10 @@ impl<'f> Replica<'f> {
 
     /// Receives changes until the connection breaks. Returns why.
     async fn receive_changes(&self, connection: &mut Connection) -> CommandResult<io::Error> {
-        let mut ticks = interval(ACK_INTERVAL);
+        let (mut ticks, mut last_arrival) = (interval(ACK_INTERVAL), Instant::now());
         loop {
             if !connection.received.is_empty() {
+                last_arrival = Instant::now();
                 self.feed.push(&connection.received)?;
                 self.received.borrow_mut().offset += connection.received.len() as u64;
                 connection.received.clear();
@@ -228,6 +231,9 @@ impl<'f> Replica<'f> {
                     read => read.map(drop),
                 },
                 _ = ticks.tick() => {
+                    if last_arrival.elapsed() > SILENCE_TIMEOUT {
+                        return Ok(io::ErrorKind::TimedOut.into());
+                    }
                     let offset = self.received.borrow().offset.to_string();
                     connection.add(&["replconf", "ack", &offset]);
                     connection.send().await

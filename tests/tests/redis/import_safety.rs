@@ -55,11 +55,9 @@ fn finish(mut import: Process) -> (Option<i32>, String) {
 
 /// Waits until the import has handled what the source has done so far.
 fn wait_for_changes(source: &mut Connection, target: &mut Connection) {
-    let count = source.execute(&["incr", "zz"]).unwrap();
-    let Reply::Integer(count) = count else { panic!("{count:?}") };
-    wait_until("the changes are copied", || {
-        reply(target, "get zz") == Reply::Bulk(count.to_string())
-    });
+    let mark = source.info("stats", "total_commands_processed").unwrap();
+    execute_all(source, &[&format!("set mark {mark}")]);
+    wait_until("the changes are copied", || reply(target, "get mark") == Reply::Bulk(mark.clone()));
 }
 
 fn wait_for_a_lock_to_expire(target: &mut Connection) {
@@ -106,6 +104,12 @@ fn a_late_change_of_the_source_is_added_or_named_but_overwrites_nothing() {
     let (mut source, mut target) = (redis.open(0), archipel.open(0));
     execute_all(&mut source, &["mset a old b old gone old count 1"]);
     let import = import_until_switch(&redis, &archipel, &[]);
+    // Swaps give keys new revisions, which are not those of clients.
+    execute_all(&mut source, &["swapdb 0 15", "swapdb 0 15", "mset a 1 b 1 gone 1 own 1"]);
+    wait_for_changes(&mut source, &mut target);
+    execute_all(&mut source, &["swapdb 0 0"]);
+    wait_for_changes(&mut source, &mut target);
+    execute_all(&mut source, &["set own 2"]);
     execute_all(&mut target, &["mset a new b new", "del gone", "incr count"]);
     let reads = ["mget a b gone", "ttl b"];
     let written = replies(&mut target, &reads);
@@ -114,7 +118,7 @@ fn a_late_change_of_the_source_is_added_or_named_but_overwrites_nothing() {
     wait_for_changes(&mut source, &mut target);
     let (code, output) = finish(import);
     assert_eq!(replies(&mut target, &reads), written);
-    assert_eq!(integer(&mut target, &["get", "count"]), 3);
+    assert_eq!(["count", "own"].map(|key| integer(&mut target, &["get", key])), [3, 2]);
     assert_eq!(code, Some(1), "{output}");
     for name in ["MSET", "PEXPIREAT", "SET", "RENAME", "SWAPDB", "FLUSHALL"] {
         assert!(output.contains(&format!(" {name} was not copied")), "{name}: {output}");

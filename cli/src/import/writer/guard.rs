@@ -332,7 +332,8 @@ impl Writer<'_> {
         revision: u64,
     ) -> CommandResult<()> {
         let (mut has_written, mut has_merged) = (false, false);
-        for change in plan.sent.iter().flatten() {
+        let done = plan.sent.iter().zip(&plan.losses).filter(|(_, loss)| loss.is_none());
+        for change in done.flat_map(|(change, _)| change) {
             for database in change.whole_databases() {
                 has_written = true;
                 if change.is(&["swapdb"]) {
