@@ -252,7 +252,7 @@ impl ChangeCopy<'_> {
         let (inside, outside): (Vec<Key>, Vec<Key>) =
             change.keys().into_iter().partition(|key| key.0 == only);
         if outside.is_empty() {
-            return Some(change).filter(|change| change.database == only);
+            return (change.database == only).then_some(change);
         }
         // `MOVE` or `COPY` from or to another database.
         inside.into_iter().for_each(|key| self.stale.add(key));

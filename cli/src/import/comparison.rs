@@ -343,8 +343,8 @@ fn content([payload, date, ttl]: &[Reply; 3]) -> Content {
     }
 }
 
-/// Sorts what has no order of its own, and removes what changes with each read: when a consumer was seen, and the cached
-/// count of a HyperLogLog.
+/// Sorts what has no order of its own, and removes what changes with each read: when a consumer was seen, and the
+/// cached count of a HyperLogLog.
 fn in_order(value: Value) -> Value {
     match value {
         Value::String(text) if text.len() >= SKETCH_HEADER_BYTES && text.starts_with(b"HYLL") => {

@@ -229,7 +229,7 @@ impl Import<'_> {
 
     /// Copies the snapshot. Returns what has arrived behind it.
     async fn copy_snapshot(&self, replica: &Replica<'_>) -> CommandResult<BytesMut> {
-        let writer = Some(&self.writer).filter(|_| !self.options.dry_run);
+        let writer = (!self.options.dry_run).then_some(&self.writer);
         let mut copy = SnapshotCopy::new(&self.feed, self.report, writer);
         copy.only_database = self.only_database;
         copy.replaces_functions = self.options.existing == Existing::Replace;

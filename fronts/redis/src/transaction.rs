@@ -1,7 +1,7 @@
 //! Transactions: `MULTI`, `EXEC`, `DISCARD` and `WATCH`. All commands are executed in one step, or none if a watched
 //! key has changed.
 
-use std::io;
+use std::{collections::BTreeSet, io};
 
 use bytes::Bytes;
 use store::{
@@ -192,15 +192,18 @@ impl Client {
             Ok(view) => {
                 let keys_now = store::watch_keys(&view, self.database, keys);
                 let keys_now = keys_now.map_err(|fault| io::Error::other(fault.to_string()))?;
-                for key in keys_now {
-                    // The first revision that was watched counts.
-                    let is_watched = |other: &store::WatchedKey| {
-                        (other.database, &other.key) == (key.database, &key.key)
-                    };
-                    if !self.watched.iter().any(is_watched) {
-                        self.watched.push(key);
-                    }
+                // The first revision that was watched counts.
+                let mut new: BTreeSet<(u8, &Bytes)> =
+                    keys_now.iter().map(|key| (key.database, &key.key)).collect();
+                for key in &self.watched {
+                    new.remove(&(key.database, &key.key));
                 }
+                let added: Vec<_> = keys_now
+                    .iter()
+                    .filter(|key| new.remove(&(key.database, &key.key)))
+                    .cloned()
+                    .collect();
+                self.watched.extend(added);
                 self.reply.ok();
             }
             Err(error) => self.reply_error(&error, 1)?,

@@ -1,9 +1,9 @@
 //! Transactions that are executed exactly once, and undo no write of a client.
 //!
 //! ```text
-//!   WATCH keys, bookmark ─▶ REVISION of each ─▶ leave out the keys of clients ─▶ MULTI changes, REVISION, bookmark EXEC
-//!     ▲                                                                                                            │
-//!     └───────────────────────────── a client was faster, or the outcome is unknown ───────────────────────────────┘
+//!   WATCH keys, bookmark ─▶ REVISION of each ─▶ leave out clients' keys ─▶ MULTI changes, bookmark, REVISION, EXEC
+//!     ▲                                                                                                         │
+//!     └─────────────────────────── a client was faster, or the outcome is unknown ──────────────────────────────┘
 //! ```
 //! The bookmark says whether a transaction with an unknown outcome took effect. Since it is watched, only one of two
 //! attempts can.
@@ -22,7 +22,7 @@ use crate::{
     },
 };
 
-/// How many keys are watched at most: the store compares each with all others. The rest are only checked before.
+/// How many keys are watched at most, since all of them are in the log entry. The rest are only checked before.
 const WATCHED_MAX: usize = 4000;
 
 /// After so many conflicts, missing keys are only checked before. The deletion of other keys can cause a conflict for

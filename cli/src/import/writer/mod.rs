@@ -137,7 +137,7 @@ impl<'i> Writer<'i> {
         }
         let reads = [select(BOOKMARK_DATABASE), vec!["get".into(), self.bookmark.clone()]];
         let text = self.target.call_all(&reads).await?[1].text();
-        self.bookmark_text = Some(text).filter(|text| !text.is_empty());
+        self.bookmark_text = (!text.is_empty()).then_some(text);
         let position = match (&self.bookmark_text, &importing[..]) {
             (Some(text), _) => text.split('|').next().map(str::to_owned),
             // Earlier versions have no bookmark, and keep expired keys for an hour.
@@ -324,7 +324,7 @@ impl<'i> Writer<'i> {
             return Ok(None);
         };
         let (next, names) = self.target.scan(database, &from).await?;
-        *cursor = Some(next).filter(|next| next != "0");
+        *cursor = (next != "0").then_some(next);
         Ok(Some(names.into_iter().map(|name| (database, name)).collect()))
     }
 
