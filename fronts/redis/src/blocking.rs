@@ -12,7 +12,6 @@ use std::{
 
 use bytes::Bytes;
 use front::{
-    body::MemoryPermit,
     server::{sleep_until_deadline, wait_for_stop},
     stream::{ReadHalf, WriteHalf},
 };
@@ -38,7 +37,7 @@ use super::{
 };
 
 /// How much a blocked client may send ahead, in bytes. TCP holds back the rest.
-pub(super) const READ_AHEAD_BYTES_MAX: usize = SMALL_BYTES_MAX;
+const READ_AHEAD_BYTES_MAX: usize = SMALL_BYTES_MAX;
 
 /// How long a command runs before it is checked whether its client is still connected.
 const DISCONNECT_CHECK_DELAY: Duration = Duration::from_millis(100);
@@ -160,7 +159,7 @@ impl Client {
                         }
                         self.reply.bytes.extend_from_slice(&empty_reply);
                     }
-                    () = read_ahead(decoder, input, READ_AHEAD_BYTES_MAX, None) => return Ok(NextStep::Close),
+                    () = read_ahead(decoder, input) => return Ok(NextStep::Close),
                     () = wait_for_stop(stop) => return Ok(NextStep::Close),
                 }
             };
@@ -227,7 +226,7 @@ impl Client {
         let mut response = pin!(self.respond(spec, args));
         tokio::select! {
             then = &mut response => then,
-            () = read_ahead(decoder, input, READ_AHEAD_BYTES_MAX, None) => {
+            () = read_ahead(decoder, input) => {
                 timeout(time_limit, response).await.unwrap_or(Ok(NextStep::Close))
             }
             () = wait_for_stop(stop) => Ok(NextStep::Close),
@@ -296,24 +295,18 @@ pub(super) async fn watch_disconnect<T>(
         // Most work is done before this.
         () = async {
             sleep(DISCONNECT_CHECK_DELAY).await;
-            read_ahead(decoder, input, READ_AHEAD_BYTES_MAX, None).await;
+            read_ahead(decoder, input).await;
         } => {}
     }
     has_disconnected.store(true, Ordering::Relaxed);
     work.await
 }
 
-/// Reads ahead while the client waits for a reply or has to read one first. Ends when the client has closed its side of
-/// the connection. TCP holds back what exceeds `bytes_max` or the room in `memory`.
-pub(super) async fn read_ahead(
-    decoder: &mut Decoder,
-    input: &mut ReadHalf,
-    bytes_max: usize,
-    mut memory: Option<&mut MemoryPermit>,
-) {
+/// Reads ahead while the client waits for a reply. Ends when the client has closed its side of the connection. TCP
+/// holds back what exceeds [`READ_AHEAD_BYTES_MAX`].
+pub(super) async fn read_ahead(decoder: &mut Decoder, input: &mut ReadHalf) {
     loop {
-        let bytes = decoder.received.len();
-        if bytes > bytes_max || memory.as_mut().is_some_and(|memory| !memory.grow(bytes)) {
+        if decoder.received.len() > READ_AHEAD_BYTES_MAX {
             return std::future::pending().await;
         }
         decoder.received.reserve(4096);

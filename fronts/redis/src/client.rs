@@ -4,7 +4,6 @@ use std::{
     collections::BTreeSet,
     io,
     net::IpAddr,
-    pin::pin,
     sync::{
         Arc,
         atomic::{AtomicBool, Ordering},
@@ -35,7 +34,7 @@ use tokio_util::either::Either;
 
 use super::{
     Server,
-    blocking::{read_ahead, watch_disconnect},
+    blocking::watch_disconnect,
     clients::{ClientControl, ClientState, Mail},
     decoder::Decoder,
     event_loop::{NextRequest, TransferredClient},
@@ -53,9 +52,6 @@ const READ_BYTES: usize = 16 << 10;
 
 /// Replies are sent when the buffer has this many bytes.
 pub(super) const REPLY_BUFFER_BYTES: usize = 256 << 10;
-
-/// How much a client may send while it does not read its replies, in bytes.
-const PIPELINED_BYTES_MAX: usize = 64 << 20;
 
 /// After this many requests for keys in a row, a client is transferred to an event loop.
 const REQUESTS_BEFORE_LOOP: u32 = 8;
@@ -113,6 +109,10 @@ pub(super) struct Client {
     pub(super) is_protected: bool,
     /// True while `EXEC` runs commands that must not wait.
     pub(super) is_executing: bool,
+    /// True while a request is decoded, but neither in the pipeline nor answered.
+    pub(super) has_open_request: bool,
+    /// The error for all further requests, if too many have waited.
+    pub(super) backlog_error: Option<String>,
     /// The number of requests for keys in a row.
     key_requests: u32,
 }
@@ -170,6 +170,8 @@ impl Client {
             is_monitor: false,
             is_protected: false,
             is_executing: false,
+            has_open_request: false,
+            backlog_error: None,
             key_requests: 0,
         };
         client.user = client.initial_user();
@@ -191,9 +193,12 @@ impl Client {
         let (mut decoder, mut next_request) = (Decoder::default(), None);
         loop {
             let mut halves = split(stream);
-            if self.run_as_task(&mut decoder, next_request, &mut halves, &mut stop).await?
-                == NextStep::Close
-            {
+            let next_step =
+                match self.run_as_task(&mut decoder, next_request, &mut halves, &mut stop).await {
+                    Ok(next_step) => next_step,
+                    Err(error) => self.handle_failure(error, &mut decoder, &mut halves).await?,
+                };
+            if next_step == NextStep::Close {
                 // The client must not count as connected any more while it reads the last reply.
                 drop((self, decoder));
                 return linger(halves).await;
@@ -215,6 +220,30 @@ impl Client {
                 return Ok(());
             }
         }
+    }
+
+    /// Logs why a client that does not read is disconnected, and tells it if that is possible.
+    async fn handle_failure(
+        &mut self,
+        error: io::Error,
+        decoder: &mut Decoder,
+        halves: &mut (ReadHalf, WriteHalf),
+    ) -> io::Result<NextStep> {
+        let address = self.address.map(|address| address.to_string()).unwrap_or_default();
+        let Some(text) = self.backlog_error.take() else {
+            if error.kind() == io::ErrorKind::TimedOut && !self.reply.bytes.is_empty() {
+                tracing::warn!(
+                    "The Redis client at {address} is disconnected: it has not read its replies within \
+                     --client-timeout-ms."
+                );
+            }
+            return Err(error);
+        };
+        tracing::warn!(
+            "The rest of a pipeline of the Redis client at {address} is refused: {text}"
+        );
+        self.refuse_backlog(&text, decoder, halves).await?;
+        Ok(NextStep::Close)
     }
 
     /// Serves the client in its own task until it disconnects, or until it could be served by an event loop.
@@ -296,18 +325,7 @@ impl Client {
         if std::mem::take(&mut self.has_unreported_channels) {
             self.server.service.wait_until_reported().await;
         }
-        let read_ahead_max =
-            if self.must_authenticate() { READ_BYTES } else { PIPELINED_BYTES_MAX };
-        {
-            let mut sending = pin!(output.write_all(&self.reply.bytes));
-            tokio::select! {
-                biased;
-                sent = &mut sending => sent?,
-                // The client has closed its side of the connection, but may still read.
-                () = read_ahead(decoder, input, read_ahead_max, Some(&mut self.usage.requests)) => sending.await?,
-            }
-        }
-        self.server.stats.output_bytes.fetch_add(self.reply.bytes.len() as u64, Ordering::Relaxed);
+        self.write_replies(decoder, input, output).await?;
         self.reply.bytes.clear();
         self.reply.bytes.shrink_to(SMALL_BYTES_MAX);
         self.usage.replies.resize(0);
@@ -344,6 +362,7 @@ impl Client {
     ) -> io::Result<NextStep> {
         let mut time_slice = TimeSlice::begin();
         loop {
+            self.has_open_request = next_request.is_some();
             if self.reply.bytes.len() > REPLY_BUFFER_BYTES {
                 self.send(decoder, input, output).await?;
             }
@@ -368,17 +387,14 @@ impl Client {
                     return Ok(NextStep::Close);
                 }
             };
+            self.has_open_request = true;
             let spec = lookup_command(&args[0]);
             self.record_request(spec, &args);
-            if self.server.supervision.is_active() {
-                if self.is_paused(spec) {
-                    self.drain_pipeline(decoder, input, output).await?;
-                    self.send(decoder, input, output).await?;
-                    if self.wait_while_paused(spec, decoder, input, stop).await == NextStep::Close {
-                        return Ok(NextStep::Close);
-                    }
-                }
-                self.show_to_monitors(spec, &args);
+            if self.server.supervision.is_active()
+                && self.supervise((spec, &args), decoder, (input, output), stop).await?
+                    == NextStep::Close
+            {
+                return Ok(NextStep::Close);
             }
             let pipelined = spec.filter(|spec| self.can_pipeline(spec, &args));
             let fits = pipelined.is_some_and(|spec| self.pipeline.has_room_for(spec, &args));
@@ -392,18 +408,38 @@ impl Client {
             }
             if let Some(spec) = pipelined {
                 self.pipeline.add(spec, args);
-                self.key_requests += 1;
+                (self.key_requests, self.has_open_request) = (self.key_requests + 1, false);
                 if self.tracking.as_ref().is_some_and(|tracking| tracking.is_next_read_flipped) {
                     self.drain_pipeline(decoder, input, output).await?;
                 }
                 continue;
             }
             let next_step = self.handle_request(spec, args, decoder, (input, output), stop).await?;
+            self.has_open_request = false;
             if next_step == NextStep::Close {
                 return Ok(NextStep::Close);
             }
             time_slice.yield_if_used().await;
         }
+    }
+
+    /// Holds a request back while clients are paused, and shows it to monitors.
+    async fn supervise(
+        &mut self,
+        (spec, args): (Option<&'static CommandSpec>, &[Bytes]),
+        decoder: &mut Decoder,
+        (input, output): (&mut ReadHalf, &mut WriteHalf),
+        stop: &mut watch::Receiver<bool>,
+    ) -> io::Result<NextStep> {
+        if self.is_paused(spec) {
+            self.drain_pipeline(decoder, input, output).await?;
+            self.send(decoder, input, output).await?;
+            if self.wait_while_paused(spec, decoder, input, stop).await == NextStep::Close {
+                return Ok(NextStep::Close);
+            }
+        }
+        self.show_to_monitors(spec, args);
+        Ok(NextStep::Continue)
     }
 
     fn record_request(&self, spec: Option<&'static CommandSpec>, args: &[Bytes]) {

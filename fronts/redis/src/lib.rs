@@ -13,6 +13,7 @@
 //! and the store returns their replies as the bytes that the client reads.
 
 mod acl;
+mod backlog;
 mod blocking;
 mod client;
 mod client_command;

@@ -20,7 +20,7 @@ use tokio::{
 };
 
 use super::{
-    blocking::{READ_AHEAD_BYTES_MAX, read_ahead},
+    blocking::read_ahead,
     client::{Client, NextStep},
     clients::{ClientControl, Mail},
     decoder::Decoder,
@@ -134,7 +134,7 @@ impl Client {
             tokio::select! {
                 _ = changes.changed() => {}
                 () = sleep_until(until) => {}
-                () = read_ahead(decoder, input, READ_AHEAD_BYTES_MAX, None) => return NextStep::Close,
+                () = read_ahead(decoder, input) => return NextStep::Close,
                 () = wait_for_stop(stop) => return NextStep::Close,
                 () = self.control.wake.notified() => {}
             }

@@ -20,6 +20,7 @@ mod event_loop;
 mod every_option;
 mod import;
 mod import_safety;
+mod large_pipelines;
 mod permissions;
 mod pubsub;
 mod reads;
