@@ -5,6 +5,7 @@
 //! commands   the command line       ┐                      made     what a new format's folder holds
 //! http       routes and fields      ├─ held to list        up       a cluster to open them with
 //! library    the Rust client        ┘
+//! recorded   requests and commands, with the outcomes that each release gave
 //! ```
 //! `ARCHIPEL_PROMISE=1` adds everything new to the promises; `tests/promises/README.md` explains when to do that.
 
@@ -13,6 +14,7 @@ mod http;
 mod library;
 mod list;
 mod packed;
+mod recorded;
 mod sample_data;
 mod stored;
 mod up;
