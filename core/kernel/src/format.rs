@@ -46,7 +46,8 @@ impl FormatVersion {
     /// 7. The store has the other data commands of Redis 7. Chat messages can be edited and deleted. The shop lists the
     ///    orders of each customer. The work queue ends delays in time that began before it knew the time of day.
     /// 8. The store empties and swaps large databases in constant time.
-    pub const LATEST: Self = Self(8);
+    /// 9. The epoch of a new chat room depends on the time of day.
+    pub const LATEST: Self = Self(9);
 
     /// The format that the group writes, according to its tables.
     ///

@@ -121,6 +121,9 @@ pub const BANS_MAX: usize = 256;
 /// clients and addresses.
 pub const EDITS_SINCE: kernel::FormatVersion = kernel::FormatVersion(7);
 
+/// The first format version in which the epoch of a new room depends on the time of day.
+pub const TIMED_EPOCHS_SINCE: kernel::FormatVersion = kernel::FormatVersion(9);
+
 /// The first format version in which all replicas know [`RoomChange::GiveUp`].
 pub const GIVE_UP_SINCE: kernel::FormatVersion = kernel::FormatVersion(4);
 

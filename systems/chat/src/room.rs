@@ -3,6 +3,14 @@
 use bytes::Bytes;
 use kernel::{DecodeError, Reader, Wire, Writer};
 
+/// The epoch of a room that the log entry with this index creates. The index makes it greater than those of earlier
+/// rooms. The last six digits of the time tell it from those of an earlier cluster, whose log had the same indexes.
+pub(crate) fn new_epoch(index: u64, wall_ms: u64) -> u64 {
+    const MILLION: u64 = 1_000_000;
+    // No room has the epoch 0.
+    index.wrapping_mul(MILLION).wrapping_add(wall_ms % MILLION).max(1)
+}
+
 /// The data of a room, as one user sees it.
 ///
 /// ```text
@@ -13,7 +21,7 @@ use kernel::{DecodeError, Reader, Wire, Writer};
 pub struct RoomDetails {
     /// The name of the room.
     pub room: Bytes,
-    /// The index of the log entry that created the room. It tells the room from earlier ones of the same name.
+    /// A number that tells the room from earlier ones of the same name.
     pub epoch: u64,
     /// The number of the first message that is left; one more than `last` if there is none.
     pub first: u64,

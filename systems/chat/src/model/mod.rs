@@ -23,7 +23,7 @@ use crate::{
     message::{ChatMessage, MessageKind},
     names::{LOBBY, casefold, direct_room_users, other_user},
     response::{Presence, Response},
-    room::{Role, RoomDetails},
+    room::{Role, RoomDetails, new_epoch},
     store::{
         bans::{Ban, BanSubject},
         timers::TimerEvent,
@@ -56,6 +56,8 @@ pub struct Model {
     pub last_read: BTreeMap<(Bytes, Bytes), (u64, u64)>,
     /// True if the group writes the format of [`EDITS_SINCE`](crate::EDITS_SINCE).
     pub has_edits: bool,
+    /// True if the group writes the format of [`TIMED_EPOCHS_SINCE`](crate::TIMED_EPOCHS_SINCE).
+    pub has_timed_epochs: bool,
     timers: BTreeSet<(ClusterTime, TimerEvent)>,
 }
 
@@ -221,7 +223,11 @@ impl Model {
         let is_owned = self.has_password(&user) && direct_room_users(name).is_none();
         let details = RoomDetails {
             room: name.clone(),
-            epoch: self.index,
+            epoch: if self.has_timed_epochs {
+                new_epoch(self.index, self.wall_ms)
+            } else {
+                self.index
+            },
             first: 1,
             last: 0,
             owner: if is_owned { user } else { Bytes::new() },

@@ -10,7 +10,7 @@ use super::{
     room_response,
 };
 use crate::{
-    EDITS_SINCE, KEEP_LINES, KEEP_MS, ROOMS_MAX,
+    EDITS_SINCE, KEEP_LINES, KEEP_MS, ROOMS_MAX, TIMED_EPOCHS_SINCE,
     command::{PostMessage, RoomChange},
     failure::Failure,
     feed::{self, Event},
@@ -18,7 +18,7 @@ use crate::{
     modes::Flag,
     names::{casefold, direct_room_users, other_user},
     response::Response,
-    room::Role,
+    room::{Role, new_epoch},
     store::{
         self, counters, messages, nick_owners, presence,
         rooms::{self, Room, RoomSettings},
@@ -60,8 +60,12 @@ pub(super) fn create_room(
     let next_review = after_ms(entry.cluster_time(), REVIEW_INTERVAL_MS.1);
     timers::add(tables, next_review, &TimerEvent::ReviewRoom(room.clone()))?;
     let settings = RoomSettings::new(owner, next_review);
-    let created = rooms::create(tables, room, entry.index().0, &settings)?;
-    if direct_room_users(room).is_none() && FormatVersion::of_group(tables)? >= EDITS_SINCE {
+    let format = FormatVersion::of_group(tables)?;
+    let index = entry.index().0;
+    let epoch =
+        if format >= TIMED_EPOCHS_SINCE { new_epoch(index, entry.head().wall_ms) } else { index };
+    let created = rooms::create(tables, room, epoch, &settings)?;
+    if direct_room_users(room).is_none() && format >= EDITS_SINCE {
         feed::add(tables, Event::Opened { room: room.clone() })?;
     }
     Ok(created)

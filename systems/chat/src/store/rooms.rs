@@ -48,7 +48,7 @@ const AFTER_DIRECT: &[u8] = b"A";
 /// The epoch and the message numbers of a room.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Room {
-    /// The index of the log entry that created the room.
+    /// A number that tells the room from earlier ones of the same name.
     pub(crate) epoch: u64,
     /// The first message that is still in the tables.
     pub(crate) first_stored: u64,

@@ -19,6 +19,7 @@ impl Store {
     pub(crate) fn of_format(format: FormatVersion) -> Self {
         let mut model = Model::default();
         model.has_edits = format >= EDITS_SINCE;
+        model.has_timed_epochs = format >= chat::TIMED_EPOCHS_SINCE;
         let replica = match format {
             // A group that has never been upgraded has no row for its format.
             FormatVersion::FIRST => SingleReplica::default(),

@@ -183,7 +183,7 @@ async fn replace_cluster(cluster: &mut Cluster, messages: &[&str]) {
     cluster.start_all();
 }
 
-/// With a token, the new cluster has the same id, and usually gives the room the same epoch.
+/// With a token, the new cluster has the same id.
 fn cluster_with_token(test: &str) -> Cluster {
     let mut cluster = Cluster::new(test, 1);
     cluster.add_options(&[&SYSTEM[..], &["--cluster-token", "same"]].concat());
@@ -221,9 +221,8 @@ async fn the_bots_follow_a_cluster_that_starts_again_on_an_empty_folder() {
 }
 
 #[tokio::test]
-async fn a_single_node_on_an_empty_folder_repeats_no_epoch() {
-    let mut cluster = Cluster::new("chat-epochs", 1);
-    cluster.add_options(&SYSTEM);
+async fn a_cluster_on_an_empty_folder_repeats_no_epoch() {
+    let mut cluster = cluster_with_token("chat-epochs");
     let mut epochs = Vec::new();
     for _ in 0..2 {
         replace_cluster(&mut cluster, &[]).await;
