@@ -100,7 +100,7 @@ impl Comparison<'_, '_> {
                 match difference {
                     Difference::GroupsAhead => numbers.written_by_clients += 1,
                     Difference::GroupsBehind => {
-                        numbers.different.add(database, &name, "its consumer groups differ")
+                        numbers.different.add(database, &name, "its consumer groups differ");
                     }
                     Difference::Other(reason) => numbers.different.add(database, &name, reason),
                 }

@@ -55,7 +55,7 @@ pub fn unpack_fields(fields: &[Field]) -> Cow<'_, [Field]> {
     let pieces = packed.iter().flat_map(|(name, value)| [&name[MARK.len()..], value]);
     // A program may have chosen such a name for a field of its own.
     decode(&text(&pieces.collect::<Vec<_>>().concat()))
-        .map_or(fields.into(), |tags| [&tags[..], plain].concat().into())
+        .map_or_else(|| fields.into(), |tags| [&tags[..], plain].concat().into())
 }
 
 fn decode(mut rest: &str) -> Option<Vec<Field>> {

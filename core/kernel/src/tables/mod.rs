@@ -210,7 +210,8 @@ impl Tables {
     }
 
     fn count_read(&self, key: &[u8], value_bytes: usize) -> Result<(), FatalError> {
-        self.work.read(value_bytes).and(self.budget.read(key.len() + value_bytes))
+        let within_budget = self.budget.read(key.len() + value_bytes);
+        self.work.read(value_bytes).and(within_budget)
     }
 
     /// Sets `key` to `value`.
@@ -356,7 +357,8 @@ impl Tables {
     /// # Errors
     /// [`FatalError::TooMuchWork`] beyond the limit.
     pub fn add_work(&self, work: u64) -> Result<(), FatalError> {
-        self.work.add(work).and(self.budget.reserve(work))
+        let within_budget = self.budget.reserve(work);
+        self.work.add(work).and(within_budget)
     }
 
     /// Adds bytes of the response to the work. If a response can be much longer than its entry, its parts are counted
@@ -365,7 +367,8 @@ impl Tables {
     /// # Errors
     /// [`FatalError::TooMuchWork`] beyond the limit.
     pub fn add_response_bytes(&self, bytes: usize) -> Result<(), FatalError> {
-        self.work.respond(bytes).and(self.budget.spend(coding_cost(bytes)))
+        let within_budget = self.budget.spend(coding_cost(bytes));
+        self.work.respond(bytes).and(within_budget)
     }
 
     /// How many bytes the response may still have.
