@@ -92,6 +92,14 @@ impl Cluster {
 
     /// Starts all members with these additional options, and waits until they serve.
     pub(crate) fn start_with(mut self, options: &[&str]) -> Self {
+        let is_replaced = |old: &str| {
+            let name = old.split_inclusive('=').next().filter(|name| name.ends_with('='));
+            TIMING.contains(&old)
+                && name.is_some_and(|name| options.iter().any(|new| new.starts_with(name)))
+        };
+        for node in &mut self.members.nodes {
+            node.options.retain(|old| !is_replaced(old));
+        }
         self.members.add_options(options);
         (0..self.nodes.len()).for_each(|index| self.start_member(index));
         self.wait_until_ready();

@@ -82,17 +82,21 @@ fn a_restarted_node_treats_new_commands_like_all_others() {
     server.cluster().wait_for_latest_format();
     server.cluster().kill_all();
     server.cluster().nodes[0].start();
-    let mut client = wait_for("the node listens", || Connection::open(server.ports[0]).ok());
+    let port = server.ports[0];
+    let mut client = wait_for("the node listens", || Connection::open(port).ok());
     let commands = [
         &["get", "a"][..],
         &["xreadgroup", "group", "g", "c", "streams", "s", ">"],
         &["fcall", "f", "0"],
     ];
-    let mut is_loading = |args: &[&str]| match client.execute(args).unwrap() {
+    let is_loading = |client: &mut Connection, args: &[&str]| match client.execute(args).ok()? {
         Reply::Error(text) if text.contains("earlier version") => panic!("{args:?}: {text}"),
-        reply => matches!(reply, Reply::Error(text) if text.starts_with("LOADING")),
+        reply => Some(matches!(reply, Reply::Error(text) if text.starts_with("LOADING"))),
     };
-    assert!(commands.into_iter().all(&mut is_loading));
+    assert!(commands.iter().all(|args| is_loading(&mut client, args) == Some(true)));
     server.cluster().nodes[1].start();
-    wait_until("the commands are executed", || !commands.into_iter().any(&mut is_loading));
+    wait_until("the commands are executed", || {
+        // A write with an unknown outcome closes its connection.
+        commands.iter().all(|args| is_loading(&mut server.open(0), args) == Some(false))
+    });
 }

@@ -15,8 +15,8 @@ use crate::etcd::servers::{Cluster, Program, block_on};
 
 const VALUE_BYTES: usize = 1_000_000;
 
-fn start() -> Cluster {
-    let options = ["--memory-mib=256", "--client-timeout-ms=3600000"];
+pub(super) fn start() -> Cluster {
+    let options = ["--memory-mib=256", "--client-timeout-ms=3600000", "--request-timeout-ms=60000"];
     Cluster::new(Program::Archipel, 1).start_with(&options)
 }
 
