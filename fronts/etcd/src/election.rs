@@ -1,6 +1,10 @@
 //! The service Election: the candidate whose key under the name was created first is the leader.
 
-use std::pin::Pin;
+use std::{
+    collections::BTreeMap,
+    pin::Pin,
+    sync::{Arc, Weak},
+};
 
 use ::etcd::v3electionpb::{
     CampaignRequest, CampaignResponse, LeaderKey, LeaderRequest, LeaderResponse, ProclaimRequest,
@@ -12,7 +16,7 @@ use ::kv::{
 };
 use bytes::Bytes;
 use tokio::{
-    sync::mpsc,
+    sync::{Mutex, OwnedMutexGuard, mpsc},
     time::{Duration, timeout},
 };
 use tokio_stream::{Stream, wrappers::ReceiverStream};
@@ -159,10 +163,29 @@ pub(super) struct SessionLease {
     pub(super) is_granted_here: bool,
 }
 
+/// The keys of candidates that this node is creating.
+#[derive(Debug, Default)]
+pub(super) struct Registrations(Mutex<BTreeMap<Bytes, Weak<Mutex<()>>>>);
+
+impl Registrations {
+    /// Waits for earlier registrations of a key. Otherwise a repeated call could take over the key of an abandoned one,
+    /// just before that key is deleted.
+    async fn begin(&self, key: &Bytes) -> OwnedMutexGuard<()> {
+        let mut keys = self.0.lock().await;
+        keys.retain(|_, turn| turn.strong_count() > 0);
+        let turn = keys.get(key).and_then(Weak::upgrade).unwrap_or_default();
+        keys.insert(key.clone(), Arc::downgrade(&turn));
+        drop(keys);
+        turn.lock_owned().await
+    }
+}
+
 /// A candidate's key. Dropping this deletes the key, unless [`Candidacy::into_key`] has taken it.
 pub(super) struct Candidacy {
     etcd: EtcdService,
     candidate: Option<CandidateKey>,
+    /// Held until the call has received this, or else until the key is deleted.
+    registration: Option<OwnedMutexGuard<()>>,
 }
 
 impl Candidacy {
@@ -178,19 +201,33 @@ impl Candidacy {
         let mut transaction =
             if_created_at(&key, 0, Operation::Put(put(key.clone(), value.clone(), lease.id)));
         transaction.failure = vec![get];
-        let (revision, replies) = etcd.execute_txn(transaction).await?;
-        let mut created = revision;
+        let registration = Some(etcd.registrations.begin(&key).await);
+        if etcd.deadline.is_set() {
+            etcd.wait_for_leader().await?;
+        }
+        let mut candidacy = Self { etcd: etcd.clone(), candidate: None, registration };
+        let new_key = key.clone();
+        // The transaction may be committed after the call has ended. The task's result then deletes the new key.
+        let creation = tokio::spawn(async move {
+            let (created, replies) = candidacy.etcd.execute_txn(transaction).await?;
+            candidacy.candidate =
+                replies.succeeded.then_some(CandidateKey { key: new_key, created, lease });
+            Ok::<_, Status>((candidacy, replies))
+        });
+        let (mut candidacy, replies) = creation.await.map_err(|_| server_stopped())??;
+        candidacy.registration = None;
         if let Some(OpResultKind::Range(range)) =
             replies.results.into_iter().next().map(|reply| reply.kind)
             && let Some(item) = range.items.into_iter().next()
         {
-            created = item.create_revision;
+            let created = item.create_revision;
             if item.value != value {
                 let update = Operation::Put(put(key.clone(), value, lease.id));
                 etcd.execute_txn(if_created_at(&key, created.cast_signed(), update)).await?;
             }
+            candidacy.candidate = Some(CandidateKey { key, created, lease });
         }
-        Ok(Self { etcd: etcd.clone(), candidate: Some(CandidateKey { key, created, lease }) })
+        Ok(candidacy)
     }
 
     /// Waits until no earlier candidate is left. Returns the store's revision then.
@@ -232,7 +269,12 @@ impl Drop for Candidacy {
             let keys = KeyRange::One(candidate.key.clone());
             let delete = Operation::Delete(Delete { keys, return_previous: false });
             let withdraw = if_created_at(&candidate.key, candidate.created.cast_signed(), delete);
-            tokio::spawn(async move { etcd.execute_txn(withdraw).await });
+            let registration = self.registration.take();
+            tokio::spawn(async move {
+                // If this fails, the key ends with its lease.
+                let _ = etcd.execute_txn(withdraw).await;
+                drop(registration);
+            });
         }
     }
 }

@@ -76,6 +76,7 @@ pub(crate) const MESSAGE_BYTES_MAX: usize = REQUEST_BYTES_MAX + (512 << 10);
 pub struct EtcdService {
     front: Arc<Front>,
     watch_hub: Arc<watch::WatchHub>,
+    registrations: Arc<election::Registrations>,
     /// The token of the request, which identifies the user.
     token: Option<Token>,
     /// The connected client. Its certificate identifies the user of requests without a token.
@@ -100,6 +101,7 @@ impl EtcdService {
         Self {
             front: Arc::clone(front),
             watch_hub: watch::WatchHub::start(front.node.clone(), front.limits.watches_bytes_max),
+            registrations: Arc::default(),
             token: None,
             client: Arc::default(),
             requires_leader: false,

@@ -5,7 +5,10 @@ use std::{
     net::TcpStream,
 };
 
-use etcd::{etcdserverpb::LeaseTimeToLiveRequest, v3lockpb::LockRequest};
+use etcd::{
+    etcdserverpb::{LeaseGrantRequest, LeaseTimeToLiveRequest},
+    v3lockpb::LockRequest,
+};
 use harness::{TIMEOUT, wait_until};
 use tonic::Code;
 
@@ -51,6 +54,30 @@ fn a_write_that_expires_without_a_leader_is_not_left_to_the_next_one() {
     cluster.wait_until_ready();
     runtime.block_on(client.call(PUT, &[], plain(&put("later", 1)))).unwrap();
     assert_eq!(runtime.block_on(client.value("a")), None);
+}
+
+#[test]
+fn a_lock_that_expires_before_its_key_is_committed_is_not_held() {
+    let cluster = Cluster::start(Program::Archipel, 2);
+    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
+    let client = runtime.block_on(Client::connect(&cluster));
+    let lock = |name: &str, lease, timeout| {
+        let request = plain(&LockRequest { name: name.to_owned().into(), lease });
+        runtime.block_on(client.call("/v3lockpb.Lock/Lock", &[("grpc-timeout", timeout)], request))
+    };
+    for id in [1, 2] {
+        let grant = plain(&LeaseGrantRequest { ttl: 3600, id });
+        runtime.block_on(client.call("/etcdserverpb.Lease/LeaseGrant", &[], grant)).unwrap();
+    }
+    // After an election, the node may not know whether it has created the key.
+    let mut names = (0..).map(|number| format!("lock{number}"));
+    wait_until("another client gets the lock", || {
+        let name = names.next().unwrap();
+        cluster.nodes[1].pause();
+        assert_eq!(lock(&name, 1, "300m"), Err(Code::DeadlineExceeded));
+        cluster.nodes[1].resume();
+        lock(&name, 2, "20S").is_ok()
+    });
 }
 
 fn frame(kind: u8, flags: u8, stream: u32, payload: &[u8]) -> Vec<u8> {
