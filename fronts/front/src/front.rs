@@ -351,8 +351,7 @@ impl Front {
         if request.route.action.requires_root() {
             access::require_root(self, request).await?;
         }
-        // Idempotency keys, leases and tokens depend on the format.
-        if !request.route.is_read_only {
+        if !request.route.is_read_only && request.route.action.depends_on_format() {
             self.learn_format().await.map_err(outcome::read_error)?;
         }
         request.route.action.respond(self, request).await

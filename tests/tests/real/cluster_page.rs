@@ -102,3 +102,17 @@ fn a_hundred_viewers_cost_the_other_nodes_no_more_than_one() {
         answered() <= before + REQUESTS
     });
 }
+
+#[test]
+fn a_restarted_node_serves_replays_without_a_majority() {
+    // Other systems keep their users in the log, and need a majority to check permissions after a start.
+    let mut cluster = Cluster::start("replay-alone", 2, &["--system", "queue"]);
+    cluster.kill_all();
+    cluster.nodes[0].start();
+    let status = |path| {
+        let response = cluster.client_without_retries(0).post(path, &serde_json::json!({}));
+        response.ok().map(|response| response.status)
+    };
+    wait_until("a replay is closed", || status("/cluster/replay/run/x/close") == Some(200));
+    assert_eq!(status("/cluster/replay/run/x"), Some(400), "the request asks nothing");
+}

@@ -116,6 +116,12 @@ pub trait Action: Debug + Sync {
         false
     }
 
+    /// True if a write depends on the cluster's format, as idempotency keys, leases and tokens do. A node that has just
+    /// started needs a majority to learn it.
+    fn depends_on_format(&self) -> bool {
+        true
+    }
+
     /// True if an idempotency key makes it safe to repeat this action.
     fn has_session(&self) -> bool {
         true

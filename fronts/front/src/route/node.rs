@@ -105,6 +105,10 @@ impl super::Action for Action {
         self.requires_root() || matches!(self, Self::Status | Self::Members)
     }
 
+    fn depends_on_format(&self) -> bool {
+        *self == Self::Token
+    }
+
     fn has_session(&self) -> bool {
         false
     }
