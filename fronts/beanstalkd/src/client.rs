@@ -14,7 +14,7 @@ use queue::{
 use tokio::{
     io::{AsyncReadExt, AsyncWriteExt},
     sync::watch,
-    time::Instant,
+    time::{Instant, timeout, timeout_at},
 };
 
 use super::{DEFAULT_TUBE, JOB_BYTES_MAX, Server, proposals::Pending, request_ids::RequestIds};
@@ -131,10 +131,12 @@ impl Client {
             if !is_open {
                 return Ok(());
             }
-            if !self.request_memory.resize(self.decoder.received.len()) {
-                self.decoder.discard_body();
-            }
             let deadline = self.request_deadline();
+            tokio::select! {
+                biased;
+                () = self.reserve_request_memory() => {}
+                () = wait_for_stop(&mut stop) => return Ok(()),
+            }
             let read = tokio::select! {
                 () = wait_for_stop(&mut stop) => return Ok(()),
                 () = sleep_until_deadline(deadline) => return Ok(()),
@@ -145,6 +147,21 @@ impl Client {
             }
             // The time limit holds until the request is complete, even if its body is discarded.
             self.request_started_at.get_or_insert_with(Instant::now);
+        }
+    }
+
+    /// Waits for the memory of an incomplete request, or else discards its body. Half of the request's time is left for
+    /// the rest to arrive, so that the client gets the error.
+    async fn reserve_request_memory(&mut self) {
+        let bytes = self.decoder.received.len();
+        if self.request_memory.resize(bytes) {
+            return;
+        }
+        let started_at = self.request_started_at.unwrap_or_else(Instant::now);
+        let deadline = started_at + self.server.front.limits.client_timeout / 2;
+        if timeout_at(deadline, self.request_memory.wait_to_grow(bytes)).await.is_err() {
+            self.decoder.discard_body();
+            self.request_memory.shrink(self.decoder.received.len());
         }
     }
 
@@ -169,16 +186,26 @@ impl Client {
         Ok(())
     }
 
-    /// Reserves memory for a reply. If there is none, it replies `OUT_OF_MEMORY` and releases the job that was
-    /// reserved.
-    async fn with_reply_memory(&mut self, reply: Reply) -> Reply {
+    /// Reserves memory for a reply, and waits for it if necessary. If there is none in time, it replies `OUT_OF_MEMORY`
+    /// and releases the job that was reserved.
+    async fn with_reply_memory(&mut self, request: Request, reply: Reply) -> Reply {
         let (Reply::Reserved(_, body) | Reply::Found(_, body)) = &reply else {
             return reply;
         };
-        if self.reply_memory.resize(body.len()) {
+        let length = body.len();
+        if self.reply_memory.resize(length) {
             return reply;
         }
-        if let Reply::Reserved(job, _) = reply {
+        let reserved = if let Reply::Reserved(job, _) = reply { Some(job) } else { None };
+        drop(reply);
+        let peek = reserved.map_or(request, Request::Peek);
+        let time_limit = self.server.front.limits.request_timeout;
+        match (timeout(time_limit, self.peek_with_memory(peek, length)).await, reserved) {
+            (Ok(Reply::Found(job, body)), Some(_)) => return Reply::Reserved(job, body),
+            (Ok(reply), None) => return reply,
+            _ => {}
+        }
+        if let Some(job) = reserved {
             let (task, claim) = (TaskId(job), LeaseOwner::Connection(self.connection_id));
             let release = Command::Release { task, claim, priority: None, delay_ms: 0 };
             let submitted = self.submit_once(&release);
@@ -188,6 +215,19 @@ impl Client {
             }
         }
         Reply::OutOfMemory
+    }
+
+    /// Waits for the memory of a job with `length` bytes, and then reads the job.
+    async fn peek_with_memory(&mut self, peek: Request, mut length: usize) -> Reply {
+        loop {
+            self.reply_memory.wait_to_repeat(length).await;
+            match self.run_read_only(peek.clone()).await.unwrap_or_else(|reply| reply) {
+                Reply::Found(_, body) if !self.reply_memory.resize(body.len()) => {
+                    length = body.len()
+                }
+                reply => return reply,
+            }
+        }
     }
 
     /// Replies to all complete requests. False if the client quits or speaks HTTP, or if the node stops.
@@ -230,10 +270,11 @@ impl Client {
                 if matches!(request, Request::Reserve { .. }) || replies.len() > REPLIES_BYTES {
                     self.send(replies, output).await?;
                 }
-                let Some(reply) = self.reply_to_exclusive(request, input, stop).await else {
+                let Some(reply) = self.reply_to_exclusive(request.clone(), input, stop).await
+                else {
                     return Ok(false);
                 };
-                self.with_reply_memory(reply).await.encode(replies);
+                self.with_reply_memory(request, reply).await.encode(replies);
             }
         }
         self.finish_all(replies).await;

@@ -96,14 +96,20 @@ impl MemoryPermit {
     /// Changes the size to `bytes` and returns unused memory. Returns false and changes nothing if there is not enough
     /// memory.
     pub fn resize(&mut self, bytes: usize) -> bool {
+        self.shrink(bytes);
+        self.grow(bytes)
+    }
+
+    /// Returns the memory above `bytes`, and the oversize slot if the share suffices.
+    pub fn shrink(&mut self, bytes: usize) {
         if bytes <= self.small_bytes_max {
             (self.share, self.oversize) = (None, None);
-            return true;
+        } else if let Some((_, permit)) = &mut self.share
+            && let Some(unused) = permit.num_permits().checked_sub(bytes)
+        {
+            drop(permit.split(unused));
+            self.oversize = None;
         }
-        if let Some((_, permit)) = &mut self.share {
-            drop(permit.split(permit.num_permits().saturating_sub(bytes)));
-        }
-        self.grow(bytes)
     }
 
     /// Increases the size to at least `bytes`; false if there is not enough memory.
@@ -264,6 +270,17 @@ mod tests {
         let (mut one, mut other) = (holding(&pool, 10 * BUDGET), pool.permit(10));
         assert!(!other.resize(BUDGET + 1) && other.resize(BUDGET), "the others share the budget");
         assert!(one.resize(0) && other.resize(BUDGET + 1));
+    }
+
+    #[test]
+    fn a_message_that_shrinks_to_its_share_frees_the_oversize_slot() {
+        let pool = pool();
+        let mut permit = holding(&pool, BUDGET / 2);
+        assert!(permit.grow(2 * BUDGET));
+        permit.shrink(BUDGET);
+        assert!(!pool.permit(10).grow(2 * BUDGET));
+        permit.shrink(BUDGET / 2);
+        assert!(pool.permit(10).grow(2 * BUDGET));
     }
 
     #[test]

@@ -7,12 +7,14 @@ use std::{io, sync::atomic::Ordering, time::Duration};
 
 use front::{
     body::MemoryPermit,
+    connection::set_idle_timeouts,
     stream::{ReadHalf, WriteHalf},
 };
 use tokio::{
     io::{AsyncReadExt, AsyncWriteExt},
-    time::{Instant, sleep},
+    time::{Instant, sleep, timeout_at},
 };
+use tokio_util::either::Either;
 
 use super::{
     client::{Client, REPLY_BUFFER_BYTES},
@@ -26,8 +28,8 @@ const BACKLOG_BYTES_MAX: usize = 512 << 20;
 /// For how long a client with a full backlog may read nothing. One that reads while it sends is only slowed down.
 const STALL_MAX: Duration = Duration::from_secs(5);
 
-/// How often a backlog asks for memory that other clients use.
-const MEMORY_RETRY_INTERVAL: Duration = Duration::from_millis(20);
+/// A client that reads nothing gets more time whenever it has sent this many bytes.
+const PROGRESS_BYTES: usize = 1 << 20;
 
 /// After such a pause, a pipeline that is refused has ended.
 const PIPELINE_PAUSE: Duration = Duration::from_millis(200);
@@ -40,15 +42,49 @@ enum BacklogEnd {
     Refused(String),
 }
 
+/// The time in which replies wait to be sent. The system closes the connection if it is too long.
+pub(super) struct Stall {
+    started_at: Instant,
+    client_timeout: Duration,
+    /// The bytes that have arrived since the last extension.
+    received_bytes: usize,
+    is_extended: bool,
+}
+
+impl Stall {
+    fn begin(client_timeout: Duration) -> Self {
+        Self { started_at: Instant::now(), client_timeout, received_bytes: 0, is_extended: false }
+    }
+
+    /// Counts bytes of requests. Returns true if the client gets more time for them. The halves of a connection with
+    /// TLS do not give access to its socket.
+    fn extend(&mut self, bytes: usize, input: &ReadHalf) -> bool {
+        self.received_bytes += bytes;
+        let (Either::Left(input), PROGRESS_BYTES..) = (input, self.received_bytes) else {
+            return false;
+        };
+        // The system counts from when the client's buffer was full, which may be one timeout before the start.
+        set_idle_timeouts(input.as_ref(), self.started_at.elapsed() + 2 * self.client_timeout);
+        (self.received_bytes, self.is_extended) = (0, true);
+        true
+    }
+
+    fn end(self, input: &ReadHalf) {
+        if let (true, Either::Left(input)) = (self.is_extended, input) {
+            set_idle_timeouts(input.as_ref(), self.client_timeout);
+        }
+    }
+}
+
 /// Reads requests while the client reads no replies. Cancel safe.
 async fn read_backlog(
     (decoder, input): (&mut Decoder, &mut ReadHalf),
     memory: &mut MemoryPermit,
     bytes_max: usize,
-    client_timeout: Duration,
+    stall: &mut Stall,
 ) -> BacklogEnd {
     // The client must get the error before the system closes the connection.
-    let deadline = Instant::now() + client_timeout / 2;
+    let mut deadline = Instant::now() + stall.client_timeout / 2;
     loop {
         if decoder.received.len() > bytes_max {
             sleep(STALL_MAX.min(deadline.saturating_duration_since(Instant::now()))).await;
@@ -58,17 +94,17 @@ async fn read_backlog(
                 bytes_max >> 20
             ));
         }
-        while !memory.grow(decoder.received.len()) {
-            if Instant::now() >= deadline {
-                let text = "OOM Not executed: this node has no memory left for the requests of a pipeline \
-                            (--memory-mib). Send smaller pipelines.";
-                return BacklogEnd::Refused(text.to_owned());
-            }
-            sleep(MEMORY_RETRY_INTERVAL).await;
+        if timeout_at(deadline, memory.wait_to_grow(decoder.received.len())).await.is_err() {
+            let text = "OOM Not executed: this node has no memory left for the requests of a pipeline \
+                        (--memory-mib). Send smaller pipelines.";
+            return BacklogEnd::Refused(text.to_owned());
         }
         decoder.received.reserve(SMALL_BYTES_MAX);
-        if let Ok(0) | Err(_) = input.read_buf(&mut decoder.received).await {
+        let Ok(bytes @ 1..) = input.read_buf(&mut decoder.received).await else {
             return BacklogEnd::Closed;
+        };
+        if stall.extend(bytes, input) {
+            deadline = Instant::now() + stall.client_timeout / 2;
         }
     }
 }
@@ -88,6 +124,7 @@ impl Client {
         let bytes_max =
             limits.response_bytes_max.map_or(BACKLOG_BYTES_MAX, |bytes| bytes.max(64 << 20));
         let (mut sent, mut reads_ahead) = (0, !self.must_authenticate());
+        let mut stall = Stall::begin(limits.client_timeout);
         while sent < self.reply.bytes.len() {
             let memory = &mut self.usage.requests;
             tokio::select! {
@@ -96,16 +133,17 @@ impl Client {
                     0 => return Err(io::ErrorKind::WriteZero.into()),
                     count => sent += count,
                 },
-                end = read_backlog((decoder, input), memory, bytes_max, limits.client_timeout), if reads_ahead => {
+                end = read_backlog((decoder, input), memory, bytes_max, &mut stall), if reads_ahead => {
                     reads_ahead = false;
                     if let BacklogEnd::Refused(text) = end {
                         self.reply.bytes.drain(..sent);
-                        self.backlog_error = Some(text);
+                        self.backlog_error = Some((text, stall));
                         return Err(io::Error::other("the backlog is refused"));
                     }
                 }
             }
         }
+        stall.end(input);
         self.server.stats.output_bytes.fetch_add(sent as u64, Ordering::Relaxed);
         Ok(())
     }
@@ -115,6 +153,7 @@ impl Client {
     pub(super) async fn refuse_backlog(
         &mut self,
         text: &str,
+        mut stall: Stall,
         decoder: &mut Decoder,
         (input, output): &mut (ReadHalf, WriteHalf),
     ) -> io::Result<()> {
@@ -129,7 +168,8 @@ impl Client {
                     Err(_) => is_reading = false,
                 }
             }
-            is_reading &= self.usage.requests.resize(decoder.received.len());
+            decoder.discard_partial_request();
+            self.usage.requests.shrink(decoder.received.len());
             // The last error waits for the end, or a client could take the connection for usable and send more.
             while refused > usize::from(is_reading) && self.reply.bytes.len() < REPLY_BUFFER_BYTES {
                 self.reply.error(text.as_bytes());
@@ -143,7 +183,11 @@ impl Client {
                     0 => return Err(io::ErrorKind::WriteZero.into()),
                     count => drop(self.reply.bytes.drain(..count)),
                 },
-                read = input.read_buf(&mut decoder.received), if is_reading => is_reading = read? > 0,
+                read = input.read_buf(&mut decoder.received), if is_reading => {
+                    let bytes = read?;
+                    stall.extend(bytes, input);
+                    is_reading = bytes > 0;
+                }
                 () = sleep(PIPELINE_PAUSE), if is_reading && !has_replies => is_reading = false,
                 else => return Ok(()),
             }

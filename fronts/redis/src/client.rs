@@ -34,6 +34,7 @@ use tokio_util::either::Either;
 
 use super::{
     Server,
+    backlog::Stall,
     blocking::watch_disconnect,
     clients::{ClientControl, ClientState, Mail},
     decoder::Decoder,
@@ -112,7 +113,7 @@ pub(super) struct Client {
     /// True while a request is decoded, but neither in the pipeline nor answered.
     pub(super) has_open_request: bool,
     /// The error for all further requests, if too many have waited.
-    pub(super) backlog_error: Option<String>,
+    pub(super) backlog_error: Option<(String, Stall)>,
     /// The number of requests for keys in a row.
     key_requests: u32,
 }
@@ -230,7 +231,7 @@ impl Client {
         halves: &mut (ReadHalf, WriteHalf),
     ) -> io::Result<NextStep> {
         let address = self.address.map(|address| address.to_string()).unwrap_or_default();
-        let Some(text) = self.backlog_error.take() else {
+        let Some((text, stall)) = self.backlog_error.take() else {
             if error.kind() == io::ErrorKind::TimedOut && !self.reply.bytes.is_empty() {
                 tracing::warn!(
                     "The Redis client at {address} is disconnected: it has not read its replies within \
@@ -242,7 +243,7 @@ impl Client {
         tracing::warn!(
             "The rest of a pipeline of the Redis client at {address} is refused: {text}"
         );
-        self.refuse_backlog(&text, decoder, halves).await?;
+        self.refuse_backlog(&text, stall, decoder, halves).await?;
         Ok(NextStep::Close)
     }
 
@@ -275,7 +276,7 @@ impl Client {
                 self.usage.requests.resize(0);
                 return Ok(NextStep::Continue);
             }
-            let mut next_step = if self.reserve_request_memory(decoder) {
+            let mut next_step = if self.reserve_request_memory(decoder, stop).await {
                 NextStep::Continue
             } else {
                 NextStep::Close
@@ -363,6 +364,8 @@ impl Client {
         let mut time_slice = TimeSlice::begin();
         loop {
             self.has_open_request = next_request.is_some();
+            // Other clients may wait for the memory of a backlog.
+            self.usage.requests.shrink(self.request_bytes(decoder));
             if self.reply.bytes.len() > REPLY_BUFFER_BYTES {
                 self.send(decoder, input, output).await?;
             }

@@ -114,6 +114,19 @@ impl Decoder {
         })
     }
 
+    /// Frees what has arrived of the present request. Its end is still found, but its arguments are then wrong.
+    pub(super) fn discard_partial_request(&mut self) {
+        if let Some(arg_length) = &mut self.arg_length {
+            let arrived = (self.received.len() - self.position).min(*arg_length);
+            *arg_length -= arrived;
+            self.position += arrived;
+        }
+        self.args.clear();
+        self.decoded_bytes += self.position;
+        self.discard_read();
+        self.release_memory();
+    }
+
     fn discard_read(&mut self) {
         self.received.advance(self.position);
         self.position = 0;

@@ -1,14 +1,20 @@
 //! Limits of a client: memory for its requests and replies, and requests per second.
 //!
-//! Memory is reserved for bytes that have arrived, not for announced ones. If there is none left, the client gets an
-//! error and is disconnected, because the stream cannot be decoded after half a request.
+//! Memory is reserved for bytes that have arrived, not for announced ones. If none becomes free in time, the client
+//! gets an error and is disconnected, because the stream cannot be decoded after half a request.
 
 use std::{io, sync::Arc};
 
 use bytes::Bytes;
-use front::{ClientInfo, Front, body::MemoryPermit, rate_limiter::RateLimiter};
+use front::{
+    ClientInfo, Front, body::MemoryPermit, rate_limiter::RateLimiter, server::wait_for_stop,
+};
 use http_store::ChannelFilter;
 use store::{ReplyLimits, commands::CommandSpec};
+use tokio::{
+    sync::watch,
+    time::{Instant, sleep_until},
+};
 
 use super::{
     client::{Client, REPLY_BUFFER_BYTES},
@@ -65,16 +71,32 @@ impl ResourceUsage {
 }
 
 impl Client {
-    /// Reserves memory for requests that are not executed yet. Returns false after an error reply if there is none
-    /// left.
-    pub(super) fn reserve_request_memory(&mut self, decoder: &Decoder) -> bool {
+    /// The memory of requests that are not executed yet, and of subscriptions, in bytes.
+    pub(super) fn request_bytes(&self, decoder: &Decoder) -> usize {
         let queued = self.transaction.as_ref().map_or(0, |transaction| transaction.bytes);
-        let bytes = decoder.received.len() + queued + self.usage.channel_bytes;
-        let has_room = self.usage.requests.resize(bytes);
-        if !has_room {
-            self.reply.error(NO_MEMORY_FOR_REQUEST);
+        decoder.received.len() + self.pipeline.bytes + queued + self.usage.channel_bytes
+    }
+
+    /// Reserves memory for requests that are not executed yet, and waits for it as long as a request may take to
+    /// arrive. Returns false after an error reply if there is none by then.
+    pub(super) async fn reserve_request_memory(
+        &mut self,
+        decoder: &mut Decoder,
+        stop: &mut watch::Receiver<bool>,
+    ) -> bool {
+        let bytes = self.request_bytes(decoder);
+        if self.usage.requests.resize(bytes) {
+            return true;
         }
-        has_room
+        let timeout = self.server.front.limits.client_timeout;
+        let deadline = decoder.deadline(timeout).unwrap_or_else(|| Instant::now() + timeout);
+        tokio::select! {
+            () = self.usage.requests.wait_to_grow(bytes) => return true,
+            () = sleep_until(deadline) => {}
+            () = wait_for_stop(stop) => {}
+        }
+        self.reply.error(NO_MEMORY_FOR_REQUEST);
+        false
     }
 
     /// Replies that the rest of a request took too long.

@@ -11,7 +11,7 @@ use store::{
     Batch, CommandArgs, ReadConditions, ReadResult, Reply, ReplyLimits,
     commands::{CommandSpec, lookup_command},
 };
-use tokio::time::{Instant, sleep};
+use tokio::time::{Instant, timeout_at};
 
 use super::{
     client::{Client, REPLY_BUFFER_BYTES},
@@ -25,9 +25,6 @@ const PIPELINE_MAX: (usize, usize) = (1024, 512 << 10);
 /// The error for a request that has waited for a majority in vain. Clients retry after it.
 pub(super) const NO_MAJORITY: &str = "LOADING This node cannot reach a majority of the cluster, so nothing was done. \
                                       Try again, or ask another node.";
-
-/// The delay before a client is told that there is no memory for its replies.
-const REFUSAL_DELAY: Duration = Duration::from_millis(100);
 
 /// Requests for keys, in the order of their arrival.
 #[derive(Debug, Default)]
@@ -181,13 +178,49 @@ impl Client {
         }
     }
 
+    /// Executes reads. If there is no memory for their replies, they wait for it and are executed again.
     async fn read_at(
         &mut self,
         view: ReadView,
-        (calls, mut commands): (Vec<CommandArgs>, Vec<u16>),
+        (mut calls, mut commands): (Vec<CommandArgs>, Vec<u16>),
         is_long_running: bool,
     ) -> io::Result<()> {
-        let started = Instant::now();
+        let (begin, mut started) = (self.reply.bytes.len(), Instant::now());
+        let deadline = started + self.server.front.limits.request_timeout;
+        let (result, elapsed) = loop {
+            let result;
+            (calls, result) = self.run_reads(&view, calls, is_long_running).await?;
+            let elapsed = started.elapsed();
+            if self.reserve_reply_memory().is_ok() {
+                break (result, elapsed);
+            }
+            let length = self.reply.bytes.len();
+            self.reply.bytes.truncate(begin);
+            self.reply.bytes.shrink_to(REPLY_BUFFER_BYTES);
+            if timeout_at(deadline, self.usage.replies.wait_to_repeat(length)).await.is_err() {
+                (0..result.executed).for_each(|_| self.reply.error(NO_MEMORY_FOR_REPLY));
+                break (result, elapsed);
+            }
+            started = Instant::now();
+        };
+        let done = result.executed;
+        self.server.stats.record_lookups(result.lookups);
+        let executed = (&calls[..done], &commands[..done]);
+        self.record_commands(executed, elapsed, &self.reply.bytes[begin..]);
+        calls.drain(..done);
+        commands.drain(..done);
+        let bytes = calls.iter().map(|CommandArgs(args)| bytes_of(args)).sum();
+        self.pipeline = Pipeline { calls, commands, bytes, has_writes: false, is_long_running };
+        Ok(())
+    }
+
+    /// Writes the replies to the first of these reads, and returns all of the reads.
+    async fn run_reads(
+        &mut self,
+        view: &ReadView,
+        calls: Vec<CommandArgs>,
+        is_long_running: bool,
+    ) -> io::Result<(Vec<CommandArgs>, ReadResult)> {
         let (begin, database, room) = (self.reply.bytes.len(), self.database, self.reply_room());
         let mut reply = std::mem::take(&mut self.reply);
         // Long-running reads are executed one by one, so that the rest is skipped if the client disconnects.
@@ -200,10 +233,11 @@ impl Client {
                 read_now(&view.with_budget(&budget), database, &calls, now, (&mut reply, room))
             })
             .filter(|_| !budget.is_exhausted());
-        let (reply, mut calls, result) = match short_result {
+        let (reply, calls, result) = match short_result {
             Some(result) => (reply, calls, result),
             None => {
                 reply.bytes.truncate(begin);
+                let view = view.clone();
                 let run = move || {
                     let result =
                         read_now(&view, database, &calls[..count], now, (&mut reply, room));
@@ -215,22 +249,7 @@ impl Client {
         };
         self.reply = reply;
         let result = result.map_err(|fault| io::Error::other(fault.to_string()))?;
-        let done = result.executed;
-        self.server.stats.record_lookups(result.lookups);
-        let executed = (&calls[..done], &commands[..done]);
-        self.record_commands(executed, started.elapsed(), &self.reply.bytes[begin..]);
-        if self.reserve_reply_memory().is_err() {
-            self.reply.bytes.truncate(begin);
-            self.reply.bytes.shrink_to(REPLY_BUFFER_BYTES);
-            // A client that requests much and reads nothing must not keep this node busy.
-            sleep(REFUSAL_DELAY).await;
-            (0..done).for_each(|_| self.reply.error(NO_MEMORY_FOR_REPLY));
-        }
-        calls.drain(..done);
-        commands.drain(..done);
-        let bytes = calls.iter().map(|CommandArgs(args)| bytes_of(args)).sum();
-        self.pipeline = Pipeline { calls, commands, bytes, has_writes: false, is_long_running };
-        Ok(())
+        Ok((calls, result))
     }
 
     /// Replies with an error. If the outcome is unknown, the connection is closed instead, which clients interpret

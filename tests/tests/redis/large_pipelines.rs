@@ -1,9 +1,15 @@
 //! Clients that send all their requests before they read the first reply, as redis-py does with a pipeline.
 
+use std::{thread, time::Duration};
+
+use harness::holds_for;
+
 use crate::redis::{
     resp::{Connection, Reply, encode, ok},
     servers::Server,
 };
+
+const MOMENT: Duration = Duration::from_millis(300);
 
 const VALUE_BYTES: usize = 100_000;
 
@@ -41,4 +47,77 @@ fn each_request_beyond_the_limit_of_a_pipeline_gets_an_error_that_names_it() {
     let keys = i64::try_from(executed.div_ceil(2)).unwrap();
     assert_eq!(server.open(0).execute(&["dbsize"]).unwrap(), Reply::Integer(keys));
     assert!(server.cluster().nodes[0].lines().contains("64 MiB"));
+}
+
+/// Sends the beginning of a `SET` with this many bytes of its value.
+fn begin_set(server: &Server, bytes: usize) -> Connection {
+    let request = encode(&["set", "large", &"x".repeat(bytes + 1)]).unwrap();
+    let mut client = server.open(0);
+    client.send_raw(&request[..request.len() - 3]).unwrap();
+    client
+}
+
+#[test]
+fn large_writes_wait_for_the_memory_of_a_backlog() {
+    let server = Server::archipel_with(1, &["--memory-mib", "256"]);
+    let (mut first, value) = (server.open(0), "x".repeat(1_000_000));
+    for _ in 0..50 {
+        first.send(&["set", "a", &value]).unwrap();
+        first.send(&["get", "a"]).unwrap();
+    }
+    let mut second = server.open(0);
+    thread::scope(|scope| {
+        let write = scope.spawn(|| second.execute(&["set", "b", &value.repeat(8)]).unwrap());
+        holds_for(MOMENT, "the write waits", || !write.is_finished());
+        assert!((0..100).all(|_| !matches!(first.read().unwrap(), Reply::Error(_))));
+        assert_eq!(write.join().unwrap(), ok());
+    });
+}
+
+#[test]
+fn large_replies_wait_for_memory() {
+    let server = Server::archipel_with(1, &["--memory-mib", "256"]);
+    assert_eq!(server.open(0).execute(&["set", "a", &"x".repeat(1_000_000)]).unwrap(), ok());
+    let request = [&["mget"][..], &["a"; 10]].concat();
+    let mut clients = [(); 10].map(|()| server.open(0));
+    for client in &mut clients {
+        client.send(&request).unwrap();
+    }
+    thread::scope(|scope| {
+        for client in &mut clients {
+            scope.spawn(|| assert!(matches!(client.read().unwrap(), Reply::List(_))));
+        }
+    });
+}
+
+#[test]
+fn a_pipeline_without_memory_gets_an_error_for_each_request() {
+    let options = ["--memory-mib", "256", "--client-timeout-ms", "10000"];
+    let server = Server::archipel_with(1, &options);
+    // This request is above the budget, and may take a minute to arrive.
+    let _incomplete = begin_set(&server, 50_000_000);
+    let mut client = server.open(0);
+    let (value, large) = ("x".repeat(VALUE_BYTES), "x".repeat(30_000_000));
+    for _ in 0..200 {
+        client.send(&["set", "a", &value]).unwrap();
+        client.send(&["get", "a"]).unwrap();
+    }
+    client.send(&["set", "a", &large]).unwrap();
+    let last = (0..=400).map(|_| client.read().unwrap()).last().unwrap();
+    assert!(matches!(&last, Reply::Error(text) if text.starts_with("OOM")), "{last:?}");
+}
+
+#[test]
+#[ignore = "measures time: `cargo xtask soak` runs it"]
+fn benchmark_a_pipeline_may_take_longer_to_send_than_the_client_timeout() {
+    let mut server = Server::archipel_with(1, &["--client-timeout-ms", "2000"]);
+    let (mut client, value) = (server.open(0), "x".repeat(2_000_000));
+    for _ in 0..30 {
+        client.send(&["set", "a", &value]).unwrap();
+        client.send(&["get", "a"]).unwrap();
+        holds_for(MOMENT, "the client stays connected", || {
+            !server.cluster().nodes[0].lines().contains("is disconnected")
+        });
+    }
+    assert!((0..60).all(|_| !matches!(client.read().unwrap(), Reply::Error(_))));
 }

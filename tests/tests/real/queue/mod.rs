@@ -8,6 +8,7 @@ mod full_disk;
 mod history;
 mod interfaces;
 mod library;
+mod memory;
 mod shell;
 mod systems;
 mod under_kills;
