@@ -94,9 +94,20 @@ impl Encoding {
 
 /// Like [`decompress`], but `None` if the message is not short.
 pub(super) fn decompress_if_short(message: &[u8]) -> Option<Result<Bytes, Status>> {
-    let result =
-        (message.len() <= SHORT_BYTES_MAX.0).then(|| decompress(message, SHORT_BYTES_MAX.1));
-    result.filter(|it| !it.as_ref().is_err_and(|status| status.code() == Code::ResourceExhausted))
+    if message.len() > SHORT_BYTES_MAX.0 {
+        return None;
+    }
+    Some(decompress(message, SHORT_BYTES_MAX.1)).filter(|result| !is_too_long(result))
+}
+
+/// True if [`decompress`] has stopped at its limit.
+pub(super) fn is_too_long(result: &Result<Bytes, Status>) -> bool {
+    result.as_ref().is_err_and(|status| status.code() == Code::ResourceExhausted)
+}
+
+/// The length that the last member of a message claims to have after decompression.
+pub(super) fn claimed_length(message: &[u8]) -> usize {
+    message.last_chunk().map_or(0, |length| u32::from_le_bytes(*length) as usize)
 }
 
 /// Decompresses a message to at most `bytes_max`. It has its prefix before and after.

@@ -125,7 +125,8 @@ pub(super) async fn receive_body(
 }
 
 /// Decompresses a message if it is compressed. Unless it is short and there is memory for it, it waits for the memory
-/// of the largest message, and is decompressed on a blocking thread.
+/// of the length that it claims, and is decompressed on a blocking thread. If it is longer, that is repeated with the
+/// memory of the largest message.
 async fn decompress((bytes, mut permit): RequestBody) -> Result<RequestBody, Status> {
     if !is_complete(&bytes) || bytes[0] == 0 {
         return Ok((bytes, permit));
@@ -136,13 +137,22 @@ async fn decompress((bytes, mut permit): RequestBody) -> Result<RequestBody, Sta
             return Ok((message, permit));
         }
     }
-    permit.wait_to_grow(MESSAGE_BYTES_MAX).await;
-    let decompress = move || {
-        let message = compression::decompress(&bytes, MESSAGE_BYTES_MAX)?;
-        permit.resize(message.len());
-        Ok((message, permit))
-    };
-    tokio::task::spawn_blocking(decompress).await.expect("decompression does not panic")
+    let mut bytes_max = compression::claimed_length(&bytes).min(MESSAGE_BYTES_MAX);
+    loop {
+        permit.wait_to_grow(PREFIX_BYTES + bytes_max).await;
+        let bytes = bytes.clone();
+        // The thread keeps the permit if the call ends meanwhile.
+        let decompress = move || (compression::decompress(&bytes, bytes_max), permit);
+        let result;
+        (result, permit) =
+            tokio::task::spawn_blocking(decompress).await.expect("decompression does not panic");
+        if bytes_max == MESSAGE_BYTES_MAX || !compression::is_too_long(&result) {
+            let message = result?;
+            permit.shrink(message.len());
+            return Ok((message, permit));
+        }
+        bytes_max = MESSAGE_BYTES_MAX;
+    }
 }
 
 /// Refuses a message that is too long before all of it has arrived.

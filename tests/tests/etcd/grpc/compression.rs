@@ -1,5 +1,7 @@
 //! Clients that compress their requests.
 
+use std::{io::Write, net::TcpStream};
+
 use bytes::Bytes;
 use etcd::etcdserverpb::{
     LeaseGrantRequest, LeaseGrantResponse, LeaseKeepAliveRequest, LeaseKeepAliveResponse,
@@ -10,7 +12,7 @@ use miniz_oxide::deflate::compress_to_vec;
 use prost::Message;
 use tonic::Code;
 
-use super::{Client, PUT, WATCH, decode, plain, put, watch, with_prefix};
+use super::{Client, PUT, WATCH, decode, memory, plain, put, watch, with_prefix};
 use crate::etcd::servers::{Cluster, Program, block_on};
 
 const GZIP: &[(&str, &str)] = &[("grpc-encoding", "gzip")];
@@ -49,6 +51,37 @@ fn calls_and_streams_may_use_gzip() {
         let mut events = client.send(WATCH, GZIP, gzip(&watch("a"), 1)).await.into_body();
         let created = events.frame().await.unwrap().unwrap().into_data().unwrap();
         assert!(decode::<WatchResponse>(created).created);
+    });
+}
+
+#[test]
+fn a_message_may_be_longer_than_its_last_member() {
+    let cluster = Cluster::start(Program::Archipel, 1);
+    block_on(async {
+        let client = Client::connect(&cluster).await;
+        // The second member only replaces the key.
+        let members = [gzip(&put("a", 100_000), 1).slice(5..), gzip(&put("b", 0), 1).slice(5..)];
+        client.call(PUT, GZIP, with_prefix(1, &members.concat())).await.unwrap();
+        assert_eq!(client.value("b").await.unwrap().len(), 100_000);
+    });
+}
+
+#[test]
+fn a_small_message_does_not_wait_behind_large_requests() {
+    let cluster = memory::start();
+    let head = b"POST /kv HTTP/1.1\r\nhost: localhost\r\ncontent-length: 1000001\r\n\r\n";
+    let send_incomplete = |_| {
+        let mut socket = TcpStream::connect(cluster.nodes[0].address()).unwrap();
+        socket.write_all(&[&head[..], &vec![b' '; 1_000_000]].concat()).unwrap();
+        socket
+    };
+    let _incomplete: Vec<TcpStream> = (0..7).map(send_incomplete).collect();
+    block_on(async {
+        let client = Client::connect(&cluster).await;
+        let headers = [GZIP[0], ("grpc-timeout", "1M")];
+        for _ in 0..10 {
+            client.call(PUT, &headers, gzip(&put("a", 20_000), 0)).await.unwrap();
+        }
     });
 }
 
