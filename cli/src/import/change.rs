@@ -8,7 +8,7 @@ use store::{
     commands::{CommandSpec, lookup_command},
 };
 
-use super::{ledger::Key, reply::parse_number, target::Args};
+use super::{ledger::Key, libraries, reply::parse_number, target::Args};
 
 /// Commands that add to a value, so that they undo no write of a client.
 const ADDITIVE: [&str; 12] = [
@@ -32,7 +32,7 @@ impl Change {
         names.iter().any(|name| self.has_arg(0, name))
     }
 
-    fn has_arg(&self, index: usize, text: &str) -> bool {
+    pub(super) fn has_arg(&self, index: usize, text: &str) -> bool {
         self.command.get(index).is_some_and(|arg| arg.eq_ignore_ascii_case(text.as_bytes()))
     }
 
@@ -74,6 +74,16 @@ impl Change {
                 (1..=2).filter_map(|index| self.database_at(index)).collect()
             }
             () => Vec::new(),
+        }
+    }
+
+    /// The library that a `FUNCTION` command changes; `None` if it can change all.
+    pub(super) fn library(&self) -> Option<Bytes> {
+        let last = self.command.last()?;
+        match () {
+            () if self.has_arg(1, "load") => Some(libraries::name(last)),
+            () if self.has_arg(1, "delete") => Some(last.clone()),
+            () => None,
         }
     }
 

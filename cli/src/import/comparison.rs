@@ -161,6 +161,7 @@ impl Comparison<'_, '_> {
         let in_source = match in_source {
             Ok(in_source) => in_source,
             Err(reason) => {
+                numbers.has_uncompared_functions = true;
                 self.report.warn(&format!("The functions are not compared: {reason}"));
                 return Ok(());
             }

@@ -33,6 +33,8 @@ const GROUP_ITEMS: usize = 8;
 pub(super) struct KeyState {
     /// 0 if the key does not exist.
     pub(super) revision: u64,
+    /// When it expires, in milliseconds since 1970; 0 for never.
+    pub(super) expires_ms: u64,
     /// The hash of the consumer groups of a stream; 0 if it has none.
     pub(super) groups: Option<u64>,
 }
@@ -64,6 +66,8 @@ pub(super) struct Ledger {
     hasher: RandomState,
     /// For each database, the revisions by the hashes of the names, which take less memory than the names.
     revisions: BTreeMap<u64, HashMap<u64, u64>>,
+    /// In the same way, the dates of the keys that expire.
+    dates: BTreeMap<u64, HashMap<u64, u64>>,
     streams: BTreeMap<Key, u64>,
     /// Decides about keys that are not in `revisions`.
     inherited: OwnRevisions,
@@ -89,12 +93,22 @@ impl OwnRevisions {
             Some((_, last)) if revision <= *last + 1 => *last = revision.max(*last),
             _ => self.ranges.push_back((revision, revision)),
         }
-        // Once clients write, a key of a forgotten revision is taken for theirs, so that it is not overwritten.
-        if self.ranges.len() > RANGES_MAX
-            && let Some((_, last)) = self.ranges.pop_front()
-            && !self.has_clients
-        {
-            self.through = last;
+        // A key of a forgotten revision is taken for a client's, so that it is not overwritten.
+        if self.ranges.len() > RANGES_MAX {
+            self.ranges.pop_front();
+        }
+    }
+
+    /// True if revisions will soon be forgotten, which [`Self::confirm`] could prevent.
+    pub(super) fn needs_confirmation(&self) -> bool {
+        !self.has_clients && self.ranges.len() >= RANGES_MAX / 2
+    }
+
+    /// Records that no key has a client's write from this revision or an earlier one.
+    pub(super) fn confirm(&mut self, revision: u64) {
+        if !self.has_clients {
+            self.through = self.through.max(revision);
+            self.ranges.retain(|(_, last)| *last > revision);
         }
     }
 
@@ -139,6 +153,13 @@ impl Ledger {
         self.streams.contains_key(key)
     }
 
+    /// True if the import has left the key with a date of expiry that has come.
+    pub(super) fn is_due(&self, (database, name): &Key, now_ms: u64) -> bool {
+        let date =
+            self.dates.get(database).and_then(|dates| dates.get(&self.hasher.hash_one(name)));
+        date.is_some_and(|date| *date <= now_ms)
+    }
+
     /// Who has changed a key that now has this state.
     pub(super) fn author(&self, key: &Key, state: KeyState) -> Author {
         let has_same_groups = self.streams.get(key).is_none_or(|hash| Some(*hash) == state.groups);
@@ -162,6 +183,11 @@ impl Ledger {
             0 => revisions.remove(&hash),
             revision => revisions.insert(hash, revision),
         };
+        let dates = self.dates.entry(key.0).or_default();
+        match state.expires_ms {
+            0 => dates.remove(&hash),
+            date => dates.insert(hash, date),
+        };
         match state.groups {
             // A name may be a slice of a large buffer, which it would keep in memory.
             Some(groups) => self.streams.insert((key.0, Bytes::copy_from_slice(&key.1)), groups),
@@ -179,6 +205,7 @@ impl Ledger {
     /// Records that the import has emptied a database.
     pub(super) fn record_flush(&mut self, database: u64) {
         self.revisions.remove(&database);
+        self.dates.remove(&database);
         self.streams.retain(|key, _| key.0 != database);
     }
 
@@ -215,7 +242,7 @@ mod tests {
     fn a_key_that_is_not_as_the_import_left_it_has_another_author() {
         let mut ledger = Ledger::new(OwnRevisions::through(10), false);
         let (copied, other) = ((0, "a".into()), (1, "a".into()));
-        let state = |revision, groups| KeyState { revision, groups };
+        let state = |revision, groups| KeyState { revision, groups, expires_ms: 0 };
         ledger.record(&copied, state(20, Some(1)));
         for (key, state, author) in [
             (&copied, state(20, Some(1)), Author::Import),
@@ -232,10 +259,12 @@ mod tests {
     }
 
     #[test]
-    fn forgotten_revisions_are_those_of_clients_once_clients_write() {
+    fn forgotten_revisions_are_those_of_clients_until_they_are_confirmed() {
         for has_clients in [false, true] {
             let mut own = OwnRevisions { has_clients, ..OwnRevisions::through(5) };
             (1..=RANGES_MAX as u64 + 1).for_each(|number| own.add(number * 10));
+            assert!(!own.contains(7) && !own.contains(10));
+            own.confirm(10);
             let own = OwnRevisions::parse(&own.to_string()).unwrap();
             let found = [5, 10, 15, 20].map(|revision| own.contains(revision));
             assert_eq!(found, [true, !has_clients, false, true]);

@@ -76,9 +76,11 @@ pub(crate) async fn run(options: &RedisImportOptions) -> CommandResult {
     let (report, stale) = (Report::new(options.json), StaleKeys::default());
     let name = only_database
         .map_or_else(|| source.address.clone(), |only| format!("{}/{only}", source.address));
+    let mut writer = Writer::new(Target::new(options.target()?), &name, &report, &stale);
+    writer.is_one_shard = options.one_shard;
     let import = Import {
         options,
-        writer: Mutex::new(Writer::new(Target::new(options.target()?), &name, &report, &stale)),
+        writer: Mutex::new(writer),
         report: &report,
         stale: &stale,
         feed: Feed::new(&options.buffer_dir()),
@@ -184,7 +186,7 @@ impl Import<'_> {
             source::require_reads(&mut source, database.unwrap_or(0), is_scan).await?;
         }
         match resumed {
-            Some(_) if is_scan => Err(cannot_resume()),
+            Some(_) if is_scan => Err(self.cannot_resume("--method scan cannot continue it").await),
             None if is_scan => self.scan().await,
             resumed => self.replicate(&info, resumed).await,
         }
@@ -196,7 +198,11 @@ impl Import<'_> {
         let subscription = replica.subscribe(resumed.as_ref()).await?;
         let (position, is_resumed) = match &subscription.start {
             Start::Changes(position) => (position.clone(), true),
-            Start::Snapshot(_) if resumed.is_some() => return Err(cannot_resume()),
+            Start::Snapshot(_) if resumed.is_some() => {
+                return Err(self
+                    .cannot_resume("the source no longer has the changes since then")
+                    .await);
+            }
             Start::Snapshot(position) => (position.clone(), false),
         };
         let address = &self.source.address;
@@ -372,7 +378,8 @@ impl Import<'_> {
         Target::new(vec![self.source.clone()])
     }
 
-    /// Checks the option `--existing`. Returns the position of an interrupted import that can continue.
+    /// Checks the option `--existing`. Returns the position of an interrupted import, which continues whatever that
+    /// option says: clients may have switched.
     async fn inspect_store(&self) -> CommandResult<Option<Position>> {
         if self.options.dry_run {
             return Ok(None);
@@ -381,10 +388,21 @@ impl Import<'_> {
         let (keys, interrupted) = self.writer.lock().await.inspect(refuses_keys).await?;
         match interrupted.as_deref().map(Position::parse) {
             Some(Some(position)) => Ok(Some(position)),
-            Some(None) if keys > 0 => Err(interrupted_early(keys)),
+            Some(None) if keys > 0 && refuses_keys => Err(interrupted_early(keys)),
             _ if keys > 0 && refuses_keys => Err(not_empty(keys)),
             _ => Ok(None),
         }
+    }
+
+    async fn cannot_resume(&self, reason: &str) -> CommandError {
+        let first_step = self.writer.lock().await.describe_bookmark().map_or_else(String::new, |key| {
+            format!(" To do that all the same, delete {key} of the replicated store, and start the import again.")
+        });
+        CommandError::usage(format!(
+            "An import was interrupted, and {reason}, so all keys must be copied again. If clients have switched to \
+             the replicated store, that would undo their writes.{first_step} The keys that are there need an option. \
+             {CHOICE}"
+        ))
     }
 }
 
@@ -398,12 +416,5 @@ fn not_empty(keys: u64) -> CommandError {
 fn interrupted_early(keys: u64) -> CommandError {
     CommandError::usage(format!(
         "An import was interrupted before it had copied everything, and has left {keys} keys here. {CHOICE}"
-    ))
-}
-
-fn cannot_resume() -> CommandError {
-    CommandError::usage(format!(
-        "An import was interrupted, and the source no longer has the changes since then, so all keys must be copied \
-         again. {CHOICE}"
     ))
 }

@@ -40,6 +40,8 @@ pub(super) struct Numbers {
     pub(super) skipped: Problems,
     pub(super) different: Problems,
     pub(super) compared: Option<u64>,
+    /// True if the source has refused to tell its functions.
+    pub(super) has_uncompared_functions: bool,
     /// Keys and libraries that are not as in the source because clients have written them on the store.
     pub(super) written_by_clients: u64,
 }
@@ -162,6 +164,7 @@ impl Report {
                 "dryRun": is_dry_run, "keys": keys, "functions": functions, "changes": changes, "seconds": seconds,
                 "skipped": skipped.count, "skippedKeys": skipped.json(), "compared": compared,
                 "different": different.count, "differentKeys": different.json(), "writtenByClients": written,
+                "functionsCompared": compared.is_some() && !numbers.has_uncompared_functions,
             }));
             return;
         }
@@ -186,13 +189,21 @@ impl Report {
         match compared {
             Some(compared) if different.count == 0 => {
                 let compared = things(*compared, "key", "keys");
-                println!("Compared {compared} with {source}: all are equal{except}.");
+                let result = if numbers.has_uncompared_functions {
+                    "no key differs"
+                } else {
+                    "all are equal"
+                };
+                println!("Compared {compared} with {source}: {result}{except}.");
             }
             Some(compared) => different.print(&format!(
                 "Compared {compared} keys with {source}, and {}:",
                 things(different.count, "differs", "differ")
             )),
             None => {}
+        }
+        if numbers.has_uncompared_functions {
+            println!("The functions were not compared, because the source does not tell them.");
         }
     }
 

@@ -281,3 +281,158 @@ fn a_scan_of_the_present_state_ends_while_a_key_is_busy() {
     assert!(code == 0 || summary["differentKeys"][0]["key"] == "busy", "{summary}");
     assert_eq!(integer(&mut archipel.open(0), &["exists", "quiet", "busy"]), 2);
 }
+
+/// Starts an import, and kills it once it has asked for the switch and `meanwhile` is copied.
+fn interrupt_import(redis: &Server, archipel: &Server, options: &[&str], meanwhile: impl FnOnce()) {
+    let mut import = import_until_switch(redis, archipel, options);
+    meanwhile();
+    wait_for_changes(&mut redis.open(0), &mut archipel.open(0));
+    import.kill();
+}
+
+#[test]
+#[ignore = "needs redis-server: `cargo xtask ci --only foreign` runs it"]
+fn the_same_command_continues_an_import_whatever_it_says_about_existing_keys() {
+    for existing in ["delete", "replace"] {
+        let (redis, archipel) = servers();
+        let (mut source, mut target) = (redis.open(0), archipel.open(0));
+        execute_all(&mut source, &["set both 1"]);
+        execute_all(&mut target, &["set both 0"]);
+        let options = ["--existing", existing, "--once"];
+        let write = |target: &mut Connection| execute_all(target, &["mset both 2 new 2"]);
+        interrupt_import(&redis, &archipel, &options[..2], || write(&mut target));
+        let written = reply(&mut target, "mget both new");
+        interrupt_import(&redis, &archipel, &options[..2], || {});
+        assert_eq!(reply(&mut target, "mget both new"), written, "{existing}");
+
+        execute_all(&mut source, &["config set repl-backlog-size 16384"]);
+        wait_until("the source has no replica", || {
+            source.info("replication", "connected_slaves").unwrap() == "0"
+        });
+        for _ in 0..50 {
+            execute_all(&mut source, &[&format!("set large {}", "x".repeat(20_000))]);
+        }
+        let (code, refused) = summary(import(&redis, &archipel, &options));
+        assert_eq!((code, reply(&mut target, "mget both new")), (2, written), "{refused}");
+        let bookmark = format!("archipel:import:127.0.0.1:{}", redis.ports[0]);
+        let error = refused["error"].as_str().unwrap();
+        assert!(error.contains("clients have switched") && error.contains(&bookmark), "{error}");
+        execute_all(&mut target, &["del new", "select 15", &format!("del {bookmark}"), "select 0"]);
+        let (code, copied) = summary(import(&redis, &archipel, &options));
+        assert_eq!((code, integer(&mut target, &["get", "both"])), (0, 1), "{copied}");
+    }
+}
+
+#[test]
+#[ignore = "needs redis-server: `cargo xtask ci --only foreign` runs it"]
+fn a_flush_of_the_source_spares_the_keys_that_the_store_had() {
+    for options in [&["--existing", "replace"][..], &["--existing", "replace", "--one-shard"]] {
+        let (redis, archipel) = servers();
+        let (mut source, mut target) = (redis.open(0), archipel.open(0));
+        execute_all(&mut target, &["set earlier 1"]);
+        let changes = ["flushdb", "flushall", "swapdb 0 1"];
+        interrupt_import(&redis, &archipel, options, || execute_all(&mut source, &changes));
+        let import = import_until_switch(&redis, &archipel, options);
+        execute_all(&mut source, &changes);
+        let (code, output) = finish(import);
+        assert_eq!((code, integer(&mut target, &["exists", "earlier"])), (Some(1), 1), "{output}");
+        for name in ["FLUSHDB", "FLUSHALL", "SWAPDB"] {
+            assert!(output.contains(&format!(" {name} was not copied")), "{name}: {output}");
+        }
+    }
+}
+
+#[test]
+#[ignore = "needs redis-server: `cargo xtask ci --only foreign` runs it"]
+fn an_import_that_continues_tells_old_writes_of_clients_from_its_own() {
+    let (redis, archipel) = servers();
+    let (mut source, mut target) = (redis.open(0), archipel.open(0));
+    execute_all(&mut source, &["set session 1"]);
+    interrupt_import(&redis, &archipel, &[], || {
+        execute_all(&mut source, &["set unused 1"]);
+        // Before and after the client's write, more transactions than the bookmark can list,
+        // with other log entries between them.
+        for round in 0..300 {
+            execute_all(&mut target, &[if round == 150 { "set session 2" } else { "del missing" }]);
+            wait_for_changes(&mut source, &mut target);
+        }
+    });
+    execute_all(&mut source, &["del session unused"]);
+    let (code, summary) = summary(import(&redis, &archipel, &["--once"]));
+    let found = ["session", "unused"].map(|key| integer(&mut target, &["exists", key]));
+    assert_eq!((code, found), (0, [1, 0]), "{summary}");
+}
+
+#[test]
+#[ignore = "needs redis-server: `cargo xtask ci --only foreign` runs it"]
+fn a_deleted_key_is_not_brought_back_because_another_has_expired() {
+    let (redis, archipel) = servers();
+    let (mut source, mut target) = (redis.open(0), archipel.open(0));
+    execute_all(&mut source, &["set deleted 1", "set later 1 ex 9000"]);
+    let import = import_until_switch(&redis, &archipel, &[]);
+    execute_all(&mut target, &["del deleted later", "set lock 1 px 1"]);
+    wait_until("the store has removed an expired key", || {
+        execute_all(&mut target, &["importing 0"]);
+        target.info("stats", "expired_keys").unwrap() != "0"
+    });
+    execute_all(&mut source, &["set deleted late", "set later late"]);
+    let (code, output) = finish(import);
+    let found = integer(&mut target, &["exists", "deleted", "later"]);
+    assert_eq!((code, found), (Some(1), 0), "{output}");
+}
+
+#[test]
+#[ignore = "needs redis-server: `cargo xtask ci --only foreign` runs it"]
+fn functions_that_were_not_compared_are_not_called_equal() {
+    let (redis, archipel) = servers();
+    execute_all(&mut redis.open(0), &["set a 1", "acl setuser default -function"]);
+    let (code, output) = finish(import_until_switch(&redis, &archipel, &[]));
+    assert!(code == Some(0) && output.contains("functions were not compared"), "{output}");
+    assert!(!output.contains("all are equal"), "{output}");
+}
+
+#[test]
+#[ignore = "needs redis-server: `cargo xtask ci --only foreign` runs it"]
+fn keys_that_were_evicted_before_an_import_continues_are_differences() {
+    let (redis, archipel) = servers();
+    let (mut source, mut target) = (redis.open(0), archipel.open(0));
+    for number in 0..30 {
+        execute_all(&mut source, &[&format!("set key{number} {}", "x".repeat(10_000))]);
+    }
+    interrupt_import(&redis, &archipel, &[], || {
+        for number in 0..30 {
+            execute_all(&mut source, &[&format!("expire key{number} 900")]);
+        }
+    });
+    // The bookmark itself must not be evicted.
+    let persist = format!("persist archipel:import:127.0.0.1:{}", redis.ports[0]);
+    execute_all(&mut target, &["select 15", &persist, "select 0"]);
+    execute_all(
+        &mut target,
+        &["config set maxmemory-policy volatile-ttl", "config set maxmemory 250000"],
+    );
+    wait_until("a key is evicted", || {
+        reply(&mut target, "set trigger 1");
+        target.info("stats", "evicted_keys").unwrap() != "0"
+    });
+    execute_all(&mut target, &["config set maxmemory 0"]);
+    let (code, summary) = summary(import(&redis, &archipel, &["--once"]));
+    assert!(code == 1 && summary["different"] != 0, "{summary}");
+}
+
+#[test]
+#[ignore = "needs redis-server: `cargo xtask ci --only foreign` runs it"]
+fn shards_that_get_the_same_functions_are_imported_at_once() {
+    let (shards, archipel) = ([Server::redis(), Server::redis()], Server::archipel(1));
+    let options = ["--one-shard", "--existing", "replace"];
+    let imports = shards.each_ref().map(|shard| import_until_switch(shard, &archipel, &options));
+    let mut target = archipel.open(0);
+    for (shard, name) in [(0, "a"), (1, "b"), (0, "b"), (1, "a")] {
+        load_library(&mut shards[shard].open(0), name, 1);
+    }
+    for import in imports {
+        let (code, output) = finish(import);
+        assert_eq!(code, Some(0), "{output}");
+    }
+    assert_eq!(integer(&mut target, &["fcall", "b", "0"]), 1);
+}

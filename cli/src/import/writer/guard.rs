@@ -10,12 +10,13 @@
 
 use std::collections::BTreeMap;
 
-use super::{BOOKMARK_DATABASE, BOOKMARK_SECONDS, Writer, is_bookmark};
+use super::{BOOKMARK_DATABASE, BOOKMARK_SECONDS, Removals, Writer, is_bookmark};
 use crate::{
     exit::{CommandError, CommandResult, Exit},
     import::{
         change::Change,
         ledger::{Author, Key, KeyState},
+        replica::Position,
         reply::Reply,
         snapshot::out_of_memory,
         target::{Args, Outcome, Target, args, select},
@@ -31,6 +32,10 @@ const CONFLICTS_MAX: u32 = 3;
 
 const WRITTEN_BY_CLIENT: &str =
     "a client has written it on the replicated store, and that write is kept";
+
+const UNDOES_WRITES: &str = "it would undo writes of clients on the replicated store";
+const AFFECTS_OTHER_KEYS: &str =
+    "it could affect keys of the replicated store that are not from this source";
 
 /// Keys, each with whether it may be a stream.
 type Keys = BTreeMap<Key, bool>;
@@ -51,7 +56,7 @@ pub(super) fn add_state_reads(keys: &Keys, commands: &mut Vec<Args>) {
         if selected.replace(*database) != Some(*database) {
             commands.push(select(*database));
         }
-        commands.push(vec!["revision".into(), name.clone()]);
+        commands.extend(["revision", "pexpiretime"].map(|read| vec![read.into(), name.clone()]));
         if *may_be_stream {
             commands.push(vec!["xinfo".into(), "groups".into(), name.clone()]);
         }
@@ -105,7 +110,12 @@ impl Writer<'_> {
             watched = keys.keys().zip(states).filter(is_watched).map(|(key, _)| key).collect();
         };
         (self.bookmark_text, self.position) = (Some(text), position.to_owned());
-        self.record(&plan, keys.keys().zip(states), revision).await?;
+        self.record(&plan, keys.keys().zip(states), revision);
+        self.record_libraries(changes, &mut plan.losses).await?;
+        // Only an import that can continue needs the revisions in its bookmark.
+        if Position::parse(position).is_some() {
+            self.continue_sweep(revision).await?;
+        }
         Ok(plan.losses)
     }
 
@@ -140,7 +150,9 @@ impl Writer<'_> {
     fn next_bookmark_text(&mut self, position: &str) -> String {
         self.serial += 1;
         let (process, serial) = (std::process::id(), self.serial);
-        format!("{position}|{}|{}|{process}-{serial}", self.ledger.own, self.has_no_gaps())
+        let (own, has_no_gaps) = (&self.ledger.own, self.has_no_gaps());
+        let (has_earlier_keys, evicted) = (self.has_earlier_keys, self.removals.evicted);
+        format!("{position}|{own}|{has_no_gaps}|{has_earlier_keys}|{evicted}|{process}-{serial}")
     }
 
     fn keys_of(&self, changes: &[Change]) -> Keys {
@@ -154,41 +166,44 @@ impl Writer<'_> {
         keys
     }
 
-    /// Refuses changes of whole databases and of functions where clients have written.
+    /// Refuses changes of whole databases and of functions where others have written.
     async fn refuse_broad_changes(
         &mut self,
         changes: &[Change],
     ) -> CommandResult<Vec<Option<String>>> {
         let mut refused = Vec::with_capacity(changes.len());
         for change in changes {
-            let mut has_writes =
-                change.is(&["function"]) && self.read_libraries().await? != self.libraries;
+            let is_foreign = change.is(&["function"]) && self.meets_foreign_library(change).await?;
+            let mut reason = is_foreign.then_some(UNDOES_WRITES);
             for database in change.whole_databases() {
-                has_writes = has_writes
-                    || database <= BOOKMARK_DATABASE && self.has_client_keys(database).await?;
+                if reason.is_none() && database <= BOOKMARK_DATABASE {
+                    reason = self.find_reason_to_spare(database).await?;
+                }
             }
-            refused.push(
-                has_writes
-                    .then(|| "it would undo writes of clients on the replicated store".to_owned()),
-            );
+            refused.push(reason.map(str::to_owned));
         }
         Ok(refused)
     }
 
-    async fn has_client_keys(&mut self, database: u64) -> CommandResult<bool> {
+    /// Why a database must not be emptied or swapped, if so.
+    async fn find_reason_to_spare(&mut self, database: u64) -> CommandResult<Option<&'static str>> {
+        // The import of another shard can write to any database at any time.
+        if self.is_one_shard {
+            return Ok(Some(AFFECTS_OTHER_KEYS));
+        }
         let mut cursor = Some("0".to_owned());
         while let Some(mut keys) = self.next_page(database, &mut cursor).await? {
             keys.retain(|key| !is_bookmark(key));
-            let states = self.read_states(&keys).await?;
-            if keys
-                .iter()
-                .zip(states)
-                .any(|(key, state)| self.ledger.author(key, state) == Author::Client)
-            {
-                return Ok(true);
+            for (key, state) in keys.iter().zip(self.read_states(&keys).await?) {
+                if self.ledger.author(key, state) == Author::Client {
+                    return Ok(Some(UNDOES_WRITES));
+                }
+                if self.has_earlier_keys && !self.ledger.contains(key) {
+                    return Ok(Some(AFFECTS_OTHER_KEYS));
+                }
             }
         }
-        Ok(false)
+        Ok(None)
     }
 
     /// Watches some keys and the bookmark. Returns the states of all keys, and the bookmark with its revision.
@@ -228,14 +243,20 @@ impl Writer<'_> {
         keys: &'k Keys,
         states: &[KeyState],
     ) -> CommandResult<Vec<&'k Key>> {
-        let (mut lost, mut has_removed) = (Vec::new(), None);
+        let (mut lost, mut removals_and_time) = (Vec::new(), None);
         for (key, state) in keys.keys().zip(states) {
             let author = self.ledger.author(key, *state);
-            if author == Author::Remover && has_removed.is_none() {
-                has_removed = Some(self.read_removals().await? != self.removals);
+            if author == Author::Remover && removals_and_time.is_none() {
+                removals_and_time = Some((self.read_removals().await?, self.read_time_ms().await?));
             }
+            let is_removed_by_store = |(removals, now_ms): (Removals, u64)| {
+                removals.evicted != self.removals.evicted
+                    || removals.expired != self.removals.expired && self.ledger.is_due(key, now_ms)
+            };
             match author {
-                Author::Remover if has_removed == Some(true) => lost.push(key),
+                Author::Remover if removals_and_time.is_some_and(is_removed_by_store) => {
+                    lost.push(key)
+                }
                 Author::Remover | Author::Client => self.ledger.record_client(key),
                 Author::Import if self.is_catching_up && state.revision == 0 => lost.push(key),
                 Author::Import => {}
@@ -325,12 +346,12 @@ impl Writer<'_> {
     }
 
     /// Records in the ledger what a transaction has left.
-    async fn record(
+    fn record<'k>(
         &mut self,
         plan: &Plan,
-        states: impl Iterator<Item = (&Key, KeyState)>,
+        states: impl Iterator<Item = (&'k Key, KeyState)>,
         revision: u64,
-    ) -> CommandResult<()> {
+    ) {
         let (mut has_written, mut has_merged) = (false, false);
         let done = plan.sent.iter().zip(&plan.losses).filter(|(_, loss)| loss.is_none());
         for change in done.flat_map(|(change, _)| change) {
@@ -355,10 +376,6 @@ impl Writer<'_> {
         if has_written && !has_merged {
             self.ledger.own.add(revision);
         }
-        if plan.sent.iter().flatten().any(|change| change.is(&["function"])) {
-            self.libraries = self.read_libraries().await?;
-        }
-        Ok(())
     }
 
     /// The states of some keys, in their order.
@@ -385,8 +402,13 @@ impl Writer<'_> {
                 replies.next();
             }
             let revision = replies.next().map_or(0, |revision| revision.count());
+            let expires_ms = replies.next().map_or(0, |date| date.count());
             let groups = may_be_stream.then(|| replies.next()).flatten();
-            KeyState { revision, groups: groups.and_then(|groups| self.ledger.hash_groups(groups)) }
+            KeyState {
+                revision,
+                expires_ms,
+                groups: groups.and_then(|groups| self.ledger.hash_groups(groups)),
+            }
         };
         keys.iter().map(state).collect()
     }

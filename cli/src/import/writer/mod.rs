@@ -8,19 +8,20 @@
 //! killed. The position has to last longer, so it is the value of a key, the bookmark:
 //!
 //! ```text
-//!   position | revisions in which only the import wrote | true if nothing is missing | serial number
+//!   position | revisions in which only the import wrote | true if nothing is missing
+//!            | true if the store has kept earlier keys | its evictions before the import | serial number
 //! ```
 
+mod functions;
 mod guard;
+mod sweep;
 
-use std::{
-    collections::{BTreeMap, BTreeSet},
-    time::Duration,
-};
+use std::{collections::BTreeMap, time::Duration};
 
 use bytes::Bytes;
 use store::DATABASES;
 
+use self::sweep::Sweep;
 use super::{
     change::Change,
     ledger::{Author, Key, KeyState, Ledger, OwnRevisions},
@@ -65,6 +66,11 @@ pub(super) struct Writer<'i> {
     has_inherited_gaps: bool,
     /// True while changes may refer to keys that expired here during an interruption.
     pub(super) is_catching_up: bool,
+    /// True if the store is also for the keys of other shards.
+    pub(super) is_one_shard: bool,
+    /// True if the store has kept keys from before the import.
+    has_earlier_keys: bool,
+    sweep: Option<Sweep>,
 }
 
 /// What the store had before the import.
@@ -109,14 +115,17 @@ impl<'i> Writer<'i> {
             removals: Removals::default(),
             has_inherited_gaps: false,
             is_catching_up: false,
+            is_one_shard: false,
+            has_earlier_keys: false,
+            sweep: None,
         }
     }
 
-    /// Reads the store without changing it. Returns how many keys it has, and with `may_resume` the position of an
-    /// interrupted import.
+    /// Reads the store without changing it. Returns how many keys it has, and the position of an interrupted import.
+    /// Without `accepts_any`, that is only the one whose bookmark has the name of this source.
     pub(super) async fn inspect(
         &mut self,
-        may_resume: bool,
+        accepts_any: bool,
     ) -> CommandResult<(u64, Option<String>)> {
         let importing = self.call(args(&["importing"])).await?.items();
         let count = |database| [select(database), args(&["dbsize"])];
@@ -128,11 +137,8 @@ impl<'i> Writer<'i> {
         }
         let keys = keys.saturating_sub(bookmarks.len() as u64);
         self.found = Found { keys, libraries: self.read_libraries().await? };
-        if !may_resume {
-            return Ok((keys, None));
-        }
         // The source may have another address now. It decides by the position whether it is the same.
-        if let [only] = &bookmarks[..] {
+        if accepts_any && let [only] = &bookmarks[..] {
             self.bookmark = only.clone();
         }
         let reads = [select(BOOKMARK_DATABASE), vec!["get".into(), self.bookmark.clone()]];
@@ -141,10 +147,20 @@ impl<'i> Writer<'i> {
         let position = match (&self.bookmark_text, &importing[..]) {
             (Some(text), _) => text.split('|').next().map(str::to_owned),
             // Earlier versions have no bookmark, and keep expired keys for an hour.
-            (None, [seconds, position]) if seconds.count() > KEEP_SECONDS => Some(position.text()),
+            (None, [seconds, position]) if accepts_any && seconds.count() > KEEP_SECONDS => {
+                Some(position.text())
+            }
             (None, _) => None,
         };
         Ok((keys, position))
+    }
+
+    /// Names the bookmark for people, if the store has it.
+    pub(super) fn describe_bookmark(&self) -> Option<String> {
+        let name = String::from_utf8_lossy(&self.bookmark);
+        self.bookmark_text
+            .as_ref()
+            .map(|_| format!("the key {name} in database {BOOKMARK_DATABASE}"))
     }
 
     /// True if the store has something that a failed import could not bring back.
@@ -155,6 +171,7 @@ impl<'i> Writer<'i> {
     /// Makes the first changes to the store, for an import from the beginning.
     pub(super) async fn begin(&mut self, existing: Existing) -> CommandResult<()> {
         self.begun = Some(existing);
+        self.has_earlier_keys = existing == Existing::Replace && self.has_found_keys();
         self.remove_bookmark().await?;
         if existing == Existing::Delete {
             let keys = self.found.keys;
@@ -181,6 +198,10 @@ impl<'i> Writer<'i> {
         own.add(self.read_states(&[bookmark]).await?[0].revision);
         self.ledger = Ledger::new(own, true);
         self.has_inherited_gaps = parts.get(2) != Some(&"true");
+        self.has_earlier_keys = parts.get(3) == Some(&"true");
+        if let Some(evicted) = parts.get(4).and_then(|count| count.parse().ok()) {
+            self.removals.evicted = evicted;
+        }
         Ok(replies[0] == Reply::Nothing)
     }
 
@@ -224,9 +245,8 @@ impl<'i> Writer<'i> {
         for (key, state) in keys.keys().zip(&states) {
             self.ledger.record(key, *state);
         }
-        // A long pipeline can take several log entries.
-        let revisions: BTreeSet<u64> = states.iter().map(|state| state.revision).collect();
-        revisions.into_iter().for_each(|revision| self.ledger.own.add(revision));
+        // Clients have not switched yet, so nothing up to here has to be spared.
+        self.ledger.own.confirm(states.iter().map(|state| state.revision).max().unwrap_or(0));
         Ok(results)
     }
 
@@ -341,6 +361,13 @@ impl<'i> Writer<'i> {
             expired: field("expired_keys:").unwrap_or(0),
             evicted: field("evicted_keys:").unwrap_or(0),
         })
+    }
+
+    /// The store's time, in milliseconds since 1970.
+    async fn read_time_ms(&mut self) -> CommandResult<u64> {
+        let time = self.call(args(&["time"])).await?.items();
+        let part = |index| time.get(index).and_then(|part: &Reply| part.text().parse::<u64>().ok());
+        Ok(part(0).unwrap_or(0) * 1000 + part(1).unwrap_or(0) / 1000)
     }
 
     /// Sends a command that the store must not refuse.
