@@ -96,18 +96,18 @@ pub(crate) fn run(command: &UserCommand) -> CommandResult {
     let (file, kind, name, line) = match command {
         UserCommand::Add(options) => {
             let credential = credential(options)?;
-            options.roles.iter().filter(|it| !it.is_empty()).try_for_each(|it| check_name(it))?;
+            options.roles.iter().filter(|it| !it.is_empty()).try_for_each(|it| check_word(it))?;
             let line = join(&["user", &options.name, &credential], &options.roles);
             (&options.file.file, "user", &options.name, Some(line))
         }
         UserCommand::Role(options) => {
-            options.rights.iter().try_for_each(|it| check_permission(it))?;
-            let line = join(&["role", &options.name], &options.rights);
+            let rights = options.rights.iter().map(|it| permission_item(it));
+            let line = join(&["role", &options.name], &rights.collect::<CommandResult<Vec<_>>>()?);
             (&options.file.file, "role", &options.name, Some(line))
         }
         UserCommand::Remove(options) => (&options.file.file, "user", &options.name, None),
     };
-    check_name(name)?;
+    check_name(kind, name)?;
     let mut lines = read(file)?;
     let old_count = lines.len();
     let is_entry = |line: &String| items_of_line(line).starts_with(&[kind, name]);
@@ -126,26 +126,40 @@ pub(crate) fn run(command: &UserCommand) -> CommandResult {
 }
 
 /// Checks that the name of a user or a role reads back the same from the file.
-fn check_name(name: &str) -> CommandResult<()> {
-    if name.is_empty() || name.contains(|c: char| c.is_whitespace() || c == '#' || c == ':') {
+fn check_word(name: &str) -> CommandResult<()> {
+    if name.is_empty() || name.contains(|c: char| c.is_whitespace() || c == '#') {
         return Err(CommandError::usage(format!(
-            "{name:?} cannot be used as a name: it must be one word without # and :."
+            "{name:?} cannot be used as a name: it must be one word without #."
         )));
     }
     Ok(())
 }
 
-/// Checks that a permission reads back the same from the file. A part of it could permit other names.
-fn check_permission(permission: &str) -> CommandResult<()> {
+/// Checks the name of the entry that is edited.
+fn check_name(kind: &str, name: &str) -> CommandResult<()> {
+    let reason = match (kind, name.split_once(':')) {
+        ("user", Some(_)) => "in a login, the : ends the user's name",
+        (_, Some(("read" | "write" | "level", _))) => {
+            "it is a permission. Give the role's name first"
+        }
+        _ => return check_word(name),
+    };
+    Err(CommandError::usage(format!("{name:?} cannot be used as a name: {reason}.")))
+}
+
+/// A permission in the form that reads back the same from the file. A part of it could permit other names.
+fn permission_item(permission: &str) -> CommandResult<String> {
+    let item =
+        if permission.contains('#') { format!("\"{permission}\"") } else { permission.to_owned() };
     let reason = if permission.contains(char::is_whitespace) {
         "it contains a space or a line break. Give each permission as an argument of its own"
     } else if matches!(permission, "read:" | "write:") {
         "the name is missing. Write * for all names"
     } else if permission.is_empty()
         || permission.contains(':')
-            && items_of_line(&format!("role name {permission}"))[2..] == [permission]
+            && items_of_line(&format!("role name {item}"))[2..] == [permission]
     {
-        return Ok(());
+        return Ok(item);
     } else {
         "it must be read:NAME, write:NAME or level:LEVEL"
     };

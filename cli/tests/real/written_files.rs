@@ -60,6 +60,10 @@ fn permissions_and_names_read_back_from_the_users_file() {
             assert!(edit_users(&file, &["remove", &name]));
         }
     }
+    assert!(edit_users(&file, &["role", "team:ops", "read:ops"]));
+    assert!(edit_users(&file, &["add", "bo", "team:ops", "--certificate"]));
+    assert_eq!(permitted("bo"), Some((vec!["ops".into()], vec![])));
+    assert!(!edit_users(&file, &["role", "read:a", "write:a"]));
     for permissions in [["read:", "read:a"], ["level:all#x", "read:a"], ["read:*#a", "b"]] {
         assert!(!edit_users(&file, &[&["role", "r"][..], &permissions].concat()));
     }
@@ -75,6 +79,13 @@ fn a_users_file_with_comments_permits_only_what_it_names() {
     };
     assert!(may_read("read:room#1 # one room", "room#1") && !may_read("read:room#1", "room"));
     assert!(may_read("read:mail# for ann", "mail") && !may_read("#read:mail", "mail"));
+    for first in ["read:mail#", "read:a#old", "read:*#public", "write:a#b#", "level:all#"] {
+        for comment in ["read:*", "https://wiki/x", "see: read:*", "level:none", "\"read:*\""] {
+            assert!(!may_read(&format!("{first} {comment}"), "other"), "{first} {comment}");
+        }
+    }
+    assert!(may_read("read:mail# https://wiki/x", "mail"));
+    assert!(may_read("\"read:a#1\" read:b # two", "a#1") && may_read("\"read:a#1\" read:b", "b"));
     // Commands that read all keys ask for the empty name.
     assert!(may_read("read:*", "") && !may_read("read:", "") && !may_read("read:*#public", ""));
 }

@@ -8,8 +8,8 @@
 //! user  worker1  certificate           mailers
 //! user  root     $2a$10$...            root
 //! ```
-//! Each line has items separated by spaces. `#` starts a comment, except inside a permission: `read:room#1` names the
-//! key `room#1`. A role may read some names and write others: names of queues or of keys. `*` at the end of a name
+//! Each line has items separated by spaces, and `#` starts a comment. A permission with a `#` is written in quotes:
+//! `"read:room#1"`. A role may read some names and write others: names of queues or of keys. `*` at the end of a name
 //! stands for any text. The role `root` has full access. In the store, a role can also set the default consistency
 //! level of requests.
 
@@ -294,23 +294,30 @@ impl NamePermission {
 
 /// The items of a line of a users file, without its comment.
 ///
-/// A `#` inside a permission belongs to the name, because the part before it would permit other names. It starts a
-/// comment only if a word follows that is no permission, as in `read:mail# for ann`.
+/// A permission in quotes may contain `#`. Without quotes, it is unclear whether a name or a comment was meant, so the
+/// narrowest meaning holds: the whole word is the permission, because the part before the `#` could permit more, and
+/// the rest of the line is a comment. Only a `#` between a permission and prose, as in `read:mail# for ann`, is no part
+/// of the name.
 #[must_use]
 pub fn items_of_line(line: &str) -> Vec<&str> {
     let words: Vec<&str> = line.split_whitespace().take_while(|it| !it.starts_with('#')).collect();
+    let is_permission =
+        |word: &str| NamePermission::read(word).is_some() || word.starts_with(LEVEL);
     let mut items = Vec::new();
     for (index, word) in words.iter().enumerate() {
-        let is_permission = || {
-            words[0] == "role"
-                && NamePermission::read(word).is_some()
-                && words[index..].iter().all(|later| later.contains(':'))
-        };
-        if let Some((item, _)) = word.split_once('#').filter(|_| !is_permission()) {
-            items.push(item);
+        let is_in_role = words[0] == "role" && index >= 2;
+        let quoted = word.strip_prefix('"').and_then(|rest| rest.strip_suffix('"'));
+        if let Some(permission) = quoted.filter(|_| is_in_role) {
+            items.push(permission);
+        } else if let Some((before, after)) = word.split_once('#') {
+            let starts_prose =
+                after.is_empty() && !words[index + 1..].iter().all(|later| is_permission(later));
+            let is_name = is_in_role && NamePermission::read(before).is_some() && !starts_prose;
+            items.push(if is_name { word } else { before });
             break;
+        } else {
+            items.push(word);
         }
-        items.push(word);
     }
     items
 }
