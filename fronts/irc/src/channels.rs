@@ -100,7 +100,8 @@ impl Client {
         let is_member = self.channels.contains_key(room);
         if !is_member {
             let target = self.target(room);
-            match self.session.local_room_details(room).await {
+            let details = self.session.local_room_details(room).await;
+            match self.session.check_secrecy(room).await.and(details) {
                 Err(error) if error.code() == "not_found" => {
                     self.reply("403", &[&target, "No such channel"]);
                 }

@@ -18,6 +18,9 @@ use crate::real::{
 const OWNER: &str = "olga";
 const SAID: &str = "confidential";
 
+/// The topic of each room.
+const TOPIC: &str = "agenda";
+
 /// The letters of what has succeeded.
 fn letters(outcomes: &[(char, bool)]) -> String {
     outcomes.iter().filter(|(_, is_done)| *is_done).map(|(letter, _)| letter).collect()
@@ -64,6 +67,7 @@ fn over_irc(client: &mut IrcClient, room: &str) -> String {
     let mut outcomes = vec![
         ('l', shows("LIST", room)),
         ('u', sees_users),
+        ('o', shows("TOPIC #", TOPIC)),
         ('r', shows("CHATHISTORY LATEST # * 9", SAID)),
         ('w', !shows("PRIVMSG # x", " 404 ")),
     ];
@@ -109,7 +113,7 @@ fn each_mode_of_a_room_holds_at_each_front() {
     for (row, (mode, _)) in OF_ROOM_MODES.iter().enumerate() {
         let rooms = users.map(|user| {
             let room = format!("room{row}-{user}");
-            owner.send(&format!("JOIN #{room}\r\nPRIVMSG #{room} {SAID}"));
+            owner.send(&format!("JOIN #{room}\r\nPRIVMSG #{room} {SAID}\r\nTOPIC #{room} {TOPIC}"));
             if *mode == "/private" {
                 page.ask(&json!({ "type": "settings", "room": room, "private": true }));
             } else {
@@ -142,6 +146,19 @@ fn a_secret_room_is_visible_only_from_inside() {
         let get = |room| request(port, "", "GET", &format!("/rooms/{room}/{part}"), "").text;
         assert_eq!(get("layoffs"), get("missing"));
     }
+    owner.send(&format!("TOPIC #layoffs {TOPIC}"));
+    assert!(guest.send("TOPIC #layoffs").contains(TOPIC));
+    owner.send("JOIN #closed\r\nMODE #closed +is");
+    register(port, "bo", PASSWORD);
+    let mut browser = log_in(port, "bo");
+    let mut look = |room: &str| {
+        let topic = outsider.send(&format!("TOPIC #{room}\r\nTOPIC #{room} x"));
+        let presence = browser.ask(&json!({ "type": "presence", "room": room, "ref": 1 }));
+        let errors: Vec<&Value> = presence.iter().filter(|it| it["type"] == "error").collect();
+        let replies: Vec<&str> = topic.lines().filter(|line| line.contains(room)).collect();
+        format!("{replies:?} {errors:?}").replace(room, "")
+    };
+    assert_eq!([look("layoffs"), look("closed")], [look("missing"), look("missing")]);
     // The error must not depend on whether the user is there.
     assert!(outsider.send("MODE #layoffs +v guest").contains(" 441 "));
     assert!(guest.send("CHATHISTORY LATEST #layoffs * 9").contains(SAID));

@@ -397,6 +397,7 @@ pub(super) const OF_IRC: &[(&str, &str)] = &[
 ///
 /// ```text
 /// l  find it in the list    u  see its users    r  read its messages    w  write from outside    j  join it
+/// o  read its topic, which only IRC has a request for, and no mode allows
 /// then, after joining:      s  speak            t  set the topic
 /// ```
 pub(super) const OF_ROOM_MODES: &[(&str, [&str; 3])] = &[

@@ -12,8 +12,8 @@ use std::{
 
 use bytes::Bytes;
 use chat::{
-    ClaimNick, Command, Flag, MODES_SINCE, MessageStep, Page, PageStep, PresenceStatus, Query,
-    ReadCursor, Response, RoomChange, RoomDetails, channel,
+    ClaimNick, Command, Failure, Flag, MODES_SINCE, MessageStep, Page, PageStep, PresenceStatus,
+    Query, ReadCursor, Response, RoomChange, RoomDetails, channel,
     names::{LOBBY, casefold, direct_room, direct_room_users, other_user},
     query::HistoryRange,
 };
@@ -25,7 +25,6 @@ use front::{
     outcome,
 };
 use host::{LinkState, random_u64};
-use hyper::StatusCode;
 use kernel::{ClientId, NodeId, Session};
 use tokio::time::Instant;
 use xxhash_rust::xxh3::xxh3_128;
@@ -33,7 +32,7 @@ use xxhash_rust::xxh3::xxh3_128;
 pub(crate) use messages::earlier_version;
 
 use crate::{
-    errors::{storage_error, unexpected_response},
+    errors::{failure_error, storage_error, unexpected_response},
     secret_rooms,
     service::{COMMAND_TIMEOUT, ChatService, Disconnect, Subscription, run_query},
     system::Chat,
@@ -627,9 +626,8 @@ impl ChatSession {
 fn existing_room(response: Response) -> Result<RoomDetails, ApiError> {
     match response {
         Response::Room(details) => Ok(*details),
-        Response::Missing => {
-            Err(ApiError::new(StatusCode::NOT_FOUND, "not_found", "There is no such room."))
-        }
+        // A secret room gives the same error.
+        Response::Missing => Err(failure_error(Failure::NoRoom)),
         response => Err(unexpected_response(&response)),
     }
 }

@@ -448,6 +448,7 @@ impl Client {
             Some(_) => return Err(field_error("status", "online or away")),
             None => {
                 let room = self.room_field(message)?;
+                self.session.check_secrecy(&room).await?;
                 self.session.room_details(&room).await?;
                 if self.session.is_hidden(&room).await? {
                     let data = json!({ "room": text(&room), "users": [], "whole": true });
