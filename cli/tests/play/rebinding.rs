@@ -38,7 +38,8 @@ for (const headers of [{}, empty, curl, node]) {
         request.onloadend = done;
         request.send();
     });
-    const script = `fetch('${location.origin}/status?worker', ${JSON.stringify({ headers })}).then(() => postMessage(0))`;
+    const options = JSON.stringify({ headers });
+    const script = `fetch('${location.origin}/status?worker', ${options}).then(() => postMessage(0))`;
     await new Promise((done) => { new Worker(URL.createObjectURL(new Blob([script]))).onmessage = done; });
 }
 await new Promise((done) => { new WebSocket(`ws://${location.host}/ws`).onclose = done; });

@@ -26,7 +26,7 @@ struct Change {
 
 #[rustfmt::skip]
 const CHANGES: &[Change] = &[
-    Change { case: "+x-serial:", before: "409 serial_used", now: "422 serial_used", words: "status 422 instead of 409" },
+    Change { case: "+x-serial:", before: "409 serial_used", now: "422 serial_used", words: "422 instead of 409" },
     Change { case: "another", before: "200", now: "422 serial_used", words: "response to the first request" },
     Change { case: "another", before: "202", now: "422 serial_used", words: "response to the first request" },
     Change { case: "+x-padding:", before: "200", now: "431 head_too_large", words: "above 64 KiB get status 431" },

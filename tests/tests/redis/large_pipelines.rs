@@ -92,7 +92,8 @@ fn large_replies_wait_for_memory() {
 
 #[test]
 fn a_pipeline_without_memory_gets_an_error_for_each_request() {
-    let options = ["--memory-mib", "256", "--client-timeout-ms", "10000"];
+    // The pipeline waits for memory for half of this time. The other half must suffice on a busy machine.
+    let options = ["--memory-mib", "256", "--client-timeout-ms", "40000"];
     let server = Server::archipel_with(1, &options);
     // This request is above the budget, and may take a minute to arrive.
     let _incomplete = begin_set(&server, 50_000_000);

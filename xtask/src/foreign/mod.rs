@@ -95,7 +95,7 @@ pub(crate) fn install(root: &Path) -> Result<(), String> {
         "weechat-plugins",
     ])?;
     nextest::needs(root)?;
-    conda::install(root, "kubernetes", &["kubernetes-server=1.34.3"])?;
+    conda::install(root, "kubernetes-server", &["kubernetes-server=1.34.3"])?;
     libraries::install(root)
 }
 

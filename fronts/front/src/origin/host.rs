@@ -26,8 +26,8 @@ const RESOLVER: &str = "/etc/resolv.conf";
 static NAMESPACE: LazyLock<Option<String>> =
     LazyLock::new(|| namespace(&fs::read_to_string(RESOLVER).ok()?).map(str::to_owned));
 
-/// The host name in a request that a browser may have sent. Only browsers are open to DNS rebinding, and they use HTTP/2
-/// only with TLS.
+/// The host name in a request that a browser may have sent. Only browsers are open to DNS rebinding, and they use
+/// HTTP/2 only with TLS.
 pub(super) fn requested_host(head: &Parts) -> Option<&str> {
     let is_checked = head.version < Version::HTTP_2 && may_be_browser(&head.headers);
     let host = head.headers.get(HOST).filter(|_| is_checked)?;

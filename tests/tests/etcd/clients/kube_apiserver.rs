@@ -36,7 +36,7 @@ impl ApiServer {
         let (port, folder) = (free_port(), cluster.folder.join("kubernetes"));
         run(archipel().args(["certs", "node", "api", "127.0.0.1", "--dir"]).arg(&folder)).success();
         fs::write(folder.join("tokens"), format!("{TOKEN},admin,1,system:masters\n")).unwrap();
-        let mut server = command(foreign("kubernetes/bin/kube-apiserver"));
+        let mut server = command(foreign("kubernetes-server/bin/kube-apiserver"));
         server
             .current_dir(&folder)
             .args(["--etcd-servers", &cluster.urls().join(",")])
