@@ -223,7 +223,7 @@ impl Client {
             self.reply_memory.wait_to_repeat(length).await;
             match self.run_read_only(peek.clone()).await.unwrap_or_else(|reply| reply) {
                 Reply::Found(_, body) if !self.reply_memory.resize(body.len()) => {
-                    length = body.len()
+                    length = body.len();
                 }
                 reply => return reply,
             }

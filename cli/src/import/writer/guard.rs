@@ -255,7 +255,7 @@ impl Writer<'_> {
             };
             match author {
                 Author::Remover if removals_and_time.is_some_and(is_removed_by_store) => {
-                    lost.push(key)
+                    lost.push(key);
                 }
                 Author::Remover | Author::Client => self.ledger.record_client(key),
                 Author::Import if self.is_catching_up && state.revision == 0 => lost.push(key),
