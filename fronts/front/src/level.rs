@@ -98,6 +98,10 @@ impl fmt::Display for ReadConsistency {
         match self {
             Self::Strong => formatter.write_str("strong"),
             Self::Session => formatter.write_str("session"),
+            // So many milliseconds could not be parsed again, so the age was given in seconds.
+            Self::Bounded(age) if age.as_millis() > u128::from(u32::MAX) => {
+                write!(formatter, "bounded={}s", age.as_secs())
+            }
             Self::Bounded(age) => write!(formatter, "bounded={}ms", age.as_millis()),
             Self::Eventual => formatter.write_str("eventual"),
         }
@@ -130,7 +134,7 @@ mod tests {
 
     #[test]
     fn a_level_is_parsed_from_its_name() {
-        for name in ["strong", "session", "bounded=500ms", "eventual"] {
+        for name in ["strong", "session", "bounded=500ms", "bounded=50777777s", "eventual"] {
             assert_eq!(ReadConsistency::of(name).unwrap().to_string(), name);
         }
         assert_eq!(ReadConsistency::of("bounded=2s"), ReadConsistency::of("bounded=2000ms"));
