@@ -56,7 +56,7 @@ impl SmallDisk {
 
     /// Uses up all free space.
     pub(crate) fn fill(&self) {
-        let mut file = File::create(self.filler()).unwrap();
+        let mut file = File::options().create(true).append(true).open(self.filler()).unwrap();
         let piece = vec![1; 64 << 10];
         let is_full = (0..PIECES_MAX).any(|_| file.write_all(&piece).is_err());
         assert!(is_full, "this is not the small disk");
@@ -150,12 +150,14 @@ fn fill_the_disk_of_one_node() -> Duration {
     let pairs = cluster.wait_until_replicas_agree();
     assert!((0..written).all(|number| pairs.contains_key(&format!("key{number}"))), "{written}");
     // A node that cannot flush its tables still stops.
-    disk.fill();
-    put(&cluster, 0, "last");
     let folder = cluster.nodes[0].folder.display().to_string();
-    let doctor = archipel(&["doctor", "--dir", &folder, "--cluster", &cluster.addresses()]);
-    let expected = format!("The disk of {folder} is full.");
-    assert!(doctor.stdout.contains(&expected), "{doctor:?}");
+    // The node may still be freeing space in the background, so one filling is not always enough.
+    wait_until("doctor says that the disk is full", || {
+        disk.fill();
+        put(&cluster, 0, "last");
+        let doctor = archipel(&["doctor", "--dir", &folder, "--cluster", &cluster.addresses()]);
+        doctor.stdout.contains(&format!("The disk of {folder} is full."))
+    });
     let start = Instant::now();
     assert!(cluster.nodes[0].stop().success(), "{}", cluster.nodes[0].last_lines());
     start.elapsed()
