@@ -48,10 +48,10 @@ fn height(folder: &str) -> u8 {
     match folder {
         "core/kernel" | "lab/check" | "systems/store/lua" | "systems/store/rdb" => 0,
         "fronts/etcd/bbolt" | "fronts/etcd/messages" | "host/tls" => 0,
-        "core/log" | "client" | "lab/single" => 1,
+        "core/log" | "client" | "lab/single" | "lab/maelstrom" => 1,
         // The market puts shop and bank into one log.
         "core/replica" | "host/base" | "systems/shop" | "systems/bank" => 2,
-        "core/raft" | "lab/sim" | "host/host" => 3,
+        "core/raft" | "lab/sim" | "host/host" | "host/programs" => 3,
         system if system.starts_with("systems/") => 3,
         // It copies the sources of Raft, and shares its messages.
         "lab/mutants" => 4,

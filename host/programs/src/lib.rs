@@ -1,0 +1,1 @@
+//! Runs the programs under test as processes, in virtual or real time.

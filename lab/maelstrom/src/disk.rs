@@ -1,0 +1,90 @@
+//! [`Disk`]: the service `disk` of one node, which loses what was not flushed.
+//!
+//! | request | reply |
+//! |---|---|
+//! | `append {record}` | none |
+//! | `flush` | `flush_ok`, after 1 to 8 ms: the records that were appended before it are durable |
+//! | `load` | `load_ok {records}`: all records, in order |
+
+use kernel::Rng;
+use serde_json::{Value, json};
+
+use crate::{
+    MILLISECOND_NS,
+    message::{Message, code},
+};
+
+/// The name of the service. Each node has a disk of its own under this name.
+pub const NAME: &str = "disk";
+
+/// The records of one node. They outlive its crashes.
+#[derive(Clone, Debug, Default)]
+pub struct Disk {
+    records: Vec<Value>,
+    /// The number of records that no crash can take.
+    durable: usize,
+}
+
+/// What the disk does after a request.
+#[derive(Clone, Debug)]
+pub enum DiskReply {
+    /// Nothing.
+    None,
+    /// It replies at once.
+    Now(Message),
+    /// It flushes. If the node has not crashed by then, call [`Disk::finish_flush`] and deliver the reply.
+    Flush {
+        /// The number of records that it covers.
+        through: usize,
+        /// The reply `flush_ok`.
+        reply: Message,
+    },
+}
+
+impl Disk {
+    /// Draws how long a flush takes.
+    pub fn flush_ns(rng: &mut Rng) -> u64 {
+        rng.between(MILLISECOND_NS, 8 * MILLISECOND_NS)
+    }
+
+    /// Handles a request of the node.
+    pub fn handle(&mut self, request: &Message) -> DiskReply {
+        match (request.kind(), request.body.get("record")) {
+            ("append", Some(record)) => {
+                self.records.push(record.clone());
+                DiskReply::None
+            }
+            ("append", None) => {
+                DiskReply::Now(request.error(code::MALFORMED_REQUEST, "`append` needs a `record`"))
+            }
+            ("flush", _) => DiskReply::Flush {
+                through: self.records.len(),
+                reply: request.reply(json!({ "type": "flush_ok" })),
+            },
+            ("load", _) => {
+                DiskReply::Now(request.reply(json!({ "type": "load_ok", "records": self.records })))
+            }
+            _ => DiskReply::Now(
+                request.error(code::NOT_SUPPORTED, "the disk takes `append`, `flush` and `load`"),
+            ),
+        }
+    }
+
+    /// Makes the first `through` records durable.
+    pub fn finish_flush(&mut self, through: usize) {
+        assert!(through <= self.records.len(), "a crash cancels the flushes before it");
+        self.durable = self.durable.max(through);
+    }
+
+    /// The number of records that a crash can take.
+    #[must_use]
+    pub const fn unflushed(&self) -> usize {
+        self.records.len() - self.durable
+    }
+
+    /// Loses power: of the records that were not flushed, only the first `kept` remain.
+    pub fn crash(&mut self, kept: usize) {
+        self.records.truncate(self.durable + kept);
+        self.durable = self.records.len();
+    }
+}

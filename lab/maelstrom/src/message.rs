@@ -1,0 +1,158 @@
+//! [`Message`]: one line of Maelstrom's protocol, and the codes of its errors.
+//!
+//! ```text
+//!   {"src": "c1", "dest": "n0", "body": {"type": "echo", "msg_id": 1, "echo": "hello"}}
+//! ```
+
+use std::fmt;
+
+use serde_json::{Value, json};
+
+/// The name to which a node addresses what it tells the lab itself: `idle` and `show`.
+pub const LAB: &str = "lab";
+
+/// The codes of error replies that the lab sends or interprets.
+pub mod code {
+    /// No reply came in time. The outcome is unknown.
+    pub const TIMEOUT: i64 = 0;
+    /// The type of the request is not supported.
+    pub const NOT_SUPPORTED: i64 = 10;
+    /// The request cannot be served now.
+    pub const TEMPORARILY_UNAVAILABLE: i64 = 11;
+    /// The request lacks a field, or has a wrong one.
+    pub const MALFORMED_REQUEST: i64 = 12;
+    /// The key does not exist.
+    pub const KEY_DOES_NOT_EXIST: i64 = 20;
+    /// The key has another value than the request expects.
+    pub const PRECONDITION_FAILED: i64 = 22;
+
+    /// True if an error with this code says that the request has not taken effect, and never will.
+    #[must_use]
+    pub const fn is_definite(code: i64) -> bool {
+        matches!(code, 1 | 10 | 11 | 12 | 14 | 20 | 21 | 22 | 30)
+    }
+}
+
+/// A message between nodes, clients and services.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Message {
+    /// To whom a reply goes. A node that forwards a request may name the client here.
+    pub src: String,
+    /// The receiver.
+    pub dest: String,
+    /// A JSON object.
+    pub body: Value,
+}
+
+impl Message {
+    /// A message with this body.
+    #[must_use]
+    pub fn new(src: &str, dest: &str, body: Value) -> Self {
+        Self { src: src.to_owned(), dest: dest.to_owned(), body }
+    }
+
+    /// Parses a line that a program has written.
+    ///
+    /// # Errors
+    /// A [`LineError`] if the line is no message.
+    pub fn parse(line: &[u8]) -> Result<Self, LineError> {
+        let value = serde_json::from_slice(line).map_err(|_| LineError::NotJson)?;
+        let Value::Object(mut fields) = value else { return Err(LineError::NotAnObject) };
+        let mut take_name = |field| match fields.remove(field) {
+            Some(Value::String(name)) => Ok(name),
+            _ => Err(LineError::NoName(field)),
+        };
+        let (src, dest) = (take_name("src")?, take_name("dest")?);
+        let body = fields.remove("body").filter(Value::is_object).ok_or(LineError::NoBody)?;
+        match fields.keys().find(|key| *key != "id") {
+            Some(key) => Err(LineError::UnknownField(key.chars().take(40).collect())),
+            None => Ok(Self { src, dest, body }),
+        }
+    }
+
+    /// The line that a program reads, without its line break. Maelstrom numbers the messages that it delivers.
+    #[must_use]
+    pub fn to_line(&self, id: u64) -> String {
+        let (src, dest) = (json!(self.src), json!(self.dest));
+        format!(r#"{{"id":{id},"src":{src},"dest":{dest},"body":{}}}"#, self.body)
+    }
+
+    /// The `type` of the body, or the empty string.
+    #[must_use]
+    pub fn kind(&self) -> &str {
+        self.body["type"].as_str().unwrap_or_default()
+    }
+
+    /// The number of the request to which this message replies.
+    #[must_use]
+    pub fn in_reply_to(&self) -> Option<u64> {
+        self.body["in_reply_to"].as_u64()
+    }
+
+    /// A reply with this body, to which `in_reply_to` is added.
+    #[must_use]
+    pub fn reply(&self, mut body: Value) -> Self {
+        if let Some(msg_id) = self.body.get("msg_id") {
+            body["in_reply_to"] = msg_id.clone();
+        }
+        Self::new(&self.dest, &self.src, body)
+    }
+
+    /// An error reply.
+    #[must_use]
+    pub fn error(&self, code: i64, text: &str) -> Self {
+        self.reply(json!({ "type": "error", "code": code, "text": text }))
+    }
+}
+
+/// Why a line is no message. It is displayed as a clause: "it is not JSON".
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum LineError {
+    /// It is not one JSON value.
+    NotJson,
+    /// It is JSON, but no object.
+    NotAnObject,
+    /// `src` or `dest` is missing, or is no string.
+    NoName(&'static str),
+    /// `body` is missing, or is no object.
+    NoBody,
+    /// It has a field beside `src`, `dest`, `body` and `id`.
+    UnknownField(String),
+}
+
+impl fmt::Display for LineError {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::NotJson => write!(formatter, "it is not JSON"),
+            Self::NotAnObject => write!(formatter, "it is not a JSON object"),
+            Self::NoName(field) => write!(formatter, "its `{field}` is missing or is not a string"),
+            Self::NoBody => write!(formatter, "its `body` is missing or is not an object"),
+            Self::UnknownField(field) => {
+                write!(formatter, "its field `{field}` belongs into `body`")
+            }
+        }
+    }
+}
+
+/// The name of the node with this index: `n0`, `n1`, ...
+#[must_use]
+pub fn node_name(node: usize) -> String {
+    format!("n{node}")
+}
+
+/// The body of the first request that a node gets after each start, without its `msg_id`.
+#[must_use]
+pub fn init_body(name: &str, names: &[String]) -> Value {
+    json!({ "type": "init", "node_id": name, "node_ids": names })
+}
+
+/// JSON as one line of at most about `characters_max` characters, for a sentence.
+#[must_use]
+pub fn abbreviate(value: &Value, characters_max: usize) -> String {
+    let mut text = value.to_string();
+    if let Some((end, _)) = text.char_indices().nth(characters_max) {
+        text.truncate(end);
+        text.push('…');
+    }
+    text
+}
