@@ -6,7 +6,10 @@ use alloc::{collections::BTreeMap, vec::Vec};
 use bytes::Bytes;
 use kernel::{DecodeError, Member, NodeId, Reader, Wire, Writer, tables::pair_hash};
 
-use crate::layout::Layout;
+use crate::{
+    layout::Layout,
+    notes::{Note, Notes},
+};
 
 /// The members, the layout of the ring and the settings of buckets.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -17,6 +20,8 @@ pub struct ClusterState {
     pub layout: Layout,
     /// The buckets whose settings were changed.
     pub buckets: BTreeMap<Bytes, BucketRow>,
+    /// The formats and checkpoints of the members. A node keeps them apart from the rest, because they change often.
+    pub notes: Notes,
 }
 
 /// What all nodes store about a member. The highest version wins.
@@ -53,7 +58,7 @@ pub struct BucketRow {
 }
 
 impl ClusterState {
-    /// Adds what another state contains. True if anything is new.
+    /// Adds what another state contains, except its notes. True if anything is new.
     pub(crate) fn join(&mut self, other: Self) -> bool {
         let mut has_changed = false;
         for (node, row) in other.members {
@@ -138,7 +143,12 @@ impl Wire for ClusterState {
         writer.put_count(self.members.len());
         self.members.values().for_each(|row| row.encode(writer));
         self.layout.encode(writer);
-        writer.put_count(self.buckets.len());
+        writer.put_count(self.buckets.len() + self.notes.iter().len());
+        for (note, number) in self.notes.iter() {
+            writer.put_bytes(&note.bucket());
+            writer.put_u64(number);
+            writer.put_u8(0);
+        }
         for (bucket, row) in &self.buckets {
             writer.put_bytes(bucket);
             writer.put_u64(row.version);
@@ -149,16 +159,21 @@ impl Wire for ClusterState {
     fn decode(reader: &mut Reader) -> Result<Self, DecodeError> {
         let members: Vec<MemberRow> = reader.take_list()?;
         let layout = Layout::decode(reader)?;
-        let mut buckets = BTreeMap::new();
+        let (mut buckets, mut notes) = (BTreeMap::new(), Notes::default());
         for _ in 0..reader.take_u32()? {
             let bucket = reader.take_bytes()?;
             let (version, is_last_write_wins) = (reader.take_u64()?, reader.take_u8()? == 1);
-            buckets.insert(bucket, BucketRow { version, is_last_write_wins });
+            if let Some(note) = Note::of_bucket(&bucket) {
+                notes.raise(note, version);
+            } else {
+                buckets.insert(bucket, BucketRow { version, is_last_write_wins });
+            }
         }
         Ok(Self {
             members: members.into_iter().map(|row| (row.node, row)).collect(),
             layout,
             buckets,
+            notes,
         })
     }
 }
@@ -170,7 +185,7 @@ mod tests {
     use bytes::Bytes;
     use kernel::{Member, NodeId, Wire};
 
-    use super::{BucketRow, ClusterState, MemberRow, MemberState};
+    use super::{BucketRow, ClusterState, MemberRow, MemberState, Note};
 
     fn state(version: u64, state: MemberState, name: &str) -> ClusterState {
         let member = Member { name: name.into(), ..Member::default() };
@@ -209,6 +224,9 @@ mod tests {
         let mut state = state(3, MemberState::Leaving, "node1");
         let row = BucketRow { version: 1, is_last_write_wins: true };
         state.buckets.insert(Bytes::from_static(b"sessions"), row);
+        for note in [Note::CommonFormat, Note::Format(NodeId(7)), Note::Checkpoint(NodeId(7))] {
+            state.notes.raise(note, 10);
+        }
         assert_eq!(ClusterState::from_bytes(state.to_bytes()), Ok(state));
     }
 }

@@ -13,7 +13,6 @@ use super::Dynamo;
 use crate::{
     admin::AdminRequest,
     cluster_state::{BucketRow, ClusterState, MemberRow, MemberState},
-    command::Command,
     layout::Stage,
     message::Message,
     request::Response,
@@ -35,8 +34,7 @@ impl Dynamo {
         if !self.members.merge(now, state) {
             return;
         }
-        let command = Command::SetClusterState(self.members.state().to_bytes());
-        self.state_written = self.log.append(&command, 0, effects);
+        self.state_written = self.write_state(effects);
         effects.push(Effect::MembershipChanged(self.members.membership()));
         // What is new spreads at once.
         self.gossip_at = now;

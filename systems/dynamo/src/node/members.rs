@@ -105,6 +105,11 @@ impl Members {
         self.state.members.get(&node).map(|row| row.state)
     }
 
+    /// The incarnation in the last heartbeat of a member, or 0.
+    pub(super) fn incarnation_of(&self, node: NodeId) -> Incarnation {
+        self.heartbeats.get(&node).map_or(Incarnation(0), |last| last.heartbeat.incarnation)
+    }
+
     /// True if the node was removed, or has left.
     pub(super) fn is_removed(&self, node: NodeId) -> bool {
         self.state_of(node) == Some(MemberState::Removed)

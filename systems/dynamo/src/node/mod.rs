@@ -9,6 +9,7 @@
 //!   timeout ─▶ hand_off.rs       sends away what this node stores in place of others, and copies keys that move
 //!              purge.rs          removes tombstones that nobody needs
 //!   all     ─▶ local_log.rs      commands for the own tables
+//!              notebook.rs       the format that all members read
 //! ```
 //! A node reads its tables by [`Effect::Query`], whose result is another input. What it does with the result is in
 //! `Question`.
@@ -19,6 +20,9 @@ mod coordinate;
 mod hand_off;
 mod local_log;
 mod members;
+#[cfg(test)]
+mod membership_tests;
+mod notebook;
 mod operation;
 mod purge;
 mod serve;
@@ -44,6 +48,7 @@ use self::{
     hand_off::HandOff,
     local_log::LocalLog,
     members::Members,
+    notebook::Notebook,
     operation::Operation,
     purge::{Purge, Review},
 };
@@ -134,6 +139,7 @@ pub struct Dynamo {
     replicas: usize,
     rng: Rng,
     members: Members,
+    notebook: Notebook,
     log: LocalLog,
     /// Entries that the tables have not applied before the restart.
     unapplied: Vec<Entry>,
@@ -191,6 +197,7 @@ impl Dynamo {
             replicas: boot.replicas,
             rng: Rng::new(boot.seed),
             members: Members::new(boot.me, boot.now, &boot.membership, boot.replicas),
+            notebook: Notebook::new(boot.me),
             log: LocalLog::new(boot.base.index, last, boot.membership),
             unapplied: unapplied.collect(),
             is_ready: false,
@@ -328,7 +335,10 @@ impl Dynamo {
     fn start(&mut self, now: Instant, stored: Option<Bytes>, effects: &mut Effects<Message>) {
         match stored.map(ClusterState::from_bytes).transpose() {
             Ok(state) => {
-                self.members.merge(now, state.unwrap_or_default());
+                let mut state = state.unwrap_or_default();
+                self.notebook.recover(core::mem::take(&mut state.notes));
+                self.members.merge(now, state);
+                self.raise_common_format();
             }
             Err(error) => {
                 let text = format!("what is stored about the cluster: {error}");
@@ -383,6 +393,7 @@ impl Dynamo {
         if self.gossip_at <= now {
             self.gossip_at = now.after(GOSSIP_EVERY);
             self.advance_layout(now, effects);
+            self.write_notes(effects);
             if !self.has_left {
                 self.spread_gossip(now, effects);
             }
@@ -424,7 +435,8 @@ impl Dynamo {
     /// lost here.
     fn send_gossip(&mut self, now: Instant, to: NodeId, effects: &mut Effects<Message>) {
         let heartbeats = self.members.beat(now, self.copied.len());
-        let message = Message::Gossip(self.members.state().clone(), heartbeats);
+        let state = ClusterState { notes: self.notebook.to_send(), ..self.members.state().clone() };
+        let message = Message::Gossip(state, heartbeats);
         effects.push(Effect::Send { to, message, after: self.state_written });
     }
 }

@@ -127,8 +127,10 @@ impl Dynamo {
         effects: &mut Effects<Message>,
     ) {
         let has_just_started = self.members.is_new(from);
+        self.notebook.latest.join(&state.notes);
         self.merge_state(now, state, effects);
         self.members.hear(now, heartbeats);
+        self.raise_common_format();
         // This node was removed while it was away or cut off.
         self.has_left |= self.members.is_removed(self.me.node);
         // A node that leaves ends when it hears that others know it.

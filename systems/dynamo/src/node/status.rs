@@ -3,7 +3,7 @@
 use alloc::{string::String, vec::Vec};
 
 use bytes::Bytes;
-use kernel::{NodeId, PeerId};
+use kernel::{FormatVersion, NodeId, PeerId};
 
 use super::Dynamo;
 use crate::{cluster_state::MemberState, layout::Stage, ring::Ring};
@@ -18,6 +18,8 @@ pub struct Status {
     pub is_ready: bool,
     /// N: how many nodes store each key.
     pub replicas: usize,
+    /// The latest format that all members read.
+    pub format: FormatVersion,
     /// The members. Some may not be in the ring yet, or not any more.
     pub members: Vec<MemberStatus>,
     /// Which nodes store what, and are read from.
@@ -91,6 +93,7 @@ impl Dynamo {
             me: self.me,
             is_ready: self.is_serving(),
             replicas: self.replicas,
+            format: self.common_format(),
             members: members.collect(),
             ring: self.members.placement().ring().clone(),
             movement: self.movement(),

@@ -1,0 +1,106 @@
+//! [`Notebook`]: this node's [`Notes`], and the format that all members read.
+//!
+//! Each node notes the latest format that it reads, and gossip spreads that. Once the running incarnations of all
+//! members read a format, it becomes the common one, and stays so. Until then, a node can return to an earlier build.
+//!
+//! Notes change often, so they are written in the background: gossip does not wait for them.
+
+use kernel::{Effects, FormatVersion, Incarnation, NodeId, PeerId, PersistNumber, Wire};
+
+use super::Dynamo;
+use crate::{
+    cluster_state::ClusterState,
+    command::Command,
+    message::Message,
+    notes::{Note, Notes},
+};
+
+/// The last format whose nodes do not note which one they read.
+const UNNOTED_FORMAT: FormatVersion = FormatVersion(9);
+
+/// The notes that this node has, and those of them that are on its disk.
+#[derive(Clone, Debug)]
+pub(super) struct Notebook {
+    pub(super) latest: Notes,
+    pub(super) durable: Notes,
+    /// A write that is not durable yet, and the notes in it.
+    in_flight: Option<(PersistNumber, Notes)>,
+}
+
+impl Notebook {
+    /// Begins with the format that this node reads.
+    pub(super) fn new(me: PeerId) -> Self {
+        let mut latest = Notes::default();
+        let number = (me.incarnation.0 << 16) | u64::from(FormatVersion::LATEST.0);
+        latest.raise(Note::Format(me.node), number);
+        Self { latest, durable: Notes::default(), in_flight: None }
+    }
+
+    /// Adds the notes that the tables contain after a restart.
+    pub(super) fn recover(&mut self, stored: Notes) {
+        self.latest.join(&stored);
+        self.durable = stored;
+    }
+
+    /// The notes for other nodes. They rely on checkpoints, so only durable ones are among them.
+    pub(super) fn to_send(&self) -> Notes {
+        let mut notes = self.durable.clone();
+        let formats = self.latest.iter().filter(|(note, _)| !matches!(note, Note::Checkpoint(_)));
+        for (note, number) in formats {
+            notes.raise(note, number);
+        }
+        notes
+    }
+
+    /// The last incarnation of a node that has noted its format, and this format.
+    pub(super) fn format_of(&self, node: NodeId) -> (Incarnation, FormatVersion) {
+        let number = self.latest.get(Note::Format(node));
+        (Incarnation(number >> 16), format_in(number))
+    }
+}
+
+fn format_in(number: u64) -> FormatVersion {
+    let format = u16::try_from(number & 0xffff).expect("it has 16 bits");
+    FormatVersion(format).max(UNNOTED_FORMAT)
+}
+
+impl Dynamo {
+    /// The latest format that all members read. Nothing of a later format may be sent or stored. It is 9 until all
+    /// members of a new or upgraded cluster have been heard of, and does not fall while this node runs.
+    #[must_use]
+    pub fn common_format(&self) -> FormatVersion {
+        format_in(self.notebook.latest.get(Note::CommonFormat))
+    }
+
+    /// Raises the common format if all members read a later one.
+    pub(super) fn raise_common_format(&mut self) {
+        let read_by = |node: NodeId| {
+            let (incarnation, format) = self.notebook.format_of(node);
+            // A later incarnation without a note runs an earlier build again.
+            if self.members.incarnation_of(node) == incarnation { format } else { UNNOTED_FORMAT }
+        };
+        let lowest = self.members.nodes().map(read_by).min().unwrap_or(UNNOTED_FORMAT);
+        self.notebook.latest.raise(Note::CommonFormat, u64::from(lowest.0));
+    }
+
+    /// Writes what this node has about the cluster, with all notes.
+    pub(super) fn write_state(&mut self, effects: &mut Effects<Message>) -> PersistNumber {
+        let notes = self.notebook.latest.clone();
+        let state = ClusterState { notes, ..self.members.state().clone() };
+        let number = self.log.append(&Command::SetClusterState(state.to_bytes()), 0, effects);
+        self.notebook.in_flight.get_or_insert((number, state.notes));
+        number
+    }
+
+    /// Records which notes have become durable, and writes those that have changed since.
+    pub(super) fn write_notes(&mut self, effects: &mut Effects<Message>) {
+        let written = self.notebook.in_flight.take_if(|(number, _)| self.log.is_durable(*number));
+        if let Some((_, notes)) = written {
+            self.notebook.durable = notes;
+        }
+        let Notebook { latest, durable, in_flight } = &self.notebook;
+        if in_flight.is_none() && latest != durable && !self.is_disk_full {
+            self.write_state(effects);
+        }
+    }
+}
