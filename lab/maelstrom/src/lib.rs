@@ -2,13 +2,31 @@
 //! message to a line. `docs/lab.md` is the manual.
 //!
 //! This crate has no clock, process, file or socket. It says which node runs next, and is told what that node wrote.
+//!
+//! ```text
+//!   Options, seed ─▶ Run ── Command ──▶ whatever runs the programs         options, run; turn, message
+//!                     ▲ ◀── Output ─────┘
+//!     clients ────────┤   what they send, and what must hold               workloads, history, verdict
+//!     faults ─────────┤   planned from the seed, or added by a reader      fault, action
+//!     services ───────┤   Maelstrom's four, and a disk for each node       services, disk
+//!                     ▼
+//!                   Report ─▶ a smaller run ─▶ its failure in words        report, trace; shrink; explain
+//! ```
+//! [`scenes`] test one node by a script instead.
 
+pub mod action;
 pub mod disk;
+pub mod explain;
+pub mod fault;
 pub mod history;
 pub mod message;
 pub mod options;
+pub mod report;
+pub mod run;
 pub mod scenes;
 pub mod services;
+pub mod shrink;
+pub mod trace;
 pub mod turn;
 pub mod verdict;
 pub mod workloads;

@@ -2,7 +2,7 @@
 
 use std::{collections::BTreeSet, fmt, str::FromStr};
 
-use crate::{SECOND_NS, workloads::WorkloadKind};
+use crate::{SECOND_NS, action::Action, workloads::WorkloadKind};
 
 /// Declares an enum whose variants have names on the command line. The first name of each is the one that is shown.
 macro_rules! named_enum {
@@ -75,6 +75,8 @@ pub struct Options {
     pub requests: Selection,
     /// Which of the planned faults happen.
     pub faults: Selection,
+    /// The faults that a reader has added.
+    pub actions: Vec<Action>,
 }
 
 impl Options {
@@ -100,6 +102,7 @@ impl Options {
             is_real_time: false,
             requests: Selection::All,
             faults: Selection::All,
+            actions: Vec::new(),
         }
     }
 }

@@ -1,0 +1,193 @@
+//! [`Action`]: a fault or a repair that a reader adds to a run. It is part of the options, so the run can be repeated.
+//!
+//! ```text
+//!   2500:kill:n1            at 2.5 seconds n1 loses power; also start, pause and resume
+//!   2500:cut:n0-n1          both directions; `n0ton1` is one, `n0` all links of n0; also slow, lossy and heal
+//!   2500.125:drop:77        message 77 is lost
+//! ```
+
+use std::{fmt, str::FromStr};
+
+use crate::{MILLISECOND_NS, options::named_enum};
+
+/// An action with its time.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Action {
+    /// The time since the run began.
+    pub at_ns: u64,
+    /// What is done.
+    pub kind: ActionKind,
+}
+
+/// What a reader can do.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum ActionKind {
+    /// Something happens to a node.
+    Node(NodeAction, usize),
+    /// Something happens to links.
+    Links(LinkAction, Links),
+    /// The message with this number is lost, if it is in flight.
+    Drop(usize),
+}
+
+named_enum! {
+    /// What can happen to a node.
+    NodeAction {
+        /// It loses power.
+        Kill = "kill",
+        /// It starts, if it is down.
+        Start = "start",
+        /// It stops running.
+        Pause = "pause",
+        /// It continues.
+        Resume = "resume",
+    }
+}
+
+named_enum! {
+    /// What can happen to a link.
+    LinkAction {
+        /// It loses all messages.
+        Cut = "cut",
+        /// Messages take 100 ms longer.
+        Slow = "slow",
+        /// It loses half of the messages.
+        Lossy = "lossy",
+        /// Those three end.
+        Heal = "heal",
+    }
+}
+
+/// Some links between nodes.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Links {
+    /// All links of a node, in both directions.
+    Of(usize),
+    /// Both directions between two nodes.
+    Between(usize, usize),
+    /// From the first node to the second.
+    From(usize, usize),
+}
+
+impl Links {
+    /// Each of them, as sender and receiver.
+    #[must_use]
+    pub fn list(self, node_count: usize) -> Vec<(usize, usize)> {
+        let all = (0..node_count).flat_map(|from| (0..node_count).map(move |to| (from, to)));
+        let is_selected = |&(from, to): &(usize, usize)| match self {
+            Self::Of(node) => from == node || to == node,
+            Self::Between(one, other) => (from, to) == (one, other) || (to, from) == (one, other),
+            Self::From(one, other) => (from, to) == (one, other),
+        };
+        all.filter(|(from, to)| from != to).filter(is_selected).collect()
+    }
+}
+
+impl ActionKind {
+    /// The highest index of a node that it names.
+    #[must_use]
+    pub fn last_node(self) -> usize {
+        match self {
+            Self::Node(_, node) | Self::Links(_, Links::Of(node)) => node,
+            Self::Links(_, Links::Between(one, other) | Links::From(one, other)) => one.max(other),
+            Self::Drop(_) => 0,
+        }
+    }
+
+    /// What happens, as a sentence.
+    #[must_use]
+    pub fn describe(self) -> String {
+        match self {
+            Self::Node(NodeAction::Kill, node) => format!("You cut the power of n{node}."),
+            Self::Node(action, node) => format!("You {} n{node}.", action.name()),
+            Self::Links(action, links) => {
+                let links = match links {
+                    Links::Of(node) => format!("all links of n{node}"),
+                    Links::Between(one, other) => format!("the link between n{one} and n{other}"),
+                    Links::From(one, other) => format!("the link from n{one} to n{other}"),
+                };
+                match action {
+                    LinkAction::Cut | LinkAction::Heal => format!("You {} {links}.", action.name()),
+                    LinkAction::Slow | LinkAction::Lossy => {
+                        format!("You make {links} {}.", action.name())
+                    }
+                }
+            }
+            Self::Drop(message) => format!("You drop message {message}."),
+        }
+    }
+}
+
+impl FromStr for Action {
+    type Err = String;
+
+    fn from_str(text: &str) -> Result<Self, String> {
+        parse(text)
+            .ok_or_else(|| "an action is written like 2500:kill:n1 or 2500:cut:n0-n1".to_owned())
+    }
+}
+
+fn parse(text: &str) -> Option<Action> {
+    let [time, verb, target] = <[&str; 3]>::try_from(text.split(':').collect::<Vec<_>>()).ok()?;
+    let (whole, fraction) = time.split_once('.').unwrap_or((time, ""));
+    let fraction_ns: u64 =
+        format!("{fraction:0<6}").parse().ok().filter(|_| fraction.len() <= 6)?;
+    let at_ns = u64::from(whole.parse::<u32>().ok()?) * MILLISECOND_NS + fraction_ns;
+    let node = |name: &str| name.strip_prefix('n')?.parse().ok();
+    let kind = if verb == "drop" {
+        ActionKind::Drop(target.parse().ok()?)
+    } else if let Ok(action) = verb.parse() {
+        ActionKind::Node(action, node(target)?)
+    } else {
+        let links = match (target.split_once('-'), target.split_once("to")) {
+            (Some((one, other)), _) => Links::Between(node(one)?, node(other)?),
+            (_, Some((from, to))) => Links::From(node(from)?, node(to)?),
+            _ => Links::Of(node(target)?),
+        };
+        ActionKind::Links(verb.parse().ok()?, links)
+    };
+    Some(Action { at_ns, kind })
+}
+
+impl fmt::Display for Action {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let time = format!("{}.{:06}", self.at_ns / MILLISECOND_NS, self.at_ns % MILLISECOND_NS);
+        let (verb, target) = match self.kind {
+            ActionKind::Node(action, node) => (action.name(), format!("n{node}")),
+            ActionKind::Links(action, Links::Of(node)) => (action.name(), format!("n{node}")),
+            ActionKind::Links(action, Links::Between(one, other)) => {
+                (action.name(), format!("n{one}-n{other}"))
+            }
+            ActionKind::Links(action, Links::From(from, to)) => {
+                (action.name(), format!("n{from}ton{to}"))
+            }
+            ActionKind::Drop(message) => ("drop", message.to_string()),
+        };
+        write!(formatter, "{}:{verb}:{target}", time.trim_end_matches('0').trim_end_matches('.'))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::Action;
+
+    #[test]
+    fn an_action_is_printed_as_it_is_written() {
+        for text in
+            ["2500:kill:n1", "0:cut:n0-n12", "10.000001:slow:n1ton0", "7.5:heal:n2", "100:drop:77"]
+        {
+            assert_eq!(text.parse::<Action>().unwrap().to_string(), text);
+        }
+        for text in [
+            "",
+            "1:kill",
+            "1:kill:1",
+            "1:kill:n0-n1",
+            "1.0000001:kill:n0",
+            "-1:cut:n0",
+            "1:burn:n0",
+        ] {
+            assert!(text.parse::<Action>().is_err(), "{text}");
+        }
+    }
+}

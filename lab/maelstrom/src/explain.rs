@@ -1,0 +1,253 @@
+//! A failure in words: the guarantee, what happened, and the few requests, messages and faults that show it.
+//!
+//! The texts contain what programs wrote. Whoever shows them escapes them.
+
+use std::collections::BTreeSet;
+
+use serde_json::Value;
+
+use crate::{
+    MILLISECOND_NS, SECOND_NS,
+    history::{Operation, Outcome},
+    message::abbreviate,
+    report::{Failure, Report},
+    trace::{Event, Fate, Party, SentMessage},
+    turn::Misbehaviour,
+    verdict::Violation,
+};
+
+/// The most messages and faults in an explanation.
+const MESSAGES_MAX: usize = 6;
+const FAULTS_MAX: usize = 8;
+/// The most characters of a body.
+const BODY_CHARACTERS: usize = 100;
+
+/// A time for readers: "1.250 s".
+#[must_use]
+pub fn format_time(ns: u64) -> String {
+    format!("{}.{:03} s", ns / SECOND_NS, ns % SECOND_NS / MILLISECOND_NS)
+}
+
+/// A body without what only the protocol needs: `cas {"key":1,"from":2,"to":3}`.
+#[must_use]
+pub fn format_body(body: &Value) -> String {
+    let mut fields = body.as_object().cloned().unwrap_or_default();
+    let kind = fields
+        .get("type")
+        .and_then(Value::as_str)
+        .map(|kind| kind.chars().take(40).collect::<String>());
+    fields.retain(|name, _| !matches!(name.as_str(), "type" | "msg_id" | "in_reply_to"));
+    let rest =
+        (!fields.is_empty() || kind.is_none()).then(|| abbreviate(&fields.into(), BODY_CHARACTERS));
+    kind.into_iter().chain(rest).collect::<Vec<_>>().join(" ")
+}
+
+impl SentMessage {
+    /// Its body for readers.
+    #[must_use]
+    pub fn text(&self) -> String {
+        let cut_body = || self.body.chars().take(BODY_CHARACTERS).collect();
+        serde_json::from_str(&self.body).map_or_else(|_| cut_body(), |body| format_body(&body))
+    }
+
+    /// A sentence about it, and about what became of it.
+    #[must_use]
+    pub fn describe(&self) -> String {
+        let Self { from, to, .. } = self;
+        let sending = if self.is_copy {
+            format!("The network makes a copy of {} from {from} to {to}", self.text())
+        } else {
+            format!("{from} sends {} to {to}", self.text())
+        };
+        match self.fate {
+            Fate::Cut => format!("{sending}, but the link is cut."),
+            Fate::Lost => format!("{sending}, but the network loses it."),
+            Fate::Missed(_) => format!("{sending}, but {to} is down."),
+            Fate::Delivered(at_ns) if at_ns > self.sent_ns + 10 * MILLISECOND_NS => {
+                format!("{sending}, which gets it at {}.", format_time(at_ns))
+            }
+            Fate::Delivered(_) | Fate::InFlight => format!("{sending}."),
+        }
+    }
+}
+
+impl Operation {
+    /// How it ended, as the end of a sentence: "gets read_ok {...}".
+    #[must_use]
+    pub fn describe_outcome(&self) -> String {
+        match &self.outcome {
+            Outcome::Reply(body) => format!("gets {}", format_body(body)),
+            Outcome::Error { code, text } if text.is_empty() => format!("gets error {code}"),
+            Outcome::Error { code, text } => {
+                format!("gets error {code} {}", abbreviate(&text.as_str().into(), 60))
+            }
+            Outcome::Timeout => "gets no reply".to_owned(),
+        }
+    }
+
+    fn describe(&self, remark: &str) -> String {
+        let (client, node, request) = (self.client + 1, self.node, format_body(&self.request));
+        let has_waited = self.end.ns / MILLISECOND_NS > self.start.ns / MILLISECOND_NS;
+        let preposition = if self.outcome == Outcome::Timeout { "by" } else { "at" };
+        let when = if has_waited {
+            format!(" {preposition} {}", format_time(self.end.ns))
+        } else {
+            String::new()
+        };
+        let remark = if remark.is_empty() {
+            String::new()
+        } else {
+            format!(": {}", remark.trim_end_matches('.'))
+        };
+        format!(
+            "c{client} sends {request} to n{node}, and {}{when}{remark}.",
+            self.describe_outcome()
+        )
+    }
+}
+
+impl Event {
+    /// A sentence about a fault, a repair or a crash that has lost records; `None` for other events.
+    #[must_use]
+    pub fn describe_fault(&self) -> Option<String> {
+        match self {
+            Self::FaultStart(fault) => Some(fault.describe_start()),
+            Self::FaultEnd(fault) => Some(fault.describe_end()),
+            Self::Action(action) => Some(action.describe()),
+            Self::Crash(node, 1) => {
+                Some(format!("n{node} loses a record that it had not flushed."))
+            }
+            Self::Crash(node, lost @ 2..) => {
+                Some(format!("n{node} loses {lost} records that it had not flushed."))
+            }
+            _ => None,
+        }
+    }
+}
+
+impl Misbehaviour {
+    /// Its sentence, the last input and the end of the log, in several lines.
+    #[must_use]
+    pub fn explain(&self) -> String {
+        let cut = |line: &str| match line.char_indices().nth(300) {
+            Some((end, _)) => format!("  {}…", &line[..end]),
+            None => format!("  {line}"),
+        };
+        let mut lines = vec![self.sentence.clone()];
+        if let Some(input) = &self.last_input {
+            lines.extend([String::new(), "Its last input:".to_owned(), cut(input)]);
+        }
+        lines.push(String::new());
+        lines.push(
+            if self.log_end.is_empty() { "Its log is empty." } else { "The end of its log:" }
+                .to_owned(),
+        );
+        lines.extend(self.log_end.iter().map(|line| cut(line)));
+        lines.join("\n")
+    }
+}
+
+impl Report {
+    /// The failure in several lines, of which the first is a summary. It is empty if there is no failure.
+    #[must_use]
+    pub fn explain(&self) -> String {
+        match &self.failure {
+            None => String::new(),
+            Some(Failure::Misbehaviour(misbehaviour)) => misbehaviour.explain(),
+            Some(Failure::Violation(violation)) => {
+                let story = self
+                    .story()
+                    .into_iter()
+                    .map(|(ns, text)| format!("{:>10}  {text}", format_time(ns)));
+                let story = story.collect::<Vec<_>>().join("\n");
+                let stricter = violation.stricter.clone().unwrap_or_default();
+                let parts =
+                    [format!("{}\n{}", violation.guarantee, violation.summary), story, stricter];
+                parts.into_iter().filter(|part| !part.is_empty()).collect::<Vec<_>>().join("\n\n")
+            }
+        }
+    }
+
+    /// The operations, messages and faults that show a violation, each with its time, in the order of their times.
+    #[must_use]
+    pub fn story(&self) -> Vec<(u64, String)> {
+        let Some(Failure::Violation(violation)) = &self.failure else { return Vec::new() };
+        // Each line has the number of the next message, which orders lines of the same time.
+        let mut lines: Vec<(u64, usize, u8, String)> = Vec::new();
+        for (index, remark) in &violation.evidence {
+            let operation = &self.history[*index];
+            lines.push((
+                operation.start.ns,
+                self.requests[*index].message,
+                1,
+                operation.describe(remark),
+            ));
+        }
+        let end_ns = violation.evidence.iter().map(|(index, _)| self.history[*index].end.ns).max();
+        let steps =
+            self.trace.steps.iter().take_while(|step| step.at_ns <= end_ns.unwrap_or(u64::MAX));
+        let faults = steps.filter_map(|step| {
+            Some((step.at_ns, step.sent.start, 0, step.event.describe_fault()?))
+        });
+        let faults: Vec<_> = faults.collect();
+        lines.extend_from_slice(&faults[faults.len().saturating_sub(FAULTS_MAX)..]);
+        for number in self.telling_messages(violation) {
+            let message = &self.trace.messages[number];
+            lines.push((message.sent_ns, number, 1, message.describe()));
+        }
+        lines.sort_by_key(|(ns, number, rank, _)| (*ns, *number, *rank));
+        lines.into_iter().map(|(ns, _, _, text)| (ns, text)).collect()
+    }
+
+    /// A few messages that carry the traced value, or else that the cited requests have caused. Those that went wrong
+    /// come first, and of a repeated message only the first counts.
+    fn telling_messages(&self, violation: &Violation) -> Vec<usize> {
+        let mut caused: BTreeSet<usize> =
+            violation.evidence.iter().map(|(index, _)| self.requests[*index].message).collect();
+        let (mut candidates, mut seen) = (Vec::new(), BTreeSet::new());
+        let traced = violation.traced.as_ref().map(|value| (value, value.to_string()));
+        let first = caused.first().copied().unwrap_or_default();
+        for (number, message) in self.trace.messages.iter().enumerate().skip(first) {
+            let is_caused = message.cause.is_some_and(|cause| caused.contains(&cause));
+            if is_caused {
+                caused.insert(number);
+            }
+            let is_related = match &traced {
+                Some((value, text)) => {
+                    message.body.contains(text) && body_contains(&message.body, value)
+                }
+                None => is_caused,
+            };
+            let is_of_client =
+                matches!((message.from, message.to), (Party::Client(_), _) | (_, Party::Client(_)));
+            let is_usual =
+                matches!(message.fate, Fate::Delivered(_) | Fate::InFlight) && !message.is_copy;
+            let request = message.cause.filter(|_| traced.is_none());
+            if is_related
+                && !is_of_client
+                && seen.insert((message.from, message.to, &message.kind, is_usual, request))
+            {
+                candidates.push((is_usual, number));
+            }
+        }
+        candidates.sort_unstable();
+        candidates.into_iter().take(MESSAGES_MAX).map(|(_, number)| number).collect()
+    }
+}
+
+fn body_contains(body: &str, wanted: &Value) -> bool {
+    fn contains(value: &Value, wanted: &Value) -> bool {
+        match value {
+            _ if value == wanted => true,
+            Value::Array(items) => items.iter().any(|item| contains(item, wanted)),
+            Value::Object(fields) => {
+                let mut payload = fields
+                    .iter()
+                    .filter(|(name, _)| !matches!(name.as_str(), "msg_id" | "in_reply_to"));
+                payload.any(|(_, field)| contains(field, wanted))
+            }
+            _ => false,
+        }
+    }
+    serde_json::from_str(body).is_ok_and(|body| contains(&body, wanted))
+}

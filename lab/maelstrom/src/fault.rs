@@ -1,0 +1,198 @@
+//! [`Fault`]: what the nemeses do, and their plan for a run.
+//!
+//! Each nemesis alternates between a fault and a quiet time, as Maelstrom's does. The plan is drawn before the run, so a
+//! fault that shrinking leaves out changes no other.
+
+use kernel::Rng;
+
+use crate::{
+    MILLISECOND_NS,
+    message::node_name,
+    options::{Nemesis, Options},
+};
+
+/// Something that goes wrong for a while. Nodes are given by their indexes.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Fault {
+    /// No message passes between these nodes and the others.
+    Split(Vec<usize>),
+    /// The nodes stand in a ring in this order, and each reaches only a majority of its nearest neighbours.
+    Ring(Vec<usize>),
+    /// Messages from the first nodes to the second ones are lost.
+    OneWay(Vec<usize>, Vec<usize>),
+    /// This percentage of the messages between nodes is lost.
+    Loss(u64),
+    /// This percentage arrives twice.
+    Duplicate(u64),
+    /// A third of them is delayed by up to this many milliseconds.
+    Reorder(u64),
+    /// A node does not run.
+    Pause(usize),
+    /// The wall clock of a node is ahead by this many milliseconds.
+    Skew(usize, i64),
+    /// These nodes lose power, and start again at the end of the fault.
+    Kill(Vec<usize>),
+}
+
+/// A fault with its times, which count from the moment when all nodes are ready.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct PlannedFault {
+    /// Its position in the plan, for `--only-faults`.
+    pub(crate) number: u64,
+    pub(crate) start_ns: u64,
+    pub(crate) end_ns: u64,
+    pub(crate) fault: Fault,
+}
+
+/// The selected faults that begin before the time limit, in the order of their starts.
+pub(crate) fn plan(options: &Options, seed: u64) -> Vec<PlannedFault> {
+    let mut faults = Vec::new();
+    for nemesis in &options.nemeses {
+        let rng = &mut Rng::new(seed.wrapping_add(*nemesis as u64)).fork();
+        let wait_ns = |rng: &mut Rng| {
+            rng.between(MILLISECOND_NS, (2 * options.nemesis_interval_ns).max(MILLISECOND_NS))
+        };
+        // The first fault of the network comes at once. A node should have done something before it fails.
+        let is_of_node = matches!(nemesis, Nemesis::Pause | Nemesis::Clock | Nemesis::Kill);
+        let mut start_ns = if is_of_node { wait_ns(rng) / 2 } else { 0 };
+        while start_ns < options.time_limit_ns {
+            let end_ns = start_ns + wait_ns(rng);
+            if let Some(fault) = draw(*nemesis, options.node_count, rng) {
+                faults.push(PlannedFault { number: 0, start_ns, end_ns, fault });
+            }
+            start_ns = end_ns + wait_ns(rng);
+        }
+    }
+    faults.sort_by_key(|planned| planned.start_ns);
+    faults.iter_mut().zip(0..).for_each(|(planned, number)| planned.number = number);
+    faults.retain(|planned| options.faults.contains(planned.number));
+    faults
+}
+
+/// One fault of a nemesis. A single node has no link that could fail.
+fn draw(nemesis: Nemesis, node_count: usize, rng: &mut Rng) -> Option<Fault> {
+    let mut nodes: Vec<usize> = (0..node_count).collect();
+    nodes.sort_by_cached_key(|_| rng.next());
+    let sorted = |nodes: &[usize]| {
+        let mut nodes = nodes.to_vec();
+        nodes.sort_unstable();
+        nodes
+    };
+    let half = (node_count / 2).max(1);
+    Some(match (nemesis, rng.below(4)) {
+        (Nemesis::Pause, _) => Fault::Pause(nodes[0]),
+        (Nemesis::Clock, _) => {
+            let offset_ms = 1_i64 << rng.between(4, 17);
+            Fault::Skew(nodes[0], if rng.ratio(1, 2) { offset_ms } else { -offset_ms })
+        }
+        (Nemesis::Kill, 0) => Fault::Kill(sorted(&nodes)),
+        (Nemesis::Kill, 1) => Fault::Kill(sorted(&nodes[..half])),
+        (Nemesis::Kill, _) => Fault::Kill(vec![nodes[0]]),
+        _ if node_count == 1 => return None,
+        (Nemesis::Partition, 0) => Fault::Split(vec![nodes[0]]),
+        (Nemesis::Partition, 1) => Fault::Split(sorted(&nodes[..((node_count - 1) / 3).max(1)])),
+        (Nemesis::Partition, 2) if node_count >= 4 => Fault::Ring(nodes),
+        (Nemesis::Partition, _) => Fault::Split(sorted(&nodes[..half])),
+        (Nemesis::OneWay, 0) => Fault::OneWay(vec![nodes[0]], sorted(&nodes[1..])),
+        (Nemesis::OneWay, 1) => Fault::OneWay(sorted(&nodes[1..]), vec![nodes[0]]),
+        (Nemesis::OneWay, 2) => Fault::OneWay(vec![nodes[0]], vec![nodes[1]]),
+        (Nemesis::OneWay, _) => Fault::OneWay(sorted(&nodes[..half]), sorted(&nodes[half..])),
+        (Nemesis::Loss, step) => Fault::Loss(5 << step),
+        (Nemesis::Duplicate, step) => Fault::Duplicate(5 << step),
+        (Nemesis::Reorder, step) => Fault::Reorder(10 << (2 * step)),
+    })
+}
+
+impl Fault {
+    /// True if it loses every message from one node to another.
+    #[must_use]
+    pub fn cuts(&self, from: usize, to: usize) -> bool {
+        match self {
+            Self::Split(side) => side.contains(&from) != side.contains(&to),
+            Self::Ring(order) => {
+                let position =
+                    |node| order.iter().position(|other| *other == node).unwrap_or_default();
+                let distance = position(from).abs_diff(position(to));
+                distance.min(order.len() - distance) > (order.len() / 2).div_ceil(2)
+            }
+            Self::OneWay(senders, receivers) => senders.contains(&from) && receivers.contains(&to),
+            _ => false,
+        }
+    }
+
+    /// A sentence about its start.
+    #[must_use]
+    pub fn describe_start(&self) -> String {
+        match self {
+            Self::Split(side) => {
+                format!("A partition cuts {} off from the other nodes.", list(side))
+            }
+            Self::Ring(order) => {
+                format!(
+                    "A partition puts {} into a ring: each reaches only its nearest neighbours.",
+                    list(order)
+                )
+            }
+            Self::OneWay(from, to) => {
+                format!(
+                    "Messages from {} to {} are lost, but not those in the other direction.",
+                    list(from),
+                    list(to)
+                )
+            }
+            Self::Loss(percent) => {
+                format!("The network begins to lose {percent} % of the messages.")
+            }
+            Self::Duplicate(percent) => {
+                format!("The network begins to deliver {percent} % of the messages twice.")
+            }
+            Self::Reorder(ms) => {
+                format!("The network begins to delay some messages by up to {ms} ms.")
+            }
+            Self::Pause(node) => format!("n{node} is paused."),
+            Self::Skew(node, ms) => {
+                let direction = if *ms > 0 { "forward" } else { "back" };
+                format!("The wall clock of n{node} jumps {direction} by {} ms.", ms.unsigned_abs())
+            }
+            Self::Kill(nodes) => format!("The power of {} fails.", list(nodes)),
+        }
+    }
+
+    /// A sentence about its end.
+    #[must_use]
+    pub fn describe_end(&self) -> String {
+        match self {
+            Self::Split(_) | Self::Ring(_) => "The partition ends.".to_owned(),
+            Self::OneWay(..) => "The one-way cut ends.".to_owned(),
+            Self::Loss(_) => "The network stops losing messages.".to_owned(),
+            Self::Duplicate(_) => "The network stops duplicating messages.".to_owned(),
+            Self::Reorder(_) => "The network stops delaying messages.".to_owned(),
+            Self::Pause(node) => format!("n{node} continues."),
+            Self::Skew(node, _) => format!("The wall clock of n{node} is right again."),
+            Self::Kill(nodes) => format!("The power of {} returns.", list(nodes)),
+        }
+    }
+}
+
+/// "n0, n1 and n2".
+fn list(nodes: &[usize]) -> String {
+    let mut names: Vec<String> = nodes.iter().copied().map(node_name).collect();
+    let last = names.pop().unwrap_or_default();
+    if names.is_empty() { last } else { format!("{} and {last}", names.join(", ")) }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::Fault;
+
+    #[test]
+    fn in_a_ring_every_node_reaches_a_majority_but_not_all() {
+        for count in [4, 5, 7, 8, 9, 25] {
+            let ring = Fault::Ring((0..count).rev().collect());
+            for from in 0..count {
+                let reached = (0..count).filter(|to| !ring.cuts(from, *to)).count();
+                assert!(count / 2 < reached && reached < count, "{reached} of {count}");
+            }
+        }
+    }
+}

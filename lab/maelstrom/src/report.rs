@@ -1,0 +1,81 @@
+//! [`Report`]: the result of a run.
+
+use crate::{
+    history::Operation,
+    options::Options,
+    trace::{SentMessage, Trace},
+    turn::Misbehaviour,
+    verdict::{Figure, Violation},
+};
+
+/// A run that has ended, with its verdict. It is valid if it has no failure and is not undecided.
+#[derive(Clone, Debug)]
+pub struct Report {
+    /// Its options.
+    pub options: Options,
+    /// Its seed.
+    pub seed: u64,
+    /// Why it is invalid.
+    pub failure: Option<Failure>,
+    /// Why the checker could not decide.
+    pub undecided: Option<String>,
+    /// Its measurements.
+    pub figures: Vec<Figure>,
+    /// Sentences about oddities that do not make it invalid.
+    pub notes: Vec<String>,
+    /// What the clients saw.
+    pub history: Vec<Operation>,
+    /// Where each operation of the history comes from.
+    pub requests: Vec<RequestOrigin>,
+    /// The numbers of its planned faults.
+    pub fault_numbers: Vec<u64>,
+    /// Everything that happened.
+    pub trace: Trace,
+    /// [`Trace::hash`].
+    pub hash: u64,
+    /// When all nodes were ready, and requests began.
+    pub began_ns: u64,
+    /// When it ended.
+    pub duration_ns: u64,
+}
+
+/// Where an operation comes from.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct RequestOrigin {
+    /// The number of the planned request that it is or follows; `None` in the final phase.
+    pub number: Option<u64>,
+    /// The number of its message in the trace.
+    pub message: usize,
+}
+
+/// Why a run is invalid.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Failure {
+    /// The history breaks a guarantee.
+    Violation(Violation),
+    /// A program has broken the rules of the protocol.
+    Misbehaviour(Misbehaviour),
+}
+
+impl Failure {
+    /// A short name for programs.
+    #[must_use]
+    pub const fn rule(&self) -> &'static str {
+        match self {
+            Self::Violation(violation) => violation.rule,
+            Self::Misbehaviour(misbehaviour) => misbehaviour.kind,
+        }
+    }
+}
+
+impl Report {
+    /// The first message that differs between two runs of one seed, as each of them has it.
+    #[must_use]
+    pub fn first_difference<'a>(&'a self, other: &'a Self) -> Option<[Option<&'a SentMessage>; 2]> {
+        let essence = |sent: &'a SentMessage| (sent.sent_ns, sent.from, sent.to, &sent.body);
+        let (ours, theirs) = (&self.trace.messages, &other.trace.messages);
+        let pairs =
+            (0..ours.len().max(theirs.len())).map(|number| [ours.get(number), theirs.get(number)]);
+        pairs.into_iter().find(|[one, other]| one.map(essence) != other.map(essence))
+    }
+}

@@ -1,0 +1,218 @@
+//! [`Clients`]: when requests begin, which client sends them, and how they end. Each client has one request open.
+
+use std::collections::VecDeque;
+
+use kernel::Rng;
+use serde_json::Value;
+
+use super::{Phase, Planned, Run};
+use crate::{
+    MILLISECOND_NS, SECOND_NS,
+    history::{Moment, Operation, Outcome},
+    message::Message,
+    report::RequestOrigin,
+    trace::{Event, Party},
+};
+
+/// How long the nodes may converge before the final requests, and how long those may go on.
+const SETTLING_NS: u64 = 10 * SECOND_NS;
+const FINAL_PHASE_NS: u64 = 10 * SECOND_NS;
+/// The code of an error that has none: a crash, whose outcome is unknown.
+const CRASH: i64 = 13;
+
+#[derive(Debug)]
+pub(super) struct Clients {
+    clients: Vec<Client>,
+    rng: Rng,
+    /// When requests began.
+    pub(super) began_ns: u64,
+    /// The number and the time of the next planned request.
+    next: (u64, u64),
+    /// Planned requests that wait for a free client, with their random numbers.
+    backlog: VecDeque<(u64, Rng)>,
+    /// The number of starts and ends of operations.
+    order: u64,
+    pub(super) history: Vec<Operation>,
+    /// Where each operation of the history comes from.
+    pub(super) origins: Vec<RequestOrigin>,
+}
+
+#[derive(Clone, Debug, Default)]
+struct Client {
+    msg_id: u64,
+    /// The index of its open operation, and the key of its timeout among the planned events.
+    open: Option<(usize, (u64, u64))>,
+    /// True while it may have more final requests.
+    is_finishing: bool,
+}
+
+impl Clients {
+    pub(super) fn new(count: usize, rng: Rng) -> Self {
+        Self {
+            clients: vec![Client::default(); count],
+            rng,
+            began_ns: 0,
+            next: (0, 0),
+            backlog: VecDeque::new(),
+            order: 0,
+            history: Vec::new(),
+            origins: Vec::new(),
+        }
+    }
+
+    const fn moment(&mut self, ns: u64) -> Moment {
+        self.order += 1;
+        Moment { order: self.order - 1, ns }
+    }
+}
+
+impl Run {
+    pub(super) fn plan_first_request(&mut self) {
+        self.clients.began_ns = self.now_ns;
+        self.clients.next = (0, self.now_ns);
+        self.plan_request();
+    }
+
+    /// Intervals are uniform, as in Maelstrom. They count from the planned times, so a late loop keeps the rate.
+    fn plan_request(&mut self) {
+        let interval_ns_max = (2.0 * SECOND_NS as f64 / self.options.rate) as u64;
+        self.clients.next.1 += self.clients.rng.between(1, interval_ns_max.max(1));
+        self.plan(self.clients.next.1, Planned::Request);
+    }
+
+    pub(super) fn begin_planned_request(&mut self) {
+        if self.phase != Phase::Requests {
+            return;
+        }
+        let (number, mut rng) = (self.clients.next.0, self.clients.rng.fork());
+        self.clients.next.0 += 1;
+        self.plan_request();
+        if !self.options.requests.contains(number) {
+            return;
+        }
+        let clients = &self.clients.clients;
+        let first = rng.below(clients.len() as u64) as usize;
+        match (first..clients.len()).chain(0..first).find(|client| clients[*client].open.is_none())
+        {
+            Some(client) => self.begin_numbered_request(client, number, rng),
+            // A short backlog evens out the intervals. A long one would become a burst after a timeout.
+            None if (self.clients.backlog.len() as f64) < self.options.rate / 10.0 => {
+                self.clients.backlog.push_back((number, rng));
+            }
+            None => {}
+        }
+    }
+
+    fn begin_numbered_request(&mut self, client: usize, number: u64, mut rng: Rng) {
+        let request = self.workload.request(number, client, &mut rng);
+        self.begin_operation(client, request, Some(number));
+    }
+
+    fn begin_operation(&mut self, client: usize, request: Value, number: Option<u64>) {
+        let (index, node) = (self.clients.history.len(), client % self.nodes.len());
+        let timeout_ns = self.now_ns + self.workload.timeout_ns();
+        self.plan(timeout_ns, Planned::RequestTimeout { operation: index });
+        let state = &mut self.clients.clients[client];
+        state.msg_id += 1;
+        state.open = Some((index, (timeout_ns, self.planned_count)));
+        let from = Party::Client(client + 1);
+        let message =
+            Self::numbered(&from.to_string(), &self.names[node], request.clone(), state.msg_id);
+        let (start, is_final) = (self.clients.moment(self.now_ns), self.phase > Phase::Draining);
+        let outcome = Outcome::Timeout;
+        self.clients.history.push(Operation {
+            client,
+            node,
+            request,
+            outcome,
+            start,
+            end: start,
+            is_final,
+        });
+        self.clients.origins.push(RequestOrigin { number, message: self.trace.messages.len() });
+        self.trace.add_step(self.now_ns, Event::Request(index));
+        self.send((from, Party::Node(node)), message, None);
+    }
+
+    /// A client ignores everything but the reply to its open request.
+    pub(super) fn handle_reply(&mut self, client: usize, reply: Message) {
+        let Some(Client { msg_id, open: Some(_), .. }) = self.clients.clients.get(client) else {
+            return;
+        };
+        if reply.in_reply_to() != Some(*msg_id) {
+            return;
+        }
+        let outcome = if reply.kind() == "error" {
+            let text = reply.body["text"].as_str().unwrap_or_default().to_owned();
+            Outcome::Error { code: reply.body["code"].as_i64().unwrap_or(CRASH), text }
+        } else {
+            let mut body = reply.body;
+            if let Some(fields) = body.as_object_mut() {
+                fields.retain(|name, _| name != "msg_id" && name != "in_reply_to");
+            }
+            Outcome::Reply(body)
+        };
+        self.end_operation(client, outcome);
+    }
+
+    pub(super) fn time_out(&mut self, operation: usize) {
+        self.end_operation(self.clients.history[operation].client, Outcome::Timeout);
+    }
+
+    fn end_operation(&mut self, client: usize, outcome: Outcome) {
+        let (index, timeout) =
+            self.clients.clients[client].open.take().expect("an operation ends once");
+        self.events.remove(&timeout);
+        let end = self.clients.moment(self.now_ns);
+        let operation = &mut self.clients.history[index];
+        (operation.outcome, operation.end) = (outcome, end);
+        self.trace.add_step(self.now_ns, Event::Response(index));
+        if let Some(request) = self.workload.follow_up(operation) {
+            return self.begin_operation(client, request, self.clients.origins[index].number);
+        }
+        match self.phase {
+            Phase::Requests => {
+                if let Some((number, rng)) = self.clients.backlog.pop_front() {
+                    self.begin_numbered_request(client, number, rng);
+                }
+            }
+            // Requests and replies take no virtual time, so without this pause the final phase might never end.
+            Phase::FinalRequests { .. } => {
+                self.plan(self.now_ns + MILLISECOND_NS, Planned::FinalRequest { client })
+            }
+            _ => self.end_phase_if_idle(),
+        }
+    }
+
+    pub(super) fn end_phase_if_idle(&mut self) {
+        if self.clients.clients.iter().any(|client| client.open.is_some() || client.is_finishing) {
+            return;
+        }
+        if self.phase == Phase::Draining && self.workload.has_final_phase() {
+            self.phase = Phase::Settling;
+            self.plan(self.now_ns + SETTLING_NS, Planned::FinalPhase);
+        } else {
+            self.phase = Phase::Ended;
+        }
+    }
+
+    pub(super) fn begin_final_phase(&mut self) {
+        self.phase = Phase::FinalRequests { until_ns: self.now_ns + FINAL_PHASE_NS };
+        for client in 0..self.clients.clients.len() {
+            self.clients.clients[client].is_finishing = true;
+            self.plan(self.now_ns, Planned::FinalRequest { client });
+        }
+    }
+
+    pub(super) fn begin_final_request(&mut self, client: usize) {
+        let has_time =
+            matches!(self.phase, Phase::FinalRequests { until_ns } if self.now_ns < until_ns);
+        match has_time.then(|| self.workload.final_request(client)).flatten() {
+            Some(request) => self.begin_operation(client, request, None),
+            None => {
+                self.clients.clients[client].is_finishing = false;
+                self.end_phase_if_idle();
+            }
+        }
+    }
+}

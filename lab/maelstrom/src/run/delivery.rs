@@ -1,0 +1,182 @@
+//! The way of a message from its sender to a node, a client, a service or the disk.
+
+use super::{NodeState, Planned, Run};
+use crate::{
+    MILLISECOND_NS,
+    disk::{self, Disk, DiskReply},
+    message::{Message, abbreviate},
+    services,
+    trace::{Event, Fate, Party},
+};
+
+/// How long the disk takes for what needs no flush.
+const DISK_LATENCY_NS: u64 = MILLISECOND_NS / 10;
+
+/// A message that has not been handled yet.
+#[derive(Debug)]
+pub(super) struct InFlight {
+    /// Its number in the trace.
+    pub(super) number: usize,
+    pub(super) from: Party,
+    to: Party,
+    pub(super) message: Message,
+    pub(super) bytes: usize,
+    /// Between a node and a service: the incarnation of the node. Its successor must not get the reply, because it
+    /// numbers its requests from the beginning.
+    incarnation: Option<u64>,
+}
+
+impl Run {
+    /// The party with this name.
+    fn party(&self, name: &str) -> Option<Party> {
+        if let Some(service) =
+            services::NAMES.iter().chain(&[disk::NAME]).find(|service| **service == name)
+        {
+            return Some(Party::Service(service));
+        }
+        if let Some(number) = name.strip_prefix('c') {
+            return Some(Party::Client(number.parse().unwrap_or(usize::MAX)));
+        }
+        let node = name.strip_prefix('n')?.parse().ok()?;
+        (self.names.get(node)? == name).then_some(Party::Node(node))
+    }
+
+    pub(super) fn send_from_node(&mut self, node: usize, message: Message, cause: Option<usize>) {
+        match (self.party(&message.src), self.party(&message.dest)) {
+            (Some(Party::Node(_) | Party::Client(_)), Some(Party::Service(disk::NAME))) => {
+                self.use_disk(node, &message, cause);
+            }
+            (Some(Party::Node(_) | Party::Client(_)), Some(to)) => {
+                self.send((Party::Node(node), to), message, cause)
+            }
+            (_, to) => {
+                let (field, name) =
+                    if to.is_none() { ("dest", message.dest) } else { ("src", message.src) };
+                let (name, last) = (abbreviate(&name.into(), 40), self.nodes.len() - 1);
+                let sentence = format!(
+                    "n{node} has sent a message whose `{field}` is {name}, but nobody has that name. The nodes are n0 \
+                     to n{last}, and `init` tells each its own name."
+                );
+                self.blame(node, "bad-line", sentence);
+            }
+        }
+    }
+
+    /// Sends a message through the network.
+    pub(super) fn send(
+        &mut self,
+        (from, to): (Party, Party),
+        message: Message,
+        cause: Option<usize>,
+    ) {
+        let is_of_client = matches!((from, to), (Party::Client(_), _) | (_, Party::Client(_)));
+        self.server_messages += u64::from(!is_of_client);
+        match self.network.send(from, to) {
+            Ok((latency_ns, None)) => self.plan_arrival((from, to), message, cause, latency_ns),
+            Ok((latency_ns, Some(copy_ns))) => {
+                self.plan_arrival((from, to), message.clone(), cause, latency_ns);
+                self.plan_arrival((from, to), message, cause, copy_ns);
+                self.trace.messages.last_mut().expect("it was just added").is_copy = true;
+            }
+            Err(fate) => {
+                let (number, _) = self.trace.add_message((from, to), &message, self.now_ns, cause);
+                self.trace.messages[number].fate = fate;
+            }
+        }
+        self.check_messages();
+    }
+
+    fn plan_arrival(
+        &mut self,
+        (from, to): (Party, Party),
+        message: Message,
+        cause: Option<usize>,
+        after_ns: u64,
+    ) {
+        let (number, bytes) = self.trace.add_message((from, to), &message, self.now_ns, cause);
+        let incarnation = match (from, to) {
+            (Party::Node(node), Party::Service(_)) | (Party::Service(_), Party::Node(node)) => {
+                Some(self.nodes[node].incarnation)
+            }
+            _ => None,
+        };
+        self.usage.add_in_flight(bytes);
+        let in_flight = InFlight { number, from, to, message, bytes, incarnation };
+        self.plan(self.now_ns + after_ns, Planned::Arrival(in_flight));
+    }
+
+    pub(super) fn finish_message(&mut self, in_flight: &InFlight, fate: Fate) {
+        self.usage.remove_in_flight(in_flight.bytes);
+        self.trace.messages[in_flight.number].fate = fate;
+    }
+
+    pub(super) fn arrive(&mut self, in_flight: InFlight) {
+        if self.trace.messages[in_flight.number].fate == Fate::Lost {
+            return self.finish_message(&in_flight, Fate::Lost);
+        }
+        if let Party::Node(node) = in_flight.to {
+            return self.arrive_at_node(node, in_flight);
+        }
+        self.finish_message(&in_flight, Fate::Delivered(self.now_ns));
+        match (in_flight.from, in_flight.to) {
+            (Party::Node(node), Party::Client(0)) => {
+                self.handle_setup_reply(node, &in_flight.message)
+            }
+            (_, Party::Client(client)) => self.handle_reply(client - 1, in_flight.message),
+            _ => self.call_service(&in_flight),
+        }
+    }
+
+    fn arrive_at_node(&mut self, index: usize, in_flight: InFlight) {
+        let node = &mut self.nodes[index];
+        let is_stale =
+            in_flight.incarnation.is_some_and(|incarnation| incarnation != node.incarnation);
+        // Messages that have waited go first, so that a pause does not change their order.
+        let has_backlog = node.state == NodeState::Ready && !node.inbox.is_empty();
+        if node.state == NodeState::Down || is_stale {
+            self.finish_message(&in_flight, Fate::Missed(self.now_ns));
+        } else if node.accepts(in_flight.from) && !has_backlog {
+            self.give_turn(index, Some(in_flight));
+        } else {
+            node.inbox.push_back(in_flight);
+        }
+    }
+
+    fn call_service(&mut self, request: &InFlight) {
+        self.trace.add_step(self.now_ns, Event::Service(request.number));
+        let Some(reply) = self.services.handle(&request.message) else { return };
+        let is_caller_gone = matches!(request.from, Party::Node(node) if request.incarnation != Some(self.nodes[node].incarnation));
+        if let Some(to) = self.party(&reply.dest).filter(|_| !is_caller_gone) {
+            self.send((request.to, to), reply, Some(request.number));
+        }
+    }
+
+    /// The disk is part of the node's machine: it gets requests at once and in order, and no fault cuts it off.
+    fn use_disk(&mut self, index: usize, request: &Message, cause: Option<usize>) {
+        let (node_party, disk_party) = (Party::Node(index), Party::Service(disk::NAME));
+        let (number, _) =
+            self.trace.add_message((node_party, disk_party), request, self.now_ns, cause);
+        self.trace.messages[number].fate = Fate::Delivered(self.now_ns);
+        let node = &mut self.nodes[index];
+        let (reply, at_ns) = match node.disk.handle(request) {
+            DiskReply::None => return self.check_messages(),
+            DiskReply::Now(reply) => (reply, self.now_ns + DISK_LATENCY_NS),
+            DiskReply::Flush { through, reply } => {
+                node.flushed_at_ns =
+                    node.flushed_at_ns.max(self.now_ns + Disk::flush_ns(&mut node.rng));
+                let (at_ns, incarnation) = (node.flushed_at_ns, node.incarnation);
+                self.plan(at_ns, Planned::Flushed { node: index, incarnation, through });
+                (reply, at_ns)
+            }
+        };
+        self.plan_arrival((disk_party, node_party), reply, Some(number), at_ns - self.now_ns);
+        self.check_messages();
+    }
+
+    pub(super) fn finish_flush(&mut self, index: usize, incarnation: u64, through: usize) {
+        let node = &mut self.nodes[index];
+        if node.incarnation == incarnation && node.state != NodeState::Down {
+            node.disk.finish_flush(through);
+        }
+    }
+}

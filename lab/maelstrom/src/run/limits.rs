@@ -1,0 +1,126 @@
+//! The limits of a run: on its options, and on programs that send messages without end.
+
+use std::collections::BTreeMap;
+
+use super::{Phase, Run};
+use crate::{MILLISECOND_NS, SECOND_NS, options::Options, trace::Party};
+
+const NODES_MAX: usize = 100;
+const CLIENTS_MAX: usize = 10_000;
+const REQUESTS_MAX: f64 = 1e6;
+const TIME_NS_MAX: u64 = 3_600 * SECOND_NS;
+const IN_FLIGHT_MAX: usize = 100_000;
+const IN_FLIGHT_BYTES_MAX: usize = 64 << 20;
+/// The number of latest messages among which the one that repeats is looked for.
+const SAMPLE: usize = 10_000;
+
+/// Checks that options are within the limits, and fit together.
+pub(super) fn check_options(options: &Options) -> Result<(), String> {
+    let require =
+        |holds: bool, sentence: &str| if holds { Ok(()) } else { Err(sentence.to_owned()) };
+    require(
+        (1..=NODES_MAX).contains(&options.node_count),
+        "--node-count must be between 1 and 100.",
+    )?;
+    require(
+        (1..=CLIENTS_MAX).contains(&options.concurrency),
+        "--concurrency must be between 1 and 10,000.",
+    )?;
+    require(
+        (0.001..=REQUESTS_MAX).contains(&options.rate),
+        "--rate must be between 0.001 and a million.",
+    )?;
+    require(options.time_limit_ns <= TIME_NS_MAX, "--time-limit must be at most 3,600 seconds.")?;
+    require(options.latency_ns <= 60 * SECOND_NS, "--latency must be at most 60,000 ms.")?;
+    require(
+        (10 * MILLISECOND_NS..=TIME_NS_MAX).contains(&options.nemesis_interval_ns),
+        "--nemesis-interval must be between 0.01 and 3,600 seconds.",
+    )?;
+    require(
+        requests(options) <= REQUESTS_MAX,
+        "A run has at most a million requests: lower --rate or --time-limit.",
+    )?;
+    let names_nodes =
+        options.actions.iter().all(|action| action.kind.last_node() < options.node_count);
+    require(names_nodes, "An action names a node that the cluster does not have.")
+}
+
+fn requests(options: &Options) -> f64 {
+    options.rate * options.time_limit_ns as f64 / SECOND_NS as f64
+}
+
+/// What a run has used.
+#[derive(Debug)]
+pub(super) struct Usage {
+    turns: u64,
+    /// The most turns, and the most messages. It leaves room for nodes that poll every millisecond, and for a hundred
+    /// messages for each node and request.
+    budget: u64,
+    in_flight: usize,
+    in_flight_bytes: usize,
+}
+
+impl Usage {
+    pub(super) fn new(options: &Options) -> Self {
+        let seconds = options.time_limit_ns / SECOND_NS + 15;
+        let for_each_node = 1_500 * seconds + 100 * requests(options) as u64;
+        Self {
+            turns: 0,
+            budget: 200_000 + options.node_count as u64 * for_each_node,
+            in_flight: 0,
+            in_flight_bytes: 0,
+        }
+    }
+
+    pub(super) const fn add_in_flight(&mut self, bytes: usize) {
+        self.in_flight += 1;
+        self.in_flight_bytes += bytes;
+    }
+
+    pub(super) const fn remove_in_flight(&mut self, bytes: usize) {
+        self.in_flight -= 1;
+        self.in_flight_bytes -= bytes;
+    }
+}
+
+impl Run {
+    pub(super) fn count_turn(&mut self, node: usize) {
+        self.usage.turns += 1;
+        let is_by_timers = self.usage.turns / 2 > self.trace.messages.len() as u64;
+        if self.usage.turns > self.usage.budget && is_by_timers {
+            let sentence = format!(
+                "The timers of n{node} fire so often that the nodes have had {} turns. Let it sleep for at least a \
+                 millisecond, or use --real-time.",
+                self.usage.budget
+            );
+            self.blame(node, "flood", sentence);
+        }
+    }
+
+    pub(super) fn check_messages(&mut self) {
+        let Usage { budget, in_flight, in_flight_bytes, .. } = self.usage;
+        let excess = if self.phase == Phase::Ended {
+            return;
+        } else if in_flight > IN_FLIGHT_MAX || in_flight_bytes > IN_FLIGHT_BYTES_MAX {
+            format!("{in_flight} messages with {} MB are in flight", in_flight_bytes >> 20)
+        } else if self.trace.messages.len() as u64 > budget {
+            format!("{budget} messages were sent")
+        } else {
+            return;
+        };
+        let mut counts = BTreeMap::<_, usize>::new();
+        for message in self.trace.messages.iter().rev().take(SAMPLE) {
+            if let Party::Node(node) = message.from {
+                *counts.entry((node, message.to, &message.kind)).or_default() += 1;
+            }
+        }
+        let Some(((node, to, kind), _)) = counts.into_iter().max_by_key(|(_, count)| *count) else {
+            return;
+        };
+        let sentence = format!(
+            "n{node} keeps sending `{kind}` to {to}, and {excess}. Does a node answer replies, or pass on what it has \
+             seen before?"
+        );
+        self.blame(node, "flood", sentence);
+    }
+}

@@ -1,0 +1,326 @@
+//! [`Run`]: one test of a cluster, from the start of its nodes to the verdict.
+//!
+//! ```text
+//!   Starting ── all nodes are ready ──▶ Requests and faults ── time limit: faults end ──▶ Draining
+//!   Draining ── no request is open ──▶ Ended, or: Settling ── 10 s ──▶ Final requests ──▶ Ended
+//! ```
+//! The run keeps planned events in the order of their times. [`Run::poll`] handles them until one needs a program, and
+//! returns that as a [`Command`]. So the same run works in virtual time, where the caller jumps to the next event, and
+//! in real time, where it waits for it.
+
+mod clients;
+mod delivery;
+mod limits;
+mod nemesis;
+mod network;
+mod node;
+
+use std::{
+    collections::{BTreeMap, VecDeque},
+    fmt,
+};
+
+use kernel::Rng;
+
+use self::{clients::Clients, network::Network, node::Node};
+use crate::{
+    action::{ActionKind, LinkAction},
+    fault::{self, PlannedFault},
+    history::Operation,
+    message::{Message, node_name},
+    options::Options,
+    report::{Failure, Report},
+    services::Services,
+    trace::Trace,
+    turn::{Command, Misbehaviour, Nodes, Output},
+    verdict::Verdict,
+    workloads::{self, Workload},
+};
+pub use node::NodeState;
+
+/// A test of a cluster with one seed.
+pub struct Run {
+    options: Options,
+    seed: u64,
+    now_ns: u64,
+    phase: Phase,
+    /// The planned events by their time, and then by the order of their planning.
+    events: BTreeMap<(u64, u64), Planned>,
+    planned_count: u64,
+    commands: VecDeque<Command>,
+    names: Vec<String>,
+    nodes: Vec<Node>,
+    clients: Clients,
+    workload: Box<dyn Workload>,
+    network: Network,
+    services: Services,
+    faults: Vec<PlannedFault>,
+    /// The index of a fault that cuts the power as soon as one of its nodes sends before it has flushed.
+    armed_kill: Option<usize>,
+    usage: limits::Usage,
+    server_messages: u64,
+    trace: Trace,
+    misbehaviour: Option<Misbehaviour>,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+enum Phase {
+    Starting,
+    Requests,
+    Draining,
+    Settling,
+    FinalRequests { until_ns: u64 },
+    Ended,
+}
+
+/// An event that is planned. Those of a node name its incarnation, and are dropped if it has crashed since.
+#[derive(Debug)]
+enum Planned {
+    Arrival(delivery::InFlight),
+    Timer {
+        node: usize,
+    },
+    /// The node handles the next message that has waited for it.
+    Inbox {
+        node: usize,
+    },
+    Flushed {
+        node: usize,
+        incarnation: u64,
+        through: usize,
+    },
+    StartTimeout {
+        node: usize,
+        incarnation: u64,
+    },
+    Request,
+    RequestTimeout {
+        operation: usize,
+    },
+    FinalPhase,
+    FinalRequest {
+        client: usize,
+    },
+    FaultStart(usize),
+    Kill(usize),
+    FaultEnd(usize),
+    Action(ActionKind),
+    TimeLimit,
+}
+
+impl fmt::Debug for Run {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(formatter, "Run(seed {}, {:?} at {} ns)", self.seed, self.phase, self.now_ns)
+    }
+}
+
+impl Run {
+    /// A run that has not begun.
+    ///
+    /// # Errors
+    /// A sentence that says which option is wrong.
+    pub fn new(options: &Options, seed: u64) -> Result<Self, String> {
+        limits::check_options(options)?;
+        let mut rng = Rng::new(seed);
+        let mut run = Self {
+            options: options.clone(),
+            seed,
+            now_ns: 0,
+            phase: Phase::Starting,
+            events: BTreeMap::new(),
+            planned_count: 0,
+            commands: VecDeque::new(),
+            names: (0..options.node_count).map(node_name).collect(),
+            clients: Clients::new(options.concurrency, rng.fork()),
+            workload: workloads::create(options)?,
+            network: Network::new(options, rng.next()),
+            services: Services::new(rng.next()),
+            faults: fault::plan(options, rng.next()),
+            nodes: (0..options.node_count).map(|_| Node::new(rng.fork())).collect(),
+            armed_kill: None,
+            usage: limits::Usage::new(options),
+            server_messages: 0,
+            trace: Trace::default(),
+            misbehaviour: None,
+        };
+        options
+            .actions
+            .iter()
+            .for_each(|action| run.plan(action.at_ns, Planned::Action(action.kind)));
+        (0..options.node_count).for_each(|node| run.start_node(node));
+        Ok(run)
+    }
+
+    /// When [`Self::poll`] has work next; `None` if the run has ended.
+    #[must_use]
+    pub fn next_ns(&self) -> Option<u64> {
+        if self.phase == Phase::Ended {
+            None
+        } else if self.commands.is_empty() {
+            self.events.first_key_value().map(|((at_ns, _), _)| *at_ns)
+        } else {
+            Some(self.now_ns)
+        }
+    }
+
+    /// Handles the events that are due at `now_ns`, until one of them needs a program.
+    pub fn poll(&mut self, now_ns: u64) -> Option<Command> {
+        self.now_ns = self.now_ns.max(now_ns);
+        while self.phase != Phase::Ended {
+            if let Some(command) = self.commands.pop_front() {
+                return Some(command);
+            }
+            let event =
+                self.events.first_entry().filter(|event| event.key().0 <= self.now_ns)?.remove();
+            self.handle(event);
+        }
+        None
+    }
+
+    /// Takes what a node has written. In virtual time, each [`Command::Turn`] must be followed by exactly one call.
+    pub fn receive(&mut self, node: usize, now_ns: u64, output: Output) {
+        self.now_ns = self.now_ns.max(now_ns);
+        if self.phase != Phase::Ended && self.nodes[node].state != NodeState::Down {
+            self.handle_output(node, output);
+        }
+    }
+
+    /// Ends the run, because a program has misbehaved.
+    pub fn fail(&mut self, misbehaviour: Misbehaviour) {
+        self.misbehaviour.get_or_insert(misbehaviour);
+        self.phase = Phase::Ended;
+    }
+
+    /// Jumps to the next event in virtual time, and runs at most one command. False if the run has ended.
+    pub fn step_with(&mut self, nodes: &mut (impl Nodes + ?Sized)) -> bool {
+        let Some(now_ns) = self.next_ns() else { return false };
+        let result = match self.poll(now_ns) {
+            Some(Command::Start { node, seed, clock }) => nodes.start(node, seed, clock),
+            Some(Command::Turn { node, clock, message }) => nodes
+                .turn(node, clock, message.as_ref())
+                .map(|output| self.receive(node, now_ns, output)),
+            Some(Command::Kill(node)) => {
+                nodes.kill(node);
+                Ok(())
+            }
+            Some(Command::Pause(_) | Command::Resume(_)) | None => Ok(()),
+        };
+        result.unwrap_or_else(|misbehaviour| self.fail(misbehaviour));
+        true
+    }
+
+    /// Runs to the end in virtual time, and ends the nodes.
+    pub fn finish_with(mut self, nodes: &mut (impl Nodes + ?Sized)) -> Report {
+        while self.step_with(nodes) {}
+        (0..self.nodes.len()).for_each(|node| nodes.kill(node));
+        self.into_report()
+    }
+
+    /// Judges a run that has ended.
+    #[must_use]
+    pub fn into_report(self) -> Report {
+        let (failure, Verdict { undecided, figures, notes, .. }) = self.judge();
+        Report {
+            seed: self.seed,
+            failure,
+            undecided,
+            figures,
+            notes,
+            hash: self.trace.hash,
+            duration_ns: self.now_ns,
+            began_ns: self.clients.began_ns,
+            fault_numbers: self.faults.iter().map(|planned| planned.number).collect(),
+            history: self.clients.history,
+            requests: self.clients.origins,
+            trace: self.trace,
+            options: self.options,
+        }
+    }
+
+    fn judge(&self) -> (Option<Failure>, Verdict) {
+        if let Some(misbehaviour) = &self.misbehaviour {
+            return (Some(Failure::Misbehaviour(misbehaviour.clone())), Verdict::default());
+        }
+        let mut verdict = self.workload.check(&self.clients.history, self.server_messages);
+        (verdict.violation.take().map(Failure::Violation), verdict)
+    }
+
+    /// The options of the run.
+    #[must_use]
+    pub const fn options(&self) -> &Options {
+        &self.options
+    }
+
+    /// The time since the run began.
+    #[must_use]
+    pub const fn now_ns(&self) -> u64 {
+        self.now_ns
+    }
+
+    /// What has happened so far.
+    #[must_use]
+    pub const fn trace(&self) -> &Trace {
+        &self.trace
+    }
+
+    /// The operations so far. Those that are open look as if they had timed out.
+    #[must_use]
+    pub fn history(&self) -> &[Operation] {
+        &self.clients.history
+    }
+
+    /// What is wrong with a link now.
+    #[must_use]
+    pub fn link_fault(&self, from: usize, to: usize) -> Option<LinkAction> {
+        self.network.link_fault(from, to)
+    }
+
+    fn plan(&mut self, at_ns: u64, event: Planned) {
+        self.planned_count += 1;
+        self.events.insert((at_ns, self.planned_count), event);
+    }
+
+    fn handle(&mut self, event: Planned) {
+        match event {
+            Planned::Arrival(in_flight) => self.arrive(in_flight),
+            Planned::Timer { node } => self.fire_timer(node),
+            Planned::Inbox { node } => self.read_inbox(node),
+            Planned::Flushed { node, incarnation, through } => {
+                self.finish_flush(node, incarnation, through)
+            }
+            Planned::StartTimeout { node, incarnation } => self.check_started(node, incarnation),
+            Planned::Request => self.begin_planned_request(),
+            Planned::RequestTimeout { operation } => self.time_out(operation),
+            Planned::FinalPhase => self.begin_final_phase(),
+            Planned::FinalRequest { client } => self.begin_final_request(client),
+            Planned::FaultStart(index) => self.start_fault(index),
+            Planned::Kill(index) => self.cut_power(index),
+            Planned::FaultEnd(index) => self.end_fault(index),
+            Planned::Action(action) => self.perform(action),
+            Planned::TimeLimit => self.reach_time_limit(),
+        }
+    }
+
+    /// Begins requests and faults, once all nodes have answered `init`.
+    fn begin_if_ready(&mut self) {
+        if self.phase != Phase::Starting || !self.nodes.iter().all(Node::has_started) {
+            return;
+        }
+        self.phase = Phase::Requests;
+        self.plan(self.now_ns + self.options.time_limit_ns, Planned::TimeLimit);
+        self.plan_faults();
+        self.plan_first_request();
+    }
+
+    fn reach_time_limit(&mut self) {
+        self.phase = Phase::Draining;
+        self.end_all_faults();
+        self.end_phase_if_idle();
+    }
+
+    /// The body of a request with its number.
+    fn numbered(src: &str, dest: &str, mut body: serde_json::Value, msg_id: u64) -> Message {
+        body["msg_id"] = msg_id.into();
+        Message::new(src, dest, body)
+    }
+}

@@ -1,0 +1,311 @@
+//! The life of a [`Node`] in a run.
+//!
+//! ```text
+//!   Down ── start ──▶ Initializing ── init_ok ──▶ SettingUp ── topology_ok ──▶ Ready ── crash ──▶ Down
+//! ```
+//! Until a node is ready, the messages of peers and clients wait in its inbox. So do all messages while it is paused.
+
+use std::collections::VecDeque;
+
+use kernel::Rng;
+use serde_json::Value;
+
+use super::{Planned, Run, delivery::InFlight};
+use crate::{
+    MILLISECOND_NS, SECOND_NS,
+    disk::Disk,
+    message::{Message, abbreviate, init_body},
+    trace::{Event, Fate, Party},
+    turn::{Clock, Command, Misbehaviour, Output},
+};
+
+/// How long a node may take to answer `init`. In real time, that includes the start of many interpreters.
+const START_TIMEOUT_NS: u64 = 10 * SECOND_NS;
+const REAL_START_TIMEOUT_NS: u64 = 60 * SECOND_NS;
+/// The least time between a turn and the timer that it asks for, so that the clock always moves.
+const TIMER_NS_MIN: u64 = MILLISECOND_NS / 20;
+/// The lines of standard error that are shown with a misbehaviour.
+const LOG_END_LINES: usize = 10;
+
+/// How far a node has started.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum NodeState {
+    /// It has no process.
+    Down,
+    /// It has not answered `init`.
+    Initializing,
+    /// It has not answered the request that follows `init`.
+    SettingUp,
+    /// It gets all messages.
+    Ready,
+}
+
+#[derive(Debug)]
+pub(super) struct Node {
+    pub(super) state: NodeState,
+    pub(super) is_paused: bool,
+    /// The number of its starts.
+    pub(super) incarnation: u64,
+    pub(super) disk: Disk,
+    /// When its last flush ends. Flushes end in order.
+    pub(super) flushed_at_ns: u64,
+    pub(super) skew_ms: i64,
+    pub(super) rng: Rng,
+    pub(super) inbox: VecDeque<InFlight>,
+    /// The key of its timer among the planned events.
+    timer: Option<(u64, u64)>,
+    /// The message of its last turn.
+    input: Option<usize>,
+    last_message: Option<usize>,
+    log_end: VecDeque<String>,
+    /// True once it has been ready, or has been killed.
+    has_started: bool,
+}
+
+impl Node {
+    pub(super) fn new(rng: Rng) -> Self {
+        Self {
+            state: NodeState::Down,
+            is_paused: false,
+            incarnation: 0,
+            disk: Disk::default(),
+            flushed_at_ns: 0,
+            skew_ms: 0,
+            rng,
+            inbox: VecDeque::new(),
+            timer: None,
+            input: None,
+            last_message: None,
+            log_end: VecDeque::new(),
+            has_started: false,
+        }
+    }
+
+    pub(super) const fn has_started(&self) -> bool {
+        self.has_started || self.is_paused
+    }
+
+    /// True if it can handle a message from this sender now.
+    pub(super) fn accepts(&self, from: Party) -> bool {
+        let is_for_start = matches!(from, Party::Client(0) | Party::Service(_));
+        !self.is_paused && (self.state == NodeState::Ready || is_for_start)
+    }
+
+    /// The `msg_id` of the request that it has to answer next in order to start.
+    fn setup_msg_id(&self) -> u64 {
+        2 * self.incarnation - u64::from(self.state == NodeState::Initializing)
+    }
+}
+
+impl Run {
+    fn clock(&self, node: usize) -> Clock {
+        let clock = Clock::at(self.now_ns);
+        Clock {
+            wall_ns: clock.wall_ns.saturating_add_signed(self.nodes[node].skew_ms * 1_000_000),
+            ..clock
+        }
+    }
+
+    pub(super) fn start_node(&mut self, index: usize) {
+        let clock = self.clock(index);
+        let node = &mut self.nodes[index];
+        if node.state != NodeState::Down {
+            return;
+        }
+        node.state = NodeState::Initializing;
+        node.incarnation += 1;
+        self.commands.push_back(Command::Start { node: index, seed: node.rng.next(), clock });
+        self.trace.add_step(self.now_ns, Event::Start(index));
+        self.send_setup(index, init_body(&self.names[index], &self.names));
+        self.plan_start_timeout(index);
+    }
+
+    fn send_setup(&mut self, node: usize, body: Value) {
+        let request =
+            Self::numbered("c0", &self.names[node], body, self.nodes[node].setup_msg_id());
+        self.send((Party::Client(0), Party::Node(node)), request, None);
+    }
+
+    fn plan_start_timeout(&mut self, node: usize) {
+        let timeout_ns =
+            if self.options.is_real_time { REAL_START_TIMEOUT_NS } else { START_TIMEOUT_NS };
+        self.plan(
+            self.now_ns + timeout_ns,
+            Planned::StartTimeout { node, incarnation: self.nodes[node].incarnation },
+        );
+    }
+
+    /// The type of the request that a node has to answer next in order to start.
+    fn setup_kind(&self, node: usize) -> String {
+        let setup =
+            self.workload.setup().filter(|_| self.nodes[node].state == NodeState::SettingUp);
+        setup.as_ref().and_then(|body| body["type"].as_str()).unwrap_or("init").to_owned()
+    }
+
+    pub(super) fn check_started(&mut self, index: usize, incarnation: u64) {
+        let node = &self.nodes[index];
+        if node.incarnation != incarnation
+            || matches!(node.state, NodeState::Ready | NodeState::Down)
+        {
+            return;
+        }
+        if node.is_paused {
+            return self.plan_start_timeout(index);
+        }
+        let kind = self.setup_kind(index);
+        let sentence = format!(
+            "n{index} has not answered `{kind}`. It must write and flush a line with the type `{kind}_ok`, whose \
+             `in_reply_to` is the `msg_id` of the request."
+        );
+        self.blame(index, "no-init", sentence);
+    }
+
+    /// Handles a message to the client that starts the nodes.
+    pub(super) fn handle_setup_reply(&mut self, index: usize, reply: &Message) {
+        let node = &self.nodes[index];
+        let is_starting = matches!(node.state, NodeState::Initializing | NodeState::SettingUp);
+        if !is_starting || reply.in_reply_to() != Some(node.setup_msg_id()) {
+            return;
+        }
+        let kind = self.setup_kind(index);
+        if reply.kind() != format!("{kind}_ok") {
+            let body = abbreviate(&reply.body, 200);
+            return self.blame(
+                index,
+                "no-init",
+                format!("n{index} has answered `{kind}` with {body}, not `{kind}_ok`."),
+            );
+        }
+        match self.workload.setup().filter(|_| node.state == NodeState::Initializing) {
+            Some(body) => {
+                self.nodes[index].state = NodeState::SettingUp;
+                self.send_setup(index, body);
+            }
+            None => {
+                self.nodes[index].state = NodeState::Ready;
+                self.nodes[index].has_started = true;
+                self.plan(self.now_ns, Planned::Inbox { node: index });
+                self.begin_if_ready();
+            }
+        }
+    }
+
+    pub(super) fn crash_node(&mut self, index: usize) {
+        let node = &mut self.nodes[index];
+        if node.state == NodeState::Down {
+            return;
+        }
+        (node.state, node.is_paused, node.has_started) = (NodeState::Down, false, true);
+        let unflushed = node.disk.unflushed();
+        let kept =
+            if node.rng.ratio(2, 3) { 0 } else { node.rng.between(0, unflushed as u64) as usize };
+        node.disk.crash(kept);
+        for waiting in std::mem::take(&mut node.inbox) {
+            self.finish_message(&waiting, Fate::Missed(self.now_ns));
+        }
+        self.set_timer(index, None);
+        self.commands.push_back(Command::Kill(index));
+        self.trace.add_step(self.now_ns, Event::Crash(index, unflushed - kept));
+        self.begin_if_ready();
+    }
+
+    pub(super) fn set_paused(&mut self, index: usize, is_paused: bool) {
+        let node = &mut self.nodes[index];
+        if node.state == NodeState::Down || node.is_paused == is_paused {
+            return;
+        }
+        node.is_paused = is_paused;
+        if is_paused {
+            self.commands.push_back(Command::Pause(index));
+            return self.begin_if_ready();
+        }
+        self.commands.push_back(Command::Resume(index));
+        self.plan(self.now_ns, Planned::Inbox { node: index });
+        // The turn fires the timers that became due during the pause, and tells the next one.
+        if !self.options.is_real_time && self.nodes[index].state == NodeState::Ready {
+            self.set_timer(index, Some(self.now_ns));
+        }
+    }
+
+    fn set_timer(&mut self, node: usize, at_ns: Option<u64>) {
+        if let Some(key) = self.nodes[node].timer.take() {
+            self.events.remove(&key);
+        }
+        if let Some(at_ns) = at_ns {
+            self.plan(at_ns, Planned::Timer { node });
+            self.nodes[node].timer = Some((at_ns, self.planned_count));
+        }
+    }
+
+    pub(super) fn fire_timer(&mut self, node: usize) {
+        if self.nodes[node].is_paused {
+            // A node that was paused while it started gets no other turn for this timer.
+            self.set_timer(node, Some(self.now_ns + 100 * MILLISECOND_NS));
+        } else {
+            self.give_turn(node, None);
+        }
+    }
+
+    /// Delivers the first waiting message that the node accepts.
+    pub(super) fn read_inbox(&mut self, index: usize) {
+        let node = &mut self.nodes[index];
+        let position = node.inbox.iter().position(|waiting| node.accepts(waiting.from));
+        if let Some(waiting) = position.and_then(|position| node.inbox.remove(position)) {
+            self.plan(self.now_ns, Planned::Inbox { node: index });
+            self.give_turn(index, Some(waiting));
+        }
+    }
+
+    pub(super) fn give_turn(&mut self, node: usize, input: Option<InFlight>) {
+        self.nodes[node].input = input.as_ref().map(|input| input.number);
+        if let Some(input) = &input {
+            self.nodes[node].last_message = Some(input.number);
+            self.finish_message(input, Fate::Delivered(self.now_ns));
+            self.trace.add_step(self.now_ns, Event::Turn(node, Some(input.number)));
+        }
+        let (clock, message) = (self.clock(node), input.map(|input| input.message));
+        self.commands.push_back(Command::Turn { node, clock, message });
+        self.count_turn(node);
+    }
+
+    pub(super) fn handle_output(&mut self, index: usize, output: Output) {
+        self.set_timer(
+            index,
+            output.wake_ns.map(|wake_ns| wake_ns.max(self.now_ns + TIMER_NS_MIN)),
+        );
+        if output.messages.is_empty() && output.log.is_empty() && output.shown.is_none() {
+            return;
+        }
+        // In real time, other steps can come between a message and what its receiver writes.
+        let cause = self.nodes[index].input;
+        if cause.is_none()
+            || self.trace.steps.last().is_none_or(|step| step.event != Event::Turn(index, cause))
+        {
+            self.trace.add_step(self.now_ns, Event::Turn(index, None));
+        }
+        self.trace.add_output(&output);
+        let log_end = &mut self.nodes[index].log_end;
+        log_end.extend(output.log);
+        log_end.drain(..log_end.len().saturating_sub(LOG_END_LINES));
+        let tells_others = output.messages.iter().any(|message| message.dest != crate::disk::NAME);
+        for message in output.messages {
+            self.send_from_node(index, message, cause);
+        }
+        if tells_others && self.nodes[index].disk.unflushed() > 0 {
+            self.trigger_kill(index);
+        }
+    }
+
+    /// Ends the run, because a node has misbehaved.
+    pub(super) fn blame(&mut self, node: usize, kind: &'static str, sentence: String) {
+        let last_input = self.nodes[node].last_message.map(|number| {
+            let message = &self.trace.messages[number];
+            format!(
+                r#"{{"src":"{}","dest":"{}","body":{}}}"#,
+                message.from, message.to, message.body
+            )
+        });
+        let log_end = self.nodes[node].log_end.iter().cloned().collect();
+        self.fail(Misbehaviour { node, kind, sentence, last_input, log_end });
+    }
+}

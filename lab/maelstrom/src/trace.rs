@@ -1,0 +1,191 @@
+//! [`Trace`]: everything that happened in a run, step by step. The explanation of a failure and the player read it.
+
+use std::{fmt, ops::Range};
+
+use serde_json::Value;
+
+use crate::{action::ActionKind, fault::Fault, message::Message, turn::Output};
+
+/// The bytes of bodies, logs and states that a trace keeps whole. Later ones are cut, so that memory stays bounded.
+const TEXT_BYTES_MAX: usize = 128 << 20;
+/// What is kept of a text after that.
+const CUT_BYTES: usize = 100;
+
+/// A sender or receiver of messages.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Party {
+    /// The node with this index.
+    Node(usize),
+    /// The client with this number. Client 0 sends `init`, and the others the requests of the workload.
+    Client(usize),
+    /// A service, or the disk.
+    Service(&'static str),
+}
+
+impl fmt::Display for Party {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Node(node) => write!(formatter, "n{node}"),
+            Self::Client(client) => write!(formatter, "c{client}"),
+            Self::Service(name) => formatter.write_str(name),
+        }
+    }
+}
+
+/// What became of a message.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Fate {
+    /// It has not been handled yet.
+    InFlight,
+    /// Its receiver handled it at this time.
+    Delivered(u64),
+    /// Its link was cut.
+    Cut,
+    /// The network lost it.
+    Lost,
+    /// Its receiver was down at this time.
+    Missed(u64),
+}
+
+/// A message that was sent. Its index in [`Trace::messages`] is its number.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct SentMessage {
+    /// Who really sent it.
+    pub from: Party,
+    /// Its receiver.
+    pub to: Party,
+    /// The `type` of its body.
+    pub kind: Box<str>,
+    /// Its body as JSON. In a very long run it may be cut.
+    pub body: Box<str>,
+    /// When it was sent.
+    pub sent_ns: u64,
+    /// The message that its sender was handling.
+    pub cause: Option<usize>,
+    /// True if the network made it by duplicating the message before it.
+    pub is_copy: bool,
+    /// What became of it.
+    pub fate: Fate,
+}
+
+/// One step of a run.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Step {
+    /// When it happened.
+    pub at_ns: u64,
+    /// What happened.
+    pub event: Event,
+    /// The numbers of the messages that were sent in it.
+    pub sent: Range<usize>,
+    /// What the node wrote to standard error.
+    pub log: Vec<String>,
+    /// The state that the node showed, as JSON.
+    pub shown: Option<Box<str>>,
+}
+
+/// What can happen in a step.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Event {
+    /// A node starts.
+    Start(usize),
+    /// A node handles the message with this number, or its timers.
+    Turn(usize, Option<usize>),
+    /// A node has lost its power, and this many records that it had not flushed.
+    Crash(usize, usize),
+    /// A service handles the message with this number.
+    Service(usize),
+    /// The operation with this index begins.
+    Request(usize),
+    /// It ends.
+    Response(usize),
+    /// A planned fault begins.
+    FaultStart(Fault),
+    /// It ends.
+    FaultEnd(Fault),
+    /// A reader does something.
+    Action(ActionKind),
+    /// The time limit is reached, and all faults end.
+    TimeLimit,
+}
+
+/// The steps and messages of a run so far.
+#[derive(Clone, Debug, Default)]
+pub struct Trace {
+    /// The steps in order. Turns in which a timer fires and the node writes nothing are left out.
+    pub steps: Vec<Step>,
+    /// All messages, in the order in which they were sent.
+    pub messages: Vec<SentMessage>,
+    /// A hash of all messages with their times. Two runs with the same hash are the same.
+    pub hash: u64,
+    text_bytes: usize,
+}
+
+impl Trace {
+    /// Begins a step. The messages that are added next belong to it.
+    pub(crate) fn add_step(&mut self, at_ns: u64, event: Event) {
+        let sent = self.messages.len()..self.messages.len();
+        self.steps.push(Step { at_ns, event, sent, log: Vec::new(), shown: None });
+    }
+
+    /// Adds the log and the state of an output to the last step.
+    pub(crate) fn add_output(&mut self, output: &Output) {
+        let log: Vec<String> =
+            output.log.iter().map(|line| self.keep(line.clone()).into()).collect();
+        let shown = output.shown.as_ref().map(|state| self.keep(Value::to_string(state)));
+        let step = self.steps.last_mut().expect("an output belongs to a turn");
+        step.log.extend(log);
+        step.shown = shown.or_else(|| step.shown.take());
+    }
+
+    /// Adds a message that is in flight to the last step. Returns its number and its size in bytes.
+    pub(crate) fn add_message(
+        &mut self,
+        (from, to): (Party, Party),
+        message: &Message,
+        sent_ns: u64,
+        cause: Option<usize>,
+    ) -> (usize, usize) {
+        let body = serde_json::to_string(&message.body).expect("a JSON value can be written");
+        let parts = [
+            &sent_ns.to_le_bytes(),
+            message.src.as_bytes(),
+            message.dest.as_bytes(),
+            body.as_bytes(),
+        ];
+        for part in parts {
+            let mixed = self.hash.rotate_left(23) ^ u64::from(kernel::checksum::crc32c(part));
+            self.hash = mixed.wrapping_mul(0x9e37_79b9_7f4a_7c15);
+        }
+        let (number, bytes) = (self.messages.len(), body.len());
+        let (kind, body) = (message.kind().chars().take(CUT_BYTES).collect(), self.keep(body));
+        self.messages.push(SentMessage {
+            from,
+            to,
+            kind,
+            body,
+            sent_ns,
+            cause,
+            is_copy: false,
+            fate: Fate::InFlight,
+        });
+        self.steps.last_mut().expect("a message is sent in a step").sent.end = number + 1;
+        (number, bytes)
+    }
+
+    fn keep(&mut self, mut text: String) -> Box<str> {
+        if self.text_bytes > TEXT_BYTES_MAX && text.len() > CUT_BYTES {
+            text.truncate(text.floor_char_boundary(CUT_BYTES));
+            text.push('…');
+        }
+        self.text_bytes += text.len();
+        text.into()
+    }
+}
+
+impl SentMessage {
+    /// True if it is on its way from one node to another. Only there can the network lose a message.
+    #[must_use]
+    pub const fn is_droppable(&self) -> bool {
+        matches!((self.from, self.to, self.fate), (Party::Node(_), Party::Node(_), Fate::InFlight))
+    }
+}
