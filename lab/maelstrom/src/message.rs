@@ -156,3 +156,10 @@ pub fn abbreviate(value: &Value, characters_max: usize) -> String {
     }
     text
 }
+
+/// JSON as a text that is the same for equal values, whatever the order of their fields.
+pub(crate) fn canonical_text(value: &Value) -> String {
+    let mut sorted = value.clone();
+    sorted.sort_all_objects();
+    sorted.to_string()
+}

@@ -3,13 +3,37 @@
 use kernel::Rng;
 use serde_json::{Value, json};
 
-use super::Workload;
+use super::{
+    Workload, WorkloadKind,
+    general::may_stop_nodes,
+    replies::{describe_failure, reply, show},
+};
 use crate::{
     history::{Operation, Outcome},
+    options::Options,
     verdict::{Verdict, Violation},
 };
 
-pub(super) struct Echo;
+pub(super) struct Echo {
+    may_time_out: bool,
+}
+
+impl Echo {
+    pub(super) fn new(options: &Options) -> Self {
+        Self { may_time_out: may_stop_nodes(options) }
+    }
+
+    fn describe_mistake(&self, operation: &Operation) -> Option<String> {
+        let sent = &operation.request["echo"];
+        let mistake = match reply(WorkloadKind::Echo, operation) {
+            Some(body) if body["echo"] == *sent => return None,
+            Some(body) => format!("the node returned {}", show(&body["echo"])),
+            None if self.may_time_out && operation.outcome == Outcome::Timeout => return None,
+            None => describe_failure(WorkloadKind::Echo, operation),
+        };
+        Some(format!("A client sent {sent}, but {mistake}."))
+    }
+}
 
 impl Workload for Echo {
     fn request(&mut self, _number: u64, _client: usize, rng: &mut Rng) -> Value {
@@ -17,16 +41,14 @@ impl Workload for Echo {
     }
 
     fn check(&self, history: &[Operation], _server_messages: u64) -> Verdict {
-        let is_wrong = |operation: &Operation| {
-            operation.outcome
-                != Outcome::Reply(json!({ "type": "echo_ok", "echo": operation.request["echo"] }))
-        };
-        let violation = history.iter().position(is_wrong).map(|index| Violation {
-            rule: "wrong-echo",
-            guarantee: "A node must reply `echo_ok` with the text that it was sent.".to_owned(),
-            summary: "A request got another reply, or none.".to_owned(),
-            evidence: vec![(index, String::new())],
-            ..Violation::default()
+        let violation = history.iter().enumerate().find_map(|(index, operation)| {
+            Some(Violation {
+                rule: "wrong-echo",
+                summary: self.describe_mistake(operation)?,
+                guarantee: "A node must reply `echo_ok` with the text that it was sent.".to_owned(),
+                evidence: vec![(index, String::new())],
+                ..Violation::default()
+            })
         });
         Verdict { violation, ..Verdict::default() }
     }

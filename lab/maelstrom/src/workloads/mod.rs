@@ -1,6 +1,16 @@
 //! [`Workload`]: what clients send, and what must hold. The run decides when they send it, and to which node.
+//!
+//! Each workload has a module with its requests and its checker. `replies` says what a well-formed reply is, and
+//! `general` adds the rules and figures that all workloads share.
 
+mod counter;
 mod echo;
+mod final_reads;
+mod general;
+mod lin_kv;
+mod replies;
+mod set;
+mod unique_ids;
 
 use kernel::Rng;
 use serde_json::Value;
@@ -17,6 +27,24 @@ named_enum! {
     WorkloadKind {
         /// A node returns what it was sent.
         Echo = "echo",
+        /// Nodes generate ids that never repeat.
+        UniqueIds = "unique-ids",
+        /// Every node gets every value, with the help of a suggested topology.
+        Broadcast = "broadcast",
+        /// A set that only grows.
+        GSet = "g-set",
+        /// A counter that only grows.
+        GCounter = "g-counter",
+        /// A counter that grows and shrinks.
+        PnCounter = "pn-counter",
+        /// A linearizable key/value store.
+        LinKv = "lin-kv",
+        /// Logs to which clients append, and which they poll.
+        Kafka = "kafka",
+        /// Transactions that read and write registers.
+        TxnRwRegister = "txn-rw-register",
+        /// Transactions that read lists and append to them.
+        TxnListAppend = "txn-list-append",
     }
 }
 
@@ -61,7 +89,33 @@ pub trait Workload {
 /// # Errors
 /// A sentence that says which option does not suit the workload.
 pub fn create(options: &Options) -> Result<Box<dyn Workload>, String> {
-    match options.workload {
-        WorkloadKind::Echo => Ok(Box::new(echo::Echo)),
+    let counts = [
+        ("--node-count", Some(options.node_count), usize::MAX),
+        ("--concurrency", Some(options.concurrency), usize::MAX),
+        ("--key-count", options.key_count, 1_000_000),
+        ("--max-txn-length", Some(options.max_txn_length), 1000),
+        ("--max-writes-per-key", options.max_writes_per_key, 1_000_000_000),
+    ];
+    for (name, count, count_max) in counts {
+        match count {
+            Some(0) => return Err(format!("{name} must be at least 1")),
+            Some(count) if count > count_max => {
+                return Err(format!("{name} is {count}, but must be at most {count_max}"));
+            }
+            _ => {}
+        }
     }
+    let workload: Box<dyn Workload> = match options.workload {
+        WorkloadKind::Echo => Box::new(echo::Echo::new(options)),
+        WorkloadKind::UniqueIds => Box::new(unique_ids::UniqueIds),
+        WorkloadKind::Broadcast | WorkloadKind::GSet => Box::new(set::Set::new(options)),
+        WorkloadKind::GCounter | WorkloadKind::PnCounter => {
+            Box::new(counter::Counter::new(options))
+        }
+        WorkloadKind::LinKv => Box::new(lin_kv::LinKv::new(options)),
+        WorkloadKind::Kafka | WorkloadKind::TxnRwRegister | WorkloadKind::TxnListAppend => {
+            return Err(format!("{} is not available yet", options.workload.name()));
+        }
+    };
+    Ok(Box::new(general::WithGeneralRules { workload, options: options.clone() }))
 }

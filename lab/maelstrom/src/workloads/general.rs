@@ -1,0 +1,231 @@
+//! The rules and figures that all workloads share: every kind of request succeeds sometimes, enough requests succeed,
+//! and how many messages and how much time they take.
+
+use std::collections::BTreeMap;
+
+use kernel::Rng;
+use serde_json::Value;
+
+use super::{
+    Workload, WorkloadKind, lin_kv,
+    replies::{counted, describe_failure, malformation, reply},
+};
+use crate::{
+    MILLISECOND_NS,
+    history::{Operation, Outcome},
+    message::code,
+    options::{Nemesis, Options, Selection},
+    verdict::{Figure, Verdict, Violation},
+};
+
+/// So many failures of one kind of request, without a success, are not put down to faults or to an election.
+const CONCLUSIVE_FAILURES: usize = 10;
+/// Fewer failures than this say nothing about a program whose other requests succeed.
+const SUSPICIOUS_FAILURES: usize = 3;
+
+/// A workload whose verdict also covers the general rules.
+pub(super) struct WithGeneralRules {
+    pub(super) workload: Box<dyn Workload>,
+    pub(super) options: Options,
+}
+
+impl Workload for WithGeneralRules {
+    fn setup(&self) -> Option<Value> {
+        self.workload.setup()
+    }
+
+    fn request(&mut self, number: u64, client: usize, rng: &mut Rng) -> Value {
+        self.workload.request(number, client, rng)
+    }
+
+    fn follow_up(&mut self, operation: &Operation) -> Option<Value> {
+        self.workload.follow_up(operation)
+    }
+
+    fn has_final_phase(&self) -> bool {
+        self.workload.has_final_phase()
+    }
+
+    fn final_request(&mut self, client: usize) -> Option<Value> {
+        self.workload.final_request(client)
+    }
+
+    fn timeout_ns(&self) -> u64 {
+        self.workload.timeout_ns()
+    }
+
+    fn check(&self, history: &[Operation], server_messages: u64) -> Verdict {
+        let mut verdict = self.workload.check(history, server_messages);
+        let successes: Vec<bool> =
+            history.iter().map(|operation| self.is_success(operation)).collect();
+        self.check_kinds(history, &successes, &mut verdict);
+        verdict.violation =
+            verdict.violation.or_else(|| self.check_availability(history, &successes));
+        if verdict.violation.is_some() {
+            verdict.undecided = None;
+        }
+        verdict.notes.extend(self.note_malformed_replies(history));
+        verdict.figures.splice(..0, self.figures(history, &successes, server_messages));
+        verdict
+    }
+}
+
+impl WithGeneralRules {
+    /// In `lin-kv`, "the key does not exist" and "it has another value" are answers, which the checker verifies.
+    fn is_success(&self, operation: &Operation) -> bool {
+        let workload = self.options.workload;
+        reply(workload, operation).is_some()
+            || (workload == WorkloadKind::LinKv && lin_kv::is_refusal(operation))
+    }
+
+    /// Looks for a kind of request that never succeeded. It replaces the workload's own violation, which is then
+    /// usually a consequence.
+    fn check_kinds(&self, history: &[Operation], successes: &[bool], verdict: &mut Verdict) {
+        let mut kinds: BTreeMap<&str, Vec<usize>> = BTreeMap::new();
+        for (index, operation) in history.iter().enumerate() {
+            kinds.entry(operation.kind()).or_default().push(index);
+        }
+        kinds.retain(|_, indexes| !indexes.iter().any(|index| successes[*index]));
+        let has_faults =
+            !self.options.nemeses.is_empty() && self.options.faults != Selection::Only(Vec::new());
+        for (kind, indexes) in kinds {
+            let is_suspicious = indexes.len() >= SUSPICIOUS_FAILURES || !successes.contains(&true);
+            let is_ignored = !has_faults
+                && indexes.iter().all(|index| history[*index].outcome == Outcome::Timeout);
+            let misunderstood = indexes.iter().find(|index| is_misunderstood(&history[**index]));
+            let requests = counted(indexes.len(), &format!("`{kind}` request"));
+            if misunderstood.is_some()
+                || indexes.len() >= CONCLUSIVE_FAILURES
+                || (is_suspicious && is_ignored)
+            {
+                let example = *misunderstood.unwrap_or(&indexes[indexes.len() - 1]);
+                let failure = describe_failure(self.options.workload, &history[example]);
+                verdict.violation = Some(Violation {
+                    rule: "never-succeeded",
+                    guarantee: "Every kind of request must succeed at least once.".to_owned(),
+                    summary: format!(
+                        "Clients sent {requests}, without any success. In this example, {failure}."
+                    ),
+                    evidence: vec![(example, String::new())],
+                    ..Violation::default()
+                });
+                return;
+            }
+            let sentence = format!(
+                "Clients sent only {requests}, without any success. A longer run shows whether that is chance."
+            );
+            if is_suspicious {
+                verdict.undecided.get_or_insert(sentence);
+            } else {
+                verdict.notes.push(sentence);
+            }
+        }
+    }
+
+    fn check_availability(&self, history: &[Operation], successes: &[bool]) -> Option<Violation> {
+        let required = self.options.availability?;
+        let failures: Vec<usize> = (0..history.len()).filter(|index| !successes[*index]).collect();
+        if failures.is_empty()
+            || (history.len() - failures.len()) as f64 / history.len() as f64 >= required
+        {
+            return None;
+        }
+        let share = if required >= 1.0 {
+            "Every request".to_owned()
+        } else {
+            format!("At least {}% of the requests", (required * 1e6).round() / 1e4)
+        };
+        let explain =
+            |index: &usize| (*index, describe_failure(self.options.workload, &history[*index]));
+        Some(Violation {
+            rule: "availability",
+            guarantee: format!(
+                "{share} must succeed, even during faults, because `--availability` demands it."
+            ),
+            summary: format!(
+                "{} of {} did not succeed.",
+                failures.len(),
+                counted(history.len(), "request")
+            ),
+            evidence: failures.iter().take(3).map(explain).collect(),
+            ..Violation::default()
+        })
+    }
+
+    /// One sentence for each kind of request that got malformed replies.
+    fn note_malformed_replies(&self, history: &[Operation]) -> impl Iterator<Item = String> {
+        let mut kinds: BTreeMap<&str, (usize, String)> = BTreeMap::new();
+        for operation in history {
+            if let Some(clause) = malformation(self.options.workload, operation) {
+                kinds.entry(operation.kind()).or_insert((0, clause)).0 += 1;
+            }
+        }
+        kinds.into_iter().map(|(kind, (count, clause))| {
+            let requests = counted(count, &format!("`{kind}` request"));
+            format!("{requests} got a malformed reply, which leaves the outcome unknown. In the first case, {clause}.")
+        })
+    }
+
+    fn figures(
+        &self,
+        history: &[Operation],
+        successes: &[bool],
+        server_messages: u64,
+    ) -> Vec<Figure> {
+        if history.is_empty() {
+            return Vec::new();
+        }
+        let mut figures = vec![Figure {
+            name: "messages per operation",
+            key: "messagesPerOperation",
+            value: server_messages as f64 / history.len() as f64,
+            unit: "",
+            targets: targets(&self.options, 30.0, 20.0),
+        }];
+        let answered = history.iter().zip(successes).filter(|(_, is_success)| **is_success);
+        let mut latencies_ns: Vec<u64> = answered
+            .map(|(operation, _)| operation.end.ns.saturating_sub(operation.start.ns))
+            .collect();
+        latencies_ns.sort_unstable();
+        for (name, key, percent) in [
+            ("median request latency", "medianRequestLatencyMs", 50),
+            ("99th percentile of request latency", "p99RequestLatencyMs", 99),
+            ("maximum request latency", "maximumRequestLatencyMs", 100),
+        ] {
+            figures.extend(percentile(&latencies_ns, percent).map(|latency_ns| {
+                let value = (latency_ns / 1000) as f64 / 1000.0;
+                Figure { name, key, value, unit: "ms", targets: Vec::new() }
+            }));
+        }
+        figures
+    }
+}
+
+/// True if an operation without success ended in a way that no fault excuses.
+const fn is_misunderstood(operation: &Operation) -> bool {
+    matches!(
+        operation.outcome,
+        Outcome::Reply(_)
+            | Outcome::Error { code: code::NOT_SUPPORTED | code::MALFORMED_REQUEST, .. }
+    )
+}
+
+/// True if the faults of a run can keep a correct node from answering its own clients.
+pub(super) fn may_stop_nodes(options: &Options) -> bool {
+    options.nemeses.contains(&Nemesis::Kill) || options.nemeses.contains(&Nemesis::Pause)
+}
+
+/// The bounds that challenges 3d and 3e of Gossip Glomers set for a figure, if the run has their options.
+pub(super) fn targets(options: &Options, bound_3d: f64, bound_3e: f64) -> Vec<(&'static str, f64)> {
+    let is_challenge = options.workload == WorkloadKind::Broadcast
+        && options.node_count == 25
+        && options.rate == 100.0
+        && options.latency_ns == 100 * MILLISECOND_NS
+        && options.nemeses.is_empty();
+    if is_challenge { vec![("3d", bound_3d), ("3e", bound_3e)] } else { Vec::new() }
+}
+
+/// A percentile of sorted values, as Maelstrom computes it.
+pub(super) fn percentile(sorted: &[u64], percent: usize) -> Option<u64> {
+    sorted.get(sorted.len() * percent / 100).or_else(|| sorted.last()).copied()
+}

@@ -1,0 +1,152 @@
+//! What a well-formed reply is, and what an outcome says about the effect of a request.
+//!
+//! As in Maelstrom, a reply has exactly the fields of its type. Any other reply leaves the outcome unknown.
+
+use serde_json::Value;
+
+use super::WorkloadKind;
+use crate::{
+    history::{Operation, Outcome},
+    message::{abbreviate, code},
+};
+
+/// Whether a request has taken effect.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Status<'a> {
+    /// It has. This is its well-formed reply.
+    Ok(&'a Value),
+    /// It has not, and never will.
+    Failed,
+    /// It may have, or may still.
+    Unknown,
+}
+
+/// Classifies the outcome of an operation.
+pub(super) fn status(workload: WorkloadKind, operation: &Operation) -> Status<'_> {
+    match &operation.outcome {
+        Outcome::Reply(body) if malformation(workload, operation).is_none() => Status::Ok(body),
+        Outcome::Error { code, .. } if code::is_definite(*code) => Status::Failed,
+        _ => Status::Unknown,
+    }
+}
+
+/// The reply of an operation, if it is well formed and no error.
+pub(super) fn reply(workload: WorkloadKind, operation: &Operation) -> Option<&Value> {
+    match status(workload, operation) {
+        Status::Ok(body) => Some(body),
+        Status::Failed | Status::Unknown => None,
+    }
+}
+
+/// What is wrong with the reply of an operation, as a clause: "it lacks the field `id`".
+pub(super) fn malformation(workload: WorkloadKind, operation: &Operation) -> Option<String> {
+    let Outcome::Reply(body) = &operation.outcome else { return None };
+    let kind = operation.kind();
+    if body["type"].as_str().and_then(|name| name.strip_suffix("_ok")) != Some(kind) {
+        return Some(format!("its `type` is {}, not \"{kind}_ok\"", show(&body["type"])));
+    }
+    let field = field_of(workload, kind);
+    if let Some((name, shape)) = field {
+        let Some(value) = body.get(name) else {
+            return Some(format!("it lacks the field `{name}`"));
+        };
+        if !shape.fits(value) {
+            return Some(format!(
+                "its `{name}` is {}, but must be {}",
+                show(value),
+                shape.description()
+            ));
+        }
+    }
+    let is_expected = |name: &str| name == "type" || field.is_some_and(|(field, _)| field == name);
+    let extra = body.as_object()?.keys().find(|name| !is_expected(name))?;
+    Some(format!(
+        "it has the field {}, which `{kind}_ok` must not have",
+        show(&extra.as_str().into())
+    ))
+}
+
+/// The only field of a reply beside its type.
+fn field_of(workload: WorkloadKind, kind: &str) -> Option<(&'static str, Shape)> {
+    Some(match (workload, kind) {
+        (_, "echo") => ("echo", Shape::Any),
+        (_, "generate") => ("id", Shape::Any),
+        (WorkloadKind::Broadcast, "read") => ("messages", Shape::List),
+        (WorkloadKind::GSet, "read") => ("value", Shape::List),
+        (WorkloadKind::GCounter | WorkloadKind::PnCounter, "read") => ("value", Shape::Integer),
+        (_, "read") => ("value", Shape::Any),
+        (_, "send") => ("offset", Shape::Integer),
+        (_, "poll") => ("msgs", Shape::Messages),
+        (_, "list_committed_offsets") => ("offsets", Shape::Offsets),
+        (_, "txn") => ("txn", Shape::List),
+        _ => return None,
+    })
+}
+
+#[derive(Clone, Copy)]
+enum Shape {
+    Any,
+    Integer,
+    List,
+    Offsets,
+    Messages,
+}
+
+impl Shape {
+    /// Lists and maps may be `null`, which Go programs send for empty ones.
+    fn fits(self, value: &Value) -> bool {
+        let is_map_of = |fits: &dyn Fn(&Value) -> bool| {
+            value.is_null() || value.as_object().is_some_and(|map| map.values().all(fits))
+        };
+        let is_pair = |pair: &Value| matches!(items(pair), [offset, _] if offset.is_i64());
+        match self {
+            Self::Any => true,
+            Self::Integer => value.is_i64(),
+            Self::List => value.is_array() || value.is_null(),
+            Self::Offsets => is_map_of(&Value::is_i64),
+            Self::Messages => {
+                is_map_of(&|list| Self::List.fits(list) && items(list).iter().all(is_pair))
+            }
+        }
+    }
+
+    const fn description(self) -> &'static str {
+        match self {
+            Self::Any => "JSON",
+            Self::Integer => "an integer",
+            Self::List => "a list",
+            Self::Offsets => "an object with an integer for each key",
+            Self::Messages => "an object with a list of [offset, message] pairs for each key",
+        }
+    }
+}
+
+/// The items of a list. Anything else has none.
+pub(super) fn items(list: &Value) -> &[Value] {
+    list.as_array().map_or(&[], Vec::as_slice)
+}
+
+/// The integer that a value is, also if it is written as `5.0`.
+pub(super) fn integer(value: &Value) -> Option<i64> {
+    let is_whole = |number: &f64| number.fract() == 0.0 && number.abs() < 1e15;
+    value.as_i64().or_else(|| value.as_f64().filter(is_whole).map(|number| number as i64))
+}
+
+/// A value from a program, short enough for a sentence.
+pub(super) fn show(value: &Value) -> String {
+    abbreviate(value, 60)
+}
+
+/// A number with its noun: "1 read", "2 reads".
+pub(super) fn counted(count: usize, noun: &str) -> String {
+    format!("{count} {noun}{}", if count == 1 { "" } else { "s" })
+}
+
+/// How an operation without a well-formed reply ended, as a clause.
+pub(super) fn describe_failure(workload: WorkloadKind, operation: &Operation) -> String {
+    match (&operation.outcome, malformation(workload, operation)) {
+        (_, Some(clause)) => format!("the reply is malformed: {clause}"),
+        (Outcome::Error { code, .. }, _) => format!("the reply is error {code}"),
+        _ => "no reply came in time".to_owned(),
+    }
+}

@@ -1,0 +1,266 @@
+//! `broadcast` and `g-set`: clients add integers to a set, and in the end every node has all of them.
+//!
+//! A value is *known* from its acknowledgement, or from the first read that returns it. It is *lost* if a final read
+//! that began later lacks it. Its *stable latency* runs from when it is known to the start of the last read without it.
+
+use kernel::Rng;
+use serde_json::{Map, Value, json};
+
+use super::{
+    Workload, WorkloadKind,
+    final_reads::FinalReads,
+    general::{percentile, targets},
+    replies::{counted, integer, items, reply, show},
+};
+use crate::{
+    MILLISECOND_NS,
+    history::Operation,
+    message::node_name,
+    options::{Options, Topology},
+    verdict::{Figure, Verdict, Violation},
+};
+
+pub(super) struct Set {
+    options: Options,
+    /// The type of the request that adds a value, its field, and the field of a read's reply.
+    add_kind: &'static str,
+    add_field: &'static str,
+    read_field: &'static str,
+    final_reads: FinalReads,
+}
+
+/// A value that a client has tried to add. Operations are named by their index in the history.
+#[derive(Clone, Copy)]
+struct Element {
+    value: usize,
+    added_by: usize,
+    /// The operation with whose end the value became known.
+    known_from: Option<usize>,
+    /// The read in which the checker has most recently found the value.
+    visited_in: Option<usize>,
+    /// The read that began last among those that lack the value.
+    last_absent: Option<usize>,
+}
+
+impl Set {
+    pub(super) fn new(options: &Options) -> Self {
+        let (add_kind, add_field, read_field) = match options.workload {
+            WorkloadKind::Broadcast => ("broadcast", "message", "messages"),
+            _ => ("add", "element", "value"),
+        };
+        let final_reads = FinalReads::new(options.workload);
+        Self { options: options.clone(), add_kind, add_field, read_field, final_reads }
+    }
+
+    /// The elements, each at the index of its value.
+    fn elements(&self, history: &[Operation]) -> Vec<Option<Element>> {
+        let mut elements = Vec::new();
+        for (added_by, operation) in history.iter().enumerate() {
+            let Some(value) = position(&operation.request[self.add_field]) else { continue };
+            elements.resize(elements.len().max(value + 1), None);
+            let known_from = reply(self.options.workload, operation).map(|_| added_by);
+            elements[value] =
+                Some(Element { value, added_by, known_from, visited_in: None, last_absent: None });
+        }
+        elements
+    }
+
+    /// Visits the reads from the last to the first, in a time that is linear in their sizes.
+    fn observe(&self, history: &[Operation], verdict: &mut Verdict) -> Vec<Element> {
+        let mut elements = self.elements(history);
+        let mut always_present: Vec<usize> =
+            elements.iter().flatten().map(|element| element.value).collect();
+        let mut repeated = None;
+        for (index, values) in self.reads(history).rev() {
+            let end = history[index].end.order;
+            for value in values {
+                let element = position(value).and_then(|value| elements.get_mut(value)?.as_mut());
+                let Some(element) =
+                    element.filter(|element| history[element.added_by].start.order < end)
+                else {
+                    verdict.violation = Some(invented_value(history, index, value));
+                    continue;
+                };
+                if element.visited_in.replace(index) == Some(index) {
+                    repeated = Some(value);
+                }
+                if element.known_from.is_none_or(|known| end < history[known].end.order) {
+                    element.known_from = Some(index);
+                }
+            }
+            always_present.retain(|value| {
+                let absent =
+                    elements[*value].as_mut().filter(|element| element.visited_in != Some(index));
+                absent.map(|element| element.last_absent = Some(index)).is_none()
+            });
+        }
+        verdict.notes.extend(
+            repeated.map(|value| format!("A read contains the value {value} more than once.")),
+        );
+        elements.into_iter().flatten().collect()
+    }
+
+    /// The successful reads with their values, in the order in which they began.
+    fn reads<'a>(
+        &self,
+        history: &'a [Operation],
+    ) -> impl DoubleEndedIterator<Item = (usize, &'a [Value])> {
+        let reads = history.iter().enumerate().filter(|(_, operation)| operation.kind() == "read");
+        reads.filter_map(|(index, read)| {
+            Some((index, items(&reply(self.options.workload, read)?[self.read_field])))
+        })
+    }
+
+    fn find_lost_value(&self, history: &[Operation], elements: &[Element]) -> Option<Violation> {
+        let lost = elements.iter().filter_map(|element| {
+            let (known, read) = (element.known_from?, element.last_absent?);
+            let is_lost =
+                history[read].is_final && history[known].end.order < history[read].start.order;
+            is_lost.then_some((element, known, read))
+        });
+        // A value that the very last read lacks is preferred, because Maelstrom rejects that too.
+        let (element, known, read) = lost.clone().rev().max_by_key(|(_, _, read)| *read)?;
+        let (value, node) = (element.value, node_name(history[read].node));
+        let origin = node_name(history[known].node);
+        let mut evidence = vec![(element.added_by, String::new())];
+        let mut summary = format!("{origin} acknowledged the value {value}");
+        if known != element.added_by {
+            evidence.push((known, format!("it contains {value}")));
+            summary = format!("{origin} returned the value {value} in a read");
+        }
+        evidence.push((read, format!("it lacks {value}")));
+        summary +=
+            &format!(", but the final read of {node} lacks it, after ten seconds without faults.");
+        let others = lost.count() - 1;
+        if others > 0 {
+            summary += &format!(" Final reads also lack {}.", counted(others, "other value"));
+        }
+        let is_last = self.reads(history).next_back().is_some_and(|(last, _)| last == read);
+        Some(Violation {
+            rule: "lost-value",
+            guarantee: "In the end, every node must have every value that was acknowledged or read.".to_owned(),
+            summary,
+            evidence,
+            traced: Some(json!(value)),
+            stricter: (!is_last).then(|| {
+                "Maelstrom looks only at the final read that began last, which has all values here.".to_owned()
+            }),
+        })
+    }
+
+    fn stable_latencies(&self, history: &[Operation], elements: &[Element]) -> Vec<Figure> {
+        let Some((last_read, _)) = self.reads(history).next_back() else { return Vec::new() };
+        let latency_ms = |element: &Element| {
+            let absent_ns = element.last_absent.map_or(0, |read| history[read].start.ns);
+            Some(absent_ns.saturating_sub(history[element.known_from?].end.ns) / MILLISECOND_NS)
+        };
+        let stable = elements.iter().filter(|element| element.last_absent != Some(last_read));
+        let mut latencies_ms: Vec<u64> = stable.filter_map(latency_ms).collect();
+        latencies_ms.sort_unstable();
+        let figures = [
+            (
+                "median stable latency",
+                "medianStableLatencyMs",
+                50,
+                targets(&self.options, 400.0, 1000.0),
+            ),
+            ("95th percentile of stable latency", "p95StableLatencyMs", 95, Vec::new()),
+            ("99th percentile of stable latency", "p99StableLatencyMs", 99, Vec::new()),
+            (
+                "maximum stable latency",
+                "maximumStableLatencyMs",
+                100,
+                targets(&self.options, 600.0, 2000.0),
+            ),
+        ];
+        let figure = |(name, key, percent, targets)| {
+            Some(Figure {
+                name,
+                key,
+                value: percentile(&latencies_ms, percent)? as f64,
+                unit: "ms",
+                targets,
+            })
+        };
+        figures.into_iter().filter_map(figure).collect()
+    }
+}
+
+impl Workload for Set {
+    fn setup(&self) -> Option<Value> {
+        let Options { workload, topology, node_count, .. } = self.options;
+        (workload == WorkloadKind::Broadcast).then(|| {
+            let entry = |node| {
+                let neighbours = (0..node_count).filter(|other| are_neighbours(topology, node_count, node, *other));
+                (node_name(node), neighbours.map(node_name).collect())
+            };
+            json!({ "type": "topology", "topology": (0..node_count).map(entry).collect::<Map<_, _>>() })
+        })
+    }
+
+    fn request(&mut self, number: u64, _client: usize, rng: &mut Rng) -> Value {
+        if rng.ratio(1, 2) {
+            json!({ "type": "read" })
+        } else {
+            json!({ "type": self.add_kind, self.add_field: number })
+        }
+    }
+
+    fn follow_up(&mut self, operation: &Operation) -> Option<Value> {
+        self.final_reads.record(operation);
+        None
+    }
+
+    fn has_final_phase(&self) -> bool {
+        true
+    }
+
+    fn final_request(&mut self, client: usize) -> Option<Value> {
+        self.final_reads.next(client)
+    }
+
+    fn check(&self, history: &[Operation], _server_messages: u64) -> Verdict {
+        let mut verdict = Verdict::default();
+        let elements = self.observe(history, &mut verdict);
+        let lost = self.find_lost_value(history, &elements);
+        if let (Some(invented), Some(Violation { stricter: None, .. })) =
+            (&mut verdict.violation, &lost)
+        {
+            invented.stricter = None;
+        }
+        verdict.violation = verdict.violation.or(lost).or_else(|| self.final_reads.check(history));
+        verdict.figures = self.stable_latencies(history, &elements);
+        verdict
+    }
+}
+
+fn position(value: &Value) -> Option<usize> {
+    usize::try_from(integer(value)?).ok()
+}
+
+fn invented_value(history: &[Operation], read: usize, value: &Value) -> Violation {
+    let hint = if value.is_number() { "" } else { " Clients send only integers." };
+    let (node, value) = (node_name(history[read].node), show(value));
+    Violation {
+        rule: "invented-value",
+        guarantee: "A read may contain only values that a client has sent.".to_owned(),
+        summary: format!("A read of {node} contains {value}, which no client had sent.{hint}"),
+        evidence: vec![(read, format!("it contains {value}"))],
+        traced: None,
+        stricter: Some("Maelstrom ignores values that no client has sent.".to_owned()),
+    }
+}
+
+fn are_neighbours(topology: Topology, node_count: usize, one: usize, other: usize) -> bool {
+    let (low, high) = (one.min(other), one.max(other));
+    let width = (node_count - 1).isqrt() + 1;
+    low != high
+        && match topology {
+            Topology::Grid => high == low + width || (high == low + 1 && high % width != 0),
+            Topology::Line => high == low + 1,
+            Topology::Total => true,
+            Topology::Tree2 => (high - 1) / 2 == low,
+            Topology::Tree3 => (high - 1) / 3 == low,
+            Topology::Tree4 => (high - 1) / 4 == low,
+        }
+}

@@ -1,0 +1,72 @@
+//! `unique-ids`: no id is generated twice. An id is any JSON value.
+
+use std::collections::BTreeMap;
+
+use kernel::Rng;
+use serde_json::{Value, json};
+
+use super::{
+    Workload, WorkloadKind,
+    replies::{reply, show},
+};
+use crate::{
+    history::Operation,
+    message::{canonical_text, node_name},
+    verdict::{Verdict, Violation},
+};
+
+pub(super) struct UniqueIds;
+
+impl Workload for UniqueIds {
+    fn request(&mut self, _number: u64, _client: usize, _rng: &mut Rng) -> Value {
+        json!({ "type": "generate" })
+    }
+
+    fn check(&self, history: &[Operation], _server_messages: u64) -> Verdict {
+        let mut verdict = Verdict::default();
+        let mut first_uses = BTreeMap::new();
+        for (index, operation) in history.iter().enumerate() {
+            let Some(body) = reply(WorkloadKind::UniqueIds, operation) else { continue };
+            let Some(first) = first_uses.insert(canonical_text(&body["id"]), index) else {
+                continue;
+            };
+            if !is_rounded(&body["id"]) {
+                verdict.violation = Some(duplicate(history, first, index, &body["id"]));
+                break;
+            }
+            verdict.undecided = Some(
+                "Some ids are numbers of more than 64 bits whose first 16 digits are equal, and the lab cannot \
+                 compare the other digits. Send such ids as strings."
+                    .to_owned(),
+            );
+        }
+        verdict
+    }
+}
+
+/// True if an id contains a number that was too large to be parsed exactly, so that different ids may look equal.
+fn is_rounded(id: &Value) -> bool {
+    match id {
+        Value::Number(number) => {
+            number.is_f64() && number.as_f64().is_some_and(|number| number.abs() > 9e18)
+        }
+        Value::Array(items) => items.iter().any(is_rounded),
+        Value::Object(fields) => fields.values().any(is_rounded),
+        _ => false,
+    }
+}
+
+fn duplicate(history: &[Operation], first: usize, second: usize, id: &Value) -> Violation {
+    let (one, other) = (node_name(history[first].node), node_name(history[second].node));
+    Violation {
+        rule: "duplicate-id",
+        guarantee: "No id may be generated twice, by one node or by different ones.".to_owned(),
+        summary: if one == other {
+            format!("{one} generated the id {} twice.", show(id))
+        } else {
+            format!("Both {one} and {other} generated the id {}.", show(id))
+        },
+        evidence: vec![(first, String::new()), (second, "it is the same id".to_owned())],
+        ..Violation::default()
+    }
+}
