@@ -40,6 +40,7 @@ pub(crate) struct Joiner {
     name: String,
     replace: Option<String>,
     stays_learner: bool,
+    replicas: Option<u8>,
     system: System,
 }
 
@@ -67,6 +68,7 @@ impl Joiner {
             name: options.name.clone(),
             replace: options.replace.clone(),
             stays_learner: options.learner,
+            replicas: options.replicas,
             system: options.system,
         })
     }
@@ -83,6 +85,7 @@ impl Joiner {
                             "The server at the address to join is not a node of archipel.",
                         )
                     })?;
+                    leaderless::check_replicas(self.replicas, cluster)?;
                     let members = leaderless::members_of(&response);
                     return Ok(plan::joiner(
                         cluster,

@@ -3,7 +3,7 @@
 
 use std::collections::BTreeMap;
 
-use kernel::{Member, Membership, NodeId};
+use kernel::{ClusterId, Member, Membership, NodeId};
 use serde_json::Value;
 
 use super::options::NodeOptions;
@@ -36,6 +36,18 @@ pub(super) fn check(options: &NodeOptions) -> CommandResult<()> {
         )));
     }
     Ok(())
+}
+
+/// Checks that `--replicas`, if it is given, is the N of an existing cluster.
+pub(super) fn check_replicas(given: Option<u8>, cluster: ClusterId) -> CommandResult<()> {
+    let replicas = http_dynamo::replicas_of(cluster);
+    match given {
+        Some(given) if given != replicas => Err(CommandError::usage(format!(
+            "This node's cluster was created with --replicas {replicas}, and that cannot be changed to {given}. Leave \
+             --replicas out."
+        ))),
+        _ => Ok(()),
+    }
 }
 
 /// The members in the response to `GET /members`.

@@ -29,7 +29,7 @@ use clap::ArgMatches;
 use host::{FolderIdentity, HostConfig, StartError, StartMode};
 
 use options::CLUSTER_TOKEN;
-pub(crate) use options::NodeOptions;
+pub(crate) use options::{NodeOptions, replicas_parser};
 pub(crate) use peer::PEER_PORT_OFFSET;
 use plan::Addresses;
 pub(crate) use run::folder_error;

@@ -6,13 +6,18 @@ use std::{
     path::PathBuf,
 };
 
-use clap::{Args, ValueEnum};
+use clap::{Args, ValueEnum, builder::RangedI64ValueParser};
 
 use super::{memory::MIB_MIN, peer::Peer, security::SecurityOptions};
 use crate::system::{self, System};
 
 /// The default token of a cluster.
 pub(super) const CLUSTER_TOKEN: &str = "archipel";
+
+/// Parses `--replicas`.
+pub(crate) fn replicas_parser() -> RangedI64ValueParser<u8> {
+    clap::value_parser!(u8).range(1..=i64::from(http_dynamo::REPLICAS_MAX))
+}
 
 /// Checks that a text is `host:port`.
 fn parse_host_and_port(text: &str) -> Result<String, String> {
@@ -90,6 +95,11 @@ pub(crate) struct NodeOptions {
         help_heading = "Identity"
     )]
     pub(crate) cluster_token: String,
+
+    /// With --system dynamo: N, the number of nodes that store each key, from 1 to 7. All first members need the same,
+    /// and it cannot be changed later. Default: as in the data folder or in the cluster to join, otherwise 3.
+    #[arg(long, value_name = "COUNT", value_parser = replicas_parser(), help_heading = "Identity")]
+    pub(crate) replicas: Option<u8>,
 
     /// Join a running cluster: the client addresses of one or more members. The node receives the data as a learner,
     /// and becomes a voter once it has caught up. It replaces a member of the same name. If the cluster uses

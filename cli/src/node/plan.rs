@@ -172,7 +172,9 @@ pub(crate) fn first_member(
     addresses: &Addresses,
     identity: Option<&host::FolderIdentity>,
 ) -> CommandResult<StartPlan> {
-    let cluster = cluster_id(options);
+    let stored = identity.map(|identity| http_dynamo::replicas_of(identity.cluster));
+    let replicas = options.replicas.or(stored).unwrap_or(http_dynamo::REPLICAS_DEFAULT);
+    let cluster = http_dynamo::with_replicas(cluster_id(options), replicas);
     if let Some(identity) = identity {
         return resume(options, identity, cluster);
     }
@@ -225,6 +227,7 @@ fn resume(
             options.system
         )));
     }
+    leaderless::check_replicas(options.replicas, identity.cluster)?;
     if names_cluster(options) && options.join.is_empty() && identity.cluster != cluster {
         return Err(CommandError::usage(format!(
             "The data folder {} belongs to another cluster than the one that these options describe. Choose another \
@@ -312,6 +315,9 @@ mod tests {
         assert_ne!(default, cluster("--name a --peers b:1 --cluster-token mine"));
         assert_ne!(default, cluster("--name a --peers b:1,c:1"));
         assert_ne!(default, cluster("--name a --peers b:1 --system queue"));
+        let dynamo = cluster("--name a --peers b:1 --system dynamo");
+        assert_eq!(dynamo, cluster("--name a --peers b:1 --system dynamo --replicas 3"));
+        assert_ne!(dynamo, cluster("--name a --peers b:1 --system dynamo --replicas 2"));
     }
 
     #[test]

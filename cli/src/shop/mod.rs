@@ -177,6 +177,7 @@ fn up_options(
     (port, nodes): (u16, u16),
 ) -> UpOptions {
     UpOptions {
+        replicas: None,
         system: Some(system::by_name(system_name).expect("a system of this build")),
         nodes: Some(nodes.to_string()),
         dir: options.dir.join(options.by.name()).join(name),

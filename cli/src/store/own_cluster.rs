@@ -55,6 +55,7 @@ impl OwnCluster {
         let options =
             options.iter().flat_map(|(name, value)| [(*name).to_owned(), value.to_string()]);
         let options = UpOptions {
+            replicas: None,
             system: Some(store_system()),
             nodes: Some("3".to_owned()),
             dir: self.folder.clone(),

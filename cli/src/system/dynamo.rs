@@ -33,7 +33,7 @@ pub(super) static SPEC: SystemSpec = SystemSpec {
 };
 
 fn options(options: &NodeOptions) -> Vec<(&'static str, bool)> {
-    vec![("--users", options.security.users.is_some())]
+    vec![("--users", options.security.users.is_some()), ("--replicas", options.replicas.is_some())]
 }
 
 fn example_commands(

@@ -63,6 +63,8 @@ pub(super) struct ClusterFolder {
     token: String,
     system: System,
     nodes: u16,
+    /// N of the store without a leader, if it was chosen.
+    replicas: Option<u8>,
     ports: ClusterPorts,
     /// Nodes that have had data. If the folder of one of them is empty, its data is lost.
     initialized: Vec<String>,
@@ -113,7 +115,8 @@ impl ClusterFolder {
         let port = options.port.unwrap_or(3001);
         let ports = ClusterPorts::new(system, port, options.peer_port, options.native_port);
         let (initialized, joining) = (Vec::new(), Vec::new());
-        Ok(Self { path, token, system, nodes, ports, initialized, joining, lock })
+        let replicas = options.replicas;
+        Ok(Self { path, token, system, nodes, replicas, ports, initialized, joining, lock })
     }
 
     fn read(path: &Path, text: &str, lock: File) -> CommandResult<Self> {
@@ -146,11 +149,13 @@ impl ClusterFolder {
         // Earlier versions had no choice of these ports.
         let optional = |name: &str| table.contains_key(name).then(|| number(name)).transpose();
         let (peer_port, native_port) = (optional("peer-port")?, optional("native-port")?);
+        let replicas = optional("replicas")?.map(u8::try_from).transpose();
         Ok(Self {
             path: path.to_owned(),
             token: token.to_owned(),
             system,
             nodes: number("nodes")?,
+            replicas: replicas.map_err(|_| invalid_file())?,
             ports: ClusterPorts::new(system, number("port")?, peer_port, native_port),
             initialized: names("founded")?,
             joining: names("joining")?,
@@ -176,6 +181,7 @@ impl ClusterFolder {
                 self.nodes
             )));
         }
+        self.check_replicas(options.replicas)?;
         let ClusterPorts { client, peer, native } = self.ports;
         let ports = [
             ("--port", options.port, Some(client)),
@@ -202,6 +208,26 @@ impl ClusterFolder {
         self.check_ports_differ()
     }
 
+    /// Checks that `--replicas`, if it is given, fits the system and the cluster.
+    fn check_replicas(&self, given: Option<u8>) -> CommandResult<()> {
+        let Some(given) = given else { return Ok(()) };
+        if self.system.has_leader() {
+            return Err(CommandError::usage(format!(
+                "The system {} stores all data on every node. Leave --replicas out, or choose --system dynamo.",
+                self.system
+            )));
+        }
+        let replicas = self.replicas.unwrap_or(http_dynamo::REPLICAS_DEFAULT);
+        if given == replicas {
+            return Ok(());
+        }
+        Err(CommandError::usage(format!(
+            "The cluster in {} was created with --replicas {replicas}, and that cannot be changed. Leave --replicas \
+             out, or choose another folder with --dir.",
+            self.path.display()
+        )))
+    }
+
     /// Checks that no port has two uses.
     fn check_ports_differ(&self) -> CommandResult<()> {
         let mut users = BTreeMap::new();
@@ -223,6 +249,9 @@ impl ClusterFolder {
         table.insert("token".to_owned(), Value::from(self.token.as_str()));
         table.insert("system".to_owned(), Value::from(self.system.name()));
         table.insert("nodes".to_owned(), Value::from(u32::from(self.nodes)));
+        if let Some(replicas) = self.replicas {
+            table.insert("replicas".to_owned(), Value::from(replicas));
+        }
         table.insert("port".to_owned(), Value::from(u32::from(self.ports.client)));
         table.insert("peer-port".to_owned(), Value::from(u32::from(self.ports.peer)));
         if let Some(port) = self.ports.native {
@@ -312,6 +341,11 @@ impl ClusterFolder {
         self.nodes
     }
 
+    /// The number of nodes that store each key, if it was chosen.
+    pub(super) const fn replicas(&self) -> Option<u8> {
+        self.replicas
+    }
+
     /// The ports of the first node.
     pub(super) const fn ports(&self) -> ClusterPorts {
         self.ports
@@ -363,6 +397,7 @@ mod tests {
         UpOptions {
             system: None,
             nodes,
+            replicas: None,
             dir,
             port,
             peer_port: None,
@@ -435,6 +470,22 @@ mod tests {
         options.system = Some(System::default());
         let message = ClusterFolder::open(&options).unwrap_err().message;
         assert!(message.contains("contains a cluster of the system queue"), "{message}");
+        fs::remove_dir_all(options.dir).unwrap();
+    }
+
+    #[test]
+    fn a_folder_remembers_its_number_of_replicas() {
+        let mut options = options("archipel-folder-replicas", None, None);
+        options.replicas = Some(5);
+        let message = ClusterFolder::open(&options).unwrap_err().message;
+        assert!(message.contains("choose --system dynamo"), "{message}");
+        options.system = Some(system::by_name("dynamo").unwrap());
+        ClusterFolder::open(&options).unwrap().save().unwrap();
+        options.replicas = None;
+        assert_eq!(ClusterFolder::open(&options).unwrap().replicas(), Some(5));
+        options.replicas = Some(3);
+        let message = ClusterFolder::open(&options).unwrap_err().message;
+        assert!(message.contains("created with --replicas 5"), "{message}");
         fs::remove_dir_all(options.dir).unwrap();
     }
 

@@ -8,7 +8,7 @@ use std::{
 use clap::Args;
 
 use crate::{
-    node::OriginOptions,
+    node::{OriginOptions, replicas_parser},
     system::{self, System},
 };
 
@@ -46,6 +46,11 @@ pub(crate) struct UpOptions {
     /// The number of nodes: 1, 3 or 5. Default: as in --dir, or 3 for a new cluster.
     #[arg(long, value_name = "COUNT", value_parser = ["1", "3", "5"])]
     pub(crate) nodes: Option<String>,
+
+    /// With --system dynamo: N, the number of nodes that store each key, from 1 to 7. Default: as in --dir, or 3 for a
+    /// new cluster.
+    #[arg(long, value_name = "COUNT", value_parser = replicas_parser())]
+    pub(crate) replicas: Option<u8>,
 
     /// The folder for the data and the logs of all nodes.
     #[arg(long, value_name = "FOLDER", default_value = DEFAULT_FOLDER)]

@@ -261,6 +261,7 @@ impl Supervisor {
             format!("--cluster-token={}", self.folder.token()),
             format!("--system={}", self.folder.system()),
         ];
+        args.extend(self.folder.replicas().map(|replicas| format!("--replicas={replicas}")));
         args.extend(self.peer_port_args(index)?);
         let protocol = self.folder.system().spec().native_protocol;
         if let (Some(port), Some(protocol)) = (ports.native, protocol) {

@@ -25,6 +25,7 @@ mod members;
 mod metrics;
 mod node;
 mod quorum;
+mod replicas;
 mod requests;
 mod ring;
 mod service;
@@ -34,11 +35,9 @@ mod value;
 
 pub use metrics::write as write_metrics;
 pub use node::{StoreNode, node_handle, start};
+pub use replicas::{REPLICAS_DEFAULT, REPLICAS_MAX, replicas_of, with_replicas};
 pub use service::LeaderlessStore;
 pub use table::ROUTES;
-
-/// N: how many nodes store each key.
-pub const REPLICAS: u8 = 3;
 
 /// The longest key in bytes.
 const KEY_BYTES_MAX: usize = 4 << 10;

@@ -8,7 +8,7 @@ use front::{BoxFuture, LeaderlessNode, NodeHandle};
 use host::{Handle, HostConfig, HostMetrics, Hosted, LinkStatus, Running, StartError};
 use kernel::{Effects, FatalError, Input, Instant, Membership, Node, NodeId};
 
-use super::{REPLICAS, members};
+use super::{REPLICAS_DEFAULT, members, replicas_of};
 
 /// A node that a host can run.
 #[derive(Clone, Debug)]
@@ -50,9 +50,11 @@ impl Hosted for StoreNode {
 /// # Errors
 /// [`StartError`] says why it was not started, and what to do.
 pub fn start(config: HostConfig) -> Result<Running<StoreNode>, StartError> {
+    let stored = host::read_identity(&config.folder)?.map(|identity| identity.cluster);
+    let cluster = stored.or(config.start_mode.cluster());
+    let replicas = usize::from(cluster.map_or(REPLICAS_DEFAULT, replicas_of));
     host::start(config, |boot| {
         let host::Boot { me, seed, now, membership, base, entries, applied, .. } = boot;
-        let replicas = usize::from(REPLICAS);
         let boot = Boot { me, seed, now, membership, base, entries, applied, replicas };
         (StoreNode(Dynamo::new(boot)), DynamoMachine)
     })

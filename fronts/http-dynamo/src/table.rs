@@ -14,7 +14,7 @@ use front::{
     },
 };
 
-use super::{REPLICAS, members, requests, ring, status};
+use super::{REPLICAS_MAX, members, requests, ring, status};
 
 /// The handler of a route.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -199,17 +199,17 @@ const fn delete(path: &'static str, action: &'static Action, about: &'static str
 const QUORUMS: &[Field] = &[
     Field::optional(
         "n",
-        Integer(1, REPLICAS as u64),
+        Integer(1, REPLICAS_MAX as u64),
         "N, the number of nodes that store the key. The cluster sets it; another number is refused.",
     ),
     Field::optional(
         "r",
-        Integer(1, REPLICAS as u64),
+        Integer(1, REPLICAS_MAX as u64),
         "R, the number of nodes that must respond to a read. The default is a majority of N.",
     ),
     Field::optional(
         "w",
-        Integer(1, REPLICAS as u64),
+        Integer(1, REPLICAS_MAX as u64),
         "W, the number of nodes that must have a change on their disks. The default is a majority of N.",
     ),
     Field::optional(

@@ -10,7 +10,7 @@ use kernel::{Bytes, Node, NodeId, Rng, Ticket, Wire};
 use sim::{ClientSettings, Finding, OperationResult, Tally, TraceEvent};
 
 use super::{
-    REPLICAS, SECOND,
+    SECOND,
     caption::{self, CaptionListener, ClientCaption},
     history::{Acknowledgement, ChangeId, History, SentChange},
     operator::LAST_WRITE_WINS,
@@ -58,6 +58,8 @@ pub(super) struct Clients {
     value_bytes: usize,
     /// W for strict changes and R for strict reads, so that R + W > N.
     strict: (u8, u8),
+    /// N: how many nodes store each key.
+    replicas: u8,
     acknowledged: u64,
     siblings: u64,
     pub(super) failed: u64,
@@ -84,7 +86,12 @@ pub(super) struct Pending {
 }
 
 impl Clients {
-    pub(super) fn new(mut rng: Rng, settings: &ClientSettings, is_calm: bool) -> Self {
+    pub(super) fn new(
+        mut rng: Rng,
+        settings: &ClientSettings,
+        replicas: u8,
+        is_calm: bool,
+    ) -> Self {
         let (keys, value_bytes) = match rng.below(12) {
             _ if is_calm => (calm_keys(settings.keys), 8),
             0 => (keys(8 * settings.keys, Some(Partition(7))), 60_000),
@@ -92,7 +99,7 @@ impl Clients {
             _ => (keys(settings.keys, None), 8),
         };
 
-        let writes = u8::try_from(rng.between(1, u64::from(REPLICAS))).expect("a small number");
+        let writes = u8::try_from(rng.between(1, u64::from(replicas))).expect("a small number");
         Self {
             action_rng: Rng::new(rng.clone().next()),
             rng,
@@ -105,7 +112,8 @@ impl Clients {
             keys,
             value_bytes,
             think_ns: settings.think_ns,
-            strict: (writes, REPLICAS + 1 - writes),
+            strict: (writes, replicas + 1 - writes),
+            replicas,
             acknowledged: 0,
             siblings: 0,
             failed: 0,
@@ -175,7 +183,8 @@ impl Clients {
         if self.rng.ratio(1, 2) {
             return self.strict_quorum(is_read);
         }
-        let nodes = u8::try_from(self.rng.between(1, u64::from(REPLICAS))).expect("a small number");
+        let nodes =
+            u8::try_from(self.rng.between(1, u64::from(self.replicas))).expect("a small number");
         Quorum { nodes, is_strict: false }
     }
 

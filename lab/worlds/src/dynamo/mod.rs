@@ -41,8 +41,26 @@ const STEADY_ONE_IN: u64 = 6;
 /// As many runs have only one fault in this time, so that most changes of the ring end while there are faults.
 const RARE_FAULTS_NS: u64 = 4 * SECOND;
 
-/// N: how many nodes store each key.
-const REPLICAS: u8 = 3;
+/// N in most runs: how many nodes store each key.
+const USUAL_REPLICAS: u8 = 3;
+
+/// One in so many runs has another N.
+const UNUSUAL_REPLICAS_ONE_IN: u64 = 4;
+
+/// N in a run. It is at most the number of nodes, so that every quorum is possible.
+fn replicas(settings: &Settings, is_calm: bool) -> u8 {
+    // The remainder of this division decides about the faults.
+    let number = settings.seed / STEADY_ONE_IN;
+    let replicas = match number / UNUSUAL_REPLICAS_ONE_IN % 5 {
+        _ if is_calm || number % UNUSUAL_REPLICAS_ONE_IN != 2 => USUAL_REPLICAS,
+        0 => 2,
+        1 => 5,
+        2 => 1,
+        3 => 4,
+        _ => 7,
+    };
+    replicas.min(u8::try_from(settings.nodes).unwrap_or(u8::MAX))
+}
 
 /// Adapts the settings of a Raft cluster to this store.
 pub(crate) fn adjust(settings: &mut Settings, is_calm: bool) {

@@ -6,16 +6,13 @@ use dynamo::{AdminRequest, MemberState, Query, QueryResult, Request, Status};
 use kernel::{Bytes, Member, Membership, Node, NodeId, Rng};
 use sim::{NodeAction, Tally};
 
-use super::{REPLICAS, SECOND, trial::Trial};
+use super::{SECOND, trial::Trial};
 
 /// The bucket in which the last write wins.
 pub(super) const LAST_WRITE_WINS: &str = "latest";
 
 /// How often a decision is repeated that some nodes have not received yet: the node that was asked may have crashed.
 const REPEAT_NS: u64 = SECOND;
-
-/// The most disks that are lost in a run. Any N - 1 nodes may fail.
-const LOST_DISKS_MAX: usize = REPLICAS as usize - 1;
 
 /// Decides about the nodes of the cluster.
 #[derive(Debug)]
@@ -110,8 +107,9 @@ impl Trial {
             return;
         }
         let node = *self.operator.rng.pick(&active).expect("there are nodes");
-        let can_shrink = active.len() > usize::from(REPLICAS);
-        let can_lose = !self.is_steady && self.operator.lost.len() < LOST_DISKS_MAX;
+        let can_shrink = active.len() > usize::from(self.replicas);
+        // Any N - 1 nodes may lose their disks.
+        let can_lose = !self.is_steady && self.operator.lost.len() + 1 < usize::from(self.replicas);
         match self.operator.rng.below(5) {
             0 | 1 if active.len() < 9 => {
                 let (node, member) = self.add_node();

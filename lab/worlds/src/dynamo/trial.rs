@@ -17,7 +17,7 @@ use sim::{
 };
 
 use super::{
-    NEVER_NS, REPLICAS, SECOND,
+    NEVER_NS, SECOND, USUAL_REPLICAS,
     caption::{CaptionListener, ClientCaption},
     clients::{self, Clients},
     faults::Faults,
@@ -40,6 +40,8 @@ pub struct Trial {
     /// The nodes that run, or should.
     pub(super) nodes: Vec<NodeId>,
     pub(super) settings: Settings,
+    /// N: how many nodes store each key.
+    pub(super) replicas: u8,
     pub(super) is_calm: bool,
     /// True if nodes join and leave without any fault. Then no request may fail.
     pub(super) is_steady: bool,
@@ -59,6 +61,8 @@ impl Trial {
         let mut rng = Rng::new(settings.seed ^ 0x6479_6e61_6d6f);
         let nodes: Vec<NodeId> = (1..=settings.nodes).map(NodeId).collect();
         let membership = Membership::of_voters(nodes.iter().map(operator::member).collect());
+        let replicas = super::replicas(&settings, is_calm);
+        let boot = BOOTS[usize::from(replicas) - 1];
         let mut network = LeaderlessNetwork::new(settings.seed, settings.network.clone(), boot);
         network.observe(observer, describe);
         network.report(|| TraceEvent::WorldBegins {
@@ -68,7 +72,7 @@ impl Trial {
             clients: usize::try_from(settings.clients.count).expect("few clients"),
         });
         nodes.iter().for_each(|node| network.add(*node, &membership));
-        let clients = Clients::new(rng.fork(), &settings.clients, is_calm);
+        let clients = Clients::new(rng.fork(), &settings.clients, replicas, is_calm);
         let faults = Faults::new(rng.fork(), &settings, is_calm);
         let operator = Operator::new(rng.fork(), settings.nodes, settings.chaos_ns, is_calm);
         let is_steady = !is_calm && settings.fault_every_ns == NEVER_NS;
@@ -77,6 +81,7 @@ impl Trial {
             network,
             nodes,
             settings,
+            replicas,
             is_calm,
             is_steady,
             clients,
@@ -278,7 +283,7 @@ impl Trial {
         let hashes: BTreeMap<NodeId, BTreeMap<u8, u128>> =
             self.nodes.clone().into_iter().map(|node| (node, self.hashes(node))).collect();
         for partition in Partition::all() {
-            let replicas = ring.replicas(partition, usize::from(REPLICAS));
+            let replicas = ring.replicas(partition, usize::from(self.replicas));
             let expected = hashes[&replicas[0]].get(&partition.0);
             for (node, own) in &hashes {
                 let is_replica = replicas.contains(node);
@@ -342,7 +347,23 @@ impl Trial {
     }
 }
 
+/// The functions that start a node, for each N from 1 on.
+const BOOTS: [fn(LeaderlessBoot) -> Dynamo; 7] = [
+    boot_with::<1>,
+    boot_with::<2>,
+    boot,
+    boot_with::<4>,
+    boot_with::<5>,
+    boot_with::<6>,
+    boot_with::<7>,
+];
+
+/// Starts a node with the usual N.
 pub(super) fn boot(boot: LeaderlessBoot) -> Dynamo {
+    boot_with::<USUAL_REPLICAS>(boot)
+}
+
+fn boot_with<const REPLICAS: u8>(boot: LeaderlessBoot) -> Dynamo {
     let LeaderlessBoot { me, seed, now, membership, base, entries, applied } = boot;
     let replicas = usize::from(REPLICAS);
     Dynamo::new(Boot { me, seed, now, membership, base, entries, applied, replicas })
