@@ -7,9 +7,12 @@ use client::{Cluster, Request};
 use serde_json::{Value, json};
 use tokio::time::{Instant, sleep};
 
-use super::own_nodes::{OwnNodes, SYSTEMS, are_on_two_sides, by_system, with_folder};
+use super::{
+    own_nodes::{NODES, OwnNodes, SYSTEMS, are_on_two_sides, by_system, with_folder},
+    repair,
+};
 use crate::{
-    exit::{CommandResult, Exit},
+    exit::{CommandError, CommandResult, Exit},
     progress::Progress,
     table::{Table, print_json},
 };
@@ -20,6 +23,9 @@ const PAUSE: Duration = Duration::from_millis(10);
 /// How long a client waits for a response. The nodes respond earlier, if only with a refusal.
 const RESPONSE_TIMEOUT: Duration = Duration::from_secs(6);
 
+/// How often the nodes are asked whether the handoff has ended.
+const POLL_EVERY: Duration = Duration::from_millis(50);
+
 /// The longest wait until both sides have the same data again.
 const MERGE_TIMEOUT: Duration = Duration::from_secs(60);
 
@@ -27,7 +33,7 @@ const MERGE_TIMEOUT: Duration = Duration::from_secs(60);
 ///
 /// Starts five nodes of the replicated store and five of this one, and cuts the links between two nodes and the other
 /// three. On each side a client writes keys and reads them back; both systems get the same requests. Then the links are
-/// restored, and the command checks that no accepted write is lost.
+/// restored. Once the nodes have exchanged what they missed, the command checks that no accepted write is lost.
 #[derive(Args, Debug)]
 #[command(after_help = "\
 Examples:
@@ -62,7 +68,7 @@ struct SystemResult {
     lost: usize,
     /// The values of the key that both sides wrote.
     conflict: Vec<String>,
-    /// How long it took after the cut until each side read the last write of the other.
+    /// How long it took after the cut until each side had all writes of the other.
     merged_after: Duration,
 }
 
@@ -82,14 +88,20 @@ async fn run_all(options: &CompareOptions, folder: &Path) -> CommandResult<Vec<S
     for (step, system) in SYSTEMS.into_iter().enumerate() {
         progress.show_step(step, SYSTEMS.len(), &format!("five nodes of {system} are cut apart"));
         let nodes = OwnNodes::start(system, folder, are_on_two_sides).await?;
-        results.push(partition(&nodes, Duration::from_secs(options.seconds)).await?);
+        results.push(
+            partition(&nodes, system != "dynamo", Duration::from_secs(options.seconds)).await?,
+        );
     }
     progress.clear();
     Ok(results)
 }
 
 /// Cuts the nodes apart for this time, with a client on each side.
-async fn partition(nodes: &OwnNodes, duration: Duration) -> CommandResult<SystemResult> {
+async fn partition(
+    nodes: &OwnNodes,
+    has_leader: bool,
+    duration: Duration,
+) -> CommandResult<SystemResult> {
     let (cluster, [smaller, larger]) = (nodes.cluster(), nodes.sides());
     nodes.cut(true);
     let end = Instant::now() + duration;
@@ -105,15 +117,82 @@ async fn partition(nodes: &OwnNodes, duration: Duration) -> CommandResult<System
             sleep(PAUSE).await;
         }
     }
+    if !has_leader {
+        wait_for_handoff(nodes).await?;
+    }
     let merged_after = healed.elapsed();
     let mut lost = 0;
     for key in one.written.iter().chain(&other.written) {
-        for address in [&smaller, &larger] {
-            lost += usize::from(get(&cluster, address, key).await.is_none());
+        let found = [read(&cluster, &smaller, key).await?, read(&cluster, &larger, key).await?];
+        lost += usize::from(found.contains(&None));
+    }
+    let conflict = read(&cluster, &smaller, "color").await?.unwrap_or_default();
+    Ok(SystemResult { sides: [one, other], lost, conflict: values(&conflict), merged_after })
+}
+
+/// Waits until the hinted handoff has ended. Before that, a read can miss a write that only the nodes have that stood in
+/// for its replicas: it is late, and not lost.
+async fn wait_for_handoff(nodes: &OwnNodes) -> CommandResult<()> {
+    let started = Instant::now();
+    while has_handoff_ended(nodes).await != Some(true) {
+        if started.elapsed() > MERGE_TIMEOUT {
+            return Err(merge_error("The replicas still differ"));
+        }
+        sleep(POLL_EVERY).await;
+    }
+    Ok(())
+}
+
+/// Nothing if a node does not respond.
+async fn has_handoff_ended(nodes: &OwnNodes) -> Option<bool> {
+    let mut hashes = Vec::new();
+    for node in 0..NODES {
+        // A node does not ask the replicas that it suspects.
+        let ring = repair::get(nodes, node, "/ring").await?;
+        if ring["members"].as_array()?.iter().any(|member| member["suspected"] == true) {
+            return Some(false);
+        }
+        hashes.push(repair::get(nodes, node, "/hashes").await?["hashes"].take());
+    }
+    let ring = repair::get(nodes, 0, "/ring").await?;
+    Some(is_in_place(ring["partitions"].as_array()?, &hashes))
+}
+
+/// True if the replicas of each partition have the same hash, and no other node has anything of it. The ring lists the
+/// members by name, so a node's position is its number.
+fn is_in_place(partitions: &[Value], hashes: &[Value]) -> bool {
+    partitions.iter().enumerate().all(|(partition, replicas)| {
+        let is_replica =
+            |node: usize| replicas.as_array().is_some_and(|it| it.contains(&node.into()));
+        let first = (0..hashes.len()).find(|node| is_replica(*node));
+        let expected = |node| first.filter(|_| is_replica(node)).map(|it| &hashes[it][partition]);
+        let is_expected = |(node, own): (usize, &Value)| {
+            own[partition] == *expected(node).unwrap_or(&Value::Null)
+        };
+        hashes.iter().enumerate().all(is_expected)
+    })
+}
+
+/// Reads a key after the cut; nothing if it does not exist. A request that fails says neither, and is repeated.
+async fn read(cluster: &Cluster, address: &str, key: &str) -> CommandResult<Option<Value>> {
+    let (path, started) = (format!("/key/{key}"), Instant::now());
+    while started.elapsed() < MERGE_TIMEOUT {
+        match cluster.ask_one(address, &Request::get(&path), RESPONSE_TIMEOUT).await {
+            Ok(reply) if reply.status == 200 => return Ok(Some(reply.body)),
+            Ok(reply) if reply.status == 404 => return Ok(None),
+            _ => sleep(PAUSE).await,
         }
     }
-    let conflict = get(&cluster, &smaller, "color").await.unwrap_or_default();
-    Ok(SystemResult { sides: [one, other], lost, conflict: values(&conflict), merged_after })
+    Err(merge_error("Reads still fail"))
+}
+
+fn merge_error(what: &str) -> CommandError {
+    let message = format!(
+        "{what} {} s after the links were restored, so lost writes cannot be counted. Try again when this machine is \
+         less busy.",
+        MERGE_TIMEOUT.as_secs()
+    );
+    CommandError::new(Exit::Unavailable, message)
 }
 
 /// Writes keys and reads them back at one node until `end`. Finally writes the key that the other side also writes.
@@ -245,7 +324,18 @@ fn print(seconds: u64, results: &[SystemResult]) {
 mod tests {
     use serde_json::json;
 
-    use super::values;
+    use super::{is_in_place, values};
+
+    #[test]
+    fn a_handoff_has_ended_when_only_the_replicas_have_a_partition_and_are_equal() {
+        let partitions = [json!([0, 1]), json!([1, 2])];
+        let has_ended =
+            |hashes: [[Option<&str>; 2]; 3]| is_in_place(&partitions, &hashes.map(|it| json!(it)));
+        let (a, b) = (Some("a"), Some("b"));
+        assert!(has_ended([[a, None], [a, b], [None, b]]));
+        assert!(!has_ended([[a, None], [b, b], [None, b]]), "the replicas differ");
+        assert!(!has_ended([[a, b], [a, None], [None, None]]), "only another node has the keys");
+    }
 
     #[test]
     fn the_values_of_both_systems_are_found() {

@@ -130,7 +130,8 @@ async fn poll<T>(
     Err(CommandError::new(Exit::Unavailable, message))
 }
 
-async fn get(nodes: &OwnNodes, node: u16, path: &str) -> Option<Value> {
+/// The response of a node, if its status is 200.
+pub(super) async fn get(nodes: &OwnNodes, node: u16, path: &str) -> Option<Value> {
     let (cluster, address) = (nodes.cluster(), nodes.address(node));
     let reply = cluster.ask_one(&address, &Request::get(path), RESPONSE_TIMEOUT).await.ok()?;
     (reply.status == 200).then_some(reply.body)
