@@ -10,12 +10,15 @@ use tokio::{
         TcpListener, TcpStream,
         tcp::{OwnedReadHalf, OwnedWriteHalf},
     },
-    sync::watch,
-    time::sleep,
+    sync::{mpsc, watch},
+    time::{Instant, sleep_until},
 };
 
 /// The size of the pieces in which data is forwarded, in bytes.
 const PIECE_BYTES: usize = 64 << 10;
+
+/// The most pieces on their way in one direction of a connection.
+const PIECES_MAX: usize = 1024;
 
 /// The state of a link.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -55,7 +58,7 @@ impl Link {
 }
 
 async fn carry(incoming: TcpStream, to: u16, mut state: watch::Receiver<LinkState>) {
-    if pass(&mut state).await.is_none() {
+    if pass(&mut state, Instant::now()).await.is_none() {
         return;
     }
     let Ok(outgoing) = TcpStream::connect((Ipv4Addr::LOCALHOST, to)).await else {
@@ -70,26 +73,39 @@ async fn carry(incoming: TcpStream, to: u16, mut state: watch::Receiver<LinkStat
     );
 }
 
+/// Forwards one direction of a connection. It continues to read while earlier pieces are on their way, so that a delay
+/// is added once to each piece, and does not limit the bytes per second.
 async fn forward(
     mut from: OwnedReadHalf,
     mut to: OwnedWriteHalf,
     mut state: watch::Receiver<LinkState>,
 ) {
-    let mut piece = vec![0; PIECE_BYTES];
-    while let Ok(count @ 1..) = from.read(&mut piece).await {
-        if pass(&mut state).await.is_none() || to.write_all(&piece[..count]).await.is_err() {
-            return;
+    let (sender, mut on_the_way) = mpsc::channel(PIECES_MAX);
+    let read = async move {
+        let mut piece = vec![0; PIECE_BYTES];
+        while let Ok(count @ 1..) = from.read(&mut piece).await {
+            if sender.send((Instant::now(), piece[..count].to_vec())).await.is_err() {
+                return;
+            }
         }
-    }
+    };
+    let write = async move {
+        while let Some((sent, piece)) = on_the_way.recv().await {
+            if pass(&mut state, sent).await.is_none() || to.write_all(&piece).await.is_err() {
+                return;
+            }
+        }
+    };
+    tokio::join!(read, write);
 }
 
-/// Waits while the link is cut, and then for its delay. `None` if it is gone for good.
-async fn pass(state: &mut watch::Receiver<LinkState>) -> Option<()> {
+/// Waits while the link is cut, and until its delay has passed since `sent`. `None` if it is gone for good.
+async fn pass(state: &mut watch::Receiver<LinkState>, sent: Instant) -> Option<()> {
     let state = *state.wait_for(|state| *state != LinkState::Cut).await.ok()?;
     if let LinkState::Whole(delay) = state
-        && !delay.is_zero()
+        && sent.elapsed() < delay
     {
-        sleep(delay).await;
+        sleep_until(sent + delay).await;
     }
     Some(())
 }

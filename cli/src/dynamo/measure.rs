@@ -35,9 +35,9 @@ const DELAY: Duration = Duration::from_millis(50);
 
 /// Measure the store without a leader beside the replicated store.
 ///
-/// Starts five nodes of each on this machine, and measures reads and writes of 32 clients, the same with one slow node
-/// (the leader, if there is one), and how long a node takes to get what it has missed. The command itself needs
-/// processor time too, so compare the two systems rather than with other machines.
+/// Starts five nodes of each on this machine, and measures reads and writes of 32 clients, the same at the four other
+/// nodes while one is slow (the leader, if there is one), and how long a node takes to get what it has missed. The
+/// command itself needs processor time too, so compare the two systems rather than with other machines.
 #[derive(Args, Debug)]
 #[command(after_help = "\
 Examples:
@@ -65,13 +65,18 @@ struct Speed {
 
 /// The results of one system.
 struct SystemResult {
-    /// Writes and reads, then the same with a slow node.
-    speeds: [Speed; 4],
+    /// Writes and reads, then the same at the four other nodes while one is slow, and writes at these before it is.
+    speeds: [Speed; 5],
     repair: Repair,
 }
 
-const SPEED_NAMES: [&str; 4] =
-    ["writes", "reads", "writes with a slow node", "reads with a slow node"];
+const SPEED_NAMES: [&str; 5] = [
+    "writes",
+    "reads",
+    "writes with a slow node",
+    "reads with a slow node",
+    "writes before the node is slow",
+];
 
 pub(super) async fn run(options: &MeasureOptions) -> CommandResult {
     let results = with_folder(async |folder| measure_all(options, folder).await).await?;
@@ -95,9 +100,12 @@ async fn measure_all(options: &MeasureOptions, folder: &Path) -> CommandResult<V
         host::create_private_folder(&linked).map_err(start_error)?;
         let nodes = OwnNodes::start(system, &linked, |_, _| true).await?;
         let slow = nodes.leader().await.unwrap_or_default();
-        nodes.slow_down(slow, DELAY);
         let others = (0..NODES).filter(|node| *node != slow).map(|node| nodes.address(node));
-        let slow_speeds = measure(&Cluster::new(others.collect()), duration).await;
+        let others = Cluster::new(others.collect());
+        // The links and the choice of nodes have a cost of their own, so the rate to compare with is measured here too.
+        let before = load(&others, ("PUT", "before"), &Arc::default(), (u32::MAX, duration)).await;
+        nodes.slow_down(slow, DELAY);
+        let slow_speeds = measure(&others, duration).await;
         drop(nodes);
 
         show("with all nodes");
@@ -108,7 +116,10 @@ async fn measure_all(options: &MeasureOptions, folder: &Path) -> CommandResult<V
         show("while it is repaired");
         let repair = repair::measure(&mut nodes).await?;
         let ([writes, reads], [slow_writes, slow_reads]) = (speeds, slow_speeds);
-        results.push(SystemResult { speeds: [writes, reads, slow_writes, slow_reads], repair });
+        results.push(SystemResult {
+            speeds: [writes, reads, slow_writes, slow_reads, before],
+            repair,
+        });
     }
     progress.clear();
     Ok(results)
@@ -158,11 +169,15 @@ async fn load(
     }
     let results = clients.join_all().await;
     let elapsed = started.elapsed().as_secs_f64();
-    let failed = results.iter().map(|(_, failed)| failed).sum();
+    let failed: usize = results.iter().map(|(_, failed)| failed).sum();
     let mut times: Vec<Duration> = results.into_iter().flat_map(|(times, _)| times).collect();
     times.sort_unstable();
     let p99 = times.get(times.len() * 99 / 100).copied().unwrap_or_default();
-    Speed { per_second: times.len() as f64 / elapsed, p99_ms: p99.as_secs_f64() * 1000.0, failed }
+    Speed {
+        per_second: (times.len() - failed) as f64 / elapsed,
+        p99_ms: p99.as_secs_f64() * 1000.0,
+        failed,
+    }
 }
 
 /// Kills a node, and writes new keys until the others have acknowledged so many writes.
@@ -188,6 +203,12 @@ async fn write_while_away(nodes: &mut OwnNodes, writes: u32) -> CommandResult<()
 }
 
 impl SystemResult {
+    /// The rate of writes at the other nodes while one is slow, divided by their rate before.
+    fn slow_write_ratio(&self) -> f64 {
+        let [_, _, slow, _, before] = &self.speeds;
+        slow.per_second / before.per_second.max(1.0)
+    }
+
     fn json(&self) -> Value {
         let speeds = SPEED_NAMES.iter().zip(&self.speeds).map(|(name, speed)| {
             json!({
@@ -197,6 +218,7 @@ impl SystemResult {
         });
         json!({
             "speeds": speeds.collect::<Vec<Value>>(),
+            "slowWriteRatio": self.slow_write_ratio(),
             "repairMs": self.repair.time.as_secs_f64() * 1000.0, "repairBytes": self.repair.bytes,
         })
     }
@@ -211,11 +233,13 @@ fn print(writes: u32, results: &[SystemResult]) {
         add(format!("{name}: per second"), &|it| format!("{:.0}", it.speeds[index].per_second));
         add(format!("{name}: p99"), &|it| format!("{:.1} ms", it.speeds[index].p99_ms));
     }
+    add("writes: slow node / before".to_owned(), &|it| format!("{:.2}", it.slow_write_ratio()));
     add("repair: time".to_owned(), &|it| format!("{:.1} s", it.repair.time.as_secs_f64()));
     add("repair: received".to_owned(), &|it| format!("{:.1} MB", it.repair.bytes as f64 / 1e6));
     table.print();
     println!(
         "\nMessages to and from the slow node take {} ms longer. In the store, it is the leader.\n\
+         Before and while it is slow, clients use the four other nodes, and all messages pass through this command.\n\
          The repaired node was away for {writes} writes.",
         DELAY.as_millis()
     );
