@@ -1,4 +1,4 @@
-//! Validates `deploy/kubernetes.yaml` strictly against the schemas of Kubernetes, without a cluster.
+//! Validates the manifests in `deploy/` strictly against the schemas of Kubernetes, without a cluster.
 
 use std::{path::Path, process::Command};
 
@@ -9,6 +9,9 @@ const PACKAGES: &[&str] = &["kubernetes-validate==1.37.0"];
 /// The versions to validate for: one that is widely used, and the latest.
 const VERSIONS: [&str; 2] = ["1.32", "1.37"];
 
+/// The manifests.
+const FILES: [&str; 2] = ["deploy/kubernetes.yaml", "deploy/kubernetes-dynamo.yaml"];
+
 /// Installs the validator if it is missing.
 ///
 /// # Errors
@@ -17,20 +20,20 @@ pub(crate) fn needs(root: &Path) -> Result<(), String> {
     python::install(root, "kubernetes", PACKAGES).map(drop)
 }
 
-/// Validates the file.
+/// Validates the files.
 ///
 /// # Errors
-/// The errors in the file.
+/// The errors in the first invalid file.
 pub(crate) fn check(root: &Path) -> Result<(), String> {
     let program = python::folder(root, "kubernetes/bin/kubernetes-validate");
-    for version in VERSIONS {
+    for (file, version) in FILES.into_iter().flat_map(|file| VERSIONS.map(|it| (file, it))) {
         let mut validate = Command::new(&program);
-        validate.args(["--strict", "--kubernetes-version", version, "deploy/kubernetes.yaml"]);
+        validate.args(["--strict", "--kubernetes-version", version, file]);
         let status = validate.current_dir(root).status();
         let status =
             status.map_err(|error| format!("{} did not start: {error}", program.display()))?;
         if !status.success() {
-            return Err(format!("deploy/kubernetes.yaml is not valid for Kubernetes {version}"));
+            return Err(format!("{file} is not valid for Kubernetes {version}"));
         }
     }
     Ok(())

@@ -115,7 +115,7 @@ pub(super) const STEPS: &[Step] = &[
         lane: Idle, after: &["tools"], needs: packages::needs_advisories, run: packages::check_advisories },
     Step { name: "bom", holds: "the bill of materials is a valid CycloneDX document",
         lane: Idle, after: &["tools"], needs: bom::needs, run: bom::check },
-    Step { name: "kubernetes", holds: "deploy/kubernetes.yaml is valid",
+    Step { name: "kubernetes", holds: "the manifests for Kubernetes are valid",
         lane: Idle, after: &["tools"], needs: kubernetes::needs, run: kubernetes::check },
     Step { name: "protocol", holds: "the generated Rust for etcd's messages is up to date",
         lane: Idle, after: &["clients"], needs: nothing, run: protocol::check },
