@@ -408,6 +408,11 @@ fn siblings_are_shown_and_replaced_by_the_next_write() {
     click(&mut browser, "Read");
     wait_for_text(&mut browser, "2 clients have written");
     wait_for_text(&mut browser, "stores this key");
+    browser.wait_for("/\\t256\\tmember/.test(document.querySelector('.ring table')?.innerText)");
+    let partition = &request(&mut browser, "GET", "/ring?key=drink", "")["partition"];
+    browser.wait_for(&format!(
+        "document.querySelector('.ring text')?.textContent === 'partition {partition}'"
+    ));
     browser.save_screenshot("panel-dynamo");
     fill(&mut browser, "textarea", "water");
     click_and_confirm(&mut browser, "Write");

@@ -1,8 +1,9 @@
-// The store without a leader: the value of a key or its siblings, and which nodes have it.
+// The store without a leader: the ring, the value of a key or its siblings, and which nodes have it.
 
 import {
   accessTo, changeButton, duration, element, messageLine, plural, problemOf, textEditor, valueView,
 } from "./panel-parts.js";
+import { RingView } from "./ring.js";
 
 const KINDS = { key: "value", counter: "counter", set: "set", map: "map" };
 
@@ -11,17 +12,19 @@ export function open(section, context) {
   const kind = element("select", { name: "kind" },
     ...Object.entries(KINDS).map(([value, label]) => element("option", { value }, label)));
   const detail = element("div", { class: "detail", role: "status" });
-  const read = () => showKey(detail, context, kind.value, key.value);
+  const ringView = new RingView(context);
+  const read = () => showKey({ detail, ringView }, context, kind.value, key.value);
   const form = element("form", { onsubmit: (event) => {
     event.preventDefault();
     read();
   } }, element("label", {}, "Key ", key), " ", element("label", {}, "Kind ", kind), " ",
   element("button", { class: "main" }, "Read"));
-  section.replaceChildren(element("h2", {}, "Keys"), element("p", { class: "note" },
-    "Each key is on several nodes, and no node has a list of all. Name the key that you want to see."), form, detail);
+  section.replaceChildren(element("h2", {}, "Ring"), ringView.element, element("h2", {}, "Keys"),
+    element("p", { class: "note" }, "Name the key that you want to see. ", element("code", {}, "archipel dynamo list"),
+      " lists all of them."), form, detail);
 }
 
-async function showKey(detail, context, kind, key) {
+async function showKey({ detail, ringView }, context, kind, key) {
   const path = `/${kind}/${encodeURIComponent(key)}`;
   const [message, controls] = [messageLine(), element("div", { class: "controls" })];
   let found;
@@ -36,6 +39,7 @@ async function showKey(detail, context, kind, key) {
   }
   const ringKind = kind === "key" ? "register" : kind;
   const ring = await context.request("GET", `/ring?key=${encodeURIComponent(key)}&kind=${ringKind}`);
+  ringView.mark(ring.partition);
   const owners = ring.partitions[ring.partition].map((position) => ring.members[position].name);
   const value = found ? valueOf(kind, found) : element("p", {}, `There is no ${KINDS[kind]} with this name.`);
   const nodes = element("div", {}, nodesTable(owners, found?.nodes ?? [], ring));
@@ -45,7 +49,7 @@ async function showKey(detail, context, kind, key) {
     nodes.replaceChildren(nodesTable(owners, all.nodes, ring));
   }).catch(() => {});
   if (!(await accessTo(context, key)).write) return;
-  const again = () => showKey(detail, context, kind, key);
+  const again = () => showKey({ detail, ringView }, context, kind, key);
   if (kind === "key") controls.append(writeForm(context, path, key, found, again, message));
   if (found) {
     controls.append(changeButton(context, "Delete", {

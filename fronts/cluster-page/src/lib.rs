@@ -5,7 +5,7 @@
 //!      ├─ findings.js    what is wrong, and what to do
 //!      ├─ nodes.js       the nodes, their connections and their logs; picture.js draws them
 //!      ├─ charts.js      the metrics of the last quarter of an hour
-//!      ├─ panels.js      what the system has stored
+//!      ├─ panels.js      what the system has stored; ring.js draws where the store without a leader has it
 //!      ├─ controls.js    faults, on a cluster of `archipel up`: they are chosen in the same picture
 //!      └─ recording.js   the last inputs of all nodes
 //! ```
@@ -51,6 +51,7 @@ pub const FILES: &[PageFile] = files! {
     "picture.js": SCRIPT;
     "prefixes.js": SCRIPT;
     "recording.js": SCRIPT;
+    "ring.js": SCRIPT;
 };
 
 #[cfg(test)]
