@@ -2,6 +2,7 @@
 //!
 //! ```text
 //!   put  get  change  delete ─▶ exchange     one request, which is never repeated by itself
+//!   list ─▶ exchange                         one request for each page of keys
 //!   ring                                     which node has what
 //!   remove  bucket ─▶ settings               a node leaves; what happens to concurrent writes
 //!   compare  measure ─▶ own_nodes ─▶ links   the same requests to two systems, with nodes that are cut off or slow
@@ -14,6 +15,7 @@ mod delete;
 mod exchange;
 mod get;
 mod links;
+mod list;
 mod measure;
 mod own_nodes;
 mod put;
@@ -30,6 +32,7 @@ use crate::exit::CommandResult;
 pub(crate) enum DynamoCommand {
     Put(put::PutOptions),
     Get(get::GetOptions),
+    List(list::ListOptions),
     Change(change::ChangeOptions),
     Delete(delete::DeleteOptions),
     Ring(ring::RingOptions),
@@ -44,6 +47,7 @@ pub(crate) async fn run(command: &DynamoCommand) -> CommandResult {
     match command {
         DynamoCommand::Put(options) => put::run(options).await,
         DynamoCommand::Get(options) => get::run(options).await,
+        DynamoCommand::List(options) => list::run(options).await,
         DynamoCommand::Change(options) => change::run(options).await,
         DynamoCommand::Delete(options) => delete::run(options).await,
         DynamoCommand::Ring(options) => ring::run(options).await,

@@ -8,6 +8,7 @@
 //! GET    /key/{key}                               200 the same            404 if there is no such key
 //! DELETE /key/{key}      {context?}               200 {key, deleted, ...}
 //!        ?n=&w=&r=&strict=                        503 if fewer nodes respond, with their number
+//! GET    /keys           ?prefix=&cursor=         200 {keys, cursor}: a page of keys, with ?values=true of values
 //! GET    /ring           ?key=&kind=              200 which node stores what, and what moves
 //!                        ?add=&remove=            200 also what would move
 //! GET    /hashes                                  200 the hash of each partition on this node
@@ -21,6 +22,8 @@
 
 mod change;
 mod context;
+mod histogram;
+mod listing;
 mod members;
 mod metrics;
 mod node;

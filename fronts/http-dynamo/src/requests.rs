@@ -113,6 +113,7 @@ async fn execute(
     let status = store.node.status();
     match response {
         Response::Done { object, nodes } => {
+            object.iter().for_each(|object| store.objects.record(object));
             Ok(Outcome { object, nodes: describe_nodes(&status, &nodes) })
         }
         Response::TooFewNodes { needed, nodes } => {
@@ -129,6 +130,7 @@ async fn execute(
                 .with_field("needed", needed)
                 .with_field("nodes", describe_nodes(&status, &nodes)))
         }
+        Response::Listed(_) => panic!("only a listing ends with a page"),
         Response::TooLarge(bytes_max) => {
             let message = format!(
                 "Not done: the key would have more than {} KiB. If it has siblings, read them, and write the value \

@@ -15,12 +15,16 @@ use host::{Handle, RequestError};
 use hyper::StatusCode;
 use kernel::{FatalError, Refusal, Wire};
 
-use super::node::{ServedNode, StoreNode};
+use super::{
+    metrics::ObjectMetrics,
+    node::{ServedNode, StoreNode},
+};
 
 /// The store's part in the server of a node.
 #[derive(Debug)]
 pub struct LeaderlessStore {
     pub(super) node: Handle<StoreNode>,
+    pub(super) objects: ObjectMetrics,
     /// The users and their roles, if there are any.
     users: Option<Arc<Users>>,
 }
@@ -37,7 +41,7 @@ impl LeaderlessStore {
         };
         let node: &dyn Any = &**node;
         let ServedNode(node) = node.downcast_ref().expect("each system serves its own nodes");
-        Self { node: node.clone(), users }
+        Self { node: node.clone(), objects: ObjectMetrics::new(), users }
     }
 
     /// Sends a request to the node.
@@ -94,6 +98,28 @@ pub(super) async fn check_access(
     let verb = if access == Access::Read { "read" } else { "write" };
     let message = format!("{} may not {verb} {:?}.", caller.user, request.path_parameter);
     Err(ApiError::forbidden(message))
+}
+
+/// Checks that the client may read all keys that begin with `prefix`.
+pub(super) async fn check_prefix_access(
+    front: &Front,
+    request: &ApiRequest,
+    prefix: &str,
+) -> Result<(), ApiError> {
+    let Some(users) = &front.system::<LeaderlessStore>().users else {
+        return Ok(());
+    };
+    let caller = access::authenticate(front, request).await?.ok_or_else(access::unauthenticated)?;
+    let covers_prefix = |names: &Bytes| {
+        names.strip_suffix(b"*").is_some_and(|start| prefix.as_bytes().starts_with(start))
+    };
+    if users.permitted_names(&caller.user).is_none_or(|(read, _)| read.iter().any(covers_prefix)) {
+        return Ok(());
+    }
+    Err(ApiError::forbidden(format!(
+        "{} may not read all keys that begin with {prefix:?}. Choose a prefix that a role permits.",
+        caller.user
+    )))
 }
 
 fn unknown_outcome() -> ApiError {

@@ -14,7 +14,7 @@ use front::{
     },
 };
 
-use super::{REPLICAS_MAX, members, requests, ring, status};
+use super::{REPLICAS_MAX, listing, members, requests, ring, status};
 
 /// The handler of a route.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -22,6 +22,7 @@ enum Action {
     Get(Kind),
     Change(Kind),
     Delete(Kind),
+    List,
     Status,
     Ring,
     Hashes,
@@ -42,6 +43,7 @@ impl route::Action for Action {
                 Self::Get(kind) => requests::get(front, request, kind).await,
                 Self::Change(kind) => requests::change(front, request, kind).await,
                 Self::Delete(kind) => requests::delete(front, request, kind).await,
+                Self::List => listing::list(front, request).await,
                 Self::Status => Ok(status::status(front)),
                 Self::Ring => ring::ring(front, request),
                 Self::Hashes => ring::hashes(front).await,
@@ -106,6 +108,9 @@ pub const ROUTES: &[Route] = &[
         .body(&[Field::new("fields", FIELDS, CHANGED_FIELDS), CONTEXT_SENT])
         .responses(&[ResponseSpec::ok(MAP)]),
     delete("/map/{+key}", &Action::Delete(Kind::Map), "Delete a map"),
+    Route::get("/keys", &Action::List, "List the keys with a prefix, in pages")
+        .query(LISTING)
+        .responses(&[ResponseSpec::ok(PAGE)]),
     Route::get("/status", &Action::Status, "Show the status of this node and its cluster")
         .responses(&[ResponseSpec::ok(STATUS)]),
     Route::get("/ring", &Action::Ring, "Show which node stores what")
@@ -149,6 +154,35 @@ pub const ROUTES: &[Route] = &[
         .body(&[LAST_WRITE_WINS])
         .responses(&[ResponseSpec::ok(Object(&[Field::new("bucket", Text, ""), LAST_WRITE_WINS]))]),
 ];
+
+const LISTING: &[Field] = &[
+    Field::optional("prefix", Text, "The beginning of the names. The default is all keys."),
+    Field::optional("cursor", Text, "The cursor of the last page. Any node accepts it."),
+    Field::optional(
+        "limit",
+        Integer(1, listing::LIMIT_MAX),
+        "The most keys in the page. The default is 1000.",
+    ),
+    Field::optional("values", Boolean, "If true, each key comes with its value."),
+    Field::optional(
+        "r",
+        Integer(1, REPLICAS_MAX as u64),
+        "R, the number of replicas of each key that must respond. The default is a majority of N.",
+    ),
+];
+
+const PAGE: Schema = Object(&[
+    Field::new(
+        "keys",
+        Array(&Map(&Any)),
+        "In the order of the ring. Each has `key` and `kind`, and with `values` the fields of its value as in a read.",
+    ),
+    Field::new(
+        "cursor",
+        Nullable(&Text),
+        "Where the next page begins. Only null means that the listing is complete: a page may be short or empty.",
+    ),
+]);
 
 const LAST_WRITE_WINS: Field = Field::new(
     "lastWriteWins",

@@ -13,6 +13,7 @@
 //!   node/purge.rs        tombstones are removed when no node needs them
 //!   node/members.rs      members and their heartbeats spread by gossip                        §4.8
 //!   node/cluster.rs      nodes join, leave and are replaced                                   §4.8, §4.9
+//!   node/listing.rs      keys are listed by prefix, in pages that scan.rs reads
 //!   state_machine.rs     the tables of one node
 //! ```
 //! What the store guarantees:
@@ -47,6 +48,7 @@ mod placement;
 mod query;
 mod request;
 mod ring;
+mod scan;
 mod state_machine;
 mod store;
 mod value;
@@ -58,12 +60,13 @@ pub use command::Command;
 pub use key::{Key, Leaf, Partition};
 pub use layout::{Layout, Stage};
 pub use message::{Heartbeat, Message, OperationId, Progress};
-pub use node::{Boot, Dynamo, MemberStatus, Movement, Status};
+pub use node::{Boot, Dynamo, MemberStatus, Movement, RepairCounts, Status};
 pub use notes::Notes;
 pub use object::{OBJECT_BYTES_MAX, Object};
-pub use query::{Query, QueryResult};
+pub use query::{Query, QueryResult, TOMBSTONES_COUNTED_MAX};
 pub use request::{Participant, Quorum, Request, Response};
 pub use ring::{Move, Ring};
+pub use scan::{Cursor, Page, Scan};
 pub use state_machine::DynamoMachine;
 pub use value::{Change, ChangeError, Field, Kind, Value};
 pub use version_vector::{Actor, Dot, RowNumber, VersionVector};

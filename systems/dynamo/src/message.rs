@@ -10,6 +10,7 @@ use crate::{
     key::{Key, Leaf, Partition},
     object::Object,
     request::{Request, Response},
+    scan::{Page, Scan},
 };
 
 /// The number of an operation on the node that started it.
@@ -23,6 +24,10 @@ pub enum Message {
     Fetch(OperationId, Key),
     /// The object, if the node has it.
     Fetched(OperationId, Option<Object>),
+    /// Asks for the next objects with a prefix. Since format 10.
+    Scan(OperationId, Scan),
+    /// These objects. Since format 10.
+    Scanned(OperationId, Page),
     /// Asks to join these objects with those of the receiver.
     Store(OperationId, Vec<(Key, Object)>),
     /// The objects are on the receiver's disk.
@@ -86,6 +91,8 @@ impl Message {
         match self {
             Self::Fetch(..) => "Fetch",
             Self::Fetched(..) => "Fetched",
+            Self::Scan(..) => "Scan",
+            Self::Scanned(..) => "Scanned",
             Self::Store(..) => "Store",
             Self::Stored(..) => "Stored",
             Self::Forward(..) => "Forward",
@@ -108,6 +115,8 @@ impl Message {
         match self {
             Self::Fetch(..) => 1,
             Self::Fetched(..) => 2,
+            Self::Scan(..) => 70,
+            Self::Scanned(..) => 71,
             Self::Store(..) => 3,
             Self::Stored(..) => 4,
             Self::Forward(..) => 5,
@@ -172,6 +181,14 @@ impl Wire for Message {
                 id.encode(writer);
                 writer.put_option(object.as_ref());
             }
+            Self::Scan(id, scan) => {
+                id.encode(writer);
+                scan.encode(writer);
+            }
+            Self::Scanned(id, page) => {
+                id.encode(writer);
+                page.encode(writer);
+            }
             Self::Store(id, objects) => {
                 id.encode(writer);
                 put_pairs(objects, writer, Object::encode);
@@ -226,6 +243,8 @@ impl Wire for Message {
         Ok(match reader.take_u8()? {
             1 => Self::Fetch(OperationId::decode(reader)?, Key::decode(reader)?),
             2 => Self::Fetched(OperationId::decode(reader)?, reader.take_option()?),
+            70 => Self::Scan(OperationId::decode(reader)?, Scan::decode(reader)?),
+            71 => Self::Scanned(OperationId::decode(reader)?, Page::decode(reader)?),
             3 => Self::Store(OperationId::decode(reader)?, take_pairs(reader, Object::decode)?),
             4 => Self::Stored(OperationId::decode(reader)?),
             5 => Self::Forward(

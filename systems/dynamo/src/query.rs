@@ -12,6 +12,7 @@ use crate::{
     command::{put_hash, put_hashes, put_pairs, take_hashes, take_pairs},
     key::{Key, Leaf, Partition},
     object::Object,
+    scan::{Page, Scan},
     store,
     version_vector::RowNumber,
 };
@@ -21,6 +22,9 @@ const OBJECTS_BYTES_MAX: usize = 256 << 10;
 
 /// The most keys of a leaf, and the most objects, in a response.
 const KEYS_MAX: usize = 1_000;
+
+/// Tombstones are counted up to this number, so that counting takes little time.
+pub const TOMBSTONES_COUNTED_MAX: usize = 100_000;
 
 /// A question to the tables of this node.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -45,6 +49,10 @@ pub enum Query {
     Discarded,
     /// This object after the change with this number.
     Changed(Key, RowNumber),
+    /// The next objects with a prefix.
+    Scan(Scan),
+    /// How many tombstones there are, up to [`TOMBSTONES_COUNTED_MAX`].
+    TombstoneCount,
 }
 
 /// The response to a [`Query`].
@@ -62,6 +70,10 @@ pub enum QueryResult {
     Counts(Vec<(Bytes, u64)>),
     /// The change was not made, because its object would be too large.
     Refused,
+    /// What a scan has found.
+    Page(Page),
+    /// A number of rows.
+    Count(u64),
 }
 
 impl Query {
@@ -104,6 +116,8 @@ impl Query {
                 QueryResult::Keys(hashes)
             }
             Self::Tombstones(partitions) => QueryResult::Keys(tombstones(view, partitions)?),
+            Self::Scan(scan) => QueryResult::Page(scan.read(view)?),
+            Self::TombstoneCount => QueryResult::Count(count_tombstones(view)?),
             Self::Discarded => QueryResult::Counts(store::discarded(view)?),
             Self::Changed(_, change) if store::is_refused(view, *change)? => QueryResult::Refused,
             Self::Changed(key, _) => {
@@ -126,6 +140,16 @@ fn tombstones(view: &ReadView, partitions: &[Partition]) -> Result<Vec<(Key, u12
         }
     }
     Ok(found)
+}
+
+fn count_tombstones(view: &ReadView) -> Result<u64, FatalError> {
+    let (mut from, mut count) = (Bytes::new(), 0);
+    while count < TOMBSTONES_COUNTED_MAX {
+        let rows = view.scan(store::TOMBSTONES, &from, None, KEYS_MAX)?;
+        let Some((last, _)) = rows.last() else { break };
+        (from, count) = (successor(last), count + rows.len());
+    }
+    Ok(count as u64)
 }
 
 fn objects_after(
@@ -179,6 +203,11 @@ impl Wire for Query {
                 writer.put_list(partitions);
             }
             Self::Discarded => writer.put_u8(9),
+            Self::Scan(scan) => {
+                writer.put_u8(70);
+                scan.encode(writer);
+            }
+            Self::TombstoneCount => writer.put_u8(71),
             Self::Changed(key, change) => {
                 writer.put_u8(10);
                 key.encode(writer);
@@ -198,8 +227,10 @@ impl Wire for Query {
             7 => Self::Hashes(reader.take_list()?),
             8 => Self::Tombstones(reader.take_list()?),
             9 => Self::Discarded,
+            70 => Self::Scan(Scan::decode(reader)?),
+            71 => Self::TombstoneCount,
             10 => Self::Changed(Key::decode(reader)?, RowNumber(reader.take_u64()?)),
-            _ => return Err(DecodeError("a kind of query from 1 to 10")),
+            _ => return Err(DecodeError("a known kind of query")),
         })
     }
 }
@@ -233,6 +264,14 @@ impl Wire for QueryResult {
                 }
             }
             Self::Refused => writer.put_u8(6),
+            Self::Page(page) => {
+                writer.put_u8(70);
+                page.encode(writer);
+            }
+            Self::Count(count) => {
+                writer.put_u8(71);
+                writer.put_u64(*count);
+            }
         }
     }
 
@@ -253,7 +292,9 @@ impl Wire for QueryResult {
                 Self::Counts(counts?)
             }
             6 => Self::Refused,
-            _ => return Err(DecodeError("a kind of result from 1 to 6")),
+            70 => Self::Page(Page::decode(reader)?),
+            71 => Self::Count(reader.take_u64()?),
+            _ => return Err(DecodeError("a known kind of result")),
         })
     }
 }

@@ -5,7 +5,12 @@ use alloc::vec::Vec;
 use kernel::{DecodeError, NodeId, Reader, Wire, Writer};
 
 use crate::{
-    admin::AdminRequest, key::Key, object::Object, query::Query, value::Change,
+    admin::AdminRequest,
+    key::Key,
+    object::Object,
+    query::Query,
+    scan::{Page, Scan},
+    value::Change,
     version_vector::VersionVector,
 };
 
@@ -45,6 +50,8 @@ pub enum Request {
     /// Reads the tables of this node alone, for metrics and operators. The response is a
     /// [`QueryResult`](crate::QueryResult), not a [`Response`].
     Query(Query),
+    /// Lists the next keys with a prefix. So many of their replicas must respond.
+    List(Scan, u8),
 }
 
 /// The response to a [`Request`].
@@ -57,6 +64,8 @@ pub enum Response {
         /// The nodes that took part, in the order in which they responded.
         nodes: Vec<Participant>,
     },
+    /// A page of a listing, without deleted keys.
+    Listed(Page),
     /// Too few nodes responded in time. A change may have reached some of them, and can still become visible.
     TooFewNodes {
         /// How many nodes were needed.
@@ -85,7 +94,7 @@ impl Request {
     pub const fn key(&self) -> Option<&Key> {
         match self {
             Self::Read { key, .. } | Self::Change { key, .. } => Some(key),
-            Self::Admin(_) | Self::Query(_) => None,
+            Self::Admin(_) | Self::Query(_) | Self::List(..) => None,
         }
     }
 }
@@ -120,6 +129,11 @@ impl Wire for Request {
                 writer.put_u8(3);
                 request.encode(writer);
             }
+            Self::List(scan, needed) => {
+                writer.put_u8(70);
+                scan.encode(writer);
+                writer.put_u8(*needed);
+            }
             Self::Query(query) => {
                 writer.put_u8(4);
                 query.encode(writer);
@@ -136,6 +150,7 @@ impl Wire for Request {
                 seen: reader.take_option()?,
                 quorum: Quorum::decode(reader)?,
             },
+            70 => Self::List(Scan::decode(reader)?, reader.take_u8()?),
             3 => Self::Admin(AdminRequest::decode(reader)?),
             4 => Self::Query(Query::decode(reader)?),
             _ => return Err(DecodeError("a kind of request from 1 to 4")),
@@ -167,6 +182,10 @@ impl Wire for Response {
                 writer.put_option(object.as_ref());
                 writer.put_list(nodes);
             }
+            Self::Listed(page) => {
+                writer.put_u8(70);
+                page.encode(writer);
+            }
             Self::TooFewNodes { needed, nodes } => {
                 writer.put_u8(2);
                 writer.put_u8(*needed);
@@ -182,6 +201,7 @@ impl Wire for Response {
     fn decode(reader: &mut Reader) -> Result<Self, DecodeError> {
         Ok(match reader.take_u8()? {
             1 => Self::Done { object: reader.take_option()?, nodes: reader.take_list()? },
+            70 => Self::Listed(Page::decode(reader)?),
             2 => Self::TooFewNodes { needed: reader.take_u8()?, nodes: reader.take_list()? },
             3 => Self::TooLarge(reader.take_u32()?),
             _ => return Err(DecodeError("a kind of response from 1 to 3")),

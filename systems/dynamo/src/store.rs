@@ -29,7 +29,7 @@ use crate::{
 pub(crate) const OBJECTS: TableId = TableId(96);
 const HASHES: TableId = TableId(97);
 const CLUSTER: TableId = TableId(98);
-const TOMBSTONES: TableId = TableId(99);
+pub(crate) const TOMBSTONES: TableId = TableId(99);
 const DISCARDED: TableId = TableId(100);
 pub(crate) const REFUSED: TableId = TableId(101);
 

@@ -118,7 +118,8 @@ fn every_panel_of_the_dashboard_shows_something() {
     require_program("prometheus");
     let store = Cluster::start_steady("dashboard", 1, &[]);
     let queue = Cluster::start_steady("dashboard-queue", 1, &["--system", "queue"]);
-    let nodes = [store.nodes[0].address(), queue.nodes[0].address()];
+    let dynamo = Cluster::start("dashboard-dynamo", 1, &["--system", "dynamo"]);
+    let nodes = [&store, &queue, &dynamo].map(|cluster| cluster.nodes[0].address());
     let prometheus = Prometheus::start(&store, &nodes);
     let queries = queries();
     assert!(queries.len() > 10, "the dashboard has panels");

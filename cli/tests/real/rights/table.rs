@@ -138,6 +138,8 @@ const OF_DYNAMO: &[Row] = &[
     ("get", "/map/{key}", "/map/mail", "", "wnyy"),
     ("delete", "/map/{key}", "/map/mail", "", "wnyy"),
     ("get", "/status", "/status", "", "yyyy"),
+    ("get", "/keys", "/keys?prefix=mail", "", "wnyy"),
+    ("get", "/keys", "/keys?prefix=mai", "", "wnny"),
     ("get", "/ring", "/ring", "", "yyyy"),
     ("get", "/hashes", "/hashes", "", "wnny"),
     ("get", "/members", "/members", "", "yyyy"),

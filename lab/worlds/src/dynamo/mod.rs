@@ -5,6 +5,7 @@
 //!   Operator   lets nodes join and leave, and replaces lost disks  operator
 //!   Clients    reads and changes with random quorums               clients
 //!   Sequences  faults and requests at the worst moments            sequences, probes
+//!   Listings   pages of keys, during the faults and in the end     listing
 //!   History    what must be there in the end                       history
 //! ```
 //! There is no log that all replicas share, so the checks of [`RaftCluster`](crate::RaftCluster) do not apply. Here,
@@ -15,6 +16,9 @@ mod caption;
 mod clients;
 mod faults;
 mod history;
+mod listing;
+#[cfg(test)]
+mod listing_tests;
 mod operator;
 mod probes;
 mod sequences;

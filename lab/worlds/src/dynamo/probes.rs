@@ -50,6 +50,7 @@ impl Trial {
 
     /// Reads a key at each node with a strict quorum.
     pub(super) fn probe_reads(&mut self, key: &Key) {
+        self.probe_listing(key);
         let (began_ns, quorum) = (self.network.now_ns(), self.clients.strict_quorum(true));
         for node in &self.nodes {
             let request = Request::Read { key: key.clone(), quorum };
@@ -65,6 +66,7 @@ impl Trial {
         ticket: Ticket,
         response: Option<Response>,
     ) -> Result<(), Finding> {
+        self.check_page(ticket, response.as_ref())?;
         let probes = &mut self.clients.probes;
         let Some(at) = probes.iter().position(|probe| probe.ticket == ticket) else {
             return Ok(());

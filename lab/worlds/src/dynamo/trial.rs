@@ -21,6 +21,7 @@ use super::{
     caption::{CaptionListener, ClientCaption},
     clients::{self, Clients},
     faults::Faults,
+    listing::Listings,
     operator::{self, Operator},
     sequences::{self, Sequences},
 };
@@ -49,6 +50,7 @@ pub struct Trial {
     pub(super) faults: Faults,
     pub(super) sequences: Sequences,
     pub(super) operator: Operator,
+    pub(super) listings: Listings,
     /// When the clients, the operator or the faults act next, in nanoseconds.
     acts_ns: u64,
 }
@@ -88,6 +90,7 @@ impl Trial {
             faults,
             sequences,
             operator,
+            listings: Listings::new(),
             acts_ns,
         }
     }
@@ -139,7 +142,9 @@ impl Trial {
             let text = format!("{failed} requests have failed while nodes joined and left");
             return Err(Finding::Liveness(text));
         }
-        self.check_keys()
+        self.check_keys()?;
+        let stored = self.stored_objects();
+        self.check_listing(&stored)
     }
 
     pub(super) fn run_without_clients(&mut self, time_ns: u64) -> Result<(), Finding> {
@@ -322,6 +327,16 @@ impl Trial {
         Ok(())
     }
 
+    /// The objects of the clients' keys on their first replicas.
+    fn stored_objects(&mut self) -> BTreeMap<Key, Object> {
+        let (ring, keys) = (self.ring(), self.clients.keys.clone());
+        let stored = |key: Key| {
+            let object = self.object(ring.replicas(key.partition(), 1)[0], &key)?;
+            Some((key, object))
+        };
+        keys.into_iter().filter_map(stored).collect()
+    }
+
     fn ring(&self) -> Ring {
         Ring::new(self.nodes.iter().copied())
     }
@@ -385,6 +400,8 @@ fn describe(message: &Message) -> (&'static str, String) {
         Message::Keys(partition, _, keys) => {
             format!("{} keys of partition {}", keys.len(), partition.0)
         }
+        Message::Scan(_, scan) => format!("partition {}", scan.from.partition().0),
+        Message::Scanned(_, page) => format!("{} keys", page.objects.len()),
         Message::Want(keys) => keys.iter().map(clients::name).collect::<Vec<_>>().join(" "),
         Message::Offer(_, keys) | Message::Review(_, _, keys) | Message::Purge(keys) => {
             keys.iter().map(|(key, _)| clients::name(key)).collect::<Vec<_>>().join(" ")

@@ -67,6 +67,8 @@ impl Dynamo {
         };
         let differ = theirs.into_iter().filter(|(partition, theirs)| hash(partition) != *theirs);
         let mut differ: Vec<Partition> = differ.map(|(partition, _)| partition).collect();
+        self.repairs.comparisons += 1;
+        self.repairs.differing_partitions += differ.len() as u64;
         if differ.len() > PARTITIONS_MAX {
             let skipped = self.rng.below(differ.len() as u64);
             differ.rotate_left(usize::try_from(skipped).expect("it is below a length"));

@@ -54,6 +54,10 @@ impl Dynamo {
                 self.handle_admin(now, ticket, request, effects);
                 return;
             }
+            Request::List(scan, needed) => {
+                self.start_listing(now, ticket, (scan, needed), effects);
+                return;
+            }
             Request::Query(query) => {
                 self.handle_query(ticket, &query, effects);
                 return;
@@ -487,6 +491,7 @@ impl Dynamo {
             let first = self.members.placement().read_replicas(operation.key.partition()).first();
             nodes.extend(first.filter(|first| !nodes.contains(first)));
         }
+        self.repairs.read_repairs += nodes.len() as u64;
         for node in nodes {
             let objects = vec![(operation.key.clone(), object.clone())];
             if node == self.me.node {

@@ -226,6 +226,11 @@ impl Dynamo {
         }
         hand_off.deadline = now.after(TIMEOUT);
         let batch = core::mem::take(&mut hand_off.batch);
+        if hand_off.is_copy {
+            self.repairs.copied_objects += batch.len() as u64;
+        } else {
+            self.repairs.handed_off_objects += batch.len() as u64;
+        }
         let (partition, to) = (hand_off.partition, hand_off.to.clone());
         let last = batch.last().map(|(key, _)| key.clone());
         let replicas = self.members.placement().replicas(partition);

@@ -2,6 +2,7 @@
 //!
 //! ```text
 //!   request ─▶ coordinate.rs     asks the replicas of the key, and responds when enough of them have
+//!              listing.rs        the same for a page of keys
 //!   message ─▶ serve.rs          reads and stores objects for other nodes
 //!              members.rs        gossip about members and their heartbeats
 //!              anti_entropy.rs   compares partitions with another replica, from the top of the Merkle tree
@@ -18,6 +19,7 @@ mod anti_entropy;
 mod cluster;
 mod coordinate;
 mod hand_off;
+mod listing;
 mod local_log;
 mod members;
 #[cfg(test)]
@@ -46,6 +48,7 @@ use kernel::{
 use self::{
     coordinate::PendingChange,
     hand_off::HandOff,
+    listing::Listing,
     local_log::LocalLog,
     members::Members,
     notebook::Notebook,
@@ -55,7 +58,7 @@ use self::{
 pub use self::{
     members::{GOSSIP_EVERY, SUSPECT_AFTER},
     operation::{TIMEOUT, WIDEN_AFTER},
-    status::{MemberStatus, Movement, Status},
+    status::{MemberStatus, Movement, RepairCounts, Status},
 };
 use crate::{
     cluster_state::ClusterState,
@@ -119,6 +122,8 @@ enum Question {
     Keys(NodeId, Partition, Vec<Leaf>, Option<Vec<(Key, u128)>>),
     /// The partitions that this node stores for others.
     Misplaced,
+    /// A page of keys for a node, which may be this one.
+    Scan(NodeId, OperationId),
     /// The next objects to hand off.
     HandOff,
     /// Which offered objects this node lacks.
@@ -165,6 +170,8 @@ pub struct Dynamo {
     unflushed: VecDeque<(PersistNumber, OperationId)>,
     /// When operations and forwarded requests need attention.
     timers: BTreeSet<(Instant, OperationId)>,
+    listings: BTreeMap<OperationId, Listing>,
+    repairs: RepairCounts,
     hand_off: Option<HandOff>,
     /// What was sent to all replicas that could be reached: the hash of the partition, and these replicas.
     handed_off: BTreeMap<Partition, (u128, Vec<NodeId>)>,
@@ -213,6 +220,8 @@ impl Dynamo {
             received: BTreeMap::new(),
             unflushed: VecDeque::new(),
             timers: BTreeSet::new(),
+            listings: BTreeMap::new(),
+            repairs: RepairCounts::default(),
             hand_off: None,
             handed_off: BTreeMap::new(),
             copied: BTreeSet::new(),
@@ -300,6 +309,7 @@ impl Dynamo {
                 send(effects, from.node, Message::Fetched(id, object));
             }
             (Question::Send(to), QueryResult::Objects(objects)) => {
+                self.repairs.anti_entropy_objects += objects.len() as u64;
                 send(effects, to, Message::Store(OperationId::default(), objects));
             }
             (Question::Partitions(with, theirs), QueryResult::Hashes(own)) => {
@@ -310,6 +320,9 @@ impl Dynamo {
             }
             (Question::Keys(with, partition, leaves, theirs), QueryResult::Keys(own)) => {
                 self.compare_keys((with, partition), leaves, theirs, own, effects);
+            }
+            (Question::Scan(to, id), QueryResult::Page(page)) => {
+                self.return_page((to, id), page, effects);
             }
             (Question::Misplaced, QueryResult::Hashes(own)) => {
                 self.start_hand_off(now, &own, effects);
@@ -372,6 +385,7 @@ impl Dynamo {
         while let Some((_, ticket, request, _)) = self.waiting_requests.pop_front_if(is_late) {
             let needed = match request {
                 Request::Read { quorum, .. } | Request::Change { quorum, .. } => quorum.nodes,
+                Request::List(_, needed) => needed,
                 Request::Admin(_) | Request::Query(_) => 1,
             };
             let response = Response::TooFewNodes { needed, nodes: Vec::new() }.to_bytes();
@@ -401,6 +415,7 @@ impl Dynamo {
                 effects.push(Effect::MembershipChanged(self.members.membership()));
             }
             self.end_waiting_requests(now, effects);
+            self.continue_listings(now, effects);
         }
         if self.compare_at <= now {
             self.received.retain(|_, received_at| now.since(*received_at) < MESSAGE_LIFETIME);

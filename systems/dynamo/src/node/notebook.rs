@@ -72,13 +72,16 @@ impl Dynamo {
         format_in(self.notebook.latest.get(Note::CommonFormat))
     }
 
+    /// The format that the running incarnation of a member has noted.
+    pub(super) fn noted_format(&self, node: NodeId) -> FormatVersion {
+        let (incarnation, format) = self.notebook.format_of(node);
+        // A later incarnation without a note runs an earlier build again.
+        if self.members.incarnation_of(node) == incarnation { format } else { UNNOTED_FORMAT }
+    }
+
     /// Raises the common format if all members read a later one.
     pub(super) fn raise_common_format(&mut self) {
-        let read_by = |node: NodeId| {
-            let (incarnation, format) = self.notebook.format_of(node);
-            // A later incarnation without a note runs an earlier build again.
-            if self.members.incarnation_of(node) == incarnation { format } else { UNNOTED_FORMAT }
-        };
+        let read_by = |node| self.noted_format(node);
         let lowest = self.members.nodes().map(read_by).min().unwrap_or(UNNOTED_FORMAT);
         self.notebook.latest.raise(Note::CommonFormat, u64::from(lowest.0));
     }

@@ -85,6 +85,10 @@ impl Dynamo {
                 let question = Question::Keys(from.node, partition, leaves, Some(theirs));
                 self.ask(&query, question, effects);
             }
+            Message::Scan(id, scan) => {
+                self.ask(&Query::Scan(scan), Question::Scan(from.node, id), effects);
+            }
+            Message::Scanned(id, page) => self.take_page((from.node, id), page, effects),
             Message::Want(keys) => {
                 self.ask(&Query::Objects(keys), Question::Send(from.node), effects);
             }

@@ -37,6 +37,25 @@ pub struct Status {
     pub operations: usize,
     /// Partitions whose objects this node keeps for a replica that it cannot reach.
     pub kept_partitions: usize,
+    /// What this node has done to make replicas equal.
+    pub repairs: RepairCounts,
+}
+
+/// What a node has done since its start to make replicas equal.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct RepairCounts {
+    /// Replicas that had an old version during a read, and were sent the new one.
+    pub read_repairs: u64,
+    /// Objects that this node stored for others, and whose receipt the reachable replicas have confirmed.
+    pub handed_off_objects: u64,
+    /// Objects whose receipt new replicas have confirmed while the ring changed.
+    pub copied_objects: u64,
+    /// Rounds of anti-entropy in which this node compared the hashes of another one with its own.
+    pub comparisons: u64,
+    /// Partitions that differed in these rounds.
+    pub differing_partitions: u64,
+    /// Objects that anti-entropy has sent to other nodes.
+    pub anti_entropy_objects: u64,
 }
 
 /// How far a change of the ring is.
@@ -102,6 +121,7 @@ impl Dynamo {
             last_write_wins: last_write_wins.map(|(bucket, _)| bucket.clone()).collect(),
             operations: self.operations.len(),
             kept_partitions: self.handed_off.len(),
+            repairs: self.repairs,
         }
     }
 

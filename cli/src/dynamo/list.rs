@@ -1,0 +1,61 @@
+//! `archipel dynamo list`.
+
+use clap::Args;
+use client::{Request, encode};
+use serde_json::Value;
+
+use super::exchange::send;
+use crate::{
+    cluster::ClusterOptions,
+    exit::{CommandResult, Exit},
+    table::{escape_line, print_json},
+};
+
+/// List the keys that begin with a prefix, or export them with their values.
+///
+/// Each line has the kind and the name of a key. The keys are in the order of the ring, not sorted by name. With
+/// --json or --values, each line is a JSON object. If the command fails, its output is incomplete.
+#[derive(Args, Debug)]
+#[command(after_help = "\
+Examples:
+  archipel dynamo list
+  archipel dynamo list sessions/
+  archipel dynamo list --values > all.jsonl")]
+pub(crate) struct ListOptions {
+    /// The beginning of the names. Default: all keys.
+    prefix: Option<String>,
+    /// Also print the values, as JSON.
+    #[arg(long)]
+    values: bool,
+    /// How many of the nodes that store a key must respond. Default: a majority.
+    #[arg(long, value_name = "COUNT", value_parser = clap::value_parser!(u8).range(1..))]
+    nodes: Option<u8>,
+    #[command(flatten)]
+    cluster: ClusterOptions,
+}
+
+pub(super) async fn run(options: &ListOptions) -> CommandResult {
+    let cluster = options.cluster.cluster()?;
+    let prefix = encode(options.prefix.as_deref().unwrap_or_default());
+    let nodes = options.nodes.map(|count| format!("&r={count}")).unwrap_or_default();
+    let path = format!("/keys?prefix={prefix}&values={}{nodes}", options.values);
+    let mut next = Some(String::new());
+    while let Some(cursor) = next {
+        let path = format!("{path}&cursor={}", encode(&cursor));
+        let page = send(&cluster, &Request::get(&path)).await?.done()?.body;
+        for key in page["keys"].as_array().into_iter().flatten() {
+            print_key(key, options.values || options.cluster.json);
+        }
+        next = page["cursor"].as_str().map(str::to_owned);
+    }
+    Ok(Exit::Success)
+}
+
+fn print_key(key: &Value, is_json: bool) {
+    if is_json {
+        print_json(key);
+        return;
+    }
+    let text = |field: &str| escape_line(key[field].as_str().unwrap_or_default());
+    println!("{:8}  {}", text("kind"), text("key"));
+}
