@@ -1,1 +1,151 @@
 //! Scenes: scripted tests of one node, in which the lab plays all peers and clients.
+//!
+//! A scene leads the node straight into a situation that random faults seldom produce. It accepts every legal
+//! behaviour: it fails only if the node breaks a [`Rule`], and then tells the story of how that came about.
+//!
+//! ```text
+//!   Scene::play ── script ──▶ Stage ── turns ──▶ Nodes (one node)
+//!                               └── clock, network, Disk, story, transcript
+//! ```
+
+mod raft;
+mod stage;
+
+pub use stage::Stage;
+
+use crate::{
+    message::Message,
+    turn::{Misbehaviour, Nodes},
+};
+
+/// The scenes of all labs.
+pub const SUITES: &[Suite] = &[Suite { name: "raft", groups: raft::GROUPS }];
+
+/// The scenes for one kind of program.
+#[derive(Clone, Copy, Debug)]
+pub struct Suite {
+    /// Its name on the command line.
+    pub name: &'static str,
+    /// Its groups, in the order in which a learner builds the program.
+    pub groups: &'static [Group],
+}
+
+impl Suite {
+    /// The suite with this name.
+    #[must_use]
+    pub fn named(name: &str) -> Option<&'static Self> {
+        SUITES.iter().find(|suite| suite.name == name)
+    }
+
+    /// All scenes, in order.
+    pub fn scenes(&self) -> impl Iterator<Item = &'static Scene> + use<> {
+        self.groups.iter().flat_map(|group| group.scenes)
+    }
+
+    /// The scenes that have one of these names or belong to a group that has. No name selects all.
+    ///
+    /// # Errors
+    /// The first name that no scene or group has.
+    pub fn select<'a>(&self, names: &'a [String]) -> Result<Vec<&'static Scene>, &'a str> {
+        let all =
+            || self.groups.iter().flat_map(|group| group.scenes.iter().map(move |s| (group, s)));
+        let fits =
+            |name: &str, (group, scene): (&Group, &Scene)| group.name == name || scene.name == name;
+        if let Some(unknown) = names.iter().find(|name| !all().any(|pair| fits(name, pair))) {
+            return Err(unknown);
+        }
+        let chosen =
+            all().filter(|pair| names.is_empty() || names.iter().any(|name| fits(name, *pair)));
+        Ok(chosen.map(|(_, scene)| scene).collect())
+    }
+}
+
+/// The scenes for one step of a lab. They need only what this step and the earlier ones have built.
+#[derive(Clone, Copy, Debug)]
+pub struct Group {
+    /// Its name on the command line.
+    pub name: &'static str,
+    /// Its scenes.
+    pub scenes: &'static [Scene],
+}
+
+/// One scripted test.
+#[derive(Clone, Copy, Debug)]
+pub struct Scene {
+    /// Its name on the command line.
+    pub name: &'static str,
+    /// What happens in it, as a sentence.
+    pub summary: &'static str,
+    /// The size of the cluster, with the node under test.
+    pub node_count: usize,
+    /// It plays the peers and clients of a node that has answered `init`.
+    pub script: fn(&mut Stage<'_>) -> Result<(), Stop>,
+}
+
+impl Scene {
+    /// Plays the scene with node 0 of `nodes`, and ends that node afterwards.
+    pub fn play(&self, nodes: &mut dyn Nodes, seed: u64) -> Outcome {
+        let mut stage = Stage::new(nodes, self.node_count, seed);
+        let stop = stage.start().and_then(|()| (self.script)(&mut stage)).err();
+        stage.finish(stop)
+    }
+}
+
+/// Something that every correct program does.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Rule {
+    /// A short name for programs, such as `one-vote`.
+    pub name: &'static str,
+    /// The rule and its reason, in one or two sentences.
+    pub text: &'static str,
+}
+
+/// Why a scene has failed.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Stop {
+    /// The node has broken this rule. The last sentence of the story says how.
+    Broken(Rule),
+    /// The program has not kept to the protocol.
+    Misbehaviour(Box<Misbehaviour>),
+}
+
+impl Stop {
+    /// The name of the rule, or the kind of misbehaviour.
+    #[must_use]
+    pub const fn name(&self) -> &'static str {
+        match self {
+            Self::Broken(rule) => rule.name,
+            Self::Misbehaviour(misbehaviour) => misbehaviour.kind,
+        }
+    }
+}
+
+impl From<Misbehaviour> for Stop {
+    fn from(misbehaviour: Misbehaviour) -> Self {
+        Self::Misbehaviour(Box::new(misbehaviour))
+    }
+}
+
+/// The result of a scene. Its texts may quote the program, and are not escaped.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Outcome {
+    /// Why it has failed, if it has.
+    pub stop: Option<Stop>,
+    /// What happened, in sentences that address the node as "you".
+    pub story: Vec<String>,
+    /// Everything that happened, with the virtual time in nanoseconds.
+    pub transcript: Vec<(u64, Event)>,
+}
+
+/// A line of a transcript.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Event {
+    /// A sentence of the story.
+    Told(String),
+    /// The node has received a message.
+    Received(Message),
+    /// The node has sent a message.
+    Sent(Message),
+    /// The node has written a line to standard error.
+    Logged(String),
+}

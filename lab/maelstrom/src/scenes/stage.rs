@@ -1,0 +1,281 @@
+//! [`Stage`]: the surroundings of the one node in a scene. It is the same for every lab.
+//!
+//! A script sends messages in the name of peers and clients, and waits for those of the node. Virtual time passes only
+//! while it waits, and stops at the moment when the node sends. So a power cut can follow a message at once, before the
+//! disk has finished a flush that began in the same turn.
+
+use std::collections::{BTreeMap, VecDeque};
+
+use kernel::Rng;
+use serde_json::{Value, json};
+
+use super::{Event, Outcome, Rule, Stop};
+use crate::{
+    MILLISECOND_NS, SECOND_NS,
+    disk::{self, Disk, DiskReply},
+    message::{Message, abbreviate, init_body, node_name},
+    turn::{Clock, Nodes},
+};
+
+/// The time that a message takes to the node. Without it, an endless exchange would stop the clock.
+const LATENCY_NS: u64 = MILLISECOND_NS;
+/// Every flush takes as long as the disk may, which leaves the most room for a power cut.
+const FLUSH_NS: u64 = 8 * MILLISECOND_NS;
+const INIT_TIMEOUT_NS: u64 = 10 * SECOND_NS;
+/// The turns of one scene. A program that polls every millisecond needs a third of them in the longest one.
+const TURNS_MAX: usize = 40_000;
+/// The bytes of messages and log lines that a node may write in one scene, because the transcript keeps them all.
+const WRITTEN_BYTES_MAX: usize = 16 << 20;
+/// The client that sends `init`.
+const FIRST_CLIENT: &str = "c0";
+
+const INIT: Rule = Rule { name: "init", text: "A node answers `init` with `init_ok`." };
+const ADDRESS: Rule = Rule {
+    name: "address",
+    text: "In a scene, a node sends only to the nodes in `node_ids`, to clients, and to `disk`.",
+};
+const ENDLESS: Rule = Rule {
+    name: "endless",
+    text: "A node must come to rest: its timers lie in the future, and its messages do not multiply.",
+};
+
+/// A message on its way to the node.
+struct Delivery {
+    message: Message,
+    /// If it is a `flush_ok`: the number of records that become durable with it.
+    flushed: Option<usize>,
+}
+
+/// The clock, network and disk of the node under test, and the record of what has happened.
+pub struct Stage<'a> {
+    nodes: &'a mut dyn Nodes,
+    rng: Rng,
+    names: Vec<String>,
+    /// The index in `names` of the node under test.
+    position: usize,
+    now_ns: u64,
+    wake_ns: Option<u64>,
+    disk: Disk,
+    /// By the time of arrival, then in the order of sending.
+    deliveries: BTreeMap<(u64, u64), Delivery>,
+    delivery_count: u64,
+    /// What the node has sent to peers and clients, and the script has not taken yet.
+    sent: VecDeque<Message>,
+    client_count: u64,
+    turn_count: usize,
+    written_bytes: usize,
+    transcript: Vec<(u64, Event)>,
+}
+
+impl<'a> Stage<'a> {
+    pub(super) fn new(nodes: &'a mut dyn Nodes, node_count: usize, seed: u64) -> Self {
+        Self {
+            nodes,
+            rng: Rng::new(seed),
+            names: (0..node_count).map(node_name).collect(),
+            position: 0,
+            now_ns: 0,
+            wake_ns: None,
+            disk: Disk::default(),
+            deliveries: BTreeMap::new(),
+            delivery_count: 0,
+            sent: VecDeque::new(),
+            client_count: 0,
+            turn_count: 0,
+            written_bytes: 0,
+            transcript: Vec::new(),
+        }
+    }
+
+    /// The name of the node under test. It is `n0`, unless the script has replaced the node.
+    #[must_use]
+    pub fn name(&self) -> &str {
+        &self.names[self.position]
+    }
+
+    /// The names of all nodes.
+    #[must_use]
+    pub fn names(&self) -> &[String] {
+        &self.names
+    }
+
+    /// The virtual time since the scene began.
+    #[must_use]
+    pub const fn now_ns(&self) -> u64 {
+        self.now_ns
+    }
+
+    /// The virtual time that lies this many milliseconds ahead.
+    #[must_use]
+    pub const fn after_ms(&self, milliseconds: u64) -> u64 {
+        self.now_ns + milliseconds * MILLISECOND_NS
+    }
+
+    /// Adds a sentence to the story.
+    pub fn tell(&mut self, sentence: impl Into<String>) {
+        self.transcript.push((self.now_ns, Event::Told(sentence.into())));
+    }
+
+    /// Ends the story with a sentence that says how the node has broken the rule.
+    #[must_use]
+    pub fn fail(&mut self, rule: Rule, sentence: impl Into<String>) -> Stop {
+        self.tell(sentence);
+        Stop::Broken(rule)
+    }
+
+    /// Sends a message to the node, in the name of a peer or a client. Messages arrive in order.
+    pub fn send(&mut self, src: &str, body: Value) {
+        self.deliver(LATENCY_NS, Message::new(src, self.name(), body), None);
+    }
+
+    /// The name of a client that has not been used yet.
+    pub fn new_client(&mut self) -> String {
+        self.client_count += 1;
+        format!("c{}", self.client_count)
+    }
+
+    /// Sends the only request of a new client, with the `msg_id` 1, and returns the name of that client.
+    pub fn request(&mut self, mut body: Value) -> String {
+        let client = self.new_client();
+        body["msg_id"] = json!(1);
+        self.send(&client, body);
+        client
+    }
+
+    /// Lets time pass until the node sends a message to a peer or a client, but not beyond the deadline.
+    ///
+    /// # Errors
+    /// If the program misbehaves.
+    pub fn receive(&mut self, deadline_ns: u64) -> Result<Option<Message>, Stop> {
+        while self.sent.is_empty() {
+            let arrival_ns = self.deliveries.keys().next().map(|(arrival_ns, _)| *arrival_ns);
+            let next_ns = arrival_ns.into_iter().chain(self.wake_ns).min();
+            let Some(next_ns) = next_ns.filter(|next_ns| *next_ns <= deadline_ns) else {
+                self.now_ns = self.now_ns.max(deadline_ns);
+                break;
+            };
+            self.now_ns = self.now_ns.max(next_ns);
+            let delivery =
+                if arrival_ns == Some(next_ns) { self.deliveries.pop_first() } else { None };
+            self.take_turn(delivery.map(|(_, delivery)| delivery))?;
+        }
+        Ok(self.sent.pop_front())
+    }
+
+    /// Cuts the power and starts the node again. Its disk loses all records that were not flushed, and messages on
+    /// their way are lost. Returns the number of lost records.
+    ///
+    /// # Errors
+    /// If the program does not start.
+    pub fn cut_power(&mut self) -> Result<usize, Stop> {
+        let lost = self.disk.unflushed();
+        self.disk.crash(0);
+        self.tell("Then the power failed, and you started again.");
+        self.restart().map(|()| lost)
+    }
+
+    /// Ends the node, and starts the program as another node of the cluster, with an empty disk.
+    ///
+    /// # Errors
+    /// If the program does not start.
+    pub fn replace_node(&mut self, position: usize) -> Result<(), Stop> {
+        assert!(position < self.names.len(), "the node belongs to the cluster");
+        (self.position, self.disk) = (position, Disk::default());
+        self.restart()
+    }
+
+    fn restart(&mut self) -> Result<(), Stop> {
+        self.nodes.kill(0);
+        self.deliveries.clear();
+        self.sent.clear();
+        self.wake_ns = None;
+        self.start()
+    }
+
+    /// Starts the program, and waits for its `init_ok`. What it has sent before that is kept for the script.
+    pub(super) fn start(&mut self) -> Result<(), Stop> {
+        self.nodes.start(0, self.rng.next(), Clock::at(self.now_ns))?;
+        let mut init = init_body(self.name(), &self.names);
+        init["msg_id"] = json!(1);
+        self.deliver(0, Message::new(FIRST_CLIENT, self.name(), init), None);
+        let deadline_ns = self.now_ns + INIT_TIMEOUT_NS;
+        let mut early = VecDeque::new();
+        while let Some(message) = self.receive(deadline_ns)? {
+            if message.dest != FIRST_CLIENT {
+                early.push_back(message);
+            } else if message.kind() == "init_ok" && message.in_reply_to() == Some(1) {
+                early.append(&mut self.sent);
+                self.sent = early;
+                return Ok(());
+            } else {
+                let body = abbreviate(&message.body, 120);
+                let expected = r#"{"type":"init_ok","in_reply_to":1}"#;
+                let sentence = format!("You answered `init` with {body} instead of {expected}.");
+                return Err(self.fail(INIT, sentence));
+            }
+        }
+        Err(self.fail(INIT, "You did not answer `init` within 10 seconds."))
+    }
+
+    pub(super) fn finish(self, stop: Option<Stop>) -> Outcome {
+        self.nodes.kill(0);
+        let sentences = self.transcript.iter().filter_map(|(_, event)| match event {
+            Event::Told(sentence) => Some(sentence.clone()),
+            _ => None,
+        });
+        Outcome { stop, story: sentences.collect(), transcript: self.transcript }
+    }
+
+    fn deliver(&mut self, delay_ns: u64, message: Message, flushed: Option<usize>) {
+        self.delivery_count += 1;
+        let key = (self.now_ns + delay_ns, self.delivery_count);
+        self.deliveries.insert(key, Delivery { message, flushed });
+    }
+
+    fn take_turn(&mut self, delivery: Option<Delivery>) -> Result<(), Stop> {
+        self.turn_count += 1;
+        if self.turn_count > TURNS_MAX || self.written_bytes > WRITTEN_BYTES_MAX {
+            let sentence = format!(
+                "In {} ms you ran {} times and wrote {} kB, and there was no end in sight.",
+                self.now_ns / MILLISECOND_NS,
+                self.turn_count - 1,
+                self.written_bytes / 1000,
+            );
+            return Err(self.fail(ENDLESS, sentence));
+        }
+        if let Some(Delivery { message, flushed }) = &delivery {
+            if let Some(through) = flushed {
+                self.disk.finish_flush(*through);
+            }
+            self.transcript.push((self.now_ns, Event::Received(message.clone())));
+        }
+        let message = delivery.as_ref().map(|delivery| &delivery.message);
+        let output = self.nodes.turn(0, Clock::at(self.now_ns), message)?;
+        self.wake_ns = output.wake_ns;
+        for line in output.log {
+            self.written_bytes += line.len() + 1;
+            self.transcript.push((self.now_ns, Event::Logged(line)));
+        }
+        output.messages.into_iter().try_for_each(|message| self.route(message))
+    }
+
+    fn route(&mut self, message: Message) -> Result<(), Stop> {
+        self.written_bytes += message.to_line(0).len();
+        self.transcript.push((self.now_ns, Event::Sent(message.clone())));
+        if message.dest == disk::NAME {
+            match self.disk.handle(&message) {
+                DiskReply::None => {}
+                DiskReply::Now(reply) => self.deliver(0, reply, None),
+                DiskReply::Flush { through, reply } => self.deliver(FLUSH_NS, reply, Some(through)),
+            }
+        } else if message.dest == self.name() {
+            self.deliver(LATENCY_NS, message, None);
+        } else if self.names.contains(&message.dest) || message.dest.starts_with('c') {
+            self.sent.push_back(message);
+        } else {
+            let dest = abbreviate(&json!(message.dest), 40);
+            return Err(self.fail(ADDRESS, format!("You sent a message to {dest}.")));
+        }
+        Ok(())
+    }
+}
