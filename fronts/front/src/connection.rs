@@ -33,9 +33,10 @@ use tokio::{
 use crate::{
     client_info::ClientInfo,
     error::ApiError,
-    front::Front,
+    front::{Front, Traffic},
     handshake::{self, AcceptedConnection},
     head_timeout::{CountingStream, HeadTimer},
+    limits::Limits,
     origin::check_origin,
     outcome,
     rate_limiter::RateLimiter,
@@ -147,14 +148,33 @@ async fn converse(
     AcceptedConnection { stream, client, .. }: AcceptedConnection,
     may_half_close: bool,
     (front, other_protocol): (&Arc<Front>, Option<&Arc<dyn SharedPortProtocol>>),
-    mut stop: watch::Receiver<bool>,
+    stop: watch::Receiver<bool>,
 ) {
+    let client = &client;
+    let respond = |request| {
+        let handle = move |request| respond(request, front, other_protocol, client);
+        check_origin(front, request, Either::Left, handle)
+    };
+    let limits = (&front.limits, &front.traffic);
+    serve_http1((stream, client), may_half_close, limits, respond, stop).await;
+}
+
+/// Serves HTTP/1.1 within the limits for rate, size and time. `respond` must check the origin of each request.
+pub(crate) async fn serve_http1<F>(
+    (stream, client): (Stream, &ClientInfo),
+    may_half_close: bool,
+    (limits, traffic): (&Limits, &Traffic),
+    respond: impl Fn(Request<Incoming>) -> F,
+    mut stop: watch::Receiver<bool>,
+) where
+    F: Future<Output = Result<Response<Either<Full<Bytes>, StreamedBody>>, Infallible>>,
+{
     let upgrade = Mutex::new(None);
     let stream = CountingStream::new(stream);
     let (bytes_read, read_at_last_request) = (stream.bytes_read(), AtomicU64::new(0));
     // Boxed, so that an idle connection keeps no memory for a request.
     let service = service_fn(|request: Request<Incoming>| {
-        let (client, upgrade) = (&client, &upgrade);
+        let (respond, upgrade) = (&respond, &upgrade);
         let bytes_read = bytes_read.load(Ordering::Relaxed);
         let is_pipelined = read_at_last_request.swap(bytes_read, Ordering::Relaxed) == bytes_read;
         Box::pin(async move {
@@ -163,18 +183,17 @@ async fn converse(
                 yield_now().await;
             }
             if let Some(Err(wait)) = client.rate_limiter.as_deref().map(RateLimiter::try_acquire) {
-                front.traffic.count(StatusCode::TOO_MANY_REQUESTS);
+                traffic.count(StatusCode::TOO_MANY_REQUESTS);
                 return Ok(too_many_requests(wait)
                     .into_api_response()
                     .into_response()
                     .map(Either::Left));
             }
             if head_bytes(&request) > HEAD_BYTES_MAX {
-                front.traffic.count(StatusCode::REQUEST_HEADER_FIELDS_TOO_LARGE);
+                traffic.count(StatusCode::REQUEST_HEADER_FIELDS_TOO_LARGE);
                 return Ok(head_too_large().into_api_response().into_response().map(Either::Left));
             }
-            let handle = |request| respond(request, front, other_protocol, client);
-            let Ok(mut response) = check_origin(front, request, Either::Left, handle).await;
+            let Ok(mut response) = respond(request).await;
             if let Some(new_upgrade) = response.extensions_mut().remove::<ProtocolUpgrade>() {
                 *upgrade.lock().unwrap_or_else(PoisonError::into_inner) = new_upgrade.take();
             }
@@ -183,7 +202,7 @@ async fn converse(
     });
     let mut connection = http1::Builder::new()
         .timer(HeadTimer(stream.bytes_read()))
-        .header_read_timeout(front.limits.client_timeout)
+        .header_read_timeout(limits.client_timeout)
         .half_close(may_half_close)
         .max_buf_size(HEAD_BYTES_MAX)
         .serve_connection(TokioIo::new(stream), service);
@@ -211,7 +230,7 @@ async fn converse(
             "too_slow",
             "The head of the request did not arrive in time. Send it again over a faster connection.",
         );
-        let _ = timeout(front.limits.client_timeout, stream.write_all(&error_bytes(error))).await;
+        let _ = timeout(limits.client_timeout, stream.write_all(&error_bytes(error))).await;
     }
     let _ = stream.shutdown().await;
 }

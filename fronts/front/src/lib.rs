@@ -45,12 +45,14 @@ pub mod route;
 pub mod server;
 mod shared_port;
 pub mod stalled_responses;
+pub mod standalone;
 pub mod stream;
 mod supervise;
 mod system;
 pub mod text_encoding;
 pub mod trace_context;
 pub mod wall_clock;
+pub mod websocket;
 
 pub use client_info::ClientInfo;
 pub use front::Front;

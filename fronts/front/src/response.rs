@@ -9,7 +9,7 @@ use hyper::{
 };
 use serde_json::Value;
 
-use crate::memory::MemoryPermit;
+use crate::{memory::MemoryPermit, shared_port::ProtocolUpgrade};
 
 const JSON: HeaderValue = HeaderValue::from_static("application/json");
 const PLAIN: HeaderValue = HeaderValue::from_static("text/plain; charset=utf-8");
@@ -91,6 +91,12 @@ impl ApiResponse {
     /// Adds a header.
     pub fn header(mut self, name: HeaderName, value: HeaderValue) -> Self {
         self.response.headers_mut().insert(name, value);
+        self
+    }
+
+    /// Continues the connection in another protocol after this response.
+    pub(crate) fn upgrading(mut self, upgrade: ProtocolUpgrade) -> Self {
+        self.response.extensions_mut().insert(upgrade);
         self
     }
 

@@ -15,7 +15,7 @@ use tokio::{
 };
 
 use crate::{
-    cluster_report::keep_history, connection, error::ApiError, front::Front,
+    cluster_report::keep_history, connection, error::ApiError, front::Front, limits::Limits,
     shared_port::SharedPortProtocol,
 };
 
@@ -31,7 +31,7 @@ const TOO_MANY_CONNECTIONS: &str =
 /// How long refusing a client may take.
 const REFUSE_TIMEOUT: Duration = Duration::from_millis(500);
 /// Number of clients that get a reason when they are refused. Further ones are just disconnected.
-const REFUSALS_MAX: usize = 64;
+pub(crate) const REFUSALS_MAX: usize = 64;
 /// How many bytes of a refused client are still read.
 const DRAINED_BYTES_MAX: u64 = 64 << 10;
 
@@ -56,10 +56,7 @@ pub async fn serve(
     stop: watch::Receiver<bool>,
 ) {
     let refusal_slots = Arc::new(Semaphore::new(REFUSALS_MAX));
-    let response = connection::error_bytes(ApiError::unavailable(
-        "too_many_connections",
-        TOO_MANY_CONNECTIONS,
-    ));
+    let response = too_many_connections();
     let accept = |stream, stop: &watch::Receiver<bool>| {
         let Some(slot) = connection_slot(&front).or_else(|| reserved_slot(&front)) else {
             return refuse(stream, &front, &response, &refusal_slots);
@@ -74,7 +71,7 @@ pub async fn serve(
         });
     };
     let history = tokio::spawn(keep_history(Arc::clone(&front)));
-    accept_until_stopped(listener, &front, stop, accept).await;
+    accept_until_stopped(listener, (&front.connection_slots, &front.limits), stop, accept).await;
     history.abort();
 }
 
@@ -104,7 +101,12 @@ pub async fn serve_separate_port<Connection: Future<Output = ()> + Send + 'stati
             drop(slot);
         });
     };
-    accept_until_stopped(listener, &front, stop, accept).await;
+    accept_until_stopped(listener, (&front.connection_slots, &front.limits), stop, accept).await;
+}
+
+/// The HTTP response for a client beyond the limit of connections.
+pub(crate) fn too_many_connections() -> Vec<u8> {
+    connection::error_bytes(ApiError::unavailable("too_many_connections", TOO_MANY_CONNECTIONS))
 }
 
 /// A slot for another connection, if one is free.
@@ -122,9 +124,18 @@ fn reserved_slot(front: &Front) -> Option<OwnedSemaphorePermit> {
 fn refuse(stream: TcpStream, front: &Front, response: &[u8], refusal_slots: &Arc<Semaphore>) {
     front.traffic.refused_connections.fetch_add(1, Ordering::Relaxed);
     // With TLS, sending a reason would cost more than serving the client.
-    if front.credentials.is_none()
-        && let Ok(slot) = Arc::clone(refusal_slots).try_acquire_owned()
-    {
+    if front.credentials.is_none() {
+        refuse_with_reason(stream, response, refusal_slots);
+    }
+}
+
+/// Sends `response` and disconnects. If many clients are being refused already, it only disconnects.
+pub(crate) fn refuse_with_reason(
+    stream: TcpStream,
+    response: &[u8],
+    refusal_slots: &Arc<Semaphore>,
+) {
+    if let Ok(slot) = Arc::clone(refusal_slots).try_acquire_owned() {
         let response = response.to_vec();
         tokio::spawn(async move {
             refuse_client(stream, &response).await;
@@ -134,9 +145,9 @@ fn refuse(stream: TcpStream, front: &Front, response: &[u8], refusal_slots: &Arc
 }
 
 /// Accepts clients until `stop` becomes true or its sender is dropped. Then waits for open connections to end.
-async fn accept_until_stopped(
+pub(crate) async fn accept_until_stopped(
     listener: TcpListener,
-    front: &Front,
+    (connection_slots, limits): (&Semaphore, &Limits),
     mut stop: watch::Receiver<bool>,
     accept: impl Fn(TcpStream, &watch::Receiver<bool>),
 ) {
@@ -154,11 +165,7 @@ async fn accept_until_stopped(
         }
     }
     drop(listener);
-    let _ = timeout(
-        SHUTDOWN_TIMEOUT,
-        front.connection_slots.acquire_many(front.limits.connections_max),
-    )
-    .await;
+    let _ = timeout(SHUTDOWN_TIMEOUT, connection_slots.acquire_many(limits.connections_max)).await;
 }
 
 /// Waits until the server stops.

@@ -12,32 +12,29 @@ use std::{
 
 use bytes::Bytes;
 use front::{
-    BoxFuture, ClientInfo, Front, ProtocolUpgrade, SharedPortProtocol, StreamedBody,
-    connection::too_many_requests, error::ApiError, handshake::AcceptedConnection,
-    origin::check_origin, rate_limiter::RateLimiter, server::wait_for_stop,
-    stalled_responses::StalledResponses, stream::Stream,
+    BoxFuture, ClientInfo, Front, SharedPortProtocol, StreamedBody,
+    connection::too_many_requests,
+    error::ApiError,
+    handshake::AcceptedConnection,
+    origin::check_origin,
+    rate_limiter::RateLimiter,
+    server::wait_for_stop,
+    stalled_responses::StalledResponses,
+    websocket::{WebSocket, accept, has_token, is_requested},
 };
 use http_body_util::{BodyExt, Full};
 use hyper::{
     HeaderMap, Request, Response, StatusCode,
     body::Incoming,
     header::{
-        ACCEPT, CONNECTION, CONTENT_SECURITY_POLICY, CONTENT_TYPE, HeaderName, HeaderValue,
-        REFERRER_POLICY, SEC_WEBSOCKET_ACCEPT, SEC_WEBSOCKET_KEY, SEC_WEBSOCKET_PROTOCOL,
-        SEC_WEBSOCKET_VERSION, UPGRADE, VARY, X_CONTENT_TYPE_OPTIONS,
+        ACCEPT, CONTENT_SECURITY_POLICY, CONTENT_TYPE, HeaderValue, REFERRER_POLICY,
+        SEC_WEBSOCKET_PROTOCOL, VARY, X_CONTENT_TYPE_OPTIONS,
     },
     server::conn::http2,
     service::service_fn,
 };
 use hyper_util::rt::{TokioExecutor, TokioIo, TokioTimer};
 use tokio::{sync::watch, time::sleep};
-use tokio_tungstenite::{
-    WebSocketStream,
-    tungstenite::{
-        handshake::derive_accept_key,
-        protocol::{Role, WebSocketConfig},
-    },
-};
 
 use crate::websocket;
 
@@ -63,15 +60,8 @@ const NONCE: &str = "%NONCE%";
 /// fields.
 const MESSAGE_BYTES_MAX: usize = 32 << 10;
 
-/// The size of a connection's read buffer and of its write buffer, in bytes. It is small because there are many
-/// connections.
-const BUFFER_BYTES: usize = 2 << 10;
-
 /// How many requests an HTTP/2 connection may have in flight.
 const STREAMS_MAX: u32 = 100;
-
-/// A WebSocket connection.
-pub type WebSocket = WebSocketStream<Stream>;
 
 /// Serves a WebSocket client. The arguments are the node's server, the client's address and certificate, its
 /// connection, the subprotocol that was negotiated, and a signal that becomes true when the node stops.
@@ -125,7 +115,7 @@ impl SharedPortProtocol for ChatEndpoint {
             (Arc::clone(&self.front), Arc::clone(client_info), self.subprotocol);
         Box::pin(async move {
             let headers = request.headers();
-            if has_token(headers, &UPGRADE, "websocket") {
+            if is_requested(headers) {
                 return upgrade(&front, client_info, headers, subprotocol)
                     .unwrap_or_else(error_response);
             }
@@ -197,15 +187,6 @@ impl SharedPortProtocol for ChatEndpoint {
     }
 }
 
-/// True if the header is a comma-separated list in which one item begins with `token`, in any case.
-fn has_token(headers: &HeaderMap, name: &HeaderName, token: &str) -> bool {
-    let texts = headers.get_all(name).iter().filter_map(|value| value.to_str().ok());
-    let mut tokens = texts.flat_map(|text| text.split(',')).map(str::trim);
-    tokens.any(|candidate| {
-        candidate.get(..token.len()).is_some_and(|start| start.eq_ignore_ascii_case(token))
-    })
-}
-
 fn stream_response(response: Result<Response<Full<Bytes>>, Infallible>) -> Response<StreamedBody> {
     let Ok(response) = response;
     response.map(streamed)
@@ -248,55 +229,20 @@ fn upgrade(
     headers: &HeaderMap,
     subprotocol: Option<Subprotocol>,
 ) -> Result<Response<StreamedBody>, ApiError> {
-    let key = headers.get(SEC_WEBSOCKET_KEY).filter(|key| key.len() == 24);
-    let is_version_supported =
-        headers.get(SEC_WEBSOCKET_VERSION).is_some_and(|version| version == "13");
-    let (Some(key), true) =
-        (key, is_version_supported && has_token(headers, &CONNECTION, "upgrade"))
-    else {
-        let message = "A WebSocket handshake needs Connection: Upgrade, Sec-WebSocket-Version: 13 and a \
-                       Sec-WebSocket-Key of 16 bytes.";
-        return Err(ApiError::bad_request("bad_header", message));
-    };
-    let accept =
-        HeaderValue::try_from(derive_accept_key(key.as_bytes())).expect("base64 is plain text");
     let chosen = subprotocol.and_then(|subprotocol| {
         Some((subprotocol, negotiate_subprotocol(headers, subprotocol.protocols)?))
     });
     let front = Arc::clone(front);
-    let protocol_upgrade = ProtocolUpgrade::new(move |stream, first_bytes, stop| {
-        Box::pin(async move {
-            let config = WebSocketConfig::default()
-                .read_buffer_size(BUFFER_BYTES)
-                .write_buffer_size(BUFFER_BYTES)
-                .max_message_size(Some(MESSAGE_BYTES_MAX))
-                .max_frame_size(Some(MESSAGE_BYTES_MAX));
-            let websocket = WebSocketStream::from_partially_read(
-                stream,
-                first_bytes.to_vec(),
-                Role::Server,
-                Some(config),
-            );
-            let websocket = websocket.await;
-            match chosen {
-                Some((subprotocol, protocol)) => {
-                    (subprotocol.serve)(front, client_info, websocket, protocol, stop).await;
-                }
-                None => websocket::serve(front, client_info, websocket, stop).await,
-            }
-        })
-    });
-    let mut response = Response::new(streamed(Full::default()));
-    *response.status_mut() = StatusCode::SWITCHING_PROTOCOLS;
-    let headers = response.headers_mut();
-    headers.insert(CONNECTION, HeaderValue::from_static("upgrade"));
-    headers.insert(UPGRADE, HeaderValue::from_static("websocket"));
-    headers.insert(SEC_WEBSOCKET_ACCEPT, accept);
+    let mut response = accept(headers, MESSAGE_BYTES_MAX, move |socket, stop| match chosen {
+        Some((subprotocol, protocol)) => {
+            (subprotocol.serve)(front, client_info, socket, protocol, stop)
+        }
+        None => Box::pin(websocket::serve(front, client_info, socket, stop)),
+    })?;
     if let Some((_, protocol)) = chosen {
-        headers.insert(SEC_WEBSOCKET_PROTOCOL, HeaderValue::from_static(protocol));
+        response = response.header(SEC_WEBSOCKET_PROTOCOL, HeaderValue::from_static(protocol));
     }
-    response.extensions_mut().insert(protocol_upgrade);
-    Ok(response)
+    Ok(response.into_response().map(streamed))
 }
 
 /// Returns the first subprotocol that the client offers and the server supports.

@@ -24,7 +24,7 @@ mod system;
 mod table;
 mod websocket;
 
-pub use endpoint::{ChatEndpoint, Serve, Subprotocol, WebSocket};
+pub use endpoint::{ChatEndpoint, Serve, Subprotocol};
 pub use errors::storage_error;
 pub use events::{EncodedMessage, RoomEvent, epoch_id, message_id, room_name_for};
 pub use metrics::write as write_metrics;
@@ -33,7 +33,4 @@ pub use service::{ChatService, Disconnect, Subscription, SubscriptionEvent};
 pub use session::{ChatSession, JoinedRoom, NickRequest, ResumeFrom};
 pub use system::Chat;
 pub use table::ROUTES;
-pub use websocket::{
-    MESSAGE_TYPES,
-    closing::{close as close_websocket, frame_for as close_frame_for},
-};
+pub use websocket::MESSAGE_TYPES;

@@ -1,9 +1,9 @@
 //! [`LineStream`]: IRC lines over TCP or TLS, or as messages of a WebSocket.
 
 use bytes::{Buf, BytesMut};
+use front::websocket::{self, WebSocket};
 use front::{error::ApiError, server::sleep_until_deadline, stream::Stream};
 use futures_util::{SinkExt, StreamExt};
-use http_chat::{WebSocket, close_frame_for, close_websocket};
 use tokio::{
     io::{AsyncReadExt, AsyncWriteExt},
     time::{Duration, Instant},
@@ -111,11 +111,11 @@ impl LineStream {
                         return Ok(decode_line(&bytes));
                     }
                     Some(Ok(tungstenite::Message::Close(_))) => {
-                        close_websocket(socket, None).await;
+                        websocket::close(socket, None).await;
                         return Err(Disconnected);
                     }
                     Some(Err(error)) => {
-                        close_websocket(socket, close_frame_for(&error)).await;
+                        websocket::close(socket, websocket::frame_for(&error)).await;
                         return Err(Disconnected);
                     }
                     None => return Err(Disconnected),

@@ -119,6 +119,27 @@ impl Origins {
         }
     }
 
+    /// Like [`check_origin`], for a server that is not a node. Its `GET` requests must change nothing.
+    pub(crate) async fn check_and_handle<F: Future<Output = ApiResponse>>(
+        &self,
+        head: Parts,
+        address: &str,
+        handle: impl FnOnce(Parts) -> F,
+    ) -> Response<Full<Bytes>> {
+        if let Err(error) = self.check(&head, address) {
+            return error.into_api_response().into_response();
+        }
+        let allowed = page::foreign_origin(&head).filter(|origin| self.allows_origin(origin, []));
+        if let Some(response) = allowed.as_ref().and_then(|origin| cors::preflight(&head, origin)) {
+            return response.into_response();
+        }
+        let mut response = handle(head).await.into_response();
+        if let Some(origin) = allowed {
+            cors::allow_reading(response.headers_mut(), origin);
+        }
+        response
+    }
+
     /// True if the host name is accepted independently of the members' names.
     fn is_known_host(&self, host: &str) -> bool {
         host::is_local(host) || self.hosts.contains(&host.to_ascii_lowercase())

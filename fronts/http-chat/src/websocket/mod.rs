@@ -38,7 +38,6 @@
 //! A message that was edited or deleted keeps its `sequence`. Clients that display it learn of the change by a message
 //! of the kind `edit` or `delete`, whose field `edits` has the changed message's number.
 
-pub(crate) mod closing;
 mod lists;
 mod requests;
 mod settings;
@@ -47,7 +46,12 @@ use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
 use bytes::Bytes;
 use chat::{ChatMessage, MessageStep, Page, PresenceStatus, names::direct_room_users};
-use front::{ClientInfo, Front, error::ApiError, server::wait_for_stop};
+use front::{
+    ClientInfo, Front,
+    error::ApiError,
+    server::wait_for_stop,
+    websocket::{WebSocket, close, frame_for},
+};
 use futures_util::{SinkExt, StreamExt};
 use serde_json::{Value, json};
 use tokio::{
@@ -60,7 +64,6 @@ use tokio_tungstenite::tungstenite::{
 };
 
 use crate::{
-    endpoint::WebSocket,
     events::{RoomEvent, epoch_id, message_json, room_name_for, text},
     service::{Disconnect, SubscriptionEvent},
     session::ChatSession,
@@ -159,7 +162,7 @@ pub(crate) async fn serve(
     };
     let disconnect = client.run(stop).await;
     let Client { session, mut socket, close_frame, .. } = client;
-    tokio::join!(session.disconnect(disconnect), closing::close(&mut socket, close_frame));
+    tokio::join!(session.disconnect(disconnect), close(&mut socket, close_frame));
 }
 
 impl Client {
@@ -184,7 +187,7 @@ impl Client {
                         }
                         Some(Ok(_)) => Ok(()),
                         Some(Err(error)) => {
-                            self.close_frame = closing::frame_for(&error);
+                            self.close_frame = frame_for(&error);
                             return Disconnect::Lost;
                         }
                         None => return Disconnect::Lost,
