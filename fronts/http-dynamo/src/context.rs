@@ -1,14 +1,14 @@
 //! The context of a response: the updates that the client has seen, as a text that it passes back.
 //!
 //! ```text
-//! base64url of: checksum u32 of the key and the rest | version vector
+//! base64url of: checksum u32 of the key and the rest | version vector, and the running totals of counters
 //! ```
 //! The checksum refuses the context of another key. With that, a write would claim to have seen updates that do not
 //! exist, and later ones would be lost.
 
 use base64::{Engine, prelude::BASE64_URL_SAFE_NO_PAD};
 use bytes::Bytes;
-use dynamo::{Key, VersionVector};
+use dynamo::{Context, Key};
 use front::{api_request::ApiRequest, error::ApiError};
 use hyper::header::HeaderName;
 use kernel::{Wire, checksum::crc32c_of};
@@ -17,10 +17,13 @@ use serde_json::{Map, Value};
 /// The header with the context.
 pub(super) const CONTEXT_HEADER: HeaderName = HeaderName::from_static("x-context");
 
+/// A longer context is only in the body of a response. Many clients and proxies refuse long headers.
+pub(super) const HEADER_BYTES_MAX: usize = 8 << 10;
+
 const CHECKSUM_BYTES: usize = 4;
 
 /// The context of a client that has seen these updates.
-pub(super) fn encode(key: &Key, seen: &VersionVector) -> String {
+pub(super) fn encode(key: &Key, seen: &Context) -> String {
     let vector = seen.to_bytes();
     let checksum = crc32c_of(&[&key.to_bytes(), &vector]);
     BASE64_URL_SAFE_NO_PAD.encode([&checksum.to_le_bytes()[..], &vector].concat())
@@ -31,7 +34,7 @@ pub(super) fn of_request(
     request: &ApiRequest,
     body: &Map<String, Value>,
     key: &Key,
-) -> Result<Option<VersionVector>, ApiError> {
+) -> Result<Option<Context>, ApiError> {
     let text = match body.get("context") {
         None | Some(Value::Null) => request.text_header(CONTEXT_HEADER.as_str())?,
         Some(Value::String(text)) => Some(text.as_str()),
@@ -40,11 +43,11 @@ pub(super) fn of_request(
     text.map(|text| decode(key, text).ok_or_else(invalid_context)).transpose()
 }
 
-fn decode(key: &Key, text: &str) -> Option<VersionVector> {
+fn decode(key: &Key, text: &str) -> Option<Context> {
     let bytes = Bytes::from(BASE64_URL_SAFE_NO_PAD.decode(text).ok()?);
     let (checksum, vector) = bytes.split_at_checked(CHECKSUM_BYTES)?;
     let is_valid = checksum == crc32c_of(&[&key.to_bytes(), vector]).to_le_bytes();
-    is_valid.then(|| VersionVector::from_bytes(bytes.slice(CHECKSUM_BYTES..)).ok())?
+    is_valid.then(|| Context::from_bytes(bytes.slice(CHECKSUM_BYTES..)).ok())?
 }
 
 fn invalid_context() -> ApiError {
@@ -66,6 +69,7 @@ mod tests {
             ["cart", "other"].map(|name| Key { kind: Kind::Map, name: name.into() });
         let mut seen = VersionVector::default();
         seen.add_next(Actor { node: NodeId(7), row: RowNumber(1) }, 1);
+        let seen = seen.into();
         let context = encode(&cart, &seen);
         assert_eq!(decode(&cart, &context), Some(seen));
         assert_eq!(decode(&other, &context), None);

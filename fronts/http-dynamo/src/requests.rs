@@ -1,7 +1,7 @@
 //! Reads, changes and deletions.
 
 use bytes::Bytes;
-use dynamo::{Change, Key, Kind, Object, Participant, Quorum, Request, Response, Status};
+use dynamo::{Change, Context, Key, Kind, Object, Participant, Quorum, Request, Response, Status};
 use front::{
     Front, access::Access, api_request::ApiRequest, error::ApiError, response::ApiResponse,
 };
@@ -11,7 +11,7 @@ use serde_json::{Map, Value, json};
 use super::{
     KEY_BYTES_MAX, VALUE_BYTES_MAX, change, context,
     quorum::Quorums,
-    service::{LeaderlessStore, check_access},
+    service::{LeaderlessStore, MAY_APPEAR_LATER, check_access},
     value,
 };
 
@@ -32,16 +32,17 @@ pub(super) async fn get(
     let store = front.system::<LeaderlessStore>();
     let quorum = Quorums::of(&request.query, &store.node.status())?.read;
     let outcome = execute(store, Request::Read { key: key.clone(), quorum }, quorum).await?;
+    let context = outcome.object.as_ref().map(|object| context::encode(&key, &object.context()));
     let found = outcome.object.as_ref().filter(|object| !object.is_tombstone());
     let Some(found) = found else {
         let message = format!("There is no {kind} {:?}.", request.path_parameter);
         let error = ApiError::new(StatusCode::NOT_FOUND, "not_found", message)
             .with_field("key", request.path_parameter.as_str())
-            .with_field("context", context_of(&key, outcome.object.as_ref()))
+            .with_field("context", context.clone())
             .with_field("nodes", outcome.nodes);
-        return Ok(with_context(error.into_api_response(), &key, outcome.object.as_ref()));
+        return Ok(with_context(error.into_api_response(), context));
     };
-    Ok(respond(request, &key, value::describe(&found.value), &outcome))
+    Ok(respond(request, value::describe(&found.value), context, &outcome))
 }
 
 /// `PUT /key/{key}`, and `POST` for the other kinds.
@@ -50,15 +51,20 @@ pub(super) async fn change(
     request: &ApiRequest,
     kind: Kind,
 ) -> Result<ApiResponse, ApiError> {
-    if request.body.len() > VALUE_BYTES_MAX {
+    let body = request.object();
+    // The context does not count: however long it is, the client must be able to replace what it has read.
+    let context = body.as_ref().ok().and_then(|body| body.get("context")?.as_str());
+    if request.body.len() > VALUE_BYTES_MAX + context.map_or(0, str::len) {
         let message = "A change may have 256 KiB. Divide the value among several keys.";
         return Err(ApiError::too_large("value_too_large", message)
             .with_field("limitBytes", VALUE_BYTES_MAX));
     }
-    let body = request.object()?;
-    let (key, outcome) = make(front, request, &body, kind, change::parse(kind, &body)?).await?;
-    let value = outcome.object.as_ref().map(|object| value::describe(&object.value));
-    Ok(respond(request, &key, value.unwrap_or_default(), &outcome))
+    let body = body?;
+    let (key, _, outcome) = make(front, request, &body, kind, change::parse(kind, &body)?).await?;
+    let object = if may_read(front, request, &key).await { outcome.object.as_ref() } else { None };
+    let value = object.map(|object| value::describe(&object.value));
+    let context = object.map(|object| context::encode(&key, &object.context()));
+    Ok(respond(request, value.unwrap_or_default(), context, &outcome))
 }
 
 /// `DELETE /key/{key}` and the same for the other kinds.
@@ -68,12 +74,21 @@ pub(super) async fn delete(
     kind: Kind,
 ) -> Result<ApiResponse, ApiError> {
     let body = request.object()?;
-    let (key, outcome) = make(front, request, &body, kind, Change::Delete).await?;
+    let (key, seen, outcome) = make(front, request, &body, kind, Change::Delete).await?;
     // What the client has not seen remains.
     let is_deleted = outcome.object.as_ref().is_none_or(Object::is_tombstone);
     let mut value = Map::new();
     value.insert("deleted".to_owned(), is_deleted.into());
-    Ok(respond(request, &key, value, &outcome))
+    // The response does not show what remains, so its context must not cover that: the next write would replace it.
+    let seen = if is_deleted { outcome.object.as_ref().map(Object::context) } else { seen };
+    let may_read = may_read(front, request, &key).await;
+    let context = seen.filter(|_| may_read).map(|seen| context::encode(&key, &seen));
+    Ok(respond(request, value, context, &outcome))
+}
+
+/// True if the response to a change may show the key. Its context counts as a part of it, because it has sums.
+async fn may_read(front: &Front, request: &ApiRequest, key: &Key) -> bool {
+    check_access(front, request, (key, Access::Read)).await.is_ok()
 }
 
 async fn make(
@@ -82,15 +97,15 @@ async fn make(
     body: &Map<String, Value>,
     kind: Kind,
     change: Change,
-) -> Result<(Key, Outcome), ApiError> {
+) -> Result<(Key, Option<Context>, Outcome), ApiError> {
     let key = key_of(request, kind)?;
     check_access(front, request, (&key, Access::Write)).await?;
     let store = front.system::<LeaderlessStore>();
     let seen = context::of_request(request, body, &key)?;
     let quorum = Quorums::of(&request.query, &store.node.status())?.write;
-    let request = Request::Change { key: key.clone(), change, seen, quorum };
+    let request = Request::Change { key: key.clone(), change, seen: seen.clone(), quorum };
     let outcome = execute(store, request, quorum).await?;
-    Ok((key, outcome))
+    Ok((key, seen, outcome))
 }
 
 fn key_of(request: &ApiRequest, kind: Kind) -> Result<Key, ApiError> {
@@ -119,10 +134,9 @@ async fn execute(
         Response::TooFewNodes { needed, nodes } => {
             let answered = nodes.iter().filter(|it| it.is_replica || !quorum.is_strict).count();
             let advice = if is_read {
-                "Try again, or read from fewer nodes with a smaller r."
+                "Try again, or read from fewer nodes with a smaller r.".to_owned()
             } else {
-                "Some nodes may have made the change, and it can still become visible: read the key before you repeat \
-                 it. With a smaller w, fewer nodes are enough."
+                format!("{MAY_APPEAR_LATER} With a smaller w, fewer nodes are enough.")
             };
             let message = format!("{answered} of the {needed} needed nodes responded. {advice}");
             Err(ApiError::new(StatusCode::SERVICE_UNAVAILABLE, "too_few_nodes", message)
@@ -162,26 +176,21 @@ fn describe_nodes(status: &Status, nodes: &[Participant]) -> Value {
 
 fn respond(
     request: &ApiRequest,
-    key: &Key,
     value: Map<String, Value>,
+    context: Option<String>,
     outcome: &Outcome,
 ) -> ApiResponse {
     let mut body = Map::new();
     body.insert("key".to_owned(), request.path_parameter.as_str().into());
     body.extend(value);
-    body.insert("context".to_owned(), context_of(key, outcome.object.as_ref()).into());
+    body.insert("context".to_owned(), context.clone().into());
     body.insert("nodes".to_owned(), outcome.nodes.clone());
-    with_context(ApiResponse::ok(&body.into()), key, outcome.object.as_ref())
-}
-
-/// The context of a client that has seen this object. A deleted key has one too.
-fn context_of(key: &Key, object: Option<&Object>) -> Option<String> {
-    object.map(|object| context::encode(key, &object.included))
+    with_context(ApiResponse::ok(&body.into()), context)
 }
 
 /// Adds the header with the context.
-fn with_context(response: ApiResponse, key: &Key, object: Option<&Object>) -> ApiResponse {
-    let Some(context) = context_of(key, object) else {
+fn with_context(response: ApiResponse, context: Option<String>) -> ApiResponse {
+    let Some(context) = context.filter(|it| it.len() <= context::HEADER_BYTES_MAX) else {
         return response;
     };
     let context = HeaderValue::try_from(context).expect("base64 is a valid header value");

@@ -20,6 +20,11 @@ use super::{
     node::{ServedNode, StoreNode},
 };
 
+/// What a client must consider after a change that has neither succeeded nor been refused.
+pub(super) const MAY_APPEAR_LATER: &str = "Some nodes may have made the change, and it can still become visible, even \
+    after a read that does not show it. If you repeat it, an addition to a counter may count twice, and a write may \
+    leave a sibling.";
+
 /// The store's part in the server of a node.
 #[derive(Debug)]
 pub struct LeaderlessStore {
@@ -123,6 +128,6 @@ pub(super) async fn check_prefix_access(
 }
 
 fn unknown_outcome() -> ApiError {
-    let message = "The outcome of the change is unknown: some nodes may have made it. Read the key to find out.";
+    let message = format!("The outcome of the change is unknown. {MAY_APPEAR_LATER}");
     ApiError::new(StatusCode::GATEWAY_TIMEOUT, "unknown", message)
 }

@@ -268,7 +268,8 @@ const KEY: Field = Field::new("key", Text, "");
 const CONTEXT: Field = Field::new(
     "context",
     Nullable(&Text),
-    "What the client has now seen. It belongs to the next change of this key.",
+    "What the client has now seen. It belongs to the next change of this key. A user who may not read the key gets \
+     neither a context nor a value.",
 );
 const NODES: Field = Field::new(
     "nodes",

@@ -6,10 +6,12 @@ use bytes::Bytes;
 use kernel::{DecodeError, Reader, Wire, Writer};
 
 use crate::{
+    context::Context,
     key::Key,
+    message::Part,
     object::Object,
-    value::Change,
-    version_vector::{Actor, VersionVector},
+    value::{Change, Rules},
+    version_vector::Actor,
 };
 
 /// A change of the objects on this node.
@@ -21,12 +23,12 @@ pub enum Command {
         key: Key,
         /// The change.
         change: Change,
-        /// The updates that the client has seen.
-        seen: Option<VersionVector>,
+        /// What the client has seen.
+        seen: Option<Context>,
         /// The actor, unless the row already has one of this incarnation.
         actor: Actor,
-        /// True if the last write wins: then all others are discarded.
-        is_last_write_wins: bool,
+        /// How the change is made.
+        rules: Rules,
         /// The change is refused if it makes the object larger than this, in bytes.
         object_bytes_max: u32,
     },
@@ -38,23 +40,25 @@ pub enum Command {
         is_last_write_wins: bool,
     },
     /// Removes objects that other nodes have received, or that nobody needs, unless they have changed since: each with
-    /// its hash.
+    /// its hash. With the hash of what can be pruned from an object, only that is removed.
     Remove(Vec<(Key, u128)>),
     /// Stores what the node has received about the cluster.
     SetClusterState(Bytes),
+    /// A part of a command that is too long for one entry. The last part applies the command.
+    Part(Part),
 }
 
 impl Wire for Command {
     fn encode(&self, writer: &mut Writer) {
         match self {
-            Self::Change { key, change, seen, actor, is_last_write_wins, object_bytes_max } => {
-                writer.put_u8(5);
+            Self::Change { key, change, seen, actor, rules, object_bytes_max } => {
+                writer.put_u8(if rules.is_format_10 { 40 } else { 5 });
                 writer.put_u32(*object_bytes_max);
                 key.encode(writer);
                 change.encode(writer);
                 writer.put_option(seen.as_ref());
                 actor.encode(writer);
-                writer.put_u8(u8::from(*is_last_write_wins));
+                writer.put_u8(u8::from(rules.is_last_write_wins));
             }
             Self::Join { objects, is_last_write_wins } => {
                 writer.put_u8(2);
@@ -69,16 +73,20 @@ impl Wire for Command {
                 writer.put_u8(4);
                 writer.put_bytes(state);
             }
+            Self::Part(part) => {
+                writer.put_u8(41);
+                part.encode(writer);
+            }
         }
     }
 
     fn decode(reader: &mut Reader) -> Result<Self, DecodeError> {
         Ok(match reader.take_u8()? {
             // Changes were once written without a limit, and are applied as they were then.
-            1 => decode_change(reader, u32::MAX)?,
-            5 => {
+            1 => decode_change(reader, u32::MAX, false)?,
+            kind @ (5 | 40) => {
                 let object_bytes_max = reader.take_u32()?;
-                decode_change(reader, object_bytes_max)?
+                decode_change(reader, object_bytes_max, kind == 40)?
             }
             2 => Self::Join {
                 is_last_write_wins: reader.take_u8()? == 1,
@@ -86,18 +94,23 @@ impl Wire for Command {
             },
             3 => Self::Remove(take_pairs(reader, Reader::take_u128)?),
             4 => Self::SetClusterState(reader.take_bytes()?),
-            _ => return Err(DecodeError("a kind of command from 1 to 5")),
+            41 => Self::Part(Part::decode(reader)?),
+            _ => return Err(DecodeError("a known kind of command")),
         })
     }
 }
 
-fn decode_change(reader: &mut Reader, object_bytes_max: u32) -> Result<Command, DecodeError> {
+fn decode_change(
+    reader: &mut Reader,
+    object_bytes_max: u32,
+    is_format_10: bool,
+) -> Result<Command, DecodeError> {
     Ok(Command::Change {
         key: Key::decode(reader)?,
         change: Change::decode(reader)?,
         seen: reader.take_option()?,
         actor: Actor::decode(reader)?,
-        is_last_write_wins: reader.take_u8()? == 1,
+        rules: Rules { is_last_write_wins: reader.take_u8()? == 1, is_format_10 },
         object_bytes_max,
     })
 }

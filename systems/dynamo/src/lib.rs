@@ -11,6 +11,8 @@
 //!   node/hand_off.rs     others stand in for a node that is down, and return what it missed   §4.6
 //!   node/anti_entropy.rs replicas compare Merkle trees                                        §4.7
 //!   node/purge.rs        tombstones are removed when no node needs them
+//!   prune.rs             so are the parts of a version vector that no node needs
+//!   node/transfer.rs     an object that has grown by merging is sent in parts
 //!   node/members.rs      members and their heartbeats spread by gossip                        §4.8
 //!   node/cluster.rs      nodes join, leave and are replaced                                   §4.8, §4.9
 //!   node/listing.rs      keys are listed by prefix, in pages that scan.rs reads
@@ -38,6 +40,7 @@ extern crate alloc;
 mod admin;
 mod cluster_state;
 mod command;
+mod context;
 mod key;
 mod layout;
 mod message;
@@ -45,6 +48,7 @@ pub mod node;
 mod notes;
 mod object;
 mod placement;
+mod prune;
 mod query;
 mod request;
 mod ring;
@@ -57,16 +61,18 @@ mod version_vector;
 pub use admin::AdminRequest;
 pub use cluster_state::{BucketRow, ClusterState, MemberRow, MemberState};
 pub use command::Command;
+pub use context::Context;
 pub use key::{Key, Leaf, Partition};
 pub use layout::{Layout, Stage};
-pub use message::{Heartbeat, Message, OperationId, Progress};
+pub use message::{Heartbeat, Message, OperationId, Part, Progress};
 pub use node::{Boot, Dynamo, MemberStatus, Movement, RepairCounts, Status};
 pub use notes::Notes;
 pub use object::{OBJECT_BYTES_MAX, Object};
+pub use prune::REMNANTS_MAX;
 pub use query::{Query, QueryResult, TOMBSTONES_COUNTED_MAX};
 pub use request::{Participant, Quorum, Request, Response};
 pub use ring::{Move, Ring};
 pub use scan::{Cursor, Page, Scan};
 pub use state_machine::DynamoMachine;
-pub use value::{Change, ChangeError, Field, Kind, Value};
+pub use value::{Change, ChangeError, Field, Kind, Rules, Value};
 pub use version_vector::{Actor, Dot, RowNumber, VersionVector};

@@ -2,6 +2,7 @@
 
 use alloc::vec::Vec;
 
+use bytes::Bytes;
 use kernel::{DecodeError, Incarnation, NodeId, Reader, Wire, Writer};
 
 use crate::{
@@ -58,6 +59,21 @@ pub enum Message {
     Reviewed(OperationId, Vec<Key>),
     /// No node has another version of these tombstones: they are removed.
     Purge(Vec<(Key, u128)>),
+    /// A part of a long message.
+    Part(OperationId, Part),
+    /// Asks for the part of a long message that begins at this offset.
+    NextPart(OperationId, u64),
+}
+
+/// A part of a message or a command that is too long to be sent or logged at once.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Part {
+    /// How many bytes come before it.
+    pub offset: u64,
+    /// True if no bytes follow.
+    pub is_last: bool,
+    /// The bytes.
+    pub bytes: Bytes,
 }
 
 /// A sign of life: a number that its node raises again and again.
@@ -107,6 +123,8 @@ impl Message {
             Self::Review(..) => "Review",
             Self::Reviewed(..) => "Reviewed",
             Self::Purge(..) => "Purge",
+            Self::Part(..) => "Part",
+            Self::NextPart(..) => "NextPart",
         }
     }
 
@@ -131,6 +149,8 @@ impl Message {
             Self::Review(..) => 14,
             Self::Reviewed(..) => 15,
             Self::Purge(..) => 16,
+            Self::Part(..) => 40,
+            Self::NextPart(..) => 41,
         }
     }
 }
@@ -142,6 +162,19 @@ impl Wire for OperationId {
 
     fn decode(reader: &mut Reader) -> Result<Self, DecodeError> {
         Ok(Self(reader.take_u64()?))
+    }
+}
+
+impl Wire for Part {
+    fn encode(&self, writer: &mut Writer) {
+        writer.put_u64(self.offset);
+        writer.put_u8(u8::from(self.is_last));
+        writer.put_bytes(&self.bytes);
+    }
+
+    fn decode(reader: &mut Reader) -> Result<Self, DecodeError> {
+        let (offset, is_last) = (reader.take_u64()?, reader.take_u8()? == 1);
+        Ok(Self { offset, is_last, bytes: reader.take_bytes()? })
     }
 }
 
@@ -236,6 +269,14 @@ impl Wire for Message {
                 put_pairs(tombstones, writer, put_hash);
             }
             Self::Purge(tombstones) => put_pairs(tombstones, writer, put_hash),
+            Self::Part(id, part) => {
+                id.encode(writer);
+                part.encode(writer);
+            }
+            Self::NextPart(id, offset) => {
+                id.encode(writer);
+                writer.put_u64(*offset);
+            }
         }
     }
 
@@ -275,7 +316,9 @@ impl Wire for Message {
             ),
             15 => Self::Reviewed(OperationId::decode(reader)?, reader.take_list()?),
             16 => Self::Purge(take_pairs(reader, Reader::take_u128)?),
-            _ => return Err(DecodeError("a kind of message from 1 to 16")),
+            40 => Self::Part(OperationId::decode(reader)?, Part::decode(reader)?),
+            41 => Self::NextPart(OperationId::decode(reader)?, reader.take_u64()?),
+            _ => return Err(DecodeError("a known kind of message")),
         })
     }
 }

@@ -1,15 +1,29 @@
 //! [`Object`]: what a replica stores for a key.
+//!
+//! ```text
+//! changed_ms u64 | version vector | value
+//! changed_ms u64 | version vector | 40 | running totals | deletions | value     since format 10, if there are any
+//! ```
+
+use alloc::collections::BTreeSet;
 
 use kernel::{DecodeError, Reader, Wire, Writer};
 
 use crate::{
-    value::{Change, Kind, Value},
+    context::Context,
+    value::{Change, Deletions, Kind, Path, Rules, Totals, Update, Value},
     version_vector::{Actor, VersionVector},
 };
 
 /// A change that makes an object larger than this many bytes is refused. Several sides of a partition can each add so
-/// much to the same key before their versions are joined, and the result must still fit in a message and a log entry.
+/// much to the same key, so a joined object can have any size. It is then logged and sent in parts.
 pub const OBJECT_BYTES_MAX: u32 = 512 << 10;
+
+/// The context of a register names all actors of its version vector, unless there are more than this.
+const CONTEXT_ACTORS_MAX: usize = 64;
+
+/// Stands in place of the kind of the value if running totals and deletions come first.
+const HAS_TOTALS_OR_DELETIONS: u8 = 40;
 
 /// The value of a key, and all updates that this replica has received for it.
 ///
@@ -19,48 +33,86 @@ pub const OBJECT_BYTES_MAX: u32 = 512 << 10;
 pub struct Object {
     /// The updates that the value includes.
     pub included: VersionVector,
-    /// The value.
+    /// The value. Each running total is one addition in it.
     pub value: Value,
     /// The time of day of the last update, in milliseconds since 1970. For display only.
     pub changed_ms: u64,
+    pub(crate) totals: Totals,
+    pub(crate) deletions: Deletions,
 }
 
 impl Object {
     /// The object of a key without any update.
     #[must_use]
     pub fn new(kind: Kind) -> Self {
-        Self { included: VersionVector::default(), value: Value::empty(kind), changed_ms: 0 }
+        Self {
+            included: VersionVector::default(),
+            value: Value::empty(kind),
+            changed_ms: 0,
+            totals: Totals::default(),
+            deletions: Deletions::default(),
+        }
     }
 
-    /// Changes the value. `seen` are the updates that the client has seen. Without them, a write replaces nothing, and
-    /// a removal removes all that this replica has.
+    /// The context of a client that has seen this object.
+    ///
+    /// A change of a counter, a set or a map waits until its node has all of the context, so that names only the actors
+    /// of the value. A write of a register does not wait, and with the other actors it also replaces what is outdated.
+    #[must_use]
+    pub fn context(&self) -> Context {
+        let mut updates = self.included.clone();
+        if self.value.kind() != Kind::Register || updates.len() > CONTEXT_ACTORS_MAX {
+            let mut shown = BTreeSet::new();
+            self.value.add_actors_to(&mut shown);
+            updates.retain(|actor| shown.contains(&actor));
+        }
+        Context { updates, totals: self.totals.readings() }
+    }
+
+    /// Changes the value. `seen` is what the client has seen. Without it, a write replaces nothing, and a removal
+    /// removes all that this replica has.
     ///
     /// The client may have seen updates that this replica has not received yet. A write of a register replaces these
     /// too, so they are included from now on. For other kinds, the node first gets them from other replicas.
     pub fn change(
         &mut self,
         change: &Change,
-        seen: Option<&VersionVector>,
+        seen: Option<&Context>,
         (actor, now_ms): (Actor, u64),
+        rules: Rules,
     ) {
         let seen = match (seen, change) {
             (Some(seen), _) => seen.clone(),
-            (None, Change::Write(_)) => VersionVector::default(),
-            (None, _) => self.included.clone(),
+            (None, Change::Write(_)) => Context::default(),
+            (None, _) => self.included.clone().into(),
         };
         if self.value.kind() == Kind::Register {
-            self.included.join(&seen);
+            self.included.join(&seen.updates);
         }
         let dot = self.included.add_next(actor, now_ms);
-        change.apply(&mut self.value, &seen, dot);
+        self.totals.remove_from(&mut self.value);
+        let (totals, deletions, path) = (&mut self.totals, &mut self.deletions, Path::default());
+        change.apply(&mut self.value, &mut Update { dot, seen, rules, totals, deletions, path });
+        self.totals.insert_into(&mut self.value);
         self.changed_ms = self.changed_ms.max(now_ms);
     }
 
     /// Adds everything that another replica has.
     pub fn join(&mut self, other: &Self) {
-        self.value = self.value.join(&self.included, &other.value, &other.included);
+        self.totals.remove_from(&mut self.value);
+        let mut theirs = other.value.clone();
+        other.totals.remove_from(&mut theirs);
+        self.value = self.value.join(&self.included, &theirs, &other.included);
+        self.totals.join(&other.totals);
+        self.totals.insert_into(&mut self.value);
+        self.deletions.join(&other.deletions);
         self.included.join(&other.included);
         self.changed_ms = self.changed_ms.max(other.changed_ms);
+    }
+
+    /// Keeps only the last write of each register, or none if a deletion is later. Returns how many were discarded.
+    pub fn keep_last_write(&mut self) -> u64 {
+        self.deletions.keep_last_write(&mut self.value)
     }
 
     /// True if the key is deleted.
@@ -74,14 +126,23 @@ impl Wire for Object {
     fn encode(&self, writer: &mut Writer) {
         writer.put_u64(self.changed_ms);
         self.included.encode(writer);
+        if !self.totals.is_empty() || !self.deletions.is_empty() {
+            writer.put_u8(HAS_TOTALS_OR_DELETIONS);
+            self.totals.encode(writer);
+            self.deletions.encode(writer);
+        }
         self.value.encode(writer);
     }
 
     fn decode(reader: &mut Reader) -> Result<Self, DecodeError> {
-        Ok(Self {
-            changed_ms: reader.take_u64()?,
-            included: VersionVector::decode(reader)?,
-            value: Value::decode(reader)?,
-        })
+        let (changed_ms, included) = (reader.take_u64()?, VersionVector::decode(reader)?);
+        let (totals, deletions, kind) = match reader.take_u8()? {
+            HAS_TOTALS_OR_DELETIONS => {
+                (Totals::decode(reader)?, Deletions::decode(reader)?, Kind::decode(reader)?)
+            }
+            kind => (Totals::default(), Deletions::default(), Kind::from_number(kind)?),
+        };
+        let value = Value::decode_content(reader, kind, 0)?;
+        Ok(Self { included, value, changed_ms, totals, deletions })
     }
 }

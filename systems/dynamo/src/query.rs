@@ -53,6 +53,10 @@ pub enum Query {
     Scan(Scan),
     /// How many tombstones there are, up to [`TOMBSTONES_COUNTED_MAX`].
     TombstoneCount,
+    /// The first tombstones in some partitions, then the first objects that can be pruned, with their review hashes.
+    Purgeable(Vec<Partition>),
+    /// The hashes by which members compare these objects before they remove or prune them.
+    ReviewHashes(Vec<Key>),
 }
 
 /// The response to a [`Query`].
@@ -87,7 +91,7 @@ impl Query {
                         break;
                     }
                     if let Some(row) = store::get(view, key)? {
-                        bytes += row.object.to_bytes().len();
+                        bytes += key.name.len() + row.object.to_bytes().len();
                         objects.push((key.clone(), row.object));
                     }
                 }
@@ -106,18 +110,12 @@ impl Query {
                 objects_after(view, *partition, after.as_ref())?
             }
             Self::ClusterState => QueryResult::ClusterState(store::cluster_state(view)?),
-            Self::Hashes(keys) => {
-                let mut hashes = Vec::new();
-                for key in keys {
-                    if let Some(row) = store::get(view, key)? {
-                        hashes.push((key.clone(), store::hash(key, &row.object)));
-                    }
-                }
-                QueryResult::Keys(hashes)
-            }
+            Self::Hashes(keys) => QueryResult::Keys(hashes(view, keys, store::hash)?),
             Self::Tombstones(partitions) => QueryResult::Keys(tombstones(view, partitions)?),
             Self::Scan(scan) => QueryResult::Page(scan.read(view)?),
             Self::TombstoneCount => QueryResult::Count(count_tombstones(view)?),
+            Self::Purgeable(partitions) => QueryResult::Keys(purgeable(view, partitions)?),
+            Self::ReviewHashes(keys) => QueryResult::Keys(hashes(view, keys, store::review_hash)?),
             Self::Discarded => QueryResult::Counts(store::discarded(view)?),
             Self::Changed(_, change) if store::is_refused(view, *change)? => QueryResult::Refused,
             Self::Changed(key, _) => {
@@ -152,6 +150,34 @@ fn count_tombstones(view: &ReadView) -> Result<u64, FatalError> {
     Ok(count as u64)
 }
 
+fn purgeable(view: &ReadView, partitions: &[Partition]) -> Result<Vec<(Key, u128)>, FatalError> {
+    let (mut found, mut bytes) = (tombstones(view, partitions)?, 0);
+    for partition in partitions {
+        for prunable in store::prunable_in(view, *partition, KEYS_MAX)? {
+            if bytes >= OBJECTS_BYTES_MAX {
+                return Ok(found);
+            }
+            bytes += prunable.0.name.len() + size_of::<u128>();
+            found.push(prunable);
+        }
+    }
+    Ok(found)
+}
+
+fn hashes(
+    view: &ReadView,
+    keys: &[Key],
+    hash: fn(&Key, &Object) -> u128,
+) -> Result<Vec<(Key, u128)>, FatalError> {
+    let mut hashes = Vec::new();
+    for key in keys {
+        if let Some(row) = store::get(view, key)? {
+            hashes.push((key.clone(), hash(key, &row.object)));
+        }
+    }
+    Ok(hashes)
+}
+
 fn objects_after(
     view: &ReadView,
     partition: Partition,
@@ -164,7 +190,7 @@ fn objects_after(
     while bytes < OBJECTS_BYTES_MAX && objects.len() < KEYS_MAX {
         let rows = view.scan(store::OBJECTS, &from, to.as_deref(), 1)?;
         let Some((place, row)) = rows.into_iter().next() else { break };
-        bytes += row.len();
+        bytes += place.len() + row.len();
         from = successor(&place);
         objects.push((store::key_at(&place)?, store::Row::read(row)?.object));
     }
@@ -213,6 +239,14 @@ impl Wire for Query {
                 key.encode(writer);
                 writer.put_u64(change.0);
             }
+            Self::Purgeable(partitions) => {
+                writer.put_u8(40);
+                writer.put_list(partitions);
+            }
+            Self::ReviewHashes(keys) => {
+                writer.put_u8(41);
+                writer.put_list(keys);
+            }
         }
     }
 
@@ -230,6 +264,8 @@ impl Wire for Query {
             70 => Self::Scan(Scan::decode(reader)?),
             71 => Self::TombstoneCount,
             10 => Self::Changed(Key::decode(reader)?, RowNumber(reader.take_u64()?)),
+            40 => Self::Purgeable(reader.take_list()?),
+            41 => Self::ReviewHashes(reader.take_list()?),
             _ => return Err(DecodeError("a known kind of query")),
         })
     }

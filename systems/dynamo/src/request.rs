@@ -6,12 +6,12 @@ use kernel::{DecodeError, NodeId, Reader, Wire, Writer};
 
 use crate::{
     admin::AdminRequest,
+    context::Context,
     key::Key,
     object::Object,
     query::Query,
     scan::{Page, Scan},
     value::Change,
-    version_vector::VersionVector,
 };
 
 /// How many nodes must take part in a request.
@@ -40,8 +40,8 @@ pub enum Request {
         key: Key,
         /// The change.
         change: Change,
-        /// The updates that the client has seen: the context of its last read.
-        seen: Option<VersionVector>,
+        /// What the client has seen: the context of its last read.
+        seen: Option<Context>,
         /// How many nodes must have the change on their disks.
         quorum: Quorum,
     },

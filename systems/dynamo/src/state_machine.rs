@@ -10,12 +10,13 @@ use kernel::{
 
 use crate::{
     command::Command,
+    context::Context,
     key::Key,
     object::Object,
     query::Query,
     store::{self, Row},
-    value::Change,
-    version_vector::{Actor, VersionVector},
+    value::{Change, Rules},
+    version_vector::Actor,
 };
 
 /// The state machine of the store without a leader. Its log belongs to one node, so replicas apply different entries
@@ -35,28 +36,7 @@ impl StateMachine for DynamoMachine {
         if entry.kind() != EntryKind::Command {
             return Ok(());
         }
-        store::reserve_objects(tables, entry.data().len())?;
-        let command = Command::from_bytes(entry.data().clone()).map_err(|error| {
-            FatalError::StateMachine(format!("entry {} of this node's log: {error}", entry.id()))
-        })?;
-        match command {
-            Command::Change { key, change, seen, actor, is_last_write_wins, object_bytes_max } => {
-                let by = (actor, entry.head().wall_ms);
-                let limits = (is_last_write_wins, object_bytes_max);
-                store::reserve_change(tables, &key)?;
-                make_change(tables, &key, (&change, seen.as_ref()), by, limits)
-            }
-            Command::Join { objects, is_last_write_wins } => {
-                objects.iter().try_for_each(|(key, object)| {
-                    store::reserve_change(tables, key)?;
-                    join(tables, key, object, is_last_write_wins)
-                })
-            }
-            Command::Remove(hashes) => {
-                hashes.iter().try_for_each(|(key, hash)| remove(tables, key, *hash))
-            }
-            Command::SetClusterState(state) => store::set_cluster_state(tables, &state),
-        }
+        apply_command(tables, entry, entry.data().clone())
     }
 
     fn query(view: &ReadView, query: Bytes) -> Result<Bytes, FatalError> {
@@ -74,12 +54,39 @@ impl StateMachine for DynamoMachine {
     }
 }
 
+/// Applies the command of an entry, or the one that ends with it.
+fn apply_command(tables: &mut Tables, entry: &Entry, command: Bytes) -> Result<(), FatalError> {
+    store::reserve_objects(tables, command.len())?;
+    let command = Command::from_bytes(command).map_err(|error| {
+        FatalError::StateMachine(format!("entry {} of this node's log: {error}", entry.id()))
+    })?;
+    match command {
+        Command::Change { key, change, seen, actor, rules, object_bytes_max } => {
+            let by = (actor, entry.head().wall_ms);
+            store::reserve_change(tables, &key)?;
+            make_change(tables, &key, (&change, seen.as_ref()), by, (rules, object_bytes_max))
+        }
+        Command::Join { objects, is_last_write_wins } => {
+            objects.iter().try_for_each(|(key, object)| {
+                store::reserve_change(tables, key)?;
+                join(tables, key, object, is_last_write_wins)
+            })
+        }
+        Command::Remove(hashes) => {
+            hashes.iter().try_for_each(|(key, hash)| remove(tables, key, *hash))
+        }
+        Command::SetClusterState(state) => store::set_cluster_state(tables, &state),
+        Command::Part(part) => store::add_part(tables, &part)?
+            .map_or(Ok(()), |command| apply_command(tables, entry, command)),
+    }
+}
+
 fn make_change(
     tables: &mut Tables,
     key: &Key,
-    (change, seen): (&Change, Option<&VersionVector>),
+    (change, seen): (&Change, Option<&Context>),
     (actor, now_ms): (Actor, u64),
-    (is_last_write_wins, object_bytes_max): (bool, u32),
+    (rules, object_bytes_max): (Rules, u32),
 ) -> Result<(), FatalError> {
     let (old, number) = (store::get(tables, key)?, actor.row);
     // After a restart, the last updates of the old actor may be missing here, although others have them.
@@ -88,10 +95,10 @@ fn make_change(
     let mut object = old.as_ref().map_or_else(|| Object::new(key.kind), |row| row.object.clone());
     // Clients do not see the writes that are about to be discarded, although their contexts include them.
     let discard = |object: &mut Object| {
-        if is_last_write_wins { object.value.keep_last_write() } else { 0 }
+        if rules.is_last_write_wins { object.keep_last_write() } else { 0 }
     };
     let mut discarded = discard(&mut object);
-    object.change(change, seen, (actor, now_ms));
+    object.change(change, seen, (actor, now_ms), rules);
     discarded += discard(&mut object);
     let bytes = object.to_bytes().len();
     let is_too_large = u32::try_from(bytes).map_or(true, |bytes| bytes > object_bytes_max);
@@ -112,7 +119,7 @@ fn join(
     let mut new = old.clone().unwrap_or_else(|| Row { actor: None, object: Object::new(key.kind) });
     new.object.join(received);
     if is_last_write_wins {
-        store::add_discarded(tables, key.bucket(), new.object.value.keep_last_write())?;
+        store::add_discarded(tables, key.bucket(), new.object.keep_last_write())?;
     }
     if old.as_ref() == Some(&new) {
         return Ok(());
@@ -125,6 +132,13 @@ fn remove(tables: &mut Tables, key: &Key, hash: u128) -> Result<(), FatalError> 
     match store::get(tables, key)? {
         Some(row) if store::hash(key, &row.object) == hash => {
             store::replace(tables, key, Some(&row), None)
+        }
+        Some(row) if row.object.prunable_hash(key) == Some(hash) => {
+            let mut object = row.object.clone();
+            object.prune();
+            // An actor that continued without its entry could repeat a number that other nodes still include.
+            let actor = row.actor.filter(|actor| object.included.has_actor(*actor));
+            store::replace(tables, key, Some(&row), Some(&Row { actor, object }))
         }
         _ => Ok(()),
     }

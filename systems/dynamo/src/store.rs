@@ -8,6 +8,8 @@
 //! TOMBSTONES  as OBJECTS                      ─▶ the hash of the tombstone, to find those that can be removed
 //! DISCARDED   bucket                          ─▶ how many writes this node has discarded, u64
 //! REFUSED     number of a change, big-endian  ─▶ nothing; it would have made its object too large
+//! PARTS       offset, big-endian              ─▶ a part of a long command whose last part is still to come
+//! PRUNABLE    as OBJECTS                      ─▶ the hash of what can be pruned from the object
 //! ```
 //! The hashes are a Merkle tree with two levels. Replicas compare it from the top, and so find the keys that differ
 //! without sending all of them. A sum changes with each object at once, in whatever order the objects came.
@@ -22,6 +24,7 @@ use kernel::{
 
 use crate::{
     key::{Key, Leaf, Partition},
+    message::Part,
     object::Object,
     version_vector::{Actor, RowNumber},
 };
@@ -32,6 +35,8 @@ const CLUSTER: TableId = TableId(98);
 pub(crate) const TOMBSTONES: TableId = TableId(99);
 const DISCARDED: TableId = TableId(100);
 pub(crate) const REFUSED: TableId = TableId(101);
+const PARTS: TableId = TableId(108);
+const PRUNABLE: TableId = TableId(109);
 
 /// A refusal is removed when the numbers of changes are this much higher: its node has read it long before.
 const REFUSALS_KEPT: u64 = 1 << 20;
@@ -75,6 +80,11 @@ pub(crate) fn hash(key: &Key, object: &Object) -> u128 {
     pair_hash(&key.to_bytes(), &object.to_bytes())
 }
 
+/// The hash by which members compare an object before they remove it as a tombstone, or prune it.
+pub(crate) fn review_hash(key: &Key, object: &Object) -> u128 {
+    object.prunable_hash(key).unwrap_or_else(|| hash(key, object))
+}
+
 pub(crate) fn get(view: &impl ReadTables, key: &Key) -> Result<Option<Row>, FatalError> {
     view.get(OBJECTS, &place_of(key).2)?.map(Row::read).transpose()
 }
@@ -113,6 +123,12 @@ pub(crate) fn replace(
         tables.put(TOMBSTONES, &place, &new_hash.to_le_bytes())?;
     } else if is_tombstone(old) {
         tables.delete(TOMBSTONES, &place)?;
+    }
+    let prunable = |row: Option<&Row>| row.and_then(|row| row.object.prunable_hash(key));
+    if let Some(hash) = prunable(new) {
+        tables.put(PRUNABLE, &place, &hash.to_le_bytes())?;
+    } else if prunable(old).is_some() {
+        tables.delete(PRUNABLE, &place)?;
     }
     let Some(Row { actor, object }) = new else {
         return tables.delete(OBJECTS, &place).map(drop);
@@ -189,9 +205,48 @@ pub(crate) fn tombstones_in(
     partition: Partition,
     limit: usize,
 ) -> Result<Vec<(Key, u128)>, FatalError> {
+    listed_in(view, TOMBSTONES, partition, limit)
+}
+
+/// The first objects in a partition that can be pruned, with the hashes of what would be removed.
+pub(crate) fn prunable_in(
+    view: &impl ReadTables,
+    partition: Partition,
+    limit: usize,
+) -> Result<Vec<(Key, u128)>, FatalError> {
+    listed_in(view, PRUNABLE, partition, limit)
+}
+
+fn listed_in(
+    view: &impl ReadTables,
+    table: TableId,
+    partition: Partition,
+    limit: usize,
+) -> Result<Vec<(Key, u128)>, FatalError> {
     let from = [partition.0];
-    let rows = view.scan(TOMBSTONES, &from, prefix_end(&from).as_deref(), limit)?;
+    let rows = view.scan(table, &from, prefix_end(&from).as_deref(), limit)?;
     rows.iter().map(|(place, hash)| Ok((key_at(place)?, read_hash(Some(hash))?))).collect()
+}
+
+/// Stores a part of a long command. Returns the command if the part is its last one.
+pub(crate) fn add_part(tables: &mut Tables, part: &Part) -> Result<Option<Bytes>, FatalError> {
+    let mut command = Vec::new();
+    // Before a first part, there can be parts of a command whose end was lost in a crash.
+    if part.offset == 0 || part.is_last {
+        for (offset, bytes) in tables.scan(PARTS, &[], None, usize::MAX)? {
+            command.extend_from_slice(&bytes);
+            tables.delete(PARTS, &offset)?;
+        }
+    }
+    if !part.is_last {
+        tables.put(PARTS, &part.offset.to_be_bytes(), &part.bytes)?;
+        return Ok(None);
+    }
+    if command.len() as u64 != part.offset {
+        return Err(FatalError::Corrupt("a part of a long command is missing".into()));
+    }
+    command.extend_from_slice(&part.bytes);
+    Ok(Some(command.into()))
 }
 
 pub(crate) fn cluster_state(view: &impl ReadTables) -> Result<Option<Bytes>, FatalError> {

@@ -10,7 +10,7 @@
 //!
 //! An actor is a row, not a node. If a node loses a row and gets the key again, it must not continue the old numbers:
 //! others may have updates of the lost row, and would take the new ones for those. So a row that a node begins, or
-//! that it continues after a restart, is a new actor.
+//! that it continues after a restart, is a new actor. `prune.rs` removes the actors that are no longer needed.
 
 use alloc::collections::BTreeMap;
 
@@ -100,6 +100,32 @@ impl VersionVector {
             *last = (*last).max(*counter);
         }
     }
+
+    /// The last update of each actor.
+    pub(crate) fn last_updates(&self) -> impl Iterator<Item = Dot> {
+        self.0.iter().map(|(actor, counter)| Dot { actor: *actor, counter: *counter })
+    }
+
+    /// True if it includes an update of this actor.
+    pub(crate) fn has_actor(&self, actor: Actor) -> bool {
+        self.0.contains_key(&actor)
+    }
+
+    /// Removes the updates of an actor.
+    pub(crate) fn remove(&mut self, actor: Actor) {
+        self.0.remove(&actor);
+    }
+
+    /// Keeps only the updates of some actors.
+    pub(crate) fn retain(&mut self, is_kept: impl Fn(Actor) -> bool) {
+        self.0.retain(|actor, _| is_kept(*actor));
+    }
+
+    /// Decodes what follows the number of actors.
+    pub(crate) fn decode_entries(reader: &mut Reader, count: u32) -> Result<Self, DecodeError> {
+        let last = (0..count).map(|_| Dot::decode(reader).map(|dot| (dot.actor, dot.counter)));
+        last.collect::<Result<_, _>>().map(Self)
+    }
 }
 
 impl Wire for Actor {
@@ -127,14 +153,12 @@ impl Wire for Dot {
 impl Wire for VersionVector {
     fn encode(&self, writer: &mut Writer) {
         writer.put_count(self.0.len());
-        for (actor, counter) in &self.0 {
-            Dot { actor: *actor, counter: *counter }.encode(writer);
-        }
+        self.last_updates().for_each(|dot| dot.encode(writer));
     }
 
     fn decode(reader: &mut Reader) -> Result<Self, DecodeError> {
-        let last = reader.take_list::<Dot>()?;
-        Ok(Self(last.into_iter().map(|dot| (dot.actor, dot.counter)).collect()))
+        let count = reader.take_u32()?;
+        Self::decode_entries(reader, count)
     }
 }
 

@@ -3,8 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use dynamo::{
-    Change, Field, Key, Kind, OBJECT_BYTES_MAX, Object, Participant, Partition, Quorum, Request,
-    Response, VersionVector,
+    Change, Context, Field, Key, Kind, OBJECT_BYTES_MAX, Object, Participant, Partition, Quorum,
+    Request, Response,
 };
 use kernel::{Bytes, Node, NodeId, Rng, Ticket, Wire};
 use sim::{ClientSettings, Finding, OperationResult, Tally, TraceEvent};
@@ -70,7 +70,7 @@ pub(super) struct Clients {
 #[derive(Debug, Default)]
 struct Client {
     /// For each key, what the client has seen: the updates, and the changes that they stand for.
-    seen: BTreeMap<Key, (VersionVector, BTreeSet<ChangeId>)>,
+    seen: BTreeMap<Key, (Context, BTreeSet<ChangeId>)>,
     pending: Option<Pending>,
     next_ns: u64,
 }
@@ -335,7 +335,7 @@ impl Trial {
         let is_change = pending.change.is_some();
         clients.report(|| ClientCaption::Response(caption::caption_response(is_change, &shown)));
         let text = format!("{} shows {shown:?}", name(&pending.key));
-        clients.clients[number].seen.insert(pending.key, (object.included, shown));
+        clients.clients[number].seen.insert(pending.key, (object.context(), shown));
         self.report_end(number, OperationResult::Done, text);
         Ok(())
     }

@@ -130,7 +130,7 @@ impl History {
     ) -> Result<u64, Finding> {
         // Clients never see more than one. The others remain until the next read or write, and are counted then.
         let mut object = object.cloned();
-        let hidden = object.as_mut().map_or(0, |object| object.value.keep_last_write());
+        let hidden = object.as_mut().map_or(0, |object| object.keep_last_write());
         let shown = object.as_ref().map(Self::seen).unwrap_or_default();
         let won = shown.first().and_then(|id| self.changes[id].acknowledged.as_ref());
         // A write that was discarded stays away when the winner is deleted, and an earlier one can then still arrive.

@@ -64,7 +64,7 @@ fn parallel_writes_end_with_a_refusal_before_the_object_is_too_large() {
     assert!(object.to_bytes().len() < 3 * OBJECT_BYTES_MAX as usize, "each replica adds its part");
 
     // A client that has seen all of them can replace them.
-    let (change, seen) = (Change::Write(Bytes::from_static(b"one")), Some(object.included));
+    let (change, seen) = (Change::Write(Bytes::from_static(b"one")), Some(object.context()));
     network.request(NodeId(2), Request::Change { key: KEY, change, seen, quorum: QUORUM });
     let dynamo::Value::Register(siblings) = only_object(&mut network).value else {
         panic!("it is a register")

@@ -410,6 +410,8 @@ fn describe(message: &Message) -> (&'static str, String) {
             keys.iter().map(clients::name).collect::<Vec<_>>().join(" ")
         }
         Message::Gossip(state, _) => format!("layout {}", state.layout.version),
+        Message::Part(_, part) => format!("from byte {}", part.offset),
+        Message::NextPart(_, offset) => format!("from byte {offset}"),
         Message::Fetched(..) | Message::Stored(_) | Message::Reply(..) => String::new(),
     };
     (kind, format!("{kind} {text}").trim_end().to_owned())

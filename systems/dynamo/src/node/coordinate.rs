@@ -13,13 +13,13 @@ use super::{
 };
 use crate::{
     command::Command,
+    context::Context,
     key::Key,
     message::{Message, OperationId},
     object::{OBJECT_BYTES_MAX, Object},
     query::Query,
     request::{Quorum, Request, Response},
-    value::{Change, Kind},
-    version_vector::VersionVector,
+    value::{Change, FORMAT_10, Kind, Rules},
 };
 
 /// A change before it is made.
@@ -28,7 +28,7 @@ pub(super) struct PendingChange {
     pub(super) requester: Requester,
     pub(super) key: Key,
     pub(super) change: Change,
-    pub(super) seen: Option<VersionVector>,
+    pub(super) seen: Option<Context>,
     pub(super) quorum: Quorum,
     pub(super) wall_ms: u64,
     /// True once all members were asked for what the client has seen.
@@ -70,6 +70,8 @@ impl Dynamo {
             effects.push(Effect::Refused { ticket, refusal });
             return;
         }
+        // An addition must not wait for what its client has seen, which may be on the other side of a partition.
+        let seen = seen.filter(|_| !change.only_adds());
         let asks_all = false;
         let change = PendingChange { requester, key, change, seen, quorum, wall_ms, asks_all };
         let replicas = self.members.placement().read_replicas(change.key.partition());
@@ -297,16 +299,13 @@ impl Dynamo {
     ) {
         let PendingChange { requester, key, change, seen, quorum, wall_ms, .. } = pending;
         let actor = self.next_actor();
-        let is_last_write_wins = self.members.is_last_write_wins(&key);
-        let (changed, object_bytes_max) = (key.clone(), OBJECT_BYTES_MAX);
-        let command = Command::Change {
-            key: key.clone(),
-            change,
-            seen,
-            actor,
-            is_last_write_wins,
-            object_bytes_max,
+        let rules = Rules {
+            is_last_write_wins: self.members.is_last_write_wins(&key),
+            is_format_10: self.common_format() >= FORMAT_10,
         };
+        let (changed, object_bytes_max) = (key.clone(), OBJECT_BYTES_MAX);
+        let command =
+            Command::Change { key: key.clone(), change, seen, actor, rules, object_bytes_max };
         let number = self.log.append(&command, wall_ms, effects);
         let purpose = Purpose::Store(number);
         let id = self.start_operation(now, requester, purpose, (key, quorum));
@@ -484,9 +483,7 @@ impl Dynamo {
         let mut nodes = operation.outdated();
         // A node that only stands in for a replica does not need the object.
         nodes.retain(|node| self.is_replica(*node, operation.key.partition()));
-        if self.members.is_last_write_wins(&operation.key)
-            && object.clone().value.keep_last_write() > 0
-        {
+        if self.members.is_last_write_wins(&operation.key) && object.clone().keep_last_write() > 0 {
             // The first replica has not decided yet which write is the last one: perhaps another node was the first.
             let first = self.members.placement().read_replicas(operation.key.partition()).first();
             nodes.extend(first.filter(|first| !nodes.contains(first)));
@@ -538,7 +535,7 @@ impl Dynamo {
 }
 
 /// True if the object includes all that a client has seen.
-fn includes(object: Option<&Object>, seen: Option<&VersionVector>) -> bool {
-    let seen = seen.filter(|seen| !seen.is_empty());
+fn includes(object: Option<&Object>, seen: Option<&Context>) -> bool {
+    let seen = seen.map(|seen| &seen.updates).filter(|seen| !seen.is_empty());
     seen.is_none_or(|seen| object.is_some_and(|object| object.included.includes(seen)))
 }

@@ -121,7 +121,7 @@ impl Dynamo {
         let mut page = Page::join(listing.pages.into_values());
         for (key, object) in &mut page.objects {
             if self.members.is_last_write_wins(key) {
-                object.value.keep_last_write();
+                object.keep_last_write();
             }
         }
         page.objects.retain(|(_, object)| !object.is_tombstone());

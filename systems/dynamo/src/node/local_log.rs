@@ -2,18 +2,28 @@
 
 use alloc::{vec, vec::Vec};
 
+use bytes::Bytes;
 use kernel::{
     ClusterTime, Effect, Effects, Entry, EntryHead, EntryId, EntryKind, Index, Membership,
     PersistNumber, Record, Term, Wire,
 };
 
-use crate::{command::Command, message::Message};
+use crate::{
+    command::Command,
+    message::{Message, Part},
+};
 
 /// All entries have this term, because there are no elections.
 const TERM: Term = Term(1);
 
 /// So many entries stay in the log before it is compacted.
 const COMPACT_EVERY: u64 = 10_000;
+
+/// It is also compacted after so many bytes, because a node that starts reads its whole log into memory.
+const COMPACT_EVERY_BYTES: u64 = 64 << 20;
+
+/// A longer command is written in parts of this many bytes, because an entry must have less than 4 MiB.
+const PART_BYTES: usize = 3 << 20;
 
 /// The log of this node. The host recovers it like that of a replicated system.
 #[derive(Clone, Debug)]
@@ -25,6 +35,8 @@ pub(super) struct LocalLog {
     /// The last entry of each write that is not durable yet.
     in_flight: Vec<(PersistNumber, Index)>,
     compacted: Index,
+    /// The bytes that were appended since the last compaction.
+    appended_bytes: u64,
     membership: Membership,
 }
 
@@ -32,7 +44,15 @@ impl LocalLog {
     /// Continues a log after `last`, which begins after `base`.
     pub(super) const fn new(base: Index, last: Index, membership: Membership) -> Self {
         let (last_write, durable) = (PersistNumber::NONE, PersistNumber::NONE);
-        Self { last, last_write, durable, in_flight: Vec::new(), compacted: base, membership }
+        Self {
+            last,
+            last_write,
+            durable,
+            in_flight: Vec::new(),
+            compacted: base,
+            appended_bytes: 0,
+            membership,
+        }
     }
 
     /// Writes and applies a command. Returns the write that must be durable before anybody relies on it.
@@ -42,7 +62,27 @@ impl LocalLog {
         wall_ms: u64,
         effects: &mut Effects<Message>,
     ) -> PersistNumber {
+        let command = command.to_bytes();
+        if command.len() <= PART_BYTES {
+            return self.append_entry(&command, wall_ms, effects);
+        }
+        for start in (0..command.len()).step_by(PART_BYTES) {
+            let end = command.len().min(start + PART_BYTES);
+            let (bytes, is_last) = (command.slice(start..end), end == command.len());
+            let part = Command::Part(Part { offset: start as u64, is_last, bytes });
+            self.append_entry(&part.to_bytes(), wall_ms, effects);
+        }
+        self.last_write
+    }
+
+    fn append_entry(
+        &mut self,
+        data: &Bytes,
+        wall_ms: u64,
+        effects: &mut Effects<Message>,
+    ) -> PersistNumber {
         self.last = self.last.next();
+        self.appended_bytes += data.len() as u64;
         let head = EntryHead {
             id: EntryId::new(TERM, self.last),
             kind: EntryKind::Command,
@@ -51,7 +91,7 @@ impl LocalLog {
             origin: None,
             session: None,
         };
-        let entry = Entry::new(head, &command.to_bytes());
+        let entry = Entry::new(head, data);
         let number = self.persist(Record::Entries(vec![entry.clone()]), effects);
         self.in_flight.push((number, self.last));
         // The tables are never flushed beyond the durable log, so the command can be applied at once.
@@ -86,10 +126,11 @@ impl LocalLog {
 
     /// The durable tables contain all entries up to `flushed`. They are removed from the log when there are many.
     pub(super) fn compact(&mut self, flushed: Index, effects: &mut Effects<Message>) {
-        if flushed.0 < self.compacted.0 + COMPACT_EVERY {
+        let entries_min = if self.appended_bytes < COMPACT_EVERY_BYTES { COMPACT_EVERY } else { 1 };
+        if flushed.0 < self.compacted.0 + entries_min {
             return;
         }
-        self.compacted = flushed;
+        (self.compacted, self.appended_bytes) = (flushed, 0);
         let (through, membership) = (EntryId::new(TERM, flushed), self.membership.clone());
         let record = Record::Compact { through, cluster_time: ClusterTime(0), membership };
         self.persist(record, effects);

@@ -31,6 +31,7 @@ mod serve;
 mod status;
 #[cfg(test)]
 mod tests;
+mod transfer;
 
 use alloc::{
     collections::{BTreeMap, BTreeSet, VecDeque},
@@ -54,6 +55,7 @@ use self::{
     notebook::Notebook,
     operation::Operation,
     purge::{Purge, Review},
+    transfer::Transfers,
 };
 pub use self::{
     members::{GOSSIP_EVERY, SUSPECT_AFTER},
@@ -181,6 +183,7 @@ pub struct Dynamo {
     purge_at: Instant,
     /// What other nodes want to remove, by node.
     reviews: BTreeMap<NodeId, Review>,
+    transfers: Transfers,
     last_number: u32,
     gossip_at: Instant,
     compare_at: Instant,
@@ -228,6 +231,7 @@ impl Dynamo {
             purge: None,
             purge_at: boot.now,
             reviews: BTreeMap::new(),
+            transfers: Transfers::default(),
             last_number: 0,
             gossip_at: boot.now,
             compare_at: boot.now,
@@ -423,6 +427,7 @@ impl Dynamo {
             self.start_comparison(now, effects);
             self.look_for_misplaced(effects);
             self.run_purge(now, effects);
+            self.transfers.expire(now);
         }
         self.end_silent_hand_off(now);
         while let Some((at, id)) = self.timers.first().copied().filter(|(at, _)| *at <= now) {
@@ -468,6 +473,7 @@ impl Node for Dynamo {
         effects: &mut Effects<Message>,
     ) {
         self.last_input_at = now;
+        let earlier_effects = effects.len();
         match input {
             Input::Message { from, message } => self.handle_message(now, from, message, effects),
             Input::Request { ticket, request: Request::Query(query), .. } => {
@@ -506,6 +512,7 @@ impl Node for Dynamo {
             | Input::SnapshotSent { .. }
             | Input::SnapshotInstalled { .. } => {}
         }
+        self.split_long_messages(now, earlier_effects, effects);
     }
 
     fn deadline(&self) -> Option<Instant> {

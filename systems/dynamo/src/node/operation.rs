@@ -118,7 +118,7 @@ impl Operation {
         if self.has_quorum(placement) {
             let mut object = self.object.clone();
             if let Some(object) = object.as_mut().filter(|_| is_last_write_wins) {
-                object.value.keep_last_write();
+                object.keep_last_write();
             }
             Response::Done { object, nodes }
         } else {

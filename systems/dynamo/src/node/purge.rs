@@ -12,6 +12,9 @@
 //! ```
 //! A member that is away for weeks only delays that. One that was removed can bring nothing back, because nobody
 //! accepts its objects.
+//!
+//! The same rounds prune the version vectors of keys that are not deleted. Members then compare only what would be
+//! removed (`prune.rs`).
 
 use alloc::{
     collections::{BTreeMap, BTreeSet},
@@ -75,7 +78,7 @@ impl Dynamo {
                 let is_first =
                     |it: &Partition| placement.read_replicas(*it).first() == Some(&self.me.node);
                 let own = Partition::all().filter(is_first).collect();
-                self.ask(&Query::Tombstones(own), Question::Tombstones, effects);
+                self.ask(&Query::Purgeable(own), Question::Tombstones, effects);
             }
             return;
         };
@@ -161,14 +164,18 @@ impl Dynamo {
         }
         let keys = tombstones.keys().cloned().collect();
         self.reviews.insert(from, Review { id, tombstones });
-        self.ask(&Query::Hashes(keys), Question::Review(from, id), effects);
+        self.ask(&Query::ReviewHashes(keys), Question::Review(from, id), effects);
     }
 
     /// Ends the watch of keys for which this node receives something else than the tombstone.
     pub(super) fn end_reviews_of(&mut self, objects: &[(Key, Object)]) {
         for review in self.reviews.values_mut() {
             for (key, object) in objects {
-                if review.tombstones.get(key).is_some_and(|it| *it != store::hash(key, object)) {
+                if review
+                    .tombstones
+                    .get(key)
+                    .is_some_and(|it| *it != store::review_hash(key, object))
+                {
                     review.tombstones.remove(key);
                 }
             }

@@ -104,6 +104,8 @@ impl Dynamo {
             Message::Purge(tombstones) => {
                 self.log.append(&Command::Remove(tombstones), 0, effects);
             }
+            Message::Part(id, part) => self.take_message_part(now, (from, id), &part, effects),
+            Message::NextPart(id, offset) => self.send_next_part(now, (id, offset), effects),
         }
     }
 

@@ -168,7 +168,7 @@ fn a_context_that_a_client_has_made_up_is_refused() {
     let request = Request::Change {
         key: Key { kind: Kind::Register, name: Bytes::from_static(b"milk") },
         change: Change::Delete,
-        seen: Some(VersionVector::from_bytes(bytes.into()).unwrap()),
+        seen: Some(VersionVector::from_bytes(bytes.into()).unwrap().into()),
         quorum: Quorum { nodes: 1, is_strict: false },
     };
     assert!(single.request(request).unwrap_err().contains("cannot exist"));

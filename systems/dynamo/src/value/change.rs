@@ -4,10 +4,37 @@ use alloc::{collections::BTreeSet, vec::Vec};
 use core::fmt;
 
 use bytes::Bytes;
-use kernel::{DecodeError, Reader, Wire, Writer};
+use kernel::{DecodeError, FormatVersion, Reader, Wire, Writer};
 
-use super::{DEPTH_MAX, Field, Kind, Value, counter};
-use crate::version_vector::{Dot, VersionVector};
+use super::{DEPTH_MAX, Deletions, Field, Kind, Path, Totals, Value, counter};
+use crate::{
+    context::Context,
+    version_vector::{Dot, VersionVector},
+};
+
+/// Since this format, objects have running totals and the times of deletions, and long messages are sent in parts.
+pub(crate) const FORMAT_10: FormatVersion = FormatVersion(10);
+
+/// How a change is made. The log stores that with the change, so that it has the same result after a restart.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Rules {
+    /// True if the last write wins: then all others are discarded.
+    pub is_last_write_wins: bool,
+    /// True if all members read format 10. Until then, a change adds nothing to its object that some cannot read.
+    pub is_format_10: bool,
+}
+
+/// A change while it is made.
+pub(crate) struct Update<'a> {
+    pub(crate) dot: Dot,
+    /// What the client has seen.
+    pub(crate) seen: Context,
+    pub(crate) rules: Rules,
+    pub(crate) totals: &'a mut Totals,
+    pub(crate) deletions: &'a mut Deletions,
+    /// The field that is being changed.
+    pub(crate) path: Path,
+}
 
 /// A change of a value. What it replaces or removes is what its client has seen, never more.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -81,15 +108,30 @@ impl Change {
         }
     }
 
-    /// Makes the change, which [`Change::check`] has accepted, as the update `dot`. `seen` are the updates that the
-    /// client has seen.
-    pub(crate) fn apply(&self, value: &mut Value, seen: &VersionVector, dot: Dot) {
+    /// True if the change replaces and removes nothing. Its result is then the same with any context.
+    #[must_use]
+    pub fn only_adds(&self) -> bool {
+        match self {
+            Self::Add(_) | Self::Insert(_) => true,
+            Self::Fields(fields) => fields.iter().all(|(_, change)| change.only_adds()),
+            Self::Write(_) | Self::Remove(_) | Self::Delete => false,
+        }
+    }
+
+    /// Makes the change, which [`Change::check`] has accepted.
+    pub(crate) fn apply(&self, value: &mut Value, update: &mut Update<'_>) {
+        let (seen, dot, rules) = (&update.seen.updates, update.dot, update.rules);
         match (self, value) {
             (Self::Write(bytes), Value::Register(siblings)) => {
                 siblings.retain(|dot, _| !seen.contains(*dot));
                 siblings.insert(dot, bytes.clone());
             }
-            (Self::Add(number), Value::Counter(additions)) => counter::add(additions, dot, *number),
+            (Self::Add(number), Value::Counter(additions)) if rules.is_format_10 => {
+                update.totals.add((&update.path, additions), dot, *number);
+            }
+            (Self::Add(number), Value::Counter(additions)) => {
+                counter::add_merging(additions, dot, *number);
+            }
             (Self::Insert(inserted), Value::Set(elements)) => {
                 // The new insertion replaces those that this replica has. Concurrent ones elsewhere remain.
                 let inserted =
@@ -108,11 +150,20 @@ impl Change {
                 for (field, change) in changes {
                     let value =
                         fields.entry(field.clone()).or_insert_with(|| Value::empty(field.kind));
-                    change.apply(value, seen, dot);
+                    update.path.0.push(field.clone());
+                    change.apply(value, update);
+                    update.path.0.pop();
                 }
                 fields.retain(|_, value| !value.is_empty());
             }
-            (Self::Delete, value) => delete(value, seen),
+            (Self::Delete, value) => {
+                delete(value, seen);
+                update.totals.delete(&update.path, &update.seen);
+                let has_registers = matches!(value.kind(), Kind::Register | Kind::Map);
+                if rules.is_last_write_wins && rules.is_format_10 && has_registers {
+                    update.deletions.add(&update.path, dot);
+                }
+            }
             _ => panic!("the change was checked"),
         }
     }

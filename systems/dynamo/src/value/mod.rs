@@ -3,7 +3,8 @@
 //!
 //! All kinds work alike. Each piece of a value has the [`Dot`] of the update that wrote it. A replica that has a piece
 //! and one that does not can tell why: if the second one includes the dot, it has removed the piece; otherwise it has
-//! not received it yet. So a deletion leaves nothing behind except the version vector.
+//! not received it yet. So a deletion leaves nothing behind except the version vector. There are two exceptions: a
+//! counter with many additions (`counter.rs`), and buckets in which the last write wins (`last_write.rs`).
 //!
 //! ```text
 //!   Register   dot ─▶ bytes       a write replaces what its client has seen; concurrent writes are siblings
@@ -15,6 +16,10 @@
 
 mod change;
 mod counter;
+mod last_write;
+#[cfg(test)]
+mod model_tests;
+mod path;
 #[cfg(test)]
 mod tests;
 
@@ -23,9 +28,15 @@ use alloc::collections::{BTreeMap, BTreeSet};
 use bytes::Bytes;
 use kernel::{DecodeError, Reader, Wire, Writer};
 
-use crate::version_vector::{Dot, VersionVector};
+use crate::version_vector::{Actor, Dot, VersionVector};
 
-pub use change::{Change, ChangeError};
+pub use change::{Change, ChangeError, Rules};
+pub(crate) use {
+    change::{FORMAT_10, Update},
+    counter::{Reading, Totals},
+    last_write::Deletions,
+    path::Path,
+};
 
 /// The kind of a value. A key has one kind for ever, because it is part of the key.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -105,17 +116,13 @@ impl Value {
         }
     }
 
-    /// Keeps only the last write of each register, and returns how many others were discarded.
-    pub fn keep_last_write(&mut self) -> u64 {
+    /// Adds the actors that have written any piece of the value.
+    pub(crate) fn add_actors_to(&self, actors: &mut BTreeSet<Actor>) {
         match self {
-            Self::Register(siblings) => {
-                let discarded = siblings.len().saturating_sub(1);
-                let last = siblings.keys().max_by_key(|dot| (dot.counter, dot.actor)).copied();
-                siblings.retain(|dot, _| Some(*dot) == last);
-                discarded as u64
-            }
-            Self::Map(fields) => fields.values_mut().map(Self::keep_last_write).sum(),
-            Self::Counter(_) | Self::Set(_) => 0,
+            Self::Register(siblings) => actors.extend(siblings.keys().map(|dot| dot.actor)),
+            Self::Counter(additions) => actors.extend(additions.keys().map(|dot| dot.actor)),
+            Self::Set(elements) => actors.extend(elements.values().flatten().map(|dot| dot.actor)),
+            Self::Map(fields) => fields.values().for_each(|value| value.add_actors_to(actors)),
         }
     }
 
@@ -191,7 +198,14 @@ impl Wire for Kind {
     }
 
     fn decode(reader: &mut Reader) -> Result<Self, DecodeError> {
-        match reader.take_u8()? {
+        Self::from_number(reader.take_u8()?)
+    }
+}
+
+impl Kind {
+    /// The kind that is encoded as this number.
+    pub(crate) const fn from_number(number: u8) -> Result<Self, DecodeError> {
+        match number {
             1 => Ok(Self::Register),
             2 => Ok(Self::Counter),
             3 => Ok(Self::Set),
@@ -253,36 +267,43 @@ impl Wire for Value {
     }
 
     fn decode(reader: &mut Reader) -> Result<Self, DecodeError> {
-        decode_value(reader, 0)
+        let kind = Kind::decode(reader)?;
+        Self::decode_content(reader, kind, 0)
     }
 }
 
-fn decode_value(reader: &mut Reader, depth: u32) -> Result<Value, DecodeError> {
-    if depth > DEPTH_MAX {
-        return Err(DecodeError("maps that are not nested too deeply"));
-    }
-    let mut value = Value::empty(Kind::decode(reader)?);
-    for _ in 0..reader.take_u32()? {
-        match &mut value {
-            Value::Register(siblings) => {
-                siblings.insert(Dot::decode(reader)?, reader.take_bytes()?);
-            }
-            Value::Counter(additions) => {
-                additions.insert(Dot::decode(reader)?, reader.take_u64()?.cast_signed());
-            }
-            Value::Set(elements) => {
-                let element = reader.take_bytes()?;
-                elements.insert(element, reader.take_list()?.into_iter().collect());
-            }
-            Value::Map(fields) => {
-                let field = Field::decode(reader)?;
-                let inner = decode_value(reader, depth + 1)?;
-                if inner.kind() != field.kind {
-                    return Err(DecodeError("a field whose value has its kind"));
+impl Value {
+    /// Decodes what follows the kind of a value that is within `depth` maps.
+    pub(crate) fn decode_content(
+        reader: &mut Reader,
+        kind: Kind,
+        depth: u32,
+    ) -> Result<Self, DecodeError> {
+        if depth > DEPTH_MAX {
+            return Err(DecodeError("maps that are not nested too deeply"));
+        }
+        let mut value = Self::empty(kind);
+        for _ in 0..reader.take_u32()? {
+            match &mut value {
+                Self::Register(siblings) => {
+                    siblings.insert(Dot::decode(reader)?, reader.take_bytes()?);
                 }
-                fields.insert(field, inner);
+                Self::Counter(additions) => {
+                    additions.insert(Dot::decode(reader)?, reader.take_u64()?.cast_signed());
+                }
+                Self::Set(elements) => {
+                    let element = reader.take_bytes()?;
+                    elements.insert(element, reader.take_list()?.into_iter().collect());
+                }
+                Self::Map(fields) => {
+                    let (field, kind) = (Field::decode(reader)?, Kind::decode(reader)?);
+                    if kind != field.kind {
+                        return Err(DecodeError("a field whose value has its kind"));
+                    }
+                    fields.insert(field, Self::decode_content(reader, kind, depth + 1)?);
+                }
             }
         }
+        Ok(value)
     }
-    Ok(value)
 }
