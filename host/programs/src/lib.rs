@@ -1,1 +1,25 @@
 //! Runs the programs under test as processes, in virtual or real time.
+//!
+//! ```text
+//!   Lockstep ─────────┬─▶ Connection ─▶ Process ─▶ interpreter + shim + program
+//!   run_in_real_time ─┘   lines and     process group and folder, which
+//!                         limits        end with the lab
+//! ```
+//! The shims in `shims/` give unchanged Python and Node programs virtual time. They are part of this library, and are
+//! written to a temporary folder.
+
+mod connection;
+mod interpreter;
+mod limits;
+mod lockstep;
+mod process;
+mod program;
+mod real_time;
+mod usage;
+mod workspace;
+
+pub use limits::Limits;
+pub use lockstep::Lockstep;
+pub use process::{Pipes, Process};
+pub use program::{Program, Time, TimeWish, choose_time};
+pub use real_time::run_in_real_time;

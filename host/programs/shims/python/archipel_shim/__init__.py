@@ -1,0 +1,21 @@
+"""Virtual time for an unchanged Python program.
+
+Threads stay real, but only one runs at a time, and it hands over when it blocks. When all are blocked, the turn of the
+node ends. Everything that waits, reads a clock or draws random numbers is replaced.
+
+The shim is loaded at every start of a node, so it imports little: it patches a module when the program imports it.
+"""
+
+from . import clocks, descriptors, processes, randomness, threads
+from .channel import Channel
+from .scheduler import scheduler
+
+
+def install(seed: int, monotonic_ns: int, wall_ns: int) -> None:
+    """Replaces the parts of the standard library that depend on the world outside."""
+    scheduler.begin(Channel(), monotonic_ns, wall_ns)
+    randomness.install(seed)
+    clocks.install()
+    threads.install()
+    descriptors.install()
+    processes.install(seed)

@@ -1,0 +1,132 @@
+r"""The exchange with the lab.
+
+    lab to shim:  MONOTONIC_NS WALL_NS [MESSAGE]\n
+    shim to lab:  the program's own output, and then \x1e WAKE_NS \n, or \x1e - \n without a timer,
+                  or \x1e ! KIND DETAIL \n if the program has misbehaved
+
+The program's standard input is a pipe of the shim, so that `select` and its relatives work on it as usual.
+"""
+
+from __future__ import annotations
+
+import os
+import sys
+from select import POLLIN, poll, select
+
+TYPE_CHECKING = False
+if TYPE_CHECKING:
+    from typing import Any, NoReturn
+
+# A program may flush a little later than it writes, for example in another thread.
+FLUSH_DELAY_MAX_NS = 900_000_000
+
+
+class Channel:
+    """The shim's ends of standard input and output."""
+
+    def __init__(self) -> None:
+        self._from_lab = open(os.dup(0), "rb")
+        self._to_lab = os.dup(1)
+        read_end, self._to_program = os.pipe()
+        os.dup2(read_end, 0)
+        os.set_blocking(self._to_program, False)
+        self._unread = poll()
+        self._unread.register(read_end, POLLIN)
+        self.undelivered: list[bytes] = []
+        self._stdout: Any = sys.stdout
+        self._stdout.reconfigure(write_through=True)
+        self._buffer = self._stdout.buffer
+        self._stderr = sys.stderr
+        self._unflushed = b""
+        self._flush_deadline_ns: int | None = None
+        self._turns = 0
+
+    def exchange(self, now_ns: int, wake_ns: int | None) -> tuple[int, int]:
+        """Ends this turn, waits for the next one, and returns its monotonic and wall clock."""
+        # What the program does while it starts belongs to its first turn.
+        if self._turns:
+            deadline_ns = self._check_flushed(now_ns, wake_ns)
+            if deadline_ns is not None and (wake_ns is None or deadline_ns < wake_ns):
+                wake_ns = deadline_ns
+            self._write(b"\x1e-\n" if wake_ns is None else b"\x1e%d\n" % wake_ns)
+        self._turns += 1
+        line = self._from_lab.readline()
+        if not line:
+            os._exit(0)
+        monotonic_ns, wall_ns, message = line.split(b" ", 2)
+        if len(message) > 1:
+            self.undelivered.append(message)
+        return int(monotonic_ns), int(wall_ns)
+
+    def deliver(self, everything: bool = False) -> None:
+        """Writes waiting messages to the program's standard input.
+
+        Normally it holds one message at a time. Many programs call `select` and then `readline`, and would overlook a
+        second line that has moved into the stream's buffer.
+        """
+        while self.undelivered and (everything or not self._unread.poll(0)):
+            message = self.undelivered[0]
+            try:
+                written = os.write(self._to_program, message)
+            except BlockingIOError:
+                return
+            if written < len(message):
+                self.undelivered[0] = message[written:]
+                return
+            del self.undelivered[0]
+            if not everything:
+                return
+
+    def report(self, kind: str, detail: bytes) -> NoReturn:
+        """Tells the lab that the program has misbehaved, and waits to be killed."""
+        self._write(b"\x1e!%s %s\n" % (kind.encode(), detail.split(b"\n")[0][:1000]))
+        self._from_lab.read()
+        os._exit(1)
+
+    def _write(self, line: bytes) -> None:
+        try:
+            self._stderr.flush()
+        except (OSError, ValueError):
+            pass
+        while True:
+            try:
+                os.write(self._to_lab, line)
+                return
+            except BlockingIOError:
+                select([], [self._to_lab], [])
+
+    def _check_flushed(self, now_ns: int, wake_ns: int | None) -> int | None:
+        """Reports output that stays in the buffer. Returns when the buffer must be looked at again."""
+        unflushed = self._peek_at_buffer()
+        if not unflushed:
+            self._flush_deadline_ns = None
+        elif self._flush_deadline_ns is None or not unflushed.startswith(self._unflushed):
+            # No further message comes before the reply to `init`, so only a timer could still flush it.
+            is_stuck = self._turns == 1 and wake_ns is None
+            self._flush_deadline_ns = now_ns if is_stuck else now_ns + FLUSH_DELAY_MAX_NS
+        self._unflushed = unflushed
+        if self._flush_deadline_ns is not None and now_ns >= self._flush_deadline_ns:
+            self.report("no-flush", unflushed)
+        return self._flush_deadline_ns
+
+    def _peek_at_buffer(self) -> bytes:
+        """Returns what a flush of standard output would write. The flush fails, so the bytes stay in the buffer."""
+        raw = getattr(self._buffer, "raw", None)
+        if raw is None or raw.closed:
+            return b""
+        raw.write = _refuse_write
+        try:
+            self._buffer.flush()
+        except _RefusedWrite as refused:
+            return bytes(refused.args[0])
+        finally:
+            del raw.write
+        return b""
+
+
+class _RefusedWrite(Exception):
+    pass
+
+
+def _refuse_write(data: memoryview) -> NoReturn:
+    raise _RefusedWrite(bytes(data))

@@ -1,0 +1,41 @@
+"""The process itself: its id, its processors, and its attempts to start other processes."""
+
+from __future__ import annotations
+
+import faulthandler
+import os
+
+from .patching import on_import, replace_builtins
+from .scheduler import scheduler
+
+TYPE_CHECKING = False
+if TYPE_CHECKING:
+    from collections.abc import Callable
+
+# No real process has an id this high, so a signal to an invented id cannot reach one.
+PROCESS_ID_MIN = 5_000_000
+# The size of a thread pool depends on this number.
+PROCESSORS = 8
+
+
+def _refusal(name: str) -> Callable[..., object]:
+    return lambda *_, **__: scheduler.channel.report("fork", name.encode())
+
+
+def install(seed: int) -> None:
+    """Gives the process an id that follows from the seed, and reports when it forks."""
+    real_id, real_kill = os.getpid(), os.kill
+    process_id = PROCESS_ID_MIN + seed % 1_000_000_000
+    replace_builtins(
+        os,
+        getpid=lambda: process_id,
+        getppid=lambda: PROCESS_ID_MIN - 1,
+        kill=lambda target, signal: real_kill(real_id if target == process_id else target, signal),
+        cpu_count=lambda: PROCESSORS,
+        process_cpu_count=lambda: PROCESSORS,
+    )
+    for name in ("fork", "forkpty", "system", "posix_spawn", "posix_spawnp", "execv", "execve"):
+        replace_builtins(os, **{name: _refusal(f"os.{name}")})
+    on_import("_posixsubprocess", lambda module: replace_builtins(module, fork_exec=_refusal("subprocess")))
+    # The lab sends this signal to a program that hangs, so that the end of its log shows where.
+    faulthandler.register(__import__("_signal").SIGUSR2, all_threads=True)

@@ -1,0 +1,88 @@
+//! [`Limits`]: what a node may use before it counts as misbehaving.
+
+use std::time::Duration;
+
+/// How often the processes of the nodes are measured.
+pub(crate) const CHECK_INTERVAL: Duration = Duration::from_millis(100);
+
+/// What each node may use.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Limits {
+    /// How long it may compute or be blocked without progress; twice as long while it starts. The time in which it
+    /// waits for a processor does not count, so a busy machine does not cause a false alarm.
+    pub stall: Duration,
+    /// The memory of all its processes.
+    pub memory_bytes: u64,
+    /// The number of its processes. Wrappers such as `go run` need a few.
+    pub processes: usize,
+    /// What it may write to one stream in a burst.
+    pub burst_bytes: u64,
+}
+
+impl Default for Limits {
+    fn default() -> Self {
+        Self {
+            stall: Duration::from_secs(5),
+            memory_bytes: 1 << 30,
+            processes: 16,
+            burst_bytes: 32 << 20,
+        }
+    }
+}
+
+/// A token bucket for the output of one stream. Time and input fill it, so a busy node is not taken for a flood.
+#[derive(Debug)]
+pub(crate) struct Allowance {
+    bytes: u64,
+    bytes_max: u64,
+}
+
+impl Allowance {
+    /// What a line costs beside its bytes, since the lab keeps a record of each.
+    pub(crate) const LINE_BYTES: u64 = 300;
+    const BYTES_PER_MILLISECOND: u64 = 4 << 10;
+    const BYTES_PER_INPUT: u64 = 16 << 10;
+    const BYTES_PER_INPUT_BYTE: u64 = 16;
+
+    pub(crate) const fn new(bytes_max: u64) -> Self {
+        Self { bytes: bytes_max, bytes_max }
+    }
+
+    pub(crate) fn add_time(&mut self, elapsed_ns: u64) {
+        self.add((elapsed_ns / 1000).saturating_mul(Self::BYTES_PER_MILLISECOND) / 1000);
+    }
+
+    pub(crate) fn add_input(&mut self, bytes: usize) {
+        self.add(Self::BYTES_PER_INPUT + Self::BYTES_PER_INPUT_BYTE * bytes as u64);
+    }
+
+    fn add(&mut self, bytes: u64) {
+        self.bytes = self.bytes.saturating_add(bytes).min(self.bytes_max);
+    }
+
+    /// False if the stream has written too much.
+    pub(crate) const fn spend(&mut self, bytes: u64) -> bool {
+        let is_enough = bytes <= self.bytes;
+        self.bytes = self.bytes.saturating_sub(bytes);
+        is_enough
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::Allowance;
+
+    #[test]
+    fn steady_output_is_allowed_but_cannot_be_saved_up() {
+        let mut allowance = Allowance::new(1 << 20);
+        for _ in 0..1000 {
+            allowance.add_time(100_000_000);
+            assert!(allowance.spend(300_000));
+        }
+        allowance.add_time(u64::MAX);
+        assert!(allowance.spend(1 << 20));
+        assert!(!allowance.spend(1));
+        allowance.add_input(100);
+        assert!(allowance.spend(10_000));
+    }
+}

@@ -1,0 +1,242 @@
+//! [`Lockstep`]: processes that take turns in virtual time.
+//!
+//! The lab writes one line for each turn, and reads until the node says that it is idle. A program that takes turns by
+//! itself uses messages for that; a shim uses shorter lines, which `shims/python/archipel_shim/channel.py` describes.
+//!
+//! ```text
+//!   {"src": "lab", "dest": "n0", "body": {"type": "turn", "now": NS, "wall": NS, "message": MESSAGE or null}}
+//!   {"src": "n0", "dest": "lab", "body": {"type": "idle", "wake": NS or null}}
+//! ```
+
+use std::time::{Duration, Instant};
+
+use maelstrom::{
+    message::Message,
+    turn::{Clock, Misbehaviour, Nodes, Output},
+};
+use rustix::process::Signal;
+use serde_json::Value;
+
+use crate::{
+    connection::{Connection, quote},
+    interpreter::Language,
+    limits::CHECK_INTERVAL,
+    program::Program,
+    usage::{Stall, Usage},
+};
+
+/// Begins what a shim tells the lab. JSON never contains this byte.
+const SHIM_MARK: u8 = 0x1e;
+/// How long a Python program that hangs gets to write its stack.
+const STACK_TIMEOUT: Duration = Duration::from_millis(300);
+
+/// The nodes of a cluster in virtual time. It can be used for many runs.
+#[derive(Debug)]
+pub struct Lockstep {
+    programs: Vec<Program>,
+    may_use_shims: bool,
+    nodes: Vec<Option<Node>>,
+}
+
+#[derive(Debug)]
+struct Node {
+    connection: Connection,
+    shim: Option<Language>,
+    turn_count: u64,
+    message_count: u64,
+    checked_at: Instant,
+}
+
+impl Lockstep {
+    /// Takes one program for each node. Those that have no shim must take turns by themselves.
+    ///
+    /// # Errors
+    /// If there is no program.
+    pub fn new(programs: Vec<Program>) -> Result<Self, String> {
+        if programs.is_empty() {
+            return Err("A cluster needs at least one program.".to_owned());
+        }
+        Ok(Self { nodes: programs.iter().map(|_| None).collect(), programs, may_use_shims: true })
+    }
+
+    /// Like [`Self::new`], after the user has said that programs take turns by themselves. If all are in Python or
+    /// Node, then that is true of those, and they get no shim.
+    ///
+    /// # Errors
+    /// If there is no program.
+    pub fn taking_turns(programs: Vec<Program>) -> Result<Self, String> {
+        let may_use_shims = programs.iter().any(|program| program.obstacle().is_some());
+        Ok(Self { may_use_shims, ..Self::new(programs)? })
+    }
+}
+
+impl Nodes for Lockstep {
+    fn start(&mut self, node: usize, seed: u64, clock: Clock) -> Result<(), Misbehaviour> {
+        self.kill(node);
+        let program = &self.programs[node];
+        let with_shim =
+            self.may_use_shims.then(|| program.command_with_shim(seed, clock)).flatten();
+        let shim = with_shim.as_ref().and(program.language());
+        let command = with_shim.unwrap_or_else(|| {
+            let mut command = program.command_in_real_time();
+            command.env("ARCHIPEL_LAB_TURNS", "1").env("ARCHIPEL_LAB_SEED", seed.to_string());
+            command
+        });
+        let connection = Connection::open(node, program, command)?;
+        self.nodes[node] = Some(Node {
+            connection,
+            shim,
+            turn_count: 0,
+            message_count: 0,
+            checked_at: Instant::now(),
+        });
+        Ok(())
+    }
+
+    fn turn(
+        &mut self,
+        node: usize,
+        clock: Clock,
+        message: Option<&Message>,
+    ) -> Result<Output, Misbehaviour> {
+        let running = self.nodes[node].as_mut().expect("only a node that was started gets a turn");
+        running.begin_turn(node, clock, message);
+        // A node that has misbehaved must not go on filling the memory.
+        running.finish_turn().inspect_err(|_| running.connection.process.signal(Signal::KILL))
+    }
+
+    fn kill(&mut self, node: usize) {
+        self.nodes[node] = None;
+    }
+}
+
+impl Node {
+    fn begin_turn(&mut self, node: usize, clock: Clock, message: Option<&Message>) {
+        let Clock { monotonic_ns, wall_ns } = clock;
+        let message = message.map(|message| message.to_line(self.message_count));
+        self.message_count += u64::from(message.is_some());
+        self.turn_count += 1;
+        let line = if self.shim.is_some() {
+            format!("{monotonic_ns} {wall_ns} {}", message.as_deref().unwrap_or_default())
+        } else {
+            let message = message.as_deref().unwrap_or("null");
+            let body = format!(
+                r#"{{"type":"turn","now":{monotonic_ns},"wall":{wall_ns},"message":{message}}}"#
+            );
+            format!(r#"{{"src":"lab","dest":"n{node}","body":{body}}}"#)
+        };
+        self.connection.set_time(monotonic_ns);
+        self.connection.send(&line, message);
+    }
+
+    fn finish_turn(&mut self) -> Result<Output, Misbehaviour> {
+        let mut stall = Stall::default();
+        loop {
+            let is_closed = self.connection.is_stdout_closed();
+            self.connection.wait(if is_closed { Duration::from_millis(1) } else { CHECK_INTERVAL });
+            self.connection.write_unsent();
+            let mut end = None;
+            for line in self.connection.read_lines()? {
+                if end.is_some() {
+                    let text = format!("has written `{}` after its turn had ended.", quote(&line));
+                    return Err(self.connection.blame("bad-line", &text));
+                }
+                end = self.handle_line(&line)?;
+            }
+            // The log is read second, so it is complete if the turn has ended.
+            self.connection.read_log()?;
+            if self.checked_at.elapsed() >= CHECK_INTERVAL {
+                self.check(&mut stall, end.is_some())?;
+            }
+            if let Some(Idle { wake_ns }) = end {
+                self.connection.finish_log_line();
+                return Ok(Output { wake_ns, ..self.connection.take_output() });
+            }
+            if self.connection.is_stdout_closed() {
+                self.connection.check_exit()?;
+            }
+        }
+    }
+
+    fn handle_line(&mut self, line: &[u8]) -> Result<Option<Idle>, Misbehaviour> {
+        match line.iter().rposition(|byte| *byte == SHIM_MARK).filter(|_| self.shim.is_some()) {
+            Some(0) => self.handle_shim_line(line).map(Some),
+            Some(mark) => Err(self.connection.blame_missing_line_break(&line[..mark])),
+            None => match self.connection.accept(line)?.filter(|_| self.shim.is_none()) {
+                Some(body) => self.handle_idle(&body["wake"]).map(Some),
+                None => Ok(None),
+            },
+        }
+    }
+
+    fn handle_shim_line(&mut self, line: &[u8]) -> Result<Idle, Misbehaviour> {
+        let text = &line[1..];
+        if let Some(unflushed) = text.strip_prefix(b"!no-flush ") {
+            return Err(self.connection.blame_missing_flush(unflushed));
+        }
+        if let Some(function) = text.strip_prefix(b"!fork ") {
+            let text = format!(
+                "has called `{}`, but what that starts cannot run in virtual time. Do not fork, or use --real-time.",
+                quote(function)
+            );
+            return Err(self.connection.blame("fork", &text));
+        }
+        match String::from_utf8_lossy(text).parse() {
+            Ok(wake_ns) => Ok(Idle { wake_ns: Some(wake_ns) }),
+            Err(_) if text == b"-" => Ok(Idle { wake_ns: None }),
+            Err(_) => {
+                Err(self.connection.accept(line).expect_err("JSON does not contain the mark"))
+            }
+        }
+    }
+
+    fn handle_idle(&mut self, wake: &Value) -> Result<Idle, Misbehaviour> {
+        if wake.is_null() || wake.is_u64() {
+            return Ok(Idle { wake_ns: wake.as_u64() });
+        }
+        let wake = quote(wake.to_string().as_bytes());
+        let text = format!(
+            "has sent `idle` with the `wake` {wake}. It must be whole nanoseconds, or null."
+        );
+        Err(self.connection.blame("bad-line", &text))
+    }
+
+    fn check(&mut self, stall: &mut Stall, has_turn_ended: bool) -> Result<(), Misbehaviour> {
+        let usage = Usage::of_all(&[&self.connection.process]).remove(0);
+        self.checked_at = Instant::now();
+        self.connection.check(&usage)?;
+        stall.extend(&usage);
+        let limit = self.connection.limits.stall * if self.turn_count == 1 { 2 } else { 1 };
+        match stall.beyond(limit) {
+            Some(what) if !has_turn_ended => Err(self.blame_hang(&what, stall.computing >= limit)),
+            _ => Ok(()),
+        }
+    }
+
+    fn blame_hang(&mut self, what: &str, is_computing: bool) -> Misbehaviour {
+        if self.shim == Some(Language::Python) {
+            self.connection.process.signal(Signal::USR2);
+            let asked_at = Instant::now();
+            while asked_at.elapsed() < STACK_TIMEOUT && self.connection.read_log().is_ok() {
+                let _ = self.connection.read_lines();
+                self.connection.wait(CHECK_INTERVAL);
+            }
+        }
+        let advice = match (self.shim, is_computing) {
+            (Some(_), true) => {
+                "Look for an endless loop. If the loop waits for another thread, use --real-time."
+            }
+            (Some(_), false) => {
+                "It waits for something that has no virtual time, such as a socket: use --real-time."
+            }
+            (None, _) => "It must end each turn with an `idle` message to `lab`, and flush it.",
+        };
+        self.connection
+            .blame("hang", &format!("hangs: it {what} without ending its turn. {advice}"))
+    }
+}
+
+/// The end of a turn.
+struct Idle {
+    wake_ns: Option<u64>,
+}
