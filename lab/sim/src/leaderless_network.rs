@@ -41,6 +41,9 @@ use crate::{
 
 const GENERATION: Generation = Generation(1);
 
+/// A real node drops a longer message.
+const FRAME_BYTES_MAX: usize = 16 << 20;
+
 /// The mean time of a write, in nanoseconds.
 const WRITE_MEAN_NS: u64 = 2_000_000;
 
@@ -412,7 +415,9 @@ impl<N: Node, S: StateMachine + Default> LeaderlessNetwork<N, S> {
         match event {
             PlannedEvent::Arrival { id, from, to, message } => {
                 self.hash.mix(to.0);
-                self.hash.mix_bytes(&message.to_bytes());
+                let bytes = message.to_bytes();
+                assert!(bytes.len() <= FRAME_BYTES_MAX, "a message fits into a frame");
+                self.hash.mix_bytes(&bytes);
                 let (is_received, describe) = (self.is_running(to), self.describe);
                 self.report(|| {
                     let text = describe(&message).1;

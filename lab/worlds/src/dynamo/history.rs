@@ -4,11 +4,11 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use dynamo::{Key, Object, Value};
+use dynamo::{Field, Key, Object, Value};
 use kernel::NodeId;
 use sim::Finding;
 
-use super::SECOND;
+use super::{SECOND, shopper};
 
 /// The number of a change. It is also the value that the change writes.
 pub(super) type ChangeId = u64;
@@ -63,9 +63,14 @@ impl History {
     /// Records a change that is being sent, and returns its number.
     pub(super) fn send(&mut self, change: SentChange) -> ChangeId {
         let id = self.changes.len() as ChangeId + 1;
+        self.send_as(id, change);
+        id
+    }
+
+    /// Records a change with a number that [`History::send`] does not reach.
+    pub(super) fn send_as(&mut self, id: ChangeId, change: SentChange) {
         self.replaced.extend(&change.replaced);
         self.changes.insert(id, change);
-        id
     }
 
     /// Records that a change was acknowledged.
@@ -92,7 +97,13 @@ impl History {
         match value {
             Value::Register(siblings) => siblings.values().map(|value| number(value)).collect(),
             Value::Set(elements) => elements.keys().map(|element| number(element)).collect(),
-            Value::Map(fields) => fields.values().flat_map(Self::seen_in).collect(),
+            Value::Map(fields) => {
+                let of_field = |(field, value): (&Field, &Value)| match value {
+                    Value::Counter(_) => shopper::additions_in(field, value.sum()).collect(),
+                    _ => Self::seen_in(value),
+                };
+                fields.iter().flat_map(of_field).collect()
+            }
             Value::Counter(_) => BTreeSet::new(),
         }
     }
@@ -152,6 +163,18 @@ impl History {
         Ok(u64::saturating_sub(discarded, hidden))
     }
 
+    /// Checks a session, whose logout is later than its login and has not seen it. If the logout has failed, the
+    /// session may be either.
+    pub(super) fn check_session(
+        &self,
+        key: &Key,
+        mut object: Option<Object>,
+        lost: &BTreeSet<NodeId>,
+    ) -> Result<(), Finding> {
+        object.as_mut().map(Object::keep_last_write);
+        self.check_end(key, object.as_ref(), lost)
+    }
+
     /// Checks what is there in the end.
     pub(super) fn check_end(
         &self,
@@ -160,6 +183,9 @@ impl History {
         lost: &BTreeSet<NodeId>,
     ) -> Result<(), Finding> {
         let shown = object.map(Self::seen).unwrap_or_default();
+        if let Some(id) = shown.iter().find(|id| !self.changes.contains_key(id)) {
+            return Err(Finding::Safety(format!("{key:?} has change {id}, which nobody has sent")));
+        }
         if let Some(id) = shown.intersection(&self.refused).next() {
             return Err(Finding::Safety(format!(
                 "change {id} of {key:?} was refused, and is there"

@@ -6,6 +6,8 @@
 //!   Clients    reads and changes with random quorums               clients
 //!   Sequences  faults and requests at the worst moments            sequences, probes
 //!   Listings   pages of keys, during the faults and in the end     listing
+//!   Shopper    long histories of a cart, and sessions              shopper
+//!   Growth     a key that grows by merging, after the faults       growth
 //!   History    what must be there in the end                       history
 //! ```
 //! There is no log that all replicas share, so the checks of [`RaftCluster`](crate::RaftCluster) do not apply. Here,
@@ -15,6 +17,7 @@
 mod caption;
 mod clients;
 mod faults;
+mod growth;
 mod history;
 mod listing;
 #[cfg(test)]
@@ -22,9 +25,12 @@ mod listing_tests;
 mod operator;
 mod probes;
 mod sequences;
+mod shopper;
 #[cfg(test)]
 mod tests;
 mod trial;
+#[cfg(test)]
+mod value_tests;
 
 use sim::{Finding, Observer, Settings};
 

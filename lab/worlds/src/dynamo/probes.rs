@@ -12,6 +12,7 @@ use sim::Finding;
 use super::{
     clients::{self, Pending},
     history::{History, SentChange},
+    shopper::CART,
     trial::Trial,
 };
 
@@ -73,6 +74,9 @@ impl Trial {
         };
         let probe = probes.swap_remove(at);
         let Some(Response::Done { object, nodes }) = response else { return Ok(()) };
+        if let Some(cart) = object.as_ref().filter(|_| probe.key == CART) {
+            self.shopper.see(cart);
+        }
         let shown = object.as_ref().map(History::seen).unwrap_or_default();
         self.check_response(&probe, &shown, &nodes)?;
         if probe.change.is_some() && probe.quorum.is_strict {

@@ -7,8 +7,8 @@
 use std::collections::BTreeMap;
 
 use dynamo::{
-    Boot, Dynamo, DynamoMachine, Key, Kind, MemberStatus, Message, Object, Partition, Query,
-    QueryResult, Request, Ring,
+    Boot, Change, Dynamo, DynamoMachine, Key, Kind, MemberStatus, Message, Object, Partition,
+    Query, QueryResult, Request, Ring,
 };
 use kernel::{Membership, Node, NodeId, ReadView, Rng, StateMachine, Wire};
 use sim::{
@@ -21,9 +21,11 @@ use super::{
     caption::{CaptionListener, ClientCaption},
     clients::{self, Clients},
     faults::Faults,
+    growth::{self, HealthyCluster},
     listing::Listings,
     operator::{self, Operator},
     sequences::{self, Sequences},
+    shopper::{CART, Shopper},
 };
 use crate::Scenario;
 
@@ -33,6 +35,9 @@ const CONVERGENCE_NS: u64 = 300 * SECOND;
 
 /// How long some nodes stay away after the other faults: tombstones that do not wait for them are removed by then.
 const ABSENCE_NS: u64 = 80 * SECOND;
+
+/// In one of so many runs, a key grows by merging after the faults.
+const GROWTH_ONE_IN: u64 = 13;
 
 /// A cluster with its clients and faults.
 #[derive(Debug)]
@@ -51,6 +56,7 @@ pub struct Trial {
     pub(super) sequences: Sequences,
     pub(super) operator: Operator,
     pub(super) listings: Listings,
+    pub(super) shopper: Shopper,
     /// When the clients, the operator or the faults act next, in nanoseconds.
     acts_ns: u64,
 }
@@ -77,6 +83,7 @@ impl Trial {
         let clients = Clients::new(rng.fork(), &settings.clients, replicas, is_calm);
         let faults = Faults::new(rng.fork(), &settings, is_calm);
         let operator = Operator::new(rng.fork(), settings.nodes, settings.chaos_ns, is_calm);
+        let shopper = Shopper::new(rng.fork(), !is_calm && !settings.clients.are_idle);
         let is_steady = !is_calm && settings.fault_every_ns == NEVER_NS;
         let (sequences, acts_ns) = (Sequences::new(is_calm), 0);
         Self {
@@ -91,6 +98,7 @@ impl Trial {
             sequences,
             operator,
             listings: Listings::new(),
+            shopper,
             acts_ns,
         }
     }
@@ -105,8 +113,9 @@ impl Trial {
             self.run_sequences();
             self.run_operator();
             self.send_requests();
+            self.run_shopper();
             let next_ns = self.clients.next_ns().unwrap_or(u64::MAX).min(self.faults.next_at_ns());
-            let next_ns = next_ns.min(self.sequences.next_at_ns());
+            let next_ns = next_ns.min(self.sequences.next_at_ns()).min(self.shopper.next_ns);
             self.acts_ns = next_ns.min(self.operator.next_at_ns()).min(self.settings.chaos_ns);
             return Ok(());
         }
@@ -144,7 +153,20 @@ impl Trial {
         }
         self.check_keys()?;
         let stored = self.stored_objects();
-        self.check_listing(&stored)
+        self.check_listing(&stored)?;
+        self.check_growth()
+    }
+
+    /// In some runs, lets a key grow beyond the size of an entry. That takes as long as several other runs.
+    fn check_growth(&mut self) -> Result<(), Finding> {
+        let has_stand_ins = self.nodes.len() > usize::from(self.replicas);
+        if self.settings.seed % GROWTH_ONE_IN != GROWTH_ONE_IN / 2 || !has_stand_ins {
+            return Ok(());
+        }
+        let repair =
+            if self.faults.rng.ratio(1, 2) { Change::Delete } else { growth::small_write() };
+        HealthyCluster { network: &mut self.network, nodes: &self.nodes, replicas: self.replicas }
+            .check_growth(growth::BEYOND_AN_ENTRY_BYTES, repair)
     }
 
     pub(super) fn run_without_clients(&mut self, time_ns: u64) -> Result<(), Finding> {
@@ -200,10 +222,13 @@ impl Trial {
         }
         self.check_replicas()?;
         for node in self.nodes.clone() {
-            match self.query(node, &Query::Tombstones(Partition::all().collect())) {
+            match self.query(node, &Query::Purgeable(Partition::all().collect())) {
                 QueryResult::Keys(keys) if keys.is_empty() => {}
                 QueryResult::Keys(keys) => {
-                    return Err(format!("{} tombstones remain on node {node}", keys.len()));
+                    let count = keys.len();
+                    return Err(format!(
+                        "{count} tombstones or prunable keys remain on node {node}"
+                    ));
                 }
                 other => panic!("the tables respond with {other:?}"),
             }
@@ -305,7 +330,7 @@ impl Trial {
     fn check_keys(&mut self) -> Result<(), Finding> {
         let ring = self.ring();
         let mut missing = 0;
-        for key in self.clients.keys.clone().into_iter().chain([sequences::timed_key()]) {
+        for key in self.clients.keys.clone().into_iter().chain([sequences::timed_key(), CART]) {
             let replica = ring.replicas(key.partition(), 1)[0];
             let object = self.object(replica, &key);
             let (object, history) = (object.as_ref(), &self.clients.history);
@@ -317,6 +342,10 @@ impl Trial {
                 }
                 _ => history.check_end(&key, object, lost)?,
             }
+        }
+        for key in self.shopper.sessions.clone() {
+            let object = self.object(ring.replicas(key.partition(), 1)[0], &key);
+            self.clients.history.check_session(&key, object, &self.operator.lost)?;
         }
         // A crash may lose the count of what other nodes have discarded too.
         let (counted, crashes) = (self.discarded(), self.network.counters().crashes);
