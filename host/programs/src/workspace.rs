@@ -44,6 +44,15 @@ macro_rules! shim_files {
 }
 
 const SHIM_FILES: &[(&str, &str)] = shim_files![
+    "node/channel.cjs",
+    "node/clocks.cjs",
+    "node/loop.cjs",
+    "node/processes.cjs",
+    "node/randomness.cjs",
+    "node/runtime.cjs",
+    "node/shim.cjs",
+    "node/streams.cjs",
+    "node/timers.cjs",
     "python/sitecustomize.py",
     "python/archipel_shim/__init__.py",
     "python/archipel_shim/channel.py",

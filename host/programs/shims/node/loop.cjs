@@ -1,0 +1,154 @@
+// The event loop in virtual time. Each step is a real immediate, so Node settles all promises between two steps.
+
+const { clock, exchange, inbox, sleep } = require("./channel.cjs");
+const { process } = require("./runtime.cjs");
+
+const MILLISECOND_NS = 1e6;
+const realSetImmediate = /** @type {any} */ (globalThis).setImmediate;
+
+/**
+ * Recognizes a busy loop, in which time would stand still. The loop waits for a millisecond after `max` rounds. If it
+ * goes on, that number is halved each time, down to `min`.
+ */
+class BusyLoop {
+  /**
+   * @param {number} max
+   * @param {number} min
+   */
+  constructor(max, min) {
+    this.max = max;
+    this.min = min;
+    this.limit = max;
+    this.rounds = 0;
+  }
+
+  /** Counts a round, and returns true if the loop must wait. */
+  mustWait() {
+    if (++this.rounds < this.limit) return false;
+    this.rounds = 0;
+    this.limit = Math.max(this.min, this.limit / 2);
+    return true;
+  }
+
+  reset() {
+    this.limit = this.max;
+    this.rounds = 0;
+  }
+}
+
+/** @typedef {{ run(): void, hasRef(): boolean }} Callback */
+/** @typedef {Callback & { dueNs: number, number: number, position: number }} Timer */
+/** @typedef {{ isAwaited(): boolean, deliver(): void }} Reader */
+
+/** A binary heap of timers. Of two that are due at the same time, the one that was set first comes first. */
+class Timers {
+  constructor() {
+    /** @type {Timer[]} */
+    this.heap = [];
+    this.count = 0;
+  }
+
+  /** @param {Timer} timer */
+  add(timer) {
+    this.remove(timer);
+    timer.number = ++this.count;
+    this.settle(timer, this.heap.length);
+  }
+
+  /** @param {Timer} timer */
+  remove(timer) {
+    if (timer.position < 0) return;
+    const last = /** @type {Timer} */ (this.heap.pop());
+    if (last !== timer) this.settle(last, timer.position);
+    timer.position = -1;
+  }
+
+  /**
+   * Moves a timer from a free position up or down to where it belongs.
+   * @param {Timer} timer
+   * @param {number} free
+   */
+  settle(timer, free) {
+    const { heap } = this;
+    /** @type {(a: Timer, b: Timer) => boolean} */
+    const isBefore = (a, b) => (a.dueNs - b.dueNs || a.number - b.number) < 0;
+    for (;;) {
+      const parent = (free - 1) >> 1;
+      let child = 2 * free + 1;
+      if (child + 1 < heap.length && isBefore(heap[child + 1], heap[child])) child++;
+      const mustRise = free > 0 && isBefore(timer, heap[parent]);
+      if (!mustRise && !(child < heap.length && isBefore(heap[child], timer))) break;
+      const other = mustRise ? parent : child;
+      heap[free] = heap[other];
+      heap[free].position = free;
+      free = other;
+    }
+    heap[free] = timer;
+    timer.position = free;
+  }
+}
+
+const timers = new Timers();
+/** @type {Set<Callback>} */
+const immediates = new Set();
+/**
+ * The ways in which the program can read its standard input.
+ * @type {Reader[]}
+ */
+const readers = [];
+const immediateLoop = new BusyLoop(1000, 10);
+const clockLoop = new BusyLoop(100000, 1000);
+let isStepPlanned = false;
+
+/** Starts the loop, after the program has asked for a timer or for input. */
+function keepRunning() {
+  if (isStepPlanned) return;
+  isStepPlanned = true;
+  realSetImmediate(step);
+}
+
+function step() {
+  isStepPlanned = false;
+  const reader = readers.find((candidate) => candidate.isAwaited());
+  // With nothing to wait for, the process exits as it would in real time.
+  if (!reader && immediates.size === 0 && !timers.heap.some((timer) => timer.hasRef())) return;
+  keepRunning();
+  // Files, and so modules, are read in real time, which takes no virtual time.
+  if (process._getActiveRequests().length > 0) return;
+  clockLoop.reset();
+  while (!runOne(reader)) {
+    const dueNs = timers.heap[0]?.dueNs;
+    exchange(immediates.size > 0 ? Math.min(dueNs ?? Infinity, clock.nowNs + MILLISECOND_NS) : dueNs);
+  }
+}
+
+/**
+ * Runs a timer, delivers input or runs an immediate. Returns false if the turn must end instead.
+ * @param {Reader | undefined} reader
+ */
+function runOne(reader) {
+  const [timer] = timers.heap;
+  if (timer !== undefined && timer.dueNs <= clock.nowNs) {
+    timers.remove(timer);
+    timer.run();
+  } else if (reader && inbox.length > 0) {
+    reader.deliver();
+  } else if (immediates.size === 0) {
+    immediateLoop.reset();
+    return false;
+  } else if (immediateLoop.mustWait()) {
+    return false;
+  } else {
+    const [immediate] = immediates;
+    immediates.delete(immediate);
+    immediate.run();
+  }
+  return true;
+}
+
+/** Counts a look at a clock, and lets time pass if the program does nothing else. */
+function look() {
+  if (clockLoop.mustWait()) sleep(MILLISECOND_NS);
+}
+
+module.exports = { MILLISECOND_NS, timers, immediates, readers, keepRunning, look };

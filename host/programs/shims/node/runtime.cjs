@@ -1,0 +1,20 @@
+// Access to Node's own modules, which the shim changes in ways that their declared types would not allow.
+
+/** @type {any} */
+const thisModule = module;
+
+/** @type {(name: string) => any} */
+const builtin = (name) => thisModule.require(name);
+
+/**
+ * Sets properties, also those that have only a getter.
+ * @param {object} target
+ * @param {Record<string, unknown>} properties
+ */
+function replace(target, properties) {
+  for (const [name, value] of Object.entries(properties)) {
+    Reflect.defineProperty(target, name, { value, writable: true, configurable: true });
+  }
+}
+
+module.exports = { builtin, replace, process: builtin("process"), Buffer: builtin("buffer").Buffer };
