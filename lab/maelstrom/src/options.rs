@@ -166,10 +166,23 @@ named_enum! {
         ReadUncommitted = "read-uncommitted",
         /// Also no read of an aborted or intermediate write.
         ReadCommitted = "read-committed",
+        /// Read committed, and no lost update.
+        CursorStability = "cursor-stability",
+        /// Read committed, and a transaction that has seen a write of another one sees all its writes from then on.
+        MonotonicAtomicView = "monotonic-atomic-view",
+        /// Read committed, and a transaction sees all writes of another one or none.
+        ReadAtomic = "read-atomic",
         /// Each transaction reads one snapshot, and concurrent ones write different keys.
         SnapshotIsolation = "snapshot-isolation",
-        /// Transactions take effect one after the other.
-        Serializable = "serializable",
+        /// The snapshot also contains the earlier transactions of the same client.
+        StrongSessionSnapshotIsolation = "strong-session-snapshot-isolation",
+        /// The snapshot also contains all transactions that have ended.
+        StrongSnapshotIsolation = "strong-snapshot-isolation",
+        /// Transactions take effect one after the other. Repeatable read differs only for reads by a condition, which
+        /// these workloads do not have.
+        Serializable = "serializable" | "repeatable-read",
+        /// That order also agrees with the order of each client.
+        StrongSessionSerializable = "strong-session-serializable",
         /// That order also agrees with real time.
         StrictSerializable = "strict-serializable" | "strong-serializable",
     }

@@ -77,10 +77,8 @@ impl Workload for LinKv {
                 check::Verdict::NotLinearizable(found) => {
                     let mut violation =
                         explain(history, accesses, found.unexplained.process.0 as usize);
-                    violation.stricter = keys
-                        .values()
-                        .all(|accesses| maelstrom_accepts(accesses))
-                        .then(|| {
+                    violation.stricter =
+                        keys.values().all(|accesses| maelstrom_accepts(accesses)).then(|| {
                             "Maelstrom does not check errors 20 and 22, or reads that return null."
                                 .to_owned()
                         });

@@ -7,9 +7,12 @@ mod counter;
 mod echo;
 mod final_reads;
 mod general;
+mod kafka;
+mod keys;
 mod lin_kv;
 mod replies;
 mod set;
+mod txn;
 mod unique_ids;
 
 use kernel::Rng;
@@ -113,8 +116,9 @@ pub fn create(options: &Options) -> Result<Box<dyn Workload>, String> {
             Box::new(counter::Counter::new(options))
         }
         WorkloadKind::LinKv => Box::new(lin_kv::LinKv::new(options)),
-        WorkloadKind::Kafka | WorkloadKind::TxnRwRegister | WorkloadKind::TxnListAppend => {
-            return Err(format!("{} is not available yet", options.workload.name()));
+        WorkloadKind::Kafka => Box::new(kafka::Kafka::new(options)),
+        WorkloadKind::TxnRwRegister | WorkloadKind::TxnListAppend => {
+            Box::new(txn::Txn::new(options))
         }
     };
     Ok(Box::new(general::WithGeneralRules { workload, options: options.clone() }))

@@ -1,0 +1,245 @@
+//! [`Dependency`]: a reason why one transaction must come before another, inferred from what reads found.
+//!
+//! The longest read of a list shows the order of its appends. A register shows less: `null` comes before every value,
+//! and a value that a transaction read comes before the one that it then wrote.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::{
+    isolation::{Cycles, Isolation, Order},
+    reads::{incompatible_read, longest_read},
+    transaction::{Fate, Key, Read, Transactions},
+};
+
+/// A read gets anti-dependencies on at most so many writes of unknown order, those that ended first. That keeps the
+/// graph linear in size, and leaves out nothing unless `--max-writes-per-key` is higher.
+const MISSED_WRITES_MAX: usize = 32;
+
+/// The kinds of dependencies, from the easiest to explain.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Kind {
+    /// The second wrote a key after the first had written it.
+    WriteWrite,
+    /// The second read what the first wrote.
+    WriteRead,
+    /// An anti-dependency: the first read a key without the write of the second.
+    ReadWrite,
+    /// The same client sent the second after the first had ended.
+    Session,
+    /// The second began after the first had ended.
+    RealTime,
+}
+
+/// An edge of the graph.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Dependency<'a> {
+    pub(super) from: usize,
+    pub(super) to: usize,
+    pub(super) kind: Kind,
+    /// What shows it. Dependencies of session and real time have nothing.
+    pub(super) reason: Option<Reason<'a>>,
+}
+
+/// The read and the write that show a dependency.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Reason<'a> {
+    pub(super) key: i64,
+    /// For a `WriteWrite`, it is the read that shows the order.
+    pub(super) read: &'a Read,
+    /// What the first transaction wrote, or for a `ReadWrite` the second.
+    pub(super) value: i64,
+    /// For a `WriteWrite`, what the second wrote.
+    pub(super) later_value: Option<i64>,
+    /// For a `ReadWrite` of a register, the writer of what was read, if only real time shows that it wrote first.
+    pub(super) earlier_writer: Option<usize>,
+}
+
+/// For each transaction, the dependencies that begin there.
+pub(super) type Graph<'a> = Vec<Vec<Dependency<'a>>>;
+
+/// All dependencies that matter for `isolation`, except those of real time, which are too many to list.
+pub(super) fn infer<'a>(transactions: &'a Transactions<'_>, isolation: Isolation) -> Graph<'a> {
+    let mut graph = vec![Vec::new(); transactions.history.len()];
+    for (name, key) in &transactions.keys {
+        let mut inference =
+            Inference { transactions, isolation, name: *name, key, graph: &mut graph };
+        inference.add_write_reads();
+        if transactions.has_lists {
+            inference.add_list_order();
+        } else {
+            inference.add_register_order();
+        }
+    }
+    if isolation.order == Order::Session {
+        let mut last_commits: BTreeMap<usize, usize> = BTreeMap::new();
+        for (to, operation) in transactions.history.iter().enumerate() {
+            if let Some(&from) = last_commits.get(&operation.client) {
+                graph[from].push(Dependency { from, to, kind: Kind::Session, reason: None });
+            }
+            if transactions.fates[to] == Fate::Committed {
+                last_commits.insert(operation.client, to);
+            }
+        }
+    }
+    graph
+}
+
+struct Inference<'a, 'b> {
+    transactions: &'a Transactions<'a>,
+    isolation: Isolation,
+    name: i64,
+    key: &'a Key,
+    graph: &'b mut Graph<'a>,
+}
+
+impl<'a> Inference<'a, '_> {
+    fn writer(&self, value: i64) -> usize {
+        self.key.writes[&value].transaction
+    }
+
+    const fn reason(&self, read: &'a Read, value: i64) -> Reason<'a> {
+        Reason { key: self.name, read, value, later_value: None, earlier_writer: None }
+    }
+
+    fn add(&mut self, from: usize, kind: Kind, to: usize, reason: Reason<'a>) {
+        let fates = &self.transactions.fates;
+        if from != to && fates[from] != Fate::Aborted && fates[to] != Fate::Aborted {
+            self.graph[from].push(Dependency { from, to, kind, reason: Some(reason) });
+        }
+    }
+
+    fn add_write_write(&mut self, read: &'a Read, earlier: i64, later: i64) {
+        let reason = Reason { later_value: Some(later), ..self.reason(read, earlier) };
+        self.add(self.writer(earlier), Kind::WriteWrite, self.writer(later), reason);
+    }
+
+    fn add_read_write(&mut self, read: &'a Read, missed: i64) {
+        self.add(read.transaction, Kind::ReadWrite, self.writer(missed), self.reason(read, missed));
+    }
+
+    fn has_anti_dependencies(&self) -> bool {
+        self.isolation.cycles > Cycles::Flow
+    }
+
+    /// When the transaction that wrote a value ended. One of unknown outcome never did.
+    fn end(&self, value: i64) -> u64 {
+        let writer = self.writer(value);
+        let is_committed = self.transactions.fates[writer] == Fate::Committed;
+        if is_committed { self.transactions.history[writer].end.order } else { u64::MAX }
+    }
+
+    /// The last value of each transaction that has certainly written the key, in the order of the transactions.
+    fn certain_writes(&self) -> impl Iterator<Item = i64> {
+        let is_certain = |(writer, value): &(&usize, &i64)| {
+            self.transactions.fates[**writer] == Fate::Committed || self.key.writes[*value].is_seen
+        };
+        self.key.last_writes.iter().filter(is_certain).map(|(_, value)| *value)
+    }
+
+    fn first_to_end(&self, values: impl Iterator<Item = i64>) -> Vec<i64> {
+        let mut values: Vec<i64> = values.collect();
+        values.sort_by_cached_key(|value| self.end(*value));
+        values.truncate(MISSED_WRITES_MAX);
+        values
+    }
+
+    /// For each position in `values`, the value from there on whose transaction ended first.
+    fn first_to_end_from(&self, values: &[i64]) -> Vec<i64> {
+        let mut firsts = values.to_vec();
+        for position in (1..firsts.len()).rev() {
+            if self.end(firsts[position]) < self.end(firsts[position - 1]) {
+                firsts[position - 1] = firsts[position];
+            }
+        }
+        firsts
+    }
+
+    fn add_write_reads(&mut self) {
+        for read in &self.key.reads {
+            if let Some(&value) = read.found.last() {
+                self.add(
+                    self.writer(value),
+                    Kind::WriteRead,
+                    read.transaction,
+                    self.reason(read, value),
+                );
+            }
+        }
+    }
+
+    fn add_list_order(&mut self) {
+        let Some(longest) = longest_read(self.key) else { return };
+        if incompatible_read(self.key).is_some() {
+            return;
+        }
+        for pair in longest.found.windows(2) {
+            self.add_write_write(longest, pair[0], pair[1]);
+        }
+        if !self.has_anti_dependencies() {
+            return;
+        }
+        // An acknowledged append that no read found can only come after all that were found.
+        let listed: BTreeSet<i64> = longest.found.iter().copied().collect();
+        let unseen =
+            self.first_to_end(self.certain_writes().filter(|value| !listed.contains(value)));
+        for (earlier, later) in longest
+            .found
+            .last()
+            .into_iter()
+            .flat_map(|last| unseen.iter().map(move |value| (last, value)))
+        {
+            self.add_write_write(longest, *earlier, *later);
+        }
+        let order: Vec<i64> = longest.found.iter().chain(unseen.first()).copied().collect();
+        let first_to_end = self.first_to_end_from(&order);
+        for read in self.key.reads.iter().filter(|read| read.own.is_empty()) {
+            let length = read.found.len();
+            let next = longest.found.get(length).map_or(unseen.as_slice(), std::slice::from_ref);
+            // The append that was acknowledged first is implied, but gives the shortest cycle for a stale read.
+            let oldest = first_to_end.get(length).filter(|oldest| !next.contains(oldest));
+            for missed in next.iter().chain(oldest) {
+                self.add_read_write(read, *missed);
+            }
+        }
+    }
+
+    fn add_register_order(&mut self) {
+        let mut successors: BTreeMap<i64, Vec<i64>> = BTreeMap::new();
+        for read in self.key.reads.iter().filter(|read| read.is_first) {
+            let (Some(&earlier), Some(&later)) =
+                (read.found.last(), self.key.last_writes.get(&read.transaction))
+            else {
+                continue;
+            };
+            if self.key.writes[&earlier].is_last {
+                self.add_write_write(read, earlier, later);
+                successors.entry(earlier).or_default().push(later);
+            }
+        }
+        if !self.has_anti_dependencies() {
+            return;
+        }
+        let certain: Vec<i64> = self.certain_writes().collect();
+        let (after_null, first_to_end) =
+            (self.first_to_end(certain.iter().copied()), self.first_to_end_from(&certain));
+        for read in self.key.reads.iter().filter(|read| read.own.is_empty()) {
+            let missed = read.found.last().map_or(Some(&after_null), |value| successors.get(value));
+            for value in missed.into_iter().flatten().take(MISSED_WRITES_MAX) {
+                self.add_read_write(read, *value);
+            }
+            // Under a model with real time, a write that began after another had ended overwrites it.
+            let Some(&found) =
+                read.found.last().filter(|_| self.isolation.order == Order::RealTime)
+            else {
+                continue;
+            };
+            let earlier = self.writer(found);
+            let first_later = certain
+                .partition_point(|value| !self.transactions.precedes(earlier, self.writer(*value)));
+            if let Some(&value) = first_to_end.get(first_later) {
+                let reason = Reason { earlier_writer: Some(earlier), ..self.reason(read, value) };
+                self.add(read.transaction, Kind::ReadWrite, self.writer(value), reason);
+            }
+        }
+    }
+}

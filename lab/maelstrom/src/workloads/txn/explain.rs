@@ -1,0 +1,154 @@
+//! Names a cycle of dependencies as Elle does, and explains each of its edges in a sentence.
+
+use super::{
+    cycles::Cycle,
+    dependencies::{Dependency, Kind},
+    transaction::Transactions,
+};
+use crate::{options::ConsistencyModel, verdict::Violation};
+
+/// The names of each class: plain, with an edge of a session, and with an edge of real time.
+const RULES: [[&str; 3]; 5] = [
+    ["G0", "G0-process", "G0-realtime"],
+    ["G1c", "G1c-process", "G1c-realtime"],
+    ["G-single", "G-single-process", "G-single-realtime"],
+    ["G-nonadjacent", "G-nonadjacent-process", "G-nonadjacent-realtime"],
+    ["G2", "G2-process", "G2-realtime"],
+];
+
+/// The violation that a cycle shows. Its transactions are called T1, T2 and so on, from the one that began first.
+pub(super) fn explain_cycle(
+    transactions: &Transactions<'_>,
+    cycle: &Cycle<'_>,
+    model: ConsistencyModel,
+) -> Violation {
+    let mut cycle = cycle.clone();
+    let first = (0..cycle.len()).min_by_key(|position| cycle[*position].from).unwrap_or_default();
+    cycle.rotate_left(first);
+    let mut names = Names(cycle.iter().map(|edge| edge.from).collect());
+    let mut evidence: Vec<(usize, String)> = Vec::new();
+    for edge in &cycle {
+        let (from, to) = (names.of(edge.from), names.of(edge.to));
+        let reason = describe(transactions, edge, &mut names);
+        evidence
+            .push((edge.from, format!("this is {from}, which must come before {to}: {reason}")));
+    }
+    for witness in names.0.clone().into_iter().skip(cycle.len()) {
+        evidence.push((witness, format!("this is {}", names.of(witness))));
+    }
+    let chain: Vec<String> = cycle.iter().map(|edge| names.of(edge.to)).collect();
+    let (rule, meaning) = classify(&cycle);
+    let relies_on_real_time =
+        cycle.iter().any(|edge| edge.reason.is_some_and(|reason| reason.earlier_writer.is_some()));
+    Violation {
+        rule,
+        guarantee: format!("Under {}, {}", model.name(), guarantee(model)),
+        summary: format!(
+            "T1 must come before {}, and no order can do that. This cycle is called {rule}: {meaning}.",
+            chain.join(", which must come before ")
+        ),
+        evidence,
+        traced: None,
+        stricter: relies_on_real_time.then(|| {
+            "Maelstrom can miss this cycle, because it does not infer the order of writes from real time.".to_owned()
+        }),
+    }
+}
+
+/// The transactions that have a name, in the order of their numbers.
+struct Names(Vec<usize>);
+
+impl Names {
+    fn of(&mut self, transaction: usize) -> String {
+        let position =
+            self.0.iter().position(|named| *named == transaction).unwrap_or(self.0.len());
+        if position == self.0.len() {
+            self.0.push(transaction);
+        }
+        format!("T{}", position + 1)
+    }
+}
+
+fn classify(cycle: &Cycle<'_>) -> (&'static str, &'static str) {
+    let count = |kind| cycle.iter().filter(|edge| edge.kind == kind).count();
+    let is_anti = |position: usize| cycle[position % cycle.len()].kind == Kind::ReadWrite;
+    let has_adjacent = (0..cycle.len()).any(|position| is_anti(position) && is_anti(position + 1));
+    let order = if count(Kind::RealTime) > 0 { 2 } else { count(Kind::Session).min(1) };
+    let (class, meaning) = match (count(Kind::ReadWrite), count(Kind::WriteRead)) {
+        (0, 0) if order > 0 => (0, "writes took effect in another order than they were sent"),
+        (0, 0) => (0, "the writes of transactions are interleaved"),
+        (0, _) => (1, "a transaction saw a write that should come after it"),
+        (1, _) if order > 0 => (2, "a read is stale"),
+        (1, _) => (2, "a transaction missed a write that should come before it"),
+        _ if has_adjacent => (4, "transactions missed each other's writes (write skew)"),
+        _ => (3, "transactions saw the same writes in different orders"),
+    };
+    (RULES[class][order], meaning)
+}
+
+const fn guarantee(model: ConsistencyModel) -> &'static str {
+    match model {
+        ConsistencyModel::ReadUncommitted => {
+            "all keys must order the writes of transactions in the same way."
+        }
+        ConsistencyModel::ReadCommitted | ConsistencyModel::CursorStability => {
+            "a transaction may read and overwrite only what transactions before it have written."
+        }
+        ConsistencyModel::MonotonicAtomicView => {
+            "a transaction sees only earlier ones, and once it has seen a write of one, it sees all its writes."
+        }
+        ConsistencyModel::ReadAtomic => {
+            "a transaction sees only earlier ones, and all their writes or none."
+        }
+        ConsistencyModel::SnapshotIsolation => {
+            "each transaction must read one snapshot of all keys."
+        }
+        ConsistencyModel::StrongSessionSnapshotIsolation => {
+            "each transaction must read one snapshot of all keys, with all earlier transactions of its client."
+        }
+        ConsistencyModel::StrongSnapshotIsolation => {
+            "each transaction must read one snapshot of all keys, with all transactions that ended before it began."
+        }
+        ConsistencyModel::Serializable => "transactions must seem to run one after the other.",
+        ConsistencyModel::StrongSessionSerializable => {
+            "transactions must seem to run one after the other, and those of a client in the order it sent them."
+        }
+        ConsistencyModel::StrictSerializable => {
+            "transactions must seem to run one after the other, each at a moment between its start and its reply."
+        }
+    }
+}
+
+fn describe(transactions: &Transactions<'_>, edge: &Dependency<'_>, names: &mut Names) -> String {
+    let (from, to) = (names.of(edge.from), names.of(edge.to));
+    let Some(reason) = edge.reason else {
+        return match edge.kind {
+            Kind::Session => format!("the same client sent {to} after {from} had ended"),
+            _ => format!("{from} had ended before {to} began"),
+        };
+    };
+    let (key, value) = (reason.key, reason.value);
+    let (wrote, found) =
+        (transactions.describe_write(key, value), transactions.show(&reason.read.found));
+    match (edge.kind, reason.later_value, reason.earlier_writer) {
+        (Kind::WriteRead, ..) => format!("{from} {wrote}, and {to} read that"),
+        (_, Some(later), _) if !transactions.has_lists => {
+            format!("{from} {wrote}, and {to} read that and replaced it by {later}")
+        }
+        (_, Some(later), _) => {
+            let reader = names.of(reason.read.transaction);
+            let order = if reason.read.found.contains(&later) { "before" } else { "but not yet" };
+            format!(
+                "{from} {wrote}, {to} appended {later}, and {reader} found {value} {order} {later}"
+            )
+        }
+        (_, _, Some(writer)) => {
+            let writer = names.of(writer);
+            format!("{from} read {found}, which {writer} had written before {to} began and {wrote}")
+        }
+        _ if transactions.has_lists => {
+            format!("{from} read key {key} as {found}, without the {value} that {to} appended")
+        }
+        _ => format!("{from} read key {key} as {found}, which {to} replaced by {value}"),
+    }
+}
