@@ -121,6 +121,16 @@ impl<N: Node, S> fmt::Debug for LeaderlessNetwork<N, S> {
 /// A request that has ended, and the response unless it was refused or its outcome is unknown.
 pub type EndedRequest = (Ticket, Option<Bytes>);
 
+/// What was durable on the disk of a computer at one moment.
+#[derive(Clone, Debug)]
+pub struct DiskCopy {
+    incarnation: Incarnation,
+    base: EntryId,
+    entries: Vec<Entry>,
+    membership: Membership,
+    tables: MapDisk,
+}
+
 /// What survives a crash, and the process that does not.
 #[derive(Debug)]
 struct Computer<N: Node, S> {
@@ -227,6 +237,38 @@ impl<N: Node, S: StateMachine + Default> LeaderlessNetwork<N, S> {
     /// Removes a computer with its disk.
     pub fn remove(&mut self, node: NodeId) {
         self.computers.remove(&node);
+    }
+
+    /// Copies the disk of a computer, as a snapshot of its volume does. Its node may be running.
+    #[must_use]
+    pub fn copy_disk(&self, node: NodeId) -> Option<DiskCopy> {
+        self.computers.get(&node).map(|computer| DiskCopy {
+            incarnation: computer.incarnation,
+            base: computer.base,
+            entries: computer.entries.clone(),
+            membership: computer.membership.clone(),
+            tables: computer.tables.clone(),
+        })
+    }
+
+    /// Puts a copy in place of the disk of a computer. Its next start repeats an incarnation.
+    ///
+    /// # Panics
+    /// If its node runs.
+    pub fn restore_disk(&mut self, node: NodeId, copy: DiskCopy) {
+        assert!(!self.is_running(node), "the node does not run");
+        let computer = self.computers.get_mut(&node).expect("the computer exists");
+        let DiskCopy { incarnation, base, entries, membership, tables } = copy;
+        (computer.incarnation, computer.base, computer.entries) = (incarnation, base, entries);
+        (computer.membership, computer.tables) = (membership, tables);
+        // These events of earlier processes would be taken for those of the next one.
+        let is_own = |_, event: &PlannedEvent<_>| match event {
+            PlannedEvent::Wake(peer)
+            | PlannedEvent::Written(peer)
+            | PlannedEvent::Flushed(peer) => peer.node == node,
+            PlannedEvent::Arrival { .. } => false,
+        };
+        while self.events.take(is_own).is_some() {}
     }
 
     /// Starts a node that has crashed.

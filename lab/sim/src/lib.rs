@@ -80,7 +80,7 @@ mod world;
 pub use counters::Counters;
 pub use finding::Finding;
 pub use leaderless_network::{
-    EndedRequest, HandledInput, LeaderlessBoot, LeaderlessNetwork, NetworkStep,
+    DiskCopy, EndedRequest, HandledInput, LeaderlessBoot, LeaderlessNetwork, NetworkStep,
 };
 pub use map_disk::MapDisk;
 pub use open_network::{NetworkEvent, OpenNetwork, RequestEnd};

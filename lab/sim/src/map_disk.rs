@@ -11,7 +11,7 @@ use crate::{
 };
 
 /// All generations of one computer's tables.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub struct MapDisk {
     generations: BTreeMap<Generation, Stored>,
 }

@@ -14,6 +14,7 @@
 //!   prune.rs             so are the parts of a version vector that no node needs
 //!   node/transfer.rs     an object that has grown by merging is sent in parts
 //!   node/members.rs      members and their heartbeats spread by gossip                        §4.8
+//!   node/checkpoint.rs   a node that was started from an old copy of its disk stays out
 //!   node/cluster.rs      nodes join, leave and are replaced                                   §4.8, §4.9
 //!   node/listing.rs      keys are listed by prefix, in pages that scan.rs reads
 //!   state_machine.rs     the tables of one node
@@ -24,7 +25,7 @@
 //! 2. Replicas that can reach each other become equal.
 //! 3. A change replaces only what its client has seen. Concurrent changes are joined, or kept as siblings.
 //! 4. A deleted value does not return. The object remains as a tombstone until no member has another version of it,
-//!    however long one is away. A node that was removed can bring nothing back.
+//!    however long one is away. A node that was removed, or started from an old copy of its disk, can bring nothing back.
 //! 5. If R + W > N and only replicas took part (a strict quorum), a read returns each change that was acknowledged
 //!    before it began. That also holds while nodes join, leave and are replaced.
 //! 6. The last write wins only in buckets that ask for it, and the writes that are discarded there are counted. A

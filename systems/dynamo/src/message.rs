@@ -38,7 +38,8 @@ pub enum Message {
     Forward(OperationId, Request, u64, Incarnation),
     /// The response to a forwarded change.
     Reply(OperationId, Response),
-    /// What the sender has stored about the cluster, and the heartbeats that it has received.
+    /// What the sender has stored about the cluster, and the heartbeats that it has received. With only its own
+    /// heartbeat, it asks for the gossip of the receiver.
     Gossip(ClusterState, Vec<Heartbeat>),
     /// The hashes of the partitions that both nodes store. 0 if a partition is empty.
     Partitions(Vec<(Partition, u128)>),
@@ -63,6 +64,8 @@ pub enum Message {
     Part(OperationId, Part),
     /// Asks for the part of a long message that begins at this offset.
     NextPart(OperationId, u64),
+    /// The sender was started from an old copy of its disk, and takes no part any more.
+    OldCopy,
 }
 
 /// A part of a message or a command that is too long to be sent or logged at once.
@@ -125,6 +128,7 @@ impl Message {
             Self::Purge(..) => "Purge",
             Self::Part(..) => "Part",
             Self::NextPart(..) => "NextPart",
+            Self::OldCopy => "OldCopy",
         }
     }
 
@@ -151,6 +155,7 @@ impl Message {
             Self::Purge(..) => 16,
             Self::Part(..) => 40,
             Self::NextPart(..) => 41,
+            Self::OldCopy => 60,
         }
     }
 }
@@ -227,6 +232,7 @@ impl Wire for Message {
                 put_pairs(objects, writer, Object::encode);
             }
             Self::Stored(id) => id.encode(writer),
+            Self::OldCopy => {}
             Self::Forward(id, request, wall_ms, receiver) => {
                 id.encode(writer);
                 request.encode(writer);
@@ -318,6 +324,7 @@ impl Wire for Message {
             16 => Self::Purge(take_pairs(reader, Reader::take_u128)?),
             40 => Self::Part(OperationId::decode(reader)?, Part::decode(reader)?),
             41 => Self::NextPart(OperationId::decode(reader)?, reader.take_u64()?),
+            60 => Self::OldCopy,
             _ => return Err(DecodeError("a known kind of message")),
         })
     }

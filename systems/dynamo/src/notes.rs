@@ -14,7 +14,10 @@
 use alloc::collections::BTreeMap;
 
 use bytes::Bytes;
-use kernel::{NodeId, Writer};
+use kernel::{FormatVersion, Incarnation, NodeId, PeerId, Writer};
+
+/// The last format whose nodes do not note which one they read.
+pub(crate) const UNNOTED_FORMAT: FormatVersion = FormatVersion(9);
 
 /// What a number says.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -82,8 +85,29 @@ impl Notes {
         other.iter().fold(false, |has_changed, (note, it)| self.raise(note, it) | has_changed)
     }
 
+    /// Notes the format that an incarnation of a node reads.
+    pub(crate) fn set_format(&mut self, peer: PeerId, format: FormatVersion) {
+        self.raise(Note::Format(peer.node), (peer.incarnation.0 << 16) | u64::from(format.0));
+    }
+
+    /// The last incarnation of a node that has noted its format, and this format.
+    pub(crate) fn format_of(&self, node: NodeId) -> (Incarnation, FormatVersion) {
+        let number = self.get(Note::Format(node));
+        (Incarnation(number >> 16), format_in(number))
+    }
+
+    /// The format that all members read.
+    pub(crate) fn common_format(&self) -> FormatVersion {
+        format_in(self.get(Note::CommonFormat))
+    }
+
     /// All notes with their numbers.
     pub(crate) fn iter(&self) -> impl ExactSizeIterator<Item = (Note, u64)> {
         self.0.iter().map(|(note, number)| (*note, *number))
     }
+}
+
+fn format_in(number: u64) -> FormatVersion {
+    let format = u16::try_from(number & 0xffff).expect("it has 16 bits");
+    FormatVersion(format).max(UNNOTED_FORMAT)
 }

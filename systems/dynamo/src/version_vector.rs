@@ -25,12 +25,12 @@ pub struct Actor {
     pub row: RowNumber,
 }
 
-/// The number of a row on its node: 32 bits of the incarnation, then 32 bits that count within it.
+/// The number of a row on its node: the incarnation in the high bits, then a count within it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct RowNumber(pub u64);
 
 impl RowNumber {
-    /// True if both were given in the same incarnation.
+    /// True if both were given in the same incarnation. After each 2^32 numbers, it counts as another one.
     #[must_use]
     pub const fn is_of_same_incarnation(self, other: Self) -> bool {
         self.0 >> 32 == other.0 >> 32

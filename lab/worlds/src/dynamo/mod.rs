@@ -8,12 +8,14 @@
 //!   Listings   pages of keys, during the faults and in the end     listing
 //!   Shopper    long histories of a cart, and sessions              shopper
 //!   Growth     a key that grows by merging, after the faults       growth
+//!   Backups    nodes that start from old copies of their disks     backups
 //!   History    what must be there in the end                       history
 //! ```
 //! There is no log that all replicas share, so the checks of [`RaftCluster`](crate::RaftCluster) do not apply. Here,
 //! any node accepts changes at any time, and nodes come and go. When all faults have ended, replicas must become equal,
 //! with everything that was acknowledged, and no tombstone must remain.
 
+mod backups;
 mod caption;
 mod clients;
 mod faults;

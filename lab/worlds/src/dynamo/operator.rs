@@ -93,6 +93,7 @@ impl Trial {
         }
         if self.operator.repeat_ns <= now_ns {
             self.operator.repeat_ns = now_ns + REPEAT_NS;
+            self.copy_disks();
             self.remove_left_nodes();
             self.repeat_decisions();
         }
@@ -133,7 +134,7 @@ impl Trial {
     }
 
     /// Ends a node for ever, and replaces it.
-    fn lose(&mut self, node: NodeId) {
+    pub(super) fn lose(&mut self, node: NodeId) {
         self.stop(node);
         self.nodes.retain(|other| *other != node);
         self.operator.lost.insert(node);
@@ -189,6 +190,7 @@ impl Trial {
 
     fn repeat_decisions(&mut self) {
         let statuses: Vec<Status> = self.statuses().collect();
+        statuses.iter().for_each(|status| self.check_no_false_alarm(status));
         let is_known = |decision: &AdminRequest| {
             statuses.len() == self.nodes.len()
                 && statuses.iter().all(|it| has_received(it, decision))

@@ -18,6 +18,7 @@ use sim::{
 
 use super::{
     NEVER_NS, SECOND, USUAL_REPLICAS,
+    backups::Backups,
     caption::{CaptionListener, ClientCaption},
     clients::{self, Clients},
     faults::Faults,
@@ -55,6 +56,7 @@ pub struct Trial {
     pub(super) faults: Faults,
     pub(super) sequences: Sequences,
     pub(super) operator: Operator,
+    pub(super) backups: Backups,
     pub(super) listings: Listings,
     pub(super) shopper: Shopper,
     /// When the clients, the operator or the faults act next, in nanoseconds.
@@ -86,6 +88,7 @@ impl Trial {
         let shopper = Shopper::new(rng.fork(), !is_calm && !settings.clients.are_idle);
         let is_steady = !is_calm && settings.fault_every_ns == NEVER_NS;
         let (sequences, acts_ns) = (Sequences::new(is_calm), 0);
+        let backups = Backups::new(&settings, !is_calm && !is_steady);
         Self {
             network,
             nodes,
@@ -97,6 +100,7 @@ impl Trial {
             faults,
             sequences,
             operator,
+            backups,
             listings: Listings::new(),
             shopper,
             acts_ns,
@@ -142,6 +146,8 @@ impl Trial {
         if self.faults.absent.is_some() || !self.operator.returned().is_empty() {
             self.delete_keys()?;
             self.run_without_clients(ABSENCE_NS)?;
+        } else if self.backups.has_copies() {
+            self.delete_keys()?;
         }
         self.faults.absent = None;
         self.start_all();
@@ -152,6 +158,10 @@ impl Trial {
             return Err(Finding::Liveness(text));
         }
         self.check_keys()?;
+        if self.restore_disks()? {
+            self.wait_for_convergence()?;
+            self.check_keys()?;
+        }
         let stored = self.stored_objects();
         self.check_listing(&stored)?;
         self.check_growth()
@@ -410,7 +420,13 @@ pub(super) fn boot(boot: LeaderlessBoot) -> Dynamo {
 fn boot_with<const REPLICAS: u8>(boot: LeaderlessBoot) -> Dynamo {
     let LeaderlessBoot { me, seed, now, membership, base, entries, applied } = boot;
     let replicas = usize::from(REPLICAS);
-    Dynamo::new(Boot { me, seed, now, membership, base, entries, applied, replicas })
+    let mut node =
+        Dynamo::new(Boot { me, seed, now, membership, base, entries, applied, replicas });
+    // Every other process begins as if it had run for days, just before its counts exceed 32 bits.
+    if seed % 2 == 1 {
+        node.skip_numbers(u64::from(u32::MAX) - (seed >> 1) % 100);
+    }
+    node
 }
 
 /// The kind of a message, and its content in a few words.
@@ -441,6 +457,7 @@ fn describe(message: &Message) -> (&'static str, String) {
         Message::Gossip(state, _) => format!("layout {}", state.layout.version),
         Message::Part(_, part) => format!("from byte {}", part.offset),
         Message::NextPart(_, offset) => format!("from byte {offset}"),
+        Message::OldCopy => String::new(),
         Message::Fetched(..) | Message::Stored(_) | Message::Reply(..) => String::new(),
     };
     (kind, format!("{kind} {text}").trim_end().to_owned())

@@ -14,7 +14,7 @@ use crate::{
     admin::AdminRequest,
     cluster_state::{BucketRow, ClusterState, MemberRow, MemberState},
     layout::Stage,
-    message::Message,
+    message::{Heartbeat, Message},
     request::Response,
 };
 
@@ -45,6 +45,33 @@ impl Dynamo {
             self.continue_operations(now, effects);
             self.serve_waiting_requests(now, effects);
         }
+    }
+
+    /// Sends gossip to a random member, and asks those whose gossip this node needs.
+    pub(super) fn spread_gossip(&mut self, now: Instant, effects: &mut Effects<Message>) {
+        for to in self.members_to_ask(now) {
+            let mut own = self.members.beat(now, self.copied.len());
+            own.retain(|heartbeat| heartbeat.node == self.me.node);
+            self.send_state(to, own, effects);
+        }
+        if self.has_contact
+            && let Some(to) = self.members.pick_other(&mut self.rng)
+        {
+            self.send_gossip(now, to, effects);
+        }
+    }
+
+    /// Sends all that this node has about the cluster, and all heartbeats.
+    pub(super) fn send_gossip(&mut self, now: Instant, to: NodeId, effects: &mut Effects<Message>) {
+        let heartbeats = self.members.beat(now, self.copied.len());
+        self.send_state(to, heartbeats, effects);
+    }
+
+    /// Sends the state once it is on the disk: a step that others rely on must not be lost here.
+    fn send_state(&self, to: NodeId, heartbeats: Vec<Heartbeat>, effects: &mut Effects<Message>) {
+        let state = ClusterState { notes: self.notebook.to_send(), ..self.members.state().clone() };
+        let message = Message::Gossip(state, heartbeats);
+        effects.push(Effect::Send { to, message, after: self.state_written });
     }
 
     /// Takes the next step of the layout if it is due.

@@ -38,6 +38,8 @@ pub(super) struct LocalLog {
     /// The bytes that were appended since the last compaction.
     appended_bytes: u64,
     membership: Membership,
+    /// How many commands since the start have changed objects.
+    changes: u64,
 }
 
 impl LocalLog {
@@ -52,6 +54,7 @@ impl LocalLog {
             compacted: base,
             appended_bytes: 0,
             membership,
+            changes: 0,
         }
     }
 
@@ -62,6 +65,7 @@ impl LocalLog {
         wall_ms: u64,
         effects: &mut Effects<Message>,
     ) -> PersistNumber {
+        self.changes += u64::from(!matches!(command, Command::SetClusterState(_)));
         let command = command.to_bytes();
         if command.len() <= PART_BYTES {
             return self.append_entry(&command, wall_ms, effects);
@@ -108,6 +112,11 @@ impl LocalLog {
     /// The last write. A message that depends on what the tables contain is sent after it.
     pub(super) const fn last_write(&self) -> PersistNumber {
         self.last_write
+    }
+
+    /// How many commands since the start have changed objects.
+    pub(super) const fn changes(&self) -> u64 {
+        self.changes
     }
 
     /// True if this write is on the disk.

@@ -12,7 +12,7 @@ use super::{Boot, Dynamo, GOSSIP_EVERY};
 use crate::{
     cluster_state::ClusterState,
     command::Command,
-    message::{Heartbeat, Message, Progress},
+    message::{Heartbeat, Message, OperationId, Progress},
     notes::Note,
     query::QueryResult,
     request::Request,
@@ -96,4 +96,104 @@ fn a_format_is_common_once_the_running_incarnations_of_all_members_read_it() {
     assert_eq!(first.node.common_format(), FormatVersion(10));
     first.tick();
     assert_eq!(First::start(2, first.stored).node.common_format(), FormatVersion(10));
+}
+
+fn sent(effects: &[Effect<Message>]) -> Vec<(u64, &'static str)> {
+    let sends = effects.iter().filter_map(|effect| match effect {
+        Effect::Send { to, message, .. } => Some((to.0, message.name())),
+        _ => None,
+    });
+    sends.filter(|(_, name)| *name != "Gossip").collect()
+}
+
+/// The highest checkpoint of the first node in the gossip among the effects.
+fn announced(effects: &[Effect<Message>]) -> u64 {
+    let checkpoints = effects.iter().filter_map(|effect| match effect {
+        Effect::Send { message: Message::Gossip(state, _), .. } => Some(state.notes.get(OWN)),
+        _ => None,
+    });
+    checkpoints.max().expect("it sends gossip")
+}
+
+const OWN: Note = Note::Checkpoint(NodeId(1));
+
+/// Runs a node among the others until it has announced a checkpoint.
+fn run_to_checkpoint(first: &mut First) -> u64 {
+    first.hear((2, 1), &[]);
+    first.hear((3, 1), &[]);
+    let before = announced(&first.tick());
+    let after = announced(&first.tick());
+    assert!(after > before, "a checkpoint is announced once it is durable, and not before");
+    after
+}
+
+#[test]
+fn a_node_that_has_lost_an_announced_checkpoint_stops_serving_and_says_so() {
+    let mut first = First::start(1, None);
+    run_to_checkpoint(&mut first);
+    let copy = first.stored;
+    let mut first = First::start(2, copy.clone());
+    let notes = [(OWN, run_to_checkpoint(&mut first)), reads_10(2, 1)[0]];
+
+    let mut crashed = First::start(3, first.stored);
+    crashed.hear((2, 1), &notes);
+    assert!(crashed.node.status().is_ready);
+
+    let mut restored = First::start(2, copy.clone());
+    assert_eq!(sent(&restored.hear((2, 1), &notes)), [(2, "OldCopy")]);
+    assert_eq!(sent(&restored.hear((3, 1), &[])), [], "an earlier build cannot read the message");
+    let status = restored.node.status();
+    assert!(status.is_old_copy && !status.is_ready);
+
+    let mut accepted = First::start(2, copy);
+    accepted.node.accept_old_copy();
+    accepted.hear((2, 1), &notes);
+    assert!(accepted.node.status().is_ready);
+}
+
+#[test]
+fn an_old_copy_that_another_one_confirms_sends_nothing_to_the_rest_and_does_not_catch_up() {
+    let lost = run_to_checkpoint(&mut First::start(1, None));
+    let mut stored = None;
+    for incarnation in 1..5 {
+        let mut restored = First::start(incarnation, stored);
+        restored.hear((2, 1), &[]);
+        let from = PeerId { node: NodeId(3), incarnation: Incarnation(1) };
+        let message = Message::Store(OperationId(1), Vec::new());
+        assert_eq!(sent(&restored.handle(Input::Message { from, message })), []);
+        restored.tick();
+        stored = restored.stored;
+    }
+    let mut restored = First::start(5, stored);
+    restored.hear((3, 1), &[(OWN, lost)]);
+    assert!(restored.node.status().is_old_copy);
+}
+
+#[test]
+fn messages_that_were_held_back_follow_the_gossip_of_their_receiver() {
+    let mut first = First::start(1, None);
+    let from = PeerId { node: NodeId(3), incarnation: Incarnation(1) };
+    let message = Message::Store(OperationId(1), Vec::new());
+    assert_eq!(sent(&first.handle(Input::Message { from, message })), []);
+    assert_eq!(sent(&first.hear((3, 1), &[])), [(3, "Stored")]);
+}
+
+#[test]
+fn tombstones_are_only_given_up_once_all_members_have_stored_a_later_checkpoint() {
+    let mut first = First::start(1, None);
+    let earlier = run_to_checkpoint(&mut first);
+    let responds = |first: &mut First, id, round| {
+        let from = PeerId { node: NodeId(2), incarnation: Incarnation(1) };
+        let message = Message::Review(OperationId(id), round, Vec::new());
+        let effects = first.handle(Input::Message { from, message });
+        effects.iter().any(|effect| matches!(effect, Effect::Query { .. }))
+    };
+    assert!(responds(&mut first, 1, None));
+    first.tick();
+    let later = announced(&first.tick());
+    first.hear((2, 1), &[(OWN, later)]);
+    first.hear((3, 1), &[(OWN, earlier)]);
+    assert!(!responds(&mut first, 2, Some(OperationId(1))));
+    first.hear((3, 1), &[(OWN, later)]);
+    assert!(responds(&mut first, 2, Some(OperationId(1))));
 }

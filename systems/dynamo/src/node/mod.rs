@@ -10,12 +10,14 @@
 //!   timeout ─▶ hand_off.rs       sends away what this node stores in place of others, and copies keys that move
 //!              purge.rs          removes tombstones that nobody needs
 //!   all     ─▶ local_log.rs      commands for the own tables
+//!              checkpoint.rs     detects that this node runs on an old copy of its disk
 //!              notebook.rs       the format that all members read
 //! ```
 //! A node reads its tables by [`Effect::Query`], whose result is another input. What it does with the result is in
 //! `Question`.
 
 mod anti_entropy;
+mod checkpoint;
 mod cluster;
 mod coordinate;
 mod hand_off;
@@ -25,6 +27,7 @@ mod members;
 #[cfg(test)]
 mod membership_tests;
 mod notebook;
+mod numbers;
 mod operation;
 mod purge;
 mod serve;
@@ -47,12 +50,14 @@ use kernel::{
 };
 
 use self::{
+    checkpoint::Checkpoints,
     coordinate::PendingChange,
     hand_off::HandOff,
     listing::Listing,
     local_log::LocalLog,
     members::Members,
     notebook::Notebook,
+    numbers::Numbers,
     operation::Operation,
     purge::{Purge, Review},
     transfer::Transfers,
@@ -147,13 +152,14 @@ pub struct Dynamo {
     rng: Rng,
     members: Members,
     notebook: Notebook,
+    checkpoints: Checkpoints,
     log: LocalLog,
     /// Entries that the tables have not applied before the restart.
     unapplied: Vec<Entry>,
     /// False until the node has read what it stored about the cluster.
     is_ready: bool,
-    /// False until another member has sent a message. This node may have been removed while it was away, and then must
-    /// not serve anybody. Requests wait until then.
+    /// False until another member has sent gossip. This node may have been removed while it was away, or run on an old
+    /// copy of its disk, and then must not serve anybody. Requests wait until then.
     has_contact: bool,
     waiting_requests: VecDeque<(Instant, Ticket, Request, u64)>,
     /// The write of what this node has last stored about the cluster.
@@ -184,7 +190,9 @@ pub struct Dynamo {
     /// What other nodes want to remove, by node.
     reviews: BTreeMap<NodeId, Review>,
     transfers: Transfers,
-    last_number: u32,
+    operation_numbers: Numbers,
+    row_numbers: Numbers,
+    round_numbers: Numbers,
     gossip_at: Instant,
     compare_at: Instant,
     is_disk_full: bool,
@@ -208,6 +216,7 @@ impl Dynamo {
             rng: Rng::new(boot.seed),
             members: Members::new(boot.me, boot.now, &boot.membership, boot.replicas),
             notebook: Notebook::new(boot.me),
+            checkpoints: Checkpoints::default(),
             log: LocalLog::new(boot.base.index, last, boot.membership),
             unapplied: unapplied.collect(),
             is_ready: false,
@@ -232,7 +241,9 @@ impl Dynamo {
             purge_at: boot.now,
             reviews: BTreeMap::new(),
             transfers: Transfers::default(),
-            last_number: 0,
+            operation_numbers: Numbers::new(boot.me.incarnation),
+            row_numbers: Numbers::new(boot.me.incarnation),
+            round_numbers: Numbers::new(boot.me.incarnation),
             gossip_at: boot.now,
             compare_at: boot.now,
             is_disk_full: false,
@@ -246,18 +257,18 @@ impl Dynamo {
         &self.members.state().layout
     }
 
-    /// A number that this node never uses again, even after a restart.
-    fn next_number(&mut self) -> u64 {
-        self.last_number = self.last_number.checked_add(1).expect("a node restarts before that");
-        (self.me.incarnation.0 << 32) | u64::from(self.last_number)
+    /// Continues as if the node had run for so many operations and changes. The simulator starts near limits with it.
+    pub const fn skip_numbers(&mut self, count: u64) {
+        self.operation_numbers.skip(count);
+        self.row_numbers.skip(count);
     }
 
-    fn next_operation(&mut self) -> OperationId {
-        OperationId(self.next_number())
+    const fn next_operation(&mut self) -> OperationId {
+        OperationId(self.operation_numbers.next())
     }
 
-    fn next_actor(&mut self) -> Actor {
-        Actor { node: self.me.node, row: RowNumber(self.next_number()) }
+    const fn next_actor(&mut self) -> Actor {
+        Actor { node: self.me.node, row: RowNumber(self.row_numbers.next()) }
     }
 
     /// True if `node` is a replica of the partition.
@@ -267,7 +278,7 @@ impl Dynamo {
 
     /// Reads the own tables. The result comes as an input.
     fn ask(&mut self, query: &Query, question: Question, effects: &mut Effects<Message>) {
-        let id = QueryId(self.next_number());
+        let id = QueryId(self.operation_numbers.next());
         self.questions.insert(id, question);
         effects.push(Effect::Query { id, query: query.to_bytes() });
     }
@@ -372,7 +383,12 @@ impl Dynamo {
     /// True if clients are served.
     fn is_serving(&self) -> bool {
         let has_ring = self.members.state().layout.version > 0;
-        self.is_ready && self.has_contact && has_ring && !self.members.is_removed(self.me.node)
+        self.is_ready && self.has_contact && has_ring && !self.is_excluded()
+    }
+
+    /// True if this node was removed, or runs on an old copy of its disk.
+    fn is_excluded(&self) -> bool {
+        self.members.is_removed(self.me.node) || self.checkpoints.is_old_copy
     }
 
     fn serve_waiting_requests(&mut self, now: Instant, effects: &mut Effects<Message>) {
@@ -411,6 +427,7 @@ impl Dynamo {
         if self.gossip_at <= now {
             self.gossip_at = now.after(GOSSIP_EVERY);
             self.advance_layout(now, effects);
+            self.run_checkpoints(now);
             self.write_notes(effects);
             if !self.has_left {
                 self.spread_gossip(now, effects);
@@ -434,30 +451,6 @@ impl Dynamo {
             self.timers.remove(&(at, id));
             self.handle_late(now, id, effects);
         }
-    }
-
-    /// Sends gossip to a random member. Until another one has responded, this node asks all of them.
-    fn spread_gossip(&mut self, now: Instant, effects: &mut Effects<Message>) {
-        if self.has_contact {
-            if let Some(to) = self.members.pick_other(&mut self.rng) {
-                self.send_gossip(now, to, effects);
-            }
-            return;
-        }
-        let others: Vec<NodeId> =
-            self.members.nodes().filter(|node| *node != self.me.node).collect();
-        for to in others {
-            self.send_gossip(now, to, effects);
-        }
-    }
-
-    /// Sends all that this node has about the cluster, once that is on its disk: a step that others rely on must not be
-    /// lost here.
-    fn send_gossip(&mut self, now: Instant, to: NodeId, effects: &mut Effects<Message>) {
-        let heartbeats = self.members.beat(now, self.copied.len());
-        let state = ClusterState { notes: self.notebook.to_send(), ..self.members.state().clone() };
-        let message = Message::Gossip(state, heartbeats);
-        effects.push(Effect::Send { to, message, after: self.state_written });
     }
 }
 
@@ -484,7 +477,7 @@ impl Node for Dynamo {
             {
                 effects.push(Effect::Refused { ticket, refusal: Refusal::Busy });
             }
-            Input::Request { ticket, .. } if self.members.is_removed(self.me.node) => {
+            Input::Request { ticket, .. } if self.is_excluded() => {
                 effects.push(Effect::Refused { ticket, refusal: Refusal::Stopping });
             }
             Input::Request { ticket, request, wall_ms } if !self.is_serving() => {
@@ -513,6 +506,7 @@ impl Node for Dynamo {
             | Input::SnapshotInstalled { .. } => {}
         }
         self.split_long_messages(now, earlier_effects, effects);
+        self.hold_back(now, earlier_effects, effects);
     }
 
     fn deadline(&self) -> Option<Instant> {

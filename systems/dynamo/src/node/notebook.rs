@@ -5,18 +5,15 @@
 //!
 //! Notes change often, so they are written in the background: gossip does not wait for them.
 
-use kernel::{Effects, FormatVersion, Incarnation, NodeId, PeerId, PersistNumber, Wire};
+use kernel::{Effects, FormatVersion, NodeId, PeerId, PersistNumber, Wire};
 
 use super::Dynamo;
 use crate::{
     cluster_state::ClusterState,
     command::Command,
     message::Message,
-    notes::{Note, Notes},
+    notes::{Note, Notes, UNNOTED_FORMAT},
 };
-
-/// The last format whose nodes do not note which one they read.
-const UNNOTED_FORMAT: FormatVersion = FormatVersion(9);
 
 /// The notes that this node has, and those of them that are on its disk.
 #[derive(Clone, Debug)]
@@ -31,8 +28,7 @@ impl Notebook {
     /// Begins with the format that this node reads.
     pub(super) fn new(me: PeerId) -> Self {
         let mut latest = Notes::default();
-        let number = (me.incarnation.0 << 16) | u64::from(FormatVersion::LATEST.0);
-        latest.raise(Note::Format(me.node), number);
+        latest.set_format(me, FormatVersion::LATEST);
         Self { latest, durable: Notes::default(), in_flight: None }
     }
 
@@ -51,17 +47,6 @@ impl Notebook {
         }
         notes
     }
-
-    /// The last incarnation of a node that has noted its format, and this format.
-    pub(super) fn format_of(&self, node: NodeId) -> (Incarnation, FormatVersion) {
-        let number = self.latest.get(Note::Format(node));
-        (Incarnation(number >> 16), format_in(number))
-    }
-}
-
-fn format_in(number: u64) -> FormatVersion {
-    let format = u16::try_from(number & 0xffff).expect("it has 16 bits");
-    FormatVersion(format).max(UNNOTED_FORMAT)
 }
 
 impl Dynamo {
@@ -69,12 +54,12 @@ impl Dynamo {
     /// members of a new or upgraded cluster have been heard of, and does not fall while this node runs.
     #[must_use]
     pub fn common_format(&self) -> FormatVersion {
-        format_in(self.notebook.latest.get(Note::CommonFormat))
+        self.notebook.latest.common_format()
     }
 
     /// The format that the running incarnation of a member has noted.
     pub(super) fn noted_format(&self, node: NodeId) -> FormatVersion {
-        let (incarnation, format) = self.notebook.format_of(node);
+        let (incarnation, format) = self.notebook.latest.format_of(node);
         // A later incarnation without a note runs an earlier build again.
         if self.members.incarnation_of(node) == incarnation { format } else { UNNOTED_FORMAT }
     }

@@ -11,7 +11,8 @@
 //!   Purge ──────────────────▶   the tombstone is removed
 //! ```
 //! A member that is away for weeks only delays that. One that was removed can bring nothing back, because nobody
-//! accepts its objects.
+//! accepts its objects. Neither can an old copy of a member's disk: each member raises its checkpoint in the first
+//! round, and responds in the second one only once all others have stored it (`checkpoint.rs`).
 //!
 //! The same rounds prune the version vectors of keys that are not deleted. Members then compare only what would be
 //! removed (`prune.rs`).
@@ -64,6 +65,8 @@ pub(super) struct Purge {
 pub(super) struct Review {
     id: OperationId,
     tombstones: BTreeMap<Key, u128>,
+    /// The checkpoint of this node from the first round. Earlier copies of its disk may have other versions.
+    checkpoint: u64,
 }
 
 impl Dynamo {
@@ -120,7 +123,7 @@ impl Dynamo {
     }
 
     fn start_round(&mut self, now: Instant, effects: &mut Effects<Message>) {
-        let id = self.next_operation();
+        let id = OperationId(self.round_numbers.next());
         let purge = self.purge.as_mut().expect("it has begun");
         purge.id = id;
         purge.waits_for = self.members.nodes().collect();
@@ -152,18 +155,25 @@ impl Dynamo {
         effects: &mut Effects<Message>,
     ) {
         let mut tombstones: BTreeMap<Key, u128> = tombstones.into_iter().collect();
-        match self.reviews.get(&from) {
+        let checkpoint = match self.reviews.get(&from) {
             // A copy of an earlier question.
             Some(review) if review.id > id => return,
             Some(review) if review.id == id || Some(review.id) == first => {
                 tombstones.retain(|key, hash| review.tombstones.get(key) == Some(hash));
+                Some(review.checkpoint)
             }
             // This node has restarted since the first round, and may have received anything before.
-            _ if first.is_some() => tombstones.clear(),
-            _ => {}
-        }
+            _ if first.is_some() => {
+                tombstones.clear();
+                Some(0)
+            }
+            _ => self.announce_checkpoint(),
+        };
+        // The question is repeated, so a response can wait for the gossip of the other members.
+        let is_safe = |it: &u64| first.is_none() || self.is_stored_by_all(*it);
+        let Some(checkpoint) = checkpoint.filter(is_safe) else { return };
         let keys = tombstones.keys().cloned().collect();
-        self.reviews.insert(from, Review { id, tombstones });
+        self.reviews.insert(from, Review { id, tombstones, checkpoint });
         self.ask(&Query::ReviewHashes(keys), Question::Review(from, id), effects);
     }
 

@@ -28,9 +28,19 @@ impl Dynamo {
             self.handle_message_of_removed(now, from.node, message, effects);
             return;
         }
+        // Gossip may say that this node was removed, or has gone back in time. What it stores is then outdated.
+        let is_confirmed = match &message {
+            Message::Gossip(state, _) => {
+                !says_removed(state, self.me.node)
+                    && self.compare_checkpoint(from.node, state, effects)
+            }
+            _ => false,
+        };
+        if self.checkpoints.is_old_copy {
+            return;
+        }
         self.members.hear_from(now, from.node);
-        // The first message may be the one that says that this node was removed. What it stores is then outdated.
-        if !self.has_contact && !says_removed(&message, self.me.node) {
+        if !self.has_contact && is_confirmed {
             self.has_contact = true;
             self.serve_waiting_requests(now, effects);
         }
@@ -101,6 +111,10 @@ impl Dynamo {
                 self.review(from.node, (id, first), tombstones, effects);
             }
             Message::Reviewed(id, keys) => self.take_review(now, from.node, id, &keys, effects),
+            Message::OldCopy => {
+                self.checkpoints.old_copies.insert(from.node);
+                self.members.lose_contact(from.node);
+            }
             Message::Purge(tombstones) => {
                 self.log.append(&Command::Remove(tombstones), 0, effects);
             }
@@ -139,8 +153,10 @@ impl Dynamo {
         self.raise_common_format();
         // This node was removed while it was away or cut off.
         self.has_left |= self.members.is_removed(self.me.node);
+        let is_asked = matches!(heartbeats, [only] if only.node == from.node)
+            && self.members.state_of(from.node).is_some();
         // A node that leaves ends when it hears that others know it.
-        if has_just_started || self.members.is_removed(from.node) {
+        if has_just_started || is_asked || self.members.is_removed(from.node) {
             self.send_gossip(now, from.node, effects);
         }
     }
@@ -154,8 +170,7 @@ impl Dynamo {
     }
 }
 
-/// True if the message is gossip in which this node is removed.
-fn says_removed(message: &Message, node: NodeId) -> bool {
-    let Message::Gossip(state, _) = message else { return false };
+/// True if the node is removed in this state.
+fn says_removed(state: &ClusterState, node: NodeId) -> bool {
     state.members_in(MemberState::Removed).any(|removed| removed == node)
 }

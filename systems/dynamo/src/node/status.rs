@@ -6,14 +6,14 @@ use bytes::Bytes;
 use kernel::{FormatVersion, NodeId, PeerId};
 
 use super::Dynamo;
-use crate::{cluster_state::MemberState, layout::Stage, ring::Ring};
+use crate::{cluster_state::MemberState, layout::Stage, notes::Note, ring::Ring};
 
 /// The status of a node at one moment.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Status {
     /// The node.
     pub me: PeerId,
-    /// False after a start, until the node has read its tables and another member has sent a message. Requests wait
+    /// False after a start, until the node has read its tables and another member has sent gossip. Requests wait
     /// until then, because the node may have been removed while it was away.
     pub is_ready: bool,
     /// N: how many nodes store each key.
@@ -31,6 +31,10 @@ pub struct Status {
     pub waits_for: Vec<NodeId>,
     /// True if this node has left the cluster or was removed, and the others know it: its process can end.
     pub has_left: bool,
+    /// True if this node is no member any more, whether the others have confirmed that or not.
+    pub is_removed: bool,
+    /// True if this node was started from an old copy of its disk. It serves nobody, and must be replaced.
+    pub is_old_copy: bool,
     /// The buckets in which only the last write is kept.
     pub last_write_wins: Vec<Bytes>,
     /// Reads and changes in progress.
@@ -91,6 +95,10 @@ pub struct MemberStatus {
     pub client_address: String,
     /// True if it is expected not to respond.
     pub is_suspected: bool,
+    /// True if it has reported that it runs on an old copy of its disk.
+    pub is_old_copy: bool,
+    /// The checkpoint of its disk that this node has stored. A copy with a lower one is recognized as old.
+    pub checkpoint: u64,
     /// Whether it is, or will be, part of the ring.
     pub state: MemberState,
 }
@@ -104,6 +112,8 @@ impl Dynamo {
             peer_address: row.member.peer_address.clone(),
             client_address: row.member.client_address.clone(),
             is_suspected: self.members.is_suspected(now, row.node),
+            is_old_copy: self.checkpoints.old_copies.contains(&row.node),
+            checkpoint: self.notebook.durable.get(Note::Checkpoint(row.node)),
             state: row.state,
         });
         let buckets = self.members.state().buckets.iter();
@@ -118,6 +128,8 @@ impl Dynamo {
             movement: self.movement(),
             waits_for: self.members.behind().collect(),
             has_left: self.has_left,
+            is_removed: self.members.is_removed(self.me.node),
+            is_old_copy: self.checkpoints.is_old_copy,
             last_write_wins: last_write_wins.map(|(bucket, _)| bucket.clone()).collect(),
             operations: self.operations.len(),
             kept_partitions: self.handed_off.len(),
