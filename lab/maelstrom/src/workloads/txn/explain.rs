@@ -26,27 +26,20 @@ pub(super) fn explain_cycle(
     let first = (0..cycle.len()).min_by_key(|position| cycle[*position].from).unwrap_or_default();
     cycle.rotate_left(first);
     let mut names = Names(cycle.iter().map(|edge| edge.from).collect());
-    let mut evidence: Vec<(usize, String)> = Vec::new();
+    let mut sentences: Vec<String> = Vec::new();
     for edge in &cycle {
         let (from, to) = (names.of(edge.from), names.of(edge.to));
         let reason = describe(transactions, edge, &mut names);
-        evidence
-            .push((edge.from, format!("this is {from}, which must come before {to}: {reason}")));
+        sentences.push(format!("{from} must come before {to}, because {reason}."));
     }
-    for witness in names.0.clone().into_iter().skip(cycle.len()) {
-        evidence.push((witness, format!("this is {}", names.of(witness))));
-    }
-    let chain: Vec<String> = cycle.iter().map(|edge| names.of(edge.to)).collect();
+    let evidence = names.0.iter().zip(1..).map(|(index, number)| (*index, format!("this is T{number}"))).collect();
     let (rule, meaning) = classify(&cycle);
     let relies_on_real_time =
         cycle.iter().any(|edge| edge.reason.is_some_and(|reason| reason.earlier_writer.is_some()));
     Violation {
         rule,
         guarantee: format!("Under {}, {}", model.name(), guarantee(model)),
-        summary: format!(
-            "T1 must come before {}, and no order can do that. This cycle is called {rule}: {meaning}.",
-            chain.join(", which must come before ")
-        ),
+        summary: format!("{} No order satisfies this cycle ({rule}): {meaning}.", sentences.join(" ")),
         evidence,
         traced: None,
         stricter: relies_on_real_time.then(|| {
