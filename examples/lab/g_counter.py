@@ -23,7 +23,8 @@ def fetch(then: Callable[[int], None]) -> None:
 def add(request: Message) -> None:
     def swap(old: int) -> None:
         new = old + request["body"]["delta"]
-        node.call(STORE, {"type": "cas", "key": "counter", "from": old, "to": new, "create_if_not_exists": True}, finish)
+        body = {"type": "cas", "key": "counter", "from": old, "to": new, "create_if_not_exists": True}
+        node.call(STORE, body, finish)
 
     def finish(reply: Message) -> None:
         if reply["body"]["type"] == "cas_ok":

@@ -36,7 +36,8 @@ def run(steps: Steps) -> Steps:
 def propose() -> None:
     """Tries to put the oldest waiting transaction into the log. No entry is null, so the `cas` can only create one."""
     steps = waiting[0]["body"]["txn"]
-    node.call(STORE, {"type": "cas", "key": next_entry, "from": None, "to": steps, "create_if_not_exists": True}, decide)
+    body = {"type": "cas", "key": next_entry, "from": None, "to": steps, "create_if_not_exists": True}
+    node.call(STORE, body, decide)
 
 
 def decide(reply: Message) -> None:

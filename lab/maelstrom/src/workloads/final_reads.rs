@@ -4,10 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::{Value, json};
 
-use super::{
-    WorkloadKind,
-    replies::{describe_failure, reply},
-};
+use super::{WorkloadKind, replies::reply};
 use crate::{history::Operation, message::node_name, verdict::Violation};
 
 /// How often a client tries its final read.
@@ -49,7 +46,7 @@ impl FinalReads {
             guarantee: "Ten seconds after the last fault, every node must answer a read."
                 .to_owned(),
             summary: format!("No final read of {} succeeded.", node_name(read.node)),
-            evidence: vec![(index, describe_failure(self.workload, read))],
+            evidence: vec![(index, "this is a final read".to_owned())],
             traced: None,
             stricter: Some("Maelstrom ignores final reads that fail.".to_owned()),
         })

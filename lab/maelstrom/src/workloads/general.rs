@@ -135,8 +135,6 @@ impl WithGeneralRules {
         } else {
             format!("At least {}% of the requests", (required * 1e6).round() / 1e4)
         };
-        let explain =
-            |index: &usize| (*index, describe_failure(self.options.workload, &history[*index]));
         Some(Violation {
             rule: "availability",
             guarantee: format!(
@@ -147,7 +145,7 @@ impl WithGeneralRules {
                 failures.len(),
                 counted(history.len(), "request")
             ),
-            evidence: failures.iter().take(3).map(explain).collect(),
+            evidence: failures.iter().take(3).map(|index| (*index, String::new())).collect(),
             ..Violation::default()
         })
     }

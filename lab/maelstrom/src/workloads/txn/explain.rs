@@ -32,7 +32,12 @@ pub(super) fn explain_cycle(
         let reason = describe(transactions, edge, &mut names);
         sentences.push(format!("{from} must come before {to}, because {reason}."));
     }
-    let evidence = names.0.iter().zip(1..).map(|(index, number)| (*index, format!("this is T{number}"))).collect();
+    let evidence = names
+        .0
+        .iter()
+        .zip(1..)
+        .map(|(index, number)| (*index, format!("this is T{number}")))
+        .collect();
     let (rule, meaning) = classify(&cycle);
     let relies_on_real_time =
         cycle.iter().any(|edge| edge.reason.is_some_and(|reason| reason.earlier_writer.is_some()));
