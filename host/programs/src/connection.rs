@@ -294,19 +294,8 @@ impl Connection {
 
     /// Fails if the node has exited, or uses too much.
     pub(crate) fn check(&mut self, usage: &Usage) -> Result<(), Misbehaviour> {
-        let Limits { processes, memory_bytes, .. } = self.limits;
-        if usage.processes.len() > processes {
-            let text = format!(
-                "has more than {processes} processes. Use threads or timers, and do not fork."
-            );
-            return Err(self.blame("fork", &text));
-        }
-        if usage.memory_bytes > memory_bytes {
-            let size = size_text(memory_bytes);
-            return Err(self.blame(
-                "memory",
-                &format!("uses more than {size} of memory. Does a list grow forever?"),
-            ));
+        if let Some((kind, text)) = usage.excess(&self.limits) {
+            return Err(self.blame(kind, &text));
         }
         let has_unread_output =
             self.stdout.pipe.as_ref().is_some_and(|pipe| ioctl_fionread(pipe).unwrap_or(0) > 0);
@@ -381,6 +370,6 @@ fn shorten(line: &[u8], characters_max: usize) -> String {
     text
 }
 
-fn size_text(bytes: u64) -> String {
+pub(crate) fn size_text(bytes: u64) -> String {
     if bytes >= 1 << 20 { format!("{} MiB", bytes >> 20) } else { format!("{} KiB", bytes >> 10) }
 }

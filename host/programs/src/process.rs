@@ -11,6 +11,7 @@ use std::{
 use rustix::process::{Pid, Signal, kill_process, kill_process_group};
 
 use crate::{
+    limits::Limits,
     program::Program,
     usage::Usage,
     workspace::{FOLDER_VARIABLE, Workspace},
@@ -79,6 +80,13 @@ impl Process {
     /// How the process has ended, or `None` if it still runs. This does not wait.
     pub fn exit_status(&mut self) -> Option<ExitStatus> {
         self.child.try_wait().ok().flatten()
+    }
+
+    /// Measures the program. If it has too many processes or uses too much memory, returns the kind of misbehaviour and
+    /// a sentence without its subject.
+    #[must_use]
+    pub fn excess(&self, limits: &Limits) -> Option<(&'static str, String)> {
+        Usage::of_all(&[self]).remove(0).excess(limits)
     }
 
     pub(crate) fn folder(&self) -> &Path {

@@ -4,7 +4,12 @@ use std::{fs, os::unix::ffi::OsStrExt, time::Duration};
 
 use rustix::param::{clock_ticks_per_second, page_size};
 
-use crate::{limits::CHECK_INTERVAL, process::Process, workspace::FOLDER_VARIABLE};
+use crate::{
+    connection::size_text,
+    limits::{CHECK_INTERVAL, Limits},
+    process::Process,
+    workspace::FOLDER_VARIABLE,
+};
 
 /// What a node uses, with all processes that it has started.
 #[derive(Clone, Debug, Default)]
@@ -31,6 +36,21 @@ impl Usage {
             usage.cpu += Duration::from_millis(stat.cpu_ticks * 1000 / clock_ticks_per_second());
         }
         usages
+    }
+
+    /// The kind of misbehaviour and what the node does, if it has too many processes or uses too much memory.
+    pub(crate) fn excess(&self, limits: &Limits) -> Option<(&'static str, String)> {
+        let Limits { processes, memory_bytes, .. } = *limits;
+        if self.processes.len() > processes {
+            let text = format!(
+                "has more than {processes} processes. Use threads or timers, and do not fork."
+            );
+            return Some(("fork", text));
+        }
+        (self.memory_bytes > memory_bytes).then(|| {
+            let size = size_text(memory_bytes);
+            ("memory", format!("uses more than {size} of memory. Does a list grow forever?"))
+        })
     }
 
     /// True if a thread runs, or waits for a processor or the disk.
