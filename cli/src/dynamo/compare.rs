@@ -130,8 +130,8 @@ async fn partition(
     Ok(SystemResult { sides: [one, other], lost, conflict: values(&conflict), merged_after })
 }
 
-/// Waits until the hinted handoff has ended. Before that, a read can miss a write that only the nodes have that stood in
-/// for its replicas: it is late, and not lost.
+/// Waits until the hinted handoff has ended. Before that, a read can miss a write that only the nodes have that stood
+/// in for its replicas: it is late, and not lost.
 async fn wait_for_handoff(nodes: &OwnNodes) -> CommandResult<()> {
     let started = Instant::now();
     while has_handoff_ended(nodes).await != Some(true) {
