@@ -8,7 +8,7 @@ use crate::{cluster::ClusterOptions, exit::CommandResult};
 
 /// Delete a key.
 ///
-/// Deletes what the node that makes the change has. What others write at the same time remains.
+/// Reads the key from a quorum, and deletes what it finds. What others write at the same time remains.
 #[derive(Args, Debug)]
 #[command(after_help = "\
 Examples:

@@ -1,6 +1,6 @@
 //! `GET /status`: the state of this node, and the members as it sees them.
 
-use dynamo::{MemberStatus, Status};
+use dynamo::{Contact, MemberStatus, Status};
 use front::{
     Front, add_link,
     doctor::{LEADERLESS_ROLE, STARTING_ROLE},
@@ -48,6 +48,12 @@ pub(super) fn members(status: &Status) -> Vec<Value> {
             "clientAddress": member.client_address,
             "part": part(member.state),
             "suspected": member.is_suspected,
+            "contact": match member.contact {
+                Contact::Direct => "direct",
+                Contact::Incoming => "incoming",
+                Contact::Relayed => "relayed",
+                Contact::Silent => "silent",
+            },
         })
     };
     sorted_members(status).into_iter().map(member).collect()

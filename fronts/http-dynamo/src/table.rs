@@ -334,6 +334,12 @@ const MEMBERS: Schema = Array(&Object(&[
     Field::new("clientAddress", Text, ""),
     Field::new("part", PART, ""),
     Field::new("suspected", Boolean, "True if this node expects no response from it."),
+    Field::new(
+        "contact",
+        Text,
+        "`direct`: it responds. `incoming`: its messages arrive, but it does not respond. `relayed`: only other \
+         nodes pass on its heartbeats. `silent`: there is no sign of life.",
+    ),
     route::LINK,
     Field::optional("refusal", Text, "Why one of the two nodes refuses the other's connections."),
     route::SILENT,

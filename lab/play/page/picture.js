@@ -25,7 +25,7 @@ const MESSAGE_GROUPS = {
   Value: "snapshots",
   Store: "entries", Stored: "entries", Gossip: "heartbeats", Offer: "snapshots", Lacking: "snapshots",
   Partitions: "votes", Leaves: "votes", Keys: "votes", Want: "votes", Review: "heartbeats", Reviewed: "heartbeats",
-  Purge: "heartbeats",
+  Purge: "heartbeats", Pong: "heartbeats",
 };
 export const messageGroup = (kind) => MESSAGE_GROUPS[kind] || "requests";
 

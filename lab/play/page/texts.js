@@ -98,6 +98,7 @@ const TEXTS = {
       Reply: "response", Gossip: "gossip", Partitions: "hashes of partitions", Leaves: "hashes of parts",
       Keys: "hashes of keys", Want: "request for values", Offer: "offer of values", Lacking: "missing values",
       Review: "question about deleted keys", Reviewed: "response about deleted keys", Purge: "removal of deleted keys",
+      Pong: "response to a ping", Declined: "disk is full",
     },
   },
   fr: {
@@ -205,7 +206,7 @@ const TEXTS = {
       Reply: "réponse", Gossip: "gossip", Partitions: "empreintes de partitions", Leaves: "empreintes de parties",
       Keys: "empreintes de clés", Want: "demande de valeurs", Offer: "offre de valeurs", Lacking: "valeurs manquantes",
       Review: "question sur des clés supprimées", Reviewed: "réponse sur des clés supprimées",
-      Purge: "retrait de clés supprimées",
+      Purge: "retrait de clés supprimées", Pong: "réponse au ping", Declined: "disque plein",
     },
   },
 };

@@ -20,8 +20,8 @@ use core::fmt;
 
 use kernel::{
     Bytes, Effect, Effects, Entry, EntryId, Generation, Incarnation, Index, Input, Instant,
-    Membership, Node, NodeId, PeerId, PersistNumber, ReadView, Record, StateMachine, Tables,
-    TablesMeta, Ticket, Wire, tables::Flush,
+    LogDiskStatus, Membership, Node, NodeId, PeerId, PersistNumber, ReadView, Record, StateMachine,
+    Tables, TablesMeta, Ticket, Wire, tables::Flush,
 };
 use log::Limits;
 use replica::{Applier, ApplierOutput, DurabilityGate};
@@ -139,6 +139,7 @@ struct Computer<N: Node, S> {
     entries: Vec<Entry>,
     membership: Membership,
     tables: MapDisk,
+    is_disk_full: bool,
     process: Option<Box<Process<N, S>>>,
 }
 
@@ -228,6 +229,7 @@ impl<N: Node, S: StateMachine + Default> LeaderlessNetwork<N, S> {
             entries: Vec::new(),
             membership: membership.clone(),
             tables,
+            is_disk_full: false,
             process: None,
         };
         assert!(self.computers.insert(node, computer).is_none(), "the computer is new");
@@ -305,6 +307,9 @@ impl<N: Node, S: StateMachine + Default> LeaderlessNetwork<N, S> {
             flush: None,
             wakes_ns: None,
         }));
+        if computer.is_disk_full {
+            self.set_disk_full(node, true);
+        }
         self.report(|| TraceEvent::Started { node: me });
         self.plan_wake(node);
     }
@@ -327,6 +332,14 @@ impl<N: Node, S: StateMachine + Default> LeaderlessNetwork<N, S> {
         if let Some(process) = self.computers.get_mut(&node).and_then(|it| it.process.as_mut()) {
             process.hangs_until_ns = self.now_ns + time_ns;
         }
+    }
+
+    /// Fills the disk of a computer, or makes room on it. Writes still succeed, as they do in the reserve of a real log.
+    pub fn set_disk_full(&mut self, node: NodeId, is_full: bool) {
+        let Some(computer) = self.computers.get_mut(&node) else { return };
+        computer.is_disk_full = is_full;
+        let status = if is_full { LogDiskStatus::Full } else { LogDiskStatus::Available };
+        self.push_input(node, Input::DiskStatus(status));
     }
 
     /// True if the node runs.

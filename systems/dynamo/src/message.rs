@@ -3,7 +3,7 @@
 use alloc::vec::Vec;
 
 use bytes::Bytes;
-use kernel::{DecodeError, Incarnation, NodeId, Reader, Wire, Writer};
+use kernel::{DecodeError, Incarnation, Instant, NodeId, Reader, Wire, Writer};
 
 use crate::{
     cluster_state::ClusterState,
@@ -64,6 +64,12 @@ pub enum Message {
     Part(OperationId, Part),
     /// Asks for the part of a long message that begins at this offset.
     NextPart(OperationId, u64),
+    /// Tests the link to the receiver and back. It has the time on the sender's clock. Since format 10.
+    Ping(Instant),
+    /// The response to a ping, with the time of the ping.
+    Pong(Instant, Health),
+    /// The sender's disk is full. It has not made the forwarded change, or not stored the objects. Since format 10.
+    Declined(OperationId),
     /// The sender was started from an old copy of its disk, and takes no part any more.
     OldCopy,
 }
@@ -77,6 +83,15 @@ pub struct Part {
     pub is_last: bool,
     /// The bytes.
     pub bytes: Bytes,
+}
+
+/// What a node says about itself in response to a ping, so that others can choose where to forward changes.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Health {
+    /// True if it takes no changes.
+    pub is_disk_full: bool,
+    /// The members on which it cannot store a change: it suspects them, or their disks are full.
+    pub unusable: Vec<NodeId>,
 }
 
 /// A sign of life: a number that its node raises again and again.
@@ -128,8 +143,23 @@ impl Message {
             Self::Purge(..) => "Purge",
             Self::Part(..) => "Part",
             Self::NextPart(..) => "NextPart",
+            Self::Ping(..) => "Ping",
+            Self::Pong(..) => "Pong",
+            Self::Declined(..) => "Declined",
             Self::OldCopy => "OldCopy",
         }
+    }
+
+    /// True if the message shows that its sender has received one of the receiver.
+    pub(crate) const fn is_response(&self) -> bool {
+        matches!(
+            self,
+            Self::Fetched(..)
+                | Self::Stored(..)
+                | Self::Reply(..)
+                | Self::Pong(..)
+                | Self::Declined(..)
+        )
     }
 
     /// The number of the message's kind, its first byte.
@@ -155,6 +185,9 @@ impl Message {
             Self::Purge(..) => 16,
             Self::Part(..) => 40,
             Self::NextPart(..) => 41,
+            Self::Ping(..) => 50,
+            Self::Pong(..) => 51,
+            Self::Declined(..) => 52,
             Self::OldCopy => 60,
         }
     }
@@ -180,6 +213,17 @@ impl Wire for Part {
     fn decode(reader: &mut Reader) -> Result<Self, DecodeError> {
         let (offset, is_last) = (reader.take_u64()?, reader.take_u8()? == 1);
         Ok(Self { offset, is_last, bytes: reader.take_bytes()? })
+    }
+}
+
+impl Wire for Health {
+    fn encode(&self, writer: &mut Writer) {
+        writer.put_u8(u8::from(self.is_disk_full));
+        writer.put_list(&self.unusable);
+    }
+
+    fn decode(reader: &mut Reader) -> Result<Self, DecodeError> {
+        Ok(Self { is_disk_full: reader.take_u8()? == 1, unusable: reader.take_list()? })
     }
 }
 
@@ -231,7 +275,12 @@ impl Wire for Message {
                 id.encode(writer);
                 put_pairs(objects, writer, Object::encode);
             }
-            Self::Stored(id) => id.encode(writer),
+            Self::Stored(id) | Self::Declined(id) => id.encode(writer),
+            Self::Ping(sent_at) => writer.put_u64(sent_at.0),
+            Self::Pong(sent_at, health) => {
+                writer.put_u64(sent_at.0);
+                health.encode(writer);
+            }
             Self::OldCopy => {}
             Self::Forward(id, request, wall_ms, receiver) => {
                 id.encode(writer);
@@ -324,6 +373,9 @@ impl Wire for Message {
             16 => Self::Purge(take_pairs(reader, Reader::take_u128)?),
             40 => Self::Part(OperationId::decode(reader)?, Part::decode(reader)?),
             41 => Self::NextPart(OperationId::decode(reader)?, reader.take_u64()?),
+            50 => Self::Ping(Instant(reader.take_u64()?)),
+            51 => Self::Pong(Instant(reader.take_u64()?), Health::decode(reader)?),
+            52 => Self::Declined(OperationId::decode(reader)?),
             60 => Self::OldCopy,
             _ => return Err(DecodeError("a known kind of message")),
         })

@@ -25,6 +25,7 @@ mod commands;
 mod damage;
 mod dashboard;
 mod dynamo;
+mod dynamo_links;
 mod dynamo_operator;
 mod exactly_once;
 mod failover;

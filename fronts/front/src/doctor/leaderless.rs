@@ -1,4 +1,4 @@
-//! Problems of a cluster without a leader: missing nodes, a network partition, a node that waits for the others.
+//! Problems of a cluster without a leader: missing nodes, cut links, a network partition, a node that waits for others.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -14,6 +14,9 @@ use super::{
 /// The names of some nodes.
 type Names = BTreeSet<String>;
 
+/// The sender and the receiver of messages, by their names.
+type Link = (String, String);
+
 /// True if the report is from a node of a system without a leader.
 pub(super) fn is_leaderless(report: &NodeReport) -> bool {
     report.status["role"] == LEADERLESS_ROLE || is_starting(report)
@@ -26,7 +29,9 @@ pub(super) fn check(reports: &[NodeReport], reference: &NodeReport) -> Vec<Findi
         reports.iter().filter(is_of_cluster).partition(|report| is_starting(report));
     let mut findings = Vec::from_iter(missing_nodes(reports, reference));
     findings.extend(starting.into_iter().map(starting_node));
-    findings.extend(partitions(&serving));
+    let cut = cut_links(&serving);
+    findings.extend(partitions(&serving, &cut));
+    findings.extend(cut.iter().filter_map(|link| cut_link(link, &cut)));
     findings
 }
 
@@ -64,14 +69,48 @@ fn starting_node(report: &NodeReport) -> Finding {
     )
 }
 
+/// The links that lose messages between two nodes that both still get signs of life of each other.
+fn cut_links(serving: &[&NodeReport]) -> BTreeSet<Link> {
+    let contact = |from: &NodeReport, to: &NodeReport| {
+        let member = from.members().iter().find(|member| member["id"] == to.status["node"]["id"]);
+        member.map(|member| member_text(member, "contact")).unwrap_or_default()
+    };
+    let pairs = serving.iter().flat_map(|from| serving.iter().map(move |to| (*from, *to)));
+    let cut = pairs.filter(|(from, to)| {
+        let (there, back) = (contact(from, to), contact(to, from));
+        there != "silent" && back != "silent" && (there == "incoming" || back == "relayed")
+    });
+    cut.map(|(from, to)| (from.name().to_owned(), to.name().to_owned())).collect()
+}
+
+/// A link that is cut in both directions is reported once.
+fn cut_link((from, to): &Link, cut: &BTreeSet<Link>) -> Option<Finding> {
+    let problem = match cut.contains(&(to.clone(), from.clone())) {
+        true if from > to => return None,
+        true => format!("The link between {from} and {to} is cut."),
+        false => format!("The link from {from} to {to} is cut in this direction."),
+    };
+    Some(Finding::problem(
+        "cut-off",
+        problem,
+        "Check the network between their ports for other nodes. Meanwhile each of the two uses other nodes in place of \
+         the other one, so only strict requests that need it fail.",
+    ))
+}
+
 /// Nodes that respond here but suspect each other. Those that suspect the same nodes are one side of a partition.
-fn partitions(serving: &[&NodeReport]) -> Vec<Finding> {
+fn partitions(serving: &[&NodeReport], cut: &BTreeSet<Link>) -> Vec<Finding> {
     let is_serving =
         |member: &&Value| serving.iter().any(|it| it.status["node"]["id"] == member["id"]);
     let mut sides: BTreeMap<Names, Names> = BTreeMap::new();
     for report in serving {
         let suspected = report.members().iter().filter(|member| member["suspected"] == true);
-        let suspected: Names = suspected.filter(is_serving).map(name_of).collect();
+        let is_explained = |name: &String| {
+            let own = report.name().to_owned();
+            cut.contains(&(own.clone(), name.clone())) || cut.contains(&(name.clone(), own))
+        };
+        let suspected = suspected.filter(is_serving).map(name_of);
+        let suspected: Names = suspected.filter(|name| !is_explained(name)).collect();
         if !suspected.is_empty() {
             sides.entry(suspected).or_default().insert(report.name().to_owned());
         }
@@ -149,6 +188,25 @@ mod tests {
         let reports = [1, 2, 3, 4, 5].map(|id| node(id, if id == 4 { &[2] } else { &[] }));
         let expected = "The network is partitioned between n2 on one side and n4 on the other.";
         assert_eq!(problems(&reports), [expected]);
+    }
+
+    #[test]
+    fn a_cut_link_is_named_with_its_direction() {
+        let mut reports = [&[2][..], &[1], &[4], &[3], &[]]
+            .into_iter()
+            .zip(1..)
+            .map(|(it, id)| node(id, it))
+            .collect::<Vec<_>>();
+        for (at, member, contact) in
+            [(0, 1, "relayed"), (1, 0, "relayed"), (2, 3, "relayed"), (3, 2, "incoming")]
+        {
+            reports[at].status["members"][member]["contact"] = contact.into();
+        }
+        let expected = [
+            "The link between n1 and n2 is cut.",
+            "The link from n4 to n3 is cut in this direction.",
+        ];
+        assert_eq!(problems(&reports), expected);
     }
 
     #[test]

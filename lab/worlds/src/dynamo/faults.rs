@@ -1,11 +1,11 @@
-//! The faults of a run: crashes and partitions, and scripted actions.
+//! The faults of a run: crashes, partitions, cut links and full disks, and scripted actions.
 
 use kernel::{NodeId, Rng};
 use sim::{
     ClientAction, LinkAction, NodeAction, ScheduledAction, ScriptedAction, Settings, TraceEvent,
 };
 
-use super::{NEVER_NS, trial::Trial};
+use super::{NEVER_NS, outage, trial::Trial};
 
 /// The names of the actions that this store supports.
 const SUPPORTED: [&str; 11] =
@@ -31,6 +31,9 @@ pub(super) struct Faults {
     pub(super) actions: Vec<ScheduledAction>,
     /// The links between the two sides of a partition.
     cut: Vec<(NodeId, NodeId)>,
+    /// A link that stays cut while partitions come and go, and a node whose disk is full.
+    cut_link: Vec<(NodeId, NodeId)>,
+    full: Option<NodeId>,
     /// When a node ends that returns long after all other faults, in nanoseconds. Some runs have one.
     absence_ns: Option<u64>,
     /// That node.
@@ -46,7 +49,8 @@ impl Faults {
         let has_absence = rng.ratio(1, 3) && !is_calm && next_ns != NEVER_NS;
         let absence_ns = has_absence.then(|| rng.below(settings.chaos_ns));
         let (drawn, injected, cut, absent) = (0, 0, Vec::new(), None);
-        Self { rng, drawn, injected, next_ns, actions, cut, absence_ns, absent }
+        let (cut_link, full) = (Vec::new(), None);
+        Self { rng, drawn, injected, next_ns, actions, cut, cut_link, full, absence_ns, absent }
     }
 
     /// When something must happen next.
@@ -73,12 +77,15 @@ impl Trial {
         }
         self.faults.next_ns = now_ns + self.faults.rng.between(1, 2 * self.settings.fault_every_ns);
         self.faults.drawn += 1;
-        if self.is_calm {
+        let (number, skipped) = (self.faults.drawn, &self.settings.skipped_faults);
+        let is_skipped =
+            skipped.numbers.contains(&number) || skipped.after.is_some_and(|last| number > last);
+        if self.is_calm || is_skipped {
             return;
         }
         self.faults.injected += 1;
         let node = *self.faults.rng.pick(&self.nodes).expect("there are nodes");
-        match self.faults.rng.below(9) {
+        match self.faults.rng.below(11) {
             0 | 1 if self.network.is_running(node) => self.stop(node),
             2 | 3 => {
                 let rng = &mut self.faults.rng;
@@ -88,7 +95,30 @@ impl Trial {
             }
             4 | 5 => self.heal_links(),
             6 => self.start_hanging_disk(node),
+            9 => self.toggle_cut_link(node),
+            10 => self.toggle_full_disk(node),
             _ => self.start_all(),
+        }
+    }
+
+    /// Cuts a link of this node, or restores the link that is cut.
+    fn toggle_cut_link(&mut self, node: NodeId) {
+        let mut restored = std::mem::take(&mut self.faults.cut_link);
+        if restored.is_empty() {
+            self.faults.cut_link = outage::draw_link(&mut self.faults.rng, node, &self.nodes);
+            self.cut_link(&self.faults.cut_link.clone());
+        }
+        restored.retain(|link| !self.faults.cut.contains(link));
+        self.network.act_on_links(LinkAction::Restore, &restored);
+    }
+
+    /// Fills the disk of this node, or makes room on the one that is full.
+    fn toggle_full_disk(&mut self, node: NodeId) {
+        if let Some(full) = self.faults.full.take() {
+            self.network.set_disk_full(full, false);
+        } else {
+            self.faults.full = Some(node);
+            self.fill_disk(node);
         }
     }
 
@@ -143,7 +173,8 @@ impl Trial {
     /// Ends the partition, and the loss of gossip.
     pub(super) fn heal_links(&mut self) {
         self.network.lose_messages(Vec::new(), |_| false);
-        let cut = std::mem::take(&mut self.faults.cut);
+        let mut cut = std::mem::take(&mut self.faults.cut);
+        cut.retain(|link| !self.faults.cut_link.contains(link));
         self.network.act_on_links(LinkAction::Restore, &cut);
     }
 
@@ -155,6 +186,10 @@ impl Trial {
     pub(super) fn end_faults(&mut self) {
         self.heal_links();
         self.network.heal();
+        self.faults.cut_link.clear();
+        if let Some(full) = self.faults.full.take() {
+            self.network.set_disk_full(full, false);
+        }
         self.start_all();
         self.network.report(|| TraceEvent::Healed);
     }

@@ -9,6 +9,7 @@
 //!   Shopper    long histories of a cart, and sessions              shopper
 //!   Growth     a key that grows by merging, after the faults       growth
 //!   Backups    nodes that start from old copies of their disks     backups
+//!   Outage     requests that must succeed while faults last        outage
 //!   History    what must be there in the end                       history
 //! ```
 //! There is no log that all replicas share, so the checks of [`RaftCluster`](crate::RaftCluster) do not apply. Here,
@@ -25,6 +26,7 @@ mod listing;
 #[cfg(test)]
 mod listing_tests;
 mod operator;
+mod outage;
 mod probes;
 mod sequences;
 mod shopper;
@@ -60,7 +62,7 @@ const USUAL_REPLICAS: u8 = 3;
 const UNUSUAL_REPLICAS_ONE_IN: u64 = 4;
 
 /// N in a run. It is at most the number of nodes, so that every quorum is possible.
-fn replicas(settings: &Settings, is_calm: bool) -> u8 {
+pub(crate) fn replicas(settings: &Settings, is_calm: bool) -> u8 {
     // The remainder of this division decides about the faults.
     let number = settings.seed / STEADY_ONE_IN;
     let replicas = match number / UNUSUAL_REPLICAS_ONE_IN % 5 {

@@ -25,6 +25,7 @@ use super::{
     growth::{self, HealthyCluster},
     listing::Listings,
     operator::{self, Operator},
+    outage::Outage,
     sequences::{self, Sequences},
     shopper::{CART, Shopper},
 };
@@ -142,7 +143,7 @@ impl Trial {
             self.step()?;
         }
         self.end_faults();
-        self.is_calm = true;
+        let has_faults = !std::mem::replace(&mut self.is_calm, true) && !self.is_steady;
         if self.faults.absent.is_some() || !self.operator.returned().is_empty() {
             self.delete_keys()?;
             self.run_without_clients(ABSENCE_NS)?;
@@ -164,7 +165,12 @@ impl Trial {
         }
         let stored = self.stored_objects();
         self.check_listing(&stored)?;
-        self.check_growth()
+        self.check_growth()?;
+        if has_faults {
+            let outage = Outage::draw(&mut self.faults.rng, &self.nodes);
+            self.check_outage(&outage)?;
+        }
+        Ok(())
     }
 
     /// In some runs, lets a key grow beyond the size of an entry. That takes as long as several other runs.
@@ -376,7 +382,7 @@ impl Trial {
         keys.into_iter().filter_map(stored).collect()
     }
 
-    fn ring(&self) -> Ring {
+    pub(super) fn ring(&self) -> Ring {
         Ring::new(self.nodes.iter().copied())
     }
 
@@ -457,8 +463,13 @@ fn describe(message: &Message) -> (&'static str, String) {
         Message::Gossip(state, _) => format!("layout {}", state.layout.version),
         Message::Part(_, part) => format!("from byte {}", part.offset),
         Message::NextPart(_, offset) => format!("from byte {offset}"),
-        Message::OldCopy => String::new(),
-        Message::Fetched(..) | Message::Stored(_) | Message::Reply(..) => String::new(),
+        Message::Ping(_)
+        | Message::Pong(..)
+        | Message::Declined(_)
+        | Message::OldCopy
+        | Message::Fetched(..)
+        | Message::Stored(_)
+        | Message::Reply(..) => String::new(),
     };
     (kind, format!("{kind} {text}").trim_end().to_owned())
 }

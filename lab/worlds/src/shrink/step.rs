@@ -4,7 +4,7 @@ use std::ops::RangeInclusive;
 
 use sim::Fault;
 
-use crate::{RunOutcome, Scenario};
+use crate::{RunOutcome, Scenario, SystemKind, dynamo};
 
 /// A way to make a scenario smaller.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -124,7 +124,15 @@ pub(super) fn count_complications(scenario: &Scenario) -> u64 {
 
 /// The scenario with a smaller value for a number. `None` if the value is not smaller or not valid.
 fn with_smaller(scenario: &Scenario, name: &'static str, value: u64) -> Option<Scenario> {
-    let is_less = value < scenario.override_value(name) && value >= Scenario::override_min(name);
+    let least = match (scenario.system, name) {
+        // With fewer nodes than N, the store has other quorums. A finding there may have the words of the bug, and
+        // another cause.
+        (SystemKind::Dynamo, "nodes") => {
+            dynamo::replicas(&scenario.settings(), scenario.is_calm).into()
+        }
+        _ => Scenario::override_min(name),
+    };
+    let is_less = (least..scenario.override_value(name)).contains(&value);
     // The settings raise some numbers again, so that the cluster can be repaired.
     is_less.then(|| scenario.with_override(name, value)).filter(|stepped| stepped != scenario)
 }
@@ -176,6 +184,16 @@ mod tests {
         assert_eq!(text_after(Step::Set("nodes", 5)), None);
         assert_eq!(text_after(Step::Set("clients", 9)), None);
         assert_eq!(text_after(Step::Scale("clients", 0)), None);
+    }
+
+    #[test]
+    fn the_store_without_a_leader_keeps_a_node_for_each_replica() {
+        let scenario: Scenario = "--system dynamo --seed 3 --nodes 5".parse().expect("a scenario");
+        let nodes_after = |nodes| {
+            let stepped = Step::Set("nodes", nodes).apply(&scenario, &finished_run().1);
+            stepped.map(|stepped| stepped.settings().nodes)
+        };
+        assert_eq!([1, 2, 3].map(nodes_after), [None, None, Some(3)]);
     }
 
     #[test]

@@ -190,7 +190,7 @@ impl Dynamo {
         match self.members.state_of(node) {
             None => Err(format!("node {node} is not a member")),
             Some(MemberState::Removed) => Ok(None),
-            Some(_) if !self.members.is_suspected(now, node) => Err(format!(
+            Some(_) if !self.members.is_silent(now, node) => Err(format!(
                 "{} responds. Let it leave, so that nothing is lost, or stop it before you remove it",
                 self.name_of(node)
             )),

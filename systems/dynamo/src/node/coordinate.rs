@@ -74,51 +74,7 @@ impl Dynamo {
         let seen = seen.filter(|_| !change.only_adds());
         let asks_all = false;
         let change = PendingChange { requester, key, change, seen, quorum, wall_ms, asks_all };
-        let replicas = self.members.placement().read_replicas(change.key.partition());
-        let is_reachable = |node: &NodeId| self.members.reachable_incarnation(now, *node).is_some();
-        if replicas.contains(&self.me.node) || !replicas.iter().any(is_reachable) {
-            self.start_change(now, change, effects);
-        } else if !self.forward(now, &change, ticket, effects) {
-            // A replica may have been cut off since its last message. A change that is sent to it could not be sent to
-            // another one, because it might be made twice. So this node first finds a replica that responds.
-            let (id, key) = (self.next_operation(), change.key.clone());
-            self.changes.insert(id, change);
-            let quorum = Quorum { nodes: 1, is_strict: true };
-            self.start_read(now, Requester::Forward(id), key, quorum, effects);
-        }
-    }
-
-    /// Sends a change to the first replica that has just sent a message. False if there is none.
-    fn forward(
-        &mut self,
-        now: Instant,
-        change: &PendingChange,
-        ticket: Ticket,
-        effects: &mut Effects<Message>,
-    ) -> bool {
-        let replicas = self.members.placement().read_replicas(change.key.partition());
-        let mut responsive = replicas.iter().filter(|node| self.members.is_responsive(now, **node));
-        let receiver = responsive
-            .find_map(|node| Some((*node, self.members.reachable_incarnation(now, *node)?)));
-        let Some((to, receiver)) = receiver else { return false };
-        let id = self.next_operation();
-        self.forwarded.insert(id, ticket);
-        self.timers.insert((now.after(TIMEOUT), id));
-        let PendingChange { key, change, seen, quorum, wall_ms, .. } = change.clone();
-        let request = Request::Change { key, change, seen, quorum };
-        send(effects, to, Message::Forward(id, request, wall_ms, receiver));
-        true
-    }
-
-    /// Forwards a change after a replica has responded, or makes it here if none has.
-    fn continue_forward(&mut self, now: Instant, id: OperationId, effects: &mut Effects<Message>) {
-        let Some(change) = self.changes.remove(&id) else { return };
-        let Requester::Client(ticket) = change.requester else {
-            panic!("only the changes of clients are forwarded")
-        };
-        if !self.forward(now, &change, ticket, effects) {
-            self.start_change(now, change, effects);
-        }
+        self.route_change(now, change, effects);
     }
 
     fn start_read(
@@ -130,12 +86,36 @@ impl Dynamo {
         effects: &mut Effects<Message>,
     ) {
         let id = self.start_operation(now, requester, Purpose::Read, (key, quorum));
+        self.ask_next_nodes(now, id, effects);
+    }
+
+    pub(super) fn ask_next_nodes(
+        &mut self,
+        now: Instant,
+        id: OperationId,
+        effects: &mut Effects<Message>,
+    ) {
         for node in self.nodes_for(now, &self.operations[&id]) {
             self.ask_node(id, node, effects);
         }
     }
 
-    fn start_operation(
+    /// Asks another node in place of one that has declined to store a change.
+    pub(super) fn replace_node(
+        &mut self,
+        now: Instant,
+        id: OperationId,
+        node: NodeId,
+        effects: &mut Effects<Message>,
+    ) {
+        let Some(operation) = self.operations.get_mut(&id) else { return };
+        if !operation.has_participant(node) && operation.asked.remove(&node).is_some() {
+            self.ask_next_nodes(now, id, effects);
+            self.check_operation(now, id, effects);
+        }
+    }
+
+    pub(super) fn start_operation(
         &mut self,
         now: Instant,
         requester: Requester,
@@ -155,6 +135,7 @@ impl Dynamo {
             object: None,
             next_at,
             deadline: now.after(TIMEOUT),
+            is_late: false,
             has_responded: false,
         };
         self.operations.insert(id, operation);
@@ -167,15 +148,19 @@ impl Dynamo {
         let placement = self.members.placement();
         let (count, nodes) = placement.candidates(operation.key.partition(), is_read);
         let is_next = |node: &&NodeId| {
-            !operation.asked.contains_key(*node) && !self.members.is_suspected(now, **node)
+            let is_usable = if is_read {
+                !self.members.is_suspected(now, **node)
+            } else {
+                self.can_store(now, **node)
+            };
+            is_usable && !operation.asked.contains_key(*node)
         };
         let (replicas, others) = nodes.split_at(count.min(nodes.len()));
         let mut next: Vec<NodeId> = replicas.iter().filter(is_next).copied().collect();
         let is_silent = |node: &&NodeId| {
             operation.asked.contains_key(*node) && !operation.has_participant(**node)
         };
-        let is_late = operation.next_at <= now;
-        let in_flight = if is_late { 0 } else { nodes.iter().filter(is_silent).count() };
+        let in_flight = if operation.is_late { 0 } else { nodes.iter().filter(is_silent).count() };
         let asked = operation.participants.len() + in_flight + next.len();
         let needed = count.max(usize::from(operation.quorum.nodes));
         next.extend(others.iter().filter(is_next).take(needed.saturating_sub(asked)));
@@ -183,7 +168,12 @@ impl Dynamo {
     }
 
     /// Asks a node to take part.
-    fn ask_node(&mut self, id: OperationId, node: NodeId, effects: &mut Effects<Message>) {
+    pub(super) fn ask_node(
+        &mut self,
+        id: OperationId,
+        node: NodeId,
+        effects: &mut Effects<Message>,
+    ) {
         let operation = self.operations.get_mut(&id).expect("the operation has just begun");
         operation.asked.insert(node, None);
         let key = operation.key.clone();
@@ -209,6 +199,8 @@ impl Dynamo {
     ) {
         if self.is_disk_full {
             self.refuse(change.requester, Refusal::DiskFull, effects);
+        } else if change.is_blind_removal() {
+            self.read_for_removal(now, change, effects);
         } else if change.seen.is_some() && change.key.kind != Kind::Register {
             let (id, key) = (self.next_operation(), change.key.clone());
             self.changes.insert(id, change);
@@ -291,7 +283,7 @@ impl Dynamo {
                 == Some(&self.me.node)
     }
 
-    fn make_change(
+    pub(super) fn make_change(
         &mut self,
         now: Instant,
         pending: PendingChange,
@@ -344,9 +336,7 @@ impl Dynamo {
         };
         operation.object = object;
         self.unflushed.push_back((number, id));
-        for node in self.nodes_for(now, &self.operations[&id]) {
-            self.ask_node(id, node, effects);
-        }
+        self.ask_next_nodes(now, id, effects);
         self.take_durable_parts(now, effects);
     }
 
@@ -378,7 +368,7 @@ impl Dynamo {
     /// Responds if enough nodes have taken part, and ends the operation if all have.
     fn check_operation(&mut self, now: Instant, id: OperationId, effects: &mut Effects<Message>) {
         let operation = &self.operations[&id];
-        if !operation.has_responded && operation.has_quorum(self.members.placement()) {
+        if !operation.has_responded && operation.can_respond(self.members.placement()) {
             self.respond_to_operation(now, id, effects);
         }
         if self.operations[&id].is_complete() {
@@ -427,6 +417,7 @@ impl Dynamo {
         let id = self.next_operation();
         operation.asked.clear();
         operation.participants.clear();
+        operation.is_late = false;
         operation.object = None;
         operation.next_at = now.after(WIDEN_AFTER).min(operation.deadline);
         self.timers.insert((operation.next_at, id));
@@ -444,16 +435,21 @@ impl Dynamo {
         id: OperationId,
         effects: &mut Effects<Message>,
     ) {
-        if let Some(ticket) = self.forwarded.remove(&id) {
+        if let Some((ticket, _)) = self.forwarded.remove(&id) {
             effects.push(Effect::Unknown { ticket });
         }
-        let Some(operation) = self.operations.get(&id) else { return };
+        let Some(operation) = self.operations.get_mut(&id) else { return };
+        operation.is_late = true;
         // No replica has responded in time to a node that wants to forward a change.
         let is_forward = matches!(operation.requester, Requester::Forward(_));
         if operation.deadline <= now || (is_forward && !operation.has_responded) {
             self.end_operation(now, id, effects);
             return;
         }
+        if !operation.has_responded && operation.can_respond(self.members.placement()) {
+            self.respond_to_operation(now, id, effects);
+        }
+        let operation = &self.operations[&id];
         // A read that has its response needs nobody else. A change needs N copies.
         let is_store = operation.purpose != Purpose::Read;
         let needs_more =
@@ -499,7 +495,7 @@ impl Dynamo {
         }
     }
 
-    fn respond(
+    pub(super) fn respond(
         &mut self,
         now: Instant,
         requester: Requester,
@@ -517,17 +513,21 @@ impl Dynamo {
                 self.continue_change(now, id, (has_quorum, object), effects);
             }
             Requester::Forward(id) => self.continue_forward(now, id, effects),
+            Requester::Removal(id) => self.continue_removal(now, id, (response, object), effects),
         }
     }
 
     fn refuse(&self, requester: Requester, refusal: Refusal, effects: &mut Effects<Message>) {
         match requester {
             Requester::Client(ticket) => effects.push(Effect::Refused { ticket, refusal }),
+            Requester::Node(peer, id) if self.has_pings() => {
+                send(effects, peer.node, Message::Declined(id));
+            }
             Requester::Node(peer, id) => {
                 let response = Response::TooFewNodes { needed: 1, nodes: Vec::new() };
                 send(effects, peer.node, Message::Reply(id, response));
             }
-            Requester::Change(_) | Requester::Forward(_) => {
+            Requester::Change(_) | Requester::Forward(_) | Requester::Removal(_) => {
                 panic!("a change does not wait for another change")
             }
         }

@@ -120,7 +120,7 @@ impl Dynamo {
                 self.copied.insert(next.partition);
                 continue;
             };
-            if !next.to.iter().any(|node| self.members.is_suspected(now, *node)) {
+            if next.to.iter().all(|node| self.can_store(now, *node)) {
                 return Some((next.partition, *hash, next.to.clone()));
             }
         }
@@ -138,7 +138,7 @@ impl Dynamo {
             if to.contains(&self.me.node) {
                 return None;
             }
-            to.retain(|node| !self.members.is_suspected(now, *node));
+            to.retain(|node| self.can_store(now, *node));
             let had = self.handed_off.get(partition).map_or(&[][..], |(_, nodes)| nodes);
             (!to.iter().all(|node| had.contains(node))).then_some((*partition, *hash, to))
         })

@@ -2,7 +2,8 @@
 //!
 //! Every [`GOSSIP_EVERY`], a node raises its heartbeat and sends all that it knows to one other member, chosen at
 //! random. A node whose heartbeat has not risen for [`SUSPECT_AFTER`] is suspected: others stand in for it until its
-//! heartbeat rises again. Suspicion is each node's own opinion. It removes nobody from the ring.
+//! heartbeat rises again. So is one whose link to this node is cut (`links.rs`). Suspicion is each node's own opinion.
+//! It removes nobody from the ring.
 //!
 //! A heartbeat also says what the node has on its disk about the cluster. So each node can tell when all members agree.
 
@@ -11,7 +12,7 @@ use core::time::Duration;
 
 use kernel::{Incarnation, Instant, Membership, NodeId, PeerId, Rng};
 
-use super::operation::WIDEN_AFTER;
+use super::links::{Contact, Links};
 use crate::{
     cluster_state::{ClusterState, MemberRow, MemberState},
     key::Key,
@@ -46,6 +47,7 @@ pub(super) struct Members {
     hash: u128,
     placement: Placement,
     heartbeats: BTreeMap<NodeId, LastHeartbeat>,
+    pub(super) links: Links,
     /// Removed nodes that still send messages, and when the last one came. They must hear that they were removed.
     removed_senders: BTreeMap<NodeId, Instant>,
 }
@@ -70,6 +72,7 @@ impl Members {
             hash: 0,
             placement,
             heartbeats: BTreeMap::new(),
+            links: Links::default(),
             removed_senders: BTreeMap::new(),
         };
         members.update(now);
@@ -155,6 +158,7 @@ impl Members {
         let removed = self.state.members_in(MemberState::Removed).collect();
         self.placement = Placement::new(&self.state.layout, removed, self.replicas);
         let nodes: Vec<NodeId> = self.nodes().collect();
+        self.links.update(&nodes);
         self.heartbeats.retain(|node, _| nodes.contains(node));
         for node in nodes {
             // Any heartbeat of another node is newer than this one. Until it comes, the node is not suspected.
@@ -243,7 +247,8 @@ impl Members {
     }
 
     /// Records that the connection to a node broke.
-    pub(super) fn lose_contact(&mut self, node: NodeId) {
+    pub(super) fn lose_contact(&mut self, now: Instant, node: NodeId) {
+        self.links.break_off(now, node);
         if let Some(last) = self.heartbeats.get_mut(&node) {
             last.is_unreachable = true;
         }
@@ -251,6 +256,20 @@ impl Members {
 
     /// True if the node is expected not to respond.
     pub(super) fn is_suspected(&self, now: Instant, node: NodeId) -> bool {
+        self.is_silent(now, node) || self.links.is_cut(now, node)
+    }
+
+    /// How this node is in touch with a member.
+    pub(super) fn contact(&self, now: Instant, node: NodeId) -> Contact {
+        if node == self.me.node {
+            return Contact::Direct;
+        }
+        let last = self.heartbeats.get(&node);
+        last.map_or(Contact::Silent, |last| self.links.contact(now, node, last.received_at))
+    }
+
+    /// True if there is no sign of life of the node, not even a relayed one.
+    pub(super) fn is_silent(&self, now: Instant, node: NodeId) -> bool {
         node != self.me.node
             && self.heartbeats.get(&node).is_none_or(|last| {
                 last.is_unreachable || now.since(last.received_at) > SUSPECT_AFTER
@@ -267,15 +286,6 @@ impl Members {
     pub(super) fn reachable_incarnation(&self, now: Instant, node: NodeId) -> Option<Incarnation> {
         let last = self.heartbeats.get(&node).filter(|_| !self.is_suspected(now, node))?;
         Some(last.heartbeat.incarnation).filter(|incarnation| *incarnation != Incarnation(0))
-    }
-
-    /// True if the node has sent a message within the last [`WIDEN_AFTER`].
-    pub(super) fn is_responsive(&self, now: Instant, node: NodeId) -> bool {
-        !self.is_suspected(now, node)
-            && self
-                .heartbeats
-                .get(&node)
-                .is_some_and(|last| now.since(last.received_at) <= WIDEN_AFTER)
     }
 
     /// A random other member.

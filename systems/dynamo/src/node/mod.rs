@@ -3,8 +3,11 @@
 //! ```text
 //!   request ─▶ coordinate.rs     asks the replicas of the key, and responds when enough of them have
 //!              listing.rs        the same for a page of keys
+//!              forward.rs        chooses the node that makes a change
+//!              removal.rs        reads a quorum before a removal without a context
 //!   message ─▶ serve.rs          reads and stores objects for other nodes
 //!              members.rs        gossip about members and their heartbeats
+//!              links.rs          pings, which show the members that this node reaches itself
 //!              anti_entropy.rs   compares partitions with another replica, from the top of the Merkle tree
 //!              cluster.rs        the steps by which nodes join and leave
 //!   timeout ─▶ hand_off.rs       sends away what this node stores in place of others, and copies keys that move
@@ -20,7 +23,9 @@ mod anti_entropy;
 mod checkpoint;
 mod cluster;
 mod coordinate;
+mod forward;
 mod hand_off;
+mod links;
 mod listing;
 mod local_log;
 mod members;
@@ -30,6 +35,7 @@ mod notebook;
 mod numbers;
 mod operation;
 mod purge;
+mod removal;
 mod serve;
 mod status;
 #[cfg(test)]
@@ -63,6 +69,7 @@ use self::{
     transfer::Transfers,
 };
 pub use self::{
+    links::Contact,
     members::{GOSSIP_EVERY, SUSPECT_AFTER},
     operation::{TIMEOUT, WIDEN_AFTER},
     status::{MemberStatus, Movement, RepairCounts, Status},
@@ -171,7 +178,7 @@ pub struct Dynamo {
     questions: BTreeMap<QueryId, Question>,
     operations: BTreeMap<OperationId, Operation>,
     changes: BTreeMap<OperationId, PendingChange>,
-    forwarded: BTreeMap<OperationId, Ticket>,
+    forwarded: BTreeMap<OperationId, (Ticket, PendingChange)>,
     /// Changes that others have forwarded here, and when: a copy of the message must not make the change again.
     received: BTreeMap<(PeerId, OperationId), Instant>,
     /// Changes that count this node once they are on its disk.
@@ -431,6 +438,7 @@ impl Dynamo {
             self.write_notes(effects);
             if !self.has_left {
                 self.spread_gossip(now, effects);
+                self.ping_members(now, effects);
             }
             if self.members.forget_silent_removed(now) {
                 effects.push(Effect::MembershipChanged(self.members.membership()));
@@ -494,7 +502,7 @@ impl Node for Dynamo {
             }
             Input::Applied { durable, .. } => self.log.compact(durable, effects),
             Input::Queried { id, result } => self.handle_result(now, id, result, effects),
-            Input::Unreachable { peer } => self.members.lose_contact(peer),
+            Input::Unreachable { peer } => self.members.lose_contact(now, peer),
             Input::DiskStatus(LogDiskStatus::Failed) => {
                 effects.push(Effect::Stop(FatalError::Storage("a write of the log failed".into())));
             }

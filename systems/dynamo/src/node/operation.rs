@@ -36,6 +36,8 @@ pub(super) enum Requester {
     Change(OperationId),
     /// A change that waits until a replica responds, which then coordinates it.
     Forward(OperationId),
+    /// A removal without a context, which waits until this node has what a quorum has.
+    Removal(OperationId),
 }
 
 /// What the operation does.
@@ -64,6 +66,8 @@ pub(super) struct Operation {
     pub(super) next_at: Instant,
     /// When the operation ends.
     pub(super) deadline: Instant,
+    /// True once [`WIDEN_AFTER`] has passed.
+    pub(super) is_late: bool,
     pub(super) has_responded: bool,
 }
 
@@ -87,6 +91,28 @@ impl Operation {
                 placement.can_acknowledge(self.key.partition(), &nodes, self.quorum)
             }
         }
+    }
+
+    /// True if the requester gets its response now, before all asked nodes have taken part.
+    pub(super) fn can_respond(&self, placement: &Placement) -> bool {
+        self.has_quorum(placement) && !self.waits_for_replica(placement)
+    }
+
+    /// True if a read needs a replica that it has asked. A stand-in usually has nothing, so its response must not take
+    /// the place of a replica's just because it came first. It does once the replica is late, if another one responded.
+    fn waits_for_replica(&self, placement: &Placement) -> bool {
+        if self.purpose != Purpose::Read {
+            return false;
+        }
+        let replicas = placement.read_replicas(self.key.partition());
+        let responded = replicas.iter().filter(|node| self.has_participant(**node)).count();
+        let asked = replicas.iter().filter(|node| self.asked.contains_key(node)).count();
+        let wanted = match self.requester {
+            _ if self.is_late => 1,
+            Requester::Removal(_) => usize::from(self.quorum.nodes).max(replicas.len() / 2 + 1),
+            _ => usize::from(self.quorum.nodes),
+        };
+        responded < wanted.min(asked)
     }
 
     /// Records that a node has taken part. `object` is what it has, or what it has stored.

@@ -4,7 +4,7 @@ use alloc::vec;
 
 use kernel::{Effect, Effects, Instant, NodeId, PeerId, Wire};
 
-use super::{Dynamo, Question, coordinate::PendingChange, operation::Requester};
+use super::{Dynamo, Question, coordinate::PendingChange, operation::Requester, send};
 use crate::{
     cluster_state::{ClusterState, MemberState},
     command::Command,
@@ -40,6 +40,11 @@ impl Dynamo {
             return;
         }
         self.members.hear_from(now, from.node);
+        self.members.links.hear(now, from, message.is_response());
+        if self.members.links.is_cut(now, from.node) {
+            // The link may work again.
+            self.ping(now, from.node, effects);
+        }
         if !self.has_contact && is_confirmed {
             self.has_contact = true;
             self.serve_waiting_requests(now, effects);
@@ -60,7 +65,7 @@ impl Dynamo {
             }
             Message::Fetched(id, object) => self.take_part(now, id, from.node, object, effects),
             // The sender counts only what is on the disk, and a full disk takes nothing.
-            Message::Store(..) if self.is_disk_full => {}
+            Message::Store(id, _) if self.is_disk_full => self.decline(from.node, id, effects),
             Message::Store(id, objects) => {
                 let after = self.join_objects(objects, effects);
                 if id != OperationId::default() {
@@ -79,6 +84,13 @@ impl Dynamo {
                 }
             }
             Message::Reply(id, response) => self.pass_on(id, &response, effects),
+            Message::Declined(id) => self.take_declined(now, id, from.node, effects),
+            Message::Ping(sent_at) => {
+                send(effects, from.node, Message::Pong(sent_at, self.health(now)));
+            }
+            Message::Pong(sent_at, health) => {
+                self.members.links.measure(now, from.node, sent_at, health);
+            }
             Message::Gossip(state, heartbeats) => {
                 self.take_gossip(now, from, state, &heartbeats, effects);
             }
@@ -113,13 +125,20 @@ impl Dynamo {
             Message::Reviewed(id, keys) => self.take_review(now, from.node, id, &keys, effects),
             Message::OldCopy => {
                 self.checkpoints.old_copies.insert(from.node);
-                self.members.lose_contact(from.node);
+                self.members.lose_contact(now, from.node);
             }
             Message::Purge(tombstones) => {
                 self.log.append(&Command::Remove(tombstones), 0, effects);
             }
             Message::Part(id, part) => self.take_message_part(now, (from, id), &part, effects),
             Message::NextPart(id, offset) => self.send_next_part(now, (id, offset), effects),
+        }
+    }
+
+    /// Tells a node that waits for a response that this disk is full.
+    fn decline(&self, to: NodeId, id: OperationId, effects: &mut Effects<Message>) {
+        if id != OperationId::default() && self.has_pings() {
+            send(effects, to, Message::Declined(id));
         }
     }
 
@@ -163,7 +182,7 @@ impl Dynamo {
 
     /// Passes the response to a forwarded change to its client.
     fn pass_on(&mut self, id: OperationId, response: &Response, effects: &mut Effects<Message>) {
-        if let Some(ticket) = self.forwarded.remove(&id) {
+        if let Some((ticket, _)) = self.forwarded.remove(&id) {
             let response = response.to_bytes();
             effects.push(Effect::Response { ticket, response });
         }

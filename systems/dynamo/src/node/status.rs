@@ -5,7 +5,7 @@ use alloc::{string::String, vec::Vec};
 use bytes::Bytes;
 use kernel::{FormatVersion, NodeId, PeerId};
 
-use super::Dynamo;
+use super::{Contact, Dynamo};
 use crate::{cluster_state::MemberState, layout::Stage, notes::Note, ring::Ring};
 
 /// The status of a node at one moment.
@@ -95,6 +95,8 @@ pub struct MemberStatus {
     pub client_address: String,
     /// True if it is expected not to respond.
     pub is_suspected: bool,
+    /// Whether it responds to this node, and otherwise which signs of life there are.
+    pub contact: Contact,
     /// True if it has reported that it runs on an old copy of its disk.
     pub is_old_copy: bool,
     /// The checkpoint of its disk that this node has stored. A copy with a lower one is recognized as old.
@@ -112,6 +114,7 @@ impl Dynamo {
             peer_address: row.member.peer_address.clone(),
             client_address: row.member.client_address.clone(),
             is_suspected: self.members.is_suspected(now, row.node),
+            contact: self.members.contact(now, row.node),
             is_old_copy: self.checkpoints.old_copies.contains(&row.node),
             checkpoint: self.notebook.durable.get(Note::Checkpoint(row.node)),
             state: row.state,

@@ -15,7 +15,7 @@ use crate::{
     cluster_state::{ClusterState, MemberRow, MemberState},
     key::Key,
     layout::{Layout, Stage},
-    message::{Heartbeat, Message, Progress},
+    message::{Heartbeat, Message, OperationId, Progress},
     query::{Query, QueryResult},
     request::{Quorum, Request, Response},
     value::{Change, Kind},
@@ -51,7 +51,7 @@ impl SingleNode {
         single
     }
 
-    /// Starts one of five members. Each of the others has sent a message.
+    /// Starts one of five members. Each of the others has just responded.
     fn start_among_others() -> Self {
         let mut single = Self::start();
         for node in (2..=5).map(NodeId) {
@@ -66,6 +66,8 @@ impl SingleNode {
             let heartbeat = Heartbeat { node, incarnation: Incarnation(1), number: 1, progress };
             let message = Message::Gossip(state, vec![heartbeat]);
             single.handle(Input::Message { from, message });
+            single
+                .handle(Input::Message { from, message: Message::Stored(OperationId::default()) });
         }
         single
     }
@@ -194,7 +196,7 @@ fn sent(effects: &[Effect<Message>]) -> Vec<&'static str> {
         Effect::Send { message, .. } => Some(message.name()),
         _ => None,
     });
-    names.filter(|name| *name != "Gossip").collect()
+    names.filter(|name| !["Gossip", "Ping"].contains(name)).collect()
 }
 
 #[test]

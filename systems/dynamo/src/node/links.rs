@@ -1,0 +1,205 @@
+//! [`Links`]: what this node finds out about its own link to each member, by pings.
+//!
+//! A heartbeat says that a member runs, but any node may have relayed it. Only a response shows that messages get there
+//! and back. So each member is pinged every [`PING_EVERY`], and one that does not respond for [`SUSPECT_AFTER`] is
+//! suspected too. The response also says how far away the member is, and where it can store changes.
+
+use alloc::{collections::BTreeMap, vec::Vec};
+use core::time::Duration;
+
+use kernel::{Effects, Incarnation, Instant, NodeId, PeerId};
+
+use super::{Dynamo, SUSPECT_AFTER, WIDEN_AFTER, send};
+use crate::{
+    message::{Health, Message},
+    value::FORMAT_10,
+};
+
+/// How often each member is pinged.
+const PING_EVERY: Duration = Duration::from_secs(1);
+
+/// How often a member is pinged at most: if a ping seems lost, and while changes are forwarded to it.
+const PING_AGAIN_AFTER: Duration = Duration::from_millis(100);
+
+/// How a node is in touch with a member.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Contact {
+    /// The member responds.
+    Direct,
+    /// Its messages arrive, but it does not respond: the link to it is cut.
+    Incoming,
+    /// Only others relay its heartbeats: the link from it is cut.
+    Relayed,
+    /// There is no sign of life.
+    Silent,
+}
+
+/// The link to one member.
+#[derive(Clone, Debug, Default)]
+struct Link {
+    /// The newest incarnation that has sent a message.
+    incarnation: Incarnation,
+    /// When its last message came.
+    heard_at: Option<Instant>,
+    /// When its last response came.
+    responded_at: Option<Instant>,
+    pinged_at: Option<Instant>,
+    /// When the first ping since the last response was sent.
+    waits_since: Option<Instant>,
+    /// When the connection broke, if no message has come since.
+    broken_at: Option<Instant>,
+    /// When the newest ping with a response was sent, and how long that took.
+    measured_at: Option<Instant>,
+    round_trip: Duration,
+    health: Health,
+}
+
+/// The links to the other members.
+#[derive(Clone, Debug, Default)]
+pub(super) struct Links(BTreeMap<NodeId, Link>);
+
+impl Links {
+    /// Keeps a link for each of these nodes, and for no other.
+    pub(super) fn update(&mut self, nodes: &[NodeId]) {
+        self.0.retain(|node, _| nodes.contains(node));
+        for node in nodes {
+            self.0.entry(*node).or_default();
+        }
+    }
+
+    /// Records a message that a member has sent itself.
+    pub(super) fn hear(&mut self, now: Instant, from: PeerId, is_response: bool) {
+        let Some(link) = self.0.get_mut(&from.node) else { return };
+        if from.incarnation > link.incarnation {
+            // An earlier process has missed the pings so far.
+            *link = Link { incarnation: from.incarnation, ..Link::default() };
+        }
+        (link.heard_at, link.broken_at) = (Some(now), None);
+        if is_response {
+            (link.responded_at, link.waits_since) = (Some(now), None);
+        }
+    }
+
+    /// Records that the connection to a member broke.
+    pub(super) fn break_off(&mut self, now: Instant, node: NodeId) {
+        // Without pings, the next message that ends the suspicion could be a long time coming.
+        if let Some(link) = self.0.get_mut(&node).filter(|link| link.pinged_at.is_some()) {
+            link.broken_at.get_or_insert(now);
+        }
+    }
+
+    /// Records the response to the ping that was sent at `sent_at`.
+    pub(super) fn measure(&mut self, now: Instant, node: NodeId, sent_at: Instant, health: Health) {
+        let is_new =
+            |link: &&mut Link| link.measured_at < Some(sent_at) && Some(sent_at) <= link.pinged_at;
+        if let Some(link) = self.0.get_mut(&node).filter(is_new) {
+            link.measured_at = Some(sent_at);
+            link.round_trip = now.since(sent_at);
+            link.health = health;
+        }
+    }
+
+    /// Records that a member has declined a change. Its next response to a ping says whether that still holds.
+    pub(super) fn mark_full(&mut self, node: NodeId) {
+        if let Some(link) = self.0.get_mut(&node) {
+            link.health.is_disk_full = true;
+        }
+    }
+
+    /// True if the member does not respond to pings, or its connection is broken.
+    pub(super) fn is_cut(&self, now: Instant, node: NodeId) -> bool {
+        self.0.get(&node).is_some_and(|link| {
+            link.broken_at.is_some()
+                || link.waits_since.is_some_and(|since| now.since(since) > SUSPECT_AFTER)
+        })
+    }
+
+    /// How this node is in touch with a member whose last sign of life, direct or relayed, came at `alive_at`.
+    pub(super) fn contact(&self, now: Instant, node: NodeId, alive_at: Instant) -> Contact {
+        let Some(link) = self.0.get(&node) else { return Contact::Silent };
+        let is_recent = |at: Instant| now.since(at) <= SUSPECT_AFTER;
+        if !is_recent(alive_at) || link.broken_at.is_some_and(|at| alive_at <= at) {
+            Contact::Silent
+        } else if !self.is_cut(now, node) {
+            Contact::Direct
+        } else if link.broken_at.is_none() && link.heard_at.is_some_and(is_recent) {
+            Contact::Incoming
+        } else {
+            Contact::Relayed
+        }
+    }
+
+    /// True if the member has responded within the last [`WIDEN_AFTER`].
+    pub(super) fn has_just_responded(&self, now: Instant, node: NodeId) -> bool {
+        let responded_at = self.0.get(&node).and_then(|link| link.responded_at);
+        responded_at.is_some_and(|at| now.since(at) <= WIDEN_AFTER)
+    }
+
+    /// How long a response of the member takes: as long as the last one, or as long as this node waits already.
+    pub(super) fn distance(&self, now: Instant, node: NodeId) -> Duration {
+        let Some(link) = self.0.get(&node) else { return Duration::MAX };
+        link.round_trip.max(link.waits_since.map_or(Duration::ZERO, |since| now.since(since)))
+    }
+
+    /// What the member has last said about itself.
+    pub(super) fn health(&self, node: NodeId) -> Option<&Health> {
+        self.0.get(&node).map(|link| &link.health)
+    }
+}
+
+impl Dynamo {
+    /// Pings the members whose turn has come.
+    pub(super) fn ping_members(&mut self, now: Instant, effects: &mut Effects<Message>) {
+        let others: Vec<NodeId> = self.members.nodes().filter(|it| *it != self.me.node).collect();
+        for node in others {
+            let links = &self.members.links;
+            // One lost ping must not lead to suspicion.
+            let seems_lost = links.0[&node].waits_since.is_some() && !links.is_cut(now, node);
+            let pause = if seems_lost { PING_AGAIN_AFTER } else { PING_EVERY };
+            self.ping_after(now, node, pause, effects);
+        }
+    }
+
+    /// Pings a member before its turn, unless that has just happened.
+    pub(super) fn ping(&mut self, now: Instant, node: NodeId, effects: &mut Effects<Message>) {
+        self.ping_after(now, node, PING_AGAIN_AFTER, effects);
+    }
+
+    fn ping_after(
+        &mut self,
+        now: Instant,
+        node: NodeId,
+        pause: Duration,
+        effects: &mut Effects<Message>,
+    ) {
+        if !self.has_pings() {
+            return;
+        }
+        let Some(link) = self.members.links.0.get_mut(&node) else { return };
+        if link.pinged_at.is_none_or(|at| now.since(at) >= pause) {
+            link.pinged_at = Some(now);
+            link.waits_since.get_or_insert(now);
+            send(effects, node, Message::Ping(now));
+        }
+    }
+
+    /// True if all members read [`Message::Ping`] and [`Message::Declined`].
+    pub(super) fn has_pings(&self) -> bool {
+        self.common_format() >= FORMAT_10
+    }
+
+    /// True if a change is expected to reach the disk of this node.
+    pub(super) fn can_store(&self, now: Instant, node: NodeId) -> bool {
+        if node == self.me.node {
+            return !self.is_disk_full;
+        }
+        let is_full = self.members.links.health(node).is_some_and(|health| health.is_disk_full);
+        !is_full && !self.members.is_suspected(now, node)
+    }
+
+    /// What this node says about itself in response to a ping.
+    pub(super) fn health(&self, now: Instant) -> Health {
+        let unusable = self.members.nodes().filter(|node| !self.can_store(now, *node));
+        Health { is_disk_full: self.is_disk_full, unusable: unusable.collect() }
+    }
+}
