@@ -7,6 +7,7 @@ mod catching_up;
 mod check;
 mod cluster;
 mod commands;
+mod contexts;
 mod dht;
 mod doctor;
 mod elections;

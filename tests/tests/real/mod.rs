@@ -27,6 +27,7 @@ mod dashboard;
 mod dynamo;
 mod dynamo_links;
 mod dynamo_operator;
+mod dynamo_values;
 mod exactly_once;
 mod failover;
 mod file_systems;

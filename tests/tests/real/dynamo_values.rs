@@ -1,0 +1,63 @@
+//! The store without a leader: a key that grows by merging.
+
+use harness::{wait_for, wait_until};
+use serde_json::json;
+
+use crate::real::cluster::Cluster;
+
+const VALUE_BYTES: usize = 250_000;
+
+/// So many values are larger than an entry of the log.
+const VALUES: usize = 20;
+
+#[test]
+#[ignore = "long: `cargo xtask ci --only real` runs it"]
+fn a_key_that_has_grown_by_merging_is_read_and_repaired() {
+    let cluster = Cluster::start_with_network("dynamo-growth", 5, &["--system", "dynamo"]);
+    let get = |index, path: &str| Some(cluster.client_without_retries(index).get(path).ok()?.json());
+    let put = |index, path: &str, body: String| {
+        let mut client = cluster.client_without_retries(index);
+        client.request("PUT", path, &[], body.as_bytes()).is_ok_and(|it| it.status == 200)
+    };
+    let ring = wait_for("the ring", || get(0, "/ring?key=big").filter(|it| it["partition"].is_u64()));
+    let at = |number: &serde_json::Value| usize::try_from(number.as_u64().unwrap()).unwrap();
+    let replicas = ring["partitions"][at(&ring["partition"])].as_array().unwrap();
+    let is_replica = |index: &usize| {
+        replicas.iter().any(|it| ring["members"][at(it)]["name"] == cluster.nodes[*index].name)
+    };
+    let stand_ins: Vec<usize> = (0..5).filter(|index| !is_replica(index)).collect();
+    let has_key = |index| {
+        get(index, "/hashes").is_none_or(|it| !it["hashes"][at(&ring["partition"])].is_null())
+    };
+
+    let (body, mut written) = (json!({ "value": "x".repeat(VALUE_BYTES) }).to_string(), 0);
+    while written < VALUES {
+        cluster.network().cut_off(&stand_ins[..1]);
+        cluster.network().cut_off(&stand_ins[1..]);
+        for index in &stand_ins {
+            wait_until("a node that suspects all others", || {
+                let members = get(*index, "/status").map(|it| it["members"].clone());
+                let members = members.iter().filter_map(|it| it.as_array()).flatten();
+                members.filter(|it| it["suspected"] == true).count() == 4
+            });
+            written += (0..2).filter(|_| put(*index, "/key/big?w=1", body.clone())).count();
+        }
+        cluster.network().heal();
+        wait_until("the handoff", || !stand_ins.iter().any(|index| has_key(*index)));
+    }
+
+    let read = || get(stand_ins[0], "/key/big?r=3&strict=true");
+    wait_until("the repair", || {
+        let Some(big) = read() else { return false };
+        let Some(siblings) = big["siblings"].as_array() else { return big["value"] == "small" };
+        // A write that seemed to fail may have been made. After it, only such writes are left.
+        assert!(siblings.len() >= written || siblings.iter().all(|it| it["value"] == "small"));
+        let body = json!({ "value": "small", "context": big["context"] });
+        put(stand_ins[1], "/key/big", body.to_string());
+        false
+    });
+    // Nobody restarts the nodes of this test, so none of them has stopped.
+    for index in 0..5 {
+        wait_for("a node that responds", || get(index, "/status"));
+    }
+}
