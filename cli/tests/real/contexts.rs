@@ -29,7 +29,12 @@ fn a_user_who_may_only_write_is_shown_nothing() {
     let field = |name: &str| json!({ "fields": { name: { "counter": { "add": 1 } } } });
     for (route, shown, of_ann, of_eve) in [
         (("PUT", "/key/secret"), "value", json!({ "value": "a" }), json!({ "value": "e" })),
-        (("POST", "/set/secret"), "elements", json!({ "insert": ["a"] }), json!({ "remove": ["e"] })),
+        (
+            ("POST", "/set/secret"),
+            "elements",
+            json!({ "insert": ["a"] }),
+            json!({ "remove": ["e"] }),
+        ),
         (("POST", "/counter/secret"), "value", json!({ "add": 7 }), json!({ "add": 0 })),
         (("POST", "/map/secret"), "fields", field("a"), field("e")),
     ] {

@@ -68,7 +68,7 @@ pub use layout::{Layout, Stage};
 pub use message::{Health, Heartbeat, Message, OperationId, Part, Progress};
 pub use node::{Boot, Contact, Dynamo, MemberStatus, Movement, RepairCounts, Status};
 pub use notes::Notes;
-pub use object::{OBJECT_BYTES_MAX, Object};
+pub use object::{OBJECT_BYTES_MAX, OVERGROWN_BYTES, Object};
 pub use prune::REMNANTS_MAX;
 pub use query::{Query, QueryResult, TOMBSTONES_COUNTED_MAX};
 pub use request::{Participant, Quorum, Request, Response};

@@ -64,6 +64,8 @@ pub enum Message {
     Part(OperationId, Part),
     /// Asks for the part of a long message that begins at this offset.
     NextPart(OperationId, u64),
+    /// Those of the offered keys that are overgrown on the sender. The receiver keeps its objects of them.
+    Keep(OperationId, Vec<Key>),
     /// Tests the link to the receiver and back. It has the time on the sender's clock. Since format 10.
     Ping(Instant),
     /// The response to a ping, with the time of the ping.
@@ -143,6 +145,7 @@ impl Message {
             Self::Purge(..) => "Purge",
             Self::Part(..) => "Part",
             Self::NextPart(..) => "NextPart",
+            Self::Keep(..) => "Keep",
             Self::Ping(..) => "Ping",
             Self::Pong(..) => "Pong",
             Self::Declined(..) => "Declined",
@@ -185,6 +188,7 @@ impl Message {
             Self::Purge(..) => 16,
             Self::Part(..) => 40,
             Self::NextPart(..) => 41,
+            Self::Keep(..) => 42,
             Self::Ping(..) => 50,
             Self::Pong(..) => 51,
             Self::Declined(..) => 52,
@@ -314,7 +318,7 @@ impl Wire for Message {
                 id.encode(writer);
                 put_pairs(keys, writer, put_hash);
             }
-            Self::Lacking(id, keys) | Self::Reviewed(id, keys) => {
+            Self::Lacking(id, keys) | Self::Reviewed(id, keys) | Self::Keep(id, keys) => {
                 id.encode(writer);
                 writer.put_list(keys);
             }
@@ -373,6 +377,7 @@ impl Wire for Message {
             16 => Self::Purge(take_pairs(reader, Reader::take_u128)?),
             40 => Self::Part(OperationId::decode(reader)?, Part::decode(reader)?),
             41 => Self::NextPart(OperationId::decode(reader)?, reader.take_u64()?),
+            42 => Self::Keep(OperationId::decode(reader)?, reader.take_list()?),
             50 => Self::Ping(Instant(reader.take_u64()?)),
             51 => Self::Pong(Instant(reader.take_u64()?), Health::decode(reader)?),
             52 => Self::Declined(OperationId::decode(reader)?),

@@ -16,8 +16,12 @@ use crate::{
 };
 
 /// A change that makes an object larger than this many bytes is refused. Several sides of a partition can each add so
-/// much to the same key, so a joined object can have any size. It is then logged and sent in parts.
+/// much to the same key, so a joined object can be far larger. It is then logged and sent in parts.
 pub const OBJECT_BYTES_MAX: u32 = 512 << 10;
+
+/// An object with more bytes is overgrown. Nodes that stand in for its replicas then keep what they have handed over,
+/// so each of them can add [`OBJECT_BYTES_MAX`] only once more.
+pub const OVERGROWN_BYTES: usize = 8 << 20;
 
 /// The context of a register names all actors of its version vector, unless there are more than this.
 const CONTEXT_ACTORS_MAX: usize = 64;

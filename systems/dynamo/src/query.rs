@@ -57,6 +57,8 @@ pub enum Query {
     Purgeable(Vec<Partition>),
     /// The hashes by which members compare these objects before they remove or prune them.
     ReviewHashes(Vec<Key>),
+    /// Those of these keys whose objects are overgrown, each with the hash 0.
+    Overgrown(Vec<Key>),
 }
 
 /// The response to a [`Query`].
@@ -116,6 +118,7 @@ impl Query {
             Self::TombstoneCount => QueryResult::Count(count_tombstones(view)?),
             Self::Purgeable(partitions) => QueryResult::Keys(purgeable(view, partitions)?),
             Self::ReviewHashes(keys) => QueryResult::Keys(hashes(view, keys, store::review_hash)?),
+            Self::Overgrown(keys) => QueryResult::Keys(overgrown(view, keys)?),
             Self::Discarded => QueryResult::Counts(store::discarded(view)?),
             Self::Changed(_, change) if store::is_refused(view, *change)? => QueryResult::Refused,
             Self::Changed(key, _) => {
@@ -159,6 +162,16 @@ fn purgeable(view: &ReadView, partitions: &[Partition]) -> Result<Vec<(Key, u128
             }
             bytes += prunable.0.name.len() + size_of::<u128>();
             found.push(prunable);
+        }
+    }
+    Ok(found)
+}
+
+fn overgrown(view: &ReadView, keys: &[Key]) -> Result<Vec<(Key, u128)>, FatalError> {
+    let mut found = Vec::new();
+    for key in keys {
+        if store::is_overgrown(view, key)? {
+            found.push((key.clone(), 0));
         }
     }
     Ok(found)
@@ -247,6 +260,10 @@ impl Wire for Query {
                 writer.put_u8(41);
                 writer.put_list(keys);
             }
+            Self::Overgrown(keys) => {
+                writer.put_u8(42);
+                writer.put_list(keys);
+            }
         }
     }
 
@@ -266,6 +283,7 @@ impl Wire for Query {
             10 => Self::Changed(Key::decode(reader)?, RowNumber(reader.take_u64()?)),
             40 => Self::Purgeable(reader.take_list()?),
             41 => Self::ReviewHashes(reader.take_list()?),
+            42 => Self::Overgrown(reader.take_list()?),
             _ => return Err(DecodeError("a known kind of query")),
         })
     }

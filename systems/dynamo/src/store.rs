@@ -25,7 +25,7 @@ use kernel::{
 use crate::{
     key::{Key, Leaf, Partition},
     message::Part,
-    object::Object,
+    object::{OVERGROWN_BYTES, Object},
     version_vector::{Actor, RowNumber},
 };
 
@@ -87,6 +87,11 @@ pub(crate) fn review_hash(key: &Key, object: &Object) -> u128 {
 
 pub(crate) fn get(view: &impl ReadTables, key: &Key) -> Result<Option<Row>, FatalError> {
     view.get(OBJECTS, &place_of(key).2)?.map(Row::read).transpose()
+}
+
+/// True if the object of this key is overgrown.
+pub(crate) fn is_overgrown(view: &impl ReadTables, key: &Key) -> Result<bool, FatalError> {
+    Ok(view.get(OBJECTS, &place_of(key).2)?.is_some_and(|row| row.len() > OVERGROWN_BYTES))
 }
 
 /// Reserves the budget for changing an object. It is decoded, copied and encoded as a whole.

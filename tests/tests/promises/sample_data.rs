@@ -282,6 +282,10 @@ pub(crate) fn fill_dynamo(address: &str) -> Vec<&'static str> {
     for number in 0..300 {
         request(address, &format!(r#"PUT /key/many-{number} {{"value": "{number:080}"}}"#));
     }
+    // So many additions become a running total.
+    for _ in 0..20 {
+        request(address, r#"POST /counter/hits {"add": 3}"#);
+    }
     for line in [
         r#"PUT /key/color {"value": "red"}"#,
         r#"PUT /key/color {"value": "blue"}"#,
@@ -294,6 +298,8 @@ pub(crate) fn fill_dynamo(address: &str) -> Vec<&'static str> {
         r#"PUT /bucket/sessions {"lastWriteWins": true}"#,
         r#"PUT /key/sessions/ann {"value": "1"}"#,
         r#"PUT /key/sessions/ann {"value": "2"}"#,
+        r#"DELETE /key/sessions/bob {}"#,
+        r#"PUT /key/sessions/bob {"value": "back"}"#,
     ] {
         let response = request(address, line);
         assert!(response.get("error").is_none(), "{line}: {response}");
@@ -303,6 +309,8 @@ pub(crate) fn fill_dynamo(address: &str) -> Vec<&'static str> {
         "GET /key/many-0?r=3",
         "GET /key/many-299?r=3",
         "GET /key/sessions/ann?r=3",
+        "GET /key/sessions/bob?r=3",
+        "GET /counter/hits?r=3",
         "GET /counter/visits?r=3",
         "GET /set/tags?r=3",
         "GET /map/cart?r=3",

@@ -14,12 +14,14 @@ const VALUES: usize = 20;
 #[ignore = "long: `cargo xtask ci --only real` runs it"]
 fn a_key_that_has_grown_by_merging_is_read_and_repaired() {
     let cluster = Cluster::start_with_network("dynamo-growth", 5, &["--system", "dynamo"]);
-    let get = |index, path: &str| Some(cluster.client_without_retries(index).get(path).ok()?.json());
+    let get =
+        |index, path: &str| Some(cluster.client_without_retries(index).get(path).ok()?.json());
     let put = |index, path: &str, body: String| {
         let mut client = cluster.client_without_retries(index);
         client.request("PUT", path, &[], body.as_bytes()).is_ok_and(|it| it.status == 200)
     };
-    let ring = wait_for("the ring", || get(0, "/ring?key=big").filter(|it| it["partition"].is_u64()));
+    let ring =
+        wait_for("the ring", || get(0, "/ring?key=big").filter(|it| it["partition"].is_u64()));
     let at = |number: &serde_json::Value| usize::try_from(number.as_u64().unwrap()).unwrap();
     let replicas = ring["partitions"][at(&ring["partition"])].as_array().unwrap();
     let is_replica = |index: &usize| {

@@ -5,13 +5,13 @@
 //!   then: a read shows all values ─▶ a change with its context replaces them
 //! ```
 //! A replica refuses values when the key is full. A node that stands in does not have the key, so it accepts more in
-//! each round.
+//! each round, until the key is overgrown.
 
 use std::collections::BTreeSet;
 
 use dynamo::{
-    Change, Dynamo, DynamoMachine, Key, Kind, Object, Query, QueryResult, Quorum, Request,
-    Response, Ring, node::SUSPECT_AFTER,
+    Change, Dynamo, DynamoMachine, Key, Kind, OVERGROWN_BYTES, Object, Query, QueryResult, Quorum,
+    Request, Response, Ring, node::SUSPECT_AFTER,
 };
 use kernel::{Bytes, NodeId, StateMachine, Wire};
 use sim::{Finding, LeaderlessNetwork, LinkAction};
@@ -37,9 +37,9 @@ pub(super) struct HealthyCluster<'a> {
 }
 
 impl HealthyCluster<'_> {
-    /// Lets a key grow to so many bytes, and checks that it can be read, and that `repair` replaces all its values.
-    /// There must be more nodes than replicas.
-    pub(super) fn check_growth(&mut self, bytes: usize, repair: Change) -> Result<(), Finding> {
+    /// Lets a key grow to so many bytes, or until all nodes refuse more. Checks that it can be read, and that `repair`
+    /// replaces all its values. Returns how many bytes it had. There must be more nodes than replicas.
+    pub(super) fn check_growth(&mut self, bytes: usize, repair: Change) -> Result<usize, Finding> {
         let (mut written, mut ids) = (BTreeSet::new(), 1..);
         while written.len() * VALUE_BYTES < bytes {
             let before = written.len();
@@ -51,11 +51,15 @@ impl HealthyCluster<'_> {
                 let request = Request::Change { key: KEY, change, seen: None, quorum };
                 written.extend(self.ask(node, request).ok().map(|_| id));
             }
-            if written.len() == before {
-                return Err(Finding::Liveness("no node stands in for the replicas".into()));
-            }
             self.act_on_all_links(LinkAction::Restore);
-            self.wait_for_hand_off()?;
+            if written.len() * VALUE_BYTES < OVERGROWN_BYTES {
+                self.wait_for_hand_off()?;
+            } else {
+                self.run_for(5 * SECOND);
+            }
+            if written.len() == before {
+                break;
+            }
         }
         let quorum = Quorum { nodes: self.replicas, is_strict: true };
         let node = self.stand_ins()[0];
@@ -65,7 +69,9 @@ impl HealthyCluster<'_> {
         let seen = Some(object.context());
         self.ask(node, Request::Change { key: KEY, change: repair, seen, quorum })?;
         let object = self.ask(node, Request::Read { key: KEY, quorum })?;
-        expect_values(&object, &(0..remaining).collect())
+        expect_values(&object, &(0..remaining).collect())?;
+        self.wait_for_hand_off()?;
+        Ok(written.len() * VALUE_BYTES)
     }
 
     /// Sends a request, and returns its object.

@@ -183,6 +183,7 @@ impl Trial {
             if self.faults.rng.ratio(1, 2) { Change::Delete } else { growth::small_write() };
         HealthyCluster { network: &mut self.network, nodes: &self.nodes, replicas: self.replicas }
             .check_growth(growth::BEYOND_AN_ENTRY_BYTES, repair)
+            .map(drop)
     }
 
     pub(super) fn run_without_clients(&mut self, time_ns: u64) -> Result<(), Finding> {
@@ -457,7 +458,7 @@ fn describe(message: &Message) -> (&'static str, String) {
         Message::Offer(_, keys) | Message::Review(_, _, keys) | Message::Purge(keys) => {
             keys.iter().map(|(key, _)| clients::name(key)).collect::<Vec<_>>().join(" ")
         }
-        Message::Lacking(_, keys) | Message::Reviewed(_, keys) => {
+        Message::Lacking(_, keys) | Message::Reviewed(_, keys) | Message::Keep(_, keys) => {
             keys.iter().map(clients::name).collect::<Vec<_>>().join(" ")
         }
         Message::Gossip(state, _) => format!("layout {}", state.layout.version),

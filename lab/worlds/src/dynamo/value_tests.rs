@@ -1,8 +1,8 @@
 //! Large keys, long histories and contexts in a cluster of five nodes.
 
 use dynamo::{
-    Change, Context, Dynamo, DynamoMachine, Field, Key, Kind, Quorum, REMNANTS_MAX, Request, Ring,
-    Value,
+    Change, Context, Dynamo, DynamoMachine, Field, Key, Kind, OBJECT_BYTES_MAX, OVERGROWN_BYTES,
+    Quorum, REMNANTS_MAX, Request, Ring, Value,
 };
 use kernel::{Bytes, Membership, NodeId, Wire};
 use sim::{LeaderlessNetwork, LinkAction, Settings};
@@ -38,13 +38,18 @@ fn read(key: &Key) -> Request {
 #[test]
 fn a_key_that_is_larger_than_an_entry_is_repaired_by_a_write() {
     with_cluster(|cluster| {
-        cluster.check_growth(growth::BEYOND_AN_ENTRY_BYTES, growth::small_write()).unwrap();
+        let bytes = cluster.check_growth(growth::BEYOND_AN_ENTRY_BYTES, growth::small_write());
+        assert!(bytes.unwrap() >= growth::BEYOND_AN_ENTRY_BYTES);
     });
 }
 
 #[test]
-fn a_key_that_is_larger_than_a_message_is_read_and_deleted() {
-    with_cluster(|cluster| cluster.check_growth(17_000_000, Change::Delete).unwrap());
+fn an_overgrown_key_stops_growing_and_is_read_and_deleted() {
+    let most = OVERGROWN_BYTES + NODES.len() * OBJECT_BYTES_MAX as usize;
+    with_cluster(|cluster| {
+        let bytes = cluster.check_growth(2 * OVERGROWN_BYTES, Change::Delete).unwrap();
+        assert!((OVERGROWN_BYTES..most).contains(&bytes), "it has grown to {bytes} bytes");
+    });
 }
 
 #[test]

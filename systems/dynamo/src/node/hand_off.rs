@@ -11,6 +11,8 @@
 //!   Offer    keys and hashes of a batch ─▶  Lacking   those that the receiver does not have
 //!   Store    only these objects ─────────▶  Stored    they are on its disk
 //! ```
+//! A node that has removed its object accepts changes of the key again, however large it is on the replicas. So that it
+//! does not grow without end, they respond to an offer of an overgrown key with `Keep`.
 
 use alloc::{
     collections::{BTreeMap, BTreeSet},
@@ -29,10 +31,14 @@ use crate::{
     object::Object,
     query::Query,
     store,
+    value::FORMAT_10,
 };
 
 /// After this time without progress, a handoff begins again.
 const TIMEOUT: Duration = Duration::from_secs(3);
+
+/// After this time, a node asks again whether a key is still overgrown.
+const KEEP_FOR: Duration = Duration::from_secs(10);
 
 /// A partition that is being sent to its replicas, a batch of objects at a time.
 #[derive(Clone, Debug)]
@@ -48,6 +54,8 @@ pub(super) struct HandOff {
     id: OperationId,
     batch: Vec<(Key, Object)>,
     waits_for: BTreeSet<NodeId>,
+    /// The keys that are overgrown on a replica. Their objects stay here.
+    overgrown: BTreeSet<Key>,
     deadline: Instant,
 }
 
@@ -80,6 +88,9 @@ impl Dynamo {
         }
         let own: BTreeMap<Partition, u128> =
             own.iter().map(|(partition, hash)| (Partition(*partition), *hash)).collect();
+        for (partition, _) in self.kept.extract_if(.., |_, until| *until <= now) {
+            self.handed_off.remove(&partition);
+        }
         self.handed_off.retain(|partition, (hash, _)| own.get(partition) == Some(hash));
         let copy = self.next_copy(now, &own).map(|next| (true, next));
         let Some((is_copy, (partition, hash, to))) =
@@ -95,6 +106,7 @@ impl Dynamo {
             id: OperationId::default(),
             batch: Vec::new(),
             waits_for: BTreeSet::new(),
+            overgrown: BTreeSet::new(),
             deadline: now.after(TIMEOUT),
         });
         self.ask(&Query::ObjectsAfter(partition, None), Question::HandOff, effects);
@@ -160,6 +172,9 @@ impl Dynamo {
                 // If a replica is missing, the objects stay here until it has them too.
                 self.handed_off.insert(hand_off.partition, (hand_off.hash, hand_off.to.clone()));
             }
+            if !hand_off.overgrown.is_empty() {
+                self.kept.insert(hand_off.partition, now.after(KEEP_FOR));
+            }
             self.hand_off = None;
             self.look_for_misplaced(effects);
             return;
@@ -171,6 +186,28 @@ impl Dynamo {
         let hashes = hashes(&hand_off.batch);
         for to in &hand_off.to {
             send(effects, *to, Message::Offer(id, hashes.clone()));
+        }
+    }
+
+    /// Looks up the offered keys.
+    pub(super) fn take_offer(
+        &mut self,
+        (from, id): (NodeId, OperationId),
+        offered: Vec<(Key, u128)>,
+        effects: &mut Effects<Message>,
+    ) {
+        let keys: Vec<Key> = offered.iter().map(|(key, _)| key.clone()).collect();
+        if self.common_format() >= FORMAT_10 {
+            self.ask(&Query::Overgrown(keys.clone()), Question::Overgrown(from, id), effects);
+        }
+        self.ask(&Query::Hashes(keys), Question::Offer(from, id, offered), effects);
+    }
+
+    /// Keeps the objects of overgrown keys after their handoff, unless this node has left the ring and must end.
+    pub(super) fn keep_overgrown(&mut self, id: OperationId, keys: Vec<Key>) {
+        let is_in_ring = self.layout().nodes.contains(&self.me.node);
+        if let Some(hand_off) = self.hand_off.as_mut().filter(|it| it.id == id && is_in_ring) {
+            hand_off.overgrown.extend(keys);
         }
     }
 
@@ -225,7 +262,7 @@ impl Dynamo {
             return;
         }
         hand_off.deadline = now.after(TIMEOUT);
-        let batch = core::mem::take(&mut hand_off.batch);
+        let mut batch = core::mem::take(&mut hand_off.batch);
         if hand_off.is_copy {
             self.repairs.copied_objects += batch.len() as u64;
         } else {
@@ -233,6 +270,7 @@ impl Dynamo {
         }
         let (partition, to) = (hand_off.partition, hand_off.to.clone());
         let last = batch.last().map(|(key, _)| key.clone());
+        batch.retain(|(key, _)| !hand_off.overgrown.contains(key));
         let replicas = self.members.placement().replicas(partition);
         if replicas.iter().all(|replica| to.contains(replica)) && !replicas.contains(&self.me.node)
         {
@@ -244,6 +282,17 @@ impl Dynamo {
     /// Gives up a handoff whose receivers do not respond.
     pub(super) fn end_silent_hand_off(&mut self, now: Instant) {
         self.hand_off.take_if(|hand_off| hand_off.deadline <= now);
+    }
+}
+
+/// Tells the node that has made an offer which of its keys are overgrown, if any are.
+pub(super) fn ask_to_keep(
+    (to, id): (NodeId, OperationId),
+    overgrown: Vec<(Key, u128)>,
+    effects: &mut Effects<Message>,
+) {
+    if !overgrown.is_empty() {
+        send(effects, to, Message::Keep(id, overgrown.into_iter().map(|(key, _)| key).collect()));
     }
 }
 

@@ -142,6 +142,8 @@ enum Question {
     HandOff,
     /// Which offered objects this node lacks.
     Offer(NodeId, OperationId, Vec<(Key, u128)>),
+    /// Which offered keys are overgrown here.
+    Overgrown(NodeId, OperationId),
     /// The tombstones that this node could remove.
     Tombstones,
     /// Whether this node has another version of tombstones that a node wants to remove.
@@ -190,6 +192,8 @@ pub struct Dynamo {
     hand_off: Option<HandOff>,
     /// What was sent to all replicas that could be reached: the hash of the partition, and these replicas.
     handed_off: BTreeMap<Partition, (u128, Vec<NodeId>)>,
+    /// The partitions in which this node keeps objects of overgrown keys, and when it offers them again.
+    kept: BTreeMap<Partition, Instant>,
     /// The partitions that this node has copied to their new replicas in the current layout.
     copied: BTreeSet<Partition>,
     purge: Option<Purge>,
@@ -243,6 +247,7 @@ impl Dynamo {
             repairs: RepairCounts::default(),
             hand_off: None,
             handed_off: BTreeMap::new(),
+            kept: BTreeMap::new(),
             copied: BTreeSet::new(),
             purge: None,
             purge_at: boot.now,
@@ -354,6 +359,9 @@ impl Dynamo {
             }
             (Question::Offer(from, id, offered), QueryResult::Keys(own)) => {
                 self.respond_to_offer((from, id), offered, &own, effects);
+            }
+            (Question::Overgrown(to, id), QueryResult::Keys(own)) => {
+                hand_off::ask_to_keep((to, id), own, effects);
             }
             (Question::Tombstones, QueryResult::Keys(own)) => self.start_purge(now, own, effects),
             (Question::Review(from, id), QueryResult::Keys(own)) => {

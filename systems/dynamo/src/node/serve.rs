@@ -115,9 +115,9 @@ impl Dynamo {
                 self.ask(&Query::Objects(keys), Question::Send(from.node), effects);
             }
             Message::Offer(id, offered) => {
-                let keys = offered.iter().map(|(key, _)| key.clone()).collect();
-                self.ask(&Query::Hashes(keys), Question::Offer(from.node, id, offered), effects);
+                self.take_offer((from.node, id), offered, effects);
             }
+            Message::Keep(id, keys) => self.keep_overgrown(id, keys),
             Message::Lacking(id, keys) => self.send_lacking(now, id, from.node, &keys, effects),
             Message::Review(id, first, tombstones) => {
                 self.review(from.node, (id, first), tombstones, effects);
