@@ -1,4 +1,11 @@
 //! Tests with real interpreters.
 #![expect(clippy::unwrap_used, reason = "what a test cannot have fails it")]
 
+mod benchmarks;
+mod commands;
+mod lifetime;
+mod misbehaviour;
+mod real_time;
+mod samples;
+mod virtual_time;
 mod workloads;

@@ -11,11 +11,12 @@ from __future__ import annotations
 
 import os
 import sys
+from io import TextIOWrapper
 from select import POLLIN, poll, select
 
 TYPE_CHECKING = False
 if TYPE_CHECKING:
-    from typing import Any, NoReturn
+    from typing import NoReturn
 
 # A program may flush a little later than it writes, for example in another thread.
 FLUSH_DELAY_MAX_NS = 900_000_000
@@ -25,7 +26,7 @@ class Channel:
     """The shim's ends of standard input and output."""
 
     def __init__(self) -> None:
-        self._from_lab = open(os.dup(0), "rb")
+        self._from_lab = os.fdopen(os.dup(0), "rb")
         self._to_lab = os.dup(1)
         read_end, self._to_program = os.pipe()
         os.dup2(read_end, 0)
@@ -33,9 +34,10 @@ class Channel:
         self._unread = poll()
         self._unread.register(read_end, POLLIN)
         self.undelivered: list[bytes] = []
-        self._stdout: Any = sys.stdout
-        self._stdout.reconfigure(write_through=True)
-        self._buffer = self._stdout.buffer
+        # Text goes straight into the buffer of bytes, so that is the only place where it can be forgotten.
+        if isinstance(sys.stdout, TextIOWrapper):
+            sys.stdout.reconfigure(write_through=True)
+        self._buffer = sys.stdout.buffer
         self._stderr = sys.stderr
         self._unflushed = b""
         self._flush_deadline_ns: int | None = None

@@ -18,7 +18,7 @@ from .scheduler import scheduler
 TYPE_CHECKING = False
 if TYPE_CHECKING:
     from collections.abc import Callable
-    from typing import Any
+    from typing import Any, Self
 
 STDIN_PATHS = ("/dev/stdin", "/dev/fd/0", "/proc/self/fd/0")
 
@@ -86,7 +86,7 @@ class _Epoll:
     def __getattr__(self, name: str) -> Any:
         return getattr(self._real, name)
 
-    def __enter__(self) -> _Epoll:
+    def __enter__(self) -> Self:
         return self
 
     def __exit__(self, *_: object) -> None:

@@ -72,7 +72,7 @@ def _start_new_thread(function: Callable[..., object], arguments: tuple[Any, ...
             function(*arguments, **(keywords or {}))
         except SystemExit:
             pass
-        except BaseException as error:
+        except BaseException as error:  # noqa: BLE001 (it ends only this thread)
             sys.excepthook(type(error), error, error.__traceback__)
 
     def run_in_new_context() -> None:
