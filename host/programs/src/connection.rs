@@ -7,7 +7,7 @@ use std::{
     mem,
     os::{fd::OwnedFd, unix::process::ExitStatusExt},
     process::{Command, ExitStatus},
-    time::Duration,
+    time::{Duration, Instant},
 };
 
 use maelstrom::{
@@ -21,10 +21,10 @@ use rustix::{
 use serde_json::Value;
 
 use crate::{
-    limits::{Allowance, Limits},
+    limits::{Allowance, CHECK_INTERVAL, Limits},
     process::Process,
     program::Program,
-    usage::Usage,
+    usage::{Stall, Usage},
 };
 
 const READ_BYTES: usize = 64 << 10;
@@ -129,8 +129,10 @@ impl Connection {
     pub(crate) fn open(
         node: usize,
         program: &Program,
-        command: Command,
+        mut command: Command,
     ) -> Result<Self, Misbehaviour> {
+        // Many images set this variable. It would hide a missing flush, which then shows on another machine.
+        command.env_remove("PYTHONUNBUFFERED");
         let (process, pipes) = Process::spawn(command, program.workspace()).map_err(|error| {
             let sentence = format!("n{node} cannot be started with `{}`: {error}.", program.name());
             Misbehaviour { node, kind: "exit", sentence, last_input: None, log_end: Vec::new() }
@@ -205,6 +207,26 @@ impl Connection {
     /// Waits until a pipe is ready, or for `timeout`.
     pub(crate) fn wait(&self, timeout: Duration) {
         wait_for_any(&mut self.poll_fds().collect::<Vec<_>>(), timeout);
+    }
+
+    /// Lets a node that has failed go on for `limit` of its own time, or until it exits or writes a line to standard
+    /// output. Returns that line.
+    pub(crate) fn await_line(&mut self, limit: Duration) -> Option<Vec<u8>> {
+        let (mut stall, mut checked_at) = (Stall::default(), Instant::now());
+        while !self.is_stdout_closed() && stall.beyond(limit).is_none() {
+            self.wait(CHECK_INTERVAL);
+            self.read_log().ok()?;
+            if let Some(line) = self.read_lines().ok()?.into_iter().next() {
+                return Some(line);
+            }
+            if checked_at.elapsed() >= CHECK_INTERVAL {
+                let usage = Usage::of(&self.process);
+                self.check(&usage).ok()?;
+                stall.extend(&usage);
+                checked_at = Instant::now();
+            }
+        }
+        None
     }
 
     /// Reads once from standard output, and returns its complete lines.

@@ -11,6 +11,7 @@
 use std::time::{Duration, Instant};
 
 use maelstrom::{
+    MILLISECOND_NS,
     message::Message,
     turn::{Clock, Misbehaviour, Nodes, Output},
 };
@@ -28,7 +29,9 @@ use crate::{
 /// Begins what a shim tells the lab. JSON never contains this byte.
 const SHIM_MARK: u8 = 0x1e;
 /// How long a Python program that hangs gets to write its stack.
-const STACK_TIMEOUT: Duration = Duration::from_millis(300);
+const STACK_TIMEOUT: Duration = Duration::from_millis(200);
+/// How long a line may stay without its end, in virtual time. The shim for Python allows as much for a flush.
+const UNFINISHED_NS_MAX: u64 = 900 * MILLISECOND_NS;
 
 /// The nodes of a cluster in virtual time. It can be used for many runs.
 #[derive(Debug)]
@@ -45,6 +48,9 @@ struct Node {
     turn_count: u64,
     message_count: u64,
     checked_at: Instant,
+    now_ns: u64,
+    /// The beginning of a line that an earlier turn has written, and when its end is due.
+    unfinished: Option<(Vec<u8>, u64)>,
 }
 
 impl Lockstep {
@@ -89,6 +95,8 @@ impl Nodes for Lockstep {
             turn_count: 0,
             message_count: 0,
             checked_at: Instant::now(),
+            now_ns: clock.monotonic_ns,
+            unfinished: None,
         });
         Ok(())
     }
@@ -116,6 +124,7 @@ impl Node {
         let message = message.map(|message| message.to_line(self.message_count));
         self.message_count += u64::from(message.is_some());
         self.turn_count += 1;
+        self.now_ns = monotonic_ns;
         let line = if self.shim.is_some() {
             format!("{monotonic_ns} {wall_ns} {}", message.as_deref().unwrap_or_default())
         } else {
@@ -159,20 +168,37 @@ impl Node {
     }
 
     fn handle_line(&mut self, line: &[u8]) -> Result<Option<Idle>, Misbehaviour> {
-        match line.iter().rposition(|byte| *byte == SHIM_MARK).filter(|_| self.shim.is_some()) {
-            Some(0) => self.handle_shim_line(line).map(Some),
-            Some(mark) => Err(self.connection.blame_missing_line_break(&line[..mark])),
-            None => match self.connection.accept(line)?.filter(|_| self.shim.is_none()) {
-                Some(body) => self.handle_idle(&body["wake"]).map(Some),
-                None => Ok(None),
-            },
+        if self.shim.is_none() {
+            let idle = self.connection.accept(line)?;
+            return idle.map(|body| self.handle_idle(&body["wake"])).transpose();
         }
+        let Some(mark) = line.iter().rposition(|byte| *byte == SHIM_MARK) else {
+            match self.unfinished.take() {
+                Some((beginning, _)) => self.connection.accept(&[&beginning, line].concat())?,
+                None => self.connection.accept(line)?,
+            };
+            return Ok(None);
+        };
+        if mark > 0 {
+            let due_ns = self.now_ns + UNFINISHED_NS_MAX;
+            self.unfinished.get_or_insert((Vec::new(), due_ns)).0.extend_from_slice(&line[..mark]);
+        }
+        let idle = self.handle_shim_line(&line[mark..])?;
+        let Some((beginning, due_ns)) = &self.unfinished else { return Ok(Some(idle)) };
+        // No further message comes before the reply to `init`, so only a timer could still end the line.
+        if self.now_ns >= *due_ns || (self.turn_count == 1 && idle.wake_ns.is_none()) {
+            return Err(self.connection.blame_missing_line_break(beginning));
+        }
+        Ok(Some(Idle {
+            wake_ns: Some(idle.wake_ns.map_or(*due_ns, |wake_ns| wake_ns.min(*due_ns))),
+        }))
     }
 
     fn handle_shim_line(&mut self, line: &[u8]) -> Result<Idle, Misbehaviour> {
         let text = &line[1..];
         if let Some(unflushed) = text.strip_prefix(b"!no-flush ") {
-            return Err(self.connection.blame_missing_flush(unflushed));
+            let (beginning, _) = self.unfinished.take().unwrap_or_default();
+            return Err(self.connection.blame_missing_flush(&[&beginning, unflushed].concat()));
         }
         if let Some(function) = text.strip_prefix(b"!fork ") {
             let text = format!(
@@ -202,7 +228,7 @@ impl Node {
     }
 
     fn check(&mut self, stall: &mut Stall, has_turn_ended: bool) -> Result<(), Misbehaviour> {
-        let usage = Usage::of_all(&[&self.connection.process]).remove(0);
+        let usage = Usage::of(&self.connection.process);
         self.checked_at = Instant::now();
         self.connection.check(&usage)?;
         stall.extend(&usage);
@@ -216,11 +242,7 @@ impl Node {
     fn blame_hang(&mut self, what: &str, is_computing: bool) -> Misbehaviour {
         if self.shim == Some(Language::Python) {
             self.connection.process.signal(Signal::USR2);
-            let asked_at = Instant::now();
-            while asked_at.elapsed() < STACK_TIMEOUT && self.connection.read_log().is_ok() {
-                let _ = self.connection.read_lines();
-                self.connection.wait(CHECK_INTERVAL);
-            }
+            self.connection.await_line(STACK_TIMEOUT);
         }
         let advice = match (self.shim, is_computing) {
             (Some(_), true) => {

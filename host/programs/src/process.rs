@@ -106,7 +106,7 @@ impl Drop for Process {
         self.workspace.set_watched(self.id(), false);
         let _ = self.child.wait();
         for _ in 0..KILL_ROUNDS_MAX {
-            let survivors = Usage::of_all(&[self]).remove(0).processes;
+            let survivors = Usage::of(self).processes;
             if survivors.is_empty() {
                 break;
             }

@@ -18,7 +18,7 @@ use crate::{
 };
 
 /// How long a node gets to write out its buffer, after its standard input was closed.
-const EXIT_TIMEOUT: Duration = Duration::from_secs(2);
+const EXIT_TIMEOUT: Duration = Duration::from_secs(1);
 /// A node that has written nothing for this long after a client's request is examined if the run is invalid.
 const SILENCE_MIN: Duration = Duration::from_millis(900);
 
@@ -216,24 +216,18 @@ impl Node {
 
     /// Finds out why the node does not answer. This closes its input: most programs then exit, which flushes.
     fn explain_silence(&mut self) -> Option<Misbehaviour> {
-        let unfinished = self.connection.unfinished_line().to_vec();
-        if Message::parse(&unfinished).is_ok() {
-            return Some(self.connection.blame_missing_line_break(&unfinished));
-        }
         self.set_paused(false);
         self.connection.close_stdin();
-        let closed_at = Instant::now();
-        while !self.connection.is_stdout_closed() && closed_at.elapsed() < EXIT_TIMEOUT {
-            self.connection.wait(CHECK_INTERVAL);
-            self.connection.read_log().ok()?;
-            if let Some(line) = self.connection.read_lines().ok()?.first() {
-                let is_reply = |message: Message| {
-                    message.dest.starts_with('c') && message.kind().ends_with("_ok")
-                };
-                return Message::parse(line)
-                    .is_ok_and(is_reply)
-                    .then(|| self.connection.blame_missing_flush(line));
-            }
+        if let Some(line) = self.connection.await_line(EXIT_TIMEOUT) {
+            let is_reply =
+                |message: Message| message.dest.starts_with('c') && message.kind().ends_with("_ok");
+            return Message::parse(&line)
+                .is_ok_and(is_reply)
+                .then(|| self.connection.blame_missing_flush(&line));
+        }
+        let unfinished = self.connection.unfinished_line().to_vec();
+        if !unfinished.is_empty() {
+            return Some(self.connection.blame_missing_line_break(&unfinished));
         }
         let (_, stall) = self.silence.as_ref().filter(|_| !self.connection.is_stdout_closed())?;
         if stall.computing >= SILENCE_MIN && stall.computing > stall.blocked {

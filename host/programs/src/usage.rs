@@ -21,6 +21,10 @@ pub(crate) struct Usage {
 }
 
 impl Usage {
+    pub(crate) fn of(node: &Process) -> Self {
+        Self::of_all(&[node]).remove(0)
+    }
+
     /// Measures these nodes in one pass over the processes.
     pub(crate) fn of_all(nodes: &[&Process]) -> Vec<Self> {
         let mut usages = vec![Self::default(); nodes.len()];

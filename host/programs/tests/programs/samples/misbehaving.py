@@ -28,9 +28,9 @@ def misbehave(reply):
         ends[0].recv(1)
     elif HOW == "flood-stdout":
         show = json.dumps({"src": "n0", "dest": "lab", "body": {"type": "show", "state": 1}})
-        print((show + "\n") * 1_000_000, end="", flush=True)
+        print((show + "\n") * 100_000, end="", flush=True)
     elif HOW == "flood-stderr":
-        print("about to misbehave\n" * 1_000_000, end="", file=sys.stderr, flush=True)
+        print("about to misbehave\n" * 200_000, end="", file=sys.stderr, flush=True)
     elif HOW == "endless-line":
         print("x" * 5_000_000, end="", flush=True)
     elif HOW == "memory":
