@@ -23,6 +23,7 @@ use crate::{
     exit::{self, CommandResult},
     fault::FaultCommand,
     kv::KvCommand,
+    lab::{self, LabCommand},
     leader::LeaderCommand,
     learn::LearnOptions,
     manual::ManOptions,
@@ -90,6 +91,8 @@ pub(crate) enum Command {
     Check(CheckOptions),
     Learn(LearnOptions),
     Exercise(ExerciseOptions),
+    #[command(subcommand)]
+    Lab(LabCommand),
     Play(Box<PlayOptions>),
     Sim(Box<SimOptions>),
     Replay(ReplayOptions),
@@ -122,7 +125,8 @@ impl ParsedArguments {
 
 /// Parses the command line, and the configuration file if `archipel node` names one. Exits the process itself for
 /// `--help`, `--version` and invalid arguments, after printing the help or the error.
-pub(crate) fn parse(args: Vec<OsString>) -> CommandResult<ParsedArguments> {
+pub(crate) fn parse(mut args: Vec<OsString>) -> CommandResult<ParsedArguments> {
+    lab::repair_dashes(&mut args);
     let matches = Arguments::command().try_get_matches_from(&args);
     let mut matches = matches.unwrap_or_else(|error| suggest_group(error, &args).exit());
     if let Some(("node", node)) = matches.subcommand()

@@ -15,7 +15,8 @@ use crate::table::escape_line;
 pub(crate) const TABLE: &str = "\
 Exit codes:
   0  success
-  1  the key or task does not exist or is not as expected, or tasks have failed
+  1  the key or task does not exist or is not as expected, tasks have failed,
+     or the lab has found a run invalid
   2  the command, configuration or data folder is wrong; nothing was done
   3  not done: no node responded, or there is no majority; try again
   4  unknown: the write may or may not have happened
@@ -35,7 +36,7 @@ Exit codes:
 pub(crate) enum Exit {
     /// Success.
     Success = 0,
-    /// A key or task does not exist or is not as expected, or tasks have failed.
+    /// A key or task does not exist or is not as expected, tasks have failed, or a run of the lab is invalid.
     Missing = 1,
     /// The command line, the configuration or the data folder is wrong.
     Usage = 2,

@@ -17,6 +17,7 @@ mod exit;
 mod fault;
 mod import;
 mod kv;
+mod lab;
 mod leader;
 mod learn;
 mod line_reader;
@@ -101,6 +102,7 @@ fn run(ParsedArguments { command, matches }: ParsedArguments) -> CommandResult {
         Command::Dht(command) => dht::run(&command),
         Command::Check(options) => check::run(&options),
         Command::Sim(options) => sim::run(&options),
+        Command::Lab(command) => lab::run(&command),
         Command::Learn(options) => learn::run(&options),
         Command::Exercise(options) => exercise::run(&options),
         Command::Play(options) => play::run(&options),

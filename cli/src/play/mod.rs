@@ -32,7 +32,7 @@ use crate::{
 };
 
 pub(crate) use files::{cluster_page, file_with_modules, file_without_modules, pages, replay_page};
-pub(crate) use runs::{Runs, SessionThread};
+pub(crate) use runs::{Runs, Session, SessionThread};
 pub(crate) use serve::{ServedFile, Site};
 
 /// Simulate a cluster in the browser, and inject faults.

@@ -8,6 +8,7 @@
 use std::{
     any::Any,
     cell::RefCell,
+    fmt,
     panic::{AssertUnwindSafe, PanicHookInfo, catch_unwind, set_hook},
     sync::{
         Arc, Mutex, PoisonError,
@@ -30,11 +31,34 @@ thread_local! {
 }
 
 /// The runs of all tabs, ordered by their last use.
-#[derive(Debug, Default)]
 pub(crate) struct Runs {
     runs: Mutex<Vec<Run>>,
-    /// The recording that each tab shows; `None` if they run simulated clusters.
-    recording: Option<Arc<Recording>>,
+    /// Creates the session of a tab, in its thread.
+    make_session: Arc<dyn Fn() -> Box<dyn Session> + Send + Sync>,
+}
+
+impl Default for Runs {
+    fn default() -> Self {
+        Self { runs: Mutex::default(), make_session: Arc::new(|| Box::new(PlaySession::default())) }
+    }
+}
+
+impl fmt::Debug for Runs {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        self.runs.fmt(formatter)
+    }
+}
+
+/// What responds to the requests of a page.
+pub(crate) trait Session {
+    /// Handles a request and returns the response, both in JSON.
+    fn respond(&mut self, request: &str) -> String;
+}
+
+impl Session for PlaySession {
+    fn respond(&mut self, request: &str) -> String {
+        self.respond(request)
+    }
 }
 
 /// The run of one tab.
@@ -63,7 +87,14 @@ impl Runs {
 
     /// The same, for pages that show this recording.
     pub(crate) fn of_recording(recording: Recording) -> Self {
-        Self { recording: Some(Arc::new(recording)), ..Self::new() }
+        Self::of_sessions(move || Box::new(PlaySession::with_recording(recording.clone())))
+    }
+
+    /// The same, for pages with other sessions.
+    pub(crate) fn of_sessions(
+        make_session: impl Fn() -> Box<dyn Session> + Send + Sync + 'static,
+    ) -> Self {
+        Self { make_session: Arc::new(make_session), ..Self::new() }
     }
 
     /// Handles a request of a tab, in the run that it started with `open`.
@@ -84,12 +115,8 @@ impl Runs {
                 if runs.len() == RUNS_MAX {
                     runs.remove(0);
                 }
-                let recording = self.recording.clone();
-                let make_session = || match recording {
-                    Some(recording) => PlaySession::with_recording(Recording::clone(&recording)),
-                    None => PlaySession::default(),
-                };
-                let session = SessionThread::start(make_session, Duration::MAX);
+                let make_session = Arc::clone(&self.make_session);
+                let session = SessionThread::start(move || make_session(), Duration::MAX);
                 Run { tab: tab.to_owned(), session }
             }
         };
@@ -106,7 +133,7 @@ impl Runs {
 impl SessionThread {
     /// Starts a thread that creates the session. It also ends after `idle_timeout` without a request.
     pub(crate) fn start(
-        make_session: impl FnOnce() -> PlaySession + Send + 'static,
+        make_session: impl FnOnce() -> Box<dyn Session> + Send + 'static,
         idle_timeout: Duration,
     ) -> Self {
         let (requests, received) = channel();
@@ -125,12 +152,12 @@ impl SessionThread {
 }
 
 /// Handles the requests of one page until it is closed.
-fn run(mut session: PlaySession, requests: &Receiver<PageRequest>, idle_timeout: Duration) {
+fn run(mut session: Box<dyn Session>, requests: &Receiver<PageRequest>, idle_timeout: Duration) {
     while let Ok(PageRequest { text, reply_to }) = requests.recv_timeout(idle_timeout) {
         let result = catch_unwind(AssertUnwindSafe(|| session.respond(&text)));
         let response = result.unwrap_or_else(|panic| {
             // A node violated one of its own assertions, so this run has ended.
-            session = PlaySession::default();
+            session = Box::new(PlaySession::default());
             json!({ "broken": describe(panic.as_ref()) }).to_string()
         });
         // The tab may have been closed meanwhile.

@@ -63,7 +63,7 @@ impl ClusterReplay {
             host::lower_priority();
             PlaySession::with_recording(recording)
         };
-        let session = SessionThread::start(make_session, IDLE_TIMEOUT);
+        let session = SessionThread::start(|| Box::new(make_session()), IDLE_TIMEOUT);
         *self.viewer() = Some(Viewer { id: id.to_owned(), session });
         Ok(())
     }

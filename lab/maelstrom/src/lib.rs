@@ -12,7 +12,7 @@
 //!                     ▼
 //!                   Report ─▶ a smaller run ─▶ its failure in words        report, trace; shrink; explain
 //! ```
-//! [`scenes`] test one node by a script instead.
+//! [`scenes`] test one node by a script instead, and [`playback`] shows a report in the player.
 
 pub mod action;
 pub mod disk;
@@ -21,6 +21,7 @@ pub mod fault;
 pub mod history;
 pub mod message;
 pub mod options;
+pub mod playback;
 pub mod report;
 pub mod run;
 pub mod scenes;

@@ -18,7 +18,8 @@ function nodeActions(node, moment, perform) {
   // Only nodes with Raft have an election timeout. Those of the hash table have no disk either.
   const isDht = Boolean(node.look || node.store);
   const buttons = (...names) => names.map((name) => actionButton(name, node.id, perform));
-  const ofRunningNode = isDht ? buttons("stop") : buttons("stop", isPaused ? "resume" : "pause", "rush", "doze");
+  const timers = node.lab ? [] : ["rush", "doze"];
+  const ofRunningNode = isDht ? buttons("stop") : buttons("stop", isPaused ? "resume" : "pause", ...timers);
   const process = isDown ? buttons("start") : ofRunningNode;
   const disk = isDown ? buttons("flip") : buttons("tear", "fail", "lag", "stall", "fill", "free", "flip");
   const others = moment.nodes.filter((other) => other.id !== node.id && other.state !== "unused");
@@ -27,7 +28,7 @@ function nodeActions(node, moment, perform) {
   const singleLinks = others.map((other) => links(`${node.id}-${other.id}`, texts().linkTo(other.id)));
   const collapsedLinks = singleLinks.length < 8 ? singleLinks
     : [element("details", {}, element("summary", {}, texts().singleLinks), ...singleLinks)];
-  return [group(texts().process, ...process), isDht ? "" : group(texts().disk, ...disk),
+  return [group(texts().process, ...process), isDht || node.lab ? "" : group(texts().disk, ...disk),
     group(texts().link, links(node.id, texts().allLinks), ...collapsedLinks)];
 }
 
@@ -52,15 +53,17 @@ function clientActions(client, moment, system, perform) {
     ...names.map((name) => group(labels[name], ...buttons(name)))];
 }
 
-const messageActions = (id, perform) =>
-  [group("", ...["hurry", "hold", "lose"].map((name) => actionButton(name, id, perform)))];
+const messageActions = (id, system, perform) =>
+  [group("", ...(system === "lab" ? ["lose"] : ["hurry", "hold", "lose"]).map((name) =>
+    actionButton(name, id, perform)))];
 
 const tableRow = (name, value) =>
   element("tr", {}, element("th", { scope: "row" }, name), element("td", {}, `${value}`));
 
 /** The state of a node, with the names of figure 2 of the Raft paper. */
 function drawNodeState(node, moment) {
-  if (!isUp(node) || node.look || node.store) return element("p", { class: "soft" }, texts().states[node.state]);
+  const hasRaft = !(node.look || node.store || node.lab);
+  if (!isUp(node) || !hasRaft) return element("p", { class: "soft" }, texts().states[node.state]);
   const timeLeft = node.stands === null ? null : Math.max(0, (node.stands - moment.at) / 1000);
   const state = element("table", { class: "state" }, element("tbody", {},
     tableRow(texts().role, texts().roles[node.role]), tableRow(texts().currentTerm, node.term),
@@ -80,7 +83,7 @@ function drawNodeState(node, moment) {
 const TITLES = {
   node: ([, id]) => `${texts().node} ${id}`,
   link: ([, from, to]) => `${texts().link} ${from} ↔ ${to}`,
-  client: ([, id]) => `${texts().client} ${id}`,
+  client: ([, id], { clients }) => `${texts().client} ${clients[id].name ?? id}`,
   message: ([, [, from, to, kind]]) => `${from} → ${to}: ${texts().messageKinds[kind] || kind}`,
 };
 
@@ -97,13 +100,13 @@ export function openActions(dialog, target, moment, system, performAction) {
     node: () => nodeActions(node, moment, perform),
     link: () => linkActions(first, second, perform),
     client: () => clientActions(first, moment, system, perform),
-    message: () => messageActions(first[0], perform),
+    message: () => messageActions(first[0], system, perform),
   }[kind]();
   const { wants, told } = kind === "client" ? moment.clients[first] : {};
   const traceText = kind === "message" ? first[4] : wants ?? told?.[0];
   const details = node ? drawNodeState(node, moment) : traceText ? element("p", { class: "soft" }, traceText) : "";
   dialog.className = "actions";
-  dialog.replaceChildren(element("h2", {}, TITLES[kind](target)), details, ...groups,
+  dialog.replaceChildren(element("h2", {}, TITLES[kind](target, moment)), details, ...groups,
     button(texts().close, () => dialog.close(), { class: "close" }));
   dialog.showModal();
   // The focus is on the first action, not on the state above it.

@@ -6,6 +6,7 @@ import { openCluster } from "./cluster.js";
 import { drawContents } from "./contents.js";
 import { button, element } from "./elements.js";
 import { drawCurrentEvent, drawMessages, drawTimeline, formatTime, setBeginning } from "./events.js";
+import { drawShownStates, drawStandardError, showsLab } from "./lab.js";
 import { drawHelp } from "./legend.js";
 import { Picture, drawLogs } from "./picture.js";
 import { Player } from "./player.js";
@@ -15,11 +16,11 @@ import { currentLanguage, setLanguage, texts } from "./texts.js";
 import { drawVerdict } from "./verdict.js";
 
 const SPEEDS = [[1 / 200, "1/200"], [1 / 100, "1/100"], [1 / 40, "1/40"], [1 / 15, "1/15"], [1 / 5, "1/5"], [1, "1"]];
-const DEFAULT_SCENARIO = "--seed 7 --calm 1 --nodes 5";
+const DEFAULT_SCENARIO = showsLab() ? "" : "--seed 7 --calm 1 --nodes 5";
 /** The sizes of a new cluster, the usual one first. All systems that are not listed have those of `kv`. */
 const CLUSTER_SIZES = { kv: [3, 5, 4, 7, 1], dht: [16, 8, 12, 20, 30], dynamo: [5, 4, 6, 7, 8] };
 /** The systems without Raft. */
-const WITHOUT_RAFT = ["dht", "dynamo"];
+const WITHOUT_RAFT = ["dht", "dynamo", "lab"];
 
 const byId = (id) => document.getElementById(id);
 const dialog = byId("dialog");
@@ -37,8 +38,10 @@ function onStep(moment) {
   if (player.isPlaying && moment.weight === 0) return;
   byId("caption").textContent = moment.says;
   drawLogs(byId("logs"), moment);
-  drawContents(byId("contents"), moment, chooseNode);
+  if (showsLab()) drawShownStates(byId("contents"), moment.nodes);
+  else drawContents(byId("contents"), moment, chooseNode);
   drawCurrentEvent(byId("now"), moment, request);
+  drawStandardError(byId("now"), moment.stderr ?? []);
   drawMessages(byId("messages"), moment, selectTarget);
   loadTimeline(moment);
 }
@@ -67,7 +70,8 @@ function chooseNode(node) {
 let wasPlaying = false;
 function onTime(now) {
   picture.move(now);
-  drawVerdict(byId("verdict"), player.brokenGuarantee);
+  // A run of the lab has ended before it is shown, and its verdict says which moments to look at.
+  drawVerdict(byId("verdict"), showsLab() ? player.progress.found : player.brokenGuarantee);
   const slider = byId("time");
   if (document.activeElement !== slider || player.isPlaying) slider.value = now;
   byId("clock").textContent = about.recording ? formatTime(now) : `${(now / 1000).toFixed(1)} ms`;
@@ -98,24 +102,31 @@ function updateAddress(state = history.state) {
 // ---- what a reader can do ------------------------------------------------------------------------
 function selectTarget(target) {
   player.pause();
-  openActions(dialog, target, player.moment, about.system, about.recording ? null : performAction);
+  const isFixed = about.recording || about.isRealTime || (showsLab() && target[0] === "client");
+  openActions(dialog, target, player.moment, about.system, isFixed ? null : performAction);
 }
 
 /** Performs an action. This creates a new scenario, which gets its own address. */
 async function performAction(action) {
   updateAddress();
-  const { scenario, at } = await request("deed", { step: player.step, deed: action });
+  const { scenario, at, refusal } = await request("deed", { step: player.step, deed: action });
+  if (refusal) {
+    showMessage(texts().faultsHaveEnded);
+    return;
+  }
   if (guide.part) {
     guide.close();
     showMessage(texts().storyLeft);
   }
+  if (showsLab()) showMessage(texts().running);
   await player.open(scenario, at);
+  if (showsLab()) showMessage(texts().labTagline);
   history.pushState({ isAction: true }, "", currentHash());
   showUndo();
 }
 
 async function causeFault(name) {
-  if (about.recording) return;
+  if (about.recording || about.isRealTime) return;
   player.pause();
   // The last action may still be opening its scenario.
   await player.lastTask;
@@ -130,7 +141,7 @@ function onOpen(openedRun) {
   picture.open(about.clients);
   byId("time").min = about.recording?.begins ?? 0;
   byId("time").max = about.end;
-  byId("faults").hidden = about.system === "dht" || Boolean(about.recording);
+  byId("faults").hidden = about.system === "dht" || Boolean(about.recording || about.isRealTime);
   byId("contents").hidden = Boolean(about.recording);
   for (const one of byId("faults").children) {
     one.hidden = WITHOUT_RAFT.includes(about.system) && "needsRaft" in one.dataset;
@@ -173,14 +184,14 @@ async function showFullRun() {
     : element("div", { class: "bad" }, element("p", {}, texts().runFailed), element("pre", {}, found));
   const difference = differs === null ? "" : element("div", {}, element("p", {}, texts().runDiffers),
     element("pre", { id: "difference" }, differs));
-  if (!page) {
+  if (!command) {
     openDialog("full-run", result);
     return;
   }
   openDialog("full-run", result, difference,
     element("p", {}, `${texts().eventHash}: `, element("code", { id: "hash" }, hash)),
     element("p", {}, `${texts().command}: `, element("code", { id: "command" }, command)),
-    element("iframe", { srcdoc: page, title: texts().fullRun }));
+    page ? element("iframe", { srcdoc: page, title: texts().fullRun }) : "");
 }
 
 async function chooseStory() {
@@ -277,13 +288,13 @@ function menuButtons() {
     const back = button(texts().backToCluster, () => location.assign("../"), { id: "back-to-cluster" });
     return location.pathname.endsWith("/cluster/replay/") ? [back, reload] : [reload];
   }
-  return [button(texts().stories, chooseStory, { id: "stories", class: "main" }),
-    button(texts().newCluster, configureCluster), button(texts().fullRun, showFullRun, { id: "full-run" }),
-    button(texts().copyLink, copyLink)];
+  const ofRun = [button(texts().fullRun, showFullRun, { id: "full-run" }), button(texts().copyLink, copyLink)];
+  return showsLab() ? ofRun : [button(texts().stories, chooseStory, { id: "stories", class: "main" }),
+    button(texts().newCluster, configureCluster), ...ofRun];
 }
 
 function drawMenuAndControls() {
-  showMessage(showsRecording(location) ? texts().recordingTagline : texts().tagline);
+  showMessage(texts()[showsRecording(location) ? "recordingTagline" : showsLab() ? "labTagline" : "tagline"]);
   byId("menu").replaceChildren(...menuButtons(), button(texts().otherLanguage, toggleLanguage, { id: "language" }),
     button("◐", toggleTheme, { "aria-label": texts().theme, title: texts().theme }),
     button("?", showHelp, { id: "help", "aria-label": texts().help, title: texts().help }));
@@ -319,8 +330,8 @@ document.addEventListener("keydown", (event) => {
   if (!about || dialog.open || event.ctrlKey || event.metaKey || event.altKey) return;
   const { target } = event;
   if (target.matches("input, select, textarea") || (event.key === " " && target.matches("button"))) return;
-  const node = /^[1-9]$/.test(event.key) ? Number(event.key) : 0;
-  const command = node > 0 && node <= about.nodes ? () => selectTarget(["node", node]) : KEYS[event.key];
+  const node = player.moment?.nodes.find(({ id }) => `${id}` === event.key);
+  const command = node ? () => selectTarget(["node", node.id]) : KEYS[event.key];
   if (!command) return;
   event.preventDefault();
   command();

@@ -26,8 +26,9 @@ const MESSAGE_GROUPS = {
   Store: "entries", Stored: "entries", Gossip: "heartbeats", Offer: "snapshots", Lacking: "snapshots",
   Partitions: "votes", Leaves: "votes", Keys: "votes", Want: "votes", Review: "heartbeats", Reviewed: "heartbeats",
   Purge: "heartbeats", Pong: "heartbeats",
+  request_vote: "votes", vote: "votes", append: "entries", appended: "entries",
 };
-export const messageGroup = (kind) => MESSAGE_GROUPS[kind] || "requests";
+export const messageGroup = (kind) => (Object.hasOwn(MESSAGE_GROUPS, kind) ? MESSAGE_GROUPS[kind] : "requests");
 
 /** The sign on a message that accepts or rejects something; empty for all others. */
 function replySign([, , , kind, text]) {
@@ -75,7 +76,7 @@ export class Picture {
   /** Places all nodes and clients, after nodes were added or removed. */
   placeAll(nodes) {
     const isDht = isHashTable(nodes);
-    this.nodeRadius = isDht ? Math.max(11, Math.min(20, Math.round(500 / nodes.length))) : 34;
+    this.nodeRadius = Math.max(11, Math.min(isDht ? 20 : 34, Math.round(500 / nodes.length)));
     const ringRadius = nodes.length > 5 ? 165 : 150;
     const evenPositions = () => new Map(nodes.map((node, index) => [node.id, index / nodes.length]));
     const positions = isDht ? ringPositions(nodes) : evenPositions();
@@ -94,7 +95,8 @@ export class Picture {
     this.captionLengthMax = Math.floor(distance / CHARACTER_WIDTH);
     const height = HEIGHT + 2 * (this.captionLinesMax - 1) * LINE_HEIGHT;
     this.svg.setAttribute("viewBox", `0 0 ${WIDTH} ${height}`);
-    this.svg.setAttribute("class", isDht ? `hash-table ${this.nodeRadius < 20 ? "many-nodes" : ""}` : "");
+    this.svg.setAttribute("class", isDht ? `hash-table ${this.nodeRadius < 20 ? "many-nodes" : ""}`
+      : this.nodeRadius < 30 ? "small-nodes" : "");
     this.messageShapes = new Map();
     this.messages.replaceChildren();
     this.nodes.replaceChildren();
@@ -112,26 +114,26 @@ export class Picture {
       term: svgElement("text", { class: "term", y: 17 }),
       role: svgElement("text", { class: "role", y: radius + (radius > 30 ? 23 : 14) }),
     };
+    shapes.name = svgElement("text", { class: "name", y: radius > 30 ? 3 : 6 }, `${id}`);
     const open = () => this.openActions(["node", id]);
     shapes.node = svgElement("g", { class: "node", transform: `translate(${x} ${y})`, tabindex: 0, role: "button",
       onclick: open, onkeydown: (event) => (event.key === "Enter" ? open() : null),
       onfocus: () => this.chooseNode(id) },
     shapes.timeout, svgElement("circle", { class: "body", r: radius }),
-    svgElement("text", { class: "name", y: radius > 30 ? 3 : 6 }, `${id}`),
-    shapes.term, shapes.role);
+    shapes.name, shapes.term, shapes.role);
     this.nodes.append(shapes.node);
     return shapes;
   }
 
   drawClient(id, [x, y]) {
     const caption = svgElement("text", { class: "caption" });
+    const name = svgElement("text", { class: "name", y: 4 }, `c${id}`);
     const open = () => this.openActions(["client", id]);
     const client = svgElement("g", { class: "client", transform: `translate(${x} ${y})`, tabindex: 0, role: "button",
       onclick: open, onkeydown: (event) => (event.key === "Enter" ? open() : null) },
-    svgElement("rect", { x: -28, y: -13, width: 56, height: 26, rx: 5 }),
-    svgElement("text", { class: "name", y: 4 }, `c${id}`), caption);
+    svgElement("rect", { x: -28, y: -13, width: 56, height: 26, rx: 5 }), name, caption);
     this.clients.append(client);
-    return { client, caption };
+    return { client, name, caption };
   }
 
   drawLinks(pairs) {
@@ -168,6 +170,7 @@ export class Picture {
     const isStore = isLeaderlessStore(nodes);
     for (const node of nodes) {
       if (node.look) this.showHashTableNode(node);
+      else if (node.lab) this.showLabNode(node);
       else if (isStore) this.showStoreNode(node);
       else this.showNode(node, nodes);
     }
@@ -217,6 +220,18 @@ export class Picture {
     shapes.node.setAttribute("aria-label", `${texts().node} ${node.id}: ${label}`);
   }
 
+  /** A node of the lab has a role and a term only if it shows them. */
+  showLabNode(node) {
+    const shapes = this.nodeShapes.get(node.id);
+    const role = node.state === "up" ? texts().roles[node.role] ?? "" : texts().states[node.state];
+    const term = node.term === null ? "" : `${texts().term} ${node.term}`;
+    shapes.node.setAttribute("class", `node ${node.state} ${node.role ?? ""}`);
+    shapes.name.textContent = node.name;
+    shapes.term.textContent = term;
+    shapes.role.textContent = role;
+    shapes.node.setAttribute("aria-label", [node.name, role, term].filter(Boolean).join(", "));
+  }
+
   showNode(node, nodes) {
     const shapes = this.nodeShapes.get(node.id);
     const isUp = node.state === "up" || node.state === "paused";
@@ -247,11 +262,12 @@ export class Picture {
       const shapes = this.clientShapes[client.id];
       const [, outcome] = client.told ?? ["", ""];
       const caption = client.caption ?? [];
+      if (client.name) shapes.name.textContent = client.name;
       const lines = caption.flatMap((part) => wrap(part, this.captionLengthMax, this.captionLinesMax));
       shapes.caption.replaceChildren(...lines.map((line, index) =>
         svgElement("tspan", { x: 0, y: CAPTION_Y + index * LINE_HEIGHT }, line)));
       shapes.client.setAttribute("class", `client ${client.wants ? "waits" : outcome}`);
-      shapes.client.setAttribute("aria-label", `${texts().client} ${client.id}: ${caption.join(", ")}`);
+      shapes.client.setAttribute("aria-label", `${texts().client} ${client.name ?? client.id}: ${caption.join(", ")}`);
     }
   }
 
@@ -313,6 +329,7 @@ export class Picture {
 export function drawLogs(host, moment) {
   if (isHashTable(moment.nodes)) return drawHashTable(host, moment);
   if (isLeaderlessStore(moment.nodes)) return drawReplicas(host, moment.nodes);
+  if (moment.nodes.every((node) => node.lab && node.role === null)) return host.replaceChildren();
   const last = Math.max(0, ...moment.nodes.flatMap((node) => node.log.map(([index]) => index)));
   const columns = Math.max(4, Math.min(12, Math.floor(host.clientWidth / 105)));
   const first = Math.max(1, last - columns + 1);
@@ -335,6 +352,6 @@ export function drawLogs(host, moment) {
     ...indexes.map((index) => element("th", { scope: "col" }, `${index}`)));
   const rows = moment.nodes.filter((node) => node.state !== "unused").map((node) =>
     element("tr", { class: node.role === "leader" && node.state === "up" ? "leader" : "" },
-      element("th", { scope: "row" }, `${node.id}`), ...indexes.map((index) => cell(node, index))));
+      element("th", { scope: "row" }, `${node.name ?? node.id}`), ...indexes.map((index) => cell(node, index))));
   return host.replaceChildren(title, element("table", {}, element("thead", {}, head), element("tbody", {}, ...rows)));
 }

@@ -212,6 +212,6 @@ export class Player {
   /** True while no message is in flight. The nodes of the hash table are often idle for seconds. */
   isIdle() {
     const isInFlight = ([, , , , , , end]) => end === null || end > this.at;
-    return this.about.system === "dht" && !this.moment.flights.some(isInFlight);
+    return ["dht", "lab"].includes(this.about.system) && !this.moment.flights.some(isInFlight);
   }
 }

@@ -77,6 +77,7 @@ const TEXT_FILES: &[PageFile] = files! {
     "elements.js": SCRIPT;
     "events.js": SCRIPT;
     "figure.js": SCRIPT;
+    "lab.js": SCRIPT;
     "legend.js": SCRIPT;
     "main.js": SCRIPT;
     "picture.js": SCRIPT;

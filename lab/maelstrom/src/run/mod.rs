@@ -22,11 +22,10 @@ use std::{
 
 use kernel::Rng;
 
-use self::{clients::Clients, network::Network, node::Node};
+use self::{clients::Clients, node::Node};
 use crate::{
-    action::{ActionKind, LinkAction},
+    action::ActionKind,
     fault::{self, PlannedFault},
-    history::Operation,
     message::{Message, node_name},
     options::Options,
     report::{Failure, Report},
@@ -36,7 +35,8 @@ use crate::{
     verdict::Verdict,
     workloads::{self, Workload},
 };
-pub use node::NodeState;
+pub(crate) use network::Network;
+use node::NodeState;
 
 /// A test of a cluster with one seed.
 pub struct Run {
@@ -245,34 +245,10 @@ impl Run {
         (verdict.violation.take().map(Failure::Violation), verdict)
     }
 
-    /// The options of the run.
-    #[must_use]
-    pub const fn options(&self) -> &Options {
-        &self.options
-    }
-
     /// The time since the run began.
     #[must_use]
     pub const fn now_ns(&self) -> u64 {
         self.now_ns
-    }
-
-    /// What has happened so far.
-    #[must_use]
-    pub const fn trace(&self) -> &Trace {
-        &self.trace
-    }
-
-    /// The operations so far. Those that are open look as if they had timed out.
-    #[must_use]
-    pub fn history(&self) -> &[Operation] {
-        &self.clients.history
-    }
-
-    /// What is wrong with a link now.
-    #[must_use]
-    pub fn link_fault(&self, from: usize, to: usize) -> Option<LinkAction> {
-        self.network.link_fault(from, to)
     }
 
     fn plan(&mut self, at_ns: u64, event: Planned) {

@@ -19,7 +19,7 @@ const SERVICE_LATENCY_NS_MIN: u64 = MILLISECOND_NS / 10;
 const SLOW_NS: u64 = 100 * MILLISECOND_NS;
 
 #[derive(Debug)]
-pub(super) struct Network {
+pub(crate) struct Network {
     seed: u64,
     node_count: usize,
     mean_ns: u64,
@@ -28,13 +28,13 @@ pub(super) struct Network {
     /// Each link has its own random numbers, so that a run changes little when shrinking removes a request.
     rngs: BTreeMap<(Party, Party), Rng>,
     /// The planned faults that have begun and not ended, by their numbers.
-    pub(super) faults: BTreeMap<u64, Fault>,
+    pub(crate) faults: BTreeMap<u64, Fault>,
     /// What readers have done to links. It overrides the planned cuts of that time.
     actions: BTreeMap<(usize, usize), LinkAction>,
 }
 
 impl Network {
-    pub(super) const fn new(options: &Options, seed: u64) -> Self {
+    pub(crate) const fn new(options: &Options, seed: u64) -> Self {
         Self {
             seed,
             node_count: options.node_count,
@@ -51,7 +51,7 @@ impl Network {
     ///
     /// # Errors
     /// The [`Fate`] of a message that never arrives.
-    pub(super) fn send(&mut self, from: Party, to: Party) -> Result<(u64, Option<u64>), Fate> {
+    pub(crate) fn send(&mut self, from: Party, to: Party) -> Result<(u64, Option<u64>), Fate> {
         let link = match (from, to) {
             (Party::Client(_), _) | (_, Party::Client(_)) => return Ok((0, None)),
             (Party::Node(from), Party::Node(to)) if from != to => Some((from, to)),
@@ -92,7 +92,7 @@ impl Network {
         Ok((latency_ns, copy_after_ns.map(|after_ns| latency_ns + after_ns)))
     }
 
-    pub(super) fn link_fault(&self, from: usize, to: usize) -> Option<LinkAction> {
+    pub(crate) fn link_fault(&self, from: usize, to: usize) -> Option<LinkAction> {
         match self.actions.get(&(from, to)) {
             Some(LinkAction::Heal) => None,
             _ if self.faults.values().any(|fault| fault.cuts(from, to)) => Some(LinkAction::Cut),
@@ -100,18 +100,18 @@ impl Network {
         }
     }
 
-    pub(super) fn begin(&mut self, number: u64, fault: Fault) {
+    pub(crate) fn begin(&mut self, number: u64, fault: Fault) {
         self.actions
             .retain(|(from, to), action| *action != LinkAction::Heal || !fault.cuts(*from, *to));
         self.faults.insert(number, fault);
     }
 
-    pub(super) fn perform(&mut self, action: LinkAction, links: Links) {
+    pub(crate) fn perform(&mut self, action: LinkAction, links: Links) {
         self.actions.extend(links.list(self.node_count).into_iter().map(|link| (link, action)));
     }
 
     /// Ends what readers have done.
-    pub(super) fn end_actions(&mut self) {
+    pub(crate) fn end_actions(&mut self) {
         self.actions.clear();
     }
 }

@@ -29,7 +29,7 @@ const LOG_END_LINES: usize = 10;
 
 /// How far a node has started.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum NodeState {
+pub(super) enum NodeState {
     /// It has no process.
     Down,
     /// It has not answered `init`.

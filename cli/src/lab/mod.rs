@@ -1,0 +1,50 @@
+//! `archipel lab`: runs anybody's program under faults, and judges it. `docs/lab.md` is the manual.
+//!
+//! ```text
+//!   program_options  run_options     which programs run; Maelstrom's options and ours
+//!   test ─▶ search ─▶ summary        many seeds, and a failure repeated and shrunk; the result for people or as JSON
+//!   play                             one run in the player
+//! ```
+
+mod play;
+mod program_options;
+mod run_options;
+mod search;
+mod summary;
+mod test;
+
+use std::ffi::OsString;
+
+use clap::Subcommand;
+
+use crate::exit::CommandResult;
+
+/// Test your own program, in any language, under faults. It speaks the protocol of Jepsen's Maelstrom.
+#[derive(Debug, Subcommand)]
+pub(crate) enum LabCommand {
+    Test(Box<test::TestOptions>),
+    Play(Box<play::PlayOptions>),
+}
+
+/// Runs a subcommand of `archipel lab`.
+pub(crate) fn run(command: &LabCommand) -> CommandResult {
+    match command {
+        LabCommand::Test(options) => test::run(options),
+        LabCommand::Play(options) => play::run(options),
+    }
+}
+
+/// Turns the typographic dashes of options that were copied from a web page into hyphens. Such an option would
+/// otherwise go to the program, and a test would pass without the faults that it asks for.
+pub(crate) fn repair_dashes(args: &mut [OsString]) {
+    if args.get(1).is_none_or(|command| command != "lab") {
+        return;
+    }
+    for arg in args.iter_mut().take_while(|arg| *arg != "--") {
+        let text = arg.to_str().unwrap_or_default();
+        let name = text.trim_start_matches(['-', '–', '—', '−']);
+        if !text[..text.len() - name.len()].is_ascii() {
+            *arg = format!("{}{name}", if name.len() == 1 { "-" } else { "--" }).into();
+        }
+    }
+}

@@ -1,0 +1,83 @@
+//! `archipel lab play`: one run in the player. The page chooses a seed and adds faults; the programs run here.
+
+use std::sync::Arc;
+
+use clap::Args;
+use maelstrom::{options::Options, playback::LabSession};
+use play::address_hash;
+
+use super::{run_options::RunOptions, search::Runner};
+use crate::{
+    exit::{CommandError, CommandResult},
+    play::{Runs, Session, Site, file_without_modules, serve_and_open},
+    progress::Progress,
+};
+
+/// Watch a run of your program in the browser, forwards and backwards, and add faults.
+///
+/// The page shows every message, what each node wrote to standard error, and the state that it chose to show. A failed
+/// `archipel lab test` prints the command that opens its run. After you have changed your program, reload the page.
+///
+/// A run in real time happens once, before the page opens, and can only be watched.
+#[derive(Args, Debug)]
+#[command(after_help = "\
+Examples:
+  archipel lab play -w broadcast --bin ./node.py --nemesis partition
+  archipel lab play -w lin-kv --bin ./raft.py --node-count 3 --seed 7")]
+pub(crate) struct PlayOptions {
+    #[command(flatten)]
+    run: RunOptions,
+    /// The port on this machine; 0 chooses a free one.
+    #[arg(long, value_name = "PORT", default_value_t = 7400, help_heading = "Page")]
+    port: u16,
+    /// Only print the address of the page.
+    #[arg(long, help_heading = "Page")]
+    no_open: bool,
+}
+
+impl Session for LabSession {
+    fn respond(&mut self, request: &str) -> String {
+        self.respond(request)
+    }
+}
+
+/// Runs the command.
+pub(super) fn run(options: &PlayOptions) -> CommandResult {
+    let setup = options.run.setup(10)?;
+    let scenario = LabSession::scenario(&setup.options, setup.seed);
+    let watched = if setup.options.is_real_time {
+        let progress = Progress::new(false);
+        progress.show("Running by the wall clock …");
+        let report = Runner::new(setup.programs.clone()).run(&setup.options, setup.seed);
+        progress.clear();
+        Some(Arc::new(report.map_err(CommandError::usage)?))
+    } else {
+        None
+    };
+    let run_options = options.run.clone();
+    let runs = Runs::of_sessions(move || {
+        let (mut runner, watched, run_options) =
+            (Runner::new(setup.programs.clone()), watched.clone(), run_options.clone());
+        let run = move |options: &Options, seed| {
+            watched.clone().map_or_else(|| runner.run(options, seed).map(Arc::new), Ok)
+        };
+        let command =
+            move |options: &Options, seed| run_options.command_line("test", options, seed);
+        Box::new(LabSession::new(
+            setup.options.clone(),
+            setup.seed,
+            Box::new(run),
+            Box::new(command),
+        ))
+    });
+    serve_and_open(
+        Site { find: file_without_modules, runs: Some(runs) },
+        options.port,
+        !options.no_open,
+        |port| {
+            let page = format!("http://127.0.0.1:{port}/?lab#{}", address_hash(&scenario));
+            println!("The run is at {page}\nStop with Ctrl-C.");
+            page
+        },
+    )
+}

@@ -1,0 +1,107 @@
+//! [`ProgramOptions`]: the program under test, and its arguments. A command comes only from here, never from a request.
+
+use std::ffi::OsString;
+
+use clap::Args;
+use programs::{Program, TimeWish};
+
+use crate::{
+    exit::{CommandError, CommandResult},
+    table::escape_line,
+};
+
+/// The program under test.
+#[derive(Args, Clone, Debug)]
+pub(crate) struct ProgramOptions {
+    /// The program: an executable file, or one in Python, JavaScript or TypeScript.
+    #[arg(long, value_name = "FILE")]
+    bin: Option<OsString>,
+    /// Arguments for the program, after `--`. Without --bin they are the whole command.
+    #[arg(value_name = "ARGS")]
+    args: Vec<OsString>,
+}
+
+impl ProgramOptions {
+    /// The words of the command.
+    pub(crate) fn command(&self) -> Vec<OsString> {
+        self.bin.iter().chain(&self.args).cloned().collect()
+    }
+
+    /// Finds the program.
+    pub(crate) fn program(&self) -> CommandResult<Program> {
+        if self.command().is_empty() {
+            return Err(CommandError::usage("Name your program with --bin FILE."));
+        }
+        Program::new(self.command()).map_err(CommandError::usage)
+    }
+
+    /// A command line for a shell: `archipel lab`, these words, and the program with its arguments.
+    pub(crate) fn command_line(&self, words: &[String]) -> String {
+        let text = |word: &OsString| word.to_string_lossy().into_owned();
+        let mut line = vec!["archipel".to_owned(), "lab".to_owned()];
+        line.extend_from_slice(words);
+        line.extend(self.bin.iter().flat_map(|bin| ["--bin".to_owned(), text(bin)]));
+        line.extend((!self.args.is_empty()).then(|| "--".to_owned()));
+        line.extend(self.args.iter().map(text));
+        line.iter().map(|word| quote(word)).collect::<Vec<_>>().join(" ")
+    }
+}
+
+/// True if the programs run in virtual time. If they cannot, a notice on standard error says why.
+pub(crate) fn choose_time(programs: &[Program], wish: TimeWish) -> bool {
+    let time = programs::choose_time(programs, wish);
+    if let Some(notice) = &time.notice {
+        eprintln!("{}", escape_line(notice));
+    }
+    time.is_virtual
+}
+
+/// A word for a POSIX shell.
+fn quote(word: &str) -> String {
+    let is_plain =
+        |character: char| character.is_ascii_alphanumeric() || "-_./,:=+@%".contains(character);
+    if !word.is_empty() && word.chars().all(is_plain) {
+        word.to_owned()
+    } else {
+        format!("'{}'", word.replace('\'', r"'\''"))
+    }
+}
+
+/// Splits a command into words at spaces that are not in quotes. No shell is involved, so nothing is expanded.
+pub(super) fn split_words(command: &str) -> Result<Vec<OsString>, String> {
+    let (mut words, mut word, mut open_quote) = (Vec::new(), None::<String>, None);
+    for character in command.chars() {
+        match open_quote {
+            Some(quote) if character == quote => open_quote = None,
+            None if matches!(character, '"' | '\'') => {
+                open_quote = Some(character);
+                word.get_or_insert_default();
+            }
+            None if character.is_whitespace() => words.extend(word.take()),
+            _ => word.get_or_insert_default().push(character),
+        }
+    }
+    words.extend(word);
+    match open_quote {
+        Some(quote) => Err(format!("a {quote} is not closed")),
+        None if words.is_empty() => Err("the command is empty".to_owned()),
+        None => Ok(words.into_iter().map(OsString::from).collect()),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::{quote, split_words};
+
+    #[test]
+    fn quotes_keep_a_word_together() {
+        assert_eq!(
+            split_words(r#" python3  "my node.py" a'b c' '' "#).unwrap(),
+            ["python3", "my node.py", "ab c", ""]
+        );
+        assert!(split_words("python3 'node.py").is_err());
+        assert!(split_words(" ").is_err());
+        assert_eq!(quote("./a.py"), "./a.py");
+        assert_eq!(quote("it's $HOME"), r"'it'\''s $HOME'");
+    }
+}

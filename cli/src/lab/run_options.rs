@@ -1,0 +1,265 @@
+//! [`RunOptions`]: the options of `maelstrom test` and ours, which `test` and `play` share, and the way back from the
+//! options of a run to its command line.
+
+use std::{collections::BTreeSet, str::FromStr};
+
+use clap::Args;
+use maelstrom::{
+    MILLISECOND_NS, SECOND_NS,
+    action::Action,
+    options::{ConsistencyModel, LatencyDistribution, Nemesis, Options, Selection, Topology},
+    run::Run,
+    workloads::WorkloadKind,
+};
+use programs::{Program, TimeWish};
+
+use super::program_options::{ProgramOptions, choose_time, split_words};
+use crate::exit::{CommandError, CommandResult};
+
+const FAULTS: &str = "Faults";
+const WORKLOAD: &str = "Details of workloads";
+const REPEAT: &str = "Repeating a run";
+
+/// What decides a run.
+#[derive(Args, Clone, Debug)]
+pub(crate) struct RunOptions {
+    /// What clients send: echo, unique-ids, broadcast, g-set, g-counter, pn-counter, lin-kv, kafka, txn-rw-register or
+    /// txn-list-append.
+    #[arg(short, long, value_name = "NAME", default_value = "lin-kv")]
+    workload: WorkloadKind,
+    #[command(flatten)]
+    program: ProgramOptions,
+    /// The number of nodes, which are called n0, n1, ...
+    #[arg(long, value_name = "N", default_value_t = 5)]
+    node_count: usize,
+    /// Maelstrom's list of names. Only their number counts.
+    #[arg(
+        long,
+        value_name = "NAMES",
+        value_delimiter = ',',
+        hide = true,
+        conflicts_with = "node_count"
+    )]
+    nodes: Vec<String>,
+    /// Run another program as one node, such as n1="node raft.ts". It runs with your rights.
+    #[arg(long, value_name = "NAME=COMMAND")]
+    node: Vec<String>,
+    /// The number of clients, or a multiple of the nodes such as 2n.
+    #[arg(long, value_name = "N", default_value = "1n")]
+    concurrency: String,
+    /// Requests a second, of all clients together.
+    #[arg(long, value_name = "N", default_value_t = 5.0)]
+    rate: f64,
+    /// For how long clients send requests. The default is 60 seconds for `test`, and 10 for `play`.
+    #[arg(long, value_name = "SECONDS", value_parser = parse_duration::<SECOND_NS>)]
+    time_limit: Option<u64>,
+    /// Run by the wall clock, like Maelstrom. Such a run cannot be repeated.
+    #[arg(long)]
+    real_time: bool,
+    /// Run in virtual time a program that ends each of its turns with `idle`: see `archipel docs lab`.
+    #[arg(long, conflicts_with = "real_time")]
+    takes_turns: bool,
+
+    /// The kinds of faults: partition, one-way, loss, duplicate, reorder, pause, clock, kill, or all.
+    #[arg(long, value_name = "KIND,...", value_delimiter = ',', help_heading = FAULTS, value_parser = parse_nemeses)]
+    nemesis: Vec<BTreeSet<Nemesis>>,
+    /// The mean duration of a fault, and of the time until the next one.
+    #[arg(long, value_name = "SECONDS", default_value = "10", help_heading = FAULTS)]
+    #[arg(value_parser = parse_duration::<SECOND_NS>)]
+    nemesis_interval: u64,
+    /// The mean latency between nodes, and to services.
+    #[arg(long, value_name = "MS", default_value = "0", help_heading = FAULTS)]
+    #[arg(value_parser = parse_duration::<MILLISECOND_NS>)]
+    latency: u64,
+    /// How it varies: constant, uniform or exponential.
+    #[arg(long, value_name = "NAME", default_value = "constant", help_heading = FAULTS)]
+    latency_dist: LatencyDistribution,
+
+    /// The share of requests that must succeed: total, or a fraction such as 0.9.
+    #[arg(long, value_name = "SHARE", help_heading = WORKLOAD, value_parser = parse_availability)]
+    availability: Option<f64>,
+    /// The neighbours that `broadcast` suggests: grid, line, total, tree2, tree3 or tree4.
+    #[arg(long, value_name = "NAME", default_value = "grid", help_heading = WORKLOAD)]
+    topology: Topology,
+    /// What transactions must guarantee, such as read-uncommitted, read-committed, snapshot-isolation or serializable.
+    #[arg(long, value_name = "MODEL,...", value_delimiter = ',', help_heading = WORKLOAD)]
+    #[arg(default_value = "strict-serializable")]
+    consistency_models: Vec<ConsistencyModel>,
+    /// The number of keys in use at a time.
+    #[arg(long, value_name = "N", help_heading = WORKLOAD)]
+    key_count: Option<usize>,
+    /// The most steps of a transaction.
+    #[arg(long, value_name = "N", default_value_t = 4, help_heading = WORKLOAD)]
+    max_txn_length: usize,
+    /// The number of writes after which a new key replaces an old one.
+    #[arg(long, value_name = "N", help_heading = WORKLOAD)]
+    max_writes_per_key: Option<usize>,
+
+    /// The seed of all random choices. Without it, a new one is drawn.
+    #[arg(long, value_name = "N", help_heading = REPEAT)]
+    seed: Option<u64>,
+    /// Send only the requests with these numbers, such as 3,7-9. Shrinking prints this option.
+    #[arg(long, value_name = "LIST", default_value = "all", help_heading = REPEAT)]
+    only_requests: Selection,
+    /// The same for faults; `none` leaves out all of them.
+    #[arg(long, value_name = "LIST", default_value = "all", help_heading = REPEAT)]
+    only_faults: Selection,
+    /// Faults at chosen milliseconds, as the player adds them: 500:kill:n1,900:start:n1,1000:cut:n0-n2.
+    #[arg(long, value_name = "LIST", value_delimiter = ',', help_heading = REPEAT)]
+    actions: Vec<Action>,
+}
+
+/// The checked options, with a program for each node.
+#[derive(Debug)]
+pub(super) struct Setup {
+    pub(super) options: Options,
+    pub(super) programs: Vec<Program>,
+    pub(super) seed: u64,
+}
+
+impl RunOptions {
+    /// Checks the options, finds the programs, and chooses between virtual and real time.
+    pub(super) fn setup(&self, default_time_limit_s: u64) -> CommandResult<Setup> {
+        let mut options = self.options(default_time_limit_s)?;
+        Run::new(&options, 0).map_err(CommandError::usage)?;
+        let mut programs = vec![self.program.program()?; options.node_count];
+        for replacement in &self.node {
+            let (node, program) = parse_node(replacement, options.node_count)
+                .map_err(|reason| CommandError::usage(format!("--node {replacement}: {reason}")))?;
+            programs[node] = program;
+        }
+        let wish = match (self.real_time, self.takes_turns) {
+            (true, _) => TimeWish::RealTime,
+            (_, true) => TimeWish::TakesTurns,
+            _ => TimeWish::Automatic,
+        };
+        options.is_real_time = !choose_time(&programs, wish);
+        if options.is_real_time && options.nemeses.remove(&Nemesis::Clock) {
+            eprintln!(
+                "The fault `clock` is left out, because the lab cannot set the clocks of programs in real time."
+            );
+        }
+        // A short seed is easier to type.
+        Ok(Setup {
+            options,
+            programs,
+            seed: self.seed.unwrap_or_else(|| host::random_u64() % 1_000_000),
+        })
+    }
+
+    fn options(&self, default_time_limit_s: u64) -> CommandResult<Options> {
+        let node_count = if self.nodes.is_empty() { self.node_count } else { self.nodes.len() };
+        let concurrency = match self.concurrency.strip_suffix('n') {
+            Some(factor) => usize::from_str(factor).map(|factor| factor.saturating_mul(node_count)),
+            None => self.concurrency.parse(),
+        };
+        let concurrency = concurrency.map_err(|_| {
+            CommandError::usage(
+                "--concurrency takes a number, or a multiple of the nodes such as 2n.",
+            )
+        })?;
+        Ok(Options {
+            concurrency,
+            rate: self.rate,
+            time_limit_ns: self.time_limit.unwrap_or(default_time_limit_s * SECOND_NS),
+            latency_ns: self.latency,
+            latency_distribution: self.latency_dist,
+            nemeses: self.nemesis.iter().flatten().copied().collect(),
+            nemesis_interval_ns: self.nemesis_interval,
+            topology: self.topology,
+            availability: self.availability,
+            consistency_models: self.consistency_models.clone(),
+            key_count: self.key_count,
+            max_txn_length: self.max_txn_length,
+            max_writes_per_key: self.max_writes_per_key,
+            requests: self.only_requests.clone(),
+            faults: self.only_faults.clone(),
+            actions: self.actions.clone(),
+            ..Options::new(self.workload, node_count)
+        })
+    }
+
+    /// The command that repeats a run of these programs with other options. Most defaults are left out.
+    pub(super) fn command_line(&self, subcommand: &str, options: &Options, seed: u64) -> String {
+        let mut words = vec![subcommand.to_owned()];
+        let defaults = option_texts(&Options::new(options.workload, options.node_count));
+        for ((name, text), (_, default)) in option_texts(options).into_iter().zip(defaults) {
+            if text != default || matches!(name, "-w" | "--node-count" | "--time-limit") {
+                words.extend([name.to_owned(), text]);
+            }
+        }
+        words.extend(self.real_time.then(|| "--real-time".to_owned()));
+        words.extend(self.takes_turns.then(|| "--takes-turns".to_owned()));
+        words.extend(
+            self.node.iter().flat_map(|replacement| ["--node".to_owned(), replacement.clone()]),
+        );
+        words.extend(["--seed".to_owned(), seed.to_string()]);
+        self.program.command_line(&words)
+    }
+}
+
+/// Each option with its value as text.
+fn option_texts(options: &Options) -> [(&'static str, String); 18] {
+    fn list<T: ToString>(items: impl IntoIterator<Item = T>) -> String {
+        items.into_iter().map(|item| item.to_string()).collect::<Vec<_>>().join(",")
+    }
+    let duration = |ns: u64, unit_ns: u64| (ns as f64 / unit_ns as f64).to_string();
+    [
+        ("-w", options.workload.name().to_owned()),
+        ("--node-count", options.node_count.to_string()),
+        ("--concurrency", options.concurrency.to_string()),
+        ("--time-limit", duration(options.time_limit_ns, SECOND_NS)),
+        ("--rate", options.rate.to_string()),
+        ("--latency", duration(options.latency_ns, MILLISECOND_NS)),
+        ("--latency-dist", options.latency_distribution.name().to_owned()),
+        ("--nemesis", list(options.nemeses.iter().map(|nemesis| nemesis.name()))),
+        ("--nemesis-interval", duration(options.nemesis_interval_ns, SECOND_NS)),
+        ("--topology", options.topology.name().to_owned()),
+        ("--availability", list(options.availability)),
+        ("--consistency-models", list(options.consistency_models.iter().map(|model| model.name()))),
+        ("--key-count", list(options.key_count)),
+        ("--max-txn-length", options.max_txn_length.to_string()),
+        ("--max-writes-per-key", list(options.max_writes_per_key)),
+        ("--only-requests", options.requests.to_string()),
+        ("--only-faults", options.faults.to_string()),
+        ("--actions", list(&options.actions)),
+    ]
+}
+
+/// Parses a number of units into nanoseconds.
+fn parse_duration<const UNIT_NS: u64>(text: &str) -> Result<u64, String> {
+    let units = text.parse::<f64>().ok().filter(|units| units.is_finite() && *units >= 0.0);
+    units
+        .map(|units| (units * UNIT_NS as f64).round() as u64)
+        .ok_or_else(|| "write a number, such as 10 or 0.5".into())
+}
+
+fn parse_availability(text: &str) -> Result<f64, String> {
+    let share = if text == "total" { Some(1.0) } else { text.parse().ok() };
+    share
+        .filter(|share| (0.0..=1.0).contains(share))
+        .ok_or_else(|| "write `total`, or a number from 0 to 1".into())
+}
+
+fn parse_nemeses(text: &str) -> Result<BTreeSet<Nemesis>, String> {
+    match text {
+        "all" => Ok(Nemesis::ALL.iter().copied().collect()),
+        "none" => Ok(BTreeSet::new()),
+        _ => text
+            .parse()
+            .map(|nemesis| BTreeSet::from([nemesis]))
+            .map_err(|advice| format!("{advice}, or all")),
+    }
+}
+
+/// Parses `n1=COMMAND`.
+fn parse_node(text: &str, node_count: usize) -> Result<(usize, Program), String> {
+    let (name, command) =
+        text.split_once('=').ok_or("write a name and a command, such as n1=./node.py.")?;
+    let node = name
+        .strip_prefix('n')
+        .and_then(|number| number.parse().ok())
+        .filter(|node| *node < node_count);
+    let node = node.ok_or_else(|| format!("the nodes are n0 to n{}.", node_count - 1))?;
+    Ok((node, Program::new(split_words(command).map_err(|reason| format!("{reason}."))?)?))
+}

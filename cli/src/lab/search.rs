@@ -1,0 +1,234 @@
+//! Runs seeds side by side until one fails. That one is run again, to see whether it repeats, and is then shrunk.
+
+use std::{
+    sync::{
+        Mutex, PoisonError,
+        atomic::{AtomicU64, Ordering},
+    },
+    thread,
+    time::{Duration, Instant},
+};
+
+use maelstrom::{
+    SECOND_NS,
+    explain::format_time,
+    options::{Options, Selection},
+    report::{Failure, Report},
+    run::Run,
+    shrink::shrink,
+    trace::SentMessage,
+    turn::Nodes,
+};
+use programs::{Lockstep, Program};
+
+use super::run_options::Setup;
+use crate::{
+    exit::{CommandError, CommandResult},
+    progress::Progress,
+};
+
+/// How long shrinking may take. The rest of the promised 30 seconds is left for the turn and the check under way.
+const SHRINK_TIME: Duration = Duration::from_secs(28);
+/// How often a long run shows its progress.
+const PROGRESS_INTERVAL: Duration = Duration::from_millis(200);
+
+/// The result of all seeds.
+#[derive(Debug)]
+pub(super) struct Outcome {
+    /// The first invalid run, or else the first undecided one, or else the first.
+    pub(super) report: Report,
+    /// The number of runs up to the first invalid one.
+    pub(super) runs: u64,
+    /// Whether an invalid run was the same the second time; `None` if it was not run again.
+    pub(super) repetition: Option<Repetition>,
+    /// A smaller run with the same failure.
+    pub(super) shrunk: Option<Report>,
+}
+
+#[derive(Debug)]
+pub(super) enum Repetition {
+    Same,
+    /// The first message that differs, in each of the two runs.
+    Differs([String; 2]),
+}
+
+/// Runs programs, in virtual or in real time as the options of each run say.
+pub(super) struct Runner {
+    programs: Vec<Program>,
+    lockstep: Option<Lockstep>,
+}
+
+impl Runner {
+    pub(super) const fn new(programs: Vec<Program>) -> Self {
+        Self { programs, lockstep: None }
+    }
+
+    /// Runs one seed to its end.
+    pub(super) fn run(&mut self, options: &Options, seed: u64) -> Result<Report, String> {
+        Ok(self.run_while(options, seed, |_| true)?.expect("nothing has stopped it"))
+    }
+
+    /// Runs one seed. In virtual time, it is given up as soon as `goes_on` returns false for the time of the run.
+    fn run_while(
+        &mut self,
+        options: &Options,
+        seed: u64,
+        mut goes_on: impl FnMut(u64) -> bool,
+    ) -> Result<Option<Report>, String> {
+        let mut run = Run::new(options, seed)?;
+        if options.is_real_time {
+            return Ok(Some(programs::run_in_real_time(run, &self.programs)));
+        }
+        let nodes = match &mut self.lockstep {
+            Some(nodes) => nodes,
+            none => none.insert(Lockstep::new(self.programs.clone())?),
+        };
+        while run.step_with(nodes) {
+            if !goes_on(run.now_ns()) {
+                (0..options.node_count).for_each(|node| nodes.kill(node));
+                return Ok(None);
+            }
+        }
+        Ok(Some(run.finish_with(nodes)))
+    }
+}
+
+/// The seeds that several threads share.
+struct Search<'a> {
+    setup: &'a Setup,
+    progress: &'a Progress,
+    count: u64,
+    /// The number of runs that were begun, and that have ended.
+    begun: AtomicU64,
+    ended: AtomicU64,
+    /// The number of runs that count: all, or those up to the first invalid one.
+    needed: AtomicU64,
+    /// The run to show, and its rank: lower ones replace it.
+    chosen: Mutex<Option<((u8, u64), Report)>>,
+}
+
+impl Search<'_> {
+    fn work(&self) -> Result<(), String> {
+        let mut runner = Runner::new(self.setup.programs.clone());
+        loop {
+            let number = self.begun.fetch_add(1, Ordering::Relaxed);
+            let is_needed = || number < self.needed.load(Ordering::Relaxed);
+            if !is_needed() {
+                return Ok(());
+            }
+            let (seed, mut shown_at) = (self.setup.seed.wrapping_add(number), Instant::now());
+            self.show_progress(None);
+            let goes_on = |now_ns| {
+                if self.count == 1
+                    && self.progress.is_shown()
+                    && shown_at.elapsed() > PROGRESS_INTERVAL
+                {
+                    shown_at = Instant::now();
+                    self.show_progress(Some(now_ns));
+                }
+                is_needed()
+            };
+            let Some(report) = runner.run_while(&self.setup.options, seed, goes_on)? else {
+                return Ok(());
+            };
+            self.ended.fetch_add(1, Ordering::Relaxed);
+            if report.failure.is_some() {
+                self.needed.fetch_min(number + 1, Ordering::Relaxed);
+            }
+            let rank = (
+                u8::from(report.failure.is_none()) * (1 + u8::from(report.undecided.is_none())),
+                number,
+            );
+            let mut chosen = self.chosen.lock().unwrap_or_else(PoisonError::into_inner);
+            if chosen.as_ref().is_none_or(|(other, _)| rank < *other) {
+                *chosen = Some((rank, report));
+            }
+        }
+    }
+
+    fn show_progress(&self, now_ns: Option<u64>) {
+        let seconds = self.setup.options.time_limit_ns.div_ceil(SECOND_NS);
+        match now_ns {
+            _ if self.count > 1 => {
+                self.progress.show_count(
+                    self.ended.load(Ordering::Relaxed) as usize,
+                    self.count as usize,
+                    "seeds",
+                );
+            }
+            Some(now_ns) => {
+                self.progress.show_count(
+                    (now_ns / SECOND_NS).min(seconds) as usize,
+                    seconds as usize,
+                    "seconds",
+                );
+            }
+            None => self.progress.show(&format!("Sending requests for {seconds} seconds …")),
+        }
+    }
+}
+
+/// Runs `count` seeds in `jobs` threads, and examines the first failure.
+pub(super) fn search(
+    setup: &Setup,
+    count: u64,
+    jobs: u64,
+    shrinks: bool,
+    progress: &Progress,
+) -> CommandResult<Outcome> {
+    let [begun, ended, needed] = [0, 0, count].map(AtomicU64::new);
+    let search = Search { setup, progress, count, begun, ended, needed, chosen: Mutex::new(None) };
+    thread::scope(|scope| {
+        let workers: Vec<_> = (0..jobs.min(count)).map(|_| scope.spawn(|| search.work())).collect();
+        workers.into_iter().try_for_each(|worker| worker.join().expect("a run does not panic"))
+    })
+    .map_err(CommandError::usage)?;
+    let chosen = search.chosen.into_inner().unwrap_or_else(PoisonError::into_inner);
+    let (_, report) = chosen.expect("at least one seed has run");
+    let mut outcome =
+        Outcome { report, runs: search.needed.into_inner(), repetition: None, shrunk: None };
+    // A program that hangs or floods would only do that again, and its limit is not reached at the same message.
+    let is_by_limit =
+        |failure: &Failure| matches!(failure.rule(), "hang" | "flood" | "memory" | "fork");
+    if !setup.options.is_real_time
+        && outcome.report.failure.as_ref().is_some_and(|failure| !is_by_limit(failure))
+    {
+        examine(setup, &mut outcome, shrinks, progress).map_err(CommandError::usage)?;
+    }
+    progress.clear();
+    Ok(outcome)
+}
+
+fn examine(
+    setup: &Setup,
+    outcome: &mut Outcome,
+    shrinks: bool,
+    progress: &Progress,
+) -> Result<(), String> {
+    let (first, mut runner) = (&outcome.report, Runner::new(setup.programs.clone()));
+    progress.show(&format!("Seed {} is invalid. Running it again …", first.seed));
+    let second = runner.run(&first.options, first.seed)?;
+    if let Some(messages) = first.first_difference(&second) {
+        let describe =
+            |sent: &SentMessage| format!("{}  {}", format_time(sent.sent_ns), sent.describe());
+        let texts =
+            messages.map(|message| message.map_or_else(|| "no more messages".to_owned(), describe));
+        outcome.repetition = Some(Repetition::Differs(texts));
+        return Ok(());
+    }
+    outcome.repetition = Some(Repetition::Same);
+    // A run with chosen requests was shrunk before.
+    if shrinks && first.options.requests == Selection::All {
+        let (deadline, mut attempts) = (Instant::now() + SHRINK_TIME, 0);
+        let shrunk = shrink(second, |options| {
+            attempts += 1;
+            progress.show(&format!(
+                "Seed {} is invalid. Looking for a smaller run: attempt {attempts} …",
+                first.seed
+            ));
+            runner.run_while(options, first.seed, |_| Instant::now() < deadline).ok()?
+        });
+        outcome.shrunk = (shrunk.options != first.options).then_some(shrunk);
+    }
+    Ok(())
+}

@@ -1,0 +1,109 @@
+//! `archipel lab test`: runs a program with random requests and faults, and judges what its clients saw.
+
+use std::{num::NonZero, thread};
+
+use clap::Args;
+use maelstrom::{explain::format_time, report::Report, trace::Event};
+
+use super::{run_options::RunOptions, search::search, summary::Summary};
+use crate::{
+    exit::{CommandResult, Exit},
+    progress::Progress,
+    table::{escape_line, escape_lines, print_json},
+};
+
+const OUTPUT: &str = "Output";
+
+/// Run your program as a cluster, with random requests and faults, and judge it.
+///
+/// This takes the options of `maelstrom test`. Programs in Python, JavaScript and TypeScript run in virtual time: much
+/// faster than by the clock, and the same way for the same seed. A failure is shrunk to a few requests, and explained.
+#[derive(Args, Debug)]
+#[command(after_help = "\
+Examples:
+  archipel lab test -w echo --bin ./echo.py --node-count 1 --time-limit 10
+  archipel lab test -w broadcast --bin ./node.py --nemesis partition
+  archipel lab test -w lin-kv --bin ./raft.py --nemesis all --seeds 20
+  archipel lab test --bin ./raft.py --node n1=./raft.ts -- --verbose
+
+Exit codes:
+  0  all runs are valid
+  1  a run is invalid, or the program misbehaved
+  2  the command is wrong
+  4  the checker could not decide")]
+pub(crate) struct TestOptions {
+    #[command(flatten)]
+    run: RunOptions,
+    /// Run this many seeds, beginning with --seed, until one fails.
+    #[arg(long, visible_alias = "test-count", value_name = "N", default_value = "1")]
+    seeds: NonZero<u64>,
+    /// The number of seeds that run at a time. The default is one for each processor, and one in real time.
+    #[arg(long, value_name = "N")]
+    jobs: Option<NonZero<u64>>,
+    /// Do not look for a smaller run with the same failure.
+    #[arg(long)]
+    no_shrink: bool,
+    /// Print the result as JSON.
+    #[arg(long, help_heading = OUTPUT)]
+    json: bool,
+    /// After the run, print what the nodes wrote to standard error.
+    #[arg(long, help_heading = OUTPUT)]
+    log_stderr: bool,
+    /// Also print each message when it is sent.
+    #[arg(long, help_heading = OUTPUT)]
+    log_net_send: bool,
+    /// Also print each message when a node gets it.
+    #[arg(long, help_heading = OUTPUT)]
+    log_net_recv: bool,
+}
+
+/// Runs the command.
+pub(super) fn run(options: &TestOptions) -> CommandResult {
+    let setup = options.run.setup(60)?;
+    let processors = thread::available_parallelism().map_or(1, |count| count.get() as u64);
+    let jobs =
+        options.jobs.map_or(if setup.options.is_real_time { 1 } else { processors }, NonZero::get);
+    let outcome = search(
+        &setup,
+        options.seeds.get(),
+        jobs,
+        !options.no_shrink,
+        &Progress::new(options.json),
+    )?;
+    let summary = Summary { outcome: &outcome, first_seed: setup.seed, run_options: &options.run };
+    print_log(summary.smallest(), options);
+    if options.json {
+        print_json(&summary.to_json());
+    } else {
+        println!("{}", escape_lines(&summary.to_text()));
+    }
+    Ok(match (&outcome.report.failure, &outcome.report.undecided) {
+        (Some(_), _) => Exit::Missing,
+        (None, Some(_)) => Exit::Unknown,
+        (None, None) => Exit::Success,
+    })
+}
+
+/// Prints the lines that the `--log` options ask for, on standard error.
+fn print_log(report: &Report, options: &TestOptions) {
+    for step in &report.trace.steps {
+        let print =
+            |line: String| eprintln!("{:>10}  {}", format_time(step.at_ns), escape_line(&line));
+        if let Event::Turn(node, input) = step.event {
+            if let Some(message) =
+                input.filter(|_| options.log_net_recv).map(|number| &report.trace.messages[number])
+            {
+                print(format!("n{node} gets from {}: {}", message.from, message.body));
+            }
+            step.log
+                .iter()
+                .filter(|_| options.log_stderr)
+                .for_each(|line| print(format!("n{node}: {line}")));
+        }
+        for message in
+            report.trace.messages[step.sent.clone()].iter().filter(|_| options.log_net_send)
+        {
+            print(format!("{} sends to {}: {}", message.from, message.to, message.body));
+        }
+    }
+}

@@ -1,0 +1,162 @@
+//! What the page draws at a step, as JSON.
+
+use serde_json::{Value, json};
+
+use super::{sentences::describe_step, timeline::Timeline};
+use crate::{
+    explain::format_body,
+    history::Outcome,
+    message::{abbreviate, code},
+    trace::{Event, Fate, Party, SentMessage},
+};
+
+/// The most clients in the picture.
+pub(super) const CLIENTS_MAX: usize = 10;
+/// The most messages in the picture, and in the list of a step.
+const MESSAGES_MAX: usize = 300;
+/// The most entries of a shown log in the picture of Raft.
+const ENTRIES_MAX: usize = 12;
+
+/// The page counts in microseconds.
+pub(super) fn to_us(ns: u64) -> f64 {
+    ns as f64 / 1_000.0
+}
+
+/// A step with its sentence.
+pub(super) fn summary(timeline: &Timeline, step: usize) -> Value {
+    json!({
+        "step": step,
+        "event": step,
+        "at": to_us(timeline.report.trace.steps[step].at_ns),
+        "weight": timeline.importance[step] as u8,
+        "says": describe_step(timeline, step),
+    })
+}
+
+/// The cluster at a step.
+pub(super) fn moment(timeline: &Timeline, number: usize) -> Value {
+    let report = &timeline.report;
+    let (steps, messages) = (&report.trace.steps, &report.trace.messages);
+    let step = &steps[number];
+    let input = match step.event {
+        Event::Turn(_, input) => input,
+        Event::Service(input) => Some(input),
+        _ => None,
+    };
+    let line = |number: usize| {
+        format!("{} → {}  {}", messages[number].from, messages[number].to, messages[number].body)
+    };
+    let first = timeline.landed_ns.partition_point(|ns| *ns <= step.at_ns);
+    let flights = (first..step.sent.end).filter_map(|number| flight(timeline, number, step.at_ns));
+    let links = timeline.links.at(number).into_iter().flatten();
+    let mut moment = summary(timeline, number);
+    let details = [
+        (
+            "until",
+            json!(to_us(steps.get(number + 1).map_or(report.duration_ns, |next| next.at_ns))),
+        ),
+        ("steps", json!(steps.len())),
+        ("nodes", (0..report.options.node_count).map(|id| node(timeline, id, number)).collect()),
+        (
+            "clients",
+            (0..timeline.clients.len().min(CLIENTS_MAX))
+                .map(|id| client(timeline, id, number))
+                .collect(),
+        ),
+        ("flights", flights.take(MESSAGES_MAX).collect()),
+        ("links", links.map(|(from, to, fault)| json!([from, to, fault.name()])).collect()),
+        ("told", json!([])),
+        (
+            "lines",
+            input.into_iter().chain(step.sent.clone()).take(MESSAGES_MAX).map(line).collect(),
+        ),
+        ("stderr", json!(step.log)),
+    ];
+    details.into_iter().for_each(|(name, value)| moment[name] = value);
+    moment
+}
+
+/// A message between nodes that is on its way at this time.
+fn flight(timeline: &Timeline, number: usize, now_ns: u64) -> Option<Value> {
+    let message = &timeline.report.trace.messages[number];
+    let SentMessage { from: Party::Node(from), to: Party::Node(to), kind, sent_ns, .. } = message
+    else {
+        return None;
+    };
+    let fate = match message.fate {
+        Fate::Cut => "cut",
+        Fate::Lost => "lost",
+        _ => "arrives",
+    };
+    let end_ns = timeline.flight_end_ns(message);
+    (end_ns > now_ns && from != to).then(|| {
+        json!([number, from, to, kind, message.text(), to_us(*sent_ns), to_us(end_ns), fate])
+    })
+}
+
+fn node(timeline: &Timeline, id: usize, step: usize) -> Value {
+    let parse = |shown_at: &Option<usize>| {
+        let text = timeline.report.trace.steps[(*shown_at)?].shown.as_ref()?;
+        Some(serde_json::from_str(text).unwrap_or_else(|_| json!(text)))
+    };
+    let mut states = timeline.shown[id].back_from(step);
+    let (shown_at, before_at) = (states.next().unwrap_or(&None), states.next().unwrap_or(&None));
+    let shown: Value = parse(shown_at).unwrap_or_default();
+    let role =
+        shown["role"].as_str().filter(|role| ["leader", "candidate", "follower"].contains(role));
+    let raft = role.zip(shown["term"].as_u64());
+    let log = raft.and_then(|_| raft_log(&shown));
+    let commit = shown["commit"].as_u64().unwrap_or_default();
+    json!({
+        "id": id,
+        "name": Party::Node(id).to_string(),
+        "state": timeline.processes[id].at(step).unwrap_or(&"starting"),
+        "role": raft.map(|(role, _)| role),
+        "term": raft.map(|(_, term)| term),
+        "commit": commit,
+        "applied": 0,
+        "durable": u32::MAX,
+        "stands": null,
+        "log": log.unwrap_or_default(),
+        "lab": { "before": (*shown_at == Some(step)).then(|| parse(before_at).unwrap_or_else(|| json!({}))), "shown": shown },
+    })
+}
+
+/// The last entries of a shown `log`, each as its index, its term and a text. An entry is a term, or an object with one.
+fn raft_log(shown: &Value) -> Option<Vec<Value>> {
+    let entries = shown["log"].as_array()?;
+    let first_index = shown["first_index"].as_u64().unwrap_or(1);
+    let entry = |(offset, entry): (usize, &Value)| {
+        let text = if entry["op"].is_null() { String::new() } else { abbreviate(&entry["op"], 16) };
+        Some(json!([
+            first_index.saturating_add(offset as u64),
+            entry.as_u64().or_else(|| entry["term"].as_u64())?,
+            text
+        ]))
+    };
+    entries.iter().enumerate().skip(entries.len().saturating_sub(ENTRIES_MAX)).map(entry).collect()
+}
+
+fn client(timeline: &Timeline, id: usize, step: usize) -> Value {
+    let name = Party::Client(id + 1).to_string();
+    let Some((index, has_ended)) = timeline.clients[id].at(step) else {
+        return json!({ "id": id, "name": name, "wants": null, "asks": null, "told": null, "caption": null });
+    };
+    let operation = &timeline.report.history[*index];
+    let (result, class) = match &operation.outcome {
+        Outcome::Reply(_) => ("ok".to_owned(), "done"),
+        Outcome::Error { code, .. } => {
+            (format!("error {code}"), if code::is_definite(*code) { "refused" } else { "unknown" })
+        }
+        Outcome::Timeout => ("timeout".to_owned(), "unknown"),
+    };
+    let request = format_body(&operation.request);
+    json!({
+        "id": id,
+        "name": name,
+        "wants": (!has_ended).then_some(&request),
+        "asks": operation.node,
+        "told": has_ended.then(|| json!([format!("{request}: {name} {}", operation.describe_outcome()), class])),
+        "caption": [operation.kind(), if *has_ended { result.as_str() } else { "…" }],
+    })
+}

@@ -1,0 +1,60 @@
+// The parts of the page for `archipel lab play`: what a node wrote to standard error, and the states that nodes show.
+// Everything here comes from somebody's program, so it only ever becomes text.
+
+import { element } from "./elements.js";
+import { texts } from "./texts.js";
+
+/**
+ * A node of the lab. `before` is its previous state if the current step has changed it, and null otherwise.
+ * @typedef {{ name: string, state: string, lab: { shown: unknown, before: unknown } }} LabNode
+ */
+
+/** True if the page shows a run of the lab. */
+export const showsLab = () => location.search === "?lab";
+
+/**
+ * The fields of a state, each with its value as JSON. A state that is no object is one field.
+ * @param {unknown} state
+ * @returns {Map<string, string>}
+ */
+function fields(state) {
+  if (state === null) return new Map();
+  const entries = typeof state === "object" && !Array.isArray(state) ? Object.entries(state) : [["", state]];
+  return new Map(entries.map(([name, value]) => [`${name}`, JSON.stringify(value)]));
+}
+
+/**
+ * Draws a table with a row for each node and a column for each field, and marks what the step has changed.
+ * @param {HTMLElement} host
+ * @param {LabNode[]} nodes
+ */
+export function drawShownStates(host, nodes) {
+  const title = element("h2", {}, texts().shownStates);
+  const names = [...new Set(nodes.flatMap(({ lab }) => [...fields(lab.shown).keys()]))];
+  if (names.length === 0) {
+    host.replaceChildren(title, element("p", { class: "soft" }, texts().noShownState));
+    return;
+  }
+  const rows = nodes.map(({ name, lab }) => {
+    const [now, before] = [fields(lab.shown), fields(lab.before ?? lab.shown)];
+    const cells = names.map((field) => {
+      const hasChanged = now.get(field) !== before.get(field);
+      return element("td", {}, element(hasChanged ? "mark" : "span", {}, now.get(field) ?? ""));
+    });
+    return element("tr", {}, element("th", { scope: "row" }, name), ...cells);
+  });
+  const heads = [texts().node, ...names].map((name) => element("th", { scope: "col" }, name));
+  host.replaceChildren(title, element("table", { class: "shown" },
+    element("thead", {}, element("tr", {}, ...heads)), element("tbody", {}, ...rows)));
+}
+
+/**
+ * Adds what the node wrote in the current step to the panel of that step.
+ * @param {HTMLElement} host
+ * @param {string[]} lines
+ */
+export function drawStandardError(host, lines) {
+  if (lines.length === 0) return;
+  host.append(element("figure", { id: "stderr" }, element("figcaption", {}, texts().standardError),
+    element("pre", { tabindex: 0 }, lines.join("\n"))));
+}
