@@ -25,7 +25,8 @@ fn list(cluster: &Cluster, nodes: &[usize], query: &str) -> Vec<Vec<Value>> {
     let (mut pages, mut next) = (Vec::new(), Some(String::new()));
     while let Some(cursor) = next {
         let mut client = cluster.client_without_retries(nodes[pages.len() % nodes.len()]);
-        let page = send(&mut client, "GET", &format!("/keys?{query}&cursor={cursor}"), &Value::Null);
+        let page =
+            send(&mut client, "GET", &format!("/keys?{query}&cursor={cursor}"), &Value::Null);
         pages.push(page["keys"].as_array().unwrap().clone());
         next = page["cursor"].as_str().map(str::to_owned);
     }
@@ -75,7 +76,12 @@ fn a_listing_has_each_key_once_while_a_node_is_down_and_the_metrics_show_the_rep
     let mut expected = BTreeMap::new();
     for number in 0..30 {
         let (key, value) = (format!("a/{number}"), number.to_string());
-        send(&mut client, "PUT", &format!("/key/{key}?w=3&strict=true"), &json!({ "value": value }));
+        send(
+            &mut client,
+            "PUT",
+            &format!("/key/{key}?w=3&strict=true"),
+            &json!({ "value": value }),
+        );
         expected.insert(key, value);
     }
     send(&mut client, "POST", "/set/b?w=3&strict=true", &json!({ "insert": ["x"] }));
@@ -92,8 +98,12 @@ fn a_listing_has_each_key_once_while_a_node_is_down_and_the_metrics_show_the_rep
 
     let pages = list(&cluster, &running, "prefix=a/&limit=4&values=true");
     assert!(pages.iter().all(|page| page.len() <= 4));
-    let text = |key: &Value, field: &str| key[field].as_str().unwrap().to_owned();
-    let mut listed: Vec<_> = pages.concat().iter().map(|it| (text(it, "key"), text(it, "value"))).collect();
+    let pair = |key: &Value| {
+        // A write that was repeated after a timeout leaves equal siblings.
+        let value = key["value"].as_str().or(key["siblings"][0]["value"].as_str());
+        (key["key"].as_str().unwrap().to_owned(), value.unwrap().to_owned())
+    };
+    let mut listed: Vec<_> = pages.concat().iter().map(pair).collect();
     listed.sort();
     assert_eq!(listed, Vec::from_iter(expected));
     let refused = client.get("/keys?r=3").unwrap();

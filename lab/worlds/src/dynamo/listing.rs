@@ -63,6 +63,10 @@ impl Trial {
             let next_start = starts.filter(is_ahead).min();
             next = page.next.filter(|next| next.0.len() > 1).or(next_start);
         }
+        let is_deleted = |key: &&Key| self.clients.keys.contains(key) && !stored.contains_key(key);
+        if let Some(key) = listed.keys().find(is_deleted) {
+            return Err(Finding::Safety(format!("{key:?} is listed, and does not exist")));
+        }
         // In a bucket in which the last write wins, a listing hides the others, as a read does.
         let is_listed = |key: &Key, object| {
             listed.get(key).is_some_and(|it| it == object || clients::keeps_last_write(key))

@@ -10,10 +10,11 @@ use alloc::{
     collections::{BTreeMap, BTreeSet},
     vec::Vec,
 };
+use core::time::Duration;
 
 use kernel::{Effect, Effects, FormatVersion, Instant, NodeId, Refusal, Ticket, Wire};
 
-use super::{Dynamo, Question, TIMEOUT, WIDEN_AFTER, send};
+use super::{Dynamo, Question, TIMEOUT, send};
 use crate::{
     message::{Message, OperationId},
     query::Query,
@@ -23,6 +24,9 @@ use crate::{
 
 /// The most pages at a time. Each holds the objects of several replicas in memory.
 const LISTINGS_MAX: usize = 64;
+
+/// How often a silent replica is asked again. Each request may make it send a large object.
+const REPEAT_EVERY: Duration = Duration::from_secs(1);
 
 /// Nodes read the messages of a listing since this format.
 const SCAN_FORMAT: FormatVersion = FormatVersion(10);
@@ -40,6 +44,7 @@ pub(super) struct Listing {
     waits_for: BTreeSet<NodeId>,
     pages: BTreeMap<NodeId, Page>,
     began_at: Instant,
+    repeat_at: Instant,
 }
 
 impl Dynamo {
@@ -56,7 +61,9 @@ impl Dynamo {
             return;
         }
         let (waits_for, pages) = (BTreeSet::new(), BTreeMap::new());
-        let listing = Listing { ticket, scan, needed, layout: 0, waits_for, pages, began_at: now };
+        let (began_at, repeat_at) = (now, now.after(REPEAT_EVERY));
+        let listing =
+            Listing { ticket, scan, needed, layout: 0, waits_for, pages, began_at, repeat_at };
         self.ask_replicas_for_page(listing, effects);
     }
 
@@ -131,9 +138,8 @@ impl Dynamo {
 
     /// Asks silent replicas again, and ends the listings that have waited too long.
     pub(super) fn continue_listings(&mut self, now: Instant, effects: &mut Effects<Message>) {
-        for (id, listing) in core::mem::take(&mut self.listings) {
-            let waited = now.since(listing.began_at);
-            if waited >= TIMEOUT {
+        for (id, mut listing) in core::mem::take(&mut self.listings) {
+            if now.since(listing.began_at) >= TIMEOUT {
                 let participant = |node| Participant { node, is_replica: true, changed_ms: 0 };
                 let nodes: Vec<_> = listing.pages.into_keys().map(participant).collect();
                 let response = Response::TooFewNodes { needed: listing.needed, nodes }.to_bytes();
@@ -141,7 +147,8 @@ impl Dynamo {
             } else if listing.layout != self.layout().version {
                 self.ask_replicas_for_page(listing, effects);
             } else {
-                if waited >= WIDEN_AFTER {
+                if listing.repeat_at <= now {
+                    listing.repeat_at = now.after(REPEAT_EVERY);
                     self.send_scans(id, &listing, effects);
                 }
                 self.listings.insert(id, listing);
