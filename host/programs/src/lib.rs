@@ -12,6 +12,7 @@ mod connection;
 mod interpreter;
 mod limits;
 mod lockstep;
+mod paced;
 mod process;
 mod program;
 mod real_time;
@@ -20,6 +21,7 @@ mod workspace;
 
 pub use limits::Limits;
 pub use lockstep::Lockstep;
+pub use paced::Paced;
 pub use process::{Pipes, Process};
 pub use program::{Program, Time, TimeWish, choose_time};
 pub use real_time::run_in_real_time;

@@ -5,6 +5,7 @@ mod benchmarks;
 mod commands;
 mod lifetime;
 mod misbehaviour;
+mod raft;
 mod real_time;
 mod samples;
 mod virtual_time;

@@ -118,6 +118,12 @@ impl Stop {
             Self::Misbehaviour(misbehaviour) => misbehaviour.kind,
         }
     }
+
+    /// True if the program does not start or does not keep to the protocol. Further scenes would say the same, slowly.
+    #[must_use]
+    pub fn affects_all_scenes(&self) -> bool {
+        matches!(self, Self::Misbehaviour(_) | Self::Broken(stage::INIT | stage::ENDLESS))
+    }
 }
 
 impl From<Misbehaviour> for Stop {

@@ -26,15 +26,17 @@ const INIT_TIMEOUT_NS: u64 = 10 * SECOND_NS;
 const TURNS_MAX: usize = 40_000;
 /// The bytes of messages and log lines that a node may write in one scene, because the transcript keeps them all.
 const WRITTEN_BYTES_MAX: usize = 16 << 20;
+/// The messages that may be on their way to the node. The script answers each of its messages at most once.
+const IN_FLIGHT_MAX: usize = 1_000;
 /// The client that sends `init`.
 const FIRST_CLIENT: &str = "c0";
 
-const INIT: Rule = Rule { name: "init", text: "A node answers `init` with `init_ok`." };
+pub(super) const INIT: Rule = Rule { name: "init", text: "A node answers `init` with `init_ok`." };
 const ADDRESS: Rule = Rule {
     name: "address",
     text: "In a scene, a node sends only to the nodes in `node_ids`, to clients, and to `disk`.",
 };
-const ENDLESS: Rule = Rule {
+pub(super) const ENDLESS: Rule = Rule {
     name: "endless",
     text: "A node must come to rest: its timers lie in the future, and its messages do not multiply.",
 };
@@ -234,7 +236,10 @@ impl<'a> Stage<'a> {
 
     fn take_turn(&mut self, delivery: Option<Delivery>) -> Result<(), Stop> {
         self.turn_count += 1;
-        if self.turn_count > TURNS_MAX || self.written_bytes > WRITTEN_BYTES_MAX {
+        if self.turn_count > TURNS_MAX
+            || self.written_bytes > WRITTEN_BYTES_MAX
+            || self.deliveries.len() > IN_FLIGHT_MAX
+        {
             let sentence = format!(
                 "In {} ms you ran {} times and wrote {} kB, and there was no end in sight.",
                 self.now_ns / MILLISECOND_NS,
