@@ -9,7 +9,7 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use archipel_programs::{Lockstep, Program};
+use archipel_programs::{Lockstep, Paced, Program};
 use harness::Folder;
 use maelstrom::{
     MILLISECOND_NS, SECOND_NS,
@@ -29,7 +29,11 @@ fn example(name: &str) -> PathBuf {
 }
 
 fn nodes(files: &[PathBuf]) -> Lockstep {
-    let program = |file: &PathBuf| Program::new(vec![file.into()]).unwrap();
+    let program = |file: &PathBuf| {
+        let is_typescript = file.extension().is_some_and(|extension| extension == "ts");
+        let node = is_typescript.then(|| harness::foreign("node/bin/node").into());
+        Program::new(node.into_iter().chain([file.into()]).collect()).unwrap()
+    };
     Lockstep::new(files.iter().map(program).collect()).unwrap()
 }
 
@@ -111,6 +115,7 @@ fn the_python_raft_passes_all_scenes() {
 }
 
 #[test]
+#[ignore = "needs Node: `cargo xtask ci --only real` runs it"]
 fn the_typescript_raft_passes_all_scenes() {
     assert_passes_all_scenes(example("raft.ts"), 1, "raft.ts");
 }
@@ -157,9 +162,15 @@ fn a_program_that_exits_in_a_scene_is_reported_with_the_story_so_far() {
 }
 
 #[test]
+#[ignore = "needs Node: `cargo xtask ci --only real` runs it"]
 fn python_and_typescript_nodes_are_linearizable_together_under_all_faults() {
     assert_random_runs_are_valid(&cluster(&["raft.py", "raft.ts", "raft.py"]), 1..=1);
     assert_random_runs_are_valid(&cluster(&["raft.ts", "raft.py", "raft.ts"]), 2..=2);
+}
+
+#[test]
+fn the_python_raft_is_linearizable_under_all_faults() {
+    assert_random_runs_are_valid(&cluster(&["raft.py"; 3]), 3..=4);
 }
 
 #[test]
@@ -228,4 +239,23 @@ fn benchmark_all_scenes_take_about_three_seconds() {
     let seconds = cpu_seconds() - start;
     println!("{} scenes in {seconds:.1} s of a processor", scenes().count());
     assert!(seconds < 5.0);
+}
+
+#[test]
+#[ignore = "runs by the wall clock, and needs an idle machine"]
+fn benchmark_scenes_judge_alike_in_real_time() {
+    let play = |scene: &Scene, file: PathBuf| {
+        scene.play(&mut Paced::new(Program::new(vec![file.into()]).unwrap()), 1)
+    };
+    for scene in scenes() {
+        let outcome = play(scene, example("raft.py"));
+        assert_eq!(outcome.stop, None, "{}: {:?}", scene.name, outcome.story);
+    }
+    let folder = Folder::new("raft-real-time");
+    // By the wall clock, equal timeouts differ a little.
+    for mistake in MISTAKES.iter().filter(|mistake| mistake.scene != "timeouts") {
+        let scene = scenes().find(|scene| scene.name == mistake.scene).unwrap();
+        let outcome = play(scene, patched(&folder, &[mistake.patch]));
+        assert!(outcome.stop.is_some(), "{}: {:?}", mistake.name, outcome.story);
+    }
 }
