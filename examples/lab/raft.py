@@ -279,8 +279,11 @@ class Raft:
         index = sorted(self.match_index.values(), reverse=True)[self.majority - 1]
         # An entry of an earlier term can still be replaced, even if a majority has it (§5.4.2, figure 8).
         if index > self.commit and self.log[index]["term"] == self.term:
+            owing = {entry["op"]["node"] for entry in self.log[self.commit + 1 : index + 1] if entry["op"]}
             self.commit_through(index)
-            self.replicate()
+            # A peer whose client is waiting gets the news at once, the others with the next heartbeat.
+            for peer in sorted(owing.intersection(node.peers)):
+                self.send_append(peer)
 
     # The follower's side of replication
 

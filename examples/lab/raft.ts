@@ -334,8 +334,12 @@ class Raft {
     const index = Object.values(this.matchIndex).sort((one, other) => other - one)[this.majority - 1];
     // An entry of an earlier term can still be replaced, even if a majority has it (§5.4.2, figure 8).
     if (index > this.commit && this.log[index].term === this.term) {
+      const owing = new Set(this.log.slice(this.commit + 1, index + 1).map((entry) => entry.op?.node));
       this.commitThrough(index);
-      this.replicate();
+      // A peer whose client is waiting gets the news at once, the others with the next heartbeat.
+      for (const peer of node.peers.filter((name) => owing.has(name))) {
+        this.sendAppend(peer);
+      }
     }
   }
 

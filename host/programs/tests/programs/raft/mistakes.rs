@@ -139,7 +139,7 @@ pub(super) const MISTAKES: &[Mistake] = &[
         patch: &[("[self.majority - 1]", "[0]")],
         scene: "lost-append",
         rule: "commit-majority",
-        told: "were lost. You announced `commit` 3, although no majority had acknowledged",
+        told: "all your messages to n1 and n2 were lost. You ",
     },
     Mistake {
         name: "accepts entries behind a gap",

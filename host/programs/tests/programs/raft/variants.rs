@@ -12,7 +12,7 @@ const ONE_ENTRY_AT_A_TIME: Patch = &[("ENTRIES_PER_APPEND_MAX = 64", "ENTRIES_PE
 
 const ENTRIES_ONLY_WITH_HEARTBEATS: Patch = &[
     ("\"op\": op}])\n        self.replicate()", "\"op\": op}])"),
-    ("self.commit_through(index)\n            self.replicate()", "self.commit_through(index)"),
+    ("sorted(owing.intersection(node.peers))", "[]"),
 ];
 
 const PIPELINING: Patch = &[
