@@ -14,6 +14,7 @@
 //!   prune.rs             so are the parts of a version vector that no node needs
 //!   node/transfer.rs     an object that has grown by merging is sent in parts
 //!   node/members.rs      members and their heartbeats spread by gossip                        §4.8
+//!   node/links.rs        pings show which members a node reaches itself, and how fast
 //!   node/checkpoint.rs   a node that was started from an old copy of its disk stays out
 //!   node/cluster.rs      nodes join, leave and are replaced                                   §4.8, §4.9
 //!   node/listing.rs      keys are listed by prefix, in pages that scan.rs reads
@@ -30,6 +31,8 @@
 //!    before it began. That also holds while nodes join, leave and are replaced.
 //! 6. The last write wins only in buckets that ask for it, and the writes that are discarded there are counted. A
 //!    bucket is all keys with the same name before the first slash.
+//! 7. Once the nodes have noticed a fault, a request succeeds if its node reaches enough nodes with room on their
+//!    disks. A sloppy read waits for a replica, and a removal without a context first reads a quorum.
 //!
 //! They depend on three conditions. A removed node must have ended: if it is only cut off, it continues to accept
 //! changes, which are lost, and may return old values. A node must not return with an empty disk under its old id. And
