@@ -1,7 +1,10 @@
-// The event loop in virtual time. Each step is a real immediate, so Node settles all promises between two steps.
+// The event loop in virtual time.
+//
+// Node emits `beforeExit` when it has nothing left to do: all promises have settled, and all files and modules have
+// been read. Only then does this loop take its next step. So such work takes no virtual time.
 
 const { clock, exchange, inbox, sleep } = require("./channel.cjs");
-const { process } = require("./runtime.cjs");
+const { process, replace } = require("./runtime.cjs");
 
 const MILLISECOND_NS = 1e6;
 const realSetImmediate = /** @type {any} */ (globalThis).setImmediate;
@@ -98,23 +101,13 @@ const immediates = new Set();
 const readers = [];
 const immediateLoop = new BusyLoop(1000, 10);
 const clockLoop = new BusyLoop(100000, 1000);
-let isStepPlanned = false;
 
-/** Starts the loop, after the program has asked for a timer or for input. */
-function keepRunning() {
-  if (isStepPlanned) return;
-  isStepPlanned = true;
-  realSetImmediate(step);
+function findReader() {
+  return readers.find((reader) => reader.isAwaited());
 }
 
 function step() {
-  isStepPlanned = false;
-  const reader = readers.find((candidate) => candidate.isAwaited());
-  // With nothing to wait for, the process exits as it would in real time.
-  if (!reader && immediates.size === 0 && !timers.heap.some((timer) => timer.hasRef())) return;
-  keepRunning();
-  // Files, and so modules, are read in real time, which takes no virtual time.
-  if (process._getActiveRequests().length > 0) return;
+  const reader = findReader();
   clockLoop.reset();
   while (!runOne(reader)) {
     const dueNs = timers.heap[0]?.dueNs;
@@ -151,4 +144,17 @@ function look() {
   if (clockLoop.mustWait()) sleep(MILLISECOND_NS);
 }
 
-module.exports = { MILLISECOND_NS, timers, immediates, readers, keepRunning, look };
+function install() {
+  const realEmit = process.emit;
+  /** @type {(event: string, ...values: unknown[]) => boolean} */
+  const emit = (event, ...values) => {
+    // With nothing to wait for, the process exits as it would in real time.
+    const goesOn = () => findReader() || immediates.size > 0 || timers.heap.some((timer) => timer.hasRef());
+    if (event !== "beforeExit" || !goesOn()) return realEmit.call(process, event, ...values);
+    realSetImmediate(step);
+    return true;
+  };
+  replace(process, { emit });
+}
+
+module.exports = { MILLISECOND_NS, timers, immediates, readers, look, install };

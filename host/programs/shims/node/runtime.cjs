@@ -17,4 +17,7 @@ function replace(target, properties) {
   }
 }
 
-module.exports = { builtin, replace, process: builtin("process"), Buffer: builtin("buffer").Buffer };
+// Loading the module `process` would create the real standard streams, which makes their pipes non-blocking.
+const { process, Buffer } = /** @type {any} */ (globalThis);
+
+module.exports = { builtin, replace, process, Buffer };

@@ -11,6 +11,7 @@ if (start !== undefined) {
   delete process.env.ARCHIPEL_LAB_SHIM;
   const [seed, monotonicNs, wallNs] = start.split(" ");
   require("./channel.cjs").setClock(monotonicNs, wallNs);
+  require("./loop.cjs").install();
   require("./randomness.cjs").install(BigInt(seed));
   require("./clocks.cjs").install();
   require("./timers.cjs").install();

@@ -1,7 +1,7 @@
 // The standard streams, as `process` offers them and as the descriptors 0 to 2 in `fs`.
 
 const { exchange, inbox, writeAll } = require("./channel.cjs");
-const { keepRunning, readers } = require("./loop.cjs");
+const { readers } = require("./loop.cjs");
 const { Buffer, builtin, process, replace } = require("./runtime.cjs");
 
 const fs = builtin("fs");
@@ -23,10 +23,8 @@ function createInput(encoding) {
   let hasBeenRead = false;
   const read = () => {
     hasBeenRead = true;
-    keepRunning();
   };
   const stream = new Readable({ read, encoding });
-  stream.on("resume", keepRunning);
   readers.push({
     isAwaited: () => hasBeenRead && !stream.destroyed && (!stream.isPaused() || stream.listenerCount("readable") > 0),
     deliver: () => stream.push(inbox.shift()),
@@ -76,7 +74,6 @@ function readLater(_descriptor, ...values) {
   const callback = values.pop();
   if (!ArrayBuffer.isView(values[0])) values.unshift(values[0]?.buffer ?? Buffer.alloc(1 << 14));
   pendingReads.push(() => callback(null, takeInput(values[0], values[1], values[2]), values[0]));
-  keepRunning();
 }
 
 /**

@@ -1,7 +1,7 @@
 // Timers and immediates: the global functions, `timers`, `timers/promises` and `AbortSignal.timeout`.
 
 const { clock } = require("./channel.cjs");
-const { MILLISECOND_NS, immediates, keepRunning, timers } = require("./loop.cjs");
+const { MILLISECOND_NS, immediates, timers } = require("./loop.cjs");
 const { builtin, process, replace } = require("./runtime.cjs");
 
 const { AsyncResource } = builtin("async_hooks");
@@ -42,7 +42,6 @@ class Deferred {
 
   ref() {
     this.isReferenced = true;
-    keepRunning();
     return this;
   }
 
@@ -82,7 +81,6 @@ class Timeout extends Deferred {
     if (this.isClosed) return this;
     this.dueNs = clock.nowNs + this.delayNs;
     timers.add(this);
-    keepRunning();
     return this;
   }
 
@@ -107,7 +105,6 @@ class Immediate extends Deferred {
   constructor(action, values) {
     super(action, values);
     immediates.add(this);
-    keepRunning();
   }
 
   close() {
