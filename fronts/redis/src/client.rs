@@ -411,7 +411,8 @@ impl Client {
             }
             if let Some(spec) = pipelined {
                 self.pipeline.add(spec, args);
-                (self.key_requests, self.has_open_request) = (self.key_requests + 1, false);
+                (self.key_requests, self.has_open_request) =
+                    (self.key_requests.saturating_add(1), false);
                 if self.tracking.as_ref().is_some_and(|tracking| tracking.is_next_read_flipped) {
                     self.drain_pipeline(decoder, input, output).await?;
                 }

@@ -160,7 +160,7 @@ impl Model {
             Command::Release { priority, delay_ms, .. } => {
                 self.record_attempt(id, now, AttemptEnd::Released, &Bytes::new());
                 let task = self.task(id);
-                task.releases += 1;
+                task.releases = task.releases.saturating_add(1);
                 task.priority = priority.unwrap_or(task.priority);
                 task.delay_ms = *delay_ms;
                 self.delay(id, now);
@@ -362,7 +362,7 @@ impl Model {
 
     fn make_ready(&mut self, id: TaskId) {
         let task = self.task(id);
-        task.kicks += 1;
+        task.kicks = task.kicks.saturating_add(1);
         if matches!(task.state, State::Buried { .. }) {
             task.failures = 0;
             task.expires = None;

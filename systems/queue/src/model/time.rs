@@ -131,9 +131,9 @@ impl Model {
     pub(super) fn fail(&mut self, id: TaskId, at: ClusterTime, how: AttemptEnd, error: &Bytes) {
         self.record_attempt(id, at, how, error);
         let task = self.task(id);
-        task.failures += 1;
+        task.failures = task.failures.saturating_add(1);
         let timed_out = how == AttemptEnd::TimedOut;
-        task.timeouts += u32::from(timed_out);
+        task.timeouts = task.timeouts.saturating_add(u32::from(timed_out));
         let (queue, retry, failures) = (task.queue.clone(), task.retry, task.failures);
         let counts = self.lifetime_counts(&queue);
         counts.failures += 1;
@@ -169,7 +169,7 @@ impl Model {
         let position = queue.next_buried_position;
         queue.next_buried_position += 1;
         let task = self.task(id);
-        task.buries += 1;
+        task.buries = task.buries.saturating_add(1);
         task.state = State::Buried { position };
     }
 

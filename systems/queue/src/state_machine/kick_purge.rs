@@ -68,7 +68,7 @@ pub(super) fn kick_one(
 
 fn make_ready(tables: &mut Tables, id: TaskId, task: &Task) -> Result<(), FatalError> {
     let mut after = task.clone();
-    after.kicks += 1;
+    after.kicks = after.kicks.saturating_add(1);
     if matches!(task.state, State::Buried { .. }) {
         // A dead letter that is kicked is retried as if it were new.
         after.failures = 0;

@@ -91,7 +91,7 @@ pub(super) fn release(
     };
     end_attempt(tables, id, &task, cluster_time, AttemptEnd::Released, &Bytes::new())?;
     let mut after = task.clone();
-    after.releases += 1;
+    after.releases = after.releases.saturating_add(1);
     after.priority = priority.unwrap_or(task.priority);
     after.delay_ms = delay_ms;
     after.state = time::delayed_state(tables, &after, cluster_time)?;
@@ -113,7 +113,7 @@ pub(super) fn bury(
     };
     end_attempt(tables, id, &task, cluster_time, AttemptEnd::Buried, error)?;
     let mut after = task.clone();
-    after.buries += 1;
+    after.buries = after.buries.saturating_add(1);
     after.priority = priority.unwrap_or(task.priority);
     after.state = State::Buried { position: 0 };
     let after = store::replace(tables, id, &task, after)?;

@@ -177,9 +177,9 @@ pub(super) fn fail_attempt(
     end_attempt(tables, id, task, at, how, error)?;
     let mut after = task.clone();
     after.failures = after.failures.saturating_add(1);
-    after.timeouts += u32::from(how == AttemptEnd::TimedOut);
+    after.timeouts = after.timeouts.saturating_add(u32::from(how == AttemptEnd::TimedOut));
     if after.retry.is_exhausted(after.failures) {
-        after.buries += 1;
+        after.buries = after.buries.saturating_add(1);
         // `store::replace` sets the position.
         after.state = State::Buried { position: 0 };
     } else {

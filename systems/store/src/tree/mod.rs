@@ -80,7 +80,7 @@ impl From<TreeError> for FatalError {
 pub(crate) struct Tree {
     /// The object to which its nodes belong; 0 if there is only a root.
     pub(crate) object: u64,
-    /// The number of the next new node.
+    /// The number of the next new node. Once it has reached the maximum, free lower numbers are used again.
     next: u32,
     /// The number of items.
     count: u64,

@@ -7,7 +7,7 @@ use alloc::{vec, vec::Vec};
 use core::ops::Range;
 
 use bytes::Bytes;
-use kernel::{FormatVersion, tables::copy_cost};
+use kernel::{FormatVersion, Rng, tables::copy_cost};
 
 use super::{
     CHILDREN_MAX, KEEPS_SEVERAL_CHILDREN, NODE_BYTES_MAX, NODE_BYTES_MIN, NewItem, Tree, TreeError,
@@ -84,7 +84,7 @@ impl Tree {
         while nodes.len() > 1 {
             let mut parent = vec![INNER];
             for node in nodes {
-                let number = self.new_number(tables);
+                let number = self.new_number(tables)?;
                 add_child(&mut parent, number, &node);
                 tables.put_node(self.object, number, node)?;
             }
@@ -157,7 +157,7 @@ impl Tree {
         let mut free_numbers = children[affected.clone()].iter().map(|span| span.child.node);
         let mut bytes_after = node[..first.bytes.start].to_vec();
         for node in new_nodes {
-            let number = free_numbers.next().unwrap_or_else(|| self.new_number(tables));
+            let number = free_numbers.next().map_or_else(|| self.new_number(tables), Ok)?;
             add_child(&mut bytes_after, number, &node);
             tables.put_node(self.object, number, node)?;
         }
@@ -215,13 +215,26 @@ impl Tree {
     }
 
     /// The number of a new node.
-    fn new_number(&mut self, tables: &mut StoreTables<'_>) -> u32 {
+    fn new_number(&mut self, tables: &mut StoreTables<'_>) -> Result<u32, TreeError> {
         if self.object == 0 {
             self.object = tables.new_object();
         }
-        let number = self.next;
-        self.next = number.checked_add(1).expect("a tree never uses 2^32 node numbers");
-        number
+        if self.next < u32::MAX {
+            self.next += 1;
+            return Ok(self.next - 1);
+        }
+        // A busy list that is never empty uses up all numbers within weeks. Few of them are in use at a time, so one
+        // that is drawn at random is almost always free. All replicas draw the same.
+        let mut rng = Rng::new(tables.new_object());
+        loop {
+            let number =
+                u32::try_from(rng.below(u32::MAX.into())).expect("it is below the maximum");
+            match tables.node(self.object, number) {
+                Ok(_) => {}
+                Err(TreeError::Damaged) => return Ok(number),
+                Err(error) => return Err(error),
+            }
+        }
     }
 }
 

@@ -84,6 +84,24 @@ fn editing_in_place_leaves_the_same_bytes_as_rebuilding() {
     }
 }
 
+#[test]
+fn a_list_that_is_never_empty_outlasts_its_node_numbers() {
+    let (mut tree, mut tables) = (Tree::default(), tables());
+    let mut tables = StoreTables::read_write(&mut tables).unwrap();
+    for number in 0..250_u8 {
+        let end = tree.len();
+        tree.splice(&mut tables, end..end, &[(&[], &[number; 1500])]).unwrap();
+        if number == 50 {
+            tree.next = u32::MAX - 20;
+        } else if number > 50 {
+            tree.splice(&mut tables, 0..1, &[]).unwrap();
+        }
+    }
+    let mut numbers = Vec::new();
+    tree.verify(&tables, |item| numbers.push(item.value[0])).unwrap();
+    assert_eq!((tree.next, numbers), (u32::MAX, Vec::from_iter(199..250)));
+}
+
 /// The number of nodes from the root to a leaf.
 fn height(tree: &Tree, tables: &StoreTables<'_>) -> usize {
     let (mut node, mut height) = (tree.root(), 1);
