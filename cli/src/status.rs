@@ -30,6 +30,7 @@ const WATCH_INTERVAL: Duration = Duration::from_secs(1);
 const OPTIONAL_COLUMNS: [&str; 4] = ["applied", "log", "commit", "term"];
 const NO_LEADER: &str = "There is no leader. Check that a majority of the nodes is running, and try `archipel \
  doctor`.";
+const NO_REPLICA: &str = "No node serves requests. `archipel doctor` says why.";
 const NO_RESPONSE: &str =
     "No node responds. Start the cluster, or give the addresses of its nodes with --cluster.";
 
@@ -99,7 +100,11 @@ async fn watch(cluster: &Cluster, json: bool) -> CommandResult {
 
 /// Why there is no leader, as far as the nodes show it, and what to do.
 fn why_no_leader(nodes: &[(String, Value)]) -> &'static str {
-    if nodes.iter().all(|(_, status)| status.is_null()) { NO_RESPONSE } else { NO_LEADER }
+    match nodes.iter().find(|(_, status)| !status.is_null()) {
+        None => NO_RESPONSE,
+        Some((_, status)) if status["system"] == "dynamo" => NO_REPLICA,
+        Some(_) => NO_LEADER,
+    }
 }
 
 /// True if there is a leader, or a node of a system that has none.

@@ -132,12 +132,18 @@ fn moved_percent(change: &Value) -> u64 {
 /// The nodes that hold up the ring, and the buckets with settings, a sentence each.
 fn describe_state(body: &Value) -> Vec<String> {
     let mut lines = Vec::new();
-    let waits_for = items(&body["waitsFor"]).filter_map(Value::as_str).map(escape_line);
-    let waits_for = waits_for.collect::<Vec<String>>().join(", ");
-    if !waits_for.is_empty() {
+    let is_silent = |name: &&str| {
+        items(&body["members"]).any(|it| it["name"] == *name && it["suspected"] == true)
+    };
+    let waits_for = items(&body["waitsFor"]).filter_map(Value::as_str);
+    let (silent, late): (Vec<&str>, Vec<&str>) = waits_for.partition(is_silent);
+    if !silent.is_empty() {
         lines.push(format!(
-            "The ring cannot change further without {waits_for}. A node that will never return must be removed."
+            "The ring cannot change further without {}. A node that will never return must be removed.",
+            escape_line(&silent.join(", "))
         ));
+    } else if !late.is_empty() {
+        lines.push(format!("The last change is on its way to {}.", escape_line(&late.join(", "))));
     }
     let bucket = |name: &str| match name {
         "" => "keys without a slash".to_owned(),
@@ -179,7 +185,7 @@ fn positions(nodes: &Value) -> Vec<usize> {
 mod tests {
     use serde_json::json;
 
-    use super::{describe_movement, draw};
+    use super::{describe_movement, describe_state, draw};
 
     #[test]
     fn what_moves_is_a_part_of_all_replicas() {
@@ -189,6 +195,15 @@ mod tests {
         });
         let expected = "node6 joins: 17 % of the data moves, and 33 % of that has arrived.";
         assert_eq!(describe_movement(&movement), expected);
+    }
+
+    #[test]
+    fn only_a_node_that_does_not_respond_may_have_to_be_removed() {
+        let members =
+            json!([{ "name": "a", "suspected": false }, { "name": "b", "suspected": true }]);
+        let lines = |names| describe_state(&json!({ "members": members, "waitsFor": names }));
+        assert_eq!(lines(json!(["a"])), ["The last change is on its way to a."]);
+        assert!(lines(json!(["a", "b"]))[0].contains("without b. A node that will never return"));
     }
 
     #[test]

@@ -130,7 +130,8 @@ impl Joiner {
                 }
                 Err(error) if error.exit == Exit::Usage => return Err(error),
                 Err(error) if !has_logged_wait => {
-                    tracing::info!("This node is not a voter yet: {error} It keeps trying.");
+                    let goal = if self.system.has_leader() { "voter" } else { "member" };
+                    tracing::info!("This node is not a {goal} yet: {error} It keeps trying.");
                     has_logged_wait = true;
                 }
                 Err(_) => {}

@@ -101,9 +101,10 @@ pub(crate) struct NodeOptions {
     #[arg(long, value_name = "COUNT", value_parser = replicas_parser(), help_heading = "Identity")]
     pub(crate) replicas: Option<u8>,
 
-    /// Join a running cluster: the client addresses of one or more members. The node receives the data as a learner,
-    /// and becomes a voter once it has caught up. It replaces a member of the same name. If the cluster uses
-    /// authentication but not TLS, set ARCHIPEL_USER and ARCHIPEL_PASSWORD to a user with the role root.
+    /// Join a running cluster: the client addresses of one or more members. In a system with a leader, the node
+    /// receives the data as a learner, and becomes a voter once it has caught up. It replaces a member of the same
+    /// name. If the cluster uses authentication but not TLS, set ARCHIPEL_USER and ARCHIPEL_PASSWORD to a user with the
+    /// role root.
     #[arg(long, value_name = "HOST:PORT,...", value_delimiter = ',', help_heading = "Identity")]
     pub(crate) join: Vec<String>,
 

@@ -40,6 +40,12 @@ pub(crate) async fn log_changes(node: NodeHandle) {
 async fn log_suspicions(node: Arc<dyn LeaderlessNode>) {
     let mut old = Vec::new();
     while !node.is_stopped() {
+        if let Some(exclusion) = node.exclusion() {
+            tracing::error!("{} {}", exclusion.problem("This node"), exclusion.advice());
+            while !node.is_stopped() && node.exclusion() == Some(exclusion) {
+                sleep(POLL_INTERVAL).await;
+            }
+        }
         let (new, membership) = (node.suspected(), node.membership());
         let name = |node: &NodeId| front::members::member_name(&membership, *node);
         for node in new.iter().filter(|node| !old.contains(*node)) {

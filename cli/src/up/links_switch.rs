@@ -1,10 +1,13 @@
 //! Lets the connections between the nodes pass through this process, once somebody wants to cut a link. For that, the
 //! nodes restart one after the other, and the cluster serves clients meanwhile.
 
-use std::{collections::VecDeque, time::Duration};
+use std::{
+    collections::VecDeque,
+    time::{Duration, Instant},
+};
 
 use client::{Cluster, Request};
-use front::doctor::LEADERLESS_ROLE;
+use front::{Exclusion, doctor::LEADERLESS_ROLE};
 use serde_json::json;
 
 use super::{controls::ActionRequest, supervisor::Supervisor};
@@ -12,13 +15,16 @@ use super::{controls::ActionRequest, supervisor::Supervisor};
 /// How long the first leader may take to lead again after the restarts.
 const TRANSFER_TIMEOUT: Duration = Duration::from_secs(2);
 
+/// How long the next restart waits for a node that does not serve clients, for example because all others are stopped.
+const RESTART_TIMEOUT: Duration = Duration::from_secs(30);
+
 /// The restart of all nodes.
 #[derive(Debug)]
 pub(super) struct LinksSwitch {
     /// The nodes that have not restarted yet. The leader is the last one.
     left: VecDeque<usize>,
-    /// The node that is restarting, and its old process.
-    restarting: Option<(usize, Option<u32>)>,
+    /// The node that is restarting, and its old process, and since when.
+    restarting: Option<(usize, Option<u32>, Instant)>,
     /// The name of the leader, which leads again at the end: people choose a link by the roles that they see.
     leader: Option<String>,
     /// What is carried out afterwards.
@@ -59,7 +65,7 @@ impl Supervisor {
     /// True if a node has ended because it restarts for its links.
     pub(super) fn is_restarting_for_links(&self, node: usize) -> bool {
         let restarting = self.links_switch.as_ref().and_then(|switch| switch.restarting);
-        restarting.is_some_and(|(restarting, _)| restarting == node)
+        restarting.is_some_and(|(restarting, ..)| restarting == node)
             && !self.processes[node].is_held()
     }
 
@@ -68,7 +74,11 @@ impl Supervisor {
         let Some(mut switch) = self.links_switch.take() else {
             return;
         };
-        if switch.restarting.is_some_and(|(node, old)| !self.is_back(node, old)) {
+        let is_awaited = |(node, old, since): (usize, Option<u32>, Instant)| {
+            let has_ended = self.processes[node].process_id() != old;
+            !self.is_back(node, old) && (!has_ended || since.elapsed() < RESTART_TIMEOUT)
+        };
+        if switch.restarting.is_some_and(is_awaited) {
             self.links_switch = Some(switch);
             return;
         }
@@ -78,7 +88,7 @@ impl Supervisor {
             switch.left.pop_front();
         }
         if let Some(node) = switch.left.pop_front() {
-            switch.restarting = Some((node, self.processes[node].process_id()));
+            switch.restarting = Some((node, self.processes[node].process_id(), Instant::now()));
             self.processes[node].request_stop();
             self.links_switch = Some(switch);
             return;
@@ -91,14 +101,14 @@ impl Supervisor {
         }
     }
 
-    /// True if a node serves clients in a new process, or was stopped by somebody.
+    /// True if a node serves clients in a new process, never will, or was stopped by somebody.
     fn is_back(&self, node: usize, old: Option<u32>) -> bool {
         let process = &self.processes[node];
         let health = self.healths[node].as_ref().filter(|_| process.process_id() != old);
         let serves = health.is_some_and(|health| match &*health.role {
             "leader" | LEADERLESS_ROLE => true,
             "follower" => self.leader.is_some(),
-            _ => false,
+            role => role == "not a member" || Exclusion::of_role(role).is_some(),
         });
         serves || process.is_held()
     }

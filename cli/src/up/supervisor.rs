@@ -7,6 +7,7 @@ use std::{
     time::{Duration, Instant},
 };
 
+use front::Exclusion;
 use tokio::{
     task::JoinHandle,
     time::{MissedTickBehavior, interval, sleep},
@@ -378,7 +379,8 @@ impl Supervisor {
             self.folder.record_initialized(&process.name)?;
             if health.is_voter && self.folder.is_joining(&process.name) {
                 self.folder.record_joining(&process.name, false)?;
-                self.event(&format!("{} is a voter again.", process.name));
+                let part = if self.folder.system().has_leader() { "voter" } else { "member" };
+                self.event(&format!("{} is a {part} again.", process.name));
             }
         }
         let leader = healths
@@ -388,6 +390,7 @@ impl Supervisor {
             .filter(|(health, _)| health.role == "leader")
             .max_by_key(|(health, _)| health.term)
             .map(|(health, process)| (process.name.clone(), health.term));
+        self.report_exclusions(&healths);
         self.healths = healths;
         if leader != self.leader {
             let event = match &leader {
@@ -398,6 +401,25 @@ impl Supervisor {
             self.leader = leader;
         }
         Ok(())
+    }
+
+    /// Reports the nodes that have just found that they are excluded from the cluster.
+    fn report_exclusions(&mut self, healths: &[Option<Health>]) {
+        let exclusion = |health: &Option<Health>| Exclusion::of_role(&health.as_ref()?.role);
+        for (index, health) in healths.iter().enumerate() {
+            if let Some(new) =
+                exclusion(health).filter(|_| exclusion(&self.healths[index]).is_none())
+            {
+                let name = self.processes[index].name.clone();
+                let folder = self.folder.data_folder(&name);
+                self.event(&format!(
+                    "{} To let it return as a new member, stop it with `archipel fault stop`, move {} away, and start \
+                     it again.",
+                    new.problem(&name),
+                    folder.display()
+                ));
+            }
+        }
     }
 
     fn rows(&self) -> Vec<NodeRow> {

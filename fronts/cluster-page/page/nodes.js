@@ -5,7 +5,7 @@ import { Picture } from "./picture.js";
 
 const ROLES = {
   leader: "leader", follower: "follower", candidate: "candidate", "pre-candidate": "wants an election",
-  replica: "replica", starting: "starting",
+  replica: "replica", starting: "starting", removed: "removed", "old-copy": "old copy",
 };
 
 /** What a node says about its own part in the cluster. */

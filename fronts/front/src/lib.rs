@@ -19,6 +19,7 @@ pub mod connection;
 pub mod consistency;
 pub mod doctor;
 pub mod error;
+mod exclusion;
 pub mod fields;
 pub mod fingerprint;
 mod formats;
@@ -55,6 +56,7 @@ pub mod wall_clock;
 pub mod websocket;
 
 pub use client_info::ClientInfo;
+pub use exclusion::Exclusion;
 pub use front::Front;
 pub use limits::{Limits, raise_open_files};
 pub use node_handle::{LeaderlessNode, NodeHandle};

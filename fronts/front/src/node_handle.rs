@@ -6,6 +6,8 @@ use host::{HostMetrics, LinkStatus};
 use kernel::{FatalError, Membership, NodeId};
 use raft::Raft;
 
+use crate::Exclusion;
+
 use crate::system::BoxFuture;
 
 /// A handle to the node behind a front.
@@ -30,6 +32,9 @@ pub trait LeaderlessNode: Any + Debug + Send + Sync {
 
     /// True once the node can serve requests.
     fn is_ready(&self) -> bool;
+
+    /// Why it will not serve requests until its operator acts.
+    fn exclusion(&self) -> Option<Exclusion>;
 
     /// The members that the node expects not to respond.
     fn suspected(&self) -> Vec<NodeId>;

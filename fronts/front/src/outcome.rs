@@ -4,7 +4,7 @@ use host::RequestError;
 use hyper::StatusCode;
 use kernel::{FatalError, Refusal};
 
-use crate::error::ApiError;
+use crate::{Exclusion, error::ApiError};
 
 const UNKNOWN: &str = "The outcome of the write is unknown: it may have been executed, or may still be. Read to find \
                        out, or repeat it with the same X-Client-Id and X-Serial, so that it takes effect only once.";
@@ -71,6 +71,12 @@ pub fn storage_error(error: &FatalError) -> ApiError {
 
 fn unknown_outcome() -> ApiError {
     ApiError::new(StatusCode::GATEWAY_TIMEOUT, "unknown", UNKNOWN)
+}
+
+/// The error of a node that is excluded from its cluster.
+pub fn excluded(exclusion: Exclusion) -> ApiError {
+    let message = format!("{} Use another node.", exclusion.problem("This node"));
+    ApiError::unavailable("stopping", message)
 }
 
 fn stopping() -> ApiError {

@@ -22,6 +22,7 @@
 
 mod change;
 mod context;
+mod exclusion;
 mod histogram;
 mod listing;
 mod members;

@@ -4,11 +4,11 @@ use std::{collections::BTreeMap, sync::Arc};
 
 use bytes::Bytes;
 use dynamo::{Boot, Dynamo, DynamoMachine, Message, Request, Status};
-use front::{BoxFuture, LeaderlessNode, NodeHandle};
+use front::{BoxFuture, Exclusion, LeaderlessNode, NodeHandle};
 use host::{Handle, HostConfig, HostMetrics, Hosted, LinkStatus, Running, StartError};
 use kernel::{Effects, FatalError, Input, Instant, Membership, Node, NodeId};
 
-use super::{REPLICAS_DEFAULT, members, replicas_of};
+use super::{REPLICAS_DEFAULT, exclusion, members, replicas_of};
 
 /// A node that a host can run.
 #[derive(Clone, Debug)]
@@ -53,10 +53,15 @@ pub fn start(config: HostConfig) -> Result<Running<StoreNode>, StartError> {
     let stored = host::read_identity(&config.folder)?.map(|identity| identity.cluster);
     let cluster = stored.or(config.start_mode.cluster());
     let replicas = usize::from(cluster.map_or(REPLICAS_DEFAULT, replicas_of));
+    let folder = config.folder.clone();
     host::start(config, |boot| {
         let host::Boot { me, seed, now, membership, base, entries, applied, .. } = boot;
         let boot = Boot { me, seed, now, membership, base, entries, applied, replicas };
-        (StoreNode(Dynamo::new(boot)), DynamoMachine)
+        let mut node = Dynamo::new(boot);
+        if exclusion::take_acceptance(&folder) {
+            node.accept_old_copy();
+        }
+        (StoreNode(node), DynamoMachine)
     })
 }
 
@@ -83,6 +88,10 @@ impl LeaderlessNode for ServedNode {
 
     fn is_ready(&self) -> bool {
         self.0.status().is_ready
+    }
+
+    fn exclusion(&self) -> Option<Exclusion> {
+        exclusion::exclusion(&self.0)
     }
 
     fn suspected(&self) -> Vec<NodeId> {

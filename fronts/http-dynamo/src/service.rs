@@ -16,6 +16,7 @@ use hyper::StatusCode;
 use kernel::{FatalError, Refusal, Wire};
 
 use super::{
+    exclusion::exclusion,
     metrics::ObjectMetrics,
     node::{ServedNode, StoreNode},
 };
@@ -58,9 +59,8 @@ impl LeaderlessStore {
             RequestError::Refused(Refusal::InvalidChange(reason)) => {
                 ApiError::bad_request("bad_change", format!("Not done: {reason}."))
             }
-            RequestError::Refused(Refusal::Stopping) if self.node.status().has_left => {
-                let message = "This node is no member of its cluster any more, and can be stopped. Use another one.";
-                ApiError::unavailable("stopping", message)
+            RequestError::Refused(Refusal::Stopping) => {
+                exclusion(&self.node).map_or_else(|| outcome::read_error(error), outcome::excluded)
             }
             error => outcome::read_error(error),
         })?;

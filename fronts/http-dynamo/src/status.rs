@@ -7,23 +7,38 @@ use front::{
     machine_json, node_json,
     response::ApiResponse,
 };
+use kernel::FormatVersion;
 use serde_json::{Value, json};
 
-use super::{members::part, service::LeaderlessStore};
+use super::{
+    exclusion::{exclusion, is_refused_as_old},
+    members::part,
+    service::LeaderlessStore,
+};
 
 /// The state of the node, and the members as it sees them.
 pub(super) fn status(front: &Front) -> ApiResponse {
-    let status = front.system::<LeaderlessStore>().node.status();
+    let node = &front.system::<LeaderlessStore>().node;
+    let status = node.status();
+    let role = match exclusion(node) {
+        Some(exclusion) => exclusion.role(),
+        None if status.is_ready => LEADERLESS_ROLE,
+        None => STARTING_ROLE,
+    };
     let links = front.node.links();
     let mut members = members(&status);
     for (member, node) in members.iter_mut().zip(sorted_members(&status)) {
         add_link(member, node.node, &links);
+        if node.is_suspected && is_refused_as_old(node.node, &links) {
+            member["oldCopy"] = true.into();
+        }
     }
     ApiResponse::ok(&json!({
         "node": node_json(front, status.me),
         "system": "dynamo",
         "cluster": format!("{:032x}", front.cluster.0),
-        "role": if status.is_ready { LEADERLESS_ROLE } else { STARTING_ROLE },
+        "role": role,
+        "format": { "reads": FormatVersion::LATEST.0, "writes": status.format.0 },
         "replicas": status.replicas,
         "operations": status.operations,
         "keptPartitions": status.kept_partitions,
@@ -54,6 +69,8 @@ pub(super) fn members(status: &Status) -> Vec<Value> {
                 Contact::Relayed => "relayed",
                 Contact::Silent => "silent",
             },
+            "oldCopy": member.is_old_copy,
+            "checkpoint": member.checkpoint,
         })
     };
     sorted_members(status).into_iter().map(member).collect()

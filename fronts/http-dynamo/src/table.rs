@@ -340,6 +340,8 @@ const MEMBERS: Schema = Array(&Object(&[
         "`direct`: it responds. `incoming`: its messages arrive, but it does not respond. `relayed`: only other \
          nodes pass on its heartbeats. `silent`: there is no sign of life.",
     ),
+    Field::new("oldCopy", Boolean, "True if it was started from an old copy of its data folder."),
+    Field::new("checkpoint", COUNT, "A copy of its data folder with a lower checkpoint is old."),
     route::LINK,
     Field::optional("refusal", Text, "Why one of the two nodes refuses the other's connections."),
     route::SILENT,
@@ -349,7 +351,16 @@ const STATUS: Schema = Object(&[
     Field::new("node", Map(&Any), "The process that responds."),
     Field::new("system", Text, ""),
     Field::new("cluster", Text, "Id of the cluster."),
-    Field::new("role", Enum(&["replica", "starting"]), "All nodes have the same role."),
+    Field::new(
+        "role",
+        Enum(&["replica", "starting", "removed", "old-copy"]),
+        "Only a replica serves clients.",
+    ),
+    Field::new(
+        "format",
+        Map(&COUNT),
+        "The latest format that it `reads`, and the one that it `writes`.",
+    ),
     Field::new("replicas", COUNT, "N: how many nodes store each key."),
     Field::new("operations", COUNT, "Reads and changes in progress that this node coordinates."),
     Field::new(

@@ -26,6 +26,7 @@ mod damage;
 mod dashboard;
 mod dynamo;
 mod dynamo_links;
+mod dynamo_members;
 mod dynamo_operator;
 mod dynamo_values;
 mod exactly_once;

@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use serde_json::Value;
 
 use super::{
+    LEADERLESS_ROLE,
     finding::{Finding, Severity},
     leaderless,
     node_report::NodeReport,
@@ -17,6 +18,7 @@ pub(super) fn check(reports: &[NodeReport]) -> Vec<Finding> {
     };
     if leaderless::is_leaderless(reference) {
         let mut findings = leaderless::check(reports, reference);
+        findings.extend(refused_nodes(reports, reference));
         findings.extend(other_clusters(reports, reference));
         return findings;
     }
@@ -31,13 +33,15 @@ pub(super) fn check(reports: &[NodeReport]) -> Vec<Finding> {
 }
 
 /// The report whose view of the cluster counts: the leader's with the latest term, or else the one with the longest
-/// log.
+/// log. In a system without a leader, it is that of a node that serves clients.
 pub(crate) fn reference<'a>(
     reports: impl IntoIterator<Item = &'a NodeReport>,
 ) -> Option<&'a NodeReport> {
     let responding = reports.into_iter().filter(|report| report.responded());
-    responding
-        .max_by_key(|report| (is_leader(report), report.number("/term"), report.number("/commit")))
+    responding.max_by_key(|report| {
+        let serves = is_leader(report) || report.status["role"] == LEADERLESS_ROLE;
+        (serves, report.number("/term"), report.number("/commit"))
+    })
 }
 
 fn is_leader(report: &NodeReport) -> bool {
@@ -92,7 +96,12 @@ fn unreachable_member(member: &Value) -> Finding {
 
 /// Nodes that refuse each other's connections, with the reason that is also in their logs. Both nodes report the same.
 fn refused_nodes(reports: &[NodeReport], reference: &NodeReport) -> Vec<Finding> {
-    let refusals = reports.iter().flat_map(NodeReport::members).filter_map(refusal);
+    // An old copy has a finding of its own.
+    let members = reports
+        .iter()
+        .filter(|it| leaderless::exclusion(it).is_none())
+        .flat_map(NodeReport::members);
+    let refusals = members.filter(|member| member["oldCopy"] != true).filter_map(refusal);
     let reasons: BTreeSet<&str> = refusals.collect();
     reasons.into_iter().map(|reason| refused_node(&with_names(reason, reference))).collect()
 }

@@ -1,4 +1,5 @@
-//! Problems of a cluster without a leader: missing nodes, cut links, a network partition, a node that waits for others.
+//! Problems of a cluster without a leader: missing nodes, cut links, a network partition, a node that waits for others,
+//! a node that was removed or runs on an old copy of its folder.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -10,6 +11,7 @@ use super::{
     finding::{Finding, Severity},
     node_report::NodeReport,
 };
+use crate::Exclusion;
 
 /// The names of some nodes.
 type Names = BTreeSet<String>;
@@ -19,16 +21,23 @@ type Link = (String, String);
 
 /// True if the report is from a node of a system without a leader.
 pub(super) fn is_leaderless(report: &NodeReport) -> bool {
-    report.status["role"] == LEADERLESS_ROLE || is_starting(report)
+    report.status["role"] == LEADERLESS_ROLE || is_starting(report) || exclusion(report).is_some()
+}
+
+/// Why the node itself says that it is excluded.
+pub(super) fn exclusion(report: &NodeReport) -> Option<Exclusion> {
+    Exclusion::of_role(report.status["role"].as_str()?)
 }
 
 /// Checks all reports together.
 pub(super) fn check(reports: &[NodeReport], reference: &NodeReport) -> Vec<Finding> {
     let is_of_cluster = |it: &&NodeReport| it.status["cluster"] == reference.status["cluster"];
-    let (starting, serving): (Vec<_>, Vec<_>) =
-        reports.iter().filter(is_of_cluster).partition(|report| is_starting(report));
+    let own: Vec<&NodeReport> = reports.iter().filter(is_of_cluster).collect();
+    let included = own.iter().copied().filter(|report| exclusion(report).is_none());
+    let (starting, serving): (Vec<_>, Vec<_>) = included.partition(|report| is_starting(report));
     let mut findings = Vec::from_iter(missing_nodes(reports, reference));
-    findings.extend(starting.into_iter().map(starting_node));
+    findings.extend(excluded_nodes(&own, serving.is_empty()));
+    findings.extend(starting.into_iter().map(|report| starting_node(report, reference)));
     let cut = cut_links(&serving);
     findings.extend(partitions(&serving, &cut));
     findings.extend(cut.iter().filter_map(|link| cut_link(link, &cut)));
@@ -60,7 +69,35 @@ fn missing_nodes(reports: &[NodeReport], reference: &NodeReport) -> Option<Findi
     Some(finding.with(severity))
 }
 
-fn starting_node(report: &NodeReport) -> Finding {
+/// Nodes that say that they are excluded, and those whose old copies others have noticed.
+fn excluded_nodes(reports: &[&NodeReport], is_unavailable: bool) -> Vec<Finding> {
+    let members = reports.iter().flat_map(|report| report.members());
+    let responds =
+        |member: &Value| reports.iter().any(|it| it.status["node"]["id"] == member["id"]);
+    let noticed = members.filter(|member| member["oldCopy"] == true && !responds(member));
+    let mut excluded: BTreeMap<String, Exclusion> =
+        noticed.map(|member| (name_of(member), Exclusion::OldCopy)).collect();
+    excluded.extend(reports.iter().filter_map(|it| Some((it.name().to_owned(), exclusion(it)?))));
+    let severity = if is_unavailable { Severity::Unavailable } else { Severity::Problem };
+    let finding = |(name, exclusion): (String, Exclusion)| {
+        Finding::problem(exclusion.role(), exclusion.problem(&name), exclusion.advice())
+            .with(severity)
+    };
+    excluded.into_iter().map(finding).collect()
+}
+
+fn starting_node(report: &NodeReport, reference: &NodeReport) -> Finding {
+    let is_listed = reference.members().iter().any(|it| it["id"] == report.status["node"]["id"]);
+    if !is_listed {
+        let name = report.name();
+        return Finding::problem(
+            "not-a-member",
+            format!(
+                "{name} is not a member of the cluster: it was removed, or has not joined yet."
+            ),
+            "If it was removed, stop it. If it should join, its log says what it waits for.",
+        );
+    }
     Finding::problem(
         "starting",
         format!("{} has started, but does not serve requests yet.", report.name()),
@@ -207,6 +244,29 @@ mod tests {
             "The link from n4 to n3 is cut in this direction.",
         ];
         assert_eq!(problems(&reports), expected);
+    }
+
+    #[test]
+    fn a_removed_node_that_still_runs_is_named_and_the_network_is_not_blamed() {
+        let mut reports = [1, 2, 3, 4, 5].map(|id| node(id, &[]));
+        for report in &mut reports {
+            report.status["members"].as_array_mut().unwrap().pop();
+        }
+        reports[4].status["role"] = "removed".into();
+        assert_eq!(problems(&reports), ["n5 was removed from the cluster, but still runs."]);
+        reports[4].status["role"] = STARTING_ROLE.into();
+        let expected = "n5 is not a member of the cluster: it was removed, or has not joined yet.";
+        assert_eq!(problems(&reports), [expected]);
+    }
+
+    #[test]
+    fn an_old_copy_is_named_once_even_if_only_the_others_report_it() {
+        let mut reports = [1, 2, 3, 4, 5].map(|id| node(id, if id == 5 { &[] } else { &[5] }));
+        reports[0].status["members"][4]["oldCopy"] = true.into();
+        reports[4].status["role"] = "old-copy".into();
+        let expected = crate::Exclusion::OldCopy.problem("n5");
+        assert_eq!(problems(&reports), [expected.as_str()]);
+        assert!(problems(&reports[..4]).contains(&expected));
     }
 
     #[test]

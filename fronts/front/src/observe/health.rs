@@ -8,8 +8,8 @@ use serde_json::{Value, json};
 use tokio::time::timeout;
 
 use crate::{
-    error::ApiError, front::Front, members::member_name, node_handle::NodeHandle, outcome,
-    response::ApiResponse,
+    Exclusion, error::ApiError, front::Front, members::member_name, node_handle::NodeHandle,
+    outcome, response::ApiResponse,
 };
 
 /// Time limit of a health check.
@@ -34,7 +34,11 @@ pub(crate) fn health(front: &Front) -> Result<ApiResponse, ApiError> {
 pub(super) fn unavailable_reason(front: &Front) -> &'static str {
     match &front.node {
         NodeHandle::Replica(node) if node.status().leader.is_none() => NO_LEADER,
-        NodeHandle::Leaderless(node) if !node.is_ready() => STARTING,
+        NodeHandle::Leaderless(node) if !node.is_ready() => match node.exclusion() {
+            Some(Exclusion::Removed) => "REMOVED",
+            Some(Exclusion::OldCopy) => "OLD COPY",
+            None => STARTING,
+        },
         _ => "",
     }
 }
@@ -53,6 +57,9 @@ pub(super) fn body(front: &Front, reason: &str) -> Value {
 /// The node knows a leader and can perform a linearizable read. In a system without a leader, the node has started.
 pub(crate) async fn ready(front: &Front) -> Result<ApiResponse, ApiError> {
     if let NodeHandle::Leaderless(node) = &front.node {
+        if let Some(exclusion) = node.exclusion() {
+            return Err(outcome::excluded(exclusion));
+        }
         let starting =
             || ApiError::unavailable("starting", "The node is starting. Try again soon.");
         return match node.is_ready() {

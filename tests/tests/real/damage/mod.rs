@@ -1,7 +1,7 @@
 //! Disks that lose, change or mix up data. Each kind of damage has its message and exit code, and a cluster restores
 //! what one disk has lost.
 
-mod data_folder;
+pub(super) mod data_folder;
 mod pages;
 mod repair;
 mod startup_checks;
