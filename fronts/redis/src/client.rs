@@ -55,7 +55,7 @@ const READ_BYTES: usize = 16 << 10;
 pub(super) const REPLY_BUFFER_BYTES: usize = 256 << 10;
 
 /// After this many requests for keys in a row, a client is transferred to an event loop.
-const REQUESTS_BEFORE_LOOP: u32 = 8;
+const REQUESTS_BEFORE_LOOP: u64 = 8;
 
 /// Lingering close: how long, and how many bytes, are read from a client that is being disconnected. Otherwise it might
 /// not receive the last reply.
@@ -115,7 +115,7 @@ pub(super) struct Client {
     /// The error for all further requests, if too many have waited.
     pub(super) backlog_error: Option<(String, Stall)>,
     /// The number of requests for keys in a row.
-    key_requests: u32,
+    key_requests: u64,
 }
 
 /// Which replies a client wants (`CLIENT REPLY`).
@@ -411,8 +411,7 @@ impl Client {
             }
             if let Some(spec) = pipelined {
                 self.pipeline.add(spec, args);
-                (self.key_requests, self.has_open_request) =
-                    (self.key_requests.saturating_add(1), false);
+                (self.key_requests, self.has_open_request) = (self.key_requests + 1, false);
                 if self.tracking.as_ref().is_some_and(|tracking| tracking.is_next_read_flipped) {
                     self.drain_pipeline(decoder, input, output).await?;
                 }

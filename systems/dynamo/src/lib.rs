@@ -26,7 +26,8 @@
 //! 2. Replicas that can reach each other become equal.
 //! 3. A change replaces only what its client has seen. Concurrent changes are joined, or kept as siblings.
 //! 4. A deleted value does not return. The object remains as a tombstone until no member has another version of it,
-//!    however long one is away. A node that was removed, or started from an old copy of its disk, can bring nothing back.
+//!    however long one is away. A node that was removed, or started from an old copy of its disk, can bring nothing
+//!    back.
 //! 5. If R + W > N and only replicas took part (a strict quorum), a read returns each change that was acknowledged
 //!    before it began. That also holds while nodes join, leave and are replaced.
 //! 6. The last write wins only in buckets that ask for it, and the writes that are discarded there are counted. A
