@@ -39,6 +39,10 @@ const SOURCES: &[(&str, &str)] = &[
         include_str!("../../../systems/dynamo/src/node/coordinate.rs"),
     ),
     (
+        "systems/dynamo/src/node/forward.rs",
+        include_str!("../../../systems/dynamo/src/node/forward.rs"),
+    ),
+    (
         "systems/dynamo/src/node/hand_off.rs",
         include_str!("../../../systems/dynamo/src/node/hand_off.rs"),
     ),

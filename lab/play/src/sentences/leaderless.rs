@@ -42,10 +42,10 @@ sentences! {
     READS: Notable, Some(&QUORUM), "systems/dynamo/src/node/coordinate.rs#start_read",
         "Node {0} reads {1}. It asks the nodes that store this key: {2}.",
         "Le nœud {0} lit {1}. Il interroge les nœuds qui stockent cette clé : {2}.";
-    FORWARDS: Notable, Some(&PREFERENCE_LIST), "systems/dynamo/src/node/coordinate.rs#forward",
+    FORWARDS: Notable, Some(&PREFERENCE_LIST), "systems/dynamo/src/node/forward.rs#forward",
         "Node {0} does not store {1}. It forwards the write to a node that does: {2}.",
         "Le nœud {0} ne stocke pas {1}. Il transmet l'écriture à un nœud qui la stocke : {2}.";
-    LOOKS_FOR_REPLICA: Notable, Some(&PREFERENCE_LIST), "systems/dynamo/src/node/coordinate.rs#handle_request",
+    LOOKS_FOR_REPLICA: Notable, Some(&PREFERENCE_LIST), "systems/dynamo/src/node/forward.rs#route_change",
         "Node {0} does not store {1}. It first finds out which of the nodes that do still responds: {2}.",
         "Le nœud {0} ne stocke pas {1}. Il cherche d'abord lequel des nœuds qui la stockent répond encore : {2}.";
     WRITES: Notable, Some(&QUORUM), "systems/dynamo/src/node/coordinate.rs#make_change",
