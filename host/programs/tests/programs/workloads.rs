@@ -56,34 +56,48 @@ fn assert_valid(report: &Report) {
     assert_eq!(report.undecided, None, "{run}");
 }
 
-fn assert_solutions_pass(seed_count: u64) {
-    for workload in WorkloadKind::ALL {
-        let options = with_time_to_recover(options(*workload, Nemesis::ALL));
-        let mut nodes = nodes(&solution(*workload), &options);
-        let mut requests = 0;
-        for seed in 1..=seed_count {
-            let report = Run::new(&options, seed).unwrap().finish_with(&mut nodes);
-            assert_valid(&report);
-            requests += report.history.len();
-        }
-        println!("{} passed {seed_count} seeds with {requests} requests", workload.name());
-        assert!(
-            requests as u64 >= 20 * seed_count,
-            "{} had only {requests} requests",
-            workload.name()
-        );
+fn assert_solution_passes(workload: WorkloadKind, seed_count: u64) {
+    let options = with_time_to_recover(options(workload, Nemesis::ALL));
+    let mut nodes = nodes(&solution(workload), &options);
+    let mut requests = 0;
+    for seed in 1..=seed_count {
+        let report = Run::new(&options, seed).unwrap().finish_with(&mut nodes);
+        assert_valid(&report);
+        requests += report.history.len() as u64;
     }
+    println!("{} passed {seed_count} seeds with {requests} requests", workload.name());
+    assert!(requests >= 20 * seed_count, "{} had only {requests} requests", workload.name());
 }
 
 #[test]
 fn each_solution_passes_under_all_faults() {
-    assert_solutions_pass(1);
+    for workload in WorkloadKind::ALL {
+        assert_solution_passes(*workload, 1);
+    }
 }
 
-#[test]
-#[ignore = "takes a quarter of an hour"]
-fn soak_each_solution_passes_200_seeds() {
-    assert_solutions_pass(200);
+/// Declares a long test for each workload, so that they can run side by side.
+macro_rules! soak_tests {
+    ($($name:ident: $workload:ident,)*) => {$(
+        #[test]
+        #[ignore = "takes two minutes"]
+        fn $name() {
+            assert_solution_passes(WorkloadKind::$workload, 200);
+        }
+    )*};
+}
+
+soak_tests! {
+    soak_echo_passes_200_seeds: Echo,
+    soak_unique_ids_passes_200_seeds: UniqueIds,
+    soak_broadcast_passes_200_seeds: Broadcast,
+    soak_g_set_passes_200_seeds: GSet,
+    soak_g_counter_passes_200_seeds: GCounter,
+    soak_pn_counter_passes_200_seeds: PnCounter,
+    soak_lin_kv_passes_200_seeds: LinKv,
+    soak_kafka_passes_200_seeds: Kafka,
+    soak_txn_rw_register_passes_200_seeds: TxnRwRegister,
+    soak_txn_list_append_passes_200_seeds: TxnListAppend,
 }
 
 #[test]

@@ -12,6 +12,8 @@ mod keys;
 mod lin_kv;
 mod replies;
 mod set;
+#[cfg(test)]
+mod tests;
 mod txn;
 mod unique_ids;
 
@@ -101,9 +103,9 @@ pub fn create(options: &Options) -> Result<Box<dyn Workload>, String> {
     ];
     for (name, count, count_max) in counts {
         match count {
-            Some(0) => return Err(format!("{name} must be at least 1")),
+            Some(0) => return Err(format!("{name} must be at least 1.")),
             Some(count) if count > count_max => {
-                return Err(format!("{name} is {count}, but must be at most {count_max}"));
+                return Err(format!("{name} is {count}, but must be at most {count_max}."));
             }
             _ => {}
         }

@@ -130,8 +130,9 @@ impl<'a> Inference<'a, '_> {
 
     /// The last value of each transaction that has certainly written the key, in the order of the transactions.
     fn certain_writes(&self) -> impl Iterator<Item = i64> {
-        let is_certain = |(writer, value): &(&usize, &i64)| {
-            self.transactions.fates[**writer] == Fate::Committed || self.key.writes[*value].is_seen
+        let is_certain = |(writer, _): &(&usize, &i64)| {
+            self.transactions.fates[**writer] == Fate::Committed
+                || self.transactions.is_seen[**writer]
         };
         self.key.last_writes.iter().filter(is_certain).map(|(_, value)| *value)
     }

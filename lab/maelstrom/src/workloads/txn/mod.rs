@@ -12,6 +12,8 @@ mod dependencies;
 mod explain;
 mod isolation;
 mod reads;
+#[cfg(test)]
+mod tests;
 mod transaction;
 
 use kernel::Rng;

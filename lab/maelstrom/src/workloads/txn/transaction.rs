@@ -32,8 +32,6 @@ pub(super) struct Write {
     pub(super) previous: Option<i64>,
     /// True if its transaction does not write the key again.
     pub(super) is_last: bool,
-    /// True if some read found the value.
-    pub(super) is_seen: bool,
 }
 
 /// A step of a committed transaction that reads.
@@ -65,6 +63,8 @@ pub(super) struct Transactions<'a> {
     pub(super) history: &'a [Operation],
     pub(super) has_lists: bool,
     pub(super) fates: Vec<Fate>,
+    /// For each transaction, whether a read found one of its writes. Then it has taken effect, even without a reply.
+    pub(super) is_seen: Vec<bool>,
     pub(super) keys: BTreeMap<i64, Key>,
     /// The first reply that does not fit its request, or that has a value which nobody wrote. Such reads are left out.
     pub(super) misfit: Option<Violation>,
@@ -73,8 +73,14 @@ pub(super) struct Transactions<'a> {
 impl<'a> Transactions<'a> {
     pub(super) fn parse(workload: WorkloadKind, history: &'a [Operation]) -> Self {
         let has_lists = workload == WorkloadKind::TxnListAppend;
-        let mut transactions =
-            Self { history, has_lists, fates: Vec::new(), keys: BTreeMap::new(), misfit: None };
+        let mut transactions = Self {
+            history,
+            has_lists,
+            fates: Vec::new(),
+            is_seen: vec![false; history.len()],
+            keys: BTreeMap::new(),
+            misfit: None,
+        };
         for index in 0..history.len() {
             transactions.add_writes(index);
         }
@@ -102,8 +108,7 @@ impl<'a> Transactions<'a> {
             if let Some(write) = previous.and_then(|previous| key.writes.get_mut(&previous)) {
                 write.is_last = false;
             }
-            key.writes
-                .insert(value, Write { transaction, previous, is_last: true, is_seen: false });
+            key.writes.insert(value, Write { transaction, previous, is_last: true });
         }
     }
 
@@ -161,11 +166,11 @@ impl<'a> Transactions<'a> {
             }
             value => std::slice::from_ref(value),
         };
-        let (history, writes) = (self.history, &mut self.keys.entry(key).or_default().writes);
+        let (history, writes) = (self.history, &self.keys.entry(key).or_default().writes);
         let mut parse = |value: &Value| {
             let value = integer(value)?;
-            let write = writes.get_mut(&value)?;
-            write.is_seen = true;
+            let write = writes.get(&value)?;
+            self.is_seen[write.transaction] = true;
             (history[write.transaction].start < history[transaction].end).then_some(value)
         };
         values

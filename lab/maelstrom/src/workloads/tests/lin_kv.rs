@@ -1,0 +1,165 @@
+//! `lin-kv`, by hand and against a search of all orders.
+
+use kernel::Rng;
+use serde_json::{Value, json};
+
+use super::{Script, any_order};
+use crate::{
+    history::{Operation, Outcome},
+    workloads::{WorkloadKind, create},
+};
+
+fn read() -> Value {
+    json!({ "type": "read", "key": 0 })
+}
+
+fn write(value: u64) -> Value {
+    json!({ "type": "write", "key": 0, "value": value })
+}
+
+fn cas(from: u64, to: u64) -> Value {
+    json!({ "type": "cas", "key": 0, "from": from, "to": to })
+}
+
+/// Thirty operations that are linearizable, and leave the value 4.
+fn long_beginning() -> Script {
+    let mut script = Script::new(WorkloadKind::LinKv);
+    for value in (0..5).cycle().take(15) {
+        script.then(0, write(value), json!({})).then(1, read(), json!({ "value": value }));
+    }
+    script
+}
+
+#[test]
+fn a_stale_read_is_shown_with_the_two_writes() {
+    let violation = long_beginning()
+        .then(2, read(), json!({ "value": 3 }))
+        .assert_breaks("not-linearizable", &[26, 28, 30]);
+    assert!(
+        violation
+            .summary
+            .starts_with("n0 confirmed that key 0 was set to 4. A read at n2 began after that")
+    );
+    assert_eq!(violation.stricter, None);
+}
+
+#[test]
+fn false_errors_20_and_22_and_null_are_violations_that_maelstrom_misses() {
+    for (request, reply) in
+        [(read(), json!(20)), (cas(1, 2), json!(20)), (read(), json!({ "value": null }))]
+    {
+        assert!(
+            long_beginning()
+                .then(2, request, reply)
+                .assert_breaks("not-linearizable", &[28, 30])
+                .stricter
+                .is_some()
+        );
+    }
+    let mismatch = long_beginning()
+        .then(2, cas(4, 2), json!(22))
+        .assert_breaks("not-linearizable", &[26, 28, 30]);
+    assert!(mismatch.stricter.is_some());
+}
+
+#[test]
+fn a_write_may_take_effect_after_a_timeout_but_not_after_a_definite_error() {
+    let seen_after = |reply| {
+        let mut script = long_beginning();
+        script.then(0, write(7), reply).then(1, read(), json!({ "value": 4 })).then(
+            1,
+            read(),
+            json!({ "value": 7 }),
+        );
+        script
+    };
+    seen_after(Value::Null).assert_valid();
+    seen_after(json!(13)).assert_valid();
+    seen_after(json!(11)).assert_breaks("not-linearizable", &[30, 32]);
+}
+
+#[test]
+fn a_value_that_appears_and_vanishes_is_shown_with_four_operations() {
+    let mut script = long_beginning();
+    script.then(0, write(7), Value::Null).then(1, read(), json!({ "value": 7 })).then(
+        1,
+        read(),
+        json!({ "value": 7 }),
+    );
+    script
+        .then(2, read(), json!({ "value": 4 }))
+        .assert_breaks("not-linearizable", &[28, 30, 32, 33]);
+}
+
+#[test]
+fn two_swaps_of_the_same_value_are_shown_with_its_write() {
+    let mut script = long_beginning();
+    script.during((500, 510), 0, cas(4, 1), json!({})).during((501, 511), 1, cas(4, 2), json!({}));
+    script.assert_breaks("not-linearizable", &[28, 30, 31]);
+}
+
+/// The value after a sequence of operations, if each can have ended as it did.
+fn replay(history: &[Operation], order: &[usize]) -> Option<Value> {
+    order.iter().try_fold(Value::Null, |value, index| {
+        let Operation { request, outcome, .. } = &history[*index];
+        match (history[*index].kind(), outcome) {
+            (_, Outcome::Error { code: 20, .. }) => value.is_null().then_some(value),
+            (_, Outcome::Error { code: 22, .. }) => (value != request["from"]).then_some(value),
+            (_, Outcome::Error { .. }) | ("read", Outcome::Timeout) => None,
+            ("read", Outcome::Reply(body)) => (value == body["value"]).then_some(value),
+            ("write", _) => Some(request["value"].clone()),
+            _ => (value == request["from"]).then(|| request["to"].clone()),
+        }
+    })
+}
+
+fn is_linearizable(history: &[Operation]) -> bool {
+    let is_required = |index: &usize| {
+        !matches!(history[*index].outcome, Outcome::Timeout | Outcome::Error { code: 11, .. })
+    };
+    let required: Vec<usize> = (0..history.len()).filter(is_required).collect();
+    let may_follow = |order: &[usize], next: usize| {
+        required
+            .iter()
+            .all(|other| order.contains(other) || history[*other].end > history[next].start)
+            && replay(history, &[order, &[next]].concat()).is_some()
+    };
+    any_order(history.len(), &may_follow, &|order| {
+        required.iter().all(|index| order.contains(index))
+    })
+}
+
+#[test]
+fn the_verdict_equals_that_of_trying_all_orders_and_its_evidence_is_invalid_by_itself() {
+    let (mut rng, mut invalid) = (Rng::new(1), 0);
+    for _ in 0..2000 {
+        let mut script = Script::new(WorkloadKind::LinKv);
+        for start in 0..rng.between(2, 7) {
+            let (request, replies) = match rng.below(4) {
+                0 => (read(), [json!({ "value": 0 }), json!({ "value": 1 }), json!(20)]),
+                1 => (cas(rng.below(2), rng.below(2)), [json!({}), json!(22), Value::Null]),
+                _ => (
+                    write(rng.below(2)),
+                    [json!({}), json!({}), if rng.ratio(1, 2) { json!(11) } else { Value::Null }],
+                ),
+            };
+            script.during(
+                (start, start + rng.below(3)),
+                0,
+                request,
+                rng.pick(&replies).unwrap().clone(),
+            );
+        }
+        let violation = create(&script.options).unwrap().check(&script.history, 0).violation;
+        if violation.as_ref().is_some_and(|violation| violation.rule == "never-succeeded") {
+            continue;
+        }
+        assert_eq!(violation.is_none(), is_linearizable(&script.history), "{:#?}", script.history);
+        let Some(violation) = violation else { continue };
+        let cited: Vec<Operation> =
+            violation.evidence.iter().map(|(index, _)| script.history[*index].clone()).collect();
+        assert!(!is_linearizable(&cited), "{violation:#?}\n{:#?}", script.history);
+        invalid += 1;
+    }
+    assert!((400..1600).contains(&invalid), "{invalid}");
+}

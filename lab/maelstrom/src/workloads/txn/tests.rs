@@ -1,0 +1,436 @@
+//! The anomalies of the literature, and random histories against searches of all orders and of all cycles.
+
+use std::collections::BTreeMap;
+
+use kernel::Rng;
+use serde_json::{Value, json};
+
+use super::{
+    Txn, cycles,
+    dependencies::{self, Graph, Kind},
+    isolation::{Cycles, Isolation, Order},
+    transaction::Transactions,
+};
+use crate::{
+    history::{Operation, Outcome},
+    options::ConsistencyModel::{self, *},
+    verdict::Violation,
+    workloads::{
+        Workload,
+        WorkloadKind::{self, TxnListAppend, TxnRwRegister},
+        replies::items,
+        tests::{Script, any_order},
+    },
+};
+
+/// Parses transactions such as `r1=[2] a1=3`, with `w` for a write. They are concurrent, except across a `;`, and each
+/// has a client of its own. A last step `abort` or `timeout` says how one ends.
+fn script(workload: WorkloadKind, text: &str) -> Script {
+    let mut script = Script::new(workload);
+    for (group, start) in text.split(';').zip((0..).step_by(10)) {
+        for transaction in group.split('|') {
+            let parse_step = |step: &str| {
+                let (name, value) = step.split_once('=')?;
+                let kind = name[..1].replace('a', "append");
+                Some(json!([
+                    kind,
+                    name[1..].parse::<u64>().unwrap(),
+                    serde_json::from_str::<Value>(value).unwrap()
+                ]))
+            };
+            let steps: Vec<Value> = transaction.split_whitespace().filter_map(parse_step).collect();
+            let blank = |step: &Value| {
+                if step[0] == "r" { json!(["r", step[1], null]) } else { step.clone() }
+            };
+            let request =
+                json!({ "type": "txn", "txn": steps.iter().map(blank).collect::<Vec<_>>() });
+            let reply = match transaction.split_whitespace().last() {
+                Some("abort") => json!(30),
+                Some("timeout") => Value::Null,
+                _ => json!({ "txn": steps }),
+            };
+            script.during((start, start + 1), script.history.len(), request, reply);
+        }
+    }
+    script
+}
+
+fn judge(script: &mut Script, model: ConsistencyModel) -> Option<Violation> {
+    script.options.consistency_models = vec![model];
+    Txn::new(&script.options).find_violation(&script.history)
+}
+
+/// Asserts that a history breaks `rule` under the model `forbidding`, and is valid under the model `allowing`.
+#[track_caller]
+fn assert_anomaly(
+    text: &str,
+    rule: &str,
+    forbidding: ConsistencyModel,
+    allowing: Option<ConsistencyModel>,
+) -> Violation {
+    let mut script = script(if text.contains('w') { TxnRwRegister } else { TxnListAppend }, text);
+    assert_eq!(allowing.and_then(|model| judge(&mut script, model)), None);
+    assert!(judge(&mut script, StrictSerializable).is_some());
+    let violation = judge(&mut script, forbidding).expect("the model forbids the history");
+    assert_eq!(violation.rule, rule, "{violation:#?}");
+    violation
+}
+
+#[test]
+fn each_anomaly_of_lists_separates_two_models() {
+    assert_anomaly("a1=1 | r1=[1,1]", "duplicate-elements", ReadUncommitted, None);
+    assert_anomaly("a1=1 a2=2 | a1=3 a2=4 | r1=[1,3] r2=[4,2]", "G0", ReadUncommitted, None);
+    assert_anomaly("a1=1 abort | r1=[1]", "G1a", ReadCommitted, Some(ReadUncommitted));
+    assert_anomaly("a1=1 a1=2 | r1=[1]", "G1b", ReadCommitted, Some(ReadUncommitted));
+    assert_anomaly("a1=1 r2=[2] | a2=2 r1=[1]", "G1c", ReadCommitted, Some(ReadUncommitted));
+    assert_anomaly(
+        "a1=1 | a1=2 | r1=[1,2] | r1=[2]",
+        "incompatible-order",
+        ReadCommitted,
+        Some(ReadUncommitted),
+    );
+    assert_anomaly("r1=[] a1=1 | r1=null a1=2", "lost-update", CursorStability, Some(ReadAtomic));
+    assert_anomaly(
+        "a1=1 a2=2 | r1=[1] r2=[]",
+        "G-single",
+        MonotonicAtomicView,
+        Some(CursorStability),
+    );
+    assert_anomaly("a1=1 a2=2 | r2=[] r1=[1]", "G-single", ReadAtomic, Some(MonotonicAtomicView));
+    assert_anomaly("a1=1 r1=[]", "internal", ReadAtomic, Some(ReadCommitted));
+    assert_anomaly("r1=[1] a1=1", "internal", ReadAtomic, Some(ReadCommitted));
+    assert_anomaly("a1=1 | r1=[] r1=[1]", "internal", ReadAtomic, Some(ReadCommitted));
+    assert_anomaly("a1=1 a1=2 | r1=[2]", "internal", ReadAtomic, None);
+    assert_anomaly(
+        "a1=1 | r1=[1] a2=2 | r2=[2] r1=[]",
+        "G-single",
+        SnapshotIsolation,
+        Some(ReadAtomic),
+    );
+    assert_anomaly(
+        "a1=1 | a2=2 | r1=[1] r2=[] | r1=[] r2=[2]",
+        "G-nonadjacent",
+        SnapshotIsolation,
+        Some(ReadAtomic),
+    );
+    assert_anomaly("r1=[] a2=1 | r2=[] a1=2", "G2", Serializable, Some(StrongSnapshotIsolation));
+    assert_anomaly(
+        "a1=1 ; r1=[]",
+        "G-single-realtime",
+        StrongSnapshotIsolation,
+        Some(StrongSessionSerializable),
+    );
+    assert_anomaly("a1=1 ; a1=2 ; r1=[2,1]", "G0-realtime", StrictSerializable, Some(Serializable));
+}
+
+#[test]
+fn each_anomaly_of_registers_separates_two_models() {
+    assert_anomaly("w1=1 r2=4 w2=2 | r1=1 w1=3 w2=4", "G0", ReadUncommitted, None);
+    assert_anomaly("w1=1 abort | r1=1", "G1a", ReadCommitted, Some(ReadUncommitted));
+    assert_anomaly("w1=1 w1=2 | r1=1", "G1b", ReadCommitted, Some(ReadUncommitted));
+    assert_anomaly("w1=1 r2=2 | w2=2 r1=1", "G1c", ReadCommitted, Some(ReadUncommitted));
+    assert_anomaly("w1=1 r1=2 | w1=2", "internal", SnapshotIsolation, Some(ReadCommitted));
+    assert_anomaly(
+        "w1=1 | r1=1 w1=2 | r1=1 w1=3",
+        "lost-update",
+        SnapshotIsolation,
+        Some(ReadCommitted),
+    );
+    assert_anomaly("r1=null w2=1 | r2=null w1=2", "G2", Serializable, Some(SnapshotIsolation));
+    let overwritten = assert_anomaly(
+        "w1=1 ; w1=2 ; r1=1",
+        "G-single-realtime",
+        StrictSerializable,
+        Some(Serializable),
+    );
+    assert!(overwritten.stricter.is_some() && overwritten.evidence.len() == 3);
+}
+
+#[test]
+fn a_cycle_is_explained_edge_by_edge() {
+    let violation =
+        assert_anomaly("a1=1 | r1=[1] a2=2 | r2=[2] r1=[]", "G-single", Serializable, None);
+    assert_eq!(
+        violation.summary,
+        "T1 must come before T2, because T1 appended 1 to key 1, and T2 read that. T2 must come before T3, because T2 \
+         appended 2 to key 2, and T3 read that. T3 must come before T1, because T3 read key 1 as [], without the 1 \
+         that T1 appended. No order satisfies this cycle (G-single): a transaction missed a write that should come \
+         before it."
+    );
+}
+
+#[test]
+fn a_session_sees_its_own_writes() {
+    let mut script = script(TxnListAppend, "a1=1 ; r1=[]");
+    script.history[1].client = 0;
+    assert_eq!(judge(&mut script, Serializable), None);
+    assert_eq!(
+        judge(&mut script, StrongSessionSnapshotIsolation).unwrap().rule,
+        "G-single-process"
+    );
+}
+
+#[test]
+fn a_transaction_of_unknown_outcome_may_take_effect_late_or_never() {
+    for text in ["a1=1 timeout ; r1=[]", "a1=1 timeout ; r1=[] ; a1=2 ; r1=[2,1]"] {
+        assert_eq!(judge(&mut script(TxnListAppend, text), StrictSerializable), None);
+    }
+    assert_anomaly(
+        "a1=1 a2=2 timeout ; r1=[1] r2=[]",
+        "G-single",
+        SnapshotIsolation,
+        Some(ReadCommitted),
+    );
+}
+
+#[test]
+fn replies_must_fit_their_requests() {
+    assert!(
+        assert_anomaly("w1=1 | r2=0", "invented-value", ReadUncommitted, None)
+            .summary
+            .ends_with("reads as null.")
+    );
+    assert_anomaly("r1=[1] ; a1=1", "invented-value", ReadUncommitted, None);
+    assert_anomaly("a1=1 | r1=1", "wrong-steps", ReadUncommitted, None);
+    for steps in [
+        json!(null),
+        json!([["w", 1, 2]]),
+        json!([["w", "1", 1]]),
+        json!([["r", 1, 1]]),
+        json!([7]),
+    ] {
+        let mut script = script(TxnRwRegister, "w1=1");
+        script.history[0].outcome = Outcome::Reply(json!({ "type": "txn_ok", "txn": steps }));
+        assert!(script.assert_breaks("wrong-steps", &[0]).stricter.is_some());
+    }
+}
+
+type State = BTreeMap<u64, Vec<Value>>;
+
+/// Runs steps on a state, and returns them with the results of their reads.
+fn execute(state: &mut State, steps: &Value) -> Value {
+    let run = |step: &Value| {
+        let values = state.entry(step[1].as_u64().unwrap()).or_default();
+        if step[0] == "r" {
+            return json!(["r", step[1], values]);
+        }
+        values.push(step[2].clone());
+        step.clone()
+    };
+    items(steps).iter().map(run).collect()
+}
+
+/// Turns the lists that reads found into the values of registers.
+fn for_workload(workload: WorkloadKind, mut steps: Value) -> Value {
+    for step in steps
+        .as_array_mut()
+        .unwrap()
+        .iter_mut()
+        .filter(|step| workload == TxnRwRegister && step[0] == "r")
+    {
+        step[2] = items(&step[2]).last().cloned().unwrap_or_default();
+    }
+    steps
+}
+
+/// A few overlapping transactions of a store that applies them in a random order, and lets them read old states.
+fn random_history(workload: WorkloadKind, rng: &mut Rng) -> Script {
+    let (count, mut script) = (rng.between(4, 5), Script::new(workload));
+    script.options.max_txn_length = 5;
+    script.options.key_count = Some(rng.between(2, 3) as usize);
+    let mut generator = Txn::new(&script.options);
+    let requests: Vec<Value> = (0..count).map(|number| generator.request(number, 0, rng)).collect();
+    let mut order: Vec<usize> = (0..requests.len()).collect();
+    order.sort_by_cached_key(|index| *index as u64 + rng.below(3));
+    let (mut states, mut replies) = (vec![State::new()], vec![Value::Null; requests.len()]);
+    for index in order {
+        let mut newest = states.last().unwrap().clone();
+        let mut snapshot =
+            if rng.ratio(1, 4) { newest.clone() } else { rng.pick(&states).unwrap().clone() };
+        let steps = for_workload(workload, execute(&mut snapshot, &requests[index]["txn"]));
+        replies[index] = if rng.ratio(1, 8) { Value::Null } else { json!({ "txn": steps }) };
+        execute(&mut newest, &requests[index]["txn"]);
+        states.push(newest);
+    }
+    let mut client_ends = BTreeMap::new();
+    for ((request, reply), start) in requests.into_iter().zip(replies).zip(0..) {
+        let client =
+            (0..).find(|client| client_ends.get(client).is_none_or(|end| *end < start)).unwrap();
+        let end = start + rng.below(4);
+        client_ends.insert(client, end);
+        script.during((start, end), client, request, reply);
+    }
+    script
+}
+
+/// True if some order of commits, with a snapshot for each transaction, explains the history.
+fn is_possible(workload: WorkloadKind, history: &[Operation], isolation: Isolation) -> bool {
+    let is_committed = |index: &usize| history[*index].outcome != Outcome::Timeout;
+    let written =
+        |index: usize| items(&history[index].request["txn"]).iter().filter(|step| step[0] != "r");
+    let conflict =
+        |one: usize, other: usize| written(one).any(|a| written(other).any(|b| a[1] == b[1]));
+    let must_precede = |earlier: usize, later: usize| {
+        let is_ordered = match isolation.order {
+            Order::None => false,
+            Order::Session => history[earlier].client == history[later].client,
+            Order::RealTime => true,
+        };
+        is_ordered && is_committed(&earlier) && history[earlier].end < history[later].start
+    };
+    let may_follow = |order: &[usize], next: usize| {
+        let shortest = if isolation.cycles == Cycles::All { order.len() } else { 0 };
+        (shortest..=order.len()).any(|length| {
+            let (seen, unseen) = order.split_at(length);
+            let mut state = State::new();
+            seen.iter()
+                .for_each(|index| drop(execute(&mut state, &history[*index].request["txn"])));
+            let steps = for_workload(workload, execute(&mut state, &history[next].request["txn"]));
+            (0..history.len())
+                .all(|earlier| seen.contains(&earlier) || !must_precede(earlier, next))
+                && !unseen.iter().any(|other| conflict(*other, next))
+                && !matches!(&history[next].outcome, Outcome::Reply(body) if body["txn"] != steps)
+        })
+    };
+    any_order(history.len(), &may_follow, &|order| {
+        (0..history.len()).filter(is_committed).all(|index| order.contains(&index))
+    })
+}
+
+#[test]
+fn no_possible_history_is_rejected_and_few_impossible_ones_pass() {
+    let mut rng = Rng::new(1);
+    for workload in [TxnListAppend, TxnRwRegister] {
+        for model in ConsistencyModel::ALL.iter().filter(|model| **model >= SnapshotIsolation) {
+            let (mut impossible, mut missed) = (0, 0);
+            for _ in 0..150 {
+                let mut script = random_history(workload, &mut rng);
+                let violation = judge(&mut script, *model);
+                // The search of all orders does not mind a read of a write that has not been sent yet.
+                if violation.as_ref().is_some_and(|violation| violation.rule == "invented-value") {
+                    continue;
+                }
+                if is_possible(workload, &script.history, Isolation::of(*model)) {
+                    assert_eq!(violation, None, "{model:?} {:?}", script.history);
+                } else {
+                    impossible += 1;
+                    missed += usize::from(violation.is_none());
+                }
+            }
+            println!("{workload:?} {model:?}: {missed} of {impossible} missed");
+            // Only where every append has a known place do the dependencies decide.
+            let is_exact = workload == TxnListAppend && *model >= Serializable;
+            assert!(impossible > 0 && missed <= if is_exact { 0 } else { impossible / 2 });
+        }
+    }
+}
+
+/// The length of the shortest forbidden cycle that continues `path`, whose edges are anti-dependencies or not.
+fn shortest_by_all_paths(
+    edges: &[(usize, usize, Kind)],
+    cycles: Cycles,
+    path: &mut Vec<(usize, usize, Kind)>,
+) -> Option<usize> {
+    if path.last().is_some_and(|last| last.1 == path[0].0) {
+        let is_anti = |position: usize| path[position % path.len()].2 == Kind::ReadWrite;
+        let has_adjacent =
+            (0..path.len()).any(|position| is_anti(position) && is_anti(position + 1));
+        return (cycles == Cycles::All || !has_adjacent).then_some(path.len());
+    }
+    let mut shortest = None;
+    for edge in edges {
+        if path.last().is_none_or(|last| last.1 == edge.0)
+            && path.iter().all(|taken| taken.1 != edge.1)
+        {
+            path.push(*edge);
+            shortest = shortest_by_all_paths(edges, cycles, path).into_iter().chain(shortest).min();
+            path.pop();
+        }
+    }
+    shortest
+}
+
+#[test]
+fn the_cycle_is_as_short_as_any_in_a_random_graph() {
+    let (mut rng, mut lengths) = (Rng::new(1), BTreeMap::<Option<usize>, usize>::new());
+    for _ in 0..1500 {
+        let (count, mut script) = (rng.between(3, 8) as usize, Script::new(TxnListAppend));
+        for start in 0..count as u64 {
+            script.during(
+                (start, start + rng.between(1, 9)),
+                0,
+                json!({ "type": "txn" }),
+                json!({ "txn": [] }),
+            );
+        }
+        let transactions = Transactions::parse(TxnListAppend, &script.history);
+        let mut graph: Graph<'_> = vec![Vec::new(); count];
+        for from in (0..count).chain([0, count - 1]) {
+            let to = (from + 1 + rng.below(2) as usize) % count;
+            let kind = *rng
+                .pick(&[Kind::WriteWrite, Kind::WriteRead, Kind::ReadWrite, Kind::ReadWrite])
+                .unwrap();
+            graph[from].push(dependencies::Dependency { from, to, kind, reason: None });
+        }
+        let models = [SnapshotIsolation, StrongSnapshotIsolation, Serializable, StrictSerializable];
+        let isolation = Isolation::of(*rng.pick(&models).unwrap());
+        let mut edges: Vec<_> =
+            graph.iter().flatten().map(|edge| (edge.from, edge.to, edge.kind)).collect();
+        let pairs =
+            (0..count).flat_map(|from| (0..count).map(move |to| (from, to, Kind::RealTime)));
+        edges.extend(pairs.filter(|(from, to, _)| {
+            isolation.order == Order::RealTime && transactions.precedes(*from, *to)
+        }));
+        let cycle = cycles::shortest_forbidden(&transactions, &graph, isolation);
+        let length = cycle.as_ref().map(Vec::len);
+        assert_eq!(
+            length,
+            shortest_by_all_paths(&edges, isolation.cycles, &mut Vec::new()),
+            "{edges:?}"
+        );
+        let found: Vec<_> =
+            cycle.iter().flatten().map(|edge| (edge.from, edge.to, edge.kind)).collect();
+        assert!(found.iter().all(|edge| edges.contains(edge)));
+        assert_eq!(shortest_by_all_paths(&found, isolation.cycles, &mut Vec::new()), length);
+        *lengths.entry(length).or_default() += 1;
+    }
+    assert!(
+        [None, Some(2), Some(3), Some(5)].iter().all(|length| lengths[length] > 10),
+        "{lengths:?}"
+    );
+}
+
+/// 30,000 transactions, one after the other. With `lag`, those that only read see a state that is so much older.
+fn long_history(workload: WorkloadKind, lag: usize) -> Script {
+    let (mut rng, mut script) = (Rng::new(1), Script::new(workload));
+    let mut generator = Txn::new(&script.options);
+    let (mut state, mut old_state) = (State::new(), State::new());
+    for number in 0..30_000_usize {
+        let request = generator.request(number as u64, 0, &mut rng);
+        if let Some(old) = number.checked_sub(lag + 1) {
+            execute(&mut old_state, &script.history[old].request["txn"]);
+        }
+        let only_reads = items(&request["txn"]).iter().all(|step| step[0] == "r");
+        let steps = execute(if only_reads { &mut old_state } else { &mut state }, &request["txn"]);
+        script.then(number % 4, request, json!({ "txn": for_workload(workload, steps) }));
+    }
+    assert!(state.values().all(|values| values.len() <= 16));
+    script
+}
+
+#[test]
+#[ignore = "measures time"]
+fn benchmark_30_000_transactions_are_checked_in_seconds() {
+    for (workload, lag) in
+        [(TxnListAppend, 0), (TxnListAppend, 50), (TxnRwRegister, 0), (TxnRwRegister, 50)]
+    {
+        let mut script = long_history(workload, lag);
+        for model in [Serializable, StrongSessionSnapshotIsolation, StrictSerializable] {
+            let start = std::time::Instant::now();
+            let violation = judge(&mut script, model);
+            println!("{workload:?}, lag {lag}, {model:?}: {:?}", start.elapsed());
+            assert!(start.elapsed().as_secs() < 20);
+            assert_eq!(violation.is_some(), lag > 0 && model != Serializable);
+        }
+    }
+}
