@@ -9,7 +9,7 @@ use crate::{
 };
 
 /// The pages by name.
-const PAGES: [(&str, &str); 25] = [
+const PAGES: [(&str, &str); 26] = [
     ("install", include_str!("../../docs/install.md")),
     ("operation", include_str!("../../docs/deploy/README.md")),
     ("hosts", include_str!("../../docs/deploy/hosts.md")),
@@ -32,6 +32,7 @@ const PAGES: [(&str, &str); 25] = [
     ("dht", include_str!("../../docs/dht.md")),
     ("shop", include_str!("../../docs/shop.md")),
     ("dynamo", include_str!("../../docs/dynamo.md")),
+    ("lab-serve", include_str!("../../docs/lab-serve.md")),
     ("faults", include_str!("../../docs/faults.md")),
     ("histories", include_str!("../../docs/histories.md")),
     ("glossary", include_str!("../../docs/glossary.md")),

@@ -4,12 +4,15 @@
 //!   program_options  run_options     which programs run; Maelstrom's options and ours
 //!   test ─▶ search ─▶ summary        many seeds, and a failure repeated and shrunk; the result for people or as JSON
 //!   play                             one run in the player
+//!   serve  compose                   the program as a real service, also in containers
 //! ```
 
+mod compose;
 mod play;
 mod program_options;
 mod run_options;
 mod search;
+mod serve;
 mod summary;
 mod test;
 
@@ -24,6 +27,8 @@ use crate::exit::CommandResult;
 pub(crate) enum LabCommand {
     Test(Box<test::TestOptions>),
     Play(Box<play::PlayOptions>),
+    Serve(Box<serve::ServeOptions>),
+    Compose(compose::ComposeOptions),
 }
 
 /// Runs a subcommand of `archipel lab`.
@@ -31,6 +36,8 @@ pub(crate) fn run(command: &LabCommand) -> CommandResult {
     match command {
         LabCommand::Test(options) => test::run(options),
         LabCommand::Play(options) => play::run(options),
+        LabCommand::Serve(options) => crate::block_on(serve::run(options)),
+        LabCommand::Compose(options) => compose::run(options),
     }
 }
 

@@ -28,6 +28,11 @@ pub(crate) fn init(format: LogFormat, level: LogLevel) {
     }
 }
 
+/// Starts writing log lines for people, for a command that has no options for them.
+pub(crate) fn init_plain() {
+    init(LogFormat::Human, LogLevel::Info);
+}
+
 /// Writes each event as one line. Names of peers and clients are escaped: they must neither look like another event nor
 /// control the reader's terminal.
 struct LineWriter<W>(W, fn(&str) -> String);

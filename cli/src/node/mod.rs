@@ -28,9 +28,10 @@ use std::path::Path;
 use clap::ArgMatches;
 use host::{FolderIdentity, HostConfig, StartError, StartMode};
 
+pub(crate) use log_lines::init_plain as init_plain_log;
 use options::CLUSTER_TOKEN;
 pub(crate) use options::{NodeOptions, replicas_parser};
-pub(crate) use peer::PEER_PORT_OFFSET;
+pub(crate) use peer::{PEER_PORT_OFFSET, Peer};
 use plan::Addresses;
 pub(crate) use run::folder_error;
 use run::start_error;

@@ -17,6 +17,7 @@ mod http;
 mod idempotency;
 mod joining;
 mod keys;
+mod lab_serve;
 mod listings;
 mod locks;
 mod night;

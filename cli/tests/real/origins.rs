@@ -157,7 +157,7 @@ fn authentication_replaces_the_host_check_but_not_the_origin_check() {
 #[test]
 fn no_front_serves_cross_origin_pages() {
     for entry in ENTRY_POINTS {
-        let (_node, port) = start_node(entry.system, &[]);
+        let (_node, port) = entry.start(&[]);
         let is_heard = |text: String| {
             let mut stream = TcpStream::connect(("127.0.0.1", port + entry.offset)).unwrap();
             let _ = stream.write_all(text.as_bytes());

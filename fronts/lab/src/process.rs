@@ -224,3 +224,18 @@ fn quote(line: &[u8]) -> String {
     let start = String::from_utf8_lossy(&line[..line.len().min(QUOTE_BYTES_MAX)]);
     if line.len() > QUOTE_BYTES_MAX { format!("{start}…") } else { start.into_owned() }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::{Duration, Mutex, pipe, write_input};
+    use crate::queue::line_queue;
+
+    #[tokio::test]
+    async fn a_program_that_leaves_its_full_input_unread_hangs() {
+        let ((mut stdin, _unread), (sender, input)) = (pipe::pipe().unwrap(), line_queue());
+        assert!(sender.offer(vec![b'x'; 2 << 20].into(), 1));
+        let fault =
+            write_input(&mut stdin, input, &Mutex::default(), Duration::from_millis(1)).await;
+        assert_eq!(fault.0, "hang");
+    }
+}

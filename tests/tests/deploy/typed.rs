@@ -82,6 +82,9 @@ impl Reader {
         let folder = Folder::new("typed");
         fs::create_dir_all(folder.join("bin")).unwrap();
         symlink(program(), folder.join("bin/archipel")).unwrap();
+        if page.starts_with("docs/lab") {
+            symlink(root().join("examples"), folder.join("examples")).unwrap();
+        }
         fs::write(folder.join("film.mkv"), [7; 100_000]).unwrap();
         // Without a terminal, curl would print its progress. A refused request counts as a failed command.
         fs::write(folder.join(".curlrc"), "silent\nfail-with-body\n").unwrap();

@@ -97,6 +97,16 @@ fn each_system_each_front_and_each_port_has_a_row() {
 }
 
 impl EntryPoint {
+    /// Starts a server that has this entry point. Returns it with its HTTP port.
+    pub(crate) fn start(&self, options: &[&str]) -> (Box<dyn std::any::Any>, u16) {
+        if self.system == "lab" {
+            let (server, port) = super::lab_serve::serve_probe(options);
+            return (Box::new(server), port);
+        }
+        let (cluster, port) = start_node(self.system, options);
+        (Box::new(cluster), port)
+    }
+
     /// A request for `request_line`, with these headers first.
     pub(crate) fn request(&self, headers: &str) -> String {
         if self.offset > 0 {
@@ -135,7 +145,7 @@ impl EntryPoint {
 fn the_rate_limit_holds_at_each_entry_point() {
     const REQUESTS: usize = 40;
     let check = |entry: &EntryPoint| {
-        let (_node, port) = start_node(entry.system, &["--requests-per-second", "10"]);
+        let (_node, port) = entry.start(&["--requests-per-second", "10"]);
         let mut stream = TcpStream::connect(("127.0.0.1", port + entry.offset)).unwrap();
         let start = Instant::now();
         let _ = stream.write_all(entry.request("").repeat(REQUESTS).as_bytes());
@@ -157,7 +167,7 @@ fn the_rate_limit_holds_at_each_entry_point() {
 #[test]
 fn the_limit_of_connections_holds_at_each_entry_point() {
     for entry in ENTRY_POINTS {
-        let (_node, port) = start_node(entry.system, &["--connections-max", "16"]);
+        let (_node, port) = entry.start(&["--connections-max", "16"]);
         let connect = || TcpStream::connect(("127.0.0.1", port + entry.offset)).unwrap();
         let mut streams: Vec<TcpStream> = (0..20).map(|_| connect()).collect();
         let mut served = 0;

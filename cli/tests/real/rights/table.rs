@@ -11,7 +11,7 @@
 pub(crate) struct EntryPoint {
     /// The crate's folder.
     pub(crate) front: &'static str,
-    /// A system that has it.
+    /// A system that has it, or `lab` for `archipel lab serve`, which has no users.
     pub(crate) system: &'static str,
     /// The difference between its port and the HTTP port in `archipel up`. A shared HTTP port refuses cross-origin
     /// pages, and a separate port refuses every line of HTTP.
@@ -46,6 +46,7 @@ pub(crate) const ENTRY_POINTS: &[EntryPoint] = &[
     http("http-bank", "bank", "GET /cards"),
     http("http-dynamo", "dynamo", "GET /ring"),
     http("cluster-page", "kv", "GET /cluster/"),
+    http("lab", "lab", "POST /echo"),
     EntryPoint {
         front: "beanstalkd",
         system: "queue",

@@ -1,0 +1,227 @@
+//! `archipel lab serve`: runs a program as one node of a real service.
+
+use std::{
+    ffi::OsString,
+    net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr},
+    path::PathBuf,
+    time::Duration,
+};
+
+use clap::{Args, value_parser};
+use front::origin::Origins;
+use front_lab::{Config, ServeError};
+use programs::Program;
+
+use crate::{
+    exit::{CommandError, CommandResult, Exit},
+    node::{OriginOptions, PEER_PORT_OFFSET, Peer, init_plain_log},
+    stop_signals::StopSignals,
+};
+
+/// The port for clients, unless an option names another one.
+const DEFAULT_PORT: u16 = 3001;
+/// How long the program may take to answer `init`, and to read from its full input.
+const PROGRAM_TIMEOUT: Duration = Duration::from_secs(30);
+
+/// Run a program as one node of a real service, with HTTP, WebSocket and a disk.
+///
+/// The program is the same that `archipel lab test` runs. `POST /TYPE` sends it a request, and `disk` is a file. See
+/// `archipel docs lab-serve`.
+#[derive(Args, Debug)]
+#[command(after_help = "\
+Examples:
+  archipel lab serve -- ./echo.py
+  archipel lab serve --peers n1=localhost:3002,n2=localhost:3003 -- ./raft.py")]
+pub(crate) struct ServeOptions {
+    /// The name of this node.
+    #[arg(long, env = "NODE_ID", value_name = "NAME", default_value = "n0")]
+    node: String,
+
+    /// The nodes of the cluster, with their ports for clients; this one may be left out. Nodes reach each other 1000
+    /// above that port, or at the one after a slash: n1=host:3001/4001.
+    #[arg(long, env = "PEER_IDS", value_name = "NAME=HOST:PORT,...", value_delimiter = ',')]
+    peers: Vec<Peer>,
+
+    /// The folder for this node's disk. Default: `archipel-lab/NAME`.
+    #[arg(long, value_name = "FOLDER")]
+    dir: Option<PathBuf>,
+
+    /// The port for clients. Default: this node's port in --peers, or 3001.
+    #[arg(long, value_name = "PORT", value_parser = value_parser!(u16).range(1..=64_535))]
+    port: Option<u16>,
+
+    /// The address to listen on. Default: all addresses if a node in --peers is on another machine, otherwise loopback.
+    #[arg(long, value_name = "ADDRESS")]
+    listen: Option<IpAddr>,
+
+    /// How long a request waits for the program's reply, in milliseconds. After that its outcome is unknown.
+    #[arg(long, value_name = "MS", default_value_t = 5000, value_parser = value_parser!(u64).range(10..=600_000))]
+    request_timeout_ms: u64,
+
+    /// How long a request may take to arrive, and a response to be read, in milliseconds.
+    #[arg(long, value_name = "MS", default_value_t = 30_000, value_parser = value_parser!(u64).range(10..=3_600_000))]
+    client_timeout_ms: u64,
+
+    /// The maximum number of client connections.
+    #[arg(long, value_name = "COUNT", default_value_t = 16_384, value_parser = value_parser!(u32).range(16..=1_000_000))]
+    connections_max: u32,
+
+    /// The maximum number of requests per second from one IP address. Default: no limit.
+    #[arg(long, value_name = "COUNT", value_parser = value_parser!(u32).range(1..=1_000_000))]
+    requests_per_second: Option<u32>,
+
+    /// The memory that the program may use, in MiB. Beyond it, the node stops.
+    #[arg(long, value_name = "MIB", default_value_t = 1024, value_parser = value_parser!(u64).range(16..=1 << 20))]
+    memory_mib: u64,
+
+    /// The only types of requests that clients may send, such as read,write,cas. Default: all, including the types that
+    /// the program expects from its peers.
+    #[arg(long, env = "ARCHIPEL_REQUEST_TYPES", value_name = "TYPE,...", value_delimiter = ',')]
+    request_types: Vec<String>,
+
+    /// The program and its arguments.
+    #[arg(value_name = "COMMAND", required = true)]
+    command: Vec<OsString>,
+
+    #[command(flatten)]
+    origins: OriginOptions,
+
+    /// Allow the node to use a network. It has neither TLS nor users, so everybody who reaches its ports can send any
+    /// message to the program.
+    #[arg(long, env = "ARCHIPEL_TRUST_NETWORK", help_heading = "Security")]
+    trust_network: bool,
+}
+
+/// Serves the program until a signal arrives.
+pub(crate) async fn run(options: &ServeOptions) -> CommandResult {
+    let config = configure(options)?;
+    let mut signals = StopSignals::listen()?;
+    init_plain_log();
+    let stop = async {
+        let signal = signals.next().await;
+        tracing::info!("The node stops after {}.", signal.name());
+    };
+    front_lab::serve(config, stop).await.map_err(|error| match &error {
+        ServeError::Listen { error: cause, .. } | ServeError::Folder { error: cause, .. } => {
+            CommandError::from_io_error(cause, error.to_string())
+        }
+        ServeError::Names(_) | ServeError::OtherDisk { .. } => {
+            CommandError::usage(error.to_string())
+        }
+        ServeError::FolderInUse(_) => CommandError::new(Exit::TemporaryFailure, error.to_string()),
+        ServeError::Damaged { .. } => CommandError::new(Exit::Damaged, error.to_string()),
+        ServeError::Disk { .. } | ServeError::Program(_) => {
+            CommandError::new(Exit::InternalError, error.to_string())
+        }
+    })?;
+    Ok(Exit::Success)
+}
+
+fn configure(options: &ServeOptions) -> CommandResult<Config> {
+    let mut others = options.peers.clone();
+    let own = others.iter().position(|peer| peer.name == options.node).map(|at| others.remove(at));
+    let (client_port, peer_port) = match (options.port, &own) {
+        (None, Some(own)) => (own.client_port, own.peer_port),
+        (Some(port), Some(own)) if port == own.client_port => (port, own.peer_port),
+        (port, _) => {
+            let port = port.unwrap_or(DEFAULT_PORT);
+            (port, port + PEER_PORT_OFFSET)
+        }
+    };
+    let address = listen_address(options, own.as_ref())?;
+    let as_peer = |Peer { name, host, peer_port, .. }| front_lab::Peer {
+        name,
+        address: format!("{host}:{peer_port}"),
+    };
+    let mut allowed = options.origins.allow_origins.clone();
+    allowed.extend(options.peers.iter().filter_map(|peer| peer.host.parse().ok()));
+    let default_folder = || PathBuf::from("archipel-lab").join(&options.node);
+    let mut program = Program::new(options.command.clone()).map_err(CommandError::usage)?;
+    program.limits.memory_bytes = options.memory_mib << 20;
+    Ok(Config {
+        program,
+        name: options.node.clone(),
+        peers: others.into_iter().map(as_peer).collect(),
+        folder: options.dir.clone().unwrap_or_else(default_folder),
+        client_address: SocketAddr::new(address, client_port),
+        peer_address: SocketAddr::new(address, peer_port),
+        request_types: options.request_types.clone(),
+        limits: front::Limits {
+            connections_max: front::raise_open_files(options.connections_max),
+            client_timeout: Duration::from_millis(options.client_timeout_ms),
+            request_timeout: Duration::from_millis(options.request_timeout_ms),
+            requests_per_second_max: options.requests_per_second,
+            ..front::Limits::default()
+        },
+        origins: Origins::new(&allowed),
+        program_timeout: PROGRAM_TIMEOUT,
+    })
+}
+
+/// The address to listen on. Without --trust-network, the node and all its peers must be on loopback addresses.
+fn listen_address(options: &ServeOptions, own: Option<&Peer>) -> CommandResult<IpAddr> {
+    let remote = options.peers.iter().find(|peer| loopback_address(peer).is_none());
+    let exposed = options.listen.filter(|address| !address.is_loopback());
+    let cause = exposed.map(|address| format!("With --listen {address}"));
+    let cause = cause.or_else(|| remote.map(|peer| format!("With a node at {}", peer.host)));
+    if let Some(cause) = cause.filter(|_| !options.trust_network) {
+        return Err(CommandError::usage(format!(
+            "{cause}, everybody on the network could send any message to the program. Add --trust-network if that \
+             is intended."
+        )));
+    }
+    Ok(options.listen.unwrap_or_else(|| match remote {
+        Some(peer) if peer.host.starts_with('[') => Ipv6Addr::UNSPECIFIED.into(),
+        Some(_) => Ipv4Addr::UNSPECIFIED.into(),
+        None => own.and_then(loopback_address).unwrap_or(IpAddr::V4(Ipv4Addr::LOCALHOST)),
+    }))
+}
+
+fn loopback_address(peer: &Peer) -> Option<IpAddr> {
+    if peer.host.eq_ignore_ascii_case("localhost") {
+        return Some(Ipv4Addr::LOCALHOST.into());
+    }
+    peer.host.trim_matches(['[', ']']).parse().ok().filter(IpAddr::is_loopback)
+}
+
+#[cfg(test)]
+mod tests {
+    use clap::{Args, Command, FromArgMatches};
+
+    use super::{ServeOptions, configure};
+
+    /// The two addresses to listen on and those of the peers, or the error.
+    fn addresses(line: &str) -> String {
+        let command = ServeOptions::augment_args(Command::new("serve").no_binary_name(true));
+        let matches = command.get_matches_from(line.split_whitespace().chain(["--", "cat"]));
+        match configure(&ServeOptions::from_arg_matches(&matches).unwrap()) {
+            Ok(config) => {
+                let peers: Vec<_> = config.peers.iter().map(|peer| &peer.address).collect();
+                format!("{} {} {peers:?}", config.client_address, config.peer_address)
+            }
+            Err(error) => error.message,
+        }
+    }
+
+    #[test]
+    fn a_node_listens_where_its_peers_look_for_it() {
+        assert_eq!(addresses(""), "127.0.0.1:3001 127.0.0.1:4001 []");
+        assert_eq!(
+            addresses("--node b --peers a=localhost:3001,b=[::1]:3002/9"),
+            r#"[::1]:3002 [::1]:9 ["localhost:4001"]"#
+        );
+        assert_eq!(
+            addresses("--port 80 --peers n1=192.0.2.1:3001 --trust-network"),
+            r#"0.0.0.0:80 0.0.0.0:1080 ["192.0.2.1:4001"]"#
+        );
+    }
+
+    #[test]
+    fn a_network_must_be_trusted() {
+        for line in
+            ["--listen 0.0.0.0", "--peers n0=192.0.2.1:3001", "--listen ::1 --peers n1=host1:3001"]
+        {
+            assert!(addresses(line).contains("Add --trust-network"), "{line}");
+        }
+    }
+}

@@ -1,0 +1,117 @@
+//! `archipel lab serve` and `archipel lab compose`. The tests of `fronts/lab` cover the protocols.
+
+use std::{fs, path::Path};
+
+use harness::{Folder, Process, archipel, free_ports, is_running, run, wait_until};
+use serde_json::json;
+
+use super::http::{post, retry};
+
+const PROBE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../fronts/lab/tests/served/probe.py");
+const RAFT: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../examples/lab/raft.py");
+
+fn serve(folder: &Path, options: &[&str], program: &str) -> Process {
+    let mut command = archipel();
+    command.args(["lab", "serve", "--dir"]).arg(folder).args(options);
+    let process = Process::watch(command.args(["--", "python3", "-B", program]));
+    process.wait_for_line("is ready at");
+    process
+}
+
+/// Serves a program that answers every request, and returns its port.
+pub(crate) fn serve_probe(options: &[&str]) -> ((Process, Folder), u16) {
+    let port = free_ports(1);
+    let folder = Folder::new(&format!("lab-serve-{port}"));
+    let process = serve(
+        folder.path(),
+        &[&["--port", &port.to_string(), "--request-timeout-ms", "600000"], options].concat(),
+        PROBE,
+    );
+    ((process, folder), port)
+}
+
+#[test]
+fn three_nodes_of_raft_survive_the_loss_of_one_and_keep_their_data_when_all_are_killed() {
+    let (folder, first) = (Folder::new("lab-serve-raft"), free_ports(3));
+    let peers = [0, 1, 2].map(|node| format!("n{node}=127.0.0.1:{}", first + node)).join(",");
+    let start = |name: &str| {
+        let options = ["--node", name, "--peers", &peers, "--request-timeout-ms", "2000"];
+        serve(&folder.path().join(name), &options, RAFT)
+    };
+    let read = |node, key: &str| retry(first + node, "GET", &format!("/key/{key}"), "", "");
+    let mut nodes = ["n0", "n1", "n2"].map(start);
+    assert_eq!(retry(first, "PUT", "/key/a", "", "1").status, 200);
+    assert_eq!(read(1, "a").body["value"], 1);
+    assert_eq!(read(2, "b").status, 404);
+    assert_eq!(
+        retry(first + 2, "POST", "/cas", "", r#"{"key": "a", "from": 0, "to": 2}"#).status,
+        409
+    );
+
+    nodes[0].kill();
+    assert_eq!(retry(first + 1, "POST", "/write", "", r#"{"key": "b", "value": [2]}"#).status, 200);
+    nodes.iter_mut().for_each(Process::kill);
+    drop(nodes);
+
+    let _nodes = ["n0", "n2"].map(start);
+    assert_eq!(
+        [read(0, "a").body["value"].take(), read(0, "b").body["value"].take()],
+        [json!(1), json!([2])]
+    );
+}
+
+#[test]
+fn the_program_ends_with_the_server_however_that_ends() {
+    for is_killed in [false, true] {
+        let ((mut server, _folder), port) = serve_probe(&[]);
+        let program = post(port, "/echo", "").body["pid"].as_u64().unwrap().try_into().unwrap();
+        if is_killed {
+            server.kill();
+        } else {
+            assert!(server.stop().success());
+        }
+        wait_until("the program has ended", || !is_running(program));
+    }
+}
+
+#[test]
+fn a_program_that_exits_stops_the_server_and_its_log_is_escaped() {
+    let ((mut server, _folder), port) = serve_probe(&[]);
+    assert_eq!(post(port, "/misbehave", r#"{"how": "exit"}"#).status, 504);
+    assert_eq!(server.wait().code(), Some(70));
+    let output = server.wait_for_output();
+    assert!(output.contains("archipel: n0 has exited with the code 3."), "{output}");
+    assert!(output.contains(r"about to \u{1b}[2J") && !output.contains('\x1b'), "{output}");
+}
+
+#[test]
+fn compose_writes_its_files_once_and_quotes_the_command() {
+    let folder = Folder::new("lab-compose");
+    let program = folder.path().join("my \"$1\" node.py");
+    fs::write(&program, "").unwrap();
+    let compose =
+        |options: &[&str]| run(archipel().args(["lab", "compose"]).arg(&program).args(options));
+    let read = |name| fs::read_to_string(folder.path().join(name)).unwrap();
+    compose(&["--base-image", "a\nRUN b"]).expect(2, "an image has a name");
+
+    compose(&["--node-count", "2", "--archipel-image", "archipel", "--", "a b"]).success();
+    let (dockerfile, cluster) = (read("Dockerfile"), read("compose.yaml"));
+    assert!(
+        dockerfile.ends_with("CMD [\"python3\",\"/app/my \\\"$1\\\" node.py\",\"a b\"]\n"),
+        "{dockerfile}"
+    );
+    assert!(
+        cluster.contains("PEER_IDS: n0:3000,n1:3000\n") && cluster.contains("127.0.0.1:3002:3000"),
+        "{cluster}"
+    );
+
+    fs::remove_file(folder.path().join("Dockerfile")).unwrap();
+    compose(&[]).expect(2, "has compose.yaml already");
+    assert_eq!(read("compose.yaml"), cluster);
+    assert!(!folder.path().join("Dockerfile").exists());
+
+    fs::remove_file(folder.path().join("compose.yaml")).unwrap();
+    compose(&[]).success();
+    assert!(read("Dockerfile").contains("COPY .archipel/archipel "));
+    run(harness::command(folder.path().join(".archipel/archipel")).arg("--version")).success();
+}
