@@ -5,12 +5,14 @@
 //!   test ─▶ search ─▶ summary        many seeds, and a failure repeated and shrunk; the result for people or as JSON
 //!   play                             one run in the player
 //!   serve  compose                   the program as a real service, also in containers
+//!   scenes                           scripted scenes against one node
 //! ```
 
 mod compose;
 mod play;
 mod program_options;
 mod run_options;
+mod scenes;
 mod search;
 mod serve;
 mod summary;
@@ -29,6 +31,7 @@ pub(crate) enum LabCommand {
     Play(Box<play::PlayOptions>),
     Serve(Box<serve::ServeOptions>),
     Compose(compose::ComposeOptions),
+    Scenes(Box<scenes::ScenesOptions>),
 }
 
 /// Runs a subcommand of `archipel lab`.
@@ -38,6 +41,7 @@ pub(crate) fn run(command: &LabCommand) -> CommandResult {
         LabCommand::Play(options) => play::run(options),
         LabCommand::Serve(options) => crate::block_on(serve::run(options)),
         LabCommand::Compose(options) => compose::run(options),
+        LabCommand::Scenes(options) => scenes::run(options),
     }
 }
 

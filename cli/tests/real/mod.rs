@@ -18,6 +18,7 @@ mod idempotency;
 mod joining;
 mod keys;
 mod lab_serve;
+mod lab_scenes;
 mod listings;
 mod locks;
 mod night;

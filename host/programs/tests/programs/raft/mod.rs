@@ -31,7 +31,7 @@ fn example(name: &str) -> PathBuf {
 fn nodes(files: &[PathBuf]) -> Lockstep {
     let program = |file: &PathBuf| {
         let is_typescript = file.extension().is_some_and(|extension| extension == "ts");
-        let node = is_typescript.then(|| harness::foreign("node/bin/node").into());
+        let node = is_typescript.then(|| crate::samples::nodes().pop().unwrap().into());
         Program::new(node.into_iter().chain([file.into()]).collect()).unwrap()
     };
     Lockstep::new(files.iter().map(program).collect()).unwrap()

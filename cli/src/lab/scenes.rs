@@ -1,0 +1,221 @@
+//! `archipel lab scenes`: plays scripted scenes against one node, and tells the story of a failure.
+
+use clap::{Args, builder::PossibleValuesParser};
+use maelstrom::{
+    explain::format_time,
+    scenes::{Event, Outcome, SUITES, Scene, Stop, Suite},
+    turn::Nodes,
+};
+use programs::{Lockstep, Paced, TimeWish};
+use serde_json::{Value, json};
+
+use super::program_options::{ProgramOptions, choose_time};
+use crate::{
+    exit::{CommandError, CommandResult, Exit},
+    table::{Table, escape_line, escape_lines, print_json},
+};
+
+const DEFAULT_SEED: u64 = 1;
+
+/// Test one node in scripted scenes, in which the lab plays all peers and clients.
+///
+/// Each scene leads your node into a situation that random faults seldom produce, and accepts every correct reaction.
+/// A failure is told as a short story. `archipel docs lab` describes the messages that your node must understand.
+#[derive(Args, Debug)]
+#[command(after_help = "\
+Examples:
+  archipel lab scenes raft --list
+  archipel lab scenes raft --bin ./raft.py
+  archipel lab scenes raft --bin ./raft.py --scene votes,log
+  archipel lab scenes raft --bin ./raft.ts --scene figure-8 --verbose
+
+Exit codes:
+  0  all scenes have passed
+  1  a scene has failed, or the program misbehaved
+  2  the command is wrong")]
+pub(crate) struct ScenesOptions {
+    /// What your program implements.
+    #[arg(value_name = "LAB", value_parser = PossibleValuesParser::new(SUITES.iter().map(|suite| suite.name)))]
+    suite: String,
+    #[command(flatten)]
+    program: ProgramOptions,
+    /// Play only these scenes, or groups of scenes.
+    #[arg(long, value_name = "NAME,...", value_delimiter = ',')]
+    scene: Vec<String>,
+    /// List the scenes and their groups, and play none.
+    #[arg(long)]
+    list: bool,
+    /// The seed of the program's random numbers.
+    #[arg(long, value_name = "N", default_value_t = DEFAULT_SEED)]
+    seed: u64,
+    /// Run by the wall clock. On a busy machine, a correct program can then be too late.
+    #[arg(long)]
+    real_time: bool,
+    /// Run in virtual time a program that ends each of its turns with `idle`: see `archipel docs lab`.
+    #[arg(long, conflicts_with = "real_time")]
+    takes_turns: bool,
+    /// Print the result as JSON.
+    #[arg(long)]
+    json: bool,
+    /// Also print every message, and what the node wrote to standard error.
+    #[arg(long, short)]
+    verbose: bool,
+}
+
+/// Runs the command.
+pub(super) fn run(options: &ScenesOptions) -> CommandResult {
+    let suite = Suite::named(&options.suite).expect("clap accepts only the names of suites");
+    let scenes = suite.select(&options.scene).map_err(|name| {
+        let (name, suite) = (escape_line(name), suite.name);
+        CommandError::usage(format!(
+            "No scene is called `{name}`. See `archipel lab scenes {suite} --list`."
+        ))
+    })?;
+    if options.list {
+        list(suite, &scenes, options.json);
+        return Ok(Exit::Success);
+    }
+    let mut nodes = options.nodes()?;
+    let mut played = Vec::new();
+    for scene in &scenes {
+        let mut outcome = scene.play(nodes.as_mut(), options.seed);
+        if !options.json {
+            print_scene(scene, &outcome, options.verbose);
+        }
+        if !options.verbose {
+            outcome.transcript = Vec::new();
+        }
+        let is_final = outcome.stop.as_ref().is_some_and(Stop::affects_all_scenes);
+        played.push((*scene, outcome));
+        if is_final {
+            break;
+        }
+    }
+    let is_valid = played.iter().all(|(_, outcome)| outcome.stop.is_none());
+    if options.json {
+        let results: Vec<Value> =
+            played.iter().map(|(scene, outcome)| options.to_json(scene, outcome)).collect();
+        let not_played: Vec<&str> = scenes[played.len()..].iter().map(|scene| scene.name).collect();
+        print_json(
+            &json!({ "valid": is_valid, "seed": options.seed, "scenes": results, "notPlayed": not_played }),
+        );
+    } else {
+        println!("\n{}", escape_lines(&options.conclusion(&played, scenes.len())));
+    }
+    Ok(if is_valid { Exit::Success } else { Exit::Missing })
+}
+
+impl ScenesOptions {
+    fn nodes(&self) -> CommandResult<Box<dyn Nodes>> {
+        let programs = vec![self.program.program()?];
+        let wish = match (self.real_time, self.takes_turns) {
+            (true, _) => TimeWish::RealTime,
+            (_, true) => TimeWish::TakesTurns,
+            _ => TimeWish::Automatic,
+        };
+        if !choose_time(&programs, wish) {
+            return Ok(Box::new(Paced::new(programs[0].clone())));
+        }
+        let nodes = if self.takes_turns {
+            Lockstep::taking_turns(programs)
+        } else {
+            Lockstep::new(programs)
+        };
+        Ok(Box::new(nodes.map_err(CommandError::usage)?))
+    }
+
+    /// The command that plays one scene again, with its transcript.
+    fn repeat_command(&self, scene: &Scene) -> String {
+        let seed = self.seed.to_string();
+        let mut words = vec!["scenes", &self.suite, "--scene", scene.name, "--verbose"];
+        words
+            .extend((self.seed != DEFAULT_SEED).then_some(["--seed", &seed]).into_iter().flatten());
+        words.extend(self.real_time.then_some("--real-time"));
+        words.extend(self.takes_turns.then_some("--takes-turns"));
+        self.program.command_line(&words.into_iter().map(str::to_owned).collect::<Vec<_>>())
+    }
+
+    /// The count, and the story of the first failure. Later failures often have the same cause.
+    fn conclusion(&self, played: &[(&Scene, Outcome)], count: usize) -> String {
+        let failures = played
+            .iter()
+            .filter_map(|(scene, outcome)| Some((scene, outcome, outcome.stop.as_ref()?)));
+        let passed = played.len() - failures.clone().count();
+        let noun = if count == 1 { "scene" } else { "scenes" };
+        let mut text = format!("{passed} of {count} {noun} passed.");
+        if played.len() < count {
+            text += &format!(" The last {} were not played.", count - played.len());
+        }
+        let Some((scene, outcome, stop)) = failures.clone().next() else { return text };
+        text += &format!("\n\nWhat happened in the scene `{}`:\n", scene.name);
+        for sentence in &outcome.story {
+            text += &format!("  {sentence}\n");
+        }
+        text += &match stop {
+            Stop::Broken(rule) => format!("\nThe rule: {}", rule.text),
+            Stop::Misbehaviour(misbehaviour) => format!("\n{}", misbehaviour.explain()),
+        };
+        format!("{text}\n\nTo repeat it and see every message:\n  {}", self.repeat_command(scene))
+    }
+
+    fn to_json(&self, scene: &Scene, outcome: &Outcome) -> Value {
+        let mut result = json!({ "name": scene.name, "passed": outcome.stop.is_none() });
+        if let Some(stop) = &outcome.stop {
+            let mut failure = match stop {
+                Stop::Broken(rule) => json!({ "guarantee": rule.text }),
+                Stop::Misbehaviour(misbehaviour) => json!({
+                    "summary": misbehaviour.sentence,
+                    "lastInput": misbehaviour.last_input,
+                    "log": misbehaviour.log_end,
+                }),
+            };
+            failure["rule"] = stop.name().into();
+            failure["story"] = json!(outcome.story);
+            failure["command"] = self.repeat_command(scene).into();
+            result["failure"] = failure;
+        }
+        if self.verbose {
+            result["transcript"] = outcome.transcript.iter().map(event_to_json).collect();
+        }
+        result
+    }
+}
+
+fn event_to_json((at_ns, event): &(u64, Event)) -> Value {
+    match event {
+        Event::Told(sentence) => json!({ "timeNs": at_ns, "story": sentence }),
+        Event::Logged(line) => json!({ "timeNs": at_ns, "log": line }),
+        Event::Received(message) | Event::Sent(message) => {
+            json!({ "timeNs": at_ns, "src": message.src, "dest": message.dest, "body": message.body })
+        }
+    }
+}
+
+fn print_scene(scene: &Scene, outcome: &Outcome, is_verbose: bool) {
+    for (at_ns, event) in outcome.transcript.iter().filter(|_| is_verbose) {
+        let line = match event {
+            Event::Told(sentence) => format!("-- {sentence}"),
+            Event::Received(message) => format!("from {:<4} {}", message.src, message.body),
+            Event::Sent(message) => format!("to   {:<4} {}", message.dest, message.body),
+            Event::Logged(line) => format!("log       {line}"),
+        };
+        println!("{:>10}  {}", format_time(*at_ns), escape_line(&line));
+    }
+    let verdict = if outcome.stop.is_none() { "ok" } else { "FAILED" };
+    println!("{verdict:<6}  {:<20}  {}", scene.name, scene.summary);
+}
+
+fn list(suite: &Suite, scenes: &[&Scene], is_json: bool) {
+    let all =
+        suite.groups.iter().flat_map(|group| group.scenes.iter().map(|scene| (group.name, scene)));
+    let chosen = all.filter(|(_, scene)| scenes.iter().any(|chosen| chosen.name == scene.name));
+    if is_json {
+        let to_json = |(group, scene): (&str, &Scene)| json!({ "name": scene.name, "group": group, "nodeCount": scene.node_count, "summary": scene.summary });
+        return print_json(&json!({ "scenes": chosen.map(to_json).collect::<Vec<_>>() }));
+    }
+    let mut table = Table::new(&["GROUP", "SCENE", "WHAT HAPPENS"]);
+    for (group, scene) in chosen {
+        table.add_row([group, scene.name, scene.summary].map(str::to_owned).into());
+    }
+    table.print();
+}
