@@ -133,6 +133,9 @@ impl RunOptions {
             (_, true) => TimeWish::TakesTurns,
             _ => TimeWish::Automatic,
         };
+        if self.takes_turns {
+            programs::let_take_turns(&mut programs);
+        }
         options.is_real_time = !choose_time(&programs, wish);
         if options.is_real_time && options.nemeses.remove(&Nemesis::Clock) {
             eprintln!(

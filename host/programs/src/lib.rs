@@ -23,5 +23,5 @@ pub use limits::Limits;
 pub use lockstep::Lockstep;
 pub use paced::Paced;
 pub use process::{Pipes, Process};
-pub use program::{Program, Time, TimeWish, choose_time};
+pub use program::{Program, Time, TimeWish, choose_time, let_take_turns};
 pub use real_time::run_in_real_time;

@@ -22,7 +22,7 @@ use crate::{
     connection::{Connection, quote},
     interpreter::Language,
     limits::CHECK_INTERVAL,
-    program::Program,
+    program::{Program, let_take_turns},
     usage::{Stall, Usage},
 };
 
@@ -37,7 +37,6 @@ const UNFINISHED_NS_MAX: u64 = 900 * MILLISECOND_NS;
 #[derive(Debug)]
 pub struct Lockstep {
     programs: Vec<Program>,
-    may_use_shims: bool,
     nodes: Vec<Option<Node>>,
 }
 
@@ -62,17 +61,16 @@ impl Lockstep {
         if programs.is_empty() {
             return Err("A cluster needs at least one program.".to_owned());
         }
-        Ok(Self { nodes: programs.iter().map(|_| None).collect(), programs, may_use_shims: true })
+        Ok(Self { nodes: programs.iter().map(|_| None).collect(), programs })
     }
 
-    /// Like [`Self::new`], after the user has said that programs take turns by themselves. If all are in Python or
-    /// Node, then that is true of those, and they get no shim.
+    /// Like [`Self::new`], after [`let_take_turns`].
     ///
     /// # Errors
     /// If there is no program.
-    pub fn taking_turns(programs: Vec<Program>) -> Result<Self, String> {
-        let may_use_shims = programs.iter().any(|program| program.obstacle().is_some());
-        Ok(Self { may_use_shims, ..Self::new(programs)? })
+    pub fn taking_turns(mut programs: Vec<Program>) -> Result<Self, String> {
+        let_take_turns(&mut programs);
+        Self::new(programs)
     }
 }
 
@@ -80,8 +78,7 @@ impl Nodes for Lockstep {
     fn start(&mut self, node: usize, seed: u64, clock: Clock) -> Result<(), Misbehaviour> {
         self.kill(node);
         let program = &self.programs[node];
-        let with_shim =
-            self.may_use_shims.then(|| program.command_with_shim(seed, clock)).flatten();
+        let with_shim = program.command_with_shim(seed, clock);
         let shim = with_shim.as_ref().and(program.language());
         let command = with_shim.unwrap_or_else(|| {
             let mut command = program.command_in_real_time();

@@ -33,6 +33,7 @@ pub struct Program {
     executable: PathBuf,
     arguments: Vec<OsString>,
     interpreter: Option<Interpreter>,
+    takes_turns: bool,
     workspace: Arc<Workspace>,
 }
 
@@ -55,8 +56,15 @@ impl Program {
             format!("The lab cannot create its folder in {}: {error}.", env::temp_dir().display())
         })?;
         let limits = Limits::default();
-        let mut program =
-            Self { limits, name, executable, arguments: all, interpreter: None, workspace };
+        let mut program = Self {
+            limits,
+            name,
+            executable,
+            arguments: all,
+            interpreter: None,
+            takes_turns: false,
+            workspace,
+        };
         program.arguments.iter_mut().for_each(make_absolute_if_path);
         if let Some(language) = Language::of_executable(&program.executable) {
             program.inspect_interpreter(language)?;
@@ -125,7 +133,8 @@ impl Program {
 
     /// The command for virtual time through a shim, if the interpreter has one.
     pub(crate) fn command_with_shim(&self, seed: u64, clock: Clock) -> Option<Command> {
-        let interpreter = self.interpreter.as_ref().filter(|_| self.obstacle().is_none())?;
+        let interpreter =
+            self.interpreter.as_ref().filter(|_| !self.takes_turns && self.obstacle().is_none())?;
         Some(self.with_arguments(interpreter.command_with_shim(&self.workspace, seed, clock)))
     }
 
@@ -239,7 +248,7 @@ pub enum TimeWish {
     Automatic,
     /// Real time.
     RealTime,
-    /// Virtual time, because the programs take turns by themselves. See [`crate::Lockstep::taking_turns`].
+    /// Virtual time, because the programs take turns by themselves. See [`let_take_turns`].
     TakesTurns,
 }
 
@@ -263,4 +272,12 @@ pub fn choose_time(programs: &[Program], wish: TimeWish) -> Time {
         Some(format!("`{name}` runs in real time, because {obstacle}. A seed does not repeat such a run exactly."))
     });
     Time { is_virtual: notice.is_none(), notice }
+}
+
+/// Records that the user has said that programs take turns by themselves. In a mixed cluster, that is said of those
+/// without a shim. If all could have one, it is said of all, and they run without it.
+pub fn let_take_turns(programs: &mut [Program]) {
+    if programs.iter().all(|program| program.obstacle().is_none()) {
+        programs.iter_mut().for_each(|program| program.takes_turns = true);
+    }
 }

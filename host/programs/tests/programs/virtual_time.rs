@@ -112,3 +112,20 @@ fn the_clocks_and_random_numbers_of_python_follow_from_the_run() {
 fn the_clocks_and_random_numbers_of_node_follow_from_the_run() {
     nodes().iter().for_each(|node| check_facts(sample(node, "facts.cjs", &[])));
 }
+
+#[test]
+#[ignore = "needs Node: `cargo xtask ci --only real` runs it"]
+fn typescript_runs_where_node_strips_types_and_is_refused_elsewhere() {
+    for node in nodes() {
+        let strips_types = harness::command(&node)
+            .args(["--experimental-strip-types", "-e", "0"])
+            .output()
+            .unwrap();
+        let program = Program::new(vec![node.into(), "tests/programs/samples/library.ts".into()]);
+        if strips_types.status.success() {
+            check_delayed_answers(with_shim(program.unwrap()), "library.ts");
+        } else {
+            assert!(program.unwrap_err().contains("cannot run TypeScript"));
+        }
+    }
+}

@@ -7,7 +7,7 @@ const { performance } = require("node:perf_hooks");
 process.stdin.on("data", () => {
   const web = crypto.webcrypto ? crypto.webcrypto.getRandomValues(new Uint32Array(2)) : [Math.random()];
   const state = {
-    wall_ms: [Date.now(), new Date().getTime(), Date.parse(Date())],
+    wall_ms: [Date.now(), Date.parse(new Date().toISOString()), Date.parse(Date())],
     monotonic_ms: [Math.floor(performance.now()), Number(process.hrtime.bigint() / 1000000n)],
     random: [Math.random(), crypto.randomUUID(), crypto.randomBytes(8), crypto.randomInt(1e12), web, process.pid],
     files: fs.readdirSync("."),

@@ -46,7 +46,8 @@ def reopened():
 
 
 def device():
-    serve(open("/dev/stdin", "rb"))
+    with open("/dev/stdin", "rb") as lines:
+        serve(lines)
 
 
 def builtin_input():
@@ -56,7 +57,8 @@ def builtin_input():
 def file_input():
     import fileinput
 
-    serve(fileinput.input("-"))
+    with fileinput.input("-") as lines:
+        serve(lines)
 
 
 def threads():
