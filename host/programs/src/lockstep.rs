@@ -46,7 +46,8 @@ struct Node {
     shim: Option<Language>,
     turn_count: u64,
     message_count: u64,
-    checked_at: Instant,
+    /// The wall time of its turns since it was last measured. Measuring is too slow for every turn.
+    unchecked: Duration,
     now_ns: u64,
     /// The beginning of a line that an earlier turn has written, and when its end is due.
     unfinished: Option<(Vec<u8>, u64)>,
@@ -91,7 +92,7 @@ impl Nodes for Lockstep {
             shim,
             turn_count: 0,
             message_count: 0,
-            checked_at: Instant::now(),
+            unchecked: Duration::ZERO,
             now_ns: clock.monotonic_ns,
             unfinished: None,
         });
@@ -138,6 +139,7 @@ impl Node {
     fn finish_turn(&mut self) -> Result<Output, Misbehaviour> {
         let mut stall = Stall::default();
         loop {
+            let began_at = Instant::now();
             let is_closed = self.connection.is_stdout_closed();
             self.connection.wait(if is_closed { Duration::from_millis(1) } else { CHECK_INTERVAL });
             self.connection.write_unsent();
@@ -151,7 +153,8 @@ impl Node {
             }
             // The log is read second, so it is complete if the turn has ended.
             self.connection.read_log()?;
-            if self.checked_at.elapsed() >= CHECK_INTERVAL {
+            self.unchecked += began_at.elapsed();
+            if self.unchecked >= CHECK_INTERVAL {
                 self.check(&mut stall, end.is_some())?;
             }
             if let Some(Idle { wake_ns }) = end {
@@ -226,7 +229,7 @@ impl Node {
 
     fn check(&mut self, stall: &mut Stall, has_turn_ended: bool) -> Result<(), Misbehaviour> {
         let usage = Usage::of(&self.connection.process);
-        self.checked_at = Instant::now();
+        self.unchecked = Duration::ZERO;
         self.connection.check(&usage)?;
         stall.extend(&usage);
         let limit = self.connection.limits.stall * if self.turn_count == 1 { 2 } else { 1 };

@@ -71,12 +71,10 @@ fn candidates(nodes: &[&Process]) -> Vec<u32> {
     let mut ids: Vec<u32> =
         entries.filter_map(|entry| entry.file_name().to_str()?.parse().ok()).collect();
     let load = fs::read_to_string("/proc/loadavg").unwrap_or_default();
-    let newest = load.split_whitespace().nth(4).and_then(|id| id.parse().ok()).unwrap_or(0);
-    let leaders = || nodes.iter().map(|node| node.id());
-    if leaders().all(|leader| leader <= newest) {
-        let oldest = leaders().min().unwrap_or(u32::MAX);
-        ids.retain(|id| *id >= oldest);
-    }
+    let newest: u32 = load.split_whitespace().nth(4).and_then(|id| id.parse().ok()).unwrap_or(0);
+    let age = |id: u32| u32::wrapping_sub(newest, id);
+    let age_max = nodes.iter().map(|node| age(node.id())).max().unwrap_or(0);
+    ids.retain(|id| age(*id) <= age_max);
     ids
 }
 
