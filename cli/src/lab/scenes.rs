@@ -210,7 +210,10 @@ fn list(suite: &Suite, scenes: &[&Scene], is_json: bool) {
         suite.groups.iter().flat_map(|group| group.scenes.iter().map(|scene| (group.name, scene)));
     let chosen = all.filter(|(_, scene)| scenes.iter().any(|chosen| chosen.name == scene.name));
     if is_json {
-        let to_json = |(group, scene): (&str, &Scene)| json!({ "name": scene.name, "group": group, "nodeCount": scene.node_count, "summary": scene.summary });
+        let to_json = |(group, scene): (&str, &Scene)| {
+            let Scene { name, node_count, summary, .. } = scene;
+            json!({ "name": name, "group": group, "nodeCount": node_count, "summary": summary })
+        };
         return print_json(&json!({ "scenes": chosen.map(to_json).collect::<Vec<_>>() }));
     }
     let mut table = Table::new(&["GROUP", "SCENE", "WHAT HAPPENS"]);

@@ -398,7 +398,7 @@ impl Cluster<'_, '_> {
                     return self.fail(rules::ACKNOWLEDGE, sentence);
                 }
                 Some(Sent::Rejection { hint, .. }) => {
-                    previous = hint.min(previous.saturating_sub(1))
+                    previous = hint.min(previous.saturating_sub(1));
                 }
                 _ => {}
             }
