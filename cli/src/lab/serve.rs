@@ -63,7 +63,12 @@ pub(crate) struct ServeOptions {
     client_timeout_ms: u64,
 
     /// The maximum number of client connections.
-    #[arg(long, value_name = "COUNT", default_value_t = 16_384, value_parser = value_parser!(u32).range(16..=1_000_000))]
+    #[arg(
+        long,
+        value_name = "COUNT",
+        default_value_t = 16_384,
+        value_parser = value_parser!(u32).range(16..=1_000_000)
+    )]
     connections_max: u32,
 
     /// The maximum number of requests per second from one IP address. Default: no limit.

@@ -225,14 +225,16 @@ pub(crate) async fn serve_http1<F>(
     }
     let has_timed_out = result.is_err_and(|error| error.is_timeout());
     if has_timed_out && !parts.read_buf.is_empty() {
-        let error = ApiError::new(
-            StatusCode::REQUEST_TIMEOUT,
-            "too_slow",
-            "The head of the request did not arrive in time. Send it again over a faster connection.",
-        );
+        let error = head_too_slow();
         let _ = timeout(limits.client_timeout, stream.write_all(&error_bytes(error))).await;
     }
     let _ = stream.shutdown().await;
+}
+
+fn head_too_slow() -> ApiError {
+    let message =
+        "The head of the request did not arrive in time. Send it again over a faster connection.";
+    ApiError::new(StatusCode::REQUEST_TIMEOUT, "too_slow", message)
 }
 
 /// The error for clients that exceed their rate limit.
