@@ -80,7 +80,7 @@ impl Nodes for Lockstep {
         self.kill(node);
         let program = &self.programs[node];
         let with_shim = program.command_with_shim(seed, clock);
-        let shim = with_shim.as_ref().and(program.language());
+        let shim = program.language().filter(|_| with_shim.is_some());
         let command = with_shim.unwrap_or_else(|| {
             let mut command = program.command_in_real_time();
             command.env("ARCHIPEL_LAB_TURNS", "1").env("ARCHIPEL_LAB_SEED", seed.to_string());

@@ -94,10 +94,10 @@ impl Cluster<'_> {
             }
             Command::Kill(node) => self.nodes[node] = None,
             Command::Pause(node) => {
-                self.nodes[node].iter_mut().for_each(|node| node.set_paused(true))
+                self.nodes[node].iter_mut().for_each(|node| node.set_paused(true));
             }
             Command::Resume(node) => {
-                self.nodes[node].iter_mut().for_each(|node| node.set_paused(false))
+                self.nodes[node].iter_mut().for_each(|node| node.set_paused(false));
             }
         }
         Ok(())
