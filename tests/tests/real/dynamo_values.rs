@@ -1,7 +1,7 @@
 //! The store without a leader: a key that grows by merging.
 
 use harness::{wait_for, wait_until};
-use serde_json::json;
+use serde_json::{Value, json};
 
 use crate::real::cluster::Cluster;
 
@@ -22,7 +22,7 @@ fn a_key_that_has_grown_by_merging_is_read_and_repaired() {
     };
     let ring =
         wait_for("the ring", || get(0, "/ring?key=big").filter(|it| it["partition"].is_u64()));
-    let at = |number: &serde_json::Value| usize::try_from(number.as_u64().unwrap()).unwrap();
+    let at = |number: &Value| usize::try_from(number.as_u64().unwrap()).unwrap();
     let replicas = ring["partitions"][at(&ring["partition"])].as_array().unwrap();
     let is_replica = |index: &usize| {
         replicas.iter().any(|it| ring["members"][at(it)]["name"] == cluster.nodes[*index].name)
@@ -39,7 +39,7 @@ fn a_key_that_has_grown_by_merging_is_read_and_repaired() {
         for index in &stand_ins {
             wait_until("a node that suspects all others", || {
                 let members = get(*index, "/status").map(|it| it["members"].clone());
-                let members = members.iter().filter_map(|it| it.as_array()).flatten();
+                let members = members.iter().filter_map(Value::as_array).flatten();
                 members.filter(|it| it["suspected"] == true).count() == 4
             });
             written += (0..2).filter(|_| put(*index, "/key/big?w=1", body.clone())).count();
