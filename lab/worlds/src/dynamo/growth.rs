@@ -2,7 +2,7 @@
 //!
 //! ```text
 //!   all links are cut ─▶ each node accepts two large values ─▶ links heal, stand-ins hand them over ─▶ again
-//!   then: a read shows all values ─▶ a change with its context replaces them
+//!   then: one value is deleted ─▶ a read shows all others ─▶ a change with its context replaces them
 //! ```
 //! A replica refuses values when the key is full. A node that stands in does not have the key, so it accepts more in
 //! each round, until the key is overgrown.
@@ -40,7 +40,7 @@ impl HealthyCluster<'_> {
     /// Lets a key grow to so many bytes, or until all nodes refuse more. Checks that it can be read, and that `repair`
     /// replaces all its values. Returns how many bytes it had. There must be more nodes than replicas.
     pub(super) fn check_growth(&mut self, bytes: usize, repair: Change) -> Result<usize, Finding> {
-        let (mut written, mut ids) = (BTreeSet::new(), 1..);
+        let (mut written, mut ids, mut first) = (BTreeSet::new(), 1.., None);
         while written.len() * VALUE_BYTES < bytes {
             let before = written.len();
             self.act_on_all_links(LinkAction::Cut);
@@ -49,7 +49,10 @@ impl HealthyCluster<'_> {
                 let change = clients::addition(KEY.kind, id, VALUE_BYTES);
                 let quorum = Quorum { nodes: 1, is_strict: false };
                 let request = Request::Change { key: KEY, change, seen: None, quorum };
-                written.extend(self.ask(node, request).ok().map(|_| id));
+                if let Ok(object) = self.ask(node, request) {
+                    written.insert(id);
+                    first.get_or_insert_with(|| (id, object.context()));
+                }
             }
             self.act_on_all_links(LinkAction::Restore);
             if written.len() * VALUE_BYTES < OVERGROWN_BYTES {
@@ -62,7 +65,12 @@ impl HealthyCluster<'_> {
             }
         }
         let quorum = Quorum { nodes: self.replicas, is_strict: true };
-        let node = self.stand_ins()[0];
+        let (node, grown_bytes) = (self.stand_ins()[0], written.len() * VALUE_BYTES);
+        // After a deletion of one value, all others are sent to each replica at once, and logged there.
+        let (deleted, seen) = first.expect("a node that is cut off accepts a write");
+        written.remove(&deleted);
+        let (change, seen) = (Change::Delete, Some(seen));
+        self.ask(node, Request::Change { key: KEY, change, seen, quorum })?;
         let object = self.ask(node, Request::Read { key: KEY, quorum })?;
         expect_values(&object, &written)?;
         let remaining = if repair == Change::Delete { 0 } else { 1 };
@@ -71,7 +79,7 @@ impl HealthyCluster<'_> {
         let object = self.ask(node, Request::Read { key: KEY, quorum })?;
         expect_values(&object, &(0..remaining).collect())?;
         self.wait_for_hand_off()?;
-        Ok(written.len() * VALUE_BYTES)
+        Ok(grown_bytes)
     }
 
     /// Sends a request, and returns its object.
