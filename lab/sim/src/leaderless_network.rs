@@ -334,7 +334,7 @@ impl<N: Node, S: StateMachine + Default> LeaderlessNetwork<N, S> {
         }
     }
 
-    /// Fills the disk of a computer, or makes room on it. Writes still succeed, as they do in the reserve of a real log.
+    /// Fills the disk of a computer, or makes room on it. Writes still succeed, as in the reserve of a real log.
     pub fn set_disk_full(&mut self, node: NodeId, is_full: bool) {
         let Some(computer) = self.computers.get_mut(&node) else { return };
         computer.is_disk_full = is_full;

@@ -255,26 +255,22 @@ impl Wire for Heartbeat {
     }
 }
 
+fn put_after_id(id: OperationId, content: &impl Wire, writer: &mut Writer) {
+    id.encode(writer);
+    content.encode(writer);
+}
+
 impl Wire for Message {
     fn encode(&self, writer: &mut Writer) {
         writer.put_u8(self.number());
         match self {
-            Self::Fetch(id, key) => {
-                id.encode(writer);
-                key.encode(writer);
-            }
+            Self::Fetch(id, key) => put_after_id(*id, key, writer),
             Self::Fetched(id, object) => {
                 id.encode(writer);
                 writer.put_option(object.as_ref());
             }
-            Self::Scan(id, scan) => {
-                id.encode(writer);
-                scan.encode(writer);
-            }
-            Self::Scanned(id, page) => {
-                id.encode(writer);
-                page.encode(writer);
-            }
+            Self::Scan(id, scan) => put_after_id(*id, scan, writer),
+            Self::Scanned(id, page) => put_after_id(*id, page, writer),
             Self::Store(id, objects) => {
                 id.encode(writer);
                 put_pairs(objects, writer, Object::encode);
@@ -292,10 +288,7 @@ impl Wire for Message {
                 writer.put_u64(*wall_ms);
                 receiver.encode(writer);
             }
-            Self::Reply(id, response) => {
-                id.encode(writer);
-                response.encode(writer);
-            }
+            Self::Reply(id, response) => put_after_id(*id, response, writer),
             Self::Gossip(state, heartbeats) => {
                 state.encode(writer);
                 writer.put_list(heartbeats);
@@ -328,10 +321,7 @@ impl Wire for Message {
                 put_pairs(tombstones, writer, put_hash);
             }
             Self::Purge(tombstones) => put_pairs(tombstones, writer, put_hash),
-            Self::Part(id, part) => {
-                id.encode(writer);
-                part.encode(writer);
-            }
+            Self::Part(id, part) => put_after_id(*id, part, writer),
             Self::NextPart(id, offset) => {
                 id.encode(writer);
                 writer.put_u64(*offset);

@@ -88,35 +88,21 @@ impl Dynamo {
             Message::Ping(sent_at) => {
                 send(effects, from.node, Message::Pong(sent_at, self.health(now)));
             }
-            Message::Pong(sent_at, health) => {
-                self.members.links.measure(now, from.node, sent_at, health);
-            }
+            Message::Pong(at, health) => self.members.links.measure(now, from.node, at, health),
             Message::Gossip(state, heartbeats) => {
                 self.take_gossip(now, from, state, &heartbeats, effects);
             }
-            Message::Partitions(theirs) => {
-                let question = Question::Partitions(from.node, Some(theirs));
-                self.ask(&Query::Partitions, question, effects);
-            }
-            Message::Leaves(partition, theirs) => {
-                let question = Question::Leaves(from.node, partition, Some(theirs));
-                self.ask(&Query::Leaves(partition), question, effects);
-            }
-            Message::Keys(partition, leaves, theirs) => {
-                let query = Query::Keys(partition, leaves.clone());
-                let question = Question::Keys(from.node, partition, leaves, Some(theirs));
-                self.ask(&query, question, effects);
+            Message::Partitions(..)
+            | Message::Leaves(..)
+            | Message::Keys(..)
+            | Message::Want(..) => {
+                self.handle_comparison(from.node, message, effects);
             }
             Message::Scan(id, scan) => {
                 self.ask(&Query::Scan(scan), Question::Scan(from.node, id), effects);
             }
             Message::Scanned(id, page) => self.take_page((from.node, id), page, effects),
-            Message::Want(keys) => {
-                self.ask(&Query::Objects(keys), Question::Send(from.node), effects);
-            }
-            Message::Offer(id, offered) => {
-                self.take_offer((from.node, id), offered, effects);
-            }
+            Message::Offer(id, offered) => self.take_offer((from.node, id), offered, effects),
             Message::Keep(id, keys) => self.keep_overgrown(id, keys),
             Message::Lacking(id, keys) => self.send_lacking(now, id, from.node, &keys, effects),
             Message::Review(id, first, tombstones) => {
@@ -132,6 +118,34 @@ impl Dynamo {
             }
             Message::Part(id, part) => self.take_message_part(now, (from, id), &part, effects),
             Message::NextPart(id, offset) => self.send_next_part(now, (id, offset), effects),
+        }
+    }
+
+    /// Handles a message of anti-entropy.
+    fn handle_comparison(
+        &mut self,
+        from: NodeId,
+        message: Message,
+        effects: &mut Effects<Message>,
+    ) {
+        match message {
+            Message::Partitions(theirs) => {
+                let question = Question::Partitions(from, Some(theirs));
+                self.ask(&Query::Partitions, question, effects);
+            }
+            Message::Leaves(partition, theirs) => {
+                let question = Question::Leaves(from, partition, Some(theirs));
+                self.ask(&Query::Leaves(partition), question, effects);
+            }
+            Message::Keys(partition, leaves, theirs) => {
+                let query = Query::Keys(partition, leaves.clone());
+                let question = Question::Keys(from, partition, leaves, Some(theirs));
+                self.ask(&query, question, effects);
+            }
+            Message::Want(keys) => {
+                self.ask(&Query::Objects(keys), Question::Send(from), effects);
+            }
+            other => panic!("{} is no part of a comparison", other.name()),
         }
     }
 
