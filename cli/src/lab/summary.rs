@@ -61,7 +61,7 @@ fn figure_line(figure: &Figure) -> String {
             if value < bound { "met" } else { "missed" }
         )
     });
-    format!("  {name:<28}{:>10}   {}", with_unit(*value), targets.collect::<Vec<_>>().join("; "))
+    format!("  {name:<36}{:>10}   {}", with_unit(*value), targets.collect::<Vec<_>>().join("; "))
         .trim_end()
         .to_owned()
 }

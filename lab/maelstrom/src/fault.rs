@@ -47,6 +47,8 @@ pub(crate) struct PlannedFault {
 /// The selected faults that begin before the time limit, in the order of their starts.
 pub(crate) fn plan(options: &Options, seed: u64) -> Vec<PlannedFault> {
     let mut faults = Vec::new();
+    // With many nemeses the quiet times are longer, or the cluster would never work, and nothing could go wrong.
+    let quiet_factor = options.nemeses.len().div_ceil(2) as u64;
     for nemesis in &options.nemeses {
         let rng = &mut Rng::new(seed.wrapping_add(*nemesis as u64)).fork();
         let wait_ns = |rng: &mut Rng| {
@@ -54,13 +56,13 @@ pub(crate) fn plan(options: &Options, seed: u64) -> Vec<PlannedFault> {
         };
         // The first fault of the network comes at once. A node should have done something before it fails.
         let is_of_node = matches!(nemesis, Nemesis::Pause | Nemesis::Clock | Nemesis::Kill);
-        let mut start_ns = if is_of_node { wait_ns(rng) / 2 } else { 0 };
+        let mut start_ns = (quiet_factor - 1 + u64::from(is_of_node)) * wait_ns(rng) / 2;
         while start_ns < options.time_limit_ns {
             let end_ns = start_ns + wait_ns(rng);
             if let Some(fault) = draw(*nemesis, options.node_count, rng) {
                 faults.push(PlannedFault { number: 0, start_ns, end_ns, fault });
             }
-            start_ns = end_ns + wait_ns(rng);
+            start_ns = end_ns + quiet_factor * wait_ns(rng);
         }
     }
     faults.sort_by_key(|planned| planned.start_ns);

@@ -14,6 +14,8 @@ mod limits;
 mod nemesis;
 mod network;
 mod node;
+#[cfg(test)]
+mod tests;
 
 use std::{
     collections::{BTreeMap, VecDeque},

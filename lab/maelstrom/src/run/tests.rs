@@ -1,0 +1,338 @@
+//! Whole runs, with small programs that are functions of this process.
+
+use std::sync::Arc;
+
+use serde_json::{Value, json};
+
+use super::Run;
+use crate::{
+    MILLISECOND_NS, SECOND_NS,
+    fault::Fault,
+    message::{Message, node_name},
+    options::{Nemesis, Options},
+    playback::LabSession,
+    report::{Failure, Report},
+    shrink::shrink,
+    trace::{Event, Fate, Party},
+    turn::{Clock, Misbehaviour, Nodes, Output},
+    workloads::WorkloadKind,
+};
+
+/// How the set of [`Sets`] behaves.
+#[derive(Clone, Copy, PartialEq)]
+enum Style {
+    /// It flushes an element before it replies, and sends its set to all peers twice a second.
+    Correct,
+    /// It tells its peers once.
+    NoRetries,
+    /// It replies before the flush.
+    EarlyReply,
+    /// It sends every message of a peer back, twice.
+    Endless,
+    /// It never answers `init`.
+    Mute,
+    /// It sends to a node that does not exist.
+    WrongName,
+}
+
+#[derive(Clone, Default)]
+struct Set {
+    is_running: bool,
+    elements: Vec<Value>,
+    /// The requests that wait for the disk, by the `msg_id` of the request to it.
+    waiting: Vec<Message>,
+    gossip_at_ns: u64,
+}
+
+/// Nodes of the workload `g-set`.
+struct Sets {
+    style: Style,
+    sets: Vec<Set>,
+    turns: Vec<(usize, Clock)>,
+}
+
+impl Sets {
+    fn new(style: Style, count: usize) -> Self {
+        Self { style, sets: vec![Set::default(); count], turns: Vec::new() }
+    }
+
+    fn gossip(&self, node: usize) -> Vec<Message> {
+        let body = json!({ "type": "gossip", "records": self.sets[node].elements });
+        let peers = (0..self.sets.len()).filter(|peer| *peer != node);
+        peers.map(|peer| Message::new(&node_name(node), &node_name(peer), body.clone())).collect()
+    }
+
+    fn handle(&mut self, node: usize, message: &Message) -> Vec<Message> {
+        let set = &mut self.sets[node];
+        let to = |dest, body| Message::new(&message.dest, dest, body);
+        let added = message.body["records"]
+            .as_array()
+            .into_iter()
+            .flatten()
+            .chain(message.body.get("element"));
+        for element in added {
+            if !set.elements.contains(element) {
+                set.elements.push(element.clone());
+            }
+        }
+        let (msg_id, append) =
+            (set.waiting.len(), json!({ "type": "append", "record": message.body["element"] }));
+        let flush = [to("disk", append), to("disk", json!({ "type": "flush", "msg_id": msg_id }))];
+        set.waiting.push(message.clone());
+        match (message.kind(), self.style) {
+            ("init", Style::Mute) => Vec::new(),
+            ("init", _) => vec![to("disk", json!({ "type": "load", "msg_id": msg_id }))],
+            ("add", Style::WrongName) => vec![to("n9", json!({}))],
+            ("add", Style::EarlyReply) => {
+                vec![flush[0].clone(), message.reply(json!({ "type": "add_ok" }))]
+            }
+            ("add", Style::NoRetries) => [flush.to_vec(), self.gossip(node)].concat(),
+            ("add", _) => flush.to_vec(),
+            ("read", _) => vec![message.reply(json!({ "type": "read_ok", "value": set.elements }))],
+            ("load_ok" | "flush_ok", _) => {
+                let request = &set.waiting[message.in_reply_to().unwrap() as usize];
+                vec![request.reply(json!({ "type": format!("{}_ok", request.kind()) }))]
+            }
+            ("gossip", Style::Endless) => vec![to(&message.src, json!({ "type": "gossip" })); 2],
+            _ => Vec::new(),
+        }
+    }
+}
+
+impl Nodes for Sets {
+    fn start(&mut self, node: usize, _: u64, _: Clock) -> Result<(), Misbehaviour> {
+        assert!(!self.sets[node].is_running);
+        self.sets[node] = Set { is_running: true, ..Set::default() };
+        Ok(())
+    }
+
+    fn turn(
+        &mut self,
+        node: usize,
+        clock: Clock,
+        message: Option<&Message>,
+    ) -> Result<Output, Misbehaviour> {
+        assert!(self.sets[node].is_running);
+        self.turns.push((node, clock));
+        let mut messages = message.map(|message| self.handle(node, message)).unwrap_or_default();
+        if self.sets[node].gossip_at_ns <= clock.monotonic_ns {
+            self.sets[node].gossip_at_ns = clock.monotonic_ns + SECOND_NS / 2;
+            messages.extend(if self.style == Style::NoRetries {
+                Vec::new()
+            } else {
+                self.gossip(node)
+            });
+        }
+        let log = message
+            .filter(|message| message.kind() == "add")
+            .map(|_| "adding".to_owned())
+            .into_iter()
+            .collect();
+        let shown = Some(json!({ "count": self.sets[node].elements.len() }));
+        Ok(Output { messages, log, shown, wake_ns: Some(self.sets[node].gossip_at_ns) })
+    }
+
+    fn kill(&mut self, node: usize) {
+        self.sets[node].is_running = false;
+    }
+}
+
+fn options(nemeses: &[Nemesis]) -> Options {
+    Options {
+        rate: 10.0,
+        time_limit_ns: 10 * SECOND_NS,
+        nemeses: nemeses.iter().copied().collect(),
+        nemesis_interval_ns: SECOND_NS,
+        ..Options::new(WorkloadKind::GSet, 3)
+    }
+}
+
+fn run(style: Style, options: &Options, seed: u64) -> Report {
+    Run::new(options, seed).unwrap().finish_with(&mut Sets::new(style, options.node_count))
+}
+
+fn rule(report: &Report) -> Option<&str> {
+    report.failure.as_ref().map(Failure::rule)
+}
+
+#[test]
+fn a_correct_program_is_valid_under_all_faults_and_a_seed_decides_its_run() {
+    let options = options(Nemesis::ALL);
+    let reports: Vec<Report> = (0..20).map(|seed| run(Style::Correct, &options, seed)).collect();
+    for report in &reports {
+        assert_eq!(rule(report), None, "seed {}: {}", report.seed, report.explain());
+        assert_eq!(report.history.iter().filter(|operation| operation.is_final).count(), 3);
+    }
+    assert_eq!(run(Style::Correct, &options, 0).hash, reports[0].hash);
+    assert!(reports[0].first_difference(&reports[0]).is_none());
+    assert!(
+        reports[0].hash != reports[1].hash && reports[0].first_difference(&reports[1]).is_some()
+    );
+    let messages = || reports.iter().flat_map(|report| &report.trace.messages);
+    assert!(
+        messages().any(|sent| sent.fate == Fate::Cut)
+            && messages().any(|sent| sent.fate == Fate::Lost)
+    );
+    assert!(
+        messages().any(|sent| matches!(sent.fate, Fate::Missed(_)))
+            && messages().any(|sent| sent.is_copy)
+    );
+    let is_between_nodes = |from, to| matches!((from, to), (Party::Node(_), Party::Node(_)));
+    let mut failed = messages().filter(|sent| matches!(sent.fate, Fate::Cut | Fate::Lost));
+    assert!(failed.all(|sent| is_between_nodes(sent.from, sent.to)));
+}
+
+#[test]
+fn a_paused_node_gets_no_turn_and_a_skewed_clock_is_wrong_only_during_its_fault() {
+    let (options, mut nodes) =
+        (options(&[Nemesis::Pause, Nemesis::Clock]), Sets::new(Style::Correct, 3));
+    let report = Run::new(&options, 1).unwrap().finish_with(&mut nodes);
+    let steps = &report.trace.steps;
+    let mut skewed_turns = 0;
+    for (index, start) in steps.iter().enumerate() {
+        let Event::FaultStart(fault @ (Fault::Pause(node) | Fault::Skew(node, _))) = &start.event
+        else {
+            continue;
+        };
+        let end = steps[index..]
+            .iter()
+            .find(|step| step.event == Event::FaultEnd(fault.clone()))
+            .unwrap();
+        let is_during =
+            |clock: &Clock| start.at_ns < clock.monotonic_ns && clock.monotonic_ns < end.at_ns;
+        for (_, clock) in
+            nodes.turns.iter().filter(|(other, clock)| other == node && is_during(clock))
+        {
+            let Fault::Skew(_, ms) = fault else { panic!("n{node} ran while it was paused") };
+            assert_eq!(
+                clock.wall_ns,
+                Clock::at(clock.monotonic_ns).wall_ns.saturating_add_signed(ms * 1_000_000)
+            );
+            skewed_turns += 1;
+        }
+    }
+    let wrong = nodes.turns.iter().filter(|(_, clock)| *clock != Clock::at(clock.monotonic_ns));
+    assert!(skewed_turns > 0 && wrong.count() == skewed_turns);
+    assert!(steps.iter().any(|step| matches!(step.event, Event::FaultStart(Fault::Pause(_)))));
+}
+
+#[test]
+fn messages_take_the_chosen_latency_also_after_the_faults() {
+    let options = Options { latency_ns: 100 * MILLISECOND_NS, ..options(&[Nemesis::Partition]) };
+    for sent in run(Style::Correct, &options, 1)
+        .trace
+        .messages
+        .iter()
+        .filter(|sent| &*sent.kind == "gossip")
+    {
+        let is_on_time = sent.fate == Fate::Delivered(sent.sent_ns + options.latency_ns);
+        assert!(is_on_time || matches!(sent.fate, Fate::Cut | Fate::InFlight), "{sent:?}");
+    }
+}
+
+#[test]
+fn a_reply_before_the_flush_is_caught_and_the_story_names_the_lost_record() {
+    let options = options(&[Nemesis::Kill]);
+    let failed: Vec<Report> = (0..10)
+        .map(|seed| run(Style::EarlyReply, &options, seed))
+        .filter(|report| report.failure.is_some())
+        .collect();
+    assert!(failed.len() >= 5, "{}", failed.len());
+    let first = failed[0].clone();
+    let story =
+        shrink(first, |options| Some(run(Style::EarlyReply, options, failed[0].seed))).explain();
+    assert!(story.contains("The power of") && story.contains("that it had not flushed"), "{story}");
+}
+
+#[test]
+fn a_failure_shrinks_to_one_request_and_one_fault_and_shows_the_lost_message() {
+    let options = options(&[Nemesis::Partition, Nemesis::Reorder]);
+    let mut reports = (0..50).map(|seed| run(Style::NoRetries, &options, seed));
+    let failed = reports.find(|report| report.failure.is_some()).unwrap();
+    let seed = failed.seed;
+    let shrunk = shrink(failed.clone(), |options| Some(run(Style::NoRetries, options, seed)));
+    assert_eq!(rule(&shrunk), rule(&failed));
+    assert_eq!(shrunk.history.iter().filter(|operation| !operation.is_final).count(), 1);
+    assert_eq!(shrunk.fault_numbers.len(), 1);
+    assert!(shrunk.explain().contains("but the link is cut."), "{}", shrunk.explain());
+    assert_eq!(run(Style::NoRetries, &shrunk.options, seed).hash, shrunk.hash);
+    assert_eq!(shrink(failed.clone(), |_| None).hash, failed.hash);
+}
+
+#[test]
+fn a_node_that_breaks_the_protocol_is_named() {
+    for (style, kind, text) in [
+        (Style::Mute, "no-init", "n0 has not answered `init`"),
+        (Style::WrongName, "bad-line", "`dest` is \"n9\""),
+        (Style::Endless, "flood", "keeps sending `gossip`"),
+    ] {
+        let report = run(style, &options(&[]), 1);
+        assert_eq!(rule(&report), Some(kind));
+        assert!(
+            report.explain().contains(text) && report.explain().contains("Its last input"),
+            "{}",
+            report.explain()
+        );
+    }
+}
+
+#[test]
+fn options_beyond_the_limits_are_refused() {
+    let valid = options(&[]);
+    for (options, text) in [
+        (Options { node_count: 0, ..valid.clone() }, "--node-count"),
+        (Options { concurrency: usize::MAX, ..valid.clone() }, "--concurrency"),
+        (Options { rate: f64::NAN, ..valid.clone() }, "--rate"),
+        (Options { rate: 1e6, ..valid.clone() }, "a million requests"),
+        (
+            Options { actions: vec!["1:kill:n3".parse().unwrap()], ..valid },
+            "An action names a node",
+        ),
+    ] {
+        assert!(Run::new(&options, 0).unwrap_err().contains(text), "{text}");
+    }
+}
+
+#[test]
+fn a_reader_adds_faults_in_the_player_and_a_link_chooses_nothing_else() {
+    let run_programs = |options: &Options, seed| Ok(Arc::new(run(Style::NoRetries, options, seed)));
+    let mut session =
+        LabSession::new(options(&[]), 5, Box::new(run_programs), Box::new(LabSession::scenario));
+    let mut ask = |request: Value| {
+        serde_json::from_str::<Value>(&session.respond(&request.to_string())).unwrap()
+    };
+    let refused = ask(json!({ "ask": "open", "scenario": "--bin other.py" }));
+    assert_eq!(refused["error"], "a link can only choose the seed and the actions");
+    assert_eq!(ask(json!({ "ask": "open", "scenario": "" }))["scenario"], "--seed 5");
+    let progress = ask(json!({ "ask": "run" }));
+    assert!(progress["found"].is_null());
+
+    let moments = (0..200).map(|step| ask(json!({ "ask": "moment", "step": step })));
+    let adding = moments.into_iter().find(|moment| moment["stderr"] == json!(["adding"])).unwrap();
+    let changed = adding["nodes"]
+        .as_array()
+        .unwrap()
+        .iter()
+        .find(|node| !node["lab"]["before"].is_null())
+        .unwrap();
+    assert_eq!(changed["lab"], json!({ "before": { "count": 0 }, "shown": { "count": 1 } }));
+    assert_eq!(adding["flights"].as_array().unwrap().len(), 2);
+
+    let deed = format!("lose:{},cut:0to1,pause:2,free:0", adding["flights"][0][0]);
+    let scenario =
+        ask(json!({ "ask": "deed", "step": adding["step"], "deed": deed }))["scenario"].clone();
+    assert_eq!(ask(json!({ "ask": "open", "scenario": scenario }))["scenario"], scenario);
+    assert_eq!(ask(json!({ "ask": "moment", "step": adding["step"] }))["flights"][0][7], "lost");
+    let later = ask(json!({ "ask": "moment", "us": 5e6 }));
+    assert_eq!(
+        (&later["links"], &later["nodes"][2]["state"]),
+        (&json!([[0, 1, "cut"]]), &json!("paused"))
+    );
+    assert!(ask(json!({ "ask": "whole" }))["found"].is_string());
+    let last = ask(json!({ "ask": "moment", "us": 1e9 }));
+    assert_eq!((&last["links"], &last["nodes"][2]["state"]), (&json!([]), &json!("up")));
+    assert!(
+        ask(json!({ "ask": "deed", "step": last["step"], "deed": "stop:1" }))["refusal"]
+            .is_string()
+    );
+}
