@@ -9,6 +9,7 @@ mod cluster;
 mod cluster_controls;
 mod cluster_panels;
 mod cluster_recording;
+mod lab;
 mod learn;
 mod mutants;
 mod origins;

@@ -19,6 +19,7 @@ mod joining;
 mod keys;
 mod lab_scenes;
 mod lab_serve;
+mod lab;
 mod listings;
 mod locks;
 mod night;

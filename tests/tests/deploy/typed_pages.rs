@@ -28,6 +28,7 @@ pages! {
     shop: "docs/shop.md",
     dynamo: "docs/dynamo.md",
     lab_serve: "docs/lab-serve.md",
+    lab: "docs/lab.md",
     faults: "docs/faults.md",
     // Both languages of the course have the same commands; another test compares them.
     distributed_systems_one_of_many: "book/en/distributed-systems/one-of-many.md",

@@ -1,0 +1,72 @@
+//! `archipel lab play`: a learner watches a run of their own program, and adds a fault.
+
+use std::{fs, path::Path};
+
+use harness::Folder;
+
+use super::{PlayServer, browser::Browser, click, open};
+
+fn includes(selector: &str, text: &str) -> String {
+    format!("(document.querySelector('{selector}')?.innerText ?? '').includes({text:?})")
+}
+
+/// Opens a run of a program. The server's address already names the seed.
+fn watch(program: &Path, options: &str) -> (PlayServer, Browser) {
+    let args: Vec<&str> = ["lab", "play", "--bin", program.to_str().unwrap()].into_iter().chain(options.split(' ')).collect();
+    let (server, mut browser) = (PlayServer::run(&args, "The run is at "), Browser::start());
+    browser.resize(1280, 900);
+    open(&server, &mut browser, "&lang=en", &[]);
+    (server, browser)
+}
+
+/// Steps forwards until the condition holds.
+fn step_until(browser: &mut Browser, condition: &str) {
+    while browser.evaluate(condition) != true {
+        let step = browser.evaluate("document.body.dataset.step");
+        click(browser, "#forward");
+        browser.wait_for(&format!("document.body.dataset.step !== {step}"));
+    }
+}
+
+fn examples() -> std::path::PathBuf {
+    Path::new(env!("CARGO_MANIFEST_DIR")).join("../examples/lab")
+}
+
+#[test]
+#[ignore = "needs Chromium: `cargo xtask ci --only play` runs it"]
+fn a_learner_sees_log_and_state_and_breaks_the_program_with_a_partition() {
+    let folder = Folder::new("lab-play");
+    let source = fs::read_to_string(examples().join("broadcast_without_retries.py")).unwrap();
+    fs::write(folder.join("once.py"), source.replace("learned", "<b id=injected>learned")).unwrap();
+    fs::copy(examples().join("node.py"), folder.join("node.py")).unwrap();
+    let (_server, mut browser) = watch(&folder.join("once.py"), "-w broadcast --node-count 3 --time-limit 3 --seed 1");
+    browser.wait_for("document.querySelector('#stage').textContent.includes('n2')");
+    step_until(&mut browser, &includes("#stderr", "<b id=injected>learned"));
+    assert_eq!(browser.evaluate("document.querySelector('#injected')"), serde_json::Value::Null);
+    browser.wait_for(&includes("#contents mark", "["));
+    assert_eq!(browser.evaluate("document.querySelector('#verdict').innerText"), "");
+    browser.save_screenshot("lab-step");
+    browser.press("ArrowLeft");
+    browser.wait_for("document.querySelector('#stderr') === null");
+
+    browser.press("p");
+    browser.wait_for(&includes("#verdict", "but the link is cut"));
+    browser.wait_for("location.hash.includes('actions=')");
+    browser.save_screenshot("lab-failure");
+    click(&mut browser, "#full-run");
+    browser.wait_for(&includes("#command", ":cut:n0-n1"));
+}
+
+#[test]
+#[ignore = "needs Chromium: `cargo xtask ci --only play` runs it"]
+fn a_program_that_shows_role_and_term_is_drawn_as_raft_and_can_be_crashed() {
+    let (server, mut browser) = watch(&examples().join("raft.py"), "--node-count 3 --time-limit 3 --seed 1");
+    open(&server, &mut browser, "&lang=en&at=2000", &[]);
+    browser.wait_for("!!document.querySelector('#stage .node.leader') && !!document.querySelector('#logs .committed')");
+    browser.save_screenshot("lab-raft");
+    browser.press("0");
+    browser.wait_for(&includes("#dialog fieldset button", "Crash"));
+    click(&mut browser, "#dialog fieldset button");
+    browser.wait_for("location.hash.includes(':kill:n0')");
+    step_until(&mut browser, "!!document.querySelector('#stage .node.down')");
+}
