@@ -34,6 +34,7 @@ const PAGES: [(&str, &str); 26] = [
     ("dynamo", include_str!("../../docs/dynamo.md")),
     ("lab-serve", include_str!("../../docs/lab-serve.md")),
     ("faults", include_str!("../../docs/faults.md")),
+    ("lab", include_str!("../../docs/lab.md")),
     ("histories", include_str!("../../docs/histories.md")),
     ("glossary", include_str!("../../docs/glossary.md")),
 ];

@@ -12,7 +12,10 @@ fn includes(selector: &str, text: &str) -> String {
 
 /// Opens a run of a program. The server's address already names the seed.
 fn watch(program: &Path, options: &str) -> (PlayServer, Browser) {
-    let args: Vec<&str> = ["lab", "play", "--bin", program.to_str().unwrap()].into_iter().chain(options.split(' ')).collect();
+    let args: Vec<&str> = ["lab", "play", "--bin", program.to_str().unwrap()]
+        .into_iter()
+        .chain(options.split(' '))
+        .collect();
     let (server, mut browser) = (PlayServer::run(&args, "The run is at "), Browser::start());
     browser.resize(1280, 900);
     open(&server, &mut browser, "&lang=en", &[]);
@@ -39,7 +42,8 @@ fn a_learner_sees_log_and_state_and_breaks_the_program_with_a_partition() {
     let source = fs::read_to_string(examples().join("broadcast_without_retries.py")).unwrap();
     fs::write(folder.join("once.py"), source.replace("learned", "<b id=injected>learned")).unwrap();
     fs::copy(examples().join("node.py"), folder.join("node.py")).unwrap();
-    let (_server, mut browser) = watch(&folder.join("once.py"), "-w broadcast --node-count 3 --time-limit 3 --seed 1");
+    let (_server, mut browser) =
+        watch(&folder.join("once.py"), "-w broadcast --node-count 3 --time-limit 3 --seed 1");
     browser.wait_for("document.querySelector('#stage').textContent.includes('n2')");
     step_until(&mut browser, &includes("#stderr", "<b id=injected>learned"));
     assert_eq!(browser.evaluate("document.querySelector('#injected')"), serde_json::Value::Null);
@@ -60,7 +64,8 @@ fn a_learner_sees_log_and_state_and_breaks_the_program_with_a_partition() {
 #[test]
 #[ignore = "needs Chromium: `cargo xtask ci --only play` runs it"]
 fn a_program_that_shows_role_and_term_is_drawn_as_raft_and_can_be_crashed() {
-    let (server, mut browser) = watch(&examples().join("raft.py"), "--node-count 3 --time-limit 3 --seed 1");
+    let (server, mut browser) =
+        watch(&examples().join("raft.py"), "--node-count 3 --time-limit 3 --seed 1");
     open(&server, &mut browser, "&lang=en&at=2000", &[]);
     browser.wait_for("!!document.querySelector('#stage .node.leader') && !!document.querySelector('#logs .committed')");
     browser.save_screenshot("lab-raft");

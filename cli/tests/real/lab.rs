@@ -37,7 +37,10 @@ fn json(result: &CommandResult) -> Value {
 #[test]
 fn the_program_of_the_manual_is_valid_with_every_seed_and_in_real_time() {
     let text = test_echo(echo_program(), &["--seeds", "3"]).success();
-    assert!(text.contains("in virtual time") && text.contains("Valid, with all 3 seeds from 1."), "{text}");
+    assert!(
+        text.contains("in virtual time") && text.contains("Valid, with all 3 seeds from 1."),
+        "{text}"
+    );
     let result = json(&test_echo(echo_program(), &["--json", "--real-time"]));
     assert_eq!((&result["valid"], &result["time"]), (&true.into(), &"real".into()), "{result}");
 }
@@ -45,19 +48,24 @@ fn the_program_of_the_manual_is_valid_with_every_seed_and_in_real_time() {
 #[test]
 fn a_failure_is_explained_and_its_command_repeats_it() {
     // The dash is the one of the challenge's web page.
-    let mut test = lab_test("-w broadcast --node-count 3 --time-limit 4 –-nemesis partition --seed 1 --json");
+    let mut test =
+        lab_test("-w broadcast --node-count 3 --time-limit 4 –-nemesis partition --seed 1 --json");
     let result = run(test.args(["--bin", &example("broadcast_without_retries.py")]));
     let failure = json(&result)["failure"].clone();
     assert_eq!((result.code, &failure["repeats"]), (Some(1), &true.into()), "{result:?}");
     assert!(failure["story"].to_string().contains("but the link is cut"), "{failure}");
     let line = json(&result)["command"].as_str().unwrap().replacen("archipel", "\"$0\"", 1);
-    let again = run(command("sh").args(["-c", &format!("{line} --json --no-shrink")]).arg(program()));
+    let again =
+        run(command("sh").args(["-c", &format!("{line} --json --no-shrink")]).arg(program()));
     assert_eq!(json(&again)["failure"], failure);
 }
 
 #[test]
 fn arguments_reach_the_program_and_another_program_can_be_one_node() {
-    let source = format!("import sys\nassert sys.argv[1:] == ['--seed', 'a b'], 'no arguments'\n{}", echo_program());
+    let source = format!(
+        "import sys\nassert sys.argv[1:] == ['--seed', 'a b'], 'no arguments'\n{}",
+        echo_program()
+    );
     test_echo(&source, &["--", "--seed", "a b"]).success();
     let mixed = test_echo(&source, &["--json", "--node", "n1='my node.py'", "--", "--seed", "a b"]);
     let failure = &json(&mixed)["failure"];
@@ -67,7 +75,8 @@ fn arguments_reach_the_program_and_another_program_can_be_one_node() {
 
 #[test]
 fn a_difference_between_two_runs_of_a_seed_is_reported() {
-    let counts_its_runs = "(open(__file__ + '.runs', 'a').write('x'), len(open(__file__ + '.runs').read()))[1]";
+    let counts_its_runs =
+        "(open(__file__ + '.runs', 'a').write('x'), len(open(__file__ + '.runs').read()))[1]";
     let result = test_echo(&echo_program().replace("body[\"echo\"]", counts_its_runs), &[]);
     assert_eq!(result.code, Some(1));
     assert!(result.stdout.contains("A second run of this seed was different"), "{}", result.stdout);
@@ -80,7 +89,10 @@ fn what_a_program_prints_cannot_control_the_terminal() {
     for options in [&["--log-stderr"][..], &["--json"]] {
         let result = test_echo(source, options);
         assert_eq!(result.code, Some(1));
-        assert!(result.stdout.contains("]0;title") && result.stdout.contains("[2Jlog"), "{result:?}");
+        assert!(
+            result.stdout.contains("]0;title") && result.stdout.contains("[2Jlog"),
+            "{result:?}"
+        );
         assert!(!(result.stdout + &result.stderr).contains(['\x1b', '\x07']));
     }
 }
