@@ -118,7 +118,7 @@ fn node(timeline: &Timeline, id: usize, step: usize) -> Value {
         "durable": u32::MAX,
         "stands": null,
         "log": log.unwrap_or_default(),
-        "lab": { "before": (*shown_at == Some(step)).then(|| parse(before_at).unwrap_or_else(|| json!({}))), "shown": shown },
+        "lab": { "before": before, "shown": shown },
     })
 }
 

@@ -145,7 +145,10 @@ impl Run {
     fn call_service(&mut self, request: &InFlight) {
         self.trace.add_step(self.now_ns, Event::Service(request.number));
         let Some(reply) = self.services.handle(&request.message) else { return };
-        let is_caller_gone = matches!(request.from, Party::Node(node) if request.incarnation != Some(self.nodes[node].incarnation));
+        let is_caller_gone = match request.from {
+            Party::Node(node) => request.incarnation != Some(self.nodes[node].incarnation),
+            _ => false,
+        };
         if let Some(to) = self.party(&reply.dest).filter(|_| !is_caller_gone) {
             self.send((request.to, to), reply, Some(request.number));
         }

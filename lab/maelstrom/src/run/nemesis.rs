@@ -38,7 +38,10 @@ impl Run {
 
     /// Lets an armed power cut happen now, if it concerns this node.
     pub(super) fn trigger_kill(&mut self, node: usize) {
-        let concerns_node = |index: &usize| matches!(&self.faults[*index].fault, Fault::Kill(nodes) if nodes.contains(&node));
+        let concerns_node = |index: &usize| match &self.faults[*index].fault {
+            Fault::Kill(nodes) => nodes.contains(&node),
+            _ => false,
+        };
         if let Some(index) = self.armed_kill.filter(concerns_node) {
             self.plan(self.now_ns, Planned::Kill(index));
         }
