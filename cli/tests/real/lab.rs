@@ -85,7 +85,8 @@ fn a_difference_between_two_runs_of_a_seed_is_reported() {
 
 #[test]
 fn what_a_program_prints_cannot_control_the_terminal() {
-    let source = "import sys\ninput()\nprint('\\x1b[2Jlog', file=sys.stderr)\nprint('\\x1b]0;title\\x07', flush=True)\ninput()";
+    let source = "import sys\ninput()\nprint('\\x1b[2Jlog', file=sys.stderr)\n\
+                  print('\\x1b]0;title\\x07', flush=True)\ninput()";
     for options in [&["--log-stderr"][..], &["--json"]] {
         let result = test_echo(source, options);
         assert_eq!(result.code, Some(1));

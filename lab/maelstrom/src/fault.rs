@@ -1,7 +1,7 @@
 //! [`Fault`]: what the nemeses do, and their plan for a run.
 //!
-//! Each nemesis alternates between a fault and a quiet time, as Maelstrom's does. The plan is drawn before the run, so a
-//! fault that shrinking leaves out changes no other.
+//! Each nemesis alternates between a fault and a quiet time, as Maelstrom's does. The plan is drawn before the run, so
+//! a fault that shrinking leaves out changes no other.
 
 use kernel::Rng;
 

@@ -1,7 +1,8 @@
 //! Shrinking: looks for a smaller run with the same failure, by leaving out requests and faults.
 //!
 //! Every attempt starts the programs again, so there is time for only a few dozen. The guesses that remove most come
-//! first: only the requests that the failure cites, and no faults. Delta debugging (Zeller and Hildebrandt 2002) follows.
+//! first: only the requests that the failure cites, and no faults. Delta debugging (Zeller and Hildebrandt 2002)
+//! follows.
 
 use std::collections::BTreeSet;
 

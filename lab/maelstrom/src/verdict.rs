@@ -27,7 +27,8 @@ pub struct Violation {
     /// The few operations that show it, in the order of the argument. Each has its index in the history, and a remark
     /// such as "it lacks 7", which may be empty. The report adds time, client, node, request and reply.
     pub evidence: Vec<(usize, String)>,
-    /// A value that should have travelled between the nodes. The report shows what happened to messages that contain it.
+    /// A value that should have travelled between the nodes. The report shows what happened to messages that contain
+    /// it.
     pub traced: Option<Value>,
     /// A sentence that says why Maelstrom accepts this history, if it does.
     pub stricter: Option<String>,

@@ -173,7 +173,8 @@ fn neighbours(
     Ok(((0..step).rev().filter(is_important).take(count).collect(), after))
 }
 
-/// The scenario with actions right after a step. Later actions are dropped: they were meant for another course of events.
+/// The scenario with actions right after a step. Later actions are dropped: they were meant for another course of
+/// events.
 fn add_actions(timeline: &Timeline, request: &Value) -> Result<Value, String> {
     let report = &timeline.report;
     let step = requested_step(timeline, request)?;

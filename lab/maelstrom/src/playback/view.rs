@@ -102,6 +102,7 @@ fn node(timeline: &Timeline, id: usize, step: usize) -> Value {
     let mut states = timeline.shown[id].back_from(step);
     let (shown_at, before_at) = (states.next().unwrap_or(&None), states.next().unwrap_or(&None));
     let shown: Value = parse(shown_at).unwrap_or_default();
+    let before = (*shown_at == Some(step)).then(|| parse(before_at).unwrap_or_else(|| json!({})));
     let role =
         shown["role"].as_str().filter(|role| ["leader", "candidate", "follower"].contains(role));
     let raft = role.zip(shown["term"].as_u64());
@@ -122,7 +123,8 @@ fn node(timeline: &Timeline, id: usize, step: usize) -> Value {
     })
 }
 
-/// The last entries of a shown `log`, each as its index, its term and a text. An entry is a term, or an object with one.
+/// The last entries of a shown `log`, each as its index, its term and a text. An entry is a term, or an object with
+/// one.
 fn raft_log(shown: &Value) -> Option<Vec<Value>> {
     let entries = shown["log"].as_array()?;
     let first_index = shown["first_index"].as_u64().unwrap_or(1);
