@@ -9,7 +9,7 @@ use crate::{
 };
 
 /// The pages by name.
-const PAGES: [(&str, &str); 26] = [
+const PAGES: [(&str, &str); 27] = [
     ("install", include_str!("../../docs/install.md")),
     ("operation", include_str!("../../docs/deploy/README.md")),
     ("hosts", include_str!("../../docs/deploy/hosts.md")),

@@ -51,7 +51,7 @@ impl Hosted for StoreNode {
 /// [`StartError`] says why it was not started, and what to do.
 pub fn start(config: HostConfig) -> Result<Running<StoreNode>, StartError> {
     let stored = host::read_identity(&config.folder)?.map(|identity| identity.cluster);
-    let cluster = stored.or(config.start_mode.cluster());
+    let cluster = stored.or_else(|| config.start_mode.cluster());
     let replicas = usize::from(cluster.map_or(REPLICAS_DEFAULT, replicas_of));
     let folder = config.folder.clone();
     host::start(config, |boot| {

@@ -100,7 +100,7 @@ fn a_listing_has_each_key_once_while_a_node_is_down_and_the_metrics_show_the_rep
     assert!(pages.iter().all(|page| page.len() <= 4));
     let pair = |key: &Value| {
         // A write that was repeated after a timeout leaves equal siblings.
-        let value = key["value"].as_str().or(key["siblings"][0]["value"].as_str());
+        let value = key["value"].as_str().or_else(|| key["siblings"][0]["value"].as_str());
         (key["key"].as_str().unwrap().to_owned(), value.unwrap().to_owned())
     };
     let mut listed: Vec<_> = pages.concat().iter().map(pair).collect();

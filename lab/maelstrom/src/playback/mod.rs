@@ -122,7 +122,7 @@ impl LabSession {
             match pair {
                 ["--seed", text] => seed = text.parse().map_err(|_| "the seed must be a number")?,
                 ["--actions", text] => {
-                    options.actions = text.split(',').map(str::parse).collect::<Result<_, _>>()?
+                    options.actions = text.split(',').map(str::parse).collect::<Result<_, _>>()?;
                 }
                 _ => return Err("a link can only choose the seed and the actions".to_owned()),
             }

@@ -178,7 +178,7 @@ impl Run {
             }
             // Requests and replies take no virtual time, so without this pause the final phase might never end.
             Phase::FinalRequests { .. } => {
-                self.plan(self.now_ns + MILLISECOND_NS, Planned::FinalRequest { client })
+                self.plan(self.now_ns + MILLISECOND_NS, Planned::FinalRequest { client });
             }
             _ => self.end_phase_if_idle(),
         }

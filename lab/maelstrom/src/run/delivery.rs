@@ -47,7 +47,7 @@ impl Run {
                 self.use_disk(node, &message, cause);
             }
             (Some(Party::Node(_) | Party::Client(_)), Some(to)) => {
-                self.send((Party::Node(node), to), message, cause)
+                self.send((Party::Node(node), to), message, cause);
             }
             (_, to) => {
                 let (field, name) =
@@ -120,7 +120,7 @@ impl Run {
         self.finish_message(&in_flight, Fate::Delivered(self.now_ns));
         match (in_flight.from, in_flight.to) {
             (Party::Node(node), Party::Client(0)) => {
-                self.handle_setup_reply(node, &in_flight.message)
+                self.handle_setup_reply(node, &in_flight.message);
             }
             (_, Party::Client(client)) => self.handle_reply(client - 1, in_flight.message),
             _ => self.call_service(&in_flight),

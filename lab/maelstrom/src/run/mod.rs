@@ -264,7 +264,7 @@ impl Run {
             Planned::Timer { node } => self.fire_timer(node),
             Planned::Inbox { node } => self.read_inbox(node),
             Planned::Flushed { node, incarnation, through } => {
-                self.finish_flush(node, incarnation, through)
+                self.finish_flush(node, incarnation, through);
             }
             Planned::StartTimeout { node, incarnation } => self.check_started(node, incarnation),
             Planned::Request => self.begin_planned_request(),

@@ -80,7 +80,7 @@ impl Network {
             match *fault {
                 Fault::Loss(percent) if rng.ratio(percent, 100) => return Err(Fate::Lost),
                 Fault::Reorder(ms) if rng.ratio(1, 3) => {
-                    latency_ns += rng.between(0, ms * MILLISECOND_NS)
+                    latency_ns += rng.between(0, ms * MILLISECOND_NS);
                 }
                 Fault::Duplicate(percent) if rng.ratio(percent, 100) => {
                     let ms_max = 1 << rng.between(0, 9);

@@ -78,7 +78,7 @@ impl Model {
             match change {
                 Change::Add(number) => *sums.entry(path.clone()).or_default() += number,
                 Change::Write(bytes) => {
-                    texts.entry(path.clone()).or_default().extend([text(bytes)])
+                    texts.entry(path.clone()).or_default().extend([text(bytes)]);
                 }
                 Change::Insert(all) => {
                     texts.entry(path.clone()).or_default().extend(all.iter().map(text));

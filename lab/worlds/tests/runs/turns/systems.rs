@@ -327,17 +327,18 @@ fn every_command_of_the_bank_stays_within_a_turn() {
 
 #[test]
 fn every_command_of_the_store_without_a_leader_stays_within_a_turn() {
-    use dynamo::{Change, Command, Key, Kind, Object};
+    use dynamo::{Change, Command, Key, Kind, Object, Part, Rules};
     let mut replica = Replica::<dynamo::DynamoMachine>::new();
     let key = Key { kind: Kind::Set, name: "set".into() };
     let actor = dynamo::Actor { node: NodeId(1), row: dynamo::RowNumber(1) };
+    let rules = Rules { is_last_write_wins: false, is_format_10: true };
     let members = |count| Change::Insert((0..count).map(|number| numbered("", number)).collect());
     let change = |change| Command::Change {
         key: key.clone(),
         change,
         seen: None,
         actor,
-        is_last_write_wins: false,
+        rules,
         object_bytes_max: dynamo::OBJECT_BYTES_MAX,
     };
     let entries = replica.entries(EntryKind::Command, &change(members(12_000)).to_bytes(), 1);
@@ -345,10 +346,12 @@ fn every_command_of_the_store_without_a_leader_stays_within_a_turn() {
     let entries = replica.entries(EntryKind::Command, &change(members(1)).to_bytes(), 1);
     assert_eq!(replica.turn("a small change of a large set", &entries).1.applied, 0);
     let mut object = Object::new(Kind::Set);
-    object.change(&members(12_000), None, (actor, 1));
+    object.change(&members(12_000), None, (actor, 1), rules);
+    let join = Command::Join { objects: vec![(key.clone(), object)], is_last_write_wins: false };
     replica.check_all(&[
         change(members(12_000)),
-        Command::Join { objects: vec![(key.clone(), object)], is_last_write_wins: false },
+        Command::Part(Part { offset: 0, is_last: true, bytes: join.to_bytes() }),
+        join,
         Command::Remove(vec![(key.clone(), 0); 1000]),
         Command::SetClusterState(filler(100_000)),
     ]);
