@@ -101,6 +101,9 @@ impl Run {
             _ => None,
         };
         self.usage.add_in_flight(bytes);
+        if let (Party::Node(node), Party::Node(_), false) = (from, to, self.options.is_real_time) {
+            self.check_repetition(node, number);
+        }
         let in_flight = InFlight { number, from, to, message, bytes, incarnation };
         self.plan(self.now_ns + after_ns, Planned::Arrival(in_flight));
     }

@@ -2,6 +2,8 @@
 
 use std::collections::BTreeMap;
 
+use kernel::checksum::crc32c;
+
 use super::{Phase, Run};
 use crate::{MILLISECOND_NS, SECOND_NS, options::Options, trace::Party};
 
@@ -13,6 +15,11 @@ const IN_FLIGHT_MAX: usize = 100_000;
 const IN_FLIGHT_BYTES_MAX: usize = 64 << 20;
 /// The number of latest messages among which the one that repeats is looked for.
 const SAMPLE: usize = 10_000;
+/// How often nodes may answer a message with the same one, or with the one that it answers, in virtual time.
+const REPETITIONS_MAX: u32 = 1_000;
+
+const FLOOD_ADVICE: &str = "Does a node answer replies, or pass on what it has seen before? If that is on purpose, use \
+                            --real-time.";
 
 /// Checks that options are within the limits, and fit together.
 pub(super) fn check_options(options: &Options) -> Result<(), String> {
@@ -58,6 +65,9 @@ pub(super) struct Usage {
     budget: u64,
     in_flight: usize,
     in_flight_bytes: usize,
+    /// By the number of a message between nodes: a hash of its content, and the length of the chain of repetitions
+    /// that ends with it.
+    repetitions: Vec<(u32, u32)>,
 }
 
 impl Usage {
@@ -69,6 +79,7 @@ impl Usage {
             budget: 200_000 + options.node_count as u64 * for_each_node,
             in_flight: 0,
             in_flight_bytes: 0,
+            repetitions: Vec::new(),
         }
     }
 
@@ -97,6 +108,29 @@ impl Run {
         }
     }
 
+    /// Finds an endless exchange long before it has used the budget, which could take minutes.
+    pub(super) fn check_repetition(&mut self, node: usize, number: usize) {
+        let (messages, repetitions) = (&self.trace.messages, &mut self.usage.repetitions);
+        let message = &messages[number];
+        let hash = content_hash(&message.body);
+        repetitions.resize(number, (0, 0));
+        let count = message.cause.map_or(0, |cause| {
+            let is_same = |earlier: usize| repetitions[earlier].0 == hash;
+            let repeats = is_same(cause) || messages[cause].cause.is_some_and(is_same);
+            if repeats { repetitions[cause].1 + 1 } else { 0 }
+        });
+        repetitions.push((hash, count));
+        if count == REPETITIONS_MAX {
+            let sentence = format!(
+                "n{node} keeps sending {} to {}: the nodes have answered each other with the same messages \
+                 {REPETITIONS_MAX} times in a row. {FLOOD_ADVICE}",
+                message.text(),
+                message.to
+            );
+            self.blame(node, "flood", sentence);
+        }
+    }
+
     pub(super) fn check_messages(&mut self) {
         let Usage { budget, in_flight, in_flight_bytes, .. } = self.usage;
         let excess = if self.phase == Phase::Ended {
@@ -117,10 +151,14 @@ impl Run {
         let Some(((node, to, kind), _)) = counts.into_iter().max_by_key(|(_, count)| *count) else {
             return;
         };
-        let sentence = format!(
-            "n{node} keeps sending `{kind}` to {to}, and {excess}. Does a node answer replies, or pass on what it has \
-             seen before?"
-        );
+        let sentence =
+            format!("n{node} keeps sending `{kind}` to {to}, and {excess}. {FLOOD_ADVICE}");
         self.blame(node, "flood", sentence);
     }
+}
+
+/// A hash of a body without its `msg_id` and `in_reply_to`.
+fn content_hash(body: &str) -> u32 {
+    let is_id = |field: &str| field.contains("\"msg_id\":") || field.contains("\"in_reply_to\":");
+    crc32c(body.split(',').filter(|field| !is_id(field)).collect::<String>().as_bytes())
 }

@@ -29,6 +29,8 @@ enum Style {
     EarlyReply,
     /// It sends every message of a peer back, twice.
     Endless,
+    /// It sends every message of a peer back with a new number.
+    PingPong,
     /// It never answers `init`.
     Mute,
     /// It sends to a node that does not exist.
@@ -92,6 +94,9 @@ impl Sets {
             ("load_ok" | "flush_ok", _) => {
                 let request = &set.waiting[message.in_reply_to().unwrap() as usize];
                 vec![request.reply(json!({ "type": format!("{}_ok", request.kind()) }))]
+            }
+            ("gossip", Style::PingPong) => {
+                vec![to(&message.src, json!({ "type": "gossip", "msg_id": msg_id }))]
             }
             ("gossip", Style::Endless) => vec![to(&message.src, json!({ "type": "gossip" })); 2],
             _ => Vec::new(),
@@ -264,6 +269,7 @@ fn a_node_that_breaks_the_protocol_is_named() {
     for (style, kind, text) in [
         (Style::Mute, "no-init", "n0 has not answered `init`"),
         (Style::WrongName, "bad-line", "`dest` is \"n9\""),
+        (Style::PingPong, "flood", "the same messages 1000 times in a row"),
         (Style::Endless, "flood", "keeps sending `gossip`"),
     ] {
         let report = run(style, &options(&[]), 1);
