@@ -186,7 +186,7 @@ fn wrong_broadcasts_are_caught() {
         "    store([value], acknowledge)",
         r#"    node.call(node.peers[0], {"type": "gossip", "values": [value]}, lambda _: store([value], acknowledge))"#,
     );
-    assert_caught(&options, &[wait_for_peer], "availability", "no reply came in time");
+    assert_caught(&options, &[wait_for_peer], "availability", "gets no reply by");
 }
 
 #[test]
