@@ -390,6 +390,11 @@ impl Client {
                         page.messages.iter().any(|(_, message)| message.kicks(&self.session.user));
                     self.send_page(room, &page).await?;
                 }
+                // The ban came after the client had joined, and its event is still in the queue.
+                Err(error) if error.code() == "banned" => {
+                    self.remove_from_room(room, "banned").await?;
+                    return Ok(false);
+                }
                 Err(error) => {
                     self.send_error(&error, &json!({ "room": text(room) })).await?;
                     return Ok(false);

@@ -350,7 +350,7 @@ impl StoreService {
     /// Waits until the other nodes can see which channels this node's clients have subscribed to, at most for a second.
     pub async fn wait_until_reported(&self) {
         if self.has_leader() {
-            self.reporter.wait_until_reported().await;
+            self.reporter.wait_until_reported(self).await;
         }
     }
 

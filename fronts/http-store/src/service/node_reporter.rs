@@ -118,12 +118,16 @@ impl NodeReporter {
 
     /// True once the other nodes have seen changes of this one.
     pub(super) fn has_reported(&self) -> bool {
-        !matches!(*self.reported.borrow(), 0 | u64::MAX)
+        *self.reported.borrow() > 0
     }
 
     /// Waits until the other nodes can see all changes that were made before this call.
-    pub(super) async fn wait_until_reported(&self) {
+    pub(super) async fn wait_until_reported(&self, service: &StoreService) {
         let last_change = self.state().last_change;
+        // The group may have begun to support reports since the reporter last looked.
+        if !self.has_reported() && !is_supported(service).await {
+            return;
+        }
         let mut reported = self.reported.subscribe();
         let is_reported = reported.wait_for(|reported| *reported >= last_change);
         // After the time limit the subscriber learns no more than that this node serves it.
@@ -146,13 +150,10 @@ impl NodeReporter {
             }
             if !reporter.state().is_supported {
                 if !is_supported(&service).await {
-                    // Nobody can wait for a report meanwhile.
-                    reporter.reported.send_replace(u64::MAX);
                     sleep(FORMAT_CHECK_INTERVAL).await;
                     continue;
                 }
                 reporter.state().is_supported = true;
-                reporter.reported.send_replace(0);
             }
             if reporter.report(&service).await.is_err() {
                 sleep(RETRY_PAUSE).await;

@@ -228,9 +228,9 @@ fn all_recipients_get_a_message_and_reactions_are_forwarded() {
     assert!(reaction.contains("+draft/react=👍") && reaction.contains(&id), "{reaction}");
     users[1].send("PRIVMSG anna :\u{1}VERSION\u{1}");
     anna.expect("VERSION", "PRIVMSG anna :\u{1}VERSION\u{1}");
-    assert!(
-        !anna.ask("LIST #b").contains(" 322 ") && anna.ask("LIST #a").contains(" 322 anna #a 2")
-    );
+    assert!(!anna.ask("LIST #b").contains(" 322 "));
+    // The other node reports who is present a moment after the reaction.
+    wait_until("both users are counted", || anna.ask("LIST #a").contains(" 322 anna #a 2"));
 }
 
 #[test]
