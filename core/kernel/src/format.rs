@@ -47,7 +47,7 @@ impl FormatVersion {
     ///    orders of each customer. The work queue ends delays in time that began before it knew the time of day.
     /// 8. The store empties and swaps large databases in constant time.
     /// 9. The epoch of a new chat room depends on the time of day.
-    /// 10. The store without a leader has new messages and rows: see `docs/dynamo.md`.
+    /// 10. The store without a leader has pings, checkpoints, objects in parts, and exact and timed deletions.
     pub const LATEST: Self = Self(10);
 
     /// The format that the group writes, according to its tables.

@@ -386,6 +386,10 @@ async function start() {
     prefersNoMotion: () => reducedMotion.matches,
   });
   drawMenuAndControls();
+  if (showsLab()) {
+    document.body.classList.add("lab");
+    byId("now").after(byId("contents"));
+  }
   if (showsRecording(location)) {
     await openRecording();
     document.body.classList.add("ready");

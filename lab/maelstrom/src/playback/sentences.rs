@@ -2,8 +2,9 @@
 
 use super::timeline::Timeline;
 use crate::{
+    disk,
     explain::format_body,
-    trace::{Event, SentMessage},
+    trace::{Event, Party, SentMessage},
 };
 
 /// The most kinds of messages that a sentence lists.
@@ -12,7 +13,10 @@ const LISTED_MAX: usize = 3;
 pub(super) fn describe_step(timeline: &Timeline, number: usize) -> String {
     let report = &timeline.report;
     let (step, messages) = (&report.trace.steps[number], &report.trace.messages);
-    let sent = &messages[step.sent.clone()];
+    // The disk's replies are planned in the step of their request.
+    let is_of_actor = |sent: &&SentMessage| sent.from != Party::Service(disk::NAME);
+    let sent: &[&SentMessage] =
+        &messages[step.sent.clone()].iter().filter(is_of_actor).collect::<Vec<_>>();
     let handles = |input: &SentMessage| {
         let sends = if sent.is_empty() {
             String::new()
@@ -57,9 +61,9 @@ pub(super) fn describe_step(timeline: &Timeline, number: usize) -> String {
 }
 
 /// "`append` to n1, n2; `write_ok` to c3".
-fn list_messages(messages: &[SentMessage]) -> String {
+fn list_messages(messages: &[&SentMessage]) -> String {
     let groups: Vec<_> = messages.chunk_by(|one, other| one.kind == other.kind).collect();
-    let describe = |group: &&[SentMessage]| {
+    let describe = |group: &&[&SentMessage]| {
         let mut receivers: Vec<String> =
             group.iter().filter(|sent| !sent.is_copy).map(|sent| sent.to.to_string()).collect();
         receivers.dedup();
