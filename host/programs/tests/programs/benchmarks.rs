@@ -83,8 +83,8 @@ fn check_latencies(name: &str, options: Options) {
     });
     let late_ms = percentiles(real.trace.messages.iter().filter_map(|message| {
         let Fate::Delivered(at_ns) = message.fate else { return None };
-        let is_inside =
-            !matches!((message.from, message.to), (Party::Client(_), _) | (_, Party::Client(_)));
+        let has_no_latency = |party| matches!(party, Party::Client(_) | Party::Service("disk"));
+        let is_inside = !has_no_latency(message.from) && !has_no_latency(message.to);
         (is_inside && message.sent_ns > real.began_ns)
             .then(|| at_ns - message.sent_ns - options.latency_ns)
     }));
