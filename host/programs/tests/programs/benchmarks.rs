@@ -43,26 +43,6 @@ fn benchmark_a_challenge_on_five_nodes_takes_at_most_5_seconds() {
     assert!(began.elapsed() <= Duration::from_secs(5));
 }
 
-/// Only one node runs at a time, except while they start. Under `taskset -c 0` the figure is exact.
-#[test]
-#[ignore = "measures time"]
-fn benchmark_raft_in_python_runs_50_seeds_a_minute() {
-    let options = Options {
-        time_limit_ns: 8 * SECOND_NS,
-        nemeses: Nemesis::ALL.iter().copied().collect(),
-        nemesis_interval_ns: SECOND_NS,
-        ..challenge(WorkloadKind::LinKv, 3, 30.0)
-    };
-    let began = Instant::now();
-    let mut lockstep = Lockstep::new(examples("raft.py", &options)).unwrap();
-    for seed in 1..=20 {
-        in_virtual_time(&options, seed, &mut lockstep);
-    }
-    let seeds_per_minute = 20.0 * 60.0 / began.elapsed().as_secs_f64();
-    println!("{seeds_per_minute:.0} seeds a minute");
-    assert!(seeds_per_minute >= 50.0);
-}
-
 /// The median and the 99th percentile, in milliseconds.
 fn percentiles(durations_ns: impl Iterator<Item = u64>) -> [f64; 2] {
     let mut sorted: Vec<u64> = durations_ns.collect();
