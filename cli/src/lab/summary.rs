@@ -107,7 +107,8 @@ impl Summary<'_> {
     fn failure_lines(&self) -> Vec<String> {
         let Outcome { report, repetition, shrunk, .. } = self.outcome;
         let mut lines = vec![format!("Invalid. {}", self.smallest().explain()), String::new()];
-        if let Some(shrunk) = shrunk {
+        let weight = |report: &Report| report.history.len() + count_faults(report);
+        if let Some(shrunk) = shrunk.as_ref().filter(|shrunk| weight(shrunk) < weight(report)) {
             lines.push(format!("The run was shrunk from {} to {}.", size(report), size(shrunk)));
         }
         if let Some(Repetition::Differs([first, second])) = repetition {

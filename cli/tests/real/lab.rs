@@ -84,6 +84,21 @@ fn a_difference_between_two_runs_of_a_seed_is_reported() {
 }
 
 #[test]
+fn typical_mistakes_get_their_own_advice() {
+    let edited = |old, new| echo_program().replace(old, new);
+    let drops_requests = "print('KeyError', file=sys.stderr); continue";
+    for (source, advice) in [
+        (edited("json.dumps", "str"), "json.dumps(message)"),
+        (edited("\"in_reply_to\"", "\"reply_to\""), "Its last message went to c0"),
+        (edited("request[\"src\"]", "'lin_kv'"), "the services are lin-kv"),
+        (edited("reply[\"echo\"] = body[\"echo\"]", drops_requests), "waited:\n  KeyError"),
+    ] {
+        let result = test_echo(&source, &["--no-shrink"]);
+        assert!(result.code == Some(1) && result.stdout.contains(advice), "{result:?}");
+    }
+}
+
+#[test]
 fn what_a_program_prints_cannot_control_the_terminal() {
     let source = "import sys\ninput()\nprint('\\x1b[2Jlog', file=sys.stderr)\n\
                   print('\\x1b]0;title\\x07', flush=True)\ninput()";

@@ -282,8 +282,11 @@ impl Connection {
                 [] => "an empty line to standard output".to_owned(),
                 _ => format!("`{}` to standard output, but {error}", quote(line)),
             };
-            let advice =
-                "Write one message to a line there, and everything else to standard error.";
+            let advice = if line.starts_with(b"{'") {
+                "JSON needs double quotes: print `json.dumps(message)`."
+            } else {
+                "Write one message to a line there, and everything else to standard error."
+            };
             self.blame("bad-line", &format!("has written {text}. {advice}"))
         })?;
         match (message.dest == LAB, message.kind()) {

@@ -159,6 +159,12 @@ fn find_file(name: &OsStr) -> Result<PathBuf, String> {
     }
     find_on_path(path).ok_or_else(|| match path.is_dir() {
         true => format!("{} is a folder. Name the file of the program.", path.display()),
+        false if name.as_bytes().contains(&b' ') => {
+            format!(
+                "The program {0} does not exist. If that is a command, write it last: `-- {0}`.",
+                path.display()
+            )
+        }
         false => format!("The program {} does not exist.", path.display()),
     })
 }
@@ -187,7 +193,12 @@ fn interpreter_of(file: &Path) -> Result<Option<(PathBuf, Vec<OsString>)>, Strin
     let mut head = Vec::new();
     let _ = File::open(file).and_then(|file| file.take(512).read_to_end(&mut head));
     let head = String::from_utf8_lossy(&head);
-    let line = head.lines().next().and_then(|line| line.strip_prefix("#!")).unwrap_or_default();
+    let line = head
+        .trim_start_matches('\u{feff}')
+        .lines()
+        .next()
+        .and_then(|line| line.strip_prefix("#!"))
+        .unwrap_or_default();
     let mut words: Vec<&str> = line.split_whitespace().collect();
     if words.first().is_some_and(|word| word.ends_with("/env")) {
         let skipped = 1 + usize::from(words.get(1) == Some(&"-S"));

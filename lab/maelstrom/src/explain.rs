@@ -11,6 +11,7 @@ use crate::{
     history::{Operation, Outcome},
     message::abbreviate,
     report::{Failure, Report},
+    run::LOG_END_LINES,
     trace::{Event, Fate, Party, SentMessage},
     turn::Misbehaviour,
     verdict::Violation,
@@ -125,24 +126,28 @@ impl Event {
     }
 }
 
+/// A line of a program, indented and cut.
+fn quote_line(line: &str) -> String {
+    match line.char_indices().nth(300) {
+        Some((end, _)) => format!("  {}…", &line[..end]),
+        None => format!("  {line}"),
+    }
+}
+
 impl Misbehaviour {
     /// Its sentence, the last input and the end of the log, in several lines.
     #[must_use]
     pub fn explain(&self) -> String {
-        let cut = |line: &str| match line.char_indices().nth(300) {
-            Some((end, _)) => format!("  {}…", &line[..end]),
-            None => format!("  {line}"),
-        };
         let mut lines = vec![self.sentence.clone()];
         if let Some(input) = &self.last_input {
-            lines.extend([String::new(), "Its last input:".to_owned(), cut(input)]);
+            lines.extend([String::new(), "Its last input:".to_owned(), quote_line(input)]);
         }
         lines.push(String::new());
         lines.push(
             if self.log_end.is_empty() { "Its log is empty." } else { "The end of its log:" }
                 .to_owned(),
         );
-        lines.extend(self.log_end.iter().map(|line| cut(line)));
+        lines.extend(self.log_end.iter().map(|line| quote_line(line)));
         lines.join("\n")
     }
 }
@@ -161,11 +166,35 @@ impl Report {
                     .map(|(ns, text)| format!("{:>10}  {text}", format_time(ns)));
                 let story = story.collect::<Vec<_>>().join("\n");
                 let stricter = violation.stricter.clone().unwrap_or_default();
-                let parts =
-                    [format!("{}\n{}", violation.guarantee, violation.summary), story, stricter];
+                let parts = [
+                    format!("{}\n{}", violation.guarantee, violation.summary),
+                    story,
+                    self.log_of_silent_node(violation).unwrap_or_default(),
+                    stricter,
+                ];
                 parts.into_iter().filter(|part| !part.is_empty()).collect::<Vec<_>>().join("\n\n")
             }
         }
+    }
+
+    /// The end of the log of a node that has not answered a cited request. It may show an exception in a thread.
+    fn log_of_silent_node(&self, violation: &Violation) -> Option<String> {
+        let mut cited = violation.evidence.iter().map(|(index, _)| &self.history[*index]);
+        let silent = cited.find(|operation| operation.outcome == Outcome::Timeout)?;
+        let steps = self.trace.steps.iter().filter(|step| {
+            let is_of_node = matches!(step.event, Event::Turn(node, _) if node == silent.node);
+            is_of_node && (silent.start.ns..=silent.end.ns).contains(&step.at_ns)
+        });
+        let log: Vec<String> =
+            steps.flat_map(|step| &step.log).map(|line| quote_line(line)).collect();
+        let end = log[log.len().saturating_sub(LOG_END_LINES)..].join("\n");
+        (!log.is_empty()).then(|| {
+            format!(
+                "The end of what n{} logged while c{} waited:\n{end}",
+                silent.node,
+                silent.client + 1
+            )
+        })
     }
 
     /// The operations, messages and faults that show a violation, each with its time, in the order of their times.

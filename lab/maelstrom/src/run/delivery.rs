@@ -55,7 +55,8 @@ impl Run {
                 let (name, last) = (abbreviate(&name.into(), 40), self.nodes.len() - 1);
                 let sentence = format!(
                     "n{node} has sent a message whose `{field}` is {name}, but nobody has that name. The nodes are n0 \
-                     to n{last}, and `init` tells each its own name."
+                     to n{last}, and the services are {} and disk.",
+                    services::NAMES.join(", ")
                 );
                 self.blame(node, "bad-line", sentence);
             }

@@ -29,15 +29,16 @@ use crate::{
     action::ActionKind,
     fault::{self, PlannedFault},
     message::{Message, node_name},
-    options::Options,
+    options::{Options, Selection},
     report::{Failure, Report},
     services::Services,
-    trace::Trace,
+    trace::{Event, Trace},
     turn::{Command, Misbehaviour, Nodes, Output},
     verdict::Verdict,
     workloads::{self, Workload},
 };
 pub(crate) use network::Network;
+pub(crate) use node::LOG_END_LINES;
 use node::NodeState;
 
 /// A test of a cluster with one seed.
@@ -244,6 +245,14 @@ impl Run {
             return (Some(Failure::Misbehaviour(misbehaviour.clone())), Verdict::default());
         }
         let mut verdict = self.workload.check(&self.clients.history, self.server_messages);
+        let wants_faults =
+            !self.options.nemeses.is_empty() && self.options.faults == Selection::All;
+        if wants_faults
+            && !self.trace.steps.iter().any(|step| matches!(step.event, Event::FaultStart(_)))
+        {
+            let note = "No fault has happened. Choose a shorter --nemesis-interval, or more nodes.";
+            verdict.notes.push(note.to_owned());
+        }
         (verdict.violation.take().map(Failure::Violation), verdict)
     }
 

@@ -25,7 +25,7 @@ const REAL_START_TIMEOUT_NS: u64 = 60 * SECOND_NS;
 /// The least time between a turn and the timer that it asks for, so that the clock always moves.
 const TIMER_NS_MIN: u64 = MILLISECOND_NS / 20;
 /// The lines of standard error that are shown with a misbehaviour.
-const LOG_END_LINES: usize = 10;
+pub(crate) const LOG_END_LINES: usize = 10;
 
 /// How far a node has started.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -157,7 +157,10 @@ impl Run {
             "n{index} has not answered `{kind}`. It must write and flush a line with the type `{kind}_ok`, whose \
              `in_reply_to` is the `msg_id` of the request."
         );
-        self.blame(index, "no-init", sentence);
+        let last_sent = self.trace.messages.iter().rfind(|sent| sent.from == Party::Node(index));
+        let hint = last_sent
+            .map(|sent| format!(" Its last message went to {}: {:.200}", sent.to, sent.body));
+        self.blame(index, "no-init", sentence + &hint.unwrap_or_default());
     }
 
     /// Handles a message to the client that starts the nodes.
