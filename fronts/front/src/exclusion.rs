@@ -47,7 +47,8 @@ impl Exclusion {
             }
             Self::OldCopy => {
                 "Stop it, move the folder away, and start it with --join and its old name: it returns as a new member, \
-                 and gets the data from the others. `archipel docs dynamo` also says how to restore a whole cluster."
+                 and gets the data from the others. `archipel docs dynamo` says what to do if this is its current \
+                 folder, and how to restore a whole cluster."
             }
         }
     }

@@ -197,3 +197,24 @@ fn tombstones_are_only_given_up_once_all_members_have_stored_a_later_checkpoint(
     first.hear((3, 1), &[(OWN, later)]);
     assert!(responds(&mut first, 2, Some(OperationId(1))));
 }
+
+#[test]
+fn a_restored_folder_repeats_its_incarnation_but_not_its_actors() {
+    let first_actor = |seed| {
+        let me = PeerId { node: NodeId(1), incarnation: Incarnation(2) };
+        let (now, base, applied) = (Instant(0), EntryId::default(), Index::default());
+        let membership = Membership::of_voters([(me.node, Member::default())].into());
+        Dynamo::new(Boot {
+            me,
+            seed,
+            now,
+            membership,
+            base,
+            entries: Vec::new(),
+            applied,
+            replicas: 1,
+        })
+        .next_actor()
+    };
+    assert!(first_actor(1).row.0.abs_diff(first_actor(2).row.0) > 1 << 20);
+}

@@ -254,7 +254,7 @@ impl Dynamo {
             reviews: BTreeMap::new(),
             transfers: Transfers::default(),
             operation_numbers: Numbers::new(boot.me.incarnation),
-            row_numbers: Numbers::new(boot.me.incarnation),
+            row_numbers: Numbers::from_random_count(boot.me.incarnation, boot.seed),
             round_numbers: Numbers::new(boot.me.incarnation),
             gossip_at: boot.now,
             compare_at: boot.now,
@@ -269,9 +269,10 @@ impl Dynamo {
         &self.members.state().layout
     }
 
-    /// Continues as if the node had run for so many operations and changes. The simulator starts near limits with it.
+    /// Starts as if the node had run for so many operations and changes. The simulator starts near limits with it.
     pub const fn skip_numbers(&mut self, count: u64) {
         self.operation_numbers.skip(count);
+        self.row_numbers = Numbers::new(self.me.incarnation);
         self.row_numbers.skip(count);
     }
 

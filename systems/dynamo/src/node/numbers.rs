@@ -3,11 +3,11 @@
 //! ```text
 //!   incarnation, 24 bits | count, 40 bits
 //! ```
-//! Each purpose counts by itself, so the rows, whose numbers are stored, last for 2^40 changes that one process makes:
-//! 35 years at 1,000 a second. Operations count faster, but end within seconds, so it does no harm if their count
+//! Each purpose counts by itself, so the rows, whose numbers are stored, last for 2^39 changes that one process makes:
+//! 17 years at 1,000 a second. Operations count faster, but end within seconds, so it does no harm if their count
 //! carries into the incarnation.
 
-use kernel::Incarnation;
+use kernel::{Incarnation, Rng};
 
 /// Gives out rising numbers. Those of a later incarnation are higher.
 #[derive(Clone, Copy, Debug)]
@@ -18,6 +18,12 @@ pub(super) struct Numbers {
 impl Numbers {
     pub(super) const fn new(incarnation: Incarnation) -> Self {
         Self { last: incarnation.0 << 40 }
+    }
+
+    /// Begins at a random count. A folder that is restored from a copy repeats its incarnations, and an actor that it
+    /// used again would replace the updates of the first one.
+    pub(super) fn from_random_count(incarnation: Incarnation, seed: u64) -> Self {
+        Self { last: Self::new(incarnation).last + Rng::new(seed).fork().below(1 << 39) }
     }
 
     pub(super) const fn next(&mut self) -> u64 {

@@ -53,6 +53,10 @@ pub enum Change {
     Delete,
 }
 
+/// The most bytes of the paths of all fields in a change. An object can store the whole path with each field, so
+/// without this limit one long name above many fields would take gigabytes before the object's size is known.
+const PATHS_BYTES_MAX: usize = 4 << 20;
+
 /// Why a change is refused.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum ChangeError {
@@ -63,6 +67,8 @@ pub enum ChangeError {
     },
     /// Maps would be nested too deeply.
     TooDeep,
+    /// The paths of the changed fields are too long together.
+    PathsTooLong,
 }
 
 impl fmt::Display for ChangeError {
@@ -70,6 +76,9 @@ impl fmt::Display for ChangeError {
         match self {
             Self::WrongKind { kind } => write!(formatter, "a {kind} cannot be changed like that"),
             Self::TooDeep => write!(formatter, "maps can be nested {DEPTH_MAX} times"),
+            Self::PathsTooLong => formatter.write_str(
+                "the changed fields may have 4 MiB of names, where the name of a map counts for each field in it",
+            ),
         }
     }
 }
@@ -91,7 +100,16 @@ impl Change {
     /// # Errors
     /// Why not.
     pub fn check(&self, kind: Kind) -> Result<(), ChangeError> {
-        self.check_at(kind, 0)
+        self.check_at(kind, 0)?;
+        if self.paths_bytes(0) > PATHS_BYTES_MAX { Err(ChangeError::PathsTooLong) } else { Ok(()) }
+    }
+
+    fn paths_bytes(&self, prefix_bytes: usize) -> usize {
+        let Self::Fields(fields) = self else { return prefix_bytes };
+        let paths = fields
+            .iter()
+            .map(|(field, change)| change.paths_bytes(prefix_bytes + field.name.len()));
+        paths.fold(0, usize::saturating_add)
     }
 
     fn check_at(&self, kind: Kind, depth: u32) -> Result<(), ChangeError> {

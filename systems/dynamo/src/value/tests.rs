@@ -204,3 +204,14 @@ fn a_context_stays_short_however_many_actors_have_written() {
     }
     assert_eq!(siblings(&object), ["value"]);
 }
+
+#[test]
+fn a_long_name_above_many_fields_is_refused() {
+    let map = |name: Vec<u8>| Field { name: name.into(), kind: Kind::Map };
+    let below_long_name = |count: u32| {
+        let fields = (0..count).map(|number| (map(number.to_le_bytes().into()), Change::Delete));
+        Change::Fields(vec![(map(vec![b'x'; 120_000]), Change::Fields(fields.collect()))])
+    };
+    assert_eq!(below_long_name(30).check(Kind::Map), Ok(()));
+    assert_eq!(below_long_name(3_500).check(Kind::Map), Err(super::ChangeError::PathsTooLong));
+}
