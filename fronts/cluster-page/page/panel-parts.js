@@ -3,6 +3,8 @@
 import { DEPTH_CHANGES, jsonTokens, visible } from "./context.js";
 import { element as plainElement } from "./elements.js";
 
+export { svgElement } from "./elements.js";
+
 /** How many characters of a value are shown at first, and how many more with each click. */
 const TEXT_LENGTH = 2000;
 /** How many characters of a value are shown in a row of a table. */

@@ -1,7 +1,15 @@
 // The ring of the store without a leader. Each member has a circle, which is filled where it stores a partition.
 
-import { svgElement } from "./elements.js";
-import { count, element, plural, repeat } from "./panel-parts.js";
+import { count, element, plural, repeat, svgElement } from "./panel-parts.js";
+
+/**
+ * The response to `GET /ring`. A partition lists the positions of its replicas among the members.
+ * @typedef {{ name: string, part: string, suspected: boolean }} Member
+ * @typedef {{ partitions: number[][], joining: string[], moving: number, copied: number, needed: number }} Movement
+ * @typedef {{ members: Member[], partitions: number[][], replicas: number, movement: Movement | null,
+ *   waitsFor: string[] }} Ring
+ * @typedef {{ request(method: string, path: string, body: undefined, options: object): Promise<Ring> }} Context
+ */
 
 const REFRESH_MS = 2000;
 /** The radii between which the circles are, and half the width of the picture. */
@@ -12,20 +20,26 @@ const COLOURS = 7;
 export class RingView {
   element = element("div", { class: "ring" });
   #context;
+  /** @type {Ring | null} */
   #ring = null;
   #shown = "";
+  /** @type {number | null} */
   #marked = null;
 
+  /** @param {Context} context */
   constructor(context) {
     this.#context = context;
     this.#refresh();
     repeat(REFRESH_MS, () => this.#refresh());
   }
 
-  /** Points at a partition. */
+  /**
+   * Points at a partition.
+   * @param {number | null} partition
+   */
   mark(partition) {
     this.#marked = partition;
-    if (this.#ring) this.#draw();
+    this.#draw();
   }
 
   async #refresh() {
@@ -39,6 +53,7 @@ export class RingView {
 
   #draw() {
     const ring = this.#ring;
+    if (!ring) return;
     const note = `Each key is in one of ${ring.partitions.length} partitions, and each partition is on `
       + `${plural(ring.replicas, "node")}. The outer circle belongs to the first node in the table.`;
     this.element.replaceChildren(picture(ring, this.#marked), element("div", {},
@@ -46,18 +61,33 @@ export class RingView {
   }
 }
 
-/** The point at this distance from the centre, after this share of a turn from the top. */
+/**
+ * The point at this distance from the centre, after this share of a turn from the top.
+ * @param {number} radius
+ * @param {number} turn
+ */
 const point = (radius, turn) => [Math.sin(2 * Math.PI * turn), -Math.cos(2 * Math.PI * turn)]
   .map((offset) => (CENTER + radius * offset).toFixed(2));
 
-/** A path along the partitions that a member stores. */
+/**
+ * A path along the partitions that a member stores.
+ * @param {number[][]} partitions
+ * @param {number} position
+ * @param {number} radius
+ */
 function arcs(partitions, position, radius) {
+  /** @param {number} partition */
   const at = (partition) => point(radius, partition / partitions.length).join(" ");
+  /** @param {number} partition */
   const isStored = (partition) => partitions[partition]?.includes(position);
   return partitions.map((_, partition) => !isStored(partition) ? ""
     : `${isStored(partition - 1) ? "" : `M${at(partition)}`}L${at(partition + 1)}`).join("");
 }
 
+/**
+ * @param {Ring} ring
+ * @param {number | null} marked
+ */
 function picture({ members, partitions, movement }, marked) {
   const step = Math.min(22, (OUTER - INNER) / members.length);
   const circles = members.map((member, position) => {
@@ -69,17 +99,21 @@ function picture({ members, partitions, movement }, marked) {
       movement ? svgElement("path", { class: "next", d: arcs(movement.partitions, position, radius) }) : null,
       svgElement("path", { d: arcs(partitions, position, radius) }));
   });
-  const ends = [INNER - 6, CENTER].map((radius) => point(radius, (marked + 0.5) / partitions.length));
+  const ends = [INNER - 6, CENTER].map((radius) => point(radius, ((marked ?? 0) + 0.5) / partitions.length));
   const mark = marked === null ? [] : [svgElement("path", { class: "mark", d: `M${ends.join("L")}` }),
     svgElement("text", { x: CENTER, y: CENTER + 4 }, `partition ${marked}`)];
   return svgElement("svg", { viewBox: `0 0 ${2 * CENTER} ${2 * CENTER}`, role: "img",
     "aria-label": "The partitions of each node. The table has their numbers." }, ...circles, ...mark);
 }
 
+/** @param {Ring} ring */
 function membersTable({ members, partitions, movement }) {
+  /** @type {(all: number[][], position: number) => string} */
   const stored = (all, position) => count(all.filter((replicas) => replicas.includes(position)).length);
+  /** @param {Member} member */
   const stateOf = ({ name, part, suspected }) => suspected ? "does not respond"
     : movement?.joining.includes(name) ? "joining" : part;
+  /** @type {(member: Member, position: number) => HTMLElement} */
   const row = (member, position) => element("tr", {},
     element("td", {}, element("span", { class: `swatch member-${position % COLOURS}` }), member.name),
     element("td", {}, stored(partitions, position), movement ? ` → ${stored(movement.partitions, position)}` : ""),
@@ -88,7 +122,10 @@ function membersTable({ members, partitions, movement }) {
   return element("table", {}, element("tr", {}, ...head), ...members.map(row));
 }
 
-/** How far a change of the ring is, and who holds it up. */
+/**
+ * How far a change of the ring is, and who holds it up.
+ * @param {Ring} ring
+ */
 function progress({ movement, waitsFor }) {
   if (!movement) return [];
   const waiting = waitsFor.length === 0 ? "" : ` The next step waits for ${waitsFor.join(", ")}.`;
