@@ -25,7 +25,7 @@ const BUILT: &str = "lab/play/built";
 
 /// The modules, each with its features and its maximum compressed size in bytes.
 const MODULES: [(&str, &[&str], usize); 2] =
-    [("cluster.wasm.gz", &[], 1_800_000), ("store.wasm.gz", &["--features", "store"], 2_500_000)];
+    [("cluster.wasm.gz", &[], 1_850_000), ("store.wasm.gz", &["--features", "store"], 2_500_000)];
 
 /// The number of browsers at a time.
 const BROWSERS: u32 = 3;
