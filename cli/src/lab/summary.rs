@@ -98,7 +98,7 @@ impl Summary<'_> {
             (None, Some(reason)) => lines.push(format!("Undecided. {reason}")),
             (None, None) if *runs == 1 => lines.push("Valid.".to_owned()),
             (None, None) => {
-                lines.push(format!("Valid, with all {runs} seeds from {}.", self.first_seed))
+                lines.push(format!("Valid, with all {runs} seeds from {}.", self.first_seed));
             }
         }
         lines.join("\n")
