@@ -9,7 +9,7 @@ use crate::{
 };
 
 /// The pages by name.
-const PAGES: [(&str, &str); 27] = [
+const PAGES: &[(&str, &str)] = &[
     ("install", include_str!("../../docs/install.md")),
     ("operation", include_str!("../../docs/deploy/README.md")),
     ("hosts", include_str!("../../docs/deploy/hosts.md")),
@@ -21,6 +21,7 @@ const PAGES: [(&str, &str); 27] = [
     ("grow", include_str!("../../docs/deploy/grow.md")),
     ("rolling-restart", include_str!("../../docs/deploy/rolling-restart.md")),
     ("upgrade", include_str!("../../docs/deploy/upgrade.md")),
+    ("compatibility", include_str!("../../docs/compatibility.md")),
     ("disks", include_str!("../../docs/deploy/disks.md")),
     ("watch", include_str!("../../docs/deploy/watch.md")),
     ("page", include_str!("../../docs/page.md")),
@@ -49,8 +50,12 @@ Examples:
   archipel docs replace-disk | less")]
 pub(crate) struct DocsOptions {
     /// The name of a page. A link such as `hosts.md` leads to the page `hosts`.
-    #[arg(value_parser = PossibleValuesParser::new(PAGES.map(|(name, _)| name)), hide_possible_values = true)]
+    #[arg(value_parser = PossibleValuesParser::new(page_names()), hide_possible_values = true)]
     page: Option<String>,
+}
+
+fn page_names() -> impl Iterator<Item = &'static str> {
+    PAGES.iter().map(|&(name, _)| name)
 }
 
 /// Prints a page, or the list of pages.
@@ -61,7 +66,7 @@ pub(crate) fn run(options: &DocsOptions) -> CommandResult {
         return Ok(Exit::Success);
     }
     let mut table = Table::new(&["page", "topic"]);
-    for (name, text) in PAGES {
+    for &(name, text) in PAGES {
         let title = text.lines().next().unwrap_or_default().trim_start_matches("# ");
         table.add_row(vec![name.to_owned(), title.to_owned()]);
     }

@@ -51,7 +51,7 @@ Development tasks of this project.
                                lab/bugs/: --hours N, --minutes N, --kills N, --no-trials, --no-zoo
   cargo xtask soak --upgrade   upgrade clusters from b6905e9 to this version, node by node, under load;
                                ARCHIPEL_OLD names an earlier program that is already built
-  cargo xtask fuzz             run a fuzzer on all decoders of untrusted bytes: [TARGET] [--minutes N], or TARGET FILE
+  cargo xtask fuzz             run a fuzzer on the decoders in docs/fuzzing.md: [TARGET] [--minutes N], or TARGET FILE
                                to reproduce a finding
   cargo xtask zoo              add known bugs, which the simulator must find: [NAME...] [--seeds N]
                                [--first N] [--jobs N] [--json]

@@ -1,5 +1,5 @@
 //! Checks that each system has a row in every layer: in the simulator, the documentation, the tests and so on. "Adding
-//! a system" in ARCHITECTURE.md lists the same places in the order in which they are written.
+//! a system" in CONTRIBUTING.md lists the same places in the order in which they are written.
 
 use std::{collections::BTreeSet, fs, path::Path};
 

@@ -41,7 +41,7 @@ pub(crate) enum Importance {
 /// A rule of the protocol, with its source.
 #[derive(Debug)]
 pub(crate) struct Rule {
-    /// `O2` is a row of ARCHITECTURE.md, § a section of the Raft paper, and "thesis" Ongaro's dissertation.
+    /// `O2` is a row of docs/contract.md, § a section of the Raft paper, and "thesis" Ongaro's dissertation.
     pub(crate) source: &'static str,
     pub(crate) text: [&'static str; 2],
 }

@@ -7,8 +7,7 @@
 //!
 //! The model is violated if X was acknowledged and a later leader lacks it.
 //!
-//! In the mild environment, where each message arrives at most once and a crash keeps no unflushed write, this is the
-//! model with which B8 was first found. It has as many states.
+//! In the mild environment, each message arrives at most once and a crash keeps no unflushed write.
 
 use std::{fmt, sync::LazyLock};
 
@@ -468,10 +467,10 @@ fn a_vote_request_that_does_not_wait_for_the_disk_loses_an_acknowledged_entry() 
 #[test]
 #[ignore = "long: `cargo xtask ci --only models` runs it"]
 fn in_the_mild_environment_either_rule_is_enough() {
-    let waits_for_disk = run("gate, first model", true, IncarnationCheck::Never, Environment::Mild);
+    let waits_for_disk = run("gate, mild", true, IncarnationCheck::Never, Environment::Mild);
     let incarnation_check =
-        run("incarnations, first model", false, IncarnationCheck::AllMessages, Environment::Mild);
-    let both = run("both, first model", true, IncarnationCheck::AllMessages, Environment::Mild);
+        run("incarnations, mild", false, IncarnationCheck::AllMessages, Environment::Mild);
+    let both = run("both, mild", true, IncarnationCheck::AllMessages, Environment::Mild);
     assert!(waits_for_disk.is_safe() && incarnation_check.is_safe() && both.is_safe());
 }
 

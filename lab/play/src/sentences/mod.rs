@@ -53,39 +53,39 @@ rules! {
          even if a majority has it.",
         "Un leader ne compte les réplicas que pour les entrées de son propre mandat. Une entrée d'un mandat antérieur \
          peut encore être remplacée, même si une majorité l'a.";
-    DURABLE_FIRST: "ARCHITECTURE.md, O2",
+    DURABLE_FIRST: "docs/contract.md, O2",
         "A node writes its term, its vote and its entries to disk before it sends a message that relies on them: a \
          vote, a vote request, an acknowledgement.",
         "Un nœud écrit son mandat, sa voix et ses entrées sur disque avant d'envoyer un message qui en dépend : une \
          voix, une demande de vote, un acquittement.";
-    APPLY_COMMITTED: "ARCHITECTURE.md, O5",
+    APPLY_COMMITTED: "docs/contract.md, O5",
         "Nodes apply only committed entries to their state machines.",
         "Les nœuds n'appliquent à leur machine à états que des entrées validées.";
-    READ_INDEX: "ARCHITECTURE.md, O7",
+    READ_INDEX: "docs/contract.md, O7",
         "Before a node responds to a read, a majority must confirm who the leader is, after the read has arrived. So \
          the read cannot miss a write that was already done.",
         "Avant qu'un nœud réponde à une lecture, une majorité doit confirmer qui est le leader, après l'arrivée de la \
          lecture. Ainsi, la lecture ne peut pas manquer une écriture déjà effectuée.";
-    CHECK_QUORUM: "ARCHITECTURE.md, O8",
+    CHECK_QUORUM: "docs/contract.md, O8",
         "A leader steps down if it no longer hears from a majority, or if its disk hangs.",
         "Un leader se retire s'il ne reçoit plus de réponse d'une majorité, ou si son disque est bloqué.";
-    DAMAGED_LOG: "ARCHITECTURE.md, The log",
+    DAMAGED_LOG: "docs/contract.md, The log",
         "If the end of a log is damaged, the node may have lost entries that it has acknowledged. Until it has caught \
          up, it neither votes nor becomes a candidate.",
         "Si la fin d'un journal est endommagée, le nœud a peut-être perdu des entrées qu'il a acquittées. Tant qu'il \
          n'a pas rattrapé son retard, il ne vote pas et ne devient pas candidat.";
-    ONE_OUTCOME: "ARCHITECTURE.md, Outcomes of requests",
+    ONE_OUTCOME: "docs/contract.md, Outcomes of requests",
         "Every request has one of three outcomes: done, refused or unknown. Refused means that it did not take effect \
          and never will.",
         "Chaque requête a l'une de ces trois issues : effectuée, refusée ou inconnue. Refusée veut dire qu'elle n'a \
          pas pris effet et ne le fera jamais.";
-    IDEMPOTENCY_KEY: "ARCHITECTURE.md, Outcomes of requests",
+    IDEMPOTENCY_KEY: "docs/contract.md, Outcomes of requests",
         "A client numbers its requests, and sends a retry with the same number. The nodes store these numbers with the \
          data, so a retry takes effect only once. Such a number is called an idempotency key.",
         "Un client numérote ses requêtes, et renvoie une requête avec le même numéro. Les nœuds stockent ces numéros \
          avec les données : une requête renvoyée ne prend donc effet qu'une fois. Un tel numéro s'appelle une clé \
          d'idempotence.";
-    STALE_READ: "ARCHITECTURE.md, Reads",
+    STALE_READ: "docs/contract.md, Reads",
         "A read returns the latest value unless the client accepts a stale one. The node then returns the value that \
          it has.",
         "Une lecture renvoie la dernière valeur, sauf si le client accepte une valeur périmée. Le nœud renvoie alors \
@@ -423,12 +423,12 @@ mod tests {
 
     /// True if the source of a rule exists, as far as it is a file of this repository.
     fn has_source(rule: &Rule) -> bool {
-        let (architecture, dht) =
-            (include_str!("../../../../ARCHITECTURE.md"), include_str!("../../../../docs/dht.md"));
+        let (contract, dht) =
+            (include_str!("../../../../docs/contract.md"), include_str!("../../../../docs/dht.md"));
         let promises = include_str!("../../../../systems/dht/src/lib.rs");
-        if let Some(section) = rule.source.strip_prefix("ARCHITECTURE.md, ") {
-            return architecture.contains(&format!("| {section} |"))
-                || architecture.contains(&format!("### {section}\n"));
+        if let Some(section) = rule.source.strip_prefix("docs/contract.md, ") {
+            return contract.contains(&format!("| {section} |"))
+                || contract.contains(&format!("## {section}\n"));
         }
         if let Some(section) = rule.source.strip_prefix("docs/dht.md, ") {
             return dht.contains(&format!("## {section}\n"));

@@ -9,7 +9,7 @@ use crate::tidy::{
 };
 
 /// The documents with tables whose first column contains these numbers.
-const PAGES: &[&str] = &["docs/mistakes.md", "ARCHITECTURE.md"];
+const PAGES: &[&str] = &["docs/mistakes.md", "docs/contract.md"];
 
 /// The violations in the repository.
 pub(super) fn check(repository: &Repository) -> Vec<Finding> {
