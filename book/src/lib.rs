@@ -11,7 +11,6 @@
 mod contents;
 mod exercises;
 mod inserts;
-mod language;
 mod markdown;
 mod questions;
 mod run;
@@ -26,7 +25,7 @@ mod files {
 pub use contents::{Chapter, Contents, Part};
 pub use exercises::{Exercise, Grade, Task, exercises};
 pub use inserts::expand;
-pub use language::{Language, Translated};
+pub use maelstrom::language::{Language, Translated};
 pub use questions::{Answers, Choice, Question, questions};
 pub use run::{Leader, RunReading, SimulatedRun};
 pub use site::{SiteFile, site_file, site_files};

@@ -15,7 +15,7 @@ pub(crate) const BROWSER: &str = "(test(/^play::/) & package(archipel))";
 pub(crate) const UPGRADE: &str = "test(a_new_version)";
 /// Tests that start no process.
 const MODELS: &str = "(test(/^(seeds|bugs|images)::/) | binary(tables) \
-                      | not package(/^archipel(-tests|-host|-bbolt|-book|-programs)?$/))";
+                      | not package(/^archipel(-tests|-host|-bbolt|-book|-programs|-course)?$/))";
 const PAGES: &str = "test(/^deploy::/)";
 
 /// The number of tests at a time. Most of them wait for processes.

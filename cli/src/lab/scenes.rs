@@ -78,7 +78,8 @@ pub(super) fn run(options: &ScenesOptions) -> CommandResult {
     let mut nodes = options.nodes()?;
     let mut played = Vec::new();
     for scene in &scenes {
-        let mut outcome = scene.play(nodes.as_mut(), options.seed);
+        let mut outcome =
+            scene.play(nodes.as_mut(), options.seed, maelstrom::language::Language::English);
         if !options.json {
             print_scene(scene, &outcome, options.verbose);
         }
@@ -152,7 +153,7 @@ impl ScenesOptions {
             text += &format!("  {sentence}\n");
         }
         text += &match stop {
-            Stop::Broken(rule) => format!("\nThe rule: {}", rule.text),
+            Stop::Broken(rule) => format!("\nThe rule: {}", rule.text[0]),
             Stop::Misbehaviour(misbehaviour) => format!("\n{}", misbehaviour.explain()),
         };
         format!("{text}\n\nTo repeat it and see every message:\n  {}", self.repeat_command(scene))
@@ -162,7 +163,7 @@ impl ScenesOptions {
         let mut result = json!({ "name": scene.name, "passed": outcome.stop.is_none() });
         if let Some(stop) = &outcome.stop {
             let mut failure = match stop {
-                Stop::Broken(rule) => json!({ "guarantee": rule.text }),
+                Stop::Broken(rule) => json!({ "guarantee": rule.text[0] }),
                 Stop::Misbehaviour(misbehaviour) => json!({
                     "summary": misbehaviour.sentence,
                     "lastInput": misbehaviour.last_input,
@@ -202,7 +203,7 @@ fn print_scene(scene: &Scene, outcome: &Outcome, is_verbose: bool) {
         println!("{:>10}  {}", format_time(*at_ns), escape_line(&line));
     }
     let verdict = if outcome.stop.is_none() { "ok" } else { "FAILED" };
-    println!("{verdict:<6}  {:<20}  {}", scene.name, scene.summary);
+    println!("{verdict:<6}  {:<20}  {}", scene.name, scene.summary[0]);
 }
 
 fn list(suite: &Suite, scenes: &[&Scene], is_json: bool) {
@@ -218,7 +219,7 @@ fn list(suite: &Suite, scenes: &[&Scene], is_json: bool) {
     }
     let mut table = Table::new(&["GROUP", "SCENE", "WHAT HAPPENS"]);
     for (group, scene) in chosen {
-        table.add_row([group, scene.name, scene.summary].map(str::to_owned).into());
+        table.add_row([group, scene.name, scene.summary[0]].map(str::to_owned).into());
     }
     table.print();
 }

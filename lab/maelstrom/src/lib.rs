@@ -19,6 +19,7 @@ pub mod disk;
 pub mod explain;
 pub mod fault;
 pub mod history;
+pub mod language;
 pub mod message;
 pub mod options;
 pub mod playback;

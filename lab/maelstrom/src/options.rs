@@ -2,7 +2,7 @@
 
 use std::{collections::BTreeSet, fmt, str::FromStr};
 
-use crate::{SECOND_NS, action::Action, workloads::WorkloadKind};
+use crate::{SECOND_NS, action::Action, language::Language, workloads::WorkloadKind};
 
 /// Declares an enum whose variants have names on the command line. The first name of each is the one that is shown.
 macro_rules! named_enum {
@@ -79,6 +79,8 @@ pub struct Options {
     pub faults: Selection,
     /// The faults that a reader has added.
     pub actions: Vec<Action>,
+    /// The language of explanations.
+    pub language: Language,
 }
 
 impl Options {
@@ -105,6 +107,7 @@ impl Options {
             requests: Selection::All,
             faults: Selection::All,
             actions: Vec::new(),
+            language: Language::English,
         }
     }
 }

@@ -292,6 +292,7 @@ impl Run {
         log_end.drain(..log_end.len().saturating_sub(LOG_END_LINES));
         let tells_others = output.messages.iter().any(|message| message.dest != crate::disk::NAME);
         for message in output.messages {
+            self.workload.observe(index, self.now_ns, &message);
             self.send_from_node(index, message, cause);
         }
         if tells_others && self.nodes[index].disk.unflushed() > 0 {

@@ -8,12 +8,37 @@
 //!                               └── clock, network, Disk, story, transcript
 //! ```
 
+/// Adds a sentence to the story of a scene: `tell!(stage, "You voted for {peer}.", "Vous avez voté pour {peer}.")`.
+macro_rules! tell {
+    ($stage:expr, $english:literal, $french:literal $(,)?) => {{
+        let sentence = $crate::translate!($stage.language(), $english, $french);
+        $stage.tell(sentence)
+    }};
+}
+
+/// Ends the story of a scene with a sentence in both languages that says how the node has broken a rule.
+macro_rules! fail {
+    ($stage:expr, $rule:expr, $english:literal, $french:literal $(,)?) => {{
+        let sentence = $crate::translate!($stage.language(), $english, $french);
+        $stage.fail($rule, sentence)
+    }};
+}
+
+/// Declares rules as `CONSTANT = "name": "English", "French";`.
+macro_rules! rules {
+    ($($constant:ident = $name:literal: $english:literal, $french:literal;)*) => {
+        $(pub(super) const $constant: $crate::scenes::Rule =
+            $crate::scenes::Rule { name: $name, text: [$english, $french] };)*
+    };
+}
+
 mod raft;
 mod stage;
 
 pub use stage::Stage;
 
 use crate::{
+    language::Language,
     message::Message,
     turn::{Misbehaviour, Nodes},
 };
@@ -74,8 +99,8 @@ pub struct Group {
 pub struct Scene {
     /// Its name on the command line.
     pub name: &'static str,
-    /// What happens in it, as a sentence.
-    pub summary: &'static str,
+    /// What happens in it, as a sentence in English and in French.
+    pub summary: [&'static str; 2],
     /// The size of the cluster, with the node under test.
     pub node_count: usize,
     /// It plays the peers and clients of a node that has answered `init`.
@@ -84,8 +109,8 @@ pub struct Scene {
 
 impl Scene {
     /// Plays the scene with node 0 of `nodes`, and ends that node afterwards.
-    pub fn play(&self, nodes: &mut dyn Nodes, seed: u64) -> Outcome {
-        let mut stage = Stage::new(nodes, self.node_count, seed);
+    pub fn play(&self, nodes: &mut dyn Nodes, seed: u64, language: Language) -> Outcome {
+        let mut stage = Stage::new(nodes, self.node_count, seed, language);
         let stop = stage.start().and_then(|()| (self.script)(&mut stage)).err();
         stage.finish(stop)
     }
@@ -96,8 +121,8 @@ impl Scene {
 pub struct Rule {
     /// A short name for programs, such as `one-vote`.
     pub name: &'static str,
-    /// The rule and its reason, in one or two sentences.
-    pub text: &'static str,
+    /// The rule and its reason, in one or two sentences, in English and in French.
+    pub text: [&'static str; 2],
 }
 
 /// Why a scene has failed.
@@ -141,6 +166,31 @@ pub struct Outcome {
     pub story: Vec<String>,
     /// Everything that happened, with the virtual time in nanoseconds.
     pub transcript: Vec<(u64, Event)>,
+}
+
+impl Outcome {
+    /// The story with a sentence on each line, and then the rule that was broken.
+    #[must_use]
+    pub fn explain(&self, language: Language) -> String {
+        let story = self
+            .story
+            .iter()
+            .map(|sentence| format!("  {sentence}\n"))
+            .collect::<Vec<_>>()
+            .concat();
+        match &self.stop {
+            None => story,
+            Some(Stop::Misbehaviour(misbehaviour)) => format!("{story}{}", misbehaviour.explain()),
+            Some(Stop::Broken(Rule { name, text })) => {
+                let text = language.choose(*text);
+                crate::translate!(
+                    language,
+                    "{story}\nThe rule `{name}`: {text}",
+                    "{story}\nLa règle `{name}` : {text}"
+                )
+            }
+        }
+    }
 }
 
 /// A line of a transcript.

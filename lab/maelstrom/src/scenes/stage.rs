@@ -13,6 +13,7 @@ use super::{Event, Outcome, Rule, Stop};
 use crate::{
     MILLISECOND_NS, SECOND_NS,
     disk::{self, Disk, DiskReply},
+    language::Language,
     message::{Message, abbreviate, init_body, node_name},
     turn::{Clock, Nodes},
 };
@@ -31,15 +32,15 @@ const IN_FLIGHT_MAX: usize = 1_000;
 /// The client that sends `init`.
 const FIRST_CLIENT: &str = "c0";
 
-pub(super) const INIT: Rule = Rule { name: "init", text: "A node answers `init` with `init_ok`." };
-const ADDRESS: Rule = Rule {
-    name: "address",
-    text: "In a scene, a node sends only to the nodes in `node_ids`, to clients, and to `disk`.",
-};
-pub(super) const ENDLESS: Rule = Rule {
-    name: "endless",
-    text: "A node must come to rest: its timers lie in the future, and its messages do not multiply.",
-};
+rules! {
+    INIT = "init": "A node answers `init` with `init_ok`.", "Un nœud répond à `init` par `init_ok`.";
+    ADDRESS = "address":
+        "In a scene, a node sends only to the nodes in `node_ids`, to clients, and to `disk`.",
+        "Dans une scène, un nœud n'écrit qu'aux nœuds de `node_ids`, aux clients et à `disk`.";
+    ENDLESS = "endless":
+        "A node must come to rest: its timers lie in the future, and its messages do not multiply.",
+        "Un nœud doit finir par s'arrêter : ses minuteurs visent l'avenir, et ses messages ne se multiplient pas.";
+}
 
 /// A message on its way to the node.
 struct Delivery {
@@ -52,6 +53,7 @@ struct Delivery {
 pub struct Stage<'a> {
     nodes: &'a mut dyn Nodes,
     rng: Rng,
+    language: Language,
     names: Vec<String>,
     /// The index in `names` of the node under test.
     position: usize,
@@ -70,10 +72,16 @@ pub struct Stage<'a> {
 }
 
 impl<'a> Stage<'a> {
-    pub(super) fn new(nodes: &'a mut dyn Nodes, node_count: usize, seed: u64) -> Self {
+    pub(super) fn new(
+        nodes: &'a mut dyn Nodes,
+        node_count: usize,
+        seed: u64,
+        language: Language,
+    ) -> Self {
         Self {
             nodes,
             rng: Rng::new(seed),
+            language,
             names: (0..node_count).map(node_name).collect(),
             position: 0,
             now_ns: 0,
@@ -93,6 +101,12 @@ impl<'a> Stage<'a> {
     #[must_use]
     pub fn name(&self) -> &str {
         &self.names[self.position]
+    }
+
+    /// The language of the story.
+    #[must_use]
+    pub const fn language(&self) -> Language {
+        self.language
     }
 
     /// The names of all nodes.
@@ -172,7 +186,11 @@ impl<'a> Stage<'a> {
     pub fn cut_power(&mut self) -> Result<usize, Stop> {
         let lost = self.disk.unflushed();
         self.disk.crash(0);
-        self.tell("Then the power failed, and you started again.");
+        tell!(
+            self,
+            "Then the power failed, and you started again.",
+            "Puis le courant a été coupé, et vous avez redémarré."
+        );
         self.restart().map(|()| lost)
     }
 
@@ -212,11 +230,20 @@ impl<'a> Stage<'a> {
             } else {
                 let body = abbreviate(&message.body, 120);
                 let expected = r#"{"type":"init_ok","in_reply_to":1}"#;
-                let sentence = format!("You answered `init` with {body} instead of {expected}.");
-                return Err(self.fail(INIT, sentence));
+                return Err(fail!(
+                    self,
+                    INIT,
+                    "You answered `init` with {body} instead of {expected}.",
+                    "Vous avez répondu à `init` par {body} au lieu de {expected}."
+                ));
             }
         }
-        Err(self.fail(INIT, "You did not answer `init` within 10 seconds."))
+        Err(fail!(
+            self,
+            INIT,
+            "You did not answer `init` within 10 seconds.",
+            "Vous n'avez pas répondu à `init` en 10 secondes."
+        ))
     }
 
     pub(super) fn finish(self, stop: Option<Stop>) -> Outcome {
@@ -240,13 +267,14 @@ impl<'a> Stage<'a> {
             || self.written_bytes > WRITTEN_BYTES_MAX
             || self.deliveries.len() > IN_FLIGHT_MAX
         {
-            let sentence = format!(
-                "In {} ms you ran {} times and wrote {} kB, and there was no end in sight.",
-                self.now_ns / MILLISECOND_NS,
-                self.turn_count - 1,
-                self.written_bytes / 1000,
-            );
-            return Err(self.fail(ENDLESS, sentence));
+            let (ms, turns, kb) =
+                (self.now_ns / MILLISECOND_NS, self.turn_count - 1, self.written_bytes / 1000);
+            return Err(fail!(
+                self,
+                ENDLESS,
+                "In {ms} ms you ran {turns} times and wrote {kb} kB, and there was no end in sight.",
+                "En {ms} ms, vous avez tourné {turns} fois et écrit {kb} ko, sans que cela semble finir."
+            ));
         }
         if let Some(Delivery { message, flushed }) = &delivery {
             if let Some(through) = flushed {
@@ -279,7 +307,12 @@ impl<'a> Stage<'a> {
             self.sent.push_back(message);
         } else {
             let dest = abbreviate(&json!(message.dest), 40);
-            return Err(self.fail(ADDRESS, format!("You sent a message to {dest}.")));
+            return Err(fail!(
+                self,
+                ADDRESS,
+                "You sent a message to {dest}.",
+                "Vous avez envoyé un message à {dest}."
+            ));
         }
         Ok(())
     }

@@ -13,7 +13,7 @@ use super::{
 use crate::{
     MILLISECOND_NS,
     history::{Operation, Outcome},
-    message::code,
+    message::{Message, code},
     options::{Nemesis, Options, Selection},
     verdict::{Figure, Verdict, Violation},
 };
@@ -40,6 +40,10 @@ impl Workload for WithGeneralRules {
 
     fn follow_up(&mut self, operation: &Operation) -> Option<Value> {
         self.workload.follow_up(operation)
+    }
+
+    fn observe(&mut self, node: usize, now_ns: u64, message: &Message) {
+        self.workload.observe(node, now_ns, message);
     }
 
     fn has_final_phase(&self) -> bool {

@@ -23,6 +23,7 @@ use serde_json::Value;
 use crate::{
     SECOND_NS,
     history::Operation,
+    message::Message,
     options::{Options, named_enum},
     verdict::Verdict,
 };
@@ -68,6 +69,9 @@ pub trait Workload {
     fn follow_up(&mut self, _operation: &Operation) -> Option<Value> {
         None
     }
+
+    /// Notes a message at the moment when the node with this index sends it, to anybody. It may get lost afterwards.
+    fn observe(&mut self, _node: usize, _now_ns: u64, _message: &Message) {}
 
     /// True if the faults end after the time limit, ten seconds pass, and the clients send final requests.
     fn has_final_phase(&self) -> bool {

@@ -13,6 +13,7 @@ use archipel_programs::{Lockstep, Paced, Program};
 use harness::Folder;
 use maelstrom::{
     MILLISECOND_NS, SECOND_NS,
+    language::Language,
     options::{LatencyDistribution, Nemesis, Options},
     run::Run,
     scenes::{Outcome, Scene, Stop, Suite},
@@ -54,13 +55,17 @@ fn scenes() -> impl Iterator<Item = &'static Scene> {
 }
 
 fn play(name: &str, file: PathBuf, seed: u64) -> Outcome {
-    scenes().find(|scene| scene.name == name).unwrap().play(&mut nodes(&[file]), seed)
+    scenes().find(|scene| scene.name == name).unwrap().play(
+        &mut nodes(&[file]),
+        seed,
+        Language::English,
+    )
 }
 
 fn assert_passes_all_scenes(file: PathBuf, seed: u64, what: &str) {
     let mut node = nodes(&[file]);
     let failure = |scene: &Scene| {
-        let Outcome { stop, story, .. } = scene.play(&mut node, seed);
+        let Outcome { stop, story, .. } = scene.play(&mut node, seed, Language::English);
         Some(format!("{}: {}\n{:?}", scene.name, story.join(" "), stop?))
     };
     let failures: Vec<String> = scenes().filter_map(failure).collect();
@@ -245,7 +250,7 @@ fn benchmark_all_scenes_take_about_three_seconds() {
 #[ignore = "runs by the wall clock, and needs an idle machine"]
 fn benchmark_scenes_judge_alike_in_real_time() {
     let play = |scene: &Scene, file: PathBuf| {
-        scene.play(&mut Paced::new(Program::new(vec![file.into()]).unwrap()), 1)
+        scene.play(&mut Paced::new(Program::new(vec![file.into()]).unwrap()), 1, Language::English)
     };
     for scene in scenes() {
         let outcome = play(scene, example("raft.py"));

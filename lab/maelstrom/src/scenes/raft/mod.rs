@@ -29,7 +29,7 @@ macro_rules! scenes {
     ($($name:literal, $node_count:literal, $script:ident: $summary:literal;)*) => {
         pub(super) const SCENES: &[crate::scenes::Scene] = &[$(crate::scenes::Scene {
             name: $name,
-            summary: $summary,
+            summary: [$summary, $summary],
             node_count: $node_count,
             script: |stage| $script(&mut super::cluster::Cluster::new(stage)),
         }),*];

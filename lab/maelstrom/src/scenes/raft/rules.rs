@@ -4,7 +4,7 @@ use crate::scenes::Rule;
 
 macro_rules! rules {
     ($($constant:ident = $name:literal: $text:literal;)*) => {
-        $(pub(super) const $constant: Rule = Rule { name: $name, text: $text };)*
+        $(pub(super) const $constant: Rule = Rule { name: $name, text: [$text, $text] };)*
     };
 }
 

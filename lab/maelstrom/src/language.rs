@@ -1,9 +1,21 @@
-//! The languages of the book.
+//! The languages of the course: of its book, and of the explanations in its labs.
 
-/// A language of the book.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+/// Formats a text in English or in French: `translate!(language, "{n} votes", "{n} voix")`.
+#[macro_export]
+macro_rules! translate {
+    ($language:expr, $english:literal, $french:literal $(,)?) => {
+        match $language {
+            $crate::language::Language::English => format!($english),
+            $crate::language::Language::French => format!($french),
+        }
+    };
+}
+
+/// A language of the course.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Language {
     /// English.
+    #[default]
     English,
     /// French.
     French,
@@ -13,7 +25,7 @@ impl Language {
     /// Both languages.
     pub const ALL: [Self; 2] = [Self::English, Self::French];
 
-    /// The language of a tag such as `fr` or `fr_FR.UTF-8`; English if the book does not have it.
+    /// The language of a tag such as `fr` or `fr_FR.UTF-8`; English if the course does not have it.
     #[must_use]
     pub fn from_tag(tag: &str) -> Self {
         if tag.to_ascii_lowercase().starts_with("fr") { Self::French } else { Self::English }

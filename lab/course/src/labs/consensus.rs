@@ -1,0 +1,5 @@
+//! The labs that build agreement and Raft.
+
+use crate::Lab;
+
+pub(super) const LABS: &[Lab] = &[];

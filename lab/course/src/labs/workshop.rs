@@ -1,0 +1,5 @@
+//! The labs that build a bank and a shop.
+
+use crate::Lab;
+
+pub(super) const LABS: &[Lab] = &[];

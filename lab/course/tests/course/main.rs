@@ -1,0 +1,12 @@
+//! Every solution passes its lab, and every starter and every tempting mistake fails with its own explanation.
+//!
+//! `ARCHIPEL_SEEDS=200` runs more seeds of each correct program. `--nocapture` shows the stories.
+
+#[macro_use]
+mod judge;
+
+mod chat;
+mod consensus;
+mod queue;
+mod store;
+mod workshop;

@@ -1,0 +1,1 @@
+//! Wrong solutions, and correct ones of another shape, of the labs that build a replicated store.
