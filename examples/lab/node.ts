@@ -35,6 +35,7 @@ export class Node {
   #calls = new Map<number | undefined, Handler>();
   // A reply to a request from before a crash must not match a new request, so the numbers begin at random.
   #lastMessageId = Math.floor(Math.random() * 1_000_000) * 1000;
+  #held: Message[] | undefined;
 
   /** Registers the handler for messages of this type. */
   on(type: string, handler: Handler): void {
@@ -77,6 +78,17 @@ export class Node {
     this.send(dest, { ...body, msg_id: id });
   }
 
+  /** Like `call`, but messages for handlers wait until `onReply` has run. */
+  callExclusively(dest: string, body: Body, onReply: Handler): void {
+    const held: Message[] = [];
+    this.#held = held;
+    this.call(dest, body, (reply) => {
+      this.#held = undefined;
+      onReply(reply);
+      for (const message of held) this.#handle(message);
+    });
+  }
+
   /** Runs an action once, after a delay. */
   after(seconds: number, action: () => void): Timer {
     const timeout = setTimeout(action, seconds * 1000);
@@ -114,9 +126,11 @@ export class Node {
   #handle(message: Message): void {
     const { type, msg_id, in_reply_to } = message.body;
     const handler = this.#calls.get(in_reply_to) ?? this.#handlers.get(type);
-    this.#calls.delete(in_reply_to);
+    const isAwaited = this.#calls.delete(in_reply_to);
     if (type === "init") {
       this.#initialize(message);
+    } else if (this.#held !== undefined && !isAwaited) {
+      this.#held.push(message);
     } else if (handler !== undefined) {
       handler(message);
     } else if (msg_id !== undefined && in_reply_to === undefined) {
@@ -130,5 +144,52 @@ export class Node {
     this.peers = this.ids.filter((name) => name !== this.id);
     this.reply(request, { type: "init_ok" });
     for (const action of this.#initActions) action();
+  }
+}
+
+/** The service `disk` of a node: a list of records. A crash may lose those that were not flushed. */
+export class Disk<DiskRecord = unknown> {
+  #node: Node;
+  #appended = 0;
+  #flushed = 0;
+
+  constructor(node: Node) {
+    this.#node = node;
+  }
+
+  /** Adds any JSON value to the end of the list. It is not durable yet. */
+  append(record: DiskRecord): void {
+    this.#appended += 1;
+    this.#node.send("disk", { type: "append", record });
+  }
+
+  /** Runs an action as soon as all records that were appended so far are durable, at once if they are. */
+  afterFlush(action: () => void): void {
+    const covered = this.#appended;
+    if (this.#flushed === covered) {
+      action();
+      return;
+    }
+    this.#node.call("disk", { type: "flush" }, (reply) => {
+      this.#expect(reply, "flush_ok");
+      this.#flushed = Math.max(this.#flushed, covered);
+      action();
+    });
+  }
+
+  /** Passes all records to `onRecords`, oldest first. No handler runs before that. It may precede `init`. */
+  load(onRecords: (records: DiskRecord[]) => void): void {
+    if (this.#node.id === "") {
+      this.#node.onInit(() => this.load(onRecords));
+      return;
+    }
+    this.#node.callExclusively("disk", { type: "load" }, (reply) => {
+      this.#expect(reply, "load_ok");
+      onRecords(reply.body.records as DiskRecord[]);
+    });
+  }
+
+  #expect(reply: Message, type: string): void {
+    if (reply.body.type !== type) throw new Error(`the disk has failed: ${JSON.stringify(reply.body)}`);
   }
 }

@@ -18,6 +18,7 @@ from node import (
     TEMPORARILY_UNAVAILABLE,
     Action,
     Body,
+    Disk,
     Message,
     Node,
     Timer,
@@ -69,33 +70,6 @@ class Store:
         return {"type": "cas_ok"}
 
 
-class Disk:
-    """The service `disk`. A crash may lose the records that were appended after the last flush."""
-
-    def __init__(self) -> None:
-        self.appended = 0
-        self.flushed = 0
-
-    def append(self, record: Body) -> None:
-        self.appended += 1
-        node.send("disk", {"type": "append", "record": record})
-
-    def after_flush(self, action: Action) -> None:
-        """Runs an action as soon as all records that were appended so far are durable."""
-        covered = self.appended
-
-        def on_flushed(reply: Message) -> None:
-            if reply["body"]["type"] != "flush_ok":
-                raise OSError(f"the disk has failed: {reply['body']}")
-            self.flushed = max(self.flushed, covered)
-            action()
-
-        if self.flushed == covered:
-            action()
-        else:
-            node.call("disk", {"type": "flush"}, on_flushed)
-
-
 class Raft:
     """One member of the cluster."""
 
@@ -105,7 +79,7 @@ class Raft:
         self.voted_for: str | None = None
         self.log: list[Body] = [{"term": 0, "op": None}]
 
-        self.disk = Disk()
+        self.disk = Disk(node)
         self.store = Store()
         self.is_loaded = False
         self.role = "follower"

@@ -7,6 +7,7 @@
 
 import {
   type Body,
+  Disk,
   KEY_DOES_NOT_EXIST,
   type Message,
   Node,
@@ -81,33 +82,6 @@ class Store {
   }
 }
 
-/** The service `disk`. A crash may lose the records that were appended after the last flush. */
-class Disk {
-  appended = 0;
-  flushed = 0;
-
-  append(record: DiskRecord): void {
-    this.appended += 1;
-    node.send("disk", { type: "append", record });
-  }
-
-  /** Runs an action as soon as all records that were appended so far are durable. */
-  afterFlush(action: () => void): void {
-    const covered = this.appended;
-    if (this.flushed === covered) {
-      action();
-      return;
-    }
-    node.call("disk", { type: "flush" }, (reply) => {
-      if (reply.body.type !== "flush_ok") {
-        throw new Error(`the disk has failed: ${JSON.stringify(reply.body)}`);
-      }
-      this.flushed = Math.max(this.flushed, covered);
-      action();
-    });
-  }
-}
-
 /** One member of the cluster. */
 class Raft {
   // These three are on the disk. The log begins with a placeholder, so that the first entry has index 1.
@@ -115,7 +89,7 @@ class Raft {
   votedFor: string | null = null;
   log: Entry[] = [{ term: 0, op: null }];
 
-  disk = new Disk();
+  disk = new Disk<DiskRecord>(node);
   store = new Store();
   isLoaded = false;
   role: "follower" | "candidate" | "leader" = "follower";

@@ -79,7 +79,11 @@ node.every(0.02, flush_batch)"#,
 )];
 
 const FLUSHES_BEFORE_EVERY_MESSAGE: Patch = &[
-    ("if self.flushed == covered:", "if False:"),
+    (
+        "self.disk = Disk(node)",
+        r#"self.disk = Disk(node)
+        self.disk.after_flush = lambda action: node.call("disk", {"type": "flush"}, lambda _: action())"#,
+    ),
     (r#"node.send(peer, {"type": "append""#, r#"self.send_after_flush(peer, {"type": "append""#),
 ];
 
