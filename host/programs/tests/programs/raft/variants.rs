@@ -65,17 +65,21 @@ const CAMPAIGNS_AT_ONCE: Patch = &[(
 )];
 
 const BATCHED_FLUSHES: Patch = &[(
-    r#"node.call("disk", {"type": "flush"}, on_flushed)"#,
-    r#"batch.append(on_flushed)
-
-batch = []
+    "class Raft:",
+    r#"batch = []
+call = node.call
+node.call = lambda dest, body, on_reply: (
+    batch.append(on_reply) if body["type"] == "flush" else call(dest, body, on_reply)
+)
 
 def flush_batch():
     waiting, batch[:] = list(batch), []
     if waiting:
-        node.call("disk", {"type": "flush"}, lambda reply: [each(reply) for each in waiting])
+        call("disk", {"type": "flush"}, lambda reply: [each(reply) for each in waiting])
 
-node.every(0.02, flush_batch)"#,
+node.every(0.02, flush_batch)
+
+class Raft:"#,
 )];
 
 const FLUSHES_BEFORE_EVERY_MESSAGE: Patch = &[
@@ -174,7 +178,7 @@ const REFUSES_REQUESTS_UNTIL_ITS_FIRST_COMMIT: Patch = &[(
 /// It answers at once with what is durable, and again after the flush.
 const ACKNOWLEDGES_IN_TWO_STEPS: Patch = &[(
     "        self.merge(previous + 1, entries)\n",
-    r#"        if self.disk.flushed == self.disk.appended:
+    r#"        if self.disk._flushed == self.disk._appended:
             self.answer_append(leader, True, previous)
         self.merge(previous + 1, entries)
 "#,
