@@ -62,7 +62,7 @@ impl Task {
     /// # Errors
     /// If the scenario is not valid.
     pub fn grade(scenario: &str, actions: &str, language: Language) -> Result<Grade, String> {
-        let scenario = with_actions(scenario, actions.trim());
+        let scenario = with_actions(scenario, &play::normalize_actions(actions.trim()));
         let request = json!({ "ask": "whole", "language": language.tag() });
         let run = SimulatedRun::open(&scenario)?.ask(&request)?;
         let text = |name: &str| run[name].as_str().map(str::to_owned);
@@ -72,7 +72,7 @@ impl Task {
 
 /// Adds actions to a scenario that may have some. In the address of the page, these come first, and are not repeated.
 fn with_actions(scenario: &str, actions: &str) -> String {
-    const OPTION: &str = " --deeds ";
+    const OPTION: &str = " --actions ";
     let (settings, given) = scenario.split_once(OPTION).unwrap_or((scenario, ""));
     let actions = match actions.strip_prefix(given) {
         _ if actions.is_empty() => given.to_owned(),

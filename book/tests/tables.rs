@@ -26,8 +26,8 @@ fn measure(election_ms: u32) -> String {
     for seed in 0..SEEDS {
         let heartbeat_ms = (election_ms / 3).clamp(1, 50);
         let scenario = format!(
-            "--seed {seed} --calm 1 --nodes 5 --spares 0 --clients 1 --idle-clients 1 --heartbeat-ms {heartbeat_ms} \
-             --election-ms {election_ms}"
+            "--seed {seed} --no-faults --nodes 5 --spares 0 --clients 1 --scripted-clients --heartbeat-interval {heartbeat_ms}ms \
+             --election-timeout {election_ms}ms"
         );
         let mut quiet = run(&scenario, CRASH_MS);
         // The first half is for the first election.
@@ -38,7 +38,7 @@ fn measure(election_ms: u32) -> String {
             continue;
         };
         let end_ms = CRASH_MS + 20 * election_ms.max(50);
-        let mut crashed = run(&format!("{scenario} --deeds {CRASH_MS}:stop:{node}"), end_ms);
+        let mut crashed = run(&format!("{scenario} --actions {CRASH_MS}:kill:{node}"), end_ms);
         // With short timeouts, leaders come and go, so this looks for the first one with a later term.
         let mut is_elected =
             |ms: &u32| leader(&mut crashed, *ms).is_some_and(|later| later.term > term);

@@ -19,17 +19,17 @@ Examples:
   archipel exercise                      lists all exercises
   archipel exercise frozen-leader        shows one
   archipel exercise frozen-leader 2      checks your answer
-  archipel exercise borrowed-task --deeds 1700:pause:1
+  archipel exercise borrowed-task --actions 1700:pause:1
                                          checks if these faults break anything")]
 pub(crate) struct ExerciseOptions {
     /// The exercise; without it, all are listed.
     name: Option<String>,
     /// The number of your answer.
-    #[arg(conflicts_with = "deeds")]
+    #[arg(conflicts_with = "actions")]
     answer: Option<usize>,
-    /// Your faults and requests, as in `archipel sim --deeds`. The page lists them in its address.
-    #[arg(long, value_name = "MS:ACTION:TARGET,...")]
-    deeds: Option<String>,
+    /// Your faults and requests, as in `archipel sim --actions`. The page lists them in its address.
+    #[arg(long, alias = "deeds", value_name = "MS:ACTION:TARGET,...")]
+    actions: Option<String>,
     /// The language: en or fr. Without it, that of this terminal.
     #[arg(long, value_parser = ["en", "fr"], value_name = "LANGUAGE")]
     lang: Option<String>,
@@ -56,14 +56,14 @@ pub(crate) fn run(options: &ExerciseOptions) -> CommandResult {
             "There is no exercise `{name}`. `archipel exercise` lists them all."
         ))
     })?;
-    let attempt = match (&exercise.task, options.answer, &options.deeds) {
+    let attempt = match (&exercise.task, options.answer, &options.actions) {
         (_, None, None) => {
             describe(exercise, language, options.json)?;
             return Ok(Exit::Success);
         }
         (Task::Predict(answers), Some(number), _) => predict(exercise, answers, number, language)?,
-        (Task::Break { scenario, .. }, _, Some(deeds)) => {
-            break_mutant(exercise, scenario, deeds, language)?
+        (Task::Break { scenario, .. }, _, Some(actions)) => {
+            break_mutant(exercise, scenario, actions, language)?
         }
         (Task::Predict(_), None, _) => {
             return Err(CommandError::usage(
@@ -71,7 +71,9 @@ pub(crate) fn run(options: &ExerciseOptions) -> CommandResult {
             ));
         }
         (Task::Break { .. }, ..) => {
-            return Err(CommandError::usage("This exercise wants faults: give them with --deeds."));
+            return Err(CommandError::usage(
+                "This exercise wants faults: give them with --actions.",
+            ));
         }
     };
     if options.json {
@@ -159,10 +161,10 @@ fn how_to_answer(exercise: &Exercise, language: Language) -> String {
         }
         Task::Break { .. } => {
             let text = language.choose([
-                "Cause faults there, and pass on the `deeds` from the address of the page:",
-                "Provoquez-y des pannes, et transmettez les `deeds` de l'adresse de la page :",
+                "Cause faults there, and pass on the `actions` from the address of the page:",
+                "Provoquez-y des pannes, et transmettez les `actions` de l'adresse de la page :",
             ]);
-            format!("{text}\n  archipel exercise {id} --deeds 1000:write:0@1,1100:stop:1")
+            format!("{text}\n  archipel exercise {id} --actions 1000:write:0@1,1100:kill:1")
         }
     }
 }
@@ -210,10 +212,10 @@ fn predict(
 fn break_mutant(
     exercise: &Exercise,
     scenario: &str,
-    deeds: &str,
+    actions: &str,
     language: Language,
 ) -> CommandResult<Attempt> {
-    let grade = Task::grade(scenario, deeds, language).map_err(CommandError::usage)?;
+    let grade = Task::grade(scenario, actions, language).map_err(CommandError::usage)?;
     let [broken, kept, differs, same] = [
         ["You have broken it:", "Vous avez réussi à violer la garantie :"],
         ["The guarantee still holds.", "La garantie tient toujours."],

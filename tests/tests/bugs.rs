@@ -27,8 +27,8 @@ fn base() -> Vec<(PathBuf, Bug)> {
 
 /// The recorded scenario, followed by the same with other random choices.
 fn scenarios(bug: &Bug) -> impl Iterator<Item = Scenario> {
-    let others = (1..=OTHER_SEEDS)
-        .map(|chances| Scenario { event_seed: Some(chances), ..bug.scenario.clone() });
+    let others =
+        (1..=OTHER_SEEDS).map(|seed| Scenario { event_seed: Some(seed), ..bug.scenario.clone() });
     [bug.scenario.clone()].into_iter().chain(others)
 }
 

@@ -81,7 +81,7 @@ pub(crate) fn plan(args: &[&str]) -> Result<Plan, String> {
 /// Runs everything in the plan.
 ///
 /// # Errors
-/// The findings, after everything has run.
+/// The failures, after everything has run.
 pub(crate) fn run(root: &Path, plan: Plan) -> Result<(), String> {
     let mut wrong = Vec::new();
     if plan.kills > 0 {
@@ -106,7 +106,7 @@ pub(crate) fn run(root: &Path, plan: Plan) -> Result<(), String> {
     if wrong.is_empty() { Ok(()) } else { Err(wrong.join("\n")) }
 }
 
-/// Runs the fuzzer and new seeds for this long, and returns the findings.
+/// Runs the fuzzer and new seeds for this long, and returns the failures.
 fn search(root: &Path, time: Duration) -> Result<Vec<String>, String> {
     let mut wrong = Vec::new();
     let bytes = time / FUZZ_SHARE;
@@ -115,8 +115,8 @@ fn search(root: &Path, time: Duration) -> Result<Vec<String>, String> {
     println!("soak: new seeds for {} minutes", (time - bytes).as_secs() / 60);
     let summary = fresh_seeds(root, time - bytes)?;
     println!("soak: {summary}");
-    if !summary.findings.is_empty() {
-        wrong.push(format!("soak: findings of seeds:\n{}", summary.findings.join("\n")));
+    if !summary.failures.is_empty() {
+        wrong.push(format!("soak: failures of seeds:\n{}", summary.failures.join("\n")));
     }
     Ok(wrong)
 }
@@ -132,9 +132,10 @@ fn fresh_seeds(root: &Path, at_most: Duration) -> Result<Summary, String> {
         if left.is_zero() {
             break;
         }
-        let minutes = left.as_secs().div_ceil(60).max(1).to_string();
-        let args = ["--fresh", "--minutes", &minutes, "--findings-max", "10", "--json"];
-        let filed = [&["--system", system], &args[..], &["--file-bugs", "lab/bugs"]].concat();
+        let time = format!("{}m", left.as_secs().div_ceil(60).max(1));
+        let args = ["--fresh", "--search-time", &time, "--max-failures", "10", "--json"];
+        let filed =
+            [&["--system", system], &args[..], &["--save-regressions", "lab/bugs"]].concat();
         let output = simulate(root, &program, &filed)?;
         summary.add(&String::from_utf8_lossy(&output.stdout))?;
         println!("soak: {} s: {summary}", started.elapsed().as_secs());
@@ -148,8 +149,8 @@ struct Summary {
     seeds: u64,
     virtual_ms: u64,
     faults: u64,
-    /// A line for each finding, with the command that reproduces it.
-    findings: Vec<String>,
+    /// A line for each failure, with the command that reproduces it.
+    failures: Vec<String>,
 }
 
 impl Summary {
@@ -161,12 +162,12 @@ impl Summary {
         self.seeds += number("seeds");
         self.virtual_ms += number("virtual_ms");
         self.faults += number("faults");
-        let findings = value["findings"].as_array().map(Vec::as_slice).unwrap_or_default();
-        self.findings.extend(findings.iter().map(|finding| {
+        let failures = value["failures"].as_array().map(Vec::as_slice).unwrap_or_default();
+        self.failures.extend(failures.iter().map(|failure| {
             let text = |value: &Value| value.as_str().unwrap_or_default().to_owned();
-            let what = text(&finding["what"]).lines().next().unwrap_or_default().to_owned();
-            let bug = text(&finding["bug"]);
-            format!("{}: {what}\n  {}  {bug}", text(&finding["kind"]), text(&finding["run"]))
+            let what = text(&failure["what"]).lines().next().unwrap_or_default().to_owned();
+            let bug = text(&failure["bug"]);
+            format!("{}: {what}\n  {}  {bug}", text(&failure["kind"]), text(&failure["run"]))
         }));
         Ok(())
     }
@@ -177,12 +178,12 @@ impl fmt::Display for Summary {
         let years = self.virtual_ms * 10_000 / YEAR_MS;
         write!(
             formatter,
-            "{} seeds, {}.{:04} simulated years, {} faults injected, {} findings",
+            "{} seeds, {}.{:04} simulated years, {} faults injected, {} failures",
             self.seeds,
             years / 10_000,
             years % 10_000,
             self.faults,
-            self.findings.len()
+            self.failures.len()
         )
     }
 }
@@ -232,17 +233,17 @@ mod tests {
     #[test]
     fn results_of_runs_are_added() {
         let mut summary = Summary::default();
-        let quiet = r#"{"seeds": 5, "virtual_ms": 31557600000, "faults": 7, "findings": []}"#;
-        let loud = r#"{"seeds": 1, "virtual_ms": 15778800000, "faults": 0, "findings": [
+        let quiet = r#"{"seeds": 5, "virtual_ms": 31557600000, "faults": 7, "failures": []}"#;
+        let loud = r#"{"seeds": 1, "virtual_ms": 15778800000, "faults": 0, "failures": [
             {"kind": "safety", "what": "two lead\nmore", "run": "archipel sim --seed 3", "bug": null}]}"#;
         for json in [quiet, loud] {
             summary.add(json).expect("it is JSON");
         }
         assert_eq!(
             summary.to_string(),
-            "6 seeds, 1.5000 simulated years, 7 faults injected, 1 findings"
+            "6 seeds, 1.5000 simulated years, 7 faults injected, 1 failures"
         );
-        assert_eq!(summary.findings, ["safety: two lead\n  archipel sim --seed 3  "]);
+        assert_eq!(summary.failures, ["safety: two lead\n  archipel sim --seed 3  "]);
         assert!(summary.add("no").is_err());
     }
 }

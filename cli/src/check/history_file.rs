@@ -129,7 +129,7 @@ fn too_large_error(name: &str, events: usize, memory_bytes_max: u64) -> CommandE
         Exit::Unknown,
         format!(
             "Unknown: the first {events} events of {name} need more than the {mib} MiB that are allowed. Give more \
-             with --memory-mib-max, or check a part of the history."
+             with --max-memory-mib, or check a part of the history."
         ),
     )
 }

@@ -44,10 +44,20 @@ pub(crate) struct CheckOptions {
     #[arg(long, conflicts_with = "html")]
     no_html: bool,
     /// The memory limit in MiB, once for the history and once more for the search.
-    #[arg(long, default_value_t = 1024, value_name = "MIB")]
+    #[arg(
+        long = "max-memory-mib",
+        alias = "memory-mib-max",
+        default_value_t = 1024,
+        value_name = "MIB"
+    )]
     memory_mib_max: u64,
     /// The most steps of a search, after which the result is unknown.
-    #[arg(long, default_value_t = 50_000_000, value_name = "STEPS")]
+    #[arg(
+        long = "max-steps",
+        alias = "steps-max",
+        default_value_t = 50_000_000,
+        value_name = "STEPS"
+    )]
     steps_max: u64,
 }
 

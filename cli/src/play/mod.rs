@@ -37,24 +37,28 @@ pub(crate) use serve::{ServedFile, Site};
 
 /// Simulate a cluster in the browser, and inject faults.
 ///
-/// Stop a node, cut a link or damage a disk, and watch how the production code reacts, one event at a time, forwards
+/// Crash a node, cut a link or damage a disk, and watch how the production code reacts, one event at a time, forwards
 /// and backwards.
 ///
-/// To open a run of `archipel sim`, use the options that it prints. What you do in the page becomes part of its
-/// address, and `archipel sim` repeats the run from there.
+/// All options of a scenario in `archipel sim --help` work here too, so the options that `archipel sim` prints for a
+/// failure open that run. What you do in the page becomes part of its address, and `archipel sim` repeats the run
+/// from there.
 ///
 /// With --cluster, the page shows what just happened in a running cluster: the last inputs of its nodes, one event at a
 /// time. That changes nothing in the cluster.
 #[derive(Args, Debug)]
-#[command(after_help = "\
+#[command(
+    mut_args(ScenarioOptions::hide_advanced),
+    after_help = "\
 Examples:
   archipel play
-  archipel play --seed 7 --calm 1 --nodes 5 --deeds 2500:stop:1
+  archipel play --seed 7 --no-faults --nodes 5 --actions 2500:kill:1
   archipel play --mutant b16 --nodes 5
   archipel play --cluster 127.0.0.1:3001
   archipel play --cluster 127.0.0.1:3001 --save recording
   archipel play --recording recording
-  archipel play --out page")]
+  archipel play --out page"
+)]
 pub(crate) struct PlayOptions {
     /// The port on this machine; 0 chooses a free one.
     #[arg(long, value_name = "PORT", default_value_t = 7400)]
@@ -182,8 +186,11 @@ fn address(options: &ScenarioOptions) -> CommandResult<String> {
     }
     let mut scenario = options.scenario()?;
     if !options.has("seed") {
-        // Whoever names no run wants to cause the faults.
-        (scenario.seed, scenario.is_calm) = (7, true);
+        // Without a seed, the reader causes all faults.
+        (scenario.seed, scenario.is_fault_free) = (7, true);
+        scenario
+            .check_action_targets()
+            .map_err(|error| CommandError::usage(format!("{error}.")))?;
     }
     Ok(format!("#{}", address_hash(&scenario.to_string())))
 }

@@ -190,7 +190,7 @@ mod tests {
     #[tokio::test]
     async fn each_tab_has_a_run_of_its_own_until_it_is_closed() {
         let runs = Runs::default();
-        let open = |seed| format!(r#"{{"ask": "open", "scenario": "--seed {seed} --calm 1"}}"#);
+        let open = |seed| format!(r#"{{"ask": "open", "scenario": "--seed {seed} --no-faults"}}"#);
         for (tab, seed) in [("a", 1), ("b", 2)] {
             assert_eq!(ask(&runs, tab, &open(seed)).await["nodes"], 5, "{tab}");
         }

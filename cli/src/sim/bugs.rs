@@ -1,4 +1,4 @@
-//! Adds findings to the bug base, a folder with a file for each bug.
+//! Adds failures to the regression corpus, a folder with a file for each bug.
 
 use std::{
     fs,
@@ -10,24 +10,27 @@ use worlds::{Bug, FoundBug, Scenario};
 
 use crate::exit::{CommandError, CommandResult};
 
-/// Adds a finding to the base, unless it has an open bug like it. Returns the path of the new file.
+/// Adds a failure to the corpus, unless it has an open bug like it. Returns the path of the new file.
 pub(super) fn add_bug(
-    base: &Path,
+    corpus: &Path,
     scenario: &Scenario,
     found: &FoundBug,
 ) -> CommandResult<Option<PathBuf>> {
-    let base_error = |error: std::io::Error| {
-        CommandError::usage(format!("The bug base {} cannot be used: {error}.", base.display()))
+    let corpus_error = |error: std::io::Error| {
+        CommandError::usage(format!(
+            "The folder for regression tests {} cannot be used: {error}.",
+            corpus.display()
+        ))
     };
-    fs::create_dir_all(base).map_err(base_error)?;
+    fs::create_dir_all(corpus).map_err(corpus_error)?;
     let mut last = 0;
-    for entry in fs::read_dir(base).map_err(base_error)? {
-        let path = entry.map_err(base_error)?.path();
+    for entry in fs::read_dir(corpus).map_err(corpus_error)? {
+        let path = entry.map_err(corpus_error)?.path();
         let Some(number) = bug_number(&path) else {
             continue;
         };
         last = last.max(number);
-        let text = fs::read_to_string(&path).map_err(base_error)?;
+        let text = fs::read_to_string(&path).map_err(corpus_error)?;
         if Bug::parse(&text).is_ok_and(|bug| !bug.is_fixed && bug.found_bug.is_same_bug(found)) {
             return Ok(None);
         }
@@ -36,12 +39,12 @@ pub(super) fn add_bug(
         description: "Not investigated yet.".to_owned(),
         scenario: scenario.clone(),
         found_bug: FoundBug { kind: found.kind, description: found.summary().to_owned() },
-        found_in_commit: commit(base),
+        found_in_commit: commit(corpus),
         is_fixed: false,
         required_counters: Vec::new(),
     };
-    let path = base.join(format!("{:04}_{}.bug", last + 1, bug.slug()));
-    fs::write(&path, bug.to_string()).map_err(base_error)?;
+    let path = corpus.join(format!("{:04}_{}.bug", last + 1, bug.slug()));
+    fs::write(&path, bug.to_string()).map_err(corpus_error)?;
     Ok(Some(path))
 }
 
@@ -51,10 +54,10 @@ fn bug_number(path: &Path) -> Option<u32> {
     name.split('_').next()?.parse().ok()
 }
 
-/// The current git commit of the base, or `unknown`.
-fn commit(base: &Path) -> String {
+/// The current git commit of the corpus, or `unknown`.
+fn commit(corpus: &Path) -> String {
     let output =
-        Command::new("git").args(["rev-parse", "--short", "HEAD"]).current_dir(base).output();
+        Command::new("git").args(["rev-parse", "--short", "HEAD"]).current_dir(corpus).output();
     let output = output.ok().filter(|output| output.status.success());
     output.map_or_else(
         || "unknown".to_owned(),
@@ -69,20 +72,20 @@ mod tests {
     use worlds::{Bug, BugKind, FoundBug, Scenario};
 
     #[test]
-    fn a_finding_is_added_once() {
-        let base = std::env::temp_dir().join(format!("archipel-bugs-{}", std::process::id()));
+    fn a_failure_is_added_once() {
+        let corpus = std::env::temp_dir().join(format!("archipel-bugs-{}", std::process::id()));
         let found = |what: &str| FoundBug { kind: BugKind::Safety, description: what.to_owned() };
         let add = |found: &FoundBug| {
-            add_bug(&base, &Scenario::from_seed(7), found).expect("the base can be written")
+            add_bug(&corpus, &Scenario::from_seed(7), found).expect("the corpus can be written")
         };
         let path = add(&found("two lead in term 7\nmore")).expect("it is new");
         assert!(path.ends_with("0001_two_lead_in_term.bug"), "{}", path.display());
         let bug =
-            Bug::parse(&fs::read_to_string(&path).unwrap()).expect("it is a file of the base");
+            Bug::parse(&fs::read_to_string(&path).unwrap()).expect("it is a file of the corpus");
         assert_eq!((bug.scenario.seed, bug.is_fixed), (7, false));
         assert_eq!(add(&found("two lead in term 9")), None);
         let other = add(&found("an entry is lost")).expect("it is new");
         assert!(other.ends_with("0002_an_entry_is_lost.bug"), "{}", other.display());
-        fs::remove_dir_all(&base).unwrap();
+        fs::remove_dir_all(&corpus).unwrap();
     }
 }

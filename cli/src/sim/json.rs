@@ -1,17 +1,23 @@
 //! The results as JSON.
+//!
+//! Programs that were written for earlier versions read `counters`, `findings`, `finding`, `computers` and `mishaps`.
+//! These fields repeat `stats`, `failures`, `failure`, `nodes` and `faults`.
+
+use std::convert::identity;
 
 use serde_json::{Map, Value, json};
 use sim::Tally;
-use worlds::{FinishedRun, RunSize, Search, SearchTotals};
+use worlds::{FinishedRun, RunSize, Search, SearchTotals, former_counter_name};
 
-use super::{command, finding::ReportedFinding, summary};
+use super::{command, failure::ReportedFailure, summary};
 
 /// The results of a search as one object.
 pub(super) fn search(
     search: &Search,
     totals: &SearchTotals,
-    reported: &[ReportedFinding],
+    reported: &[ReportedFailure],
 ) -> Value {
+    let failures: Vec<Value> = reported.iter().map(failure).collect();
     json!({
         "system": search.common.system.name(),
         "first": search.first_seed,
@@ -21,24 +27,28 @@ pub(super) fn search(
         "virtual_ms": totals.counters.virtual_ms,
         "faults": summary::faults(&totals.counters),
         "undecided": totals.undecided_histories,
-        "counters": counters(totals.all_counters()),
-        "findings": reported.iter().map(finding).collect::<Vec<Value>>(),
+        "stats": counters(totals.all_counters(), identity),
+        "failures": failures,
+        "counters": counters(totals.all_counters(), former_counter_name),
+        "findings": failures,
     })
 }
 
 /// The result of one seed as one object.
-pub(super) fn seed(finished: &FinishedRun, reported: Option<&ReportedFinding>) -> Value {
+pub(super) fn seed(finished: &FinishedRun, reported: Option<&ReportedFailure>) -> Value {
     json!({
         "system": finished.scenario.system.name(),
         "seed": finished.scenario.seed,
         "hash": format!("{:016x}", finished.outcome.hash),
         "virtual_ms": finished.outcome.counters.virtual_ms,
-        "counters": counters(finished.outcome.all_counters()),
-        "finding": reported.map(finding),
+        "stats": counters(finished.outcome.all_counters(), identity),
+        "failure": reported.map(failure),
+        "counters": counters(finished.outcome.all_counters(), former_counter_name),
+        "finding": reported.map(failure),
     })
 }
 
-fn finding(reported: &ReportedFinding) -> Value {
+fn failure(reported: &ReportedFailure) -> Value {
     let FinishedRun { scenario, outcome } = &reported.finished;
     let mut value = json!({
         "seed": scenario.seed,
@@ -62,6 +72,8 @@ fn finding(reported: &ReportedFinding) -> Value {
 
 fn size(size: RunSize) -> Value {
     json!({
+        "nodes": size.computers,
+        "faults": size.faults,
         "computers": size.computers,
         "clients": size.clients,
         "mishaps": size.faults,
@@ -71,7 +83,7 @@ fn size(size: RunSize) -> Value {
     })
 }
 
-fn counters(exercised: Tally) -> Value {
-    let named = exercised.into_iter().map(|(name, count)| (name.to_owned(), Value::from(count)));
+fn counters(exercised: Tally, key: fn(&'static str) -> &'static str) -> Value {
+    let named = exercised.into_iter().map(|(name, count)| (key(name).to_owned(), count.into()));
     Value::Object(named.collect::<Map<String, Value>>())
 }

@@ -2,15 +2,15 @@
 //!
 //! ```text
 //!   options ─▶ search ─▶ summary    runs many seeds                               progress
-//!           │      └▶ finding       shrinks the scenario and writes files         files, bugs
-//!           ├▶ single_run           runs one seed, or one file of the bug base
+//!           │      └▶ failure       shrinks the scenario and writes files         files, bugs
+//!           ├▶ single_run           runs one seed, or one regression test
 //!           ├▶ speed                measures the simulator
 //!           └▶ mutants              lists the known bugs that a scenario can contain
 //! ```
 
 mod bugs;
+mod failure;
 mod files;
-mod finding;
 mod json;
 mod mutants;
 mod options;
@@ -24,6 +24,7 @@ mod summary;
 pub(crate) use mutants::print_mutants;
 pub(crate) use options::SimOptions;
 pub(crate) use scenario_options::ScenarioOptions;
+pub(crate) use speed::{SimBenchOptions, run as bench};
 
 use crate::exit::{CommandError, CommandResult, Exit};
 
@@ -34,7 +35,7 @@ pub(crate) fn run(options: &SimOptions) -> CommandResult {
         return Ok(Exit::Success);
     }
     if options.bench {
-        return speed::run(options);
+        return bench(&SimBenchOptions::of_sim(options)?);
     }
     match (&options.bug, options.scenario.has("seed")) {
         (Some(path), _) => single_run::run_bug(options, path),
@@ -46,7 +47,7 @@ pub(crate) fn run(options: &SimOptions) -> CommandResult {
     }
 }
 
-/// The exit code for a kind of finding.
+/// The exit code for a kind of failure.
 const fn exit(kind: worlds::BugKind) -> Exit {
     match kind {
         worlds::BugKind::Safety | worlds::BugKind::Assertion => Exit::SafetyViolation,

@@ -9,7 +9,10 @@ pub(crate) fn print_mutants() {
     print_line("Known bugs, one of which the code of a simulated cluster can contain. Try:\n");
     print_line("  archipel sim --mutant b16");
     print_line("  archipel play --mutant b16 --nodes 5\n");
-    print_group("In Raft, with the systems kv, queue, store, chat and market:", Mutant::is_in_raft);
+    print_group(
+        "In Raft, with the systems kv, queue, redis, chat and shop+bank:",
+        Mutant::is_in_raft,
+    );
     print_group("In the work queue, with --system queue:", |mutant| mutant.system == "queue");
 }
 

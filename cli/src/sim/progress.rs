@@ -28,11 +28,11 @@ impl SearchProgress {
 
     /// Updates the progress, after some time or after a seed.
     pub(super) fn show(&mut self, search: &Search, totals: &SearchTotals) {
-        let findings = match totals.findings {
+        let failures = match totals.findings {
             0 => "nothing found".to_owned(),
-            count => format!("{count} findings"),
+            count => format!("{count} failures"),
         };
-        let text = format!("{} seeds, {}; {findings}", totals.seeds, summary::speed(totals));
+        let text = format!("{} seeds, {}; {failures}", totals.seeds, summary::speed(totals));
         if stderr().is_terminal() {
             let (done, all) = completed(search, totals);
             self.line.show_step(done, all, &text);

@@ -1,12 +1,17 @@
 //! The options of a scenario, from the list in `worlds`.
 
-use clap::{Arg, ArgMatches, Args, Command, FromArgMatches};
-use worlds::{LIST_OPTIONS, OVERRIDES, Scenario};
+use std::sync::LazyLock;
+
+use clap::{Arg, ArgAction, ArgMatches, Args, Command, FromArgMatches};
+use worlds::{OVERRIDES, OptionSpec, Scenario, ScenarioError, ValueKind, scenario_options};
 
 use crate::exit::{CommandError, CommandResult};
 
-/// The heading of these options in `--help`.
-const HEADING: &str = "Override what the seed decides";
+/// The options that most people need. They have a heading of their own, and `archipel play --help` lists no others.
+const COMMON: [&str; 7] = ["seed", "system", "mutant", "no-faults", "actions", "nodes", "clients"];
+
+/// The heading of the other options.
+const ADVANCED: &str = "Override what the seed decides";
 
 /// The given options with their values.
 #[derive(Clone, Debug, Default)]
@@ -44,36 +49,61 @@ impl ScenarioOptions {
                 CommandError::usage(format!("--{name} {value}: {malformed}."))
             })?;
         }
-        scenario.check().map_err(|malformed| {
-            CommandError::usage(format!("These options do not fit together: {malformed}."))
-        })?;
+        scenario.check().map_err(|malformed| mismatch(&malformed))?;
+        // Otherwise each seed of a search has another number of nodes.
+        if self.has("seed") || scenario.is_fault_free {
+            scenario.check_action_targets().map_err(|malformed| mismatch(&malformed))?;
+        }
         Ok(scenario)
+    }
+
+    /// Hides an option of a scenario from the help, unless it is a common one.
+    pub(crate) fn hide_advanced(arg: Arg) -> Arg {
+        if arg.get_help_heading() == Some(ADVANCED) { arg.hide(true) } else { arg }
     }
 }
 
-fn names() -> impl Iterator<Item = &'static str> {
-    let lists = LIST_OPTIONS.iter().map(|(name, ..)| *name);
-    ["seed"].into_iter().chain(OVERRIDES.iter().map(|each| each.name)).chain(lists)
+fn mismatch(error: &ScenarioError) -> CommandError {
+    CommandError::usage(format!("These options do not fit together: {error}."))
+}
+
+/// The arguments for an option: the option itself, its opposite if it is a switch, and its former name.
+fn arguments(spec: OptionSpec) -> impl Iterator<Item = Arg> {
+    let OptionSpec { name, former_name, placeholder, help } = spec;
+    let heading = if COMMON.contains(&name) { "Scenario" } else { ADVANCED };
+    let named = |name: &'static str| Arg::new(name).long(name).help_heading(heading);
+    let switch = |name| named(name).action(ArgAction::Set).num_args(0).default_missing_value("");
+    let option = match placeholder {
+        // Without a name, all mutants are listed.
+        Some(value) if name == "mutant" => {
+            named(name).value_name(value).num_args(0..=1).default_missing_value("")
+        }
+        Some(value) => named(name).value_name(value),
+        None => switch(name),
+    };
+    let opposite = opposite_of(name);
+    // Clients are only scripted on request, so that opposite changes nothing.
+    let option = match opposite.filter(|_| name != "scripted-clients") {
+        Some(opposite) => option.help(format!("{help}; the opposite is --{opposite}")),
+        None => option.help(help),
+    };
+    let opposite = opposite.map(|opposite| switch(opposite).hide(true).conflicts_with(name));
+    let former = former_name.map(|former| named(former).hide(true).conflicts_with(name));
+    [Some(option), opposite, former].into_iter().flatten()
+}
+
+/// The name of the option that turns a switch off.
+fn opposite_of(name: &str) -> Option<&'static str> {
+    static OPPOSITES: LazyLock<Vec<String>> = LazyLock::new(|| {
+        let switches = OVERRIDES.iter().filter(|option| option.kind == ValueKind::Switch);
+        switches.map(|option| format!("no-{}", option.name)).collect()
+    });
+    OPPOSITES.iter().map(String::as_str).find(|opposite| opposite.strip_prefix("no-") == Some(name))
 }
 
 impl Args for ScenarioOptions {
     fn augment_args(command: Command) -> Command {
-        let option = |name: &'static str| Arg::new(name).long(name);
-        let number = |name| option(name).value_name("N").help_heading(HEADING);
-        let seed = option("seed").value_name("SEED").help("Run only this seed");
-        let numbers = OVERRIDES.iter().map(|each| number(each.name).help(each.help));
-        let lists = LIST_OPTIONS
-            .iter()
-            .map(|(name, value, help)| number(name).value_name(*value).help(*help))
-            // Without a name, all mutants are listed.
-            .map(|arg| {
-                if arg.get_id() == "mutant" {
-                    arg.num_args(0..=1).default_missing_value("")
-                } else {
-                    arg
-                }
-            });
-        command.arg(seed).args(numbers).args(lists)
+        command.args(scenario_options().flat_map(arguments))
     }
 
     fn augment_args_for_update(command: Command) -> Command {
@@ -89,7 +119,9 @@ impl FromArgMatches for ScenarioOptions {
     }
 
     fn update_from_arg_matches(&mut self, matches: &ArgMatches) -> Result<(), clap::Error> {
-        self.values = names()
+        self.values = scenario_options()
+            .flat_map(|spec| [Some(spec.name), opposite_of(spec.name), spec.former_name])
+            .flatten()
             .filter_map(|name| Some((name.to_owned(), matches.get_one::<String>(name)?.clone())))
             .collect();
         Ok(())

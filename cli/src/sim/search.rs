@@ -2,13 +2,13 @@
 
 use std::{
     collections::BTreeMap,
-    time::{Duration, SystemTime, UNIX_EPOCH},
+    time::{SystemTime, UNIX_EPOCH},
 };
 
 use worlds::{BugKind, FinishedRun, Search, SearchTotals};
 
 use super::{
-    exit, finding::ReportedFinding, json, options::SimOptions, print_line, print_mutant,
+    exit, failure::ReportedFailure, json, options::SimOptions, print_line, print_mutant,
     progress::SearchProgress, summary,
 };
 use crate::exit::{CommandResult, Exit};
@@ -22,7 +22,7 @@ pub(super) fn run(options: &SimOptions) -> CommandResult {
     if options.fresh && !options.json {
         print_line(format_args!("first seed {}", search.first_seed));
     }
-    let mut found = Findings::new(options);
+    let mut found = Failures::new(options);
     let mut hashes = Hashes { next: search.first_seed, waiting: BTreeMap::new() };
     let mut progress = SearchProgress::new(options.json || options.hashes);
     let totals = search.run(|finished, totals| {
@@ -37,7 +37,7 @@ pub(super) fn run(options: &SimOptions) -> CommandResult {
     });
     progress.done();
     if !options.json && !options.hashes {
-        print(&search, &totals);
+        print(options, &search, &totals);
     }
     let reported = found.report()?;
     if options.json {
@@ -45,14 +45,14 @@ pub(super) fn run(options: &SimOptions) -> CommandResult {
     }
     Ok(reported
         .iter()
-        .map(|finding| finding.kind())
+        .map(|failure| failure.kind())
         .min_by_key(|kind| severity(*kind))
         .map_or(Exit::Success, exit))
 }
 
 /// Returns the parameters of the search.
 fn search_options(options: &SimOptions) -> CommandResult<Search> {
-    let time_limit = options.minutes.map(|minutes| Duration::from_secs(60 * minutes));
+    let time_limit = options.search_time();
     let default_count = if time_limit.is_some() { u64::MAX } else { DEFAULT_SEEDS };
     Ok(Search {
         first_seed: if options.fresh { fresh_seed() } else { options.first },
@@ -60,7 +60,7 @@ fn search_options(options: &SimOptions) -> CommandResult<Search> {
         time_limit,
         jobs: options.jobs(),
         common: options.scenario.scenario()?,
-        continues_after_bug: options.findings_max > 1,
+        continues_after_bug: options.max_failures > 1,
     })
 }
 
@@ -70,9 +70,8 @@ fn fresh_seed() -> u64 {
     u64::try_from(since.as_millis()).unwrap_or_default().saturating_mul(100_000)
 }
 
-fn print(search: &Search, totals: &SearchTotals) {
-    summary::print(&totals.all_counters());
-    print_line("");
+fn print(options: &SimOptions, search: &Search, totals: &SearchTotals) {
+    summary::print(&totals.counters, options.stats.then(|| totals.all_counters()));
     let last = search.first_seed + totals.seeds.saturating_sub(1);
     print_line(format_args!(
         "{} seeds, {} to {last}, in {}.{} s on {} threads: {}.",
@@ -82,10 +81,6 @@ fn print(search: &Search, totals: &SearchTotals) {
         totals.elapsed.subsec_millis() / 100,
         search.jobs,
         summary::speed(totals)
-    ));
-    print_line(format_args!(
-        "{} faults injected.",
-        summary::grouped(summary::faults(&totals.counters))
     ));
     print_mutant(&search.common);
     if totals.undecided_histories > 0 {
@@ -99,7 +94,7 @@ fn print(search: &Search, totals: &SearchTotals) {
     }
 }
 
-/// Orders the kinds of findings for the exit code; 0 is the most severe.
+/// Orders the kinds of failures for the exit code; 0 is the most severe.
 const fn severity(kind: BugKind) -> u8 {
     match kind {
         BugKind::Safety | BugKind::Assertion => 0,
@@ -108,13 +103,13 @@ const fn severity(kind: BugKind) -> u8 {
     }
 }
 
-/// Different findings, each with the lowest seed that has it.
-struct Findings<'a> {
+/// Different failures, each with the lowest seed that has it.
+struct Failures<'a> {
     options: &'a SimOptions,
     found: Vec<FinishedRun>,
 }
 
-impl<'a> Findings<'a> {
+impl<'a> Failures<'a> {
     const fn new(options: &'a SimOptions) -> Self {
         Self { options, found: Vec::new() }
     }
@@ -135,22 +130,22 @@ impl<'a> Findings<'a> {
         }
     }
 
-    /// True if there are as many findings as requested. With a limit of one, the search itself stops after all lower
+    /// True if there are as many failures as requested. With a limit of one, the search itself stops after all lower
     /// seeds have ended.
     const fn is_enough(&self) -> bool {
-        let findings_max = self.options.findings_max;
-        findings_max > 1 && self.found.len() as u64 >= findings_max
+        let max_failures = self.options.max_failures;
+        max_failures > 1 && self.found.len() as u64 >= max_failures
     }
 
-    /// Shrinks and prints the findings, and writes their files.
-    fn report(mut self) -> CommandResult<Vec<ReportedFinding>> {
+    /// Shrinks and prints the failures, and writes their files.
+    fn report(mut self) -> CommandResult<Vec<ReportedFailure>> {
         self.found.sort_by_key(|finished| finished.scenario.seed);
-        if self.options.findings_max == 1 {
+        if self.options.max_failures == 1 {
             self.found.truncate(1);
         }
         self.found
             .into_iter()
-            .map(|finished| ReportedFinding::create(self.options, finished))
+            .map(|finished| ReportedFailure::create(self.options, finished))
             .collect()
     }
 }

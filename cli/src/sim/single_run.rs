@@ -1,4 +1,4 @@
-//! Runs one seed, or a file of the bug base.
+//! Runs one seed, or a file of the regression corpus.
 
 use std::{fs, io, path::Path};
 
@@ -7,8 +7,8 @@ use worlds::{Bug, FinishedRun, Scenario};
 
 use super::{
     command, exit,
+    failure::ReportedFailure,
     files::{self, ObservedRun},
-    finding::ReportedFinding,
     json,
     options::SimOptions,
     print_line, print_mutant, summary,
@@ -20,17 +20,17 @@ pub(super) fn run_seed(options: &SimOptions) -> CommandResult {
     run(options, options.scenario.scenario()?)
 }
 
-/// Runs the scenario of a file from the bug base.
+/// Runs the scenario of a file from the regression corpus.
 pub(super) fn run_bug(options: &SimOptions, path: &Path) -> CommandResult {
     let invalid = |reason: &dyn std::fmt::Display| {
-        CommandError::usage(format!("{} is not a file of a bug base: {reason}.", path.display()))
+        CommandError::usage(format!("{} is not a regression test: {reason}.", path.display()))
     };
     let bytes = fs::read(path).map_err(|error| invalid(&error))?;
     let text = text_encoding::decode_lines(bytes).map_err(|error| invalid(&error))?;
     let bug = Bug::parse(&text).map_err(|malformed| invalid(&malformed))?;
     if !options.json {
         print_line(format_args!(
-            "{}\nmended: {}",
+            "{}\nfixed: {}",
             bug.description,
             if bug.is_fixed { "yes" } else { "no" }
         ));
@@ -40,7 +40,7 @@ pub(super) fn run_bug(options: &SimOptions, path: &Path) -> CommandResult {
     for need in bug.missing_counters(&exercised).map_err(|malformed| invalid(&malformed))? {
         eprintln!(
             "archipel: This run has no {need}, without which it cannot show the bug. The simulator has changed since \
-             the bug was filed, so the seed now gives another run."
+             the file was written, so the seed now gives another run."
         );
     }
     run(options, bug.scenario)
@@ -57,19 +57,18 @@ fn run(options: &SimOptions, scenario: Scenario) -> CommandResult {
     let (hash, exercised) = (finished.outcome.hash, finished.outcome.all_counters());
     if options.json {
         let reported = match kind {
-            Some(_) => Some(ReportedFinding::create(options, finished.clone())?),
+            Some(_) => Some(ReportedFailure::create(options, finished.clone())?),
             None => None,
         };
         print_line(json::seed(&finished, reported.as_ref()));
     } else {
-        if !options.trace {
-            summary::print(&exercised);
-            print_line("");
+        if !options.trace || options.stats {
+            summary::print(&finished.outcome.counters, options.stats.then_some(exercised));
         }
         print_mutant(&finished.scenario);
         print_line(format_args!("seed {}, event hash {hash:016x}", finished.scenario.seed));
         match kind {
-            Some(_) => drop(ReportedFinding::create(options, finished)?),
+            Some(_) => drop(ReportedFailure::create(options, finished)?),
             None => print_line("Nothing was found."),
         }
     }
@@ -84,7 +83,8 @@ fn run_observed(options: &SimOptions, scenario: &Scenario) -> CommandResult<Fini
     }
     let finished = run.run(scenario);
     if let Some(path) = &options.page {
-        run.page_moment_ns = options.page_at.map(|ms| ms * 1_000_000);
+        run.page_moment_ns =
+            options.page_at.map(|at| u64::try_from(at.as_nanos()).unwrap_or(u64::MAX));
         run.write_page(path, &finished)?;
         if !options.json {
             eprintln!("The page is {}.", path.display());

@@ -1,7 +1,8 @@
-//! `archipel sim --bench`: measures the speed of the simulator.
+//! `archipel bench sim`: measures the speed of the simulator.
 
 use std::time::Duration;
 
+use clap::Args;
 use serde_json::{Value, json};
 use worlds::speed::{Speed, measure};
 
@@ -15,11 +16,33 @@ use crate::{
 /// How long each cluster size is measured.
 const DURATION_PER_SIZE: Duration = Duration::from_secs(5);
 
+/// The cluster sizes that are measured unless others are given.
+const DEFAULT_NODES: &str = "3,5,7";
+
+/// Measure the speed of the simulator on one thread.
+#[derive(Args, Debug)]
+pub(crate) struct SimBenchOptions {
+    /// The sizes of the simulated clusters. Each is measured for five seconds.
+    #[arg(long, value_name = "N,...", value_delimiter = ',', default_value = DEFAULT_NODES,
+        value_parser = clap::value_parser!(u64).range(1..))]
+    nodes: Vec<u64>,
+    /// Print the results as JSON.
+    #[arg(long)]
+    json: bool,
+}
+
+impl SimBenchOptions {
+    /// The options of `archipel sim --bench`.
+    pub(super) fn of_sim(options: &SimOptions) -> CommandResult<Self> {
+        Ok(Self { nodes: sizes(options)?, json: options.json })
+    }
+}
+
 /// Runs the measurement and prints the results.
-pub(super) fn run(options: &SimOptions) -> CommandResult {
+pub(crate) fn run(options: &SimBenchOptions) -> CommandResult {
     let progress = Progress::new(options.json);
     let mut speeds = Vec::new();
-    let sizes = sizes(options)?;
+    let sizes = &options.nodes;
     for (index, nodes) in sizes.iter().enumerate() {
         progress.show_step(index, sizes.len(), &format!("{nodes} nodes"));
         speeds.push(measure(*nodes, DURATION_PER_SIZE));
@@ -35,7 +58,7 @@ pub(super) fn run(options: &SimOptions) -> CommandResult {
 
 /// The cluster sizes to measure.
 fn sizes(options: &SimOptions) -> CommandResult<Vec<u64>> {
-    let text = options.scenario.value("nodes").unwrap_or("3,5,7");
+    let text = options.scenario.value("nodes").unwrap_or(DEFAULT_NODES);
     let sizes: Result<Vec<u64>, _> = text.split(',').map(str::parse).collect();
     sizes.ok().filter(|sizes| !sizes.contains(&0)).ok_or_else(|| {
         CommandError::usage(format!(
@@ -46,16 +69,16 @@ fn sizes(options: &SimOptions) -> CommandResult<Vec<u64>> {
 
 fn print(speeds: &[Speed]) {
     print_line(format_args!(
-        "One thread, seconds of processor time; heartbeat 50 ms, all kinds of faults, tables in memory, messages not \
+        "One thread, seconds of CPU time; heartbeat 50 ms, all kinds of faults, tables in memory, messages not \
          encoded, no trace."
     ));
     let mut table = Table::new(&[
         "nodes",
         "virtual seconds per second",
         "events per second",
-        "events per cluster second",
-        "operations per cluster second",
-        "mishaps",
+        "events per virtual second",
+        "operations per virtual second",
+        "faults",
     ]);
     for speed in speeds {
         let operations = speed.operations_per_100_s();

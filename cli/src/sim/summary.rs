@@ -1,54 +1,99 @@
-//! Prints the counters of a run as a table: injected faults, their effects, and what the clients saw.
+//! Prints the counters of a run, as a summary or as a table: injected faults, their effects, and what the clients saw.
 
-use sim::Counters;
+use sim::{Counters, Tally};
 use worlds::SearchTotals;
 
+use super::print_line;
 use crate::table::Table;
 
 /// The counters of faults.
 const FAULTS: &[&str] = &[
-    "mishaps",
+    "random faults",
     "crashes",
     "power cuts",
     "pauses",
-    "cuts",
+    "partitions",
     "disk failures",
     "full disks",
     "disk stalls",
-    "torn tails",
-    "uncertain tails",
-    "lost disks",
-    "rotten disks",
-    "disks replaced",
+    "torn writes",
+    "uncertain log tails",
+    "replicas lost",
+    "logs with bit rot",
+    "disks wiped",
     "bits flipped in memory",
-    "clock leaps",
-    "murks",
-    "storms of transfers",
-    "amnesias",
-    "ghosts",
-    "estrangements",
-    "echoes",
-    "ambushes sprung",
-    "bursts of changes",
-    "flushes asked for",
+    "clock jumps",
+    "reorderings",
+    "transfer storms",
+    "lost votes",
+    "stale acks",
+    "isolated candidates",
+    "stale heartbeats",
+    "triggered faults",
+    "membership bursts",
+    "forced flushes",
     "messages lost",
-    "messages copied",
-    "messages held",
-    "messages from the dead",
-    "machines rebuilt",
+    "messages duplicated",
+    "messages delayed",
+    "messages of crashed nodes",
+    "state machines rebuilt",
 ];
 
 /// The faults that are injected directly. The others are their details, so each fault is counted once.
-const INJECTED: &[&str] =
-    &["mishaps", "messages lost", "messages copied", "messages held", "bits flipped in memory"];
+const INJECTED: &[&str] = &[
+    "random faults",
+    "messages lost",
+    "messages duplicated",
+    "messages delayed",
+    "bits flipped in memory",
+];
 
 /// The counters of what clients saw.
-const CLIENTS: &[&str] =
-    &["reads", "writes", "mismatches", "refused", "unknown", "session repeats"];
+const CLIENTS: &[&str] = &[
+    "reads",
+    "writes",
+    "compare-and-set failures",
+    "operations refused",
+    "unknown outcomes",
+    "retries in a session",
+];
+
+/// Prints the table of all counters if they are given, and otherwise a summary of three lines.
+pub(super) fn print(counters: &Counters, all: Option<Tally>) {
+    if let Some(all) = all {
+        print_table(&all);
+    } else {
+        summary(counters).into_iter().for_each(print_line);
+    }
+    print_line("");
+}
+
+/// The most important counters. Those that are 0 are left out, since no system has all of them.
+fn summary(counters: &Counters) -> [String; 3] {
+    let line = |title: &str, counts: &[(&str, u64)]| {
+        let counts = counts.iter().filter(|(_, count)| *count > 0);
+        let counts: Vec<_> =
+            counts.map(|(name, count)| format!("{name} {}", grouped(*count))).collect();
+        let list = if counts.is_empty() { "none".to_owned() } else { counts.join(", ") };
+        format!("{title:<15}{list}")
+    };
+    let Counters { crashes, cuts, lost, events, elections, committed, .. } = *counters;
+    let Counters { reads, writes, refused, unknown, .. } = *counters;
+    let injected = [
+        ("total", faults(counters)),
+        ("crashes", crashes),
+        ("partitions", cuts),
+        ("messages lost", lost),
+    ];
+    let effects = [("events", events), ("elections", elections), ("entries committed", committed)];
+    let operations =
+        [("reads", reads), ("writes", writes), ("refused", refused), ("unknown outcome", unknown)];
+    [line("random faults", &injected), line("cluster", &effects), line("operations", &operations)]
+}
 
 /// Prints the table. Counters that all systems have are effects, unless they are listed as faults or client counters.
 /// Counters of a single system belong to its clients.
-pub(super) fn print(exercised: &[(&'static str, u64)]) {
+fn print_table(exercised: &[(&'static str, u64)]) {
     let common = Counters::default().each().map(|(name, _)| name);
     let is_client_counter = |name: &str| CLIENTS.contains(&name) || !common.contains(&name);
     let group = |is_in: &dyn Fn(&str) -> bool| -> Vec<(&str, u64)> {

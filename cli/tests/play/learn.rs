@@ -99,7 +99,7 @@ fn a_reader_breaks_a_cluster_with_a_bug() {
     // A figure with the reader's actions in its address.
     browser.evaluate(&format!(
         "(() => {{ const figure = {frame}.cloneNode(); \
-         figure.src = `${{figure.dataset.src}}&deeds={solution}&lang=en`; \
+         figure.src = `${{figure.dataset.src}}&actions={solution}&lang=en`; \
          {frame}.replaceWith(figure); }})()"
     ));
     browser.wait_for(&is_ready);

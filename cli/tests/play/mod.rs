@@ -79,14 +79,14 @@ fn a_run_made_by_keys_is_the_same_run_in_a_terminal() {
 fn make_a_run_by_keys(server: &PlayServer) {
     let mut browser = Browser::start();
     browser.resize(1280, 900);
-    open(server, &mut browser, "#seed=7&calm=1&nodes=5&lang=en&at=900", &[]);
+    open(server, &mut browser, "#seed=7&no-faults&nodes=5&lang=en&at=900", &[]);
     let ready = browser.evaluate("performance.now()").as_f64().unwrap();
     println!("the first picture took {ready:.0} ms");
     browser.save_screenshot("first");
     // Key 1 opens the actions for node 1; the first of them stops the node.
     browser.press("1");
     browser.wait_for("document.querySelector('dialog[open] button') === document.activeElement");
-    browser.save_screenshot("deeds");
+    browser.save_screenshot("actions");
     browser.press("Enter");
     browser.wait_for("location.hash.includes('stop:1') && !document.querySelector('dialog[open]')");
     browser.wait_for("document.querySelector('#now').innerText.includes('You crash node 1.')");
@@ -104,7 +104,7 @@ fn make_a_run_by_keys(server: &PlayServer) {
         text.as_str().unwrap().to_owned()
     };
     let (hash, command) = (text_of(&mut browser, "#hash"), text_of(&mut browser, "#command"));
-    assert!(command.contains(":stop:1"), "{command}");
+    assert!(command.contains(":kill:1"), "{command}");
     assert_eq!(hash_of(&command), hash, "{command}");
     // Another reader opens the address.
     open(server, &mut browser, address.as_str().unwrap(), &[]);
@@ -119,7 +119,7 @@ fn a_lookup_continues_without_a_stopped_node() {
     let server = PlayServer::start();
     let mut browser = Browser::start();
     browser.resize(400, 800);
-    open(&server, &mut browser, "#system=dht&seed=7&calm=1&lang=en&at=4950", &[]);
+    open(&server, &mut browser, "#system=dht&seed=7&no-faults&lang=en&at=4950", &[]);
     let wide = browser.evaluate("document.documentElement.scrollWidth").as_u64().unwrap();
     assert!(wide <= 400, "{wide} pixels");
     browser.press("3");
@@ -203,9 +203,9 @@ fn soak_fifty_runs_can_be_stepped_through_to_their_end() {
 fn step_through(seeds: std::ops::Range<u32>) {
     let server = PlayServer::start();
     let mut browser = Browser::start();
-    open(&server, &mut browser, "#seed=7&calm=1&nodes=5&lang=en", &[]);
-    let own = "--seed 7 --calm 1 --nodes 5".to_owned();
-    let seeds = seeds.map(|seed| format!("--seed {seed} --chaos-ms 4000"));
+    open(&server, &mut browser, "#seed=7&no-faults&nodes=5&lang=en", &[]);
+    let own = "--seed 7 --no-faults --nodes 5".to_owned();
+    let seeds = seeds.map(|seed| format!("--seed {seed} --time-limit 4s"));
     for scenario in std::iter::once(own).chain(seeds) {
         browser.evaluate(&format!("{OPEN_SCENARIO}('{scenario}')"));
         let ended = std::iter::repeat_with(|| browser.evaluate(STEP_FURTHER))
@@ -257,7 +257,7 @@ fn another_page_can_embed_a_figure_and_receive_the_answer() {
     let server = PlayServer::start();
     let mut browser = Browser::start();
     browser.resize(900, 700);
-    open(&server, &mut browser, "#seed=7&calm=1&nodes=3&lang=en", &[]);
+    open(&server, &mut browser, "#seed=7&no-faults&nodes=3&lang=en", &[]);
     let script = "(async () => {
         document.body.replaceChildren();
         const heard = [];
@@ -267,7 +267,7 @@ fn another_page_can_embed_a_figure_and_receive_the_answer() {
             if (data.type === type) { removeEventListener('message', hear); resolve(data); }
         }));
         const ready = next('archipel-ready');
-        frame.src = 'figure.html#seed=7&calm=1&nodes=3&at=1000&lang=en&theme=dark&controls=play,break';
+        frame.src = 'figure.html#seed=7&no-faults&nodes=3&at=1000&lang=en&theme=dark&controls=play,break';
         document.body.append(frame);
         await ready;
         const inside = frame.contentDocument;
@@ -286,7 +286,7 @@ fn another_page_can_embed_a_figure_and_receive_the_answer() {
     let text = browser.evaluate(script);
     browser.save_screenshot("figure");
     assert_eq!(text[0][0]["isRight"], true, "{text}");
-    assert!(text[0][1]["scenario"].as_str().unwrap().contains(":stop:1"), "{text}");
+    assert!(text[0][1]["scenario"].as_str().unwrap().contains(":kill:1"), "{text}");
     assert_eq!(text[1], 2, "only what was asked for, and a button to undo the action: {text}");
     assert!(text[2].as_u64().unwrap() <= 500, "{text}");
 }
@@ -297,12 +297,12 @@ fn single_keys_inject_and_repair_faults() {
     let server = PlayServer::start();
     let mut browser = Browser::start();
     browser.resize(1280, 900);
-    for (key, deed) in [("k", ":stop:"), ("p", ":cut:"), ("v", ":rush:")] {
-        open(&server, &mut browser, "#seed=7&calm=1&nodes=5&lang=en&at=900", &[]);
+    for (key, action) in [("k", ":kill:"), ("p", ":cut:"), ("v", ":expire-timer:")] {
+        open(&server, &mut browser, "#seed=7&no-faults&nodes=5&lang=en&at=900", &[]);
         browser.press(key);
-        browser.wait_for(&format!("location.hash.includes('{deed}')"));
+        browser.wait_for(&format!("location.hash.includes('{action}')"));
         browser.press("r");
-        browser.wait_for("location.hash.includes(':mend:')");
+        browser.wait_for("location.hash.includes(':heal:')");
     }
 }
 
@@ -316,7 +316,7 @@ fn every_system_shows_what_it_contains_and_runs_as_in_a_terminal() {
         open(
             &server,
             &mut browser,
-            &format!("#system={system}&seed=7&calm=1&lang=en&at=6000"),
+            &format!("#system={system}&seed=7&no-faults&lang=en&at=6000"),
             &[],
         );
         browser.wait_for("document.querySelectorAll('#contents td').length > 2");
@@ -337,7 +337,7 @@ fn benchmark_steps_in_both_directions_and_past_actions_are_fast() {
     let server = PlayServer::start();
     let mut browser = Browser::start();
     browser.resize(1280, 900);
-    open(&server, &mut browser, "#seed=7&calm=1&nodes=5&lang=en&at=20000", &[]);
+    open(&server, &mut browser, "#seed=7&no-faults&nodes=5&lang=en&at=20000", &[]);
     for key in ["ArrowLeft", "ArrowRight"] {
         let times = times(&mut browser, key);
         println!("{key}: {:.1} ms in the middle, {:.1} at most", times[20], times[39]);
@@ -348,7 +348,7 @@ fn benchmark_steps_in_both_directions_and_past_actions_are_fast() {
     browser.evaluate("window.since = performance.now(); document.activeElement.click()");
     browser.wait_for("document.querySelector('#now').innerText.includes('You crash node 2.')");
     let took = browser.evaluate("performance.now() - window.since").as_f64().unwrap();
-    println!("a deed after 20 seconds of cluster time: {took:.0} ms");
+    println!("an action after 20 seconds of cluster time: {took:.0} ms");
     assert!(took < 1_000.0, "{took}");
 }
 
@@ -366,7 +366,7 @@ fn every_story_can_be_played_to_its_end_in_both_languages() {
     let mut browser = Browser::start();
     browser.resize(1280, 720);
     for (language, right) in [("en", "Correct."), ("fr", "Exact.")] {
-        open(&server, &mut browser, &format!("#lang={language}&seed=7&calm=1&nodes=3"), &[]);
+        open(&server, &mut browser, &format!("#lang={language}&seed=7&no-faults&nodes=3"), &[]);
         click(&mut browser, "#stories");
         browser.wait_for("document.querySelectorAll('dialog[open] li button').length === 8");
         browser.save_screenshot(&format!("stories-{language}"));
@@ -419,7 +419,7 @@ fn the_page_fits_a_phone_and_dark_mode() {
         open(
             &server,
             &mut browser,
-            "#seed=7&calm=1&nodes=5&lang=fr&at=1200",
+            "#seed=7&no-faults&nodes=5&lang=fr&at=1200",
             &[("prefers-color-scheme", scheme)],
         );
         browser.save_screenshot(&format!("telephone-{scheme}"));

@@ -5,7 +5,7 @@ use serde_json::json;
 use super::{PlayServer, browser::Browser, click, open};
 
 /// In this run, a worker completes a task after its lease has expired and another worker has the task.
-const ADDRESS: &str = "#system=queue&seed=22&mutant=q01&calm=1&nodes=3";
+const ADDRESS: &str = "#system=queue&seed=22&mutant=q01&no-faults&nodes=3";
 
 #[test]
 #[ignore = "needs Chromium and the cluster for browsers: `cargo xtask ci --only play` runs it"]
@@ -85,7 +85,7 @@ fn an_action_can_be_undone_and_a_waiting_client_says_so() {
     let server = PlayServer::start();
     let mut browser = Browser::start();
     browser.resize(1280, 900);
-    let address = "#seed=7&calm=1&nodes=3&spares=0&clients=2&idle-clients=1&deeds=1000:pause:2,\
+    let address = "#seed=7&no-faults&nodes=3&spares=0&clients=2&scripted-clients&actions=1000:pause:2,\
                    1000:pause:3,1005:write:0@1&lang=en&at=1100";
     open(&server, &mut browser, address, &[]);
     let is_undo_disabled = "document.querySelector('#undo').disabled";
@@ -99,10 +99,10 @@ fn an_action_can_be_undone_and_a_waiting_client_says_so() {
     browser.press("1");
     browser.wait_for("document.querySelector('dialog[open] button') === document.activeElement");
     browser.press("Enter");
-    browser.wait_for("location.hash.includes(':stop:1')");
+    browser.wait_for("location.hash.includes(':kill:1')");
     assert_eq!(browser.evaluate(is_undo_disabled), false);
     click(&mut browser, "#undo");
-    browser.wait_for("!location.hash.includes(':stop:1')");
+    browser.wait_for("!location.hash.includes(':kill:1')");
     browser.wait_for(is_undo_disabled);
 }
 
@@ -112,7 +112,7 @@ fn a_new_cluster_can_have_a_bug() {
     let server = PlayServer::start();
     let mut browser = Browser::start();
     browser.resize(1280, 900);
-    open(&server, &mut browser, "#seed=7&calm=1&nodes=3&lang=fr", &[]);
+    open(&server, &mut browser, "#seed=7&no-faults&nodes=3&lang=fr", &[]);
     browser.evaluate("document.querySelector('#menu button:nth-child(2)').click()");
     let list = "document.querySelector('dialog [name=mutant]')";
     let mut choose = |system: &str| {

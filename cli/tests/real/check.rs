@@ -65,7 +65,7 @@ fn each_verdict_has_its_exit_code() {
     let (code, printed) = history_folder.check(&stale.replacen("invoke", "ask", 1), &[]);
     assert!(code == 2 && printed.contains("line 1: \"type\" must be"), "{printed}");
     let (code, printed) = history_folder.check(&stale, &["--memory-mib-max", "0"]);
-    assert!(code == 4 && printed.contains("Give more with --memory-mib-max"), "{printed}");
+    assert!(code == 4 && printed.contains("Give more with --max-memory-mib"), "{printed}");
     assert_eq!(history_folder.check("", &[]).0, 2);
     assert_eq!(run(&["check", "/nowhere/at/all.jsonl"]).code, Some(2));
 }

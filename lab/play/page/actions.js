@@ -4,13 +4,13 @@
 import { button, element } from "./elements.js";
 import { texts } from "./texts.js";
 
-/** A button that performs an action, such as `stop:1`. */
+/** A button that performs an action, such as `kill:1`. */
 const actionButton = (name, target, perform, label = texts().actions[name]) =>
   button(label, () => perform(`${name}:${target}`));
 
 const group = (title, ...buttons) => element("fieldset", {}, element("legend", {}, title), ...buttons);
 
-const LINK_ACTIONS = ["cut", "slow", "lossy", "mend"];
+const LINK_ACTIONS = ["cut", "slow", "lossy", "heal"];
 
 function nodeActions(node, moment, perform) {
   const isDown = ["down", "gone", "unused", "starting"].includes(node.state);
@@ -18,10 +18,11 @@ function nodeActions(node, moment, perform) {
   // Only nodes with Raft have an election timeout. Those of the hash table have no disk either.
   const isDht = Boolean(node.look || node.store);
   const buttons = (...names) => names.map((name) => actionButton(name, node.id, perform));
-  const timers = node.lab ? [] : ["rush", "doze"];
-  const ofRunningNode = isDht ? buttons("stop") : buttons("stop", isPaused ? "resume" : "pause", ...timers);
+  const timers = node.lab ? [] : ["expire-timer", "delay-timer"];
+  const ofRunningNode = isDht ? buttons("kill") : buttons("kill", isPaused ? "resume" : "pause", ...timers);
   const process = isDown ? buttons("start") : ofRunningNode;
-  const disk = isDown ? buttons("flip") : buttons("tear", "fail", "lag", "stall", "fill", "free", "flip");
+  const disk = isDown ? buttons("flip-bit")
+    : buttons("torn-write", "fail-write", "delay-writes", "stall-disk", "fill-disk", "repair-disk", "flip-bit");
   const others = moment.nodes.filter((other) => other.id !== node.id && other.state !== "unused");
   const links = (target, title) => element("div", { class: "row" }, element("span", {}, title),
     ...LINK_ACTIONS.map((name) => actionButton(name, target, perform)));
@@ -43,18 +44,19 @@ function linkActions(from, to, perform) {
 const isWaiting = (client, system) => system !== "dht" && client.wants !== null;
 
 function clientActions(client, moment, system, perform) {
-  const names = { kv: ["write", "read", "glance"], queue: ["write", "read", "complete"] }[system] ?? ["write", "read"];
+  const names = { kv: ["write", "read", "stale-read"], queue: ["write", "read", "complete"] }[system]
+    ?? ["write", "read"];
   const labels = { ...texts().actions, ...texts().systemActions[system] };
   const waits = isWaiting(moment.clients[client], system);
   const buttons = (name) => moment.nodes.filter(isUp).map((node) => Object.assign(
     actionButton(name, `${client}@${node.id}`, perform, `${texts().node} ${node.id}`),
-    { disabled: waits && name !== "glance" }));
+    { disabled: waits && name !== "stale-read" }));
   return [waits ? element("p", { class: "soft" }, texts().clientWaits) : "",
     ...names.map((name) => group(labels[name], ...buttons(name)))];
 }
 
 const messageActions = (id, system, perform) =>
-  [group("", ...(system === "lab" ? ["lose"] : ["hurry", "hold", "lose"]).map((name) =>
+  [group("", ...(system === "lab" ? ["drop"] : ["deliver", "delay", "drop"]).map((name) =>
     actionButton(name, id, perform)))];
 
 const tableRow = (name, value) =>
@@ -135,21 +137,22 @@ function partition(moment) {
 function splitVote(moment) {
   const leader = findLeader(moment);
   const others = moment.nodes.filter((node) => node.state === "up" && node !== leader);
-  return [...(leader ? [`stop:${leader.id}`] : []), ...others.slice(0, 2).map(({ id }) => `170:rush:${id}`)];
+  return [...(leader ? [`kill:${leader.id}`] : []),
+    ...others.slice(0, 2).map(({ id }) => `170:expire-timer:${id}`)];
 }
 
 function repairAll({ nodes }) {
   const repairs = { down: "start", paused: "resume" };
   const used = nodes.filter(({ state }) => state !== "unused");
-  return [...used.map(({ id }) => `mend:${id}`),
+  return [...used.map(({ id }) => `heal:${id}`),
     ...used.filter(({ state }) => repairs[state]).map(({ id, state }) => `${repairs[state]}:${id}`),
-    ...used.filter(({ state, look, store }) => state === "up" && !look && !store).map(({ id }) => `free:${id}`)];
+    ...used.filter(({ state, look, store }) => state === "up" && !look && !store).map(({ id }) => `repair-disk:${id}`)];
 }
 
 /** The faults that have a button and a key. `actions` returns the actions, none if there is nothing to do. */
 export const FAULTS = {
   crashLeader: { key: "k", needsRaft: true,
-    actions: (moment) => [findLeader(moment)].filter(Boolean).map(({ id }) => `stop:${id}`) },
+    actions: (moment) => [findLeader(moment)].filter(Boolean).map(({ id }) => `kill:${id}`) },
   partition: { key: "p", actions: partition },
   splitVote: { key: "v", needsRaft: true, actions: splitVote },
   repairAll: { key: "r", actions: repairAll },

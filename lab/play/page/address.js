@@ -1,5 +1,5 @@
-// Links describe a whole run: `#seed=7&calm=1&deeds=2500:stop:1&at=2500` is `archipel sim --seed 7 --calm 1 --deeds
-// 2500:stop:1` at 2,500 milliseconds. `#story=election.2` is the second part of a guided story.
+// Links describe a whole run: `#seed=7&no-faults&actions=2500:kill:1&at=2500` is `archipel sim --seed 7 --no-faults
+// --actions 2500:kill:1` at 2,500 milliseconds. `#story=election.2` is the second part of a guided story.
 
 /** Parameters that are not options of the scenario. `controls` and those after it are for figures (figure.js). */
 const PAGE_PARAMETERS = ["at", "lang", "story", "controls", "theme", "speed", "play", "until"];
@@ -21,7 +21,7 @@ export function parseHash(hash) {
   });
   const page = Object.fromEntries(pairs.filter(([name]) => PAGE_PARAMETERS.includes(name)));
   const options = pairs.filter(([name]) => !PAGE_PARAMETERS.includes(name));
-  const scenario = options.map(([name, value]) => `--${name} ${value}`).join(" ");
+  const scenario = options.map(([name, value]) => `--${name} ${value}`.trimEnd()).join(" ");
   return { ...page, scenario, at: Number(page.at || 0) * 1000 || 0 };
 }
 
@@ -29,9 +29,8 @@ const join = (parts, language) => `#${[...parts, `lang=${language}`].join("&")}`
 
 /** The hash for a scenario at a moment. */
 export function scenarioHash(scenario, at, language) {
-  const args = scenario.split(" ");
-  const parts = [];
-  for (let i = 0; i + 1 < args.length; i += 2) parts.push(`${args[i].slice(2)}=${args[i + 1]}`);
+  const options = ` ${scenario}`.split(" --").slice(1);
+  const parts = options.map((option) => option.replace(" ", "="));
   return join([...parts, `at=${(at / 1000).toFixed(6).replace(/\.?0+$/, "")}`], language);
 }
 

@@ -117,7 +117,7 @@ async function connectToModules({ href, dataset }) {
   let sendToStore = null, send = sendToCluster;
   return async (request) => {
     if (request.ask === "open" || request.ask === "story") send = sendToCluster;
-    if (request.ask === "open" && / ?--system store\b/.test(request.scenario) && dataset.store) {
+    if (request.ask === "open" && / ?--system (redis|store)\b/.test(request.scenario) && dataset.store) {
       sendToStore ??= startModule(new URL(dataset.store, href).href);
       send = await sendToStore;
     }

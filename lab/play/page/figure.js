@@ -11,8 +11,8 @@
 //   {type: "archipel-check"}                                   runs the scenario to its end and checks it; the response
 //                                                              is archipel-verdict {found, differs, hasActions}
 //
-// It receives archipel-ready at the start, and archipel-deed {at} after each action of the reader. All messages to the
-// other page contain the scenario.
+// It receives archipel-ready at the start, and archipel-action {at} after each action of the reader. All messages to
+// the other page contain the scenario.
 
 import { FAULTS, openActions } from "./actions.js";
 import { parseHash } from "./address.js";
@@ -57,10 +57,12 @@ const togglePlay = () => (player.isPlaying ? player.pause() : play());
 const earlierRuns = [];
 
 async function performAction(action) {
-  const { scenario, at } = await request("deed", { step: player.step, deed: action });
+  const { scenario, at } = await request("action", { step: player.step, action });
   earlierRuns.push({ scenario: player.about.scenario, at: player.at });
   byId("undo").hidden = false;
   await player.open(scenario, at);
+  postToParent("archipel-action", { at: at / 1000 });
+  // Pages that were written for earlier versions listen for this name.
   postToParent("archipel-deed", { at: at / 1000 });
   play();
 }
@@ -122,7 +124,7 @@ function drawQuestion({ text, answers = [], right, until }) {
 /** Runs the scenario to its end. `differs` is the first effect of a bug in the code, if the scenario has a mutant. */
 async function checkScenario() {
   const { found, differs } = await player.check();
-  postToParent("archipel-verdict", { found, differs, hasActions: player.about.scenario.includes("--deeds") });
+  postToParent("archipel-verdict", { found, differs, hasActions: player.about.scenario.includes("--actions") });
 }
 
 const MESSAGES = {
@@ -144,7 +146,7 @@ async function start() {
   player.language = currentLanguage();
   player.speed = Number(parameters.speed) || player.speed;
   picture = new Picture(byId("stage"), selectTarget);
-  await player.open(parameters.scenario || "--seed 7 --calm 1 --nodes 3", parameters.at);
+  await player.open(parameters.scenario || "--seed 7 --no-faults --nodes 3", parameters.at);
   drawControls();
   document.body.classList.add("ready");
   postToParent("archipel-ready", {});

@@ -16,7 +16,7 @@ import { currentLanguage, setLanguage, texts } from "./texts.js";
 import { drawVerdict } from "./verdict.js";
 
 const SPEEDS = [[1 / 200, "1/200"], [1 / 100, "1/100"], [1 / 40, "1/40"], [1 / 15, "1/15"], [1 / 5, "1/5"], [1, "1"]];
-const DEFAULT_SCENARIO = showsLab() ? "" : "--seed 7 --calm 1 --nodes 5";
+const DEFAULT_SCENARIO = showsLab() ? "" : "--seed 7 --no-faults --nodes 5";
 /** The sizes of a new cluster, the usual one first. All systems that are not listed have those of `kv`. */
 const CLUSTER_SIZES = { kv: [3, 5, 4, 7, 1], dht: [16, 8, 12, 20, 30], dynamo: [5, 4, 6, 7, 8] };
 /** The systems without Raft. */
@@ -109,7 +109,7 @@ function selectTarget(target) {
 /** Performs an action. This creates a new scenario, which gets its own address. */
 async function performAction(action) {
   updateAddress();
-  const { scenario, at, refusal } = await request("deed", { step: player.step, deed: action });
+  const { scenario, at, refusal } = await request("action", { step: player.step, action });
   if (refusal) {
     showMessage(texts().faultsHaveEnded);
     return;
@@ -224,7 +224,7 @@ function configureCluster() {
     const systemOption = system === "kv" ? "" : `--system ${system} `;
     const mutantOption = mutant === "" ? "" : ` --mutant ${mutant}`;
     guide.close();
-    await player.open(`${systemOption}--seed ${Number(seed) || 0}${mutantOption} --calm 1 --nodes ${size}`);
+    await player.open(`${systemOption}--seed ${Number(seed) || 0}${mutantOption} --no-faults --nodes ${size}`);
     updateAddress(null);
     togglePlay();
   };

@@ -319,10 +319,10 @@ pub(crate) fn describe_kind(kind: EntryKind) -> &'static str {
 
 /// Explains a fault by its name, whether the reader caused it or the simulator.
 pub(crate) fn explain_fault(kind: &str, nodes: &[NodeId], text: &str) -> Explanation {
-    let is_simulated = text.contains("mishap ");
-    let text = text.split("; mishap ").next().unwrap_or_default();
+    let is_simulated = text.contains("random fault ");
+    let text = text.split("random fault ").next().unwrap_or_default().trim_end_matches("; ");
     match (kind, nodes) {
-        ("new computer", [node]) => {
+        ("new machine", [node]) => {
             return Explanation::new(&sentences::OPERATOR_REPLACES_NODE, &[node]);
         }
         ("repair", [node]) => {

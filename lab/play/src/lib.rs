@@ -42,7 +42,7 @@ mod story;
 mod timeline;
 mod violations;
 
-pub use page::{ModuleNames, PageFile, address_hash, page_files};
+pub use page::{ModuleNames, PageFile, address_hash, normalize_actions, page_files};
 pub use panics::panic_response;
 pub use player::{FullRun, Player, SYSTEMS};
 pub use recording::{MissingRecording, NodeRecording, Recording, printer_for};

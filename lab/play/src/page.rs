@@ -26,12 +26,28 @@ pub struct PageFile {
     pub text: Cow<'static, str>,
 }
 
-/// The hash of the page's address for a scenario: `--seed 7 --calm 1` is `seed=7&calm=1`.
+/// The hash of the page's address for a scenario: `--seed 7 --no-faults` is `seed=7&no-faults`.
 #[must_use]
 pub fn address_hash(scenario: &str) -> String {
-    let args: Vec<&str> = scenario.split_whitespace().collect();
-    let pairs = args.chunks(2).map(|pair| pair.join("=").trim_start_matches('-').to_owned());
-    pairs.collect::<Vec<_>>().join("&")
+    let mut hash = String::new();
+    for word in scenario.split_whitespace() {
+        let (separator, text) = word.strip_prefix("--").map_or(('=', word), |name| ('&', name));
+        if !hash.is_empty() {
+            hash.push(separator);
+        }
+        hash.push_str(text);
+    }
+    hash
+}
+
+/// A list of actions as the page writes it in its address. Actions that are not valid stay as they are.
+#[must_use]
+pub fn normalize_actions(actions: &str) -> String {
+    let normalize = |text: &str| {
+        let action = text.parse::<sim::ScheduledAction>();
+        action.map_or_else(|_| text.to_owned(), |action| action.to_string())
+    };
+    actions.split(',').map(normalize).collect::<Vec<_>>().join(",")
 }
 
 /// Returns the text files of the page. With modules, any web server can serve the page. Without them, the server must
@@ -103,10 +119,10 @@ mod tests {
 
     #[test]
     fn the_address_of_a_page_contains_the_options_of_its_scenario() {
-        let text = "--seed 7 --calm 1 --deeds 2500:stop:1,3000:cut:1-2";
+        let text = "--seed 7 --no-faults --actions 2500:kill:1,3000:cut:1-2";
         let scenario: worlds::Scenario = text.parse().expect("a scenario");
         let hash = address_hash(&scenario.to_string());
-        assert_eq!(hash, "seed=7&calm=1&deeds=2500:stop:1,3000:cut:1-2");
+        assert_eq!(hash, "seed=7&no-faults&actions=2500:kill:1,3000:cut:1-2");
     }
 
     #[test]

@@ -102,7 +102,7 @@ struct Cluster<S: System> {
     world: World<ObservedCluster<S>>,
     end_ns: u64,
     /// True if clients do so little that their history can be checked whenever it has grown.
-    is_calm: bool,
+    is_fault_free: bool,
     /// The number of events in the history that was checked last.
     checked_events: u64,
 }
@@ -112,7 +112,7 @@ impl<S: System> Simulation for Cluster<S> {
         self.world.step()?;
         let client_events = self.world.client_events();
         let has_grown = mem::replace(&mut self.checked_events, client_events) < client_events;
-        if self.is_calm && has_grown { self.world.check_clients() } else { Ok(()) }
+        if self.is_fault_free && has_grown { self.world.check_clients() } else { Ok(()) }
     }
 
     fn now_ns(&self) -> u64 {
@@ -173,12 +173,12 @@ fn simulate(
     ) -> Box<dyn ScenarioRun> {
         let cluster = ObservedCluster::<S>::new(scenario.cluster(), event_log.clone());
         let settings = scenario.settings();
-        let (end_ns, is_calm) = (settings.chaos_ns, scenario.is_calm);
+        let (end_ns, is_fault_free) = (settings.chaos_ns, scenario.is_fault_free);
         let mut world = World::new(cluster, settings, Some(observer));
         if let Some(KnownPanic { event, message }) = known_panic {
             world.expect_panic(*event, message.clone());
         }
-        Box::new(Cluster { world, end_ns, is_calm, checked_events: 0 })
+        Box::new(Cluster { world, end_ns, is_fault_free, checked_events: 0 })
     }
     match scenario.system {
         SystemKind::Kv => Some(cluster::<Kv>(scenario, known_panic, event_log, observer)),

@@ -10,8 +10,8 @@
 //!   next {step, by, weight}               finds the next or the previous step that is important enough
 //!   told {step, count, weight, language}  the sentences of the steps around a step
 //!   code {item}                           the source code of a function
-//!   deed {step, deed}                     the scenario with an action after that step, and without all later ones
-//!   whole {language}                      the run to its end: hash, finding, the page of `archipel sim --page`, and
+//!   action {step, action}                 the scenario with an action after that step, and without all later ones
+//!   whole {language}                      the run to its end: hash, failure, the page of `archipel sim --page`, and
 //!                                         the first difference to the run without the mutant
 //!   mutants {language}                    the known bugs that a scenario can contain
 //!   recording {language}                  opens the recording of a running cluster, if this session has one
@@ -95,7 +95,7 @@ impl PlaySession {
             }
             "next" => find_step(self.player()?, request),
             "told" => steps_around(self.player()?, request, language),
-            "deed" => add_action(self.player()?, request),
+            "action" => add_action(self.player()?, request),
             other => Err(format!("there is no request `{other}`")),
         }
     }
@@ -133,7 +133,7 @@ impl PlaySession {
     fn open_story(&mut self, request: &Value, language: Language) -> Result<Value, RequestError> {
         let (id, part) = (text_field(request, "id")?, index_field(request, "part")?);
         let (player, mut response) = story::play_part(id, part, language)
-            .ok_or_else(|| format!("there is no part {part} of `{id}`"))?;
+            .ok_or_else(|| format!("the story `{id}` has no part {}", part.saturating_add(1)))?;
         response["about"] = about(&player);
         self.player = Some(player);
         Ok(response)
@@ -187,7 +187,7 @@ fn about(player: &Player) -> Value {
     let settings = scenario.settings();
     json!({
         "scenario": scenario.to_string(),
-        "system": scenario.system.to_string(),
+        "system": scenario.system.name(),
         "systems": SYSTEMS,
         "mutant": scenario.mutant.map(|mutant| mutant.name),
         "nodes": settings.nodes + settings.spares,
@@ -455,7 +455,7 @@ fn add_action(player: &Player, request: &Value) -> Result<Value, RequestError> {
     let at_ns = step.at_ns + 1;
     let mut scenario = scenario_of(player)?.clone();
     scenario.actions.retain(|action| action.at_ns <= at_ns);
-    for text in text_field(request, "deed")?.split(',') {
+    for text in text_field(request, "action")?.split(',') {
         // An action may begin with a delay in milliseconds.
         let has_delay = text.starts_with(|first: char| first.is_ascii_digit());
         let text = if has_delay { text.to_owned() } else { format!("0:{text}") };
@@ -463,7 +463,8 @@ fn add_action(player: &Player, request: &Value) -> Result<Value, RequestError> {
             text.parse().map_err(|unknown: sim::UnknownAction| unknown.to_string())?;
         scenario.actions.push(ScheduledAction { at_ns: at_ns + action.at_ns, ..action });
     }
-    scenario.check().map_err(|malformed| malformed.to_string())?;
+    let checked = scenario.check().and_then(|()| scenario.check_action_targets());
+    checked.map_err(|malformed| malformed.to_string())?;
     Ok(json!({ "scenario": scenario.to_string(), "at": to_us(at_ns) }))
 }
 

@@ -482,16 +482,16 @@ impl Timeline {
         let text = match text.strip_prefix("message ") {
             Some(id) => {
                 let id = id.parse().unwrap_or_default();
-                if kind == "lose" {
+                if kind == "drop" {
                     self.lose_messages(new_step.now_ns, |message| message.id == id);
                 }
                 self.describe_message(id)
             }
-            None if matches!(kind, "cut" | "slow" | "lossy" | "mend") => self.describe_links(text),
+            None if matches!(kind, "cut" | "slow" | "lossy" | "heal") => self.describe_links(text),
             None => text.to_owned(),
         };
         let stale_read =
-            if kind == "glance" { self.add_stale_read(nodes, &text, new_step) } else { None };
+            if kind == "stale-read" { self.add_stale_read(nodes, &text, new_step) } else { None };
         let explanation = stale_read.unwrap_or_else(|| explain::explain_fault(kind, nodes, &text));
         new_step.explanations.push(explanation);
         if let ("pause" | "resume", [node]) = (kind, nodes) {

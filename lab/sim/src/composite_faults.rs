@@ -49,7 +49,7 @@ impl<C: SimulatedSystem> World<C> {
         self.counters.delayed_links += 1;
         self.network.delay(&links);
         let until_ns = self.until_ns();
-        self.trace_link_fault("murk", &links, until_ns);
+        self.trace_link_fault("reordering", &links, until_ns);
         self.events.plan(until_ns, Event::FaultEnd(FaultEnd::EndLinkDelays(links)));
     }
 
@@ -65,7 +65,7 @@ impl<C: SimulatedSystem> World<C> {
                 self.events.plan(at_ns, Event::PlannedFault { node, fault: Fault::Transfer });
             }
         }
-        self.trace_fault("storm of transfers", &[], FaultDuration::Until(at_ns), format_args!(""));
+        self.trace_fault("transfer storm", &[], FaultDuration::Until(at_ns), format_args!(""));
         let all: Vec<NodeId> = self.computers.nodes().collect();
         if self.rngs.faults.ratio(1, 2) {
             self.delay(between(&all, &all));
@@ -98,9 +98,9 @@ impl<C: SimulatedSystem> World<C> {
         self.computer(leader).stalled_until_ns = until_ns;
         self.network.hold_until((*follower, leader), until_ns, late_ns);
         let from_leader = between(&[leader], other_followers);
-        self.cut_until("ghost: only one follower hears the leader", from_leader, until_ns);
+        self.cut_until("stale ack: the leader reaches only one follower", from_leader, until_ns);
         let from_follower = between(&[*follower], other_followers);
-        self.cut_until("ghost: nobody hears that follower", from_follower, late_ns);
+        self.cut_until("stale ack: that follower reaches nobody", from_follower, late_ns);
         let crash_leader = FaultEnd::CrashLeader { leader, follower: *follower, until_ns };
         self.events.plan(self.now_ns, Event::FaultEnd(crash_leader));
         for wait_ms in [100, 400, 800] {
@@ -165,7 +165,11 @@ impl<C: SimulatedSystem> World<C> {
         for link in &links {
             self.network.hold_until(*link, until_ns, late_ns);
         }
-        self.trace_link_fault("echo: heartbeats arrive in a later term", &links, late_ns);
+        self.trace_link_fault(
+            "stale heartbeat: heartbeats arrive in a later term",
+            &links,
+            late_ns,
+        );
         self.events.plan(until_ns, Event::FaultEnd(FaultEnd::Transfer(next)));
         for at_ns in [(until_ns + late_ns) / 2, late_ns - MILLISECOND] {
             self.events.plan(at_ns, Event::FaultEnd(FaultEnd::Transfer(leader)));
@@ -185,7 +189,7 @@ impl<C: SimulatedSystem> World<C> {
         let (crash_ns, stall_ns) =
             (rng.between(1, 150) * MILLISECOND, rng.between(300, 1_000) * MILLISECOND);
         self.trace_fault(
-            "amnesia",
+            "lost vote",
             &[node],
             FaultDuration::Until(self.now_ns + stall_ns),
             format_args!(""),

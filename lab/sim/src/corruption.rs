@@ -46,7 +46,7 @@ impl<C: SimulatedSystem> World<C> {
         };
         computer.is_corrupted = true;
         self.counters.corrupted_disks += 1;
-        self.trace_fault("rot", &[victim], FaultDuration::Momentary, format_args!("{damage}"));
+        self.trace_fault("bit rot", &[victim], FaultDuration::Momentary, format_args!("{damage}"));
     }
 
     /// Replaces the victim's disk by an empty one. The replica is lost.
@@ -54,12 +54,7 @@ impl<C: SimulatedSystem> World<C> {
         let Some(victim) = self.victim_at_risk() else {
             return;
         };
-        self.trace_fault(
-            "disk replaced by an empty one",
-            &[victim],
-            FaultDuration::Momentary,
-            format_args!(""),
-        );
+        self.trace_fault("disk wipe", &[victim], FaultDuration::Momentary, format_args!(""));
         self.counters.replaced_disks += 1;
         self.crash(victim);
         let computer = self.computer(victim);

@@ -33,31 +33,31 @@ counters! {
     /// Times that a node became a candidate.
     elections: "elections",
     /// Times that a node became the leader.
-    leaders: "leaders",
+    leaders: "leaders elected",
     /// Entries committed.
     committed: "entries committed",
     /// Times that the end of a log was truncated.
-    truncations: "truncations",
+    truncations: "log truncations",
     /// Times that a log was compacted.
     compactions: "compactions",
     /// Snapshots installed.
     snapshots: "snapshots installed",
     /// Entries read back from a log.
-    fetches: "fetches",
+    fetches: "log reads",
     /// Flushes of tables to disk.
     flushes: "table flushes",
     /// Runs whose tables are in a real storage engine over simulated files.
-    real_bases: "worlds over the real base",
+    real_bases: "runs on redb",
     /// Flushes into a real storage engine.
-    real_base_flushes: "flushes into the real base",
+    real_base_flushes: "redb flushes",
     /// Crashes while a real storage engine made something durable.
-    crashes_in_flush: "crashes in a flush of the real base",
+    crashes_in_flush: "crashes during a redb flush",
     /// Processes that ended because a file of a real storage engine failed.
-    real_base_failures: "failures of the real base",
+    real_base_failures: "redb I/O errors",
     /// Batches that logs wrote.
     batches: "log batches",
     /// Faults of all kinds.
-    faults: "mishaps",
+    faults: "random faults",
     /// Processes that crashed.
     crashes: "crashes",
     /// Crashes of all computers at once.
@@ -69,61 +69,61 @@ counters! {
     /// Disks that stood still for a while.
     disk_stalls: "disk stalls",
     /// Batches that a crash cut short and recovery removed.
-    torn_tails: "torn tails",
+    torn_tails: "torn writes",
     /// Recoveries that could not tell whether acknowledged data was lost.
-    uncertain_tails: "uncertain tails",
+    uncertain_tails: "uncertain log tails",
     /// Replicas whose log was damaged beyond repair.
-    lost_disks: "lost disks",
+    lost_disks: "replicas lost",
     /// Processes that were paused.
     pauses: "pauses",
     /// Links cut.
-    cuts: "cuts",
+    cuts: "partitions",
     /// Messages sent.
     messages: "messages",
     /// Messages lost at random.
     lost: "messages lost",
     /// Messages that arrived twice.
-    copied: "messages copied",
+    copied: "messages duplicated",
     /// Messages that were delayed for a long time.
-    delayed: "messages held",
+    delayed: "messages delayed",
     /// Messages that arrived after their sender's process had ended.
-    from_ended_processes: "messages from the dead",
+    from_ended_processes: "messages of crashed nodes",
     /// Membership changes that were done.
     changes: "membership changes",
     /// Leadership transfers requested.
-    transfers: "transfers asked for",
+    transfers: "leadership transfers",
     /// Times that messages on some links began to be delayed.
-    delayed_links: "murks",
+    delayed_links: "reorderings",
     /// Times that leadership was transferred again and again.
-    transfer_storms: "storms of transfers",
+    transfer_storms: "transfer storms",
     /// Times that a follower was to crash as a candidate, with unflushed data.
-    unflushed_candidates: "amnesias",
+    unflushed_candidates: "lost votes",
     /// Leaders that crashed when a follower had entries that their own disk lacked.
-    unflushed_leaders: "ghosts",
+    unflushed_leaders: "stale acks",
     /// Members that were isolated as candidates, in a later term than the leader.
-    isolated_candidates: "estrangements",
+    isolated_candidates: "isolated candidates",
     /// Leaders whose heartbeats were delayed until they led again.
-    late_heartbeats: "echoes",
+    late_heartbeats: "stale heartbeats",
     /// Faults that were triggered.
-    triggered_faults: "ambushes sprung",
+    triggered_faults: "triggered faults",
     /// Times that several membership changes were requested at once.
-    change_bursts: "bursts of changes",
+    change_bursts: "membership bursts",
     /// Logs that lost a durable bit or file.
-    corrupted_disks: "rotten disks",
+    corrupted_disks: "logs with bit rot",
     /// Disks replaced by empty ones.
-    replaced_disks: "disks replaced",
+    replaced_disks: "disks wiped",
     /// Steps by which lost replicas were replaced.
     repairs: "repair steps",
     /// Entries with a bit that flipped in memory.
     memory_flips: "bits flipped in memory",
     /// Clocks that jumped.
-    clock_jumps: "clock leaps",
+    clock_jumps: "clock jumps",
     /// Flushes of tables at a random time.
-    forced_flushes: "flushes asked for",
+    forced_flushes: "forced flushes",
     /// Trials in which a majority had to work without the other nodes.
-    minority_trials: "minority trials",
+    minority_trials: "majority checks",
     /// State machines whose fields were dropped and rebuilt.
-    rebuilds: "machines rebuilt",
+    rebuilds: "state machines rebuilt",
     /// Commands that were more work than they were allowed, and were rolled back.
     rolled_back: "commands rolled back",
     /// Reads with a response.
@@ -131,13 +131,13 @@ counters! {
     /// Writes of all kinds that were done.
     writes: "writes",
     /// Compare-and-sets that found another value.
-    mismatches: "mismatches",
+    mismatches: "compare-and-set failures",
     /// Operations refused.
-    refused: "refused",
+    refused: "operations refused",
     /// Operations of unknown outcome.
-    unknown: "unknown",
+    unknown: "unknown outcomes",
     /// Operations retried in a session.
-    repeats: "session repeats",
+    repeats: "retries in a session",
 }
 
 impl fmt::Display for Counters {

@@ -116,7 +116,7 @@ impl<C: SimulatedSystem> World<C> {
             Fault::Transfer => return self.transfer(node),
             Fault::Rebuild => {
                 self.trace_fault(
-                    "machine rebuilt",
+                    "state machine rebuilt",
                     &[node],
                     FaultDuration::Momentary,
                     format_args!(""),
@@ -249,7 +249,7 @@ impl<C: SimulatedSystem> World<C> {
         }
         self.counters.cuts += 1;
         let until_ns = self.until_ns();
-        self.cut_until("harassed leader", links, until_ns);
+        self.cut_until("leader partition", links, until_ns);
     }
 
     /// Cuts the links until `until_ns`.
@@ -353,7 +353,12 @@ impl<C: SimulatedSystem> World<C> {
         {
             self.start(joiner)?;
         }
-        self.trace_fault("change", &[node], FaultDuration::Momentary, format_args!("{change}"));
+        self.trace_fault(
+            "membership change",
+            &[node],
+            FaultDuration::Momentary,
+            format_args!("{change}"),
+        );
         let request = self.system.change_request(&change);
         self.send_request(node, request, PendingRequest::Change)
     }
@@ -387,7 +392,7 @@ impl<C: SimulatedSystem> World<C> {
             let links: Vec<Link> = links.map(|other| (other, leader)).collect();
             self.counters.cuts += 1;
             let until_ns = self.now_ns + self.rngs.faults.between(1, 200) * MILLISECOND;
-            self.cut_until("deaf during a transfer", links, until_ns);
+            self.cut_until("partition during a transfer", links, until_ns);
         }
         Ok(())
     }
@@ -425,7 +430,7 @@ impl<C: SimulatedSystem> World<C> {
     fn isolate_new_leaders(&mut self) {
         self.isolates_leaders_until_ns = self.until_ns() + 1_000 * MILLISECOND;
         self.trace_fault(
-            "haunt",
+            "partition of every leader",
             &[],
             FaultDuration::Until(self.isolates_leaders_until_ns),
             format_args!(""),
@@ -450,7 +455,7 @@ impl<C: SimulatedSystem> World<C> {
         }
         let ahead_ns = rng.below(3_000 * MILLISECOND);
         let text = format_args!("{} ms ahead", ahead_ns / MILLISECOND);
-        self.trace_fault("clock leaps", &[node], FaultDuration::Momentary, text);
+        self.trace_fault("monotonic clock jumps", &[node], FaultDuration::Momentary, text);
         self.computer(node).clock.jump(ahead_ns);
         self.handle_inputs(node)
     }

@@ -19,10 +19,10 @@ pub enum Finding {
 impl fmt::Display for Finding {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Self::Safety(what) => write!(formatter, "a promise was broken: {what}"),
-            Self::Liveness(what) => write!(formatter, "the cluster stood still: {what}"),
-            Self::Assertion(what) => write!(formatter, "an assertion is broken: {what}"),
-            Self::Simulator(what) => write!(formatter, "the simulator is wrong: {what}"),
+            Self::Safety(what) => write!(formatter, "safety violation: {what}"),
+            Self::Liveness(what) => write!(formatter, "liveness violation: {what}"),
+            Self::Assertion(what) => write!(formatter, "assertion failure: {what}"),
+            Self::Simulator(what) => write!(formatter, "simulator error: {what}"),
         }
     }
 }

@@ -184,7 +184,7 @@ impl Network {
             LinkAction::Lossy => {
                 self.set_link_fault(links, |link_fault| link_fault.is_lossy = true);
             }
-            LinkAction::Restore => self.restore(links),
+            LinkAction::Heal => self.restore(links),
         }
     }
 

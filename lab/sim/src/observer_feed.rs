@@ -147,9 +147,9 @@ impl<C: SimulatedSystem> World<C> {
         let fault = self.drawn_faults;
         let text = format!("{text}");
         let text = if text.is_empty() {
-            format!("mishap {fault}")
+            format!("random fault {fault}")
         } else {
-            format!("{text}; mishap {fault}")
+            format!("{text}; random fault {fault}")
         };
         self.trace_action(kind, nodes, duration, text);
     }

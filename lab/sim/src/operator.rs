@@ -30,13 +30,13 @@ impl<C: SimulatedSystem> World<C> {
         let Some(successor) = self.successor(&membership) else {
             // Scripted actions have damaged more replicas than there are spare computers.
             return match self.victim {
-                Some(_) => Err(Finding::Simulator("there is no spare computer".into())),
+                Some(_) => Err(Finding::Simulator("there is no spare machine".into())),
                 None => Ok(()),
             };
         };
         if !self.computer(successor).was_started {
             let text = format_args!("replaces {lost}");
-            self.trace_fault("new computer", &[successor], FaultDuration::Momentary, text);
+            self.trace_fault("new machine", &[successor], FaultDuration::Momentary, text);
             self.start(successor)?;
         }
         let change = next_step(&membership, lost, successor);

@@ -63,7 +63,7 @@ impl<C: SimulatedSystem> World<C> {
         let stalled_until_ns = self.now_ns + STALL_NS;
         let computer = self.computer(node);
         match action {
-            NodeAction::Stop => self.crash(node),
+            NodeAction::Kill => self.crash(node),
             NodeAction::Start => return self.start(node),
             NodeAction::Pause => {
                 computer.backlog.get_or_insert_default();
@@ -92,7 +92,7 @@ impl<C: SimulatedSystem> World<C> {
             NodeAction::FailWrite => computer.fails_next = true,
             NodeAction::StallDisk => computer.stalled_until_ns = stalled_until_ns,
             NodeAction::FillDisk => computer.is_full = true,
-            NodeAction::FreeDisk => {
+            NodeAction::RepairDisk => {
                 computer.is_full = false;
                 computer.stalled_until_ns = 0;
                 self.finish_disk_work(node);

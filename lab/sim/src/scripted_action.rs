@@ -2,10 +2,10 @@
 //! settings, each with its time, so that a run with actions can be repeated.
 //!
 //! ```text
-//!   2500:stop:1               at 2.5 seconds node 1 is stopped
+//!   2500:kill:1               at 2.5 seconds node 1 crashes
 //!   2500:cut:1-2              the link between 1 and 2; `1to2` is one direction, `1` all links of node 1
 //!   2500:write:0@2            client 0 writes through node 2
-//!   2500.125:hold:77          message 77 is delayed
+//!   2500.125:delay:77         message 77 is delayed
 //! ```
 
 use alloc::{format, string::String, vec::Vec};
@@ -50,9 +50,9 @@ pub enum LinkSelection {
     From(NodeId, NodeId),
 }
 
-/// Defines an enum of actions with their names.
+/// Defines an enum of actions with their names. A name after `|` is an alias, which earlier versions wrote in links.
 macro_rules! named_actions {
-    ($(#[$about:meta])* $type:ident { $($(#[$doc:meta])* $kind:ident, $name:literal;)* }) => {
+    ($(#[$about:meta])* $type:ident { $($(#[$doc:meta])* $kind:ident, $name:literal $(| $former:literal)?;)* }) => {
         $(#[$about])*
         #[derive(Clone, Copy, Debug, PartialEq, Eq)]
         pub enum $type {
@@ -72,7 +72,10 @@ macro_rules! named_actions {
             }
 
             fn named(name: &str) -> Option<Self> {
-                Self::ALL.into_iter().find(|action| action.name() == name)
+                match name {
+                    $($name $(| $former)? => Some(Self::$kind),)*
+                    _ => None,
+                }
             }
         }
     };
@@ -82,7 +85,7 @@ named_actions! {
     /// An action on a node.
     NodeAction {
         /// Its process crashes and stays down.
-        Stop, "stop";
+        Kill, "kill" | "stop";
         /// Its process starts.
         Start, "start";
         /// Its process is paused.
@@ -90,23 +93,23 @@ named_actions! {
         /// Its process continues.
         Resume, "resume";
         /// Its clock jumps ahead by more than it waits for a leader.
-        JumpClock, "rush";
+        JumpClock, "expire-timer" | "rush";
         /// Its timer fires a second later, unless it is set again before.
-        DelayTimer, "doze";
+        DelayTimer, "delay-timer" | "doze";
         /// The power fails during its next write. Then it starts again.
-        CrashInWrite, "tear";
+        CrashInWrite, "torn-write" | "tear";
         /// Its next write fails. Then it starts again.
-        FailWrite, "fail";
+        FailWrite, "fail-write" | "fail";
         /// Its current writes are done a second later.
-        DelayWrites, "lag";
+        DelayWrites, "delay-writes" | "lag";
         /// Its disk stands still.
-        StallDisk, "stall";
+        StallDisk, "stall-disk" | "stall";
         /// Its disk has no room for new files.
-        FillDisk, "fill";
+        FillDisk, "fill-disk" | "fill";
         /// Its disk works again and has room.
-        FreeDisk, "free";
+        RepairDisk, "repair-disk" | "free";
         /// A bit flips in the last data written to its log.
-        FlipBit, "flip";
+        FlipBit, "flip-bit" | "flip";
     }
 }
 
@@ -120,7 +123,7 @@ named_actions! {
         /// Every second message is lost.
         Lossy, "lossy";
         /// All their faults end.
-        Restore, "mend";
+        Heal, "heal" | "mend";
     }
 }
 
@@ -128,11 +131,11 @@ named_actions! {
     /// An action on a message in flight.
     MessageAction {
         /// It arrives a second later.
-        Delay, "hold";
+        Delay, "delay" | "hold";
         /// It arrives now.
-        DeliverNow, "hurry";
+        DeliverNow, "deliver" | "hurry";
         /// It is lost.
-        Drop, "lose";
+        Drop, "drop" | "lose";
     }
 }
 
@@ -221,7 +224,7 @@ impl fmt::Display for UnknownAction {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(
             formatter,
-            "`{}` is not an action: try `2500:stop:1`, `2500:cut:1-2`, `2500:write:0@2`; ",
+            "`{}` is not an action: try `2500:kill:1`, `2500:cut:1-2`, `2500:write:0@2`; ",
             self.0
         )?;
         formatter.write_str("there are:")?;
@@ -255,18 +258,18 @@ fn parse_action(text: &str) -> Option<ScheduledAction> {
     }
     let fraction: u64 = format!("{fraction:0<6}").parse().ok()?;
     let at_ns = whole_ms.parse::<u64>().ok()?.checked_mul(MILLISECOND)?.checked_add(fraction)?;
-    let deed = if let Some(deed) = NodeAction::named(name) {
-        ScriptedAction::Node(deed, parse_node(target)?)
-    } else if let Some(deed) = LinkAction::named(name) {
-        ScriptedAction::Links(deed, parse_links(target)?)
-    } else if let Some(deed) = MessageAction::named(name) {
-        ScriptedAction::Message(deed, target.parse().ok()?)
+    let action = if let Some(action) = NodeAction::named(name) {
+        ScriptedAction::Node(action, parse_node(target)?)
+    } else if let Some(action) = LinkAction::named(name) {
+        ScriptedAction::Links(action, parse_links(target)?)
+    } else if let Some(action) = MessageAction::named(name) {
+        ScriptedAction::Message(action, target.parse().ok()?)
     } else {
-        let action = ClientAction::ALL.into_iter().find(|action| action.name() == name)?;
+        let action = ClientAction::named(name)?;
         let (client, at) = target.split_once('@')?;
         ScriptedAction::Client(action, client.parse().ok()?, parse_node(at)?)
     };
-    Some(ScheduledAction { at_ns, action: deed })
+    Some(ScheduledAction { at_ns, action })
 }
 
 fn parse_node(text: &str) -> Option<NodeId> {
@@ -295,24 +298,24 @@ mod tests {
     #[test]
     fn an_action_is_parsed_from_its_own_text() {
         for text in [
-            "2500:stop:1",
-            "0.000001:flip:3",
+            "2500:kill:1",
+            "0.000001:flip-bit:3",
             "17.25:cut:1-2",
             "17.25:slow:2to1",
-            "17:mend:3",
-            "9:hold:77",
+            "17:heal:3",
+            "9:delay:77",
             "9:write:0@2",
-            "9:glance:11@3",
+            "9:stale-read:11@3",
         ] {
             let scheduled: ScheduledAction = text.parse().expect("the text is an action");
             assert_eq!(scheduled.to_string(), text);
         }
-        let scheduled: ScheduledAction = "17.250:stop:1".parse().expect("the text is an action");
+        let scheduled: ScheduledAction = "17.250:kill:1".parse().expect("the text is an action");
         assert_eq!(
             scheduled,
             ScheduledAction {
                 at_ns: 17_250_000,
-                action: ScriptedAction::Node(NodeAction::Stop, NodeId(1))
+                action: ScriptedAction::Node(NodeAction::Kill, NodeId(1))
             }
         );
     }
@@ -321,16 +324,16 @@ mod tests {
     fn an_error_names_the_text_that_is_no_action() {
         for text in [
             "",
-            "stop:1",
-            "1:stop",
-            "1:stop:0",
-            "1:stop:x",
+            "kill:1",
+            "1:kill",
+            "1:kill:0",
+            "1:kill:x",
             "1:cut:1-1",
             "1:jump:1",
-            "1.1234567:stop:1",
+            "1.1234567:kill:1",
             "1:write:0",
-            "99999999999999:stop:1",
-            "1.-1:stop:1",
+            "99999999999999:kill:1",
+            "1.-1:kill:1",
         ] {
             let unknown = text.parse::<ScheduledAction>().expect_err(text);
             assert!(

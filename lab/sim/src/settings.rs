@@ -178,7 +178,7 @@ impl Settings {
     /// Settings for a demonstration: no faults except by scripted actions, messages that take ten milliseconds, and a
     /// few clients that send requests now and then.
     #[must_use]
-    pub fn calm(seed: u64) -> Self {
+    pub fn fault_free(seed: u64) -> Self {
         Self {
             seed,
             nodes: 3,

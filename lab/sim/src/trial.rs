@@ -133,7 +133,12 @@ impl<C: SimulatedSystem> World<C> {
 
     fn break_node(&mut self, node: NodeId, majority: &BTreeSet<NodeId>) {
         let fault = *self.rngs.faults.pick(&MINORITY_FAULTS).expect("some faults");
-        self.trace_fault("trial", &[node], FaultDuration::UntilReported, format_args!("{fault:?}"));
+        self.trace_fault(
+            "majority check",
+            &[node],
+            FaultDuration::UntilReported,
+            format_args!("{fault:?}"),
+        );
         let to_majority: Vec<Link> = majority.iter().map(|other| (node, *other)).collect();
         let from_majority: Vec<Link> = majority.iter().map(|other| (*other, node)).collect();
         match fault {

@@ -89,7 +89,7 @@ impl<C: SimulatedSystem> World<C> {
         };
         let skips = if rng.ratio(1, 2) { 0 } else { rng.below(4) };
         let text = format_args!("{fault} when it {}, after {skips}", trigger.name());
-        self.trace_fault("ambush laid", &[node], FaultDuration::Momentary, text);
+        self.trace_fault("trigger set", &[node], FaultDuration::Momentary, text);
         self.computer(node).triggered_fault = Some(TriggeredFault { trigger, skips, fault });
     }
 
@@ -108,7 +108,12 @@ impl<C: SimulatedSystem> World<C> {
         let fault = triggered.fault;
         self.computer(node).triggered_fault = None;
         self.counters.triggered_faults += 1;
-        self.trace_fault("ambush", &[node], FaultDuration::Momentary, format_args!("{fault}"));
+        self.trace_fault(
+            "triggered fault",
+            &[node],
+            FaultDuration::Momentary,
+            format_args!("{fault}"),
+        );
         let rng = &mut self.rngs.faults;
         let wait_ns = if rng.ratio(1, 2) { 0 } else { rng.below(3 * MILLISECOND) };
         self.events.plan(self.now_ns + wait_ns, Event::PlannedFault { node, fault });

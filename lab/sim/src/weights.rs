@@ -5,9 +5,10 @@ use core::{fmt, str::FromStr};
 
 use kernel::Rng;
 
-/// Defines the kinds and their weights from one list of `field: Variant, "name", largest weight;`.
+/// Defines the kinds and their weights from one list of `field: Variant, "name", largest weight;`. A name after
+/// `|` is an alias, which earlier versions wrote in commands and links.
 macro_rules! faults {
-    ($($(#[$doc:meta])* $field:ident: $kind:ident, $name:literal, $most:literal;)*) => {
+    ($($(#[$doc:meta])* $field:ident: $kind:ident, $name:literal $(| $former:literal)?, $most:literal;)*) => {
         /// A kind of injected fault.
         #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
         pub enum Fault {
@@ -23,6 +24,13 @@ macro_rules! faults {
             pub const fn name(self) -> &'static str {
                 match self {
                     $(Self::$kind => $name,)*
+                }
+            }
+
+            fn named(name: &str) -> Option<Self> {
+                match name {
+                    $($name $(| $former)? => Some(Self::$kind),)*
+                    _ => None,
                 }
             }
 
@@ -76,52 +84,52 @@ faults! {
     /// Each node can reach only its two neighbours.
     ring: Ring, "ring", 3;
     /// The leader can reach only a few nodes, and perhaps crashes at its next write or a while later.
-    isolate_leader: IsolateLeader, "harass", 20;
+    isolate_leader: IsolateLeader, "partition-leader" | "harass", 20;
     /// Random links are cut in one direction.
     one_way: OneWay, "one-way", 6;
     /// One disk stands still for a while.
-    disk_stall: DiskStall, "stall", 4;
+    disk_stall: DiskStall, "disk-stall" | "stall", 4;
     /// One disk has no room for new files for a while.
-    disk_full: DiskFull, "full", 3;
+    disk_full: DiskFull, "disk-full" | "full", 3;
     /// One write or flush fails; the node must stop.
     disk_failure: DiskFailure, "disk-failure", 3;
     /// The membership changes.
-    change: Change, "change", 10;
+    change: Change, "membership-change" | "change", 10;
     /// A transfer of leadership is requested.
     transfer: Transfer, "transfer", 5;
     /// A state machine's fields are dropped and rebuilt from the tables.
     rebuild: Rebuild, "rebuild", 3;
     /// Messages from or to one node are delayed.
-    delay_node: DelayNode, "murk", 12;
+    delay_node: DelayNode, "reorder-node" | "murk", 12;
     /// Each node gets a fault that begins when it becomes a candidate or the leader, writes or commits.
-    on_trigger: OnTrigger, "ambush", 20;
+    on_trigger: OnTrigger, "triggered-fault" | "ambush", 20;
     /// For a while, each new leader is isolated at once.
-    isolate_new_leaders: IsolateNewLeaders, "haunt", 15;
+    isolate_new_leaders: IsolateNewLeaders, "partition-every-leader" | "haunt", 15;
     /// Several membership changes are requested at once, from several nodes.
-    change_burst: ChangeBurst, "burst", 5;
+    change_burst: ChangeBurst, "membership-burst" | "burst", 5;
     /// A durable bit of a log flips, or a file vanishes.
-    disk_corruption: DiskCorruption, "rot", 6;
+    disk_corruption: DiskCorruption, "bit-rot" | "rot", 6;
     /// A disk is replaced by an empty one.
-    disk_replacement: DiskReplacement, "wipe", 3;
+    disk_replacement: DiskReplacement, "disk-wipe" | "wipe", 3;
     /// A clock jumps.
-    clock_jump: ClockJump, "leap", 4;
+    clock_jump: ClockJump, "clock-jump" | "leap", 4;
     /// The tables are flushed, so that the log can be compacted.
     flush_tables: FlushTables, "compact", 4;
     /// All messages are delayed, and perhaps the leader crashes.
-    delay_all: DelayAll, "fog", 8;
+    delay_all: DelayAll, "reorder-all" | "fog", 8;
     /// Leadership is transferred again and again.
-    transfer_storm: TransferStorm, "storm", 8;
+    transfer_storm: TransferStorm, "transfer-storm" | "storm", 8;
     /// A follower's disk stands still, and the leader crashes. When the follower becomes a candidate, it crashes too
     /// and loses its unflushed data.
-    unflushed_candidate: UnflushedCandidate, "amnesia", 8;
+    unflushed_candidate: UnflushedCandidate, "lost-vote" | "amnesia", 8;
     /// A leader's disk stands still. Only one follower gets its messages, and the leader crashes before its own disk
     /// has these entries. The follower's acknowledgements come late.
-    unflushed_leader: UnflushedLeader, "ghost", 8;
+    unflushed_leader: UnflushedLeader, "stale-ack" | "ghost", 8;
     /// Leadership is transferred to a node, which is isolated when it becomes a candidate.
-    isolate_candidate: IsolateCandidate, "estrange", 8;
+    isolate_candidate: IsolateCandidate, "isolate-candidate" | "estrange", 8;
     /// Heartbeats of a leader arrive when it leads again, in a later term. Then another node leads, and the old leader
     /// may not learn of it.
-    late_heartbeats: LateHeartbeats, "echo", 8;
+    late_heartbeats: LateHeartbeats, "stale-heartbeat" | "echo", 8;
 }
 
 impl FaultWeights {
@@ -170,8 +178,7 @@ impl FromStr for Fault {
     type Err = UnknownFault;
 
     fn from_str(name: &str) -> Result<Self, UnknownFault> {
-        let found = Self::ALL.into_iter().find(|fault| fault.name() == name);
-        found.ok_or_else(|| UnknownFault(name.into()))
+        Self::named(name).ok_or_else(|| UnknownFault(name.into()))
     }
 }
 

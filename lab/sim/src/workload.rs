@@ -135,9 +135,15 @@ impl ClientAction {
         match self {
             Self::Write => "write",
             Self::Read => "read",
-            Self::ReadLocal => "glance",
+            Self::ReadLocal => "stale-read",
             Self::Complete => "complete",
         }
+    }
+
+    /// Finds an action by its name, or by the alias that earlier versions wrote in links.
+    pub(crate) fn named(name: &str) -> Option<Self> {
+        let alias = (name == "glance").then_some(Self::ReadLocal);
+        alias.or_else(|| Self::ALL.into_iter().find(|action| action.name() == name))
     }
 }
 

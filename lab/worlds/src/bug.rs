@@ -5,16 +5,16 @@
 //!
 //! run: archipel sim --seed 17 --nodes 3
 //! kind: safety
-//! words: what clients saw of key1 is not linearizable:
+//! message: what clients saw of key1 is not linearizable:
 //! found in: 39900a8
-//! mended: yes
-//! needs: messages held, elections
+//! fixed: yes
+//! needs: messages delayed, elections
 //! ```
 //! A line that begins with a space continues the line before it.
 
 use std::{collections::BTreeMap, fmt};
 
-use crate::{BugKind, FoundBug, Scenario, ScenarioError};
+use crate::{BugKind, FoundBug, Scenario, ScenarioError, former_counter_name};
 
 /// The command that runs a scenario.
 const COMMAND: &str = "archipel sim ";
@@ -51,7 +51,8 @@ impl Bug {
             .ok_or_else(|| ScenarioError::new("there is no empty line after the description"))?;
         let fields = fields.replace("\n ", " ");
         let pairs = fields.lines().filter_map(|line| line.split_once(": "));
-        let fields: BTreeMap<&str, &str> = pairs.collect();
+        let fields: BTreeMap<&str, &str> =
+            pairs.map(|(name, value)| (current_field_name(name), value)).collect();
         let field = |name: &str| {
             let value = fields.get(name).copied();
             value.ok_or_else(|| ScenarioError::new(format!("there is no line `{name}: `")))
@@ -68,15 +69,15 @@ impl Bug {
             scenario: options.parse()?,
             found_bug: FoundBug {
                 kind: kind.ok_or_else(|| ScenarioError::new("`kind` is missing or unknown"))?,
-                description: field("words")?.to_owned(),
+                description: field("message")?.to_owned(),
             },
             found_in_commit: field("found in")?.to_owned(),
-            is_fixed: match field("mended")? {
+            is_fixed: match field("fixed")? {
                 "yes" => true,
                 "no" => false,
                 other => {
                     return Err(ScenarioError::new(format!(
-                        "`mended` is {other}, but must be yes or no"
+                        "`fixed` is {other}, but must be yes or no"
                     )));
                 }
             },
@@ -98,7 +99,9 @@ impl Bug {
     ) -> Result<Vec<&str>, ScenarioError> {
         let mut unmet = Vec::new();
         for need in &self.required_counters {
-            let counter = exercised.iter().find(|(name, _)| name == need);
+            let counter = exercised
+                .iter()
+                .find(|(name, _)| name == need || former_counter_name(name) == need);
             let (_, count) = counter.ok_or_else(|| {
                 ScenarioError::new(format!("the simulator has no counter `{need}`"))
             })?;
@@ -125,13 +128,22 @@ impl fmt::Display for Bug {
         writeln!(formatter)?;
         write_wrapped(formatter, &format!("run: {COMMAND}{}", self.scenario), " ")?;
         writeln!(formatter, "kind: {}", self.found_bug.kind)?;
-        write_wrapped(formatter, &format!("words: {}", self.found_bug.summary()), " ")?;
+        write_wrapped(formatter, &format!("message: {}", self.found_bug.summary()), " ")?;
         writeln!(formatter, "found in: {}", self.found_in_commit)?;
-        writeln!(formatter, "mended: {}", if self.is_fixed { "yes" } else { "no" })?;
+        writeln!(formatter, "fixed: {}", if self.is_fixed { "yes" } else { "no" })?;
         if !self.required_counters.is_empty() {
             writeln!(formatter, "needs: {}", self.required_counters.join(", "))?;
         }
         Ok(())
+    }
+}
+
+/// The name of a field, given that name or the one that earlier versions wrote.
+fn current_field_name(name: &str) -> &str {
+    match name {
+        "words" => "message",
+        "mended" => "fixed",
+        _ => name,
     }
 }
 
@@ -160,9 +172,9 @@ Two replicas led in one term.
 
 run: archipel sim --seed 17 --nodes 3
 kind: safety
-words: 1.2 and 3.1 lead in term 17
+message: 1.2 and 3.1 lead in term 17
 found in: 39900a8
-mended: yes
+fixed: yes
 needs: elections, crashes
 ";
 
@@ -179,7 +191,7 @@ needs: elections, crashes
         let mut bug = Bug::parse(TEXT).expect("it is a bug");
         bug.description = "It was long and went on and on. ".repeat(9).trim_end().to_owned();
         bug.scenario.skipped_faults.numbers = (1..20).collect();
-        for name in ["nodes", "clients", "keys", "think-ms", "wire", "spares", "loss-per-mille"] {
+        for name in ["nodes", "clients", "keys", "think-time", "jitter", "spares", "loss-rate"] {
             bug.scenario = bug.scenario.with_override(name, 3);
         }
         let text = bug.to_string();
@@ -201,7 +213,7 @@ needs: elections, crashes
         let error_without =
             |line: &str| Bug::parse(&TEXT.replace(line, "")).expect_err("a field is missing");
         assert_eq!(error_without("kind: safety\n").to_string(), "`kind` is missing or unknown");
-        assert_eq!(error_without("mended: yes\n").to_string(), "there is no line `mended: `");
+        assert_eq!(error_without("fixed: yes\n").to_string(), "there is no line `fixed: `");
         assert_eq!(
             error_without("archipel sim").to_string(),
             "` --seed 17 --nodes 3` does not begin with archipel sim "

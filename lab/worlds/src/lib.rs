@@ -23,6 +23,7 @@ mod caption;
 mod chat;
 pub mod dht;
 pub mod dynamo;
+mod former_counters;
 mod kv;
 mod market;
 mod outcome;
@@ -44,6 +45,7 @@ pub mod trace;
 pub use bug::Bug;
 pub use caption::Caption;
 pub use chat::Chat;
+pub use former_counters::former_counter_name;
 pub use kv::{KV_PRINTER, Kv};
 pub use market::{Market, MarketHistory};
 pub use mutants::{MUTANTS, Mutant};
@@ -53,7 +55,10 @@ pub use queue::WorkQueue;
 pub use raft_cluster::{KvCluster, QueueCluster, RaftCluster};
 pub use raft_node::RaftNode;
 pub use redb_disk::RedbDisk;
-pub use scenario::{LIST_OPTIONS, OVERRIDES, Override, Scenario, ScenarioError, SystemKind};
+pub use scenario::{
+    OVERRIDES, OptionSpec, Override, Scenario, ScenarioError, SystemKind, ValueKind,
+    parse_duration, scenario_options,
+};
 pub use search::{FinishedRun, RUN_TIMEOUT, Search, SearchTotals};
 pub use shrink::{RunSize, ShrinkResult, shrink};
 pub use store::Store;

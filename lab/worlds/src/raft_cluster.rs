@@ -62,14 +62,14 @@ impl<S: System> RaftCluster<S> {
     /// A cluster for a run that people watch. It has the default configuration, but each message carries only one
     /// entry.
     #[must_use]
-    pub fn calm(seed: u64) -> Self {
+    pub fn fault_free(seed: u64) -> Self {
         let config = Config { batch_bytes_max: 1, ..Config::default() };
         Self {
             config,
             redb_cache_bytes: None,
             announces_format: false,
             mutant: None,
-            system: S::calm(seed),
+            system: S::fault_free(seed),
         }
     }
 

@@ -23,7 +23,7 @@ pub trait System {
 
     /// A system for a run that people watch: without rare settings and extra requests.
     #[must_use]
-    fn calm(seed: u64) -> Self
+    fn fault_free(seed: u64) -> Self
     where
         Self: Sized,
     {

@@ -110,7 +110,7 @@ impl LabSession {
                     json!({ "steps": steps.map(|step| view::summary(timeline, step)).collect::<Vec<_>>() }),
                 )
             }
-            "deed" => add_actions(timeline, request),
+            "action" => add_actions(timeline, request),
             _ => Err("the lab has no such request".to_owned()),
         }
     }
@@ -187,21 +187,19 @@ fn add_actions(timeline: &Timeline, request: &Value) -> Result<Value, String> {
     let at_ns = report.trace.steps[step].at_ns + 1;
     let mut options = report.options.clone();
     options.actions.retain(|action| action.at_ns <= at_ns);
-    for text in request["deed"].as_str().unwrap_or_default().split(',') {
+    for text in request["action"].as_str().unwrap_or_default().split(',') {
         options.actions.extend(translate(text)?.map(|action| Action { at_ns, ..action }));
     }
     Ok(json!({ "scenario": LabSession::scenario(&options, report.seed), "at": view::to_us(at_ns) }))
 }
 
-/// Translates an action of the page, such as `stop:1` or `mend:0-2`. The lab's disks need no repair.
+/// Translates an action of the page, such as `kill:1` or `heal:0-2`. The lab's disks need no repair.
 fn translate(text: &str) -> Result<Option<Action>, String> {
     let (verb, target) = text.split_once(':').ok_or("an action needs a target")?;
     let names = format!("n{}", target.replace('-', "-n").replace("to", "ton"));
     let text = match verb {
-        "free" => return Ok(None),
-        "lose" => format!("0:drop:{target}"),
-        "stop" => format!("0:kill:{names}"),
-        "mend" => format!("0:heal:{names}"),
+        "repair-disk" => return Ok(None),
+        "drop" => format!("0:drop:{target}"),
         _ => format!("0:{verb}:{names}"),
     };
     text.parse().map(Some)

@@ -324,9 +324,10 @@ fn a_reader_adds_faults_in_the_player_and_a_link_chooses_nothing_else() {
     assert_eq!(changed["lab"], json!({ "before": { "count": 0 }, "shown": { "count": 1 } }));
     assert_eq!(adding["flights"].as_array().unwrap().len(), 2);
 
-    let deed = format!("lose:{},cut:0to1,pause:2,free:0", adding["flights"][0][0]);
+    let action = format!("drop:{},cut:0to1,pause:2,repair-disk:0", adding["flights"][0][0]);
     let scenario =
-        ask(json!({ "ask": "deed", "step": adding["step"], "deed": deed }))["scenario"].clone();
+        ask(json!({ "ask": "action", "step": adding["step"], "action": action }))["scenario"]
+            .clone();
     assert_eq!(ask(json!({ "ask": "open", "scenario": scenario }))["scenario"], scenario);
     assert_eq!(ask(json!({ "ask": "moment", "step": adding["step"] }))["flights"][0][7], "lost");
     let later = ask(json!({ "ask": "moment", "us": 5e6 }));
@@ -338,7 +339,7 @@ fn a_reader_adds_faults_in_the_player_and_a_link_chooses_nothing_else() {
     let last = ask(json!({ "ask": "moment", "us": 1e9 }));
     assert_eq!((&last["links"], &last["nodes"][2]["state"]), (&json!([]), &json!("up")));
     assert!(
-        ask(json!({ "ask": "deed", "step": last["step"], "deed": "stop:1" }))["refusal"]
+        ask(json!({ "ask": "action", "step": last["step"], "action": "kill:1" }))["refusal"]
             .is_string()
     );
 }

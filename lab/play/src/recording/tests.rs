@@ -148,13 +148,13 @@ fn a_message_is_received_after_it_was_sent() {
     assert!(checked > 30_000 && lost > 1_000 && restarts > 20, "{checked} {lost} {restarts}");
 }
 
-/// The recordings of a calm cluster that has lost its leader, as a node collects them: the leader has none.
+/// The recordings of a cluster that has lost its leader, as a node collects them: the leader has none.
 fn recording_without_leader() -> (Recording, NodeId) {
-    let scenario = "--seed 7 --calm 1 --nodes 3".parse::<Scenario>().unwrap();
+    let scenario = "--seed 7 --no-faults --nodes 3".parse::<Scenario>().unwrap();
     let mut player = Player::new(scenario.clone()).unwrap();
     player.run(2_000_000_000, u64::MAX);
     let leader = player.timeline.leader_at(player.timeline.steps.len() - 1).unwrap();
-    let scenario: Scenario = format!("{scenario} --deeds 2000:stop:{leader}").parse().unwrap();
+    let scenario: Scenario = format!("{scenario} --actions 2000:kill:{leader}").parse().unwrap();
     let mut recorded = record(&scenario, 3_500_000_000, usize::MAX);
     recorded.nodes.remove(&leader);
     let mut nodes: Vec<NodeRecording> = recorded.nodes.into_values().collect();

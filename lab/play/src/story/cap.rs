@@ -13,10 +13,10 @@ pub(super) static STORY: Story = Story {
         "The same partition in two stores. One refuses some clients, the other accepts everything: the CAP theorem.",
         "La même partition dans deux bases. L'une refuse des clients, l'autre accepte tout : le théorème CAP.",
     ],
-    scenario: "--seed 5 --calm 1 --nodes 5 --spares 0 --clients 2 --keys 1 --idle-clients 1 --sessions-percent 0",
+    scenario: "--seed 5 --no-faults --nodes 5 --spares 0 --clients 2 --keys 1 --scripted-clients --sessions-percent 0",
     later_scenario: Some((
         2,
-        "--system dynamo --seed 5 --calm 1 --nodes 5 --clients 2 --keys 1 --idle-clients 1",
+        "--system dynamo --seed 5 --no-faults --nodes 5 --clients 2 --keys 1 --scripted-clients",
     )),
     parts: &[
         Part {
@@ -108,7 +108,7 @@ pub(super) static STORY: Story = Story {
                 ],
                 2,
             ),
-            actions: |_| vec!["0:mend:1".to_owned(), "0:mend:2".to_owned()],
+            actions: |_| vec!["0:heal:1".to_owned(), "0:heal:2".to_owned()],
             is_question_ready: immediately,
             has_ended: |run| have_merged(run, 2),
             answer: |run| values(run, run.nodes()).first().map_or(0, Vec::len),

@@ -12,7 +12,7 @@ pub(super) static STORY: Story = Story {
         "Three nodes start and elect a leader. Then the leader crashes.",
         "Trois nœuds démarrent et élisent un leader. Puis le leader tombe en panne.",
     ],
-    scenario: "--seed 9 --calm 1 --nodes 3 --spares 0 --clients 1 --idle-clients 1",
+    scenario: "--seed 9 --no-faults --nodes 3 --spares 0 --clients 1 --scripted-clients",
     later_scenario: None,
     parts: &[
         Part {
@@ -52,7 +52,7 @@ pub(super) static STORY: Story = Story {
                 ],
                 1,
             ),
-            actions: |run| vec![format!("0:stop:{}", run.leader())],
+            actions: |run| vec![format!("0:kill:{}", run.leader())],
             is_question_ready: immediately,
             has_ended: |run| !run.leaders().is_empty() && run.elapsed_ms() > 50,
             answer: |run| run.leaders().len(),

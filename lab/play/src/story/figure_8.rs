@@ -16,7 +16,7 @@ pub(super) static STORY: Story = Story {
         "Trois nœuds sur cinq ont une entrée sur disque, et elle peut encore être remplacée. C'est pourquoi un leader \
          ne valide pas les entrées de mandats antérieurs en comptant les réplicas.",
     ],
-    scenario: "--seed 1 --calm 1 --nodes 5 --spares 0 --clients 1 --idle-clients 1 --sessions-percent 0",
+    scenario: "--seed 1 --no-faults --nodes 5 --spares 0 --clients 1 --scripted-clients --sessions-percent 0",
     later_scenario: None,
     parts: &[
         Part {
@@ -80,10 +80,10 @@ pub(super) static STORY: Story = Story {
             choices: Choices::Texts(&[["Yes", "Oui"], ["No", "Non"]], 0),
             actions: |run| {
                 let holders = holders(run, newest_entry(run));
-                let stopped = holders.iter().map(|node| format!("0:stop:{node}"));
+                let stopped = holders.iter().map(|node| format!("0:kill:{node}"));
                 // The timers of the other nodes are delayed, so that there is only one candidate.
                 let others = run.nodes_except(&holders).into_iter().skip(1);
-                stopped.chain(others.map(|node| format!("0:doze:{node}"))).collect()
+                stopped.chain(others.map(|node| format!("0:delay-timer:{node}"))).collect()
             },
             is_question_ready: immediately,
             has_ended: |run| {
@@ -116,12 +116,12 @@ pub(super) static STORY: Story = Story {
                 let leader = run.leader();
                 let down = run.nodes().filter(|node| run.node(*node).state == ProcessState::Down);
                 let back =
-                    down.flat_map(|node| [format!("0:mend:{node}"), format!("5:start:{node}")]);
+                    down.flat_map(|node| [format!("0:heal:{node}"), format!("5:start:{node}")]);
                 let others = run.nodes().filter(|node| run.node(*node).state == ProcessState::Up);
                 let others = others.filter(|node| *node != leader);
                 drop_messages(run)
-                    .chain([format!("0:stop:{leader}")])
-                    .chain(others.map(|node| format!("0:doze:{node}")))
+                    .chain([format!("0:kill:{leader}")])
+                    .chain(others.map(|node| format!("0:delay-timer:{node}")))
                     .chain(back)
                     .collect()
             },
@@ -158,7 +158,7 @@ pub(super) static STORY: Story = Story {
                     run.last_entry(*node).term == latest
                         && run.node(*node).state == ProcessState::Up
                 };
-                let stopped = run.nodes().filter(has_latest).map(|node| format!("0:stop:{node}"));
+                let stopped = run.nodes().filter(has_latest).map(|node| format!("0:kill:{node}"));
                 let down = run.nodes().filter(|node| run.node(*node).state == ProcessState::Down);
                 let back = down.map(|node| format!("5:start:{node}"));
                 drop_messages(run).chain(stopped).chain(back).collect()
@@ -205,5 +205,5 @@ fn old_entry(run: &PartRun<'_>) -> EntryId {
 
 /// The actions that drop all messages in flight.
 fn drop_messages(run: &PartRun<'_>) -> impl Iterator<Item = String> {
-    run.messages().map(|message| format!("0:lose:{}", message.id))
+    run.messages().map(|message| format!("0:drop:{}", message.id))
 }

@@ -10,7 +10,7 @@ pub(super) static STORY: Story = Story {
         "A client gets no response and sends its write again. Does the write take effect once or twice?",
         "Un client ne reçoit pas de réponse et renvoie son écriture. Prend-elle effet une fois ou deux fois ?",
     ],
-    scenario: "--seed 7 --calm 1 --nodes 3 --spares 0 --clients 1 --idle-clients 1 --sessions-percent 100",
+    scenario: "--seed 7 --no-faults --nodes 3 --spares 0 --clients 1 --scripted-clients --sessions-percent 100",
     later_scenario: None,
     parts: &[
         Part {
@@ -48,7 +48,7 @@ pub(super) static STORY: Story = Story {
             ),
             actions: |run| {
                 let leader = run.leader();
-                vec![format!("0:write:0@{leader}"), format!("12:stop:{leader}")]
+                vec![format!("0:write:0@{leader}"), format!("12:kill:{leader}")]
             },
             is_question_ready: immediately,
             has_ended: |run| !run.leaders().is_empty() && run.elapsed_ms() > 20,

@@ -14,7 +14,7 @@ pub(super) static STORY: Story = Story {
         "Un nœud redémarre, et a peut-être perdu des entrées qu'il a acquittées. Sa voix pourrait maintenant causer la \
          perte d'une écriture.",
     ],
-    scenario: "--seed 6 --calm 1 --nodes 3 --spares 0 --clients 1 --idle-clients 1 --value-bytes-max 3000",
+    scenario: "--seed 6 --no-faults --nodes 3 --spares 0 --clients 1 --scripted-clients --max-value-bytes 3000",
     later_scenario: None,
     parts: &[
         Part {
@@ -54,9 +54,9 @@ pub(super) static STORY: Story = Story {
                 let damaged = run.nodes_except(&[leader])[0];
                 vec![
                     format!("0:write:0@{leader}"),
-                    format!("150:stop:{damaged}"),
-                    format!("155:flip:{damaged}"),
-                    format!("200:stop:{leader}"),
+                    format!("150:kill:{damaged}"),
+                    format!("155:flip-bit:{damaged}"),
+                    format!("200:kill:{leader}"),
                     format!("210:start:{damaged}"),
                 ]
             },

@@ -159,7 +159,7 @@ fn run_story(story: &Story, part_index: usize) -> Option<FinishedPart> {
             let at_ns = begin_ns + 1 + action.at_ns;
             scenario.actions.push(ScheduledAction { at_ns, ..action });
             // A stale read gets its response at once, so its question must come before it.
-            if !text.contains(":glance:") {
+            if !text.contains(":stale-read:") {
                 last_action_ns = last_action_ns.max(at_ns);
             }
         }

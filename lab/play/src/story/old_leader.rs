@@ -13,7 +13,7 @@ pub(super) static STORY: Story = Story {
         "For a while, two nodes are leaders, in different terms. Only one of them can commit entries.",
         "Pendant un moment, deux nœuds sont leaders, dans des mandats différents. Un seul peut valider des entrées.",
     ],
-    scenario: "--seed 5 --calm 1 --nodes 5 --spares 0 --clients 1 --idle-clients 1 --sessions-percent 0",
+    scenario: "--seed 5 --no-faults --nodes 5 --spares 0 --clients 1 --scripted-clients --sessions-percent 0",
     later_scenario: None,
     parts: &[
         Part {
@@ -107,7 +107,7 @@ pub(super) static STORY: Story = Story {
                 ],
                 1,
             ),
-            actions: |run| vec![format!("0:mend:{}", isolated_node(run))],
+            actions: |run| vec![format!("0:heal:{}", isolated_node(run))],
             is_question_ready: immediately,
             has_ended: |run| {
                 let old = isolated_node(run);

@@ -12,7 +12,7 @@ pub(super) static STORY: Story = Story {
         "Deux nœuds deviennent candidats en même temps, et aucun n'obtient de majorité. Le cluster s'en sort tout \
          seul.",
     ],
-    scenario: "--seed 3 --calm 1 --nodes 4 --spares 0 --clients 1 --idle-clients 1",
+    scenario: "--seed 3 --no-faults --nodes 4 --spares 0 --clients 1 --scripted-clients",
     later_scenario: None,
     parts: &[
         Part {
@@ -46,8 +46,8 @@ pub(super) static STORY: Story = Story {
                     .nodes_except(&[leader])
                     .into_iter()
                     .take(2)
-                    .map(|node| format!("170:rush:{node}"));
-                std::iter::once(format!("0:stop:{leader}")).chain(timeouts).collect()
+                    .map(|node| format!("170:expire-timer:{node}"));
+                std::iter::once(format!("0:kill:{leader}")).chain(timeouts).collect()
             },
             is_question_ready: |run| {
                 let is_candidate = |node: &kernel::NodeId| run.node(*node).role == Role::Candidate;

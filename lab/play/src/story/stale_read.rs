@@ -13,7 +13,7 @@ pub(super) static STORY: Story = Story {
         "A node that is cut off still has an old value. The client decides whether it accepts that.",
         "Un nœud isolé a encore une ancienne valeur. C'est au client de décider s'il l'accepte.",
     ],
-    scenario: "--seed 8 --calm 1 --nodes 3 --spares 0 --clients 2 --idle-clients 1 --sessions-percent 0",
+    scenario: "--seed 8 --no-faults --nodes 3 --spares 0 --clients 2 --scripted-clients --sessions-percent 0",
     later_scenario: None,
     parts: &[
         Part {
@@ -86,16 +86,16 @@ pub(super) static STORY: Story = Story {
                 ],
                 0,
             ),
-            actions: |run| vec![format!("40:glance:1@{}", isolated_node(run))],
+            actions: |run| vec![format!("40:stale-read:1@{}", isolated_node(run))],
             is_question_ready: |run| run.elapsed_ms() < 40,
-            has_ended: |run| run.trace_lines().any(|line| line.contains("glance")),
+            has_ended: |run| run.trace_lines().any(|line| line.contains("stale-read")),
             answer: |run| {
                 let [first, second] = [isolated_node(run), run.leader()].map(|node| {
                     let entries = run.node(node).log.iter();
                     let mut values = entries.filter_map(|entry| entry.text.strip_prefix("key0="));
                     values.next_back().unwrap_or("no value").to_owned()
                 });
-                let read = run.trace_lines().find(|line| line.contains("glance"));
+                let read = run.trace_lines().find(|line| line.contains("stale-read"));
                 let contains =
                     |value: &str| read.is_some_and(|line| line.contains(&format!("found {value}")));
                 if contains(&second) {

@@ -46,7 +46,7 @@ fn captions_of(client: usize, steps: &[Value]) -> Vec<String> {
 #[ignore = "long: `cargo xtask ci --only models` runs it"]
 fn no_caption_is_longer_than_its_line() {
     for system in SYSTEMS.iter().filter(|system| **system != "dht") {
-        let scenario = format!("--system {system} --seed 1 --calm 1");
+        let scenario = format!("--system {system} --seed 1 --no-faults");
         for language in ["en", "fr"] {
             let steps = run_clients(&scenario, 8_000, language);
             let captions = [captions_of(0, &steps), captions_of(1, &steps)].concat();
@@ -61,7 +61,7 @@ fn no_caption_is_longer_than_its_line() {
 /// Runs a scenario for twelve seconds, and looks for captions of client 0, each in English and French.
 fn assert_captions(scenario: &str, expected: &[[&str; 2]]) {
     let [english, french] = ["en", "fr"].map(|language| {
-        captions_of(0, &run_clients(&format!("{scenario} --calm 1"), 12_000, language))
+        captions_of(0, &run_clients(&format!("{scenario} --no-faults"), 12_000, language))
     });
     let captions: Vec<[&str; 2]> =
         english.iter().zip(&french).map(|(english, french)| [&**english, &**french]).collect();
@@ -90,7 +90,7 @@ fn clients_of_the_stores_write_and_read_keys() {
             ["reads key1: no value", "lit key1: aucune valeur"],
             ["creates key1 = 22: done", "crée key1 = 22: fait"],
         ];
-        assert_captions("--system store --seed 1", &expected);
+        assert_captions("--system redis --seed 1", &expected);
     }
 }
 
@@ -139,15 +139,15 @@ fn clients_of_the_shop_fill_baskets_and_pay() {
             "lit commandes et paiements: 0 commande, 0 paiement",
         ],
     ];
-    assert_captions("--system market --seed 3", &expected);
+    assert_captions("--system shop+bank --seed 3", &expected);
 }
 
 #[test]
 fn a_client_of_the_store_without_a_leader_sees_what_both_sides_have_written() {
     let cuts = "1000:cut:1-3,1000:cut:1-4,1000:cut:1-5,1000:cut:2-3,1000:cut:2-4,1000:cut:2-5";
     let scenario = format!(
-        "--system dynamo --seed 5 --nodes 5 --keys 1 --idle-clients 1 --deeds \
-         {cuts},1010:write:0@1,1010:write:1@4,4000:mend:1,4000:mend:2,8000:read:0@1"
+        "--system dynamo --seed 5 --nodes 5 --keys 1 --scripted-clients --actions \
+         {cuts},1010:write:0@1,1010:write:1@4,4000:heal:1,4000:heal:2,8000:read:0@1"
     );
     let expected = [
         ["writes key0 = 1: done", "écrit key0 = 1: fait"],
@@ -158,8 +158,8 @@ fn a_client_of_the_store_without_a_leader_sees_what_both_sides_have_written() {
 
 #[test]
 fn a_client_without_a_response_does_not_know_the_outcome() {
-    let scenario = "--seed 7 --calm 1 --nodes 3 --spares 0 --clients 2 --think-ms 100000 --sessions-percent 0 \
-                    --deeds 1000:write:0@1,1005:stop:1";
+    let scenario = "--seed 7 --no-faults --nodes 3 --spares 0 --clients 2 --think-time 100s --sessions-percent 0 \
+                    --actions 1000:write:0@1,1005:kill:1";
     for (language, caption) in [
         ("en", json!(["writes key0 = 1", "outcome unknown"])),
         ("fr", json!(["écrit key0 = 1", "issue inconnue"])),

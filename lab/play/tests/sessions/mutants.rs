@@ -4,7 +4,7 @@ use archipel_play::PlaySession;
 use serde_json::{Value, json};
 
 /// In this run, a worker completes a task after its lease has expired and another worker has the task.
-const SCENARIO: &str = "--system queue --seed 22 --calm 1 --nodes 3";
+const SCENARIO: &str = "--system queue --seed 22 --no-faults --nodes 3";
 
 fn request(session: &mut PlaySession, fields: &Value) -> Value {
     let response: Value =
@@ -62,7 +62,7 @@ fn a_full_run_tells_where_it_first_differs_from_the_correct_one() {
 #[test]
 fn a_failed_assertion_is_a_finding() {
     let mut session = PlaySession::default();
-    let scenario = "--system queue --seed 0 --mutant q03 --chaos-ms 20000";
+    let scenario = "--system queue --seed 0 --mutant q03 --time-limit 20s";
     let progress = play(&mut session, scenario);
     let found = progress["found"].as_str().expect("an assertion fails");
     let text =
@@ -78,7 +78,7 @@ fn a_failed_assertion_is_a_finding() {
 fn a_known_panic_ends_the_run_like_one_that_is_caught() {
     let mut session = PlaySession::default();
     let message = "committed entries are never truncated (core/raft/src/node.rs)";
-    let open = json!({ "ask": "open", "scenario": "--seed 7 --calm 1 --nodes 3 --mutant b16",
+    let open = json!({ "ask": "open", "scenario": "--seed 7 --no-faults --nodes 3 --mutant b16",
         "panic": { "event": 400, "message": message } });
     request(&mut session, &open);
     let run = json!({ "ask": "run", "until": 60_000_000, "events": 1_000_000, "language": "fr" });
@@ -94,8 +94,8 @@ fn a_known_panic_ends_the_run_like_one_that_is_caught() {
 #[test]
 fn a_stale_read_is_the_last_result_of_its_client() {
     let mut session = PlaySession::default();
-    let scenario = "--seed 7 --calm 1 --nodes 3 --spares 0 --clients 2 --idle-clients 1 \
-                    --deeds 1000:write:0@1,1500:glance:1@2";
+    let scenario = "--seed 7 --no-faults --nodes 3 --spares 0 --clients 2 --scripted-clients \
+                    --actions 1000:write:0@1,1500:stale-read:1@2";
     request(&mut session, &json!({ "ask": "open", "scenario": scenario }));
     request(&mut session, &json!({ "ask": "run", "until": 1_600_000, "events": 1_000_000 }));
     let moment = request(&mut session, &json!({ "ask": "moment", "us": 1_600_000 }));
@@ -106,8 +106,8 @@ fn a_stale_read_is_the_last_result_of_its_client() {
 #[test]
 fn an_idle_client_of_the_chat_writes_and_reads_when_it_is_told_to() {
     let mut session = PlaySession::default();
-    let scenario = "--system chat --seed 7 --calm 1 --nodes 3 --spares 0 --clients 2 --idle-clients 1 \
-                    --deeds 1000:write:0@2,1200:write:0@1,1400:read:1@3";
+    let scenario = "--system chat --seed 7 --no-faults --nodes 3 --spares 0 --clients 2 --scripted-clients \
+                    --actions 1000:write:0@2,1200:write:0@1,1400:read:1@3";
     request(&mut session, &json!({ "ask": "open", "scenario": scenario }));
     request(&mut session, &json!({ "ask": "run", "until": 1_600_000, "events": 1_000_000 }));
     let moment = request(&mut session, &json!({ "ask": "moment", "us": 1_600_000 }));

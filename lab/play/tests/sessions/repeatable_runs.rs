@@ -18,13 +18,13 @@ fn a_run_in_the_player_has_the_event_hash_of_archipel_sim() {
     for text in [
         "--seed 1",
         "--seed 17",
-        "--seed 42 --chaos-ms 2000",
+        "--seed 42 --time-limit 2s",
         "--system queue --seed 7",
         "--system chat --seed 7",
-        "--system market --seed 7",
+        "--system shop+bank --seed 7",
         "--system dht --seed 3",
-        "--system dht --seed 7 --calm 1",
-        "--seed 5 --calm 1 --nodes 5 --chaos-ms 4000",
+        "--system dht --seed 7 --no-faults",
+        "--seed 5 --no-faults --nodes 5 --time-limit 4s",
     ] {
         let scenario = parse_scenario(text);
         let (played, simulated) = (run_to_end(&scenario), scenario.run(None));
@@ -33,16 +33,16 @@ fn a_run_in_the_player_has_the_event_hash_of_archipel_sim() {
 }
 
 /// A scenario with every kind of action.
-const ACTIONS: &str = "--seed 5 --calm 1 --nodes 5 --chaos-ms 9000 --deeds \
-    1000:cut:1-2,1000:slow:3,1100:lossy:4to5,1200:stop:1,1700:start:1,1800:pause:2,2200:resume:2,2300:mend:3,\
-    2400:tear:3,3000:fail:4,3600:stall:5,3900:free:5,4000:fill:1,4100:free:1,4200:rush:2,4300:write:0@3,4350:read:1@3,\
-    4400:glance:1@3,4500:hold:2000,4500:lose:2001,4500:hurry:2002,5000:stop:2,5001:flip:2,5100:start:2,6000:mend:1,\
-    6500:lag:3,7000:doze:4";
+const ACTIONS: &str = "--seed 5 --no-faults --nodes 5 --time-limit 9s --actions \
+    1000:cut:1-2,1000:slow:3,1100:lossy:4to5,1200:kill:1,1700:start:1,1800:pause:2,2200:resume:2,2300:heal:3,\
+    2400:torn-write:3,3000:fail-write:4,3600:stall-disk:5,3900:repair-disk:5,4000:fill-disk:1,4100:repair-disk:1,4200:expire-timer:2,4300:write:0@3,4350:read:1@3,\
+    4400:stale-read:1@3,4500:delay:2000,4500:drop:2001,4500:deliver:2002,5000:kill:2,5001:flip-bit:2,5100:start:2,6000:heal:1,\
+    6500:delay-writes:3,7000:delay-timer:4";
 
 /// A scenario with every kind of action in the hash table.
-const DHT_ACTIONS: &str = "--system dht --seed 5 --calm 1 --nodes 12 --chaos-ms 12000 --deeds \
-    3500:write:0@2,3600:read:1@9,4000:stop:3,4100:cut:1-2,4200:slow:4,4300:lossy:5to6,4400:write:1@7,4600:hold:2000,\
-    4600:lose:2001,4600:hurry:2002,5000:read:0@8,6000:start:3,7000:stop:1,7000:stop:2,7100:cut:5,9000:mend:5";
+const DHT_ACTIONS: &str = "--system dht --seed 5 --no-faults --nodes 12 --time-limit 12s --actions \
+    3500:write:0@2,3600:read:1@9,4000:kill:3,4100:cut:1-2,4200:slow:4,4300:lossy:5to6,4400:write:1@7,4600:delay:2000,\
+    4600:drop:2001,4600:deliver:2002,5000:read:0@8,6000:start:3,7000:kill:1,7000:kill:2,7100:cut:5,9000:heal:5";
 
 #[test]
 fn a_run_with_actions_can_be_repeated_from_its_scenario() {
@@ -83,15 +83,18 @@ fn first_steps(session: &mut PlaySession, steps: u64) -> Vec<Value> {
 #[test]
 fn an_action_in_the_past_changes_nothing_before_it() {
     let mut session = PlaySession::default();
-    let opened =
-        request(&mut session, &json!({ "ask": "open", "scenario": "--seed 7 --calm 1 --nodes 3" }));
+    let opened = request(
+        &mut session,
+        &json!({ "ask": "open", "scenario": "--seed 7 --no-faults --nodes 3" }),
+    );
     let progress =
         request(&mut session, &json!({ "ask": "run", "until": 2_000_000, "events": 100_000 }));
     assert_eq!(progress["isThere"], true);
     let step =
         request(&mut session, &json!({ "ask": "moment", "us": 900_000 }))["step"].as_u64().unwrap();
     let before = first_steps(&mut session, step);
-    let changed = request(&mut session, &json!({ "ask": "deed", "step": step, "deed": "stop:1" }));
+    let changed =
+        request(&mut session, &json!({ "ask": "action", "step": step, "action": "kill:1" }));
     assert_ne!(changed["scenario"], opened["scenario"]);
     request(&mut session, &json!({ "ask": "open", "scenario": changed["scenario"] }));
     request(&mut session, &json!({ "ask": "run", "until": 2_000_000, "events": 100_000 }));
@@ -109,7 +112,7 @@ fn an_action_in_the_past_changes_nothing_before_it() {
 #[test]
 fn the_steps_of_a_lookup_are_explained() {
     let mut session = PlaySession::default();
-    let text = "--system dht --seed 7 --calm 1 --deeds 5000:stop:3,6000:read:0@5,8000:start:3";
+    let text = "--system dht --seed 7 --no-faults --actions 5000:kill:3,6000:read:0@5,8000:start:3";
     request(&mut session, &json!({ "ask": "open", "scenario": text }));
     let progress =
         request(&mut session, &json!({ "ask": "run", "until": 12_000_000, "events": 100_000 }));

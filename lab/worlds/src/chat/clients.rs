@@ -375,16 +375,16 @@ impl Workload for ChatClients {
 
     fn tally(&self) -> Tally {
         let mut counts = [
-            ("lines said", 0),
-            ("lines that answer others", 0),
-            ("lines read", 0),
-            ("reads that went on", 0),
-            ("reads of rooms that had let lines go", 0),
-            ("people who came", 0),
-            ("people seen", 0),
-            ("rooms given up", 0),
-            ("rooms made anew", 0),
-            ("lines edited", 0),
+            ("messages posted", 0),
+            ("replies posted", 0),
+            ("messages read", 0),
+            ("reads resumed", 0),
+            ("reads after messages expired", 0),
+            ("joins", 0),
+            ("users seen online", 0),
+            ("rooms disowned", 0),
+            ("rooms recreated", 0),
+            ("messages edited", 0),
             ("edits by others refused", 0),
         ];
         let mut epochs = BTreeMap::new();

@@ -53,7 +53,7 @@ impl System for Chat {
         Self { messages_kept, has_owner: false, has_edits: true, feed_reader }
     }
 
-    fn calm(seed: u64) -> Self {
+    fn fault_free(seed: u64) -> Self {
         Self { has_edits: false, ..Self::draw(seed) }
     }
 

@@ -7,11 +7,11 @@ use super::trial::Trial;
 
 /// The names of the actions that the hash table supports.
 const SUPPORTED: [&str; 11] =
-    ["stop", "start", "cut", "slow", "lossy", "mend", "hold", "hurry", "lose", "write", "read"];
+    ["kill", "start", "cut", "slow", "lossy", "heal", "delay", "deliver", "drop", "write", "read"];
 
 /// Why the hash table does not support an action. `None` if it does.
-pub(crate) fn rejection(deed: ScriptedAction) -> Option<String> {
-    let name = deed.name();
+pub(crate) fn rejection(action: ScriptedAction) -> Option<String> {
+    let name = action.name();
     let names = SUPPORTED.join(" ");
     (!SUPPORTED.contains(&name)).then(|| {
         format!(
@@ -24,7 +24,7 @@ impl Trial {
     /// Performs an action when its time has come.
     pub(super) fn perform_action(&mut self, action: ScriptedAction) {
         match action {
-            ScriptedAction::Node(NodeAction::Stop, node) => self.stop(node),
+            ScriptedAction::Node(NodeAction::Kill, node) => self.stop(node),
             ScriptedAction::Node(NodeAction::Start, node) => self.start(node),
             ScriptedAction::Links(action, selection) => self.do_to_links(action, selection),
             ScriptedAction::Message(action, message) => self.do_to_message(action, message),
@@ -42,7 +42,7 @@ impl Trial {
         };
         self.reporter.report_fault(
             self.now_ns(),
-            NodeAction::Stop.name(),
+            NodeAction::Kill.name(),
             vec![node],
             String::new(),
         );

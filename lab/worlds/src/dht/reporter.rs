@@ -82,7 +82,7 @@ impl TrialReporter {
     pub(super) fn report_node_fault(&mut self, at_ns: u64, contact: Contact, kind: &'static str) {
         let node = self.number_of(contact);
         self.report_fault(at_ns, kind, vec![node], String::new());
-        if kind == "death" {
+        if kind == "crash" {
             self.report_crash(at_ns, contact);
         }
     }
@@ -100,7 +100,7 @@ impl TrialReporter {
         nodes: Vec<NodeId>,
         text: String,
     ) {
-        if kind == NodeAction::Stop.name() {
+        if kind == NodeAction::Kill.name() {
             self.stopped.extend(&nodes);
         }
         self.faults += 1;

@@ -8,11 +8,11 @@ const SECOND: u64 = 1_000 * MILLISECOND;
 const MINUTE: u64 = 60 * SECOND;
 
 /// Adapts the settings of a Raft cluster to the hash table. The links stay as they were drawn.
-pub(crate) fn adjust(settings: &mut Settings, is_calm: bool) {
+pub(crate) fn adjust(settings: &mut Settings, is_fault_free: bool) {
     let mut rng = Rng::new(settings.seed ^ 0x6f70_656e);
     settings.spares = 0;
     settings.progress_ns_max = 3 * MINUTE;
-    if is_calm {
+    if is_fault_free {
         settings.nodes = 16;
         settings.clients.keys = 3;
         return;
@@ -25,6 +25,6 @@ pub(crate) fn adjust(settings: &mut Settings, is_calm: bool) {
 }
 
 /// How long it takes until all initial nodes have joined, in nanoseconds.
-pub(super) const fn startup_ns(settings: &Settings, is_calm: bool) -> u64 {
-    settings.nodes * if is_calm { 250 * MILLISECOND } else { 2 * SECOND }
+pub(super) const fn startup_ns(settings: &Settings, is_fault_free: bool) -> u64 {
+    settings.nodes * if is_fault_free { 250 * MILLISECOND } else { 2 * SECOND }
 }

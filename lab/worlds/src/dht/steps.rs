@@ -35,7 +35,7 @@ impl Trial {
     /// When all faults end, in nanoseconds. Until then there are steps.
     #[must_use]
     pub const fn end_ns(&self) -> u64 {
-        settings::startup_ns(&self.settings, self.is_calm) + self.settings.chaos_ns
+        settings::startup_ns(&self.settings, self.is_fault_free) + self.settings.chaos_ns
     }
 
     /// Processes the next event. Scripted actions come before other events of the same time.
@@ -102,7 +102,7 @@ impl Trial {
     /// The step that comes first.
     fn plan_next_step(&self) -> (u64, TrialStep) {
         let (next_request_ns, end_ns) = (self.next_request_ns, self.end_ns());
-        let next_fault_ns = if self.is_calm { u64::MAX } else { self.next_fault_ns };
+        let next_fault_ns = if self.is_fault_free { u64::MAX } else { self.next_fault_ns };
         match next_request_ns.min(next_fault_ns) {
             next_ns if next_ns >= end_ns => (end_ns, TrialStep::End),
             next_ns if next_fault_ns < next_request_ns => (next_ns, TrialStep::Fault),
@@ -112,8 +112,8 @@ impl Trial {
 
     fn send_random_request(&mut self) {
         let client = self.free_client();
-        // A calm run never has more clients.
-        if self.is_calm && client as u64 >= self.settings.clients.count
+        // A run without random faults never has more clients.
+        if self.is_fault_free && client as u64 >= self.settings.clients.count
             || self.population.honest_nodes().is_empty()
         {
             return;
@@ -151,7 +151,7 @@ impl Trial {
     }
 
     fn stop_node(&mut self, node: Contact, mut rng: Rng) -> (u64, TrialStep) {
-        self.reporter.report_node_fault(self.now_ns(), node, "death");
+        self.reporter.report_node_fault(self.now_ns(), node, "crash");
         self.drop_requests(|request| request.node.endpoint == node.endpoint);
         self.population.remove_node(node.endpoint);
         if rng.ratio(1, 3) {

@@ -30,7 +30,7 @@ const HEALING_NS: u64 = 65 * 60 * SECOND;
 /// A simulated hash table.
 pub struct Trial {
     pub(super) settings: Settings,
-    pub(super) is_calm: bool,
+    pub(super) is_fault_free: bool,
     pub(super) population: Population,
     pub(super) reporter: TrialReporter,
     pub(super) expected: ExpectedValues,
@@ -71,26 +71,27 @@ impl Trial {
     /// The beginning of a scenario, without any nodes.
     #[must_use]
     pub fn new(scenario: &Scenario, observer: Option<Box<dyn Observer>>) -> Self {
-        let (settings, is_calm) = (scenario.settings(), scenario.is_calm);
+        let (settings, is_fault_free) = (scenario.settings(), scenario.is_fault_free);
         let mut rng = Rng::new(settings.seed ^ 0x0074_7269_616c);
         let hostile = rng.below(settings.nodes / 8 + 1);
-        let hostile = if is_calm { 0 } else { hostile };
+        let hostile = if is_fault_free { 0 } else { hostile };
         let paths = usize::try_from(rng.between(1, 3)).expect("a small number");
         let hostile = usize::try_from(hostile).expect("a small number");
         let nodes = usize::try_from(settings.nodes).expect("few nodes");
         let links = settings.network.clone();
         let mut population = Population::new(rng.next(), links, paths, hostile);
-        if is_calm {
+        if is_fault_free {
             population.draw_upcoming_nodes(nodes);
         }
         let mut reporter = TrialReporter::new(observer);
         reporter.report_begin(&settings, &population);
-        // A calm run is small enough to report each datagram.
-        population.network_mut().record_events(is_calm && reporter.has_observer());
+        // A run without random faults is small enough to report each datagram.
+        population.network_mut().record_events(is_fault_free && reporter.has_observer());
         let mut actions = settings.actions.clone();
         actions.sort_by_key(|action| action.at_ns);
         actions.reverse();
-        let arrivals = population.plan_arrivals(nodes, settings::startup_ns(&settings, is_calm));
+        let arrivals =
+            population.plan_arrivals(nodes, settings::startup_ns(&settings, is_fault_free));
         Self {
             population,
             reporter,
@@ -108,7 +109,7 @@ impl Trial {
             gets: 0,
             puts: 0,
             settings,
-            is_calm,
+            is_fault_free,
         }
     }
 
@@ -145,7 +146,7 @@ impl Trial {
 
     /// Tells a node to leave. It begins to hand over its values.
     pub(super) fn begin_leave(&mut self, node: Contact) {
-        self.reporter.report_node_fault(self.now_ns(), node, "leaving in peace");
+        self.reporter.report_node_fault(self.now_ns(), node, "graceful shutdown");
         self.population.send_request(node.endpoint, Request::Leave);
     }
 

@@ -47,7 +47,7 @@ pub(super) struct Clients {
     /// The probes that have no response yet.
     pub(super) probes: Vec<Pending>,
     /// True in a run that people watch: requests are those that most programs send.
-    is_calm: bool,
+    is_fault_free: bool,
     /// True if clients only do what scripted actions say.
     are_idle: bool,
     pub(super) on_caption: Option<CaptionListener>,
@@ -90,10 +90,10 @@ impl Clients {
         mut rng: Rng,
         settings: &ClientSettings,
         replicas: u8,
-        is_calm: bool,
+        is_fault_free: bool,
     ) -> Self {
         let (keys, value_bytes) = match rng.below(12) {
-            _ if is_calm => (calm_keys(settings.keys), 8),
+            _ if is_fault_free => (fault_free_keys(settings.keys), 8),
             0 => (keys(8 * settings.keys, Some(Partition(7))), 60_000),
             1 | 2 => (keys(40 * settings.keys, None), 8),
             _ => (keys(settings.keys, None), 8),
@@ -103,7 +103,7 @@ impl Clients {
         Self {
             action_rng: Rng::new(rng.clone().next()),
             rng,
-            is_calm,
+            is_fault_free,
             are_idle: settings.are_idle,
             on_caption: None,
             clients: (0..settings.count).map(|_| Client::default()).collect(),
@@ -160,7 +160,7 @@ impl Clients {
             Kind::Counter => BTreeSet::new(),
         };
         // Without having seen anything, there is nothing to remove.
-        let adds = replaced.is_empty() || self.is_calm || self.rng.ratio(3, 4);
+        let adds = replaced.is_empty() || self.is_fault_free || self.rng.ratio(3, 4);
         if adds && key.kind != Kind::Register {
             replaced.clear();
         }
@@ -177,7 +177,7 @@ impl Clients {
     }
 
     fn draw_quorum(&mut self, is_read: bool) -> Quorum {
-        if self.is_calm {
+        if self.is_fault_free {
             return Quorum { nodes: 2, is_strict: false };
         }
         if self.rng.ratio(1, 2) {
@@ -404,7 +404,7 @@ fn field(id: ChangeId) -> Field {
 }
 
 /// Keys for a run that people watch.
-fn calm_keys(count: u64) -> Vec<Key> {
+fn fault_free_keys(count: u64) -> Vec<Key> {
     let key = |number| Key { kind: Kind::Register, name: Bytes::from(format!("key{number}")) };
     (0..count).map(key).collect()
 }

@@ -9,7 +9,7 @@ use super::{NEVER_NS, outage, trial::Trial};
 
 /// The names of the actions that this store supports.
 const SUPPORTED: [&str; 11] =
-    ["stop", "start", "cut", "slow", "lossy", "mend", "hold", "hurry", "lose", "write", "read"];
+    ["kill", "start", "cut", "slow", "lossy", "heal", "delay", "deliver", "drop", "write", "read"];
 
 /// Why an action is not supported. `None` if it is.
 pub(crate) fn rejection(action: ScriptedAction) -> Option<String> {
@@ -41,12 +41,12 @@ pub(super) struct Faults {
 }
 
 impl Faults {
-    pub(super) fn new(mut rng: Rng, settings: &Settings, is_calm: bool) -> Self {
+    pub(super) fn new(mut rng: Rng, settings: &Settings, is_fault_free: bool) -> Self {
         let mut actions = settings.actions.clone();
         actions.sort_by_key(|action| action.at_ns);
         actions.reverse();
         let next_ns = settings.fault_every_ns;
-        let has_absence = rng.ratio(1, 3) && !is_calm && next_ns != NEVER_NS;
+        let has_absence = rng.ratio(1, 3) && !is_fault_free && next_ns != NEVER_NS;
         let absence_ns = has_absence.then(|| rng.below(settings.chaos_ns));
         let (drawn, injected, cut, absent) = (0, 0, Vec::new(), None);
         let (cut_link, full) = (Vec::new(), None);
@@ -80,7 +80,7 @@ impl Trial {
         let (number, skipped) = (self.faults.drawn, &self.settings.skipped_faults);
         let is_skipped =
             skipped.numbers.contains(&number) || skipped.after.is_some_and(|last| number > last);
-        if self.is_calm || is_skipped {
+        if self.is_fault_free || is_skipped {
             return;
         }
         self.faults.injected += 1;
@@ -109,7 +109,7 @@ impl Trial {
             self.cut_link(&self.faults.cut_link.clone());
         }
         restored.retain(|link| !self.faults.cut.contains(link));
-        self.network.act_on_links(LinkAction::Restore, &restored);
+        self.network.act_on_links(LinkAction::Heal, &restored);
     }
 
     /// Fills the disk of this node, or makes room on the one that is full.
@@ -125,7 +125,7 @@ impl Trial {
     fn perform_action(&mut self, action: ScriptedAction) {
         let (kind, nodes) = (action.name(), action.nodes());
         match action {
-            ScriptedAction::Node(NodeAction::Stop, node) => self.stop(node),
+            ScriptedAction::Node(NodeAction::Kill, node) => self.stop(node),
             ScriptedAction::Node(NodeAction::Start, node) => self.start(node),
             ScriptedAction::Links(action, selection) => {
                 self.report_fault(kind, nodes, selection.to_string());
@@ -146,7 +146,7 @@ impl Trial {
 
     pub(super) fn stop(&mut self, node: NodeId) {
         if self.network.is_running(node) {
-            self.report_fault(NodeAction::Stop.name(), vec![node], String::new());
+            self.report_fault(NodeAction::Kill.name(), vec![node], String::new());
             self.network.crash(node);
         }
     }
@@ -175,7 +175,7 @@ impl Trial {
         self.network.lose_messages(Vec::new(), |_| false);
         let mut cut = std::mem::take(&mut self.faults.cut);
         cut.retain(|link| !self.faults.cut_link.contains(link));
-        self.network.act_on_links(LinkAction::Restore, &cut);
+        self.network.act_on_links(LinkAction::Heal, &cut);
     }
 
     pub(super) fn start_all(&mut self) {

@@ -54,7 +54,7 @@ impl HealthyCluster<'_> {
                     first.get_or_insert_with(|| (id, object.context()));
                 }
             }
-            self.act_on_all_links(LinkAction::Restore);
+            self.act_on_all_links(LinkAction::Heal);
             if written.len() * VALUE_BYTES < OVERGROWN_BYTES {
                 self.wait_for_hand_off()?;
             } else {

@@ -16,7 +16,7 @@ const PARTITION: Partition = Partition(7);
 const NODES: [NodeId; 3] = [NodeId(1), NodeId(2), NodeId(3)];
 
 fn start() -> Network {
-    let mut network = Network::new(1, Settings::calm(1).network, trial::boot);
+    let mut network = Network::new(1, Settings::fault_free(1).network, trial::boot);
     let membership = Membership::of_voters(NODES.iter().map(operator::member).collect());
     NODES.into_iter().for_each(|node| network.add(node, &membership));
     assert!(network.run_until(2 * SECOND).is_none());

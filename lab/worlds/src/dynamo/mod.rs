@@ -62,11 +62,11 @@ const USUAL_REPLICAS: u8 = 3;
 const UNUSUAL_REPLICAS_ONE_IN: u64 = 4;
 
 /// N in a run. It is at most the number of nodes, so that every quorum is possible.
-pub(crate) fn replicas(settings: &Settings, is_calm: bool) -> u8 {
+pub(crate) fn replicas(settings: &Settings, is_fault_free: bool) -> u8 {
     // The remainder of this division decides about the faults.
     let number = settings.seed / STEADY_ONE_IN;
     let replicas = match number / UNUSUAL_REPLICAS_ONE_IN % 5 {
-        _ if is_calm || number % UNUSUAL_REPLICAS_ONE_IN != 2 => USUAL_REPLICAS,
+        _ if is_fault_free || number % UNUSUAL_REPLICAS_ONE_IN != 2 => USUAL_REPLICAS,
         0 => 2,
         1 => 5,
         2 => 1,
@@ -77,11 +77,11 @@ pub(crate) fn replicas(settings: &Settings, is_calm: bool) -> u8 {
 }
 
 /// Adapts the settings of a Raft cluster to this store.
-pub(crate) fn adjust(settings: &mut Settings, is_calm: bool) {
+pub(crate) fn adjust(settings: &mut Settings, is_fault_free: bool) {
     settings.spares = 0;
-    settings.nodes = if is_calm { 5 } else { settings.nodes.max(3) + settings.seed % 3 };
+    settings.nodes = if is_fault_free { 5 } else { settings.nodes.max(3) + settings.seed % 3 };
     settings.progress_ns_max = 60 * SECOND;
-    if !is_calm {
+    if !is_fault_free {
         // Nodes need some seconds to join or leave.
         settings.chaos_ns *= 3;
         if settings.seed % STEADY_ONE_IN == 1 {

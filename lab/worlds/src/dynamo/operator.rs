@@ -39,12 +39,12 @@ pub(super) struct Operator {
 }
 
 impl Operator {
-    pub(super) fn new(mut rng: Rng, last_node: u64, chaos_ns: u64, is_calm: bool) -> Self {
+    pub(super) fn new(mut rng: Rng, last_node: u64, chaos_ns: u64, is_fault_free: bool) -> Self {
         let bucket = Bytes::from_static(LAST_WRITE_WINS.as_bytes());
         let set_bucket = AdminRequest::SetBucket { bucket, is_last_write_wins: true };
         let every_ns = chaos_ns / rng.between(1, 6);
         Self {
-            decisions: if is_calm { Vec::new() } else { vec![set_bucket] },
+            decisions: if is_fault_free { Vec::new() } else { vec![set_bucket] },
             last_node,
             lost: BTreeSet::new(),
             returning: Vec::new(),
@@ -87,7 +87,7 @@ impl Trial {
         if self.operator.next_ns <= now_ns {
             let every_ns = self.operator.every_ns;
             self.operator.next_ns = now_ns + 1 + self.operator.rng.below(2 * every_ns);
-            if !self.is_calm {
+            if !self.is_fault_free {
                 self.decide();
             }
         }
@@ -141,7 +141,7 @@ impl Trial {
         let (by, member) = self.add_node();
         self.operator.replaced += 1;
         self.report_fault(
-            NodeAction::Stop.name(),
+            NodeAction::Kill.name(),
             vec![node],
             format!("for ever, node {by} replaces it"),
         );

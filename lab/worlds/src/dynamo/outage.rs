@@ -246,7 +246,7 @@ mod tests {
 
     /// A cluster without clients and faults. Messages take about 10 ms.
     fn start(nodes: u64) -> Trial {
-        let text = format!("--system dynamo --seed 1 --calm 1 --nodes {nodes}");
+        let text = format!("--system dynamo --seed 1 --no-faults --nodes {nodes}");
         let mut trial = Trial::new(&text.parse().unwrap(), None);
         trial.run_without_clients(2 * SECOND).unwrap();
         trial

@@ -49,8 +49,8 @@ pub(super) struct Sequences {
 }
 
 impl Sequences {
-    pub(super) fn new(is_calm: bool) -> Self {
-        let planned = if is_calm { Vec::new() } else { vec![(SECOND, Step::WriteTimedKey)] };
+    pub(super) fn new(is_fault_free: bool) -> Self {
+        let planned = if is_fault_free { Vec::new() } else { vec![(SECOND, Step::WriteTimedKey)] };
         Self { planned, layout_version: 1 }
     }
 

@@ -14,7 +14,7 @@ const KEY: Key = Key { kind: Kind::Register, name: Bytes::from_static(b"milk") }
 const QUORUM: Quorum = Quorum { nodes: 2, is_strict: false };
 
 fn start() -> Network {
-    let mut network = Network::new(1, Settings::calm(1).network, trial::boot);
+    let mut network = Network::new(1, Settings::fault_free(1).network, trial::boot);
     let nodes: Vec<NodeId> = (1..=5).map(NodeId).collect();
     let membership = Membership::of_voters(nodes.iter().map(operator::member).collect());
     nodes.into_iter().for_each(|node| network.add(node, &membership));

@@ -50,7 +50,7 @@ pub struct Trial {
     pub(super) settings: Settings,
     /// N: how many nodes store each key.
     pub(super) replicas: u8,
-    pub(super) is_calm: bool,
+    pub(super) is_fault_free: bool,
     /// True if nodes join and leave without any fault. Then no request may fail.
     pub(super) is_steady: bool,
     pub(super) clients: Clients,
@@ -68,11 +68,11 @@ impl Trial {
     /// The beginning of a scenario.
     #[must_use]
     pub fn new(scenario: &Scenario, observer: Option<Box<dyn Observer>>) -> Self {
-        let (settings, is_calm) = (scenario.settings(), scenario.is_calm);
+        let (settings, is_fault_free) = (scenario.settings(), scenario.is_fault_free);
         let mut rng = Rng::new(settings.seed ^ 0x6479_6e61_6d6f);
         let nodes: Vec<NodeId> = (1..=settings.nodes).map(NodeId).collect();
         let membership = Membership::of_voters(nodes.iter().map(operator::member).collect());
-        let replicas = super::replicas(&settings, is_calm);
+        let replicas = super::replicas(&settings, is_fault_free);
         let boot = BOOTS[usize::from(replicas) - 1];
         let mut network = LeaderlessNetwork::new(settings.seed, settings.network.clone(), boot);
         network.observe(observer, describe);
@@ -83,19 +83,19 @@ impl Trial {
             clients: usize::try_from(settings.clients.count).expect("few clients"),
         });
         nodes.iter().for_each(|node| network.add(*node, &membership));
-        let clients = Clients::new(rng.fork(), &settings.clients, replicas, is_calm);
-        let faults = Faults::new(rng.fork(), &settings, is_calm);
-        let operator = Operator::new(rng.fork(), settings.nodes, settings.chaos_ns, is_calm);
-        let shopper = Shopper::new(rng.fork(), !is_calm && !settings.clients.are_idle);
-        let is_steady = !is_calm && settings.fault_every_ns == NEVER_NS;
-        let (sequences, acts_ns) = (Sequences::new(is_calm), 0);
-        let backups = Backups::new(&settings, !is_calm && !is_steady);
+        let clients = Clients::new(rng.fork(), &settings.clients, replicas, is_fault_free);
+        let faults = Faults::new(rng.fork(), &settings, is_fault_free);
+        let operator = Operator::new(rng.fork(), settings.nodes, settings.chaos_ns, is_fault_free);
+        let shopper = Shopper::new(rng.fork(), !is_fault_free && !settings.clients.are_idle);
+        let is_steady = !is_fault_free && settings.fault_every_ns == NEVER_NS;
+        let (sequences, acts_ns) = (Sequences::new(is_fault_free), 0);
+        let backups = Backups::new(&settings, !is_fault_free && !is_steady);
         Self {
             network,
             nodes,
             settings,
             replicas,
-            is_calm,
+            is_fault_free,
             is_steady,
             clients,
             faults,
@@ -128,7 +128,7 @@ impl Trial {
             self.acts_ns = self.network.now_ns();
             self.take_response(ticket, response)?;
         }
-        if !self.is_calm && !self.is_steady && self.isolate_ring_step() {
+        if !self.is_fault_free && !self.is_steady && self.isolate_ring_step() {
             self.acts_ns = self.network.now_ns();
         }
         Ok(())
@@ -143,7 +143,7 @@ impl Trial {
             self.step()?;
         }
         self.end_faults();
-        let has_faults = !std::mem::replace(&mut self.is_calm, true) && !self.is_steady;
+        let has_faults = !std::mem::replace(&mut self.is_fault_free, true) && !self.is_steady;
         if self.faults.absent.is_some() || !self.operator.returned().is_empty() {
             self.delete_keys()?;
             self.run_without_clients(ABSENCE_NS)?;

@@ -19,7 +19,7 @@ const ALL: Quorum = Quorum { nodes: 3, is_strict: true };
 
 fn with_cluster(test: impl FnOnce(&mut HealthyCluster<'_>)) {
     let mut network: LeaderlessNetwork<Dynamo, DynamoMachine> =
-        LeaderlessNetwork::new(1, Settings::calm(1).network, trial::boot);
+        LeaderlessNetwork::new(1, Settings::fault_free(1).network, trial::boot);
     let membership = Membership::of_voters(NODES.iter().map(operator::member).collect());
     NODES.into_iter().for_each(|node| network.add(node, &membership));
     let mut cluster = HealthyCluster { network: &mut network, nodes: &NODES, replicas: 3 };
@@ -80,7 +80,7 @@ fn an_addition_does_not_wait_for_its_context() {
             seen =
                 Some(cluster.ask(node, change(&cart, add.clone(), seen, ONE)).unwrap().context());
         }
-        cluster.act_on_all_links(LinkAction::Restore);
+        cluster.act_on_all_links(LinkAction::Heal);
         cluster.run_for(10 * SECOND);
         let Value::Map(fields) = cluster.ask(NODES[0], read(&cart)).unwrap().value else {
             panic!("it is a map")

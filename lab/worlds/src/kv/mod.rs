@@ -55,7 +55,7 @@ impl System for Kv {
         }
     }
 
-    fn calm(_: u64) -> Self {
+    fn fault_free(_: u64) -> Self {
         Self::default()
     }
 

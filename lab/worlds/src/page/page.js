@@ -37,9 +37,9 @@
       : /Heartbeat/.test(kind) ? "heartbeats" : /Snapshot/.test(kind) ? "snapshots" : "requests";
   const groups = kinds.map(messageGroup);
   const faultGroup = (kind) =>
-    /^(isolation|split|bridge|ring|one-way|harassed|murk|fog|deaf|ghost)/.test(kind) ? "links"
-      : /pause|crash|power|clock|ambush|amnesia|haunt|memory/.test(kind) ? "processes"
-        : /disk|write|flush|flip|\brot\b/.test(kind) ? "disks" : "deeds";
+    /^(isolation|split|bridge|ring|one-way|leader partition|partition during|reordering|stale ack)/.test(kind) ? "links"
+      : /pause|crash|power|clock|trigger|lost vote|every leader|memory/.test(kind) ? "processes"
+        : /disk|write|flush|flip|\brot\b/.test(kind) ? "disks" : "actions";
 
   /** Explanations of faults whose names are not clear. */
   const MEANINGS = {
@@ -48,14 +48,14 @@
     bridge: "two groups that are connected by one node only",
     ring: "each node can reach only its two neighbours",
     "one-way cuts": "some messages pass in one direction only",
-    "harassed leader": "the leader can reach only some nodes, and crashes at its next write or some time later",
-    haunt: "for a while, each new leader is cut off and crashes at once",
-    murk: "messages from and to one node are delayed, each by another time",
-    ambush: "a fault happens as soon as the node is a candidate or a leader, or writes or commits",
-    amnesia: "a follower with a stalled disk becomes a candidate after the leader's crash, and crashes too",
-    "clock leaps": "the clock of one process jumps",
-    rot: "a bit of the flushed log flips, or a log file disappears",
-    "deaf during a transfer": "the target of a leadership transfer is cut off when it becomes a candidate",
+    "leader partition": "the leader can reach only some nodes, and crashes at its next write or some time later",
+    "partition of every leader": "for a while, each new leader is cut off and crashes at once",
+    reordering: "messages from and to one node are delayed, each by another time",
+    "triggered fault": "a fault happens as soon as the node is a candidate or a leader, or writes or commits",
+    "lost vote": "a follower with a stalled disk becomes a candidate after the leader's crash, and crashes too",
+    "monotonic clock jumps": "the clock of one process jumps",
+    "bit rot": "a bit of the flushed log flips, or a log file disappears",
+    "partition during a transfer": "the target of a leadership transfer is cut off when it becomes a candidate",
   };
   const meaning = (kind) => MEANINGS[kind] || "";
 
@@ -153,7 +153,7 @@
     swatch("votes", "votes", "thin"), swatch("entries", "entries", "thin"),
     swatch("heartbeats", "heartbeats", "thin"), swatch("requests", "requests and reads", "thin"),
     swatch("snapshots", "snapshots", "thin"), swatch("links", "faults of links"), swatch("disks", "of disks"),
-    swatch("processes", "of processes"), swatch("deeds", "membership changes and scripted actions"),
+    swatch("processes", "of processes"), swatch("actions", "membership changes and scripted actions"),
     element("li", {}, "✕ lost"), element("li", {}, "⊣ cut"), element("li", {}, "○ node down"));
   const explainedKinds = [...new Set(faults.map((fault) => fault.kind))].sort().filter(meaning);
   const glossary = explainedKinds.length === 0 ? "" : element("details", { class: "glossary" },
@@ -182,7 +182,7 @@
   // ---- colours -------------------------------------------------------------------------------------
   const NAMES = ["ground", "panel", "lane", "line", "text", "soft", "good", "bad", "bad-ground", "accent", "chosen",
     "follower", "pre-candidate", "candidate", "leader", "on-part", "done", "refused", "unknown", "open", "votes",
-    "entries", "heartbeats", "requests", "snapshots", "links", "disks", "processes", "deeds"];
+    "entries", "heartbeats", "requests", "snapshots", "links", "disks", "processes", "actions"];
   let colour = {};
   let hatches = new Map();
   function readColours() {

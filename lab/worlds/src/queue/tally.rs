@@ -8,34 +8,34 @@ use sim::Tally;
 /// The names of all counters.
 const NAMES: [&str; 24] = [
     "tasks put",
-    "puts of known keys",
+    "duplicate puts",
     "puts into full queues",
     "tasks delayed",
     "tasks with a time to live",
     "tasks expired",
     "takes",
-    "takes in vain",
+    "empty takes",
     "deliveries",
-    "deliveries again",
+    "redeliveries",
     "deliveries held by connections",
-    "leases run out",
+    "leases expired",
     "tasks completed",
     "attempts failed",
     "leases extended",
-    "tasks given back",
-    "tasks buried",
-    "tasks kicked",
+    "tasks released",
+    "tasks dead-lettered",
+    "dead letters retried",
     "tasks deleted",
-    "stale rights refused",
-    "connections let go of tasks",
-    "workers died",
+    "stale tokens refused",
+    "tasks released on disconnect",
+    "worker crashes",
     "pauses of queues",
     "queues configured",
 ];
 
 /// Counts the operations in a history.
 pub(super) fn count_operations(history: &QueueHistory, crashes: u64) -> Tally {
-    let mut counts: BTreeMap<&str, u64> = BTreeMap::from([("workers died", crashes)]);
+    let mut counts: BTreeMap<&str, u64> = BTreeMap::from([("worker crashes", crashes)]);
     for operation in history.operations() {
         let OpEnd::Ok(_, response) = &operation.end else {
             continue;
@@ -57,7 +57,7 @@ fn counts_of(operation: &Operation, response: &QueueOutput) -> Vec<(&'static str
             ("tasks delayed", u64::from(task.delay_ns > 0)),
             ("tasks with a time to live", u64::from(task.time_to_live_ns.is_some())),
         ],
-        (QueueInput::Put(_), QueueOutput::Accepted { .. }) => vec![("puts of known keys", 1)],
+        (QueueInput::Put(_), QueueOutput::Accepted { .. }) => vec![("duplicate puts", 1)],
         (QueueInput::Put(_), _) => vec![("puts into full queues", 1)],
         (QueueInput::Take { holder, .. }, QueueOutput::Taken { tasks, .. }) => {
             let delivered = tasks.len() as u64;
@@ -66,24 +66,24 @@ fn counts_of(operation: &Operation, response: &QueueOutput) -> Vec<(&'static str
             let held_by_connections = if holder.is_some() { delivered } else { 0 };
             vec![
                 ("takes", 1),
-                ("takes in vain", u64::from(tasks.is_empty())),
+                ("empty takes", u64::from(tasks.is_empty())),
                 ("deliveries", delivered),
-                ("deliveries again", redelivered),
+                ("redeliveries", redelivered),
                 ("deliveries held by connections", held_by_connections),
             ]
         }
         (QueueInput::ReadStats, QueueOutput::Stats { timeouts, expired, .. }) => {
-            vec![("leases run out", *timeouts), ("tasks expired", *expired)]
+            vec![("leases expired", *timeouts), ("tasks expired", *expired)]
         }
         (
             QueueInput::ReleaseConnection(_) | QueueInput::ReleaseConnectionsBefore { .. },
             QueueOutput::Count(count),
         ) => {
-            vec![("connections let go of tasks", *count)]
+            vec![("tasks released on disconnect", *count)]
         }
-        (QueueInput::Kick(_), QueueOutput::Count(count)) => vec![("tasks kicked", *count)],
+        (QueueInput::Kick(_), QueueOutput::Count(count)) => vec![("dead letters retried", *count)],
         (call, QueueOutput::Refused) if call.delivery().is_some() => {
-            vec![("stale rights refused", 1)]
+            vec![("stale tokens refused", 1)]
         }
         (
             call,
@@ -93,9 +93,9 @@ fn counts_of(operation: &Operation, response: &QueueOutput) -> Vec<(&'static str
             vec![("attempts failed", 1)]
         }
         (QueueInput::Release { .. }, QueueOutput::WaitsForRetry { .. } | QueueOutput::Expired) => {
-            vec![("tasks given back", 1)]
+            vec![("tasks released", 1)]
         }
-        (_, QueueOutput::Buried) => vec![("tasks buried", 1)],
+        (_, QueueOutput::Buried) => vec![("tasks dead-lettered", 1)],
         _ => Vec::new(),
     }
 }
@@ -105,7 +105,7 @@ const fn counter_of(call: &QueueInput) -> Option<&'static str> {
         QueueInput::Complete(_) => Some("tasks completed"),
         QueueInput::Extend(_) => Some("leases extended"),
         QueueInput::Delete(_) => Some("tasks deleted"),
-        QueueInput::KickOne(_) => Some("tasks kicked"),
+        QueueInput::KickOne(_) => Some("dead letters retried"),
         QueueInput::Pause { .. } => Some("pauses of queues"),
         QueueInput::Configure(_) => Some("queues configured"),
         _ => None,

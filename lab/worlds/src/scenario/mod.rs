@@ -1,9 +1,10 @@
 //! [`Scenario`]: what a run simulates, as a seed and its overrides. It can be written as the options of a command:
-//! `--seed 17 --nodes 3 --without pause,split --mishaps-max 4`.
+//! `--seed 17 --nodes 3 --without pause,split --max-faults 4`.
 
 mod overrides;
 mod system_kind;
 mod text;
+mod value;
 
 use std::{collections::BTreeMap, time::Duration};
 
@@ -12,7 +13,8 @@ use sim::{ClientAction, Fault, ScheduledAction, ScriptedAction, Settings, Skippe
 
 pub use overrides::{OVERRIDES, Override};
 pub use system_kind::SystemKind;
-pub use text::{LIST_OPTIONS, ScenarioError};
+pub use text::{OptionSpec, ScenarioError, scenario_options};
+pub use value::{ValueKind, parse_duration};
 
 use crate::{RaftCluster, System, dht, dynamo};
 
@@ -34,7 +36,7 @@ pub struct Scenario {
     /// Faults that are drawn but not injected.
     pub skipped_faults: SkippedFaults,
     /// A cluster for a run that people watch: without random faults, and slow enough.
-    pub is_calm: bool,
+    pub is_fault_free: bool,
     /// Actions at fixed times, in any order.
     pub actions: Vec<ScheduledAction>,
 }
@@ -88,16 +90,17 @@ impl Scenario {
     pub fn check(&self) -> Result<(), ScenarioError> {
         let settings = self.settings();
         if settings.heartbeat_ns >= settings.election_ns_min {
-            let message =
-                "--heartbeat-ms must be less than --election-ms: else healthy leaders are replaced";
+            let message = "--heartbeat-interval must be less than --election-timeout, or healthy leaders are replaced";
             return Err(ScenarioError::new(message));
         }
         if let Some(mutant) = self.mutant {
             self.check_mutant(mutant)?;
         }
         if self.system == SystemKind::Dht && settings.clients.are_idle {
-            let message =
-                format!("the clients of {} cannot be idle: leave out --idle-clients", self.system);
+            let message = format!(
+                "the clients of {} cannot be scripted: leave out --scripted-clients",
+                self.system
+            );
             return Err(ScenarioError::new(message));
         }
         let rejection = |scheduled: &ScheduledAction| match self.system {
@@ -111,6 +114,28 @@ impl Scenario {
             .iter()
             .find_map(rejection)
             .map_or(Ok(()), |message| Err(ScenarioError::new(message)))
+    }
+
+    /// Checks that the actions name only nodes that exist. The seed may decide how many there are, so this is no part
+    /// of [`Self::check`], which also holds for a search over many seeds.
+    ///
+    /// # Errors
+    /// The first action on a node that does not exist.
+    pub fn check_action_targets(&self) -> Result<(), ScenarioError> {
+        // Random faults let any number of nodes join these systems.
+        if matches!(self.system, SystemKind::Dht | SystemKind::Dynamo) && !self.is_fault_free {
+            return Ok(());
+        }
+        let settings = self.settings();
+        let last = settings.nodes.saturating_add(settings.spares);
+        for scheduled in &self.actions {
+            if let Some(node) = scheduled.action.nodes().into_iter().find(|node| node.0 > last) {
+                return Err(ScenarioError::new(format!(
+                    "`{scheduled}` names node {node}, but the nodes are 1 to {last}"
+                )));
+            }
+        }
+        Ok(())
     }
 
     fn check_mutant(&self, mutant: &Mutant) -> Result<(), ScenarioError> {
@@ -133,8 +158,8 @@ impl Scenario {
     #[must_use]
     pub fn cluster<S: System>(&self) -> RaftCluster<S> {
         let settings = self.settings();
-        let cluster = if self.is_calm {
-            RaftCluster::calm(self.seed)
+        let cluster = if self.is_fault_free {
+            RaftCluster::fault_free(self.seed)
         } else {
             RaftCluster::draw(self.seed)
                 .with_distance(Duration::from_nanos(settings.network.far_ns))
@@ -146,13 +171,16 @@ impl Scenario {
     /// The settings of the run.
     #[must_use]
     pub fn settings(&self) -> Settings {
-        let mut settings =
-            if self.is_calm { Settings::calm(self.seed) } else { Settings::draw(self.seed) };
+        let mut settings = if self.is_fault_free {
+            Settings::fault_free(self.seed)
+        } else {
+            Settings::draw(self.seed)
+        };
         if self.system == SystemKind::Dht {
-            dht::adjust(&mut settings, self.is_calm);
+            dht::adjust(&mut settings, self.is_fault_free);
         }
         if self.system == SystemKind::Dynamo {
-            dynamo::adjust(&mut settings, self.is_calm);
+            dynamo::adjust(&mut settings, self.is_fault_free);
         }
         settings.seed = self.event_seed.unwrap_or(self.seed);
         for (fault, weight) in &self.fault_weights {
@@ -189,8 +217,9 @@ mod tests {
     #[test]
     fn every_override_changes_the_settings() {
         // Five nodes without faults and garbled sectors, so that the settings need no corrections.
-        let mut without_faults =
-            Scenario::from_seed(1).with_override("nodes", 5).with_override("garbled-one-in", 0);
+        let mut without_faults = Scenario::from_seed(1)
+            .with_override("nodes", 5)
+            .with_override("corrupt-sector-one-in", 0);
         without_faults.fault_weights = Fault::ALL.map(|fault| (fault, 0)).into();
         for option in OVERRIDES {
             let scenario = without_faults.with_override(option.name, 1);

@@ -12,7 +12,7 @@ pub enum SystemKind {
     Kv,
     /// The work queue.
     Queue,
-    /// The replicated store.
+    /// The Redis-compatible store.
     Store,
     /// The chat.
     Chat,
@@ -29,7 +29,17 @@ impl SystemKind {
     pub const ALL: [Self; 7] =
         [Self::Kv, Self::Queue, Self::Store, Self::Chat, Self::Dht, Self::Market, Self::Dynamo];
 
-    /// The name on the command line.
+    /// The value of `--system`.
+    #[must_use]
+    pub const fn option_value(self) -> &'static str {
+        match self {
+            Self::Store => "redis",
+            Self::Market => "shop+bank",
+            _ => self.name(),
+        }
+    }
+
+    /// The name of the system's crate, which also identifies it in JSON.
     #[must_use]
     pub const fn name(self) -> &'static str {
         match self {
@@ -46,7 +56,7 @@ impl SystemKind {
 
 impl fmt::Display for SystemKind {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        formatter.write_str(self.name())
+        formatter.write_str(self.option_value())
     }
 }
 
@@ -54,9 +64,12 @@ impl FromStr for SystemKind {
     type Err = ScenarioError;
 
     fn from_str(name: &str) -> Result<Self, ScenarioError> {
-        let found = Self::ALL.into_iter().find(|kind| kind.name() == name);
+        // The shop is only simulated together with its bank.
+        let wanted = if name == "shop" { Self::Market.name() } else { name };
+        let is_named = |kind: &Self| kind.option_value() == wanted || kind.name() == wanted;
+        let found = Self::ALL.into_iter().find(is_named);
         found.ok_or_else(|| {
-            let names = Self::ALL.map(Self::name).join(", ");
+            let names = Self::ALL.map(Self::option_value).join(", ");
             ScenarioError::new(format!("`{name}` is not a system; there are: {names}"))
         })
     }

@@ -58,7 +58,7 @@ mod tests {
 
     #[test]
     fn every_decision_can_be_undone() {
-        let text = "--seed 3 --nodes 5 --without pause --skip-mishaps 2,9 --mishaps-max 7";
+        let text = "--seed 3 --nodes 5 --without pause --skip-faults 2,9 --max-faults 7";
         let mut scenario: Scenario = text.parse().expect("a scenario");
         for decision in Decision::all(&scenario) {
             // Fault 9 comes after the last one, so an earlier step has removed it.

@@ -12,13 +12,13 @@ pub(super) enum Step {
     /// Changes nothing.
     None,
     /// Faults end when the bug is found.
-    CutChaos,
+    CutTimeLimit,
     /// Reduces a number to this percentage.
     Scale(&'static str, u64),
     /// Sets a number.
     Set(&'static str, u64),
     /// Injects only the first faults: this percentage of them.
-    FirstMishaps(u64),
+    FirstFaults(u64),
     /// Skips a kind of fault.
     Without(Fault),
     /// Skips these faults.
@@ -35,37 +35,37 @@ const SIMPLE: &[(&str, u64)] = &[
     ("clients", 2),
     ("clients", 4),
     ("keys", 1),
-    ("loss-per-mille", 0),
-    ("copy-per-mille", 0),
-    ("hold-per-mille", 0),
-    ("drift-ppm-max", 0),
-    ("applier-lag-us-max", 0),
-    ("thread-lag-us-max", 0),
-    ("garbled-one-in", 0),
+    ("loss-rate", 0),
+    ("duplicate-rate", 0),
+    ("delay-rate", 0),
+    ("max-drift-ppm", 0),
+    ("max-apply-lag", 0),
+    ("max-scheduling-lag", 0),
+    ("corrupt-sector-one-in", 0),
     ("memory-flips-one-in", 0),
-    ("minority-trial", 0),
-    ("homed-percent", 0),
-    ("wire", 0),
-    ("reports-unreachable", 0),
+    ("majority-check", 0),
+    ("sticky-percent", 0),
+    ("encode-messages", 0),
+    ("report-unreachable", 0),
     ("sessions-percent", 0),
-    ("value-bytes-max", 0),
-    ("value-bytes-max", 16),
-    ("delay-us", 100),
-    ("delay-us", 1_000),
-    ("batch-us", 100),
-    ("flush-ms", 1),
-    ("mishap-lasts-ms-max", 300),
+    ("max-value-bytes", 0),
+    ("max-value-bytes", 16),
+    ("jitter", 100),
+    ("jitter", 1_000),
+    ("log-latency", 100),
+    ("flush-latency", 1),
+    ("max-fault-duration", 300),
 ];
 
 impl Step {
     /// All steps to try, the largest ones first.
     pub(super) fn all(outcome: &RunOutcome) -> Vec<Self> {
-        let mut steps = vec![Self::CutChaos];
-        steps.extend([0, 25, 50, 75, 95].map(Self::FirstMishaps));
-        steps.extend([25, 50, 75, 95].map(|percent| Self::Scale("chaos-ms", percent)));
+        let mut steps = vec![Self::CutTimeLimit];
+        steps.extend([0, 25, 50, 75, 95].map(Self::FirstFaults));
+        steps.extend([25, 50, 75, 95].map(|percent| Self::Scale("time-limit", percent)));
         steps.extend(Fault::ALL.map(Self::Without));
         steps.extend(SIMPLE.iter().map(|(name, value)| Self::Set(name, *value)));
-        steps.push(Self::Set("keeps-order", 1));
+        steps.push(Self::Set("fifo", 1));
         steps.push(Self::Scale("clients", 75));
         let mut width = outcome.drawn_faults / 2;
         while width > 0 {
@@ -82,20 +82,20 @@ impl Step {
         let mut stepped = scenario.clone();
         match self {
             Self::None => {}
-            Self::CutChaos => {
+            Self::CutTimeLimit => {
                 let ended_ms = outcome.ended_ns / 1_000_000 + 1;
-                stepped = with_smaller(scenario, "chaos-ms", ended_ms)?;
+                stepped = with_smaller(scenario, "time-limit", ended_ms)?;
             }
             Self::Scale(name, percent) => {
                 stepped =
                     with_smaller(scenario, name, scenario.override_value(name) * percent / 100)?;
             }
-            Self::Set("keeps-order", value) => {
-                let is_set = scenario.override_value("keeps-order") == *value;
-                stepped = (!is_set).then(|| scenario.with_override("keeps-order", *value))?;
+            Self::Set("fifo", value) => {
+                let is_set = scenario.override_value("fifo") == *value;
+                stepped = (!is_set).then(|| scenario.with_override("fifo", *value))?;
             }
             Self::Set(name, value) => stepped = with_smaller(scenario, name, *value)?,
-            Self::FirstMishaps(percent) => {
+            Self::FirstFaults(percent) => {
                 let current =
                     scenario.skipped_faults.after.unwrap_or(u64::MAX).min(outcome.drawn_faults);
                 let after = current * percent / 100;
@@ -128,13 +128,14 @@ fn with_smaller(scenario: &Scenario, name: &'static str, value: u64) -> Option<S
         // With fewer nodes than N, the store has other quorums. A finding there may have the words of the bug, and
         // another cause.
         (SystemKind::Dynamo, "nodes") => {
-            dynamo::replicas(&scenario.settings(), scenario.is_calm).into()
+            dynamo::replicas(&scenario.settings(), scenario.is_fault_free).into()
         }
         _ => Scenario::override_min(name),
     };
     let is_less = (least..scenario.override_value(name)).contains(&value);
     // The settings raise some numbers again, so that the cluster can be repaired.
-    is_less.then(|| scenario.with_override(name, value)).filter(|stepped| stepped != scenario)
+    let stepped = is_less.then(|| scenario.with_override(name, value));
+    stepped.filter(|stepped| stepped != scenario && stepped.check_action_targets().is_ok())
 }
 
 #[cfg(test)]
@@ -145,7 +146,7 @@ mod tests {
 
     fn finished_run() -> (Scenario, RunOutcome) {
         let scenario: Scenario =
-            "--seed 3 --nodes 5 --chaos-ms 900 --clients 4 --keeps-order 0 --weights pause=2"
+            "--seed 3 --nodes 5 --time-limit 900ms --clients 4 --no-fifo --weights pause=2"
                 .parse()
                 .expect("a scenario");
         let outcome = RunOutcome {
@@ -170,13 +171,13 @@ mod tests {
             let text = text_after(step).expect("a smaller scenario");
             assert!(text.contains(expected), "{text}");
         };
-        assert_step(Step::CutChaos, "--chaos-ms 401");
-        assert_step(Step::Scale("chaos-ms", 50), "--chaos-ms 450");
+        assert_step(Step::CutTimeLimit, "--time-limit 401ms");
+        assert_step(Step::Scale("time-limit", 50), "--time-limit 450ms");
         assert_step(Step::Set("nodes", 3), "--nodes 3");
-        assert_step(Step::Set("keeps-order", 1), "--keeps-order 1");
-        assert_step(Step::FirstMishaps(75), "--mishaps-max 6");
+        assert_step(Step::Set("fifo", 1), "--fifo");
+        assert_step(Step::FirstFaults(75), "--max-faults 6");
         assert_step(Step::Without(Fault::Pause), "--without pause");
-        assert_step(Step::Skip(7..=9), "--skip-mishaps 7,8");
+        assert_step(Step::Skip(7..=9), "--skip-faults 7,8");
     }
 
     #[test]

@@ -252,7 +252,7 @@ impl Workload for StoreClients {
     }
 
     fn tally(&self) -> Tally {
-        vec![("reads that might be old", self.freshness_check.read_count() as u64)]
+        vec![("reads that may be stale", self.freshness_check.read_count() as u64)]
     }
 
     fn describe_call(&self, call: &StoreCall) -> String {

@@ -17,69 +17,69 @@ const SEEDS_MAX: u64 = 20;
 const RAFT_MUTANTS: &[(&str, BugKind, &str)] = &[
     ("b01", Liveness, "--seed 64"),
     ("b02", Liveness, "--seed 285"),
-    ("b03", Liveness, "--seed 4 --nodes 3 --minority-trial 1 --weights harass=1,one-way=1"),
+    ("b03", Liveness, "--seed 4 --nodes 3 --majority-check --weights partition-leader=1,one-way=1"),
     ("b04", Liveness, "--seed 8"),
-    ("b05", Liveness, "--seed 28 --spares 2 --clients 1 --think-ms 300 --minority-trial 1 \
-        --weights harass=1,change=2,ambush=1,burst=1"),
-    ("b06", Liveness, "--seed 36 --nodes 2 --weights harass=1,change=2,ambush=1,burst=1"),
+    ("b05", Liveness, "--seed 28 --spares 2 --clients 1 --think-time 300ms --majority-check \
+        --weights partition-leader=1,membership-change=2,triggered-fault=1,membership-burst=1"),
+    ("b06", Liveness, "--seed 36 --nodes 2 --weights partition-leader=1,membership-change=2,triggered-fault=1,membership-burst=1"),
     ("b07", Safety, "--seed 1"),
     ("b08", Assertion, "--seed 30"),
-    ("b08b", Liveness, "--seed 55 --nodes 3 --clients 2 --think-ms 200 --hold-per-mille 100 --keeps-order 0 \
-        --minority-trial 0 --weights amnesia=1"),
+    ("b08b", Liveness, "--seed 55 --nodes 3 --clients 2 --think-time 200ms --delay-rate 0.1 --no-fifo \
+        --no-majority-check --weights lost-vote=1"),
     ("b09", Safety, "--seed 16"),
     ("b10", Liveness, "--seed 2"),
-    ("b11", Safety, "--seed 24 --nodes 3 --reads-percent 60 --weights murk=1,storm=1,estrange=1"),
+    ("b11", Safety, "--seed 24 --nodes 3 --reads-percent 60 --weights reorder-node=1,transfer-storm=1,isolate-candidate=1"),
     ("b12", Liveness, "--seed 83"),
     ("b13", Liveness, "--seed 17"),
     ("b14", Liveness, "--seed 8"),
-    ("b15", Liveness, "--seed 36 --nodes 3 --mishap-every-ms 1000 --clients 1 --think-ms 3000 --minority-trial 0 \
-        --weights rot=1"),
+    ("b15", Liveness, "--seed 36 --nodes 3 --fault-interval 1s --clients 1 --think-time 3s --no-majority-check \
+        --weights bit-rot=1"),
     ("b16", Safety, "--seed 1"),
-    ("b17", Safety, "--seed 55 --nodes 5 --mishap-every-ms 300 --clients 1 --think-ms 300 --keeps-order 0 \
-        --minority-trial 0 --weights harass=1,ambush=3,haunt=3"),
+    ("b17", Safety, "--seed 55 --nodes 5 --fault-interval 300ms --clients 1 --think-time 300ms --no-fifo \
+        --no-majority-check --weights partition-leader=1,triggered-fault=3,partition-every-leader=3"),
     ("b18", Assertion, "--seed 6"),
-    ("b19", Assertion, "--seed 130 --nodes 3 --clients 6 --think-ms 40 --reads-percent 0 --value-bytes-max 4 \
-        --hold-per-mille 20 --keeps-order 0 --minority-trial 0 --weights murk=1,storm=1,ghost=2,echo=1"),
-    ("b20", Safety, "--seed 59 --nodes 3 --weights harass=1,haunt=1"),
-    ("b21", Safety, "--seed 27 --nodes 1 --weights change=1,burst=1"),
+    ("b19", Assertion, "--seed 130 --nodes 3 --clients 6 --think-time 40ms --reads-percent 0 --max-value-bytes 4 \
+        --delay-rate 0.02 --no-fifo --no-majority-check --weights reorder-node=1,transfer-storm=1,stale-ack=2,stale-heartbeat=1"),
+    ("b20", Safety, "--seed 59 --nodes 3 --weights partition-leader=1,partition-every-leader=1"),
+    ("b21", Safety, "--seed 27 --nodes 1 --weights membership-change=1,membership-burst=1"),
     ("b22", Assertion, "--seed 1"),
     ("b23", Liveness, "--seed 2"),
     ("b24", Liveness, "--seed 2"),
-    ("b25", Safety, "--seed 18 --nodes 3 --clients 4 --think-ms 30 --keeps-order 0 --batch-us 40000 \
-        --minority-trial 0 --weights harass=2,ambush=2,haunt=1,storm=1"),
+    ("b25", Safety, "--seed 18 --nodes 3 --clients 4 --think-time 30ms --no-fifo --log-latency 40ms \
+        --no-majority-check --weights partition-leader=2,triggered-fault=2,partition-every-leader=1,transfer-storm=1"),
     ("b27", Assertion, "--seed 3"),
     ("b28", Assertion, "--seed 2"),
     ("b29", Safety, "--seed 5"),
     ("b30", Safety, "--seed 1"),
     ("b31", Assertion, "--seed 2"),
     ("b32", Safety, "--seed 2"),
-    ("b35", Safety, "--seed 64 --nodes 3 --mishap-every-ms 500 --clients 1 --think-ms 1000 --minority-trial 0 \
-        --weights isolate=2,harass=1,rot=3"),
+    ("b35", Safety, "--seed 64 --nodes 3 --fault-interval 500ms --clients 1 --think-time 1s --no-majority-check \
+        --weights isolate=2,partition-leader=1,bit-rot=3"),
     ("b37", Safety, "--seed 1"),
     ("b40", Safety, "--seed 7"),
     ("b42", Safety, "--seed 3"),
-    ("b42b", Safety, "--seed 0 --nodes 3 --reads-percent 60 --weights murk=2,fog=1"),
-    ("b42c", Safety, "--seed 24 --nodes 3 --reads-percent 60 --weights echo=1"),
+    ("b42b", Safety, "--seed 0 --nodes 3 --reads-percent 60 --weights reorder-node=2,reorder-all=1"),
+    ("b42c", Safety, "--seed 24 --nodes 3 --reads-percent 60 --weights stale-heartbeat=1"),
     ("b43", Safety, "--seed 71"),
     ("b44", Safety, "--seed 3"),
-    ("b45", Safety, "--seed 20 --nodes 3 --reads-percent 60 --weights split=1,harass=1,estrange=1"),
+    ("b45", Safety, "--seed 20 --nodes 3 --reads-percent 60 --weights split=1,partition-leader=1,isolate-candidate=1"),
     ("b46", Safety, "--seed 2"),
     ("b51", Safety, "--seed 42"),
-    ("b52", Safety, "--seed 479 --nodes 3 --mishap-every-ms 300 --clients 3 --think-ms 400 --reads-percent 0 \
-        --value-bytes-max 4 --flush-ms 1 --minority-trial 0 --flush-bytes 1 --weights harass=3,haunt=3,compact=2"),
+    ("b52", Safety, "--seed 479 --nodes 3 --fault-interval 300ms --clients 3 --think-time 400ms --reads-percent 0 \
+        --max-value-bytes 4 --flush-latency 1ms --no-majority-check --flush-bytes 1 --weights partition-leader=3,partition-every-leader=3,compact=2"),
     ("b52b", Liveness, "--seed 43"),
     ("b55", Liveness, "--seed 2"),
-    ("b56", Liveness, "--seed 46 --weights crash=2,change=2,burst=1"),
+    ("b56", Liveness, "--seed 46 --weights crash=2,membership-change=2,membership-burst=1"),
     ("b57", Liveness, "--seed 55"),
-    ("b58", Safety, "--seed 0 --weights change=2,ambush=1,haunt=1,burst=2"),
-    ("b59", Safety, "--seed 2 --weights burst=1"),
+    ("b58", Safety, "--seed 0 --weights membership-change=2,triggered-fault=1,partition-every-leader=1,membership-burst=2"),
+    ("b59", Safety, "--seed 2 --weights membership-burst=1"),
     ("b60", Safety, "--seed 42"),
-    ("b62", Liveness, "--seed 53 --nodes 3 --spares 3 --mishap-every-ms 200 --clients 1 --think-ms 500 \
-        --weights isolate=1,ambush=2,haunt=2,burst=2"),
+    ("b62", Liveness, "--seed 53 --nodes 3 --spares 3 --fault-interval 200ms --clients 1 --think-time 500ms \
+        --weights isolate=1,triggered-fault=2,partition-every-leader=2,membership-burst=2"),
     ("b64", Liveness, "--seed 2"),
     ("b65", Liveness, "--seed 5"),
-    ("b71", Safety, "--seed 47 --nodes 3 --weights murk=2,storm=2,echo=1"),
-    ("b72", Safety, "--seed 12 --nodes 3 --weights isolate=1,harass=2,compact=2,storm=1"),
+    ("b71", Safety, "--seed 47 --nodes 3 --weights reorder-node=2,transfer-storm=2,stale-heartbeat=1"),
+    ("b72", Safety, "--seed 12 --nodes 3 --weights isolate=1,partition-leader=2,compact=2,transfer-storm=1"),
 ];
 
 /// No scenario is known that shows this one: the next write hides its effect.
@@ -95,7 +95,7 @@ fn the_simulator_finds_every_mutant_of_a_system() {
     let mut missed = Vec::new();
     for mutant in MUTANTS.iter().filter(|mutant| !mutant.is_in_raft()) {
         let common = parse(&format!(
-            "--system {} --seed 0 --mutant {} --minority-trial 0",
+            "--system {} --seed 0 --mutant {} --no-majority-check",
             mutant.system, mutant.name
         ));
         let search = Search { common, ..Search::of_seeds(0, SEEDS_MAX, 2) };
@@ -146,7 +146,7 @@ fn correct_code_keeps_the_guarantees_with_the_seeds_of_the_mutants() {
 
 #[test]
 fn a_run_without_a_mutant_is_not_affected_by_one_with_a_mutant() {
-    let (correct, mutated) = ("--system queue --seed 3 --chaos-ms 2000", " --mutant q22");
+    let (correct, mutated) = ("--system queue --seed 3 --time-limit 2s", " --mutant q22");
     let hash = |text: &str| parse(text).run(None).hash;
     let expected = hash(correct);
     let with_mutant = format!("{correct}{mutated}");

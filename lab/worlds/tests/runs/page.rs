@@ -134,12 +134,12 @@ fn a_finding_is_shown_first_and_is_escaped() {
         run["found"]["at"], 4,
         "the finding has the time of the violation, not of the check"
     );
-    assert_eq!(run["found"]["text"], format!("a promise was broken: {text}"));
+    assert_eq!(run["found"]["text"], format!("safety violation: {text}"));
     assert_eq!(run["parts"][0], serde_json::json!([[1, 2, 0, 0], [2, 5, 4, 1]]));
     let operation = serde_json::json!([0, 3, 4, 2, "key1 read", "", [[3, 1]]]);
     assert_eq!(run["operations"][0], operation);
     assert!(page.contains("<h1>a &amp; b</h1>"));
-    assert!(page.contains("a promise was broken: &lt;/script&gt;&lt;b&gt;both lead&lt;/b&gt;"));
+    assert!(page.contains("safety violation: &lt;/script&gt;&lt;b&gt;both lead&lt;/b&gt;"));
     assert!(!page.contains("<b>both lead"));
     // A panic is known only to the caller, who caught it.
     let page = recorder.render("", Some("terms go forward"), "");

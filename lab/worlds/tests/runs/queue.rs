@@ -38,7 +38,7 @@ fn a_trace_shows_operations_of_the_queue_and_changes_nothing() {
 #[test]
 fn a_page_contains_the_operations_of_workers() {
     let recorder = Rc::new(RefCell::new(PageRecorder::new()));
-    let scenario = queue_scenario("--chaos-ms 500");
+    let scenario = queue_scenario("--time-limit 500ms");
     let outcome = scenario.run(Some(Box::new(Rc::clone(&recorder))));
     let page = recorder.take().render("a queue", None, "archipel sim --system queue --seed 3");
     assert!(page.contains("\"put q") && page.contains("\"task 1\""), "operations and answers");
@@ -49,7 +49,7 @@ fn a_page_contains_the_operations_of_workers() {
 /// No client gets a response within a millisecond, so each run finds a cluster without progress.
 #[test]
 fn a_finding_can_be_shrunk_and_has_its_history() {
-    let scenario = queue_scenario("--chaos-ms 500 --progress-ms-max 1");
+    let scenario = queue_scenario("--time-limit 500ms --recovery-timeout 1ms");
     let outcome = scenario.run(None);
     assert!(
         matches!(&outcome.history, ClientHistory::Queues(history) if !history.operations().is_empty())

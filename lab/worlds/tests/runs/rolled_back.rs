@@ -9,7 +9,7 @@ fn every_system_tolerates_commands_that_are_rolled_back() {
         [SystemKind::Kv, SystemKind::Queue, SystemKind::Store, SystemKind::Chat, SystemKind::Market]
     {
         let common =
-            Scenario { system, ..Scenario::default() }.with_override("small-bounds-one-in", 6);
+            Scenario { system, ..Scenario::default() }.with_override("low-work-limit-one-in", 6);
         let search = Search { common, ..Search::of_seeds(0, 20, 2) };
         let totals = search.run(|finished, _| {
             let bug = finished.and_then(|finished| finished.outcome.bug.as_ref());

@@ -27,8 +27,8 @@ fn every_seed_is_run_once_and_counted() {
 /// The round trip to node 3 takes 240 ms, and it repeats its request to the leader after 150 ms.
 #[test]
 fn a_read_on_a_follower_behind_a_slow_link_ends() {
-    let scenario = "--calm 1 --seed 7 --nodes 3 --spares 0 --clients 2 --idle-clients 1 --sessions-percent 0 \
-                    --deeds 1500:slow:3,1642:read:1@3";
+    let scenario = "--no-faults --seed 7 --nodes 3 --spares 0 --clients 2 --scripted-clients --sessions-percent 0 \
+                    --actions 1500:slow:3,1642:read:1@3";
     let scenario: Scenario = scenario.parse().expect("it is one");
     let outcome = scenario.run(None);
     assert!(outcome.bug.is_none(), "{:?}", outcome.bug);
@@ -38,7 +38,7 @@ fn a_read_on_a_follower_behind_a_slow_link_ends() {
 /// Round trips take longer than the timeouts of requests, even after all faults have ended.
 #[test]
 fn a_cluster_with_a_node_far_away_serves_everywhere() {
-    let common: Scenario = "--seed 0 --nodes 3 --far-ms 100".parse().expect("it is one");
+    let common: Scenario = "--seed 0 --nodes 3 --remote-latency 100ms".parse().expect("it is one");
     let search = Search { common, ..Search::of_seeds(0, 12, 2) };
     let totals = search.run(|finished, _| {
         let found = finished.and_then(|finished| finished.outcome.bug.as_ref());
@@ -70,7 +70,8 @@ fn a_measured_cluster_does_fifty_operations_a_second() {
 #[test]
 fn a_finding_without_conditions_shrinks_to_a_minimal_scenario() {
     // No client gets a response within a millisecond, so each run finds a cluster without progress.
-    let scenario: Scenario = "--seed 8 --nodes 5 --progress-ms-max 1".parse().expect("a scenario");
+    let scenario: Scenario =
+        "--seed 8 --nodes 5 --recovery-timeout 1ms".parse().expect("a scenario");
     let outcome = scenario.run(None);
     let before = RunSize::of(&scenario, &outcome);
     let mut smaller_count = 0;

@@ -1,4 +1,4 @@
-//! [`ReportedFinding`]: prints a finding, shrinks its scenario, and writes files about it.
+//! [`ReportedFailure`]: prints a failure, shrinks its scenario, and writes files about it.
 
 use std::path::PathBuf;
 
@@ -7,23 +7,23 @@ use worlds::{BugKind, FinishedRun, FoundBug, RunOutcome, RunSize, Scenario, Shri
 use super::{bugs, command, files, options::SimOptions, print_line, summary::grouped};
 use crate::{exit::CommandResult, progress::Progress};
 
-/// A finding with its shrunk scenario and its files.
+/// A failure with its shrunk scenario and its files.
 #[derive(Debug)]
-pub(super) struct ReportedFinding {
+pub(super) struct ReportedFailure {
     pub(super) finished: FinishedRun,
-    /// The smallest scenario with the same finding, if it was shrunk.
+    /// The smallest scenario with the same failure, if it was shrunk.
     pub(super) shrunk: Option<ShrinkResult>,
     /// The trace, the page and the history.
     pub(super) files: Vec<PathBuf>,
-    /// The new file in the bug base.
+    /// The new file in the regression corpus.
     pub(super) bug: Option<PathBuf>,
 }
 
-impl ReportedFinding {
-    /// Shrinks the scenario, writes the files, and prints the finding unless JSON is requested.
+impl ReportedFailure {
+    /// Shrinks the scenario, writes the files, and prints the failure unless JSON is requested.
     ///
     /// # Panics
-    /// If `finished` has no finding.
+    /// If `finished` has no failure.
     pub(super) fn create(options: &SimOptions, finished: FinishedRun) -> CommandResult<Self> {
         let mut reported = Self { finished, shrunk: None, files: Vec::new(), bug: None };
         reported.print(options);
@@ -41,22 +41,22 @@ impl ReportedFinding {
             let (scenario, outcome) = reported.smallest();
             reported.files = files::write(&options.out, scenario, outcome)?;
         }
-        if let Some(base) = &options.file_bugs {
-            reported.bug = bugs::add_bug(base, reported.smallest().0, reported.found())?;
+        if let Some(corpus) = &options.save_regressions {
+            reported.bug = bugs::add_bug(corpus, reported.smallest().0, reported.found())?;
         }
         reported.print_rest(options);
         Ok(reported)
     }
 
     pub(super) fn found(&self) -> &FoundBug {
-        self.finished.outcome.bug.as_ref().expect("only findings are reported")
+        self.finished.outcome.bug.as_ref().expect("only failures are reported")
     }
 
     pub(super) fn kind(&self) -> BugKind {
         self.found().kind
     }
 
-    /// The smallest scenario with this finding, and its outcome.
+    /// The smallest scenario with this failure, and its outcome.
     fn smallest(&self) -> (&Scenario, &RunOutcome) {
         let FinishedRun { scenario, outcome } = &self.finished;
         self.shrunk
@@ -95,10 +95,10 @@ impl ReportedFinding {
         for path in &self.files {
             print_line(format_args!("written:       {}", path.display()));
         }
-        match (&self.bug, &options.file_bugs) {
-            (Some(path), _) => print_line(format_args!("filed:         {}", path.display())),
-            (None, Some(base)) => {
-                print_line(format_args!("{} has this bug already", base.display()));
+        match (&self.bug, &options.save_regressions) {
+            (Some(path), _) => print_line(format_args!("saved:         {}", path.display())),
+            (None, Some(corpus)) => {
+                print_line(format_args!("{} has this bug already", corpus.display()));
             }
             (None, None) => {}
         }
@@ -119,7 +119,7 @@ const fn describe_kind(kind: BugKind) -> &'static str {
 /// Describes the size of a scenario.
 fn describe_size(size: RunSize) -> String {
     format!(
-        "{} computers, {} clients, {} mishaps, {} operations, {} events, {} ms",
+        "{} nodes, {} clients, {} faults, {} operations, {} events, {} ms",
         size.computers,
         size.clients,
         grouped(size.faults),
