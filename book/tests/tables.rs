@@ -26,7 +26,8 @@ fn measure(election_ms: u32) -> String {
     for seed in 0..SEEDS {
         let heartbeat_ms = (election_ms / 3).clamp(1, 50);
         let scenario = format!(
-            "--seed {seed} --no-faults --nodes 5 --spares 0 --clients 1 --scripted-clients --heartbeat-interval {heartbeat_ms}ms \
+            "--seed {seed} --no-faults --nodes 5 --spares 0 --clients 1 --scripted-clients \
+             --heartbeat-interval {heartbeat_ms}ms \
              --election-timeout {election_ms}ms"
         );
         let mut quiet = run(&scenario, CRASH_MS);

@@ -56,7 +56,7 @@ pub(crate) async fn run(
         .with_credentials(security.credentials.clone())
         .with_origins(options.security.origins.origins())
         .with_advertised(options.redis_advertised.clone())
-        .with_pages(play::pages())
+        .with_pages(Some(play::pages_of_node()))
         .with_cluster_page(play::cluster_page())
         .with_replay_page(play::replay_page(), Arc::new(replay));
     let protected = security::address_to_protect(options, &addresses);

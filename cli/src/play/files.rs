@@ -59,6 +59,16 @@ pub(crate) fn pages() -> Option<&'static [PageFile]> {
     if CLUSTER.is_empty() { None } else { Some(&WITH_MODULES) }
 }
 
+/// The files that a node serves at `/play/`. Without the modules, that is a page which says how to get them.
+pub(crate) fn pages_of_node() -> &'static [PageFile] {
+    const NOTICE: &[PageFile] = &[PageFile {
+        name: "index.html",
+        content_type: "text/html; charset=utf-8",
+        bytes: include_bytes!("without_modules.html"),
+    }];
+    pages().unwrap_or(NOTICE)
+}
+
 /// Finds a file of the page whose cluster runs in the browser.
 pub(crate) fn file_with_modules(name: &str) -> Option<ServedFile> {
     WITH_MODULES.iter().find(|file| file.name == name).map(Into::into)

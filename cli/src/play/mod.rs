@@ -31,7 +31,9 @@ use crate::{
     table::escape_line,
 };
 
-pub(crate) use files::{cluster_page, file_with_modules, file_without_modules, pages, replay_page};
+pub(crate) use files::{
+    cluster_page, file_with_modules, file_without_modules, pages, pages_of_node, replay_page,
+};
 pub(crate) use runs::{Runs, Session, SessionThread};
 pub(crate) use serve::{ServedFile, Site};
 

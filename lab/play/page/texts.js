@@ -77,7 +77,8 @@ const TEXTS = {
     process: "Process", disk: "Disk", allLinks: "All its links", linkTo: (node) => `Link to node ${node}`,
     singleLinks: "Links to single nodes",
     actions: {
-      kill: "Crash", start: "Start", pause: "Pause", resume: "Resume", "expire-timer": "Let the election timeout expire",
+      kill: "Crash", start: "Start", pause: "Pause", resume: "Resume",
+      "expire-timer": "Let the election timeout expire",
       "delay-timer": "Delay its timer by a second", "delay-writes": "Delay its writes by a second",
       "torn-write": "Cut the power during the next write", "fail-write": "Let the next write fail",
       "stall-disk": "Let the disk hang", "fill-disk": "Fill the disk", "repair-disk": "Repair the disk",

@@ -12,6 +12,7 @@
 //!
 //! A node without a recording, such as one that was killed, is shown as far as the others have heard from it.
 
+mod links;
 mod messages;
 mod numbers;
 mod order;
@@ -80,7 +81,7 @@ pub(crate) struct RecordedMember {
     pub(crate) missing_because: Option<String>,
 }
 
-/// The printer for the commands of a system, given its name. The shop and the bank have that of the market.
+/// The printer for the commands of a system, given its name. The shop and the bank have the same one.
 #[must_use]
 pub fn printer_for(system: &str) -> Printer {
     printer_with_limit::<{ usize::MAX }>(system)

@@ -12,7 +12,9 @@ use sim::{Finding, SendOutcome, TraceEvent};
 use worlds::{RaftNode, catch_panic, trace::Lane};
 
 use super::{
-    NodeRecording, RecordedMember, Recording, messages,
+    NodeRecording, RecordedMember, Recording,
+    links::LinkLosses,
+    messages,
     numbers::MemberNumbers,
     schedule::{Event, Fate, Schedule},
     short_printer_for,
@@ -52,6 +54,7 @@ pub(crate) struct RecordedCluster {
     printer: Printer,
     event_log: EventLog,
     messages: u64,
+    link_losses: LinkLosses,
     /// When the timeline begins, in nanoseconds since 1970.
     pub(crate) began_ns: u64,
     pub(crate) members: Vec<RecordedMember>,
@@ -124,6 +127,7 @@ impl RecordedCluster {
             printer: short_printer_for(&system),
             event_log: EventLog::disabled(),
             messages: 0,
+            link_losses: LinkLosses::default(),
             members,
         };
         cluster.skip_old_events();
@@ -177,16 +181,23 @@ impl RecordedCluster {
             Event::Input(node, position) => self.handle_input(node, position),
             Event::UnrecordedSend(node, position) => self.show_unrecorded_send(node, position),
             Event::Silence(peer) => {
-                self.end_process(peer.node, &sentences::NODE_IS_SILENT, ProcessState::Silent);
+                self.change_process(peer.node, &sentences::NODE_IS_SILENT, ProcessState::Silent);
+            }
+            Event::Exit(peer) => {
+                self.change_process(peer.node, &sentences::PROCESS_ENDS, ProcessState::Down);
+            }
+            Event::UnrecordedStart(peer) => {
+                let sentence = &sentences::UNRECORDED_NODE_RESTARTS;
+                self.change_process(peer.node, sentence, ProcessState::Unrecorded);
             }
             Event::End(node) => {
                 let node = self.recordings[node].me.node;
-                self.end_process(node, &sentences::RECORDING_ENDS, ProcessState::Unrecorded);
+                self.change_process(node, &sentences::RECORDING_ENDS, ProcessState::Unrecorded);
             }
         }
     }
 
-    fn end_process(&self, node: NodeId, sentence: &'static Sentence, state: ProcessState) {
+    fn change_process(&self, node: NodeId, sentence: &'static Sentence, state: ProcessState) {
         let number = self.numbers.of(node);
         self.event_log.push(|| LoggedEvent::Process(number, state));
         self.explain(Lane::Node(number), Explanation::new(sentence, &[&number]));
@@ -344,13 +355,19 @@ impl RecordedCluster {
 
     fn show_message(&mut self, from: NodeId, to: NodeId, message: &Message, fate: Fate) {
         self.messages += 1;
+        let is_lost = fate.outcome != SendOutcome::InFlight;
+        // Messages to a node without a recording may be lost because it is down.
+        let mut nodes = self.recordings.iter().zip(&self.nodes);
+        if nodes.any(|(recording, node)| recording.me.node == to && node.has_begun) {
+            let link = (self.numbers.of(from), self.numbers.of(to));
+            self.link_losses.record(link, self.now_ns, is_lost);
+        }
         let kind = message_kind(message);
         // Steps that are not kept need no heartbeats.
         if !self.is_recent() && kind.starts_with("Heartbeat") {
             return;
         }
         let (id, sent_ns) = (self.messages, self.now_ns);
-        let is_lost = fate.outcome != SendOutcome::InFlight;
         let end_ns = if is_lost { Some(sent_ns + LOST_MESSAGE_NS) } else { fate.arrives_ns };
         self.event_log.push(|| {
             let text = self.numbers.in_text(self.printer.message(message));
@@ -392,7 +409,7 @@ impl Simulation for RecordedCluster {
     }
 
     fn faulty_links(&self) -> Vec<FaultyLink> {
-        Vec::new()
+        self.link_losses.cut_links(self.now_ns)
     }
 
     fn wording(&self) -> Wording {

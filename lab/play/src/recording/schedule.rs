@@ -29,8 +29,12 @@ pub(super) enum Event {
     Input(usize, usize),
     /// A node without a recording sends the message that this input receives.
     UnrecordedSend(usize, usize),
-    /// The last message of this process has arrived.
+    /// The last message of this process has arrived, and none of a later process of its node follows.
     Silence(PeerId),
+    /// The last message of this process has arrived, and its node is restarted later.
+    Exit(PeerId),
+    /// The first message of a restarted node is sent, and this process has no recording either.
+    UnrecordedStart(PeerId),
     /// The recording of a node ends, long before the others.
     End(usize),
 }
@@ -51,6 +55,22 @@ pub(super) struct Schedule {
     pub(super) fates: Vec<Vec<Fate>>,
     /// When the recording of each node begins and ends.
     pub(super) reaches: Vec<Option<(u64, u64)>>,
+}
+
+/// The end of a process without a recording.
+struct Silence {
+    peer: PeerId,
+    /// When its last message arrived.
+    since_ns: u64,
+    /// The next process of its node, and when that first appears.
+    successor: Option<(PeerId, u64)>,
+}
+
+impl Silence {
+    /// True if no process of the node is known to run at this time.
+    fn covers(&self, at_ns: u64) -> bool {
+        self.since_ns < at_ns && self.successor.is_none_or(|(_, begins_ns)| at_ns < begins_ns)
+    }
 }
 
 /// Pairs the messages that were sent with those that were received.
@@ -84,12 +104,19 @@ impl Schedule {
             .unpaired
             .iter()
             .map(|(arrived_ns, event, _)| (arrived_ns.saturating_sub(ASSUMED_FLIGHT_NS), *event));
-        let silences =
-            silences.into_iter().map(|(peer, since_ns)| (since_ns, Event::Silence(peer)));
+        let restarts = silences.iter().filter_map(|silence| {
+            let (successor, begins_ns) = silence.successor?;
+            let is_recorded = recordings.iter().any(|recording| recording.me == successor);
+            (!is_recorded).then_some((begins_ns, Event::UnrecordedStart(successor)))
+        });
+        let silences = silences.iter().map(|silence| {
+            let event = if silence.successor.is_some() { Event::Exit } else { Event::Silence };
+            (silence.since_ns, event(silence.peer))
+        });
         let inputs =
             inputs.iter().map(|input| (input.at_ns, Event::Input(input.node, input.position)));
         let mut events: Vec<(u64, Event)> =
-            sends.chain(inputs).chain(ends).chain(silences).collect();
+            restarts.chain(sends).chain(inputs).chain(ends).chain(silences).collect();
         // The sort is stable, so the inputs keep their causal order.
         events.sort_by_key(|(at_ns, _)| *at_ns);
         Self { events, fates, reaches }
@@ -137,29 +164,33 @@ impl Pairing {
     }
 }
 
-/// Finds the processes without a recording that fall silent, with the time of their last message. A process is also
-/// silent if a later one of the same node was recorded.
+/// Finds the processes without a recording that fall silent, or are followed by a later process of the same node.
 fn find_silences(
     recordings: &[NodeRecording],
     pairing: &Pairing,
     reaches: &[Option<(u64, u64)>],
-) -> BTreeMap<PeerId, u64> {
+) -> Vec<Silence> {
     let recorded: BTreeSet<PeerId> = recordings.iter().map(|recording| recording.me).collect();
     let end_ns = reaches.iter().flatten().map(|(_, ends_ns)| *ends_ns).max().unwrap_or_default();
+    let begins = reaches.iter().map(|reach| reach.map_or(end_ns, |(begins_ns, _)| begins_ns));
+    let mut first_seen: BTreeMap<PeerId, u64> =
+        recordings.iter().map(|recording| recording.me).zip(begins).collect();
     let mut last_heard = BTreeMap::new();
     for (at_ns, _, peer) in &pairing.unpaired {
+        let seen_ns = first_seen.entry(*peer).or_insert(u64::MAX);
+        *seen_ns = at_ns.saturating_sub(ASSUMED_FLIGHT_NS).min(*seen_ns);
         if !recorded.contains(peer) {
             last_heard.insert(*peer, *at_ns);
         }
     }
-    let has_successor = |peer: &PeerId| {
-        let mut processes = recorded.iter().chain(last_heard.keys());
-        processes.any(|other| other.node == peer.node && other > peer)
+    let silence = |(peer, since_ns): (PeerId, u64)| {
+        let successor =
+            first_seen.iter().find(|(other, _)| other.node == peer.node && **other > peer);
+        let successor = successor.map(|(other, begins_ns)| (*other, *begins_ns));
+        let is_silent = successor.is_some() || since_ns + SILENCE_NS < end_ns;
+        is_silent.then_some(Silence { peer, since_ns, successor })
     };
-    let silent = last_heard
-        .iter()
-        .filter(|(peer, heard_ns)| has_successor(peer) || **heard_ns + SILENCE_NS < end_ns);
-    silent.map(|(peer, heard_ns)| (*peer, *heard_ns)).collect()
+    last_heard.into_iter().filter_map(silence).collect()
 }
 
 fn fates(
@@ -167,7 +198,7 @@ fn fates(
     messages: &[Messages],
     pairing: &Pairing,
     reaches: &[Option<(u64, u64)>],
-    silences: &BTreeMap<PeerId, u64>,
+    silences: &[Silence],
 ) -> Vec<Vec<Fate>> {
     let reach_of = |to: NodeId| {
         let node = recordings.iter().position(|recording| recording.me.node == to)?;
@@ -184,8 +215,8 @@ fn fates(
                 if sent_ns + FLIGHT_MAX_NS < ends_ns { lost } else { in_flight(None) }
             }
             _ => {
-                let mut silences = silences.iter().filter(|(peer, _)| peer.node == to);
-                let is_silent = silences.any(|(_, since_ns)| *since_ns < sent_ns);
+                let mut silences = silences.iter().filter(|silence| silence.peer.node == to);
+                let is_silent = silences.any(|silence| silence.covers(sent_ns));
                 if is_silent { lost } else { in_flight(Some(sent_ns + ASSUMED_FLIGHT_NS)) }
             }
         }

@@ -190,6 +190,39 @@ fn the_player_shows_why_a_new_leader_was_elected() {
     assert!(messages.iter().all(|message| message.end_ns.is_none_or(|end| end >= message.sent_ns)));
 }
 
+/// Replays the recordings of these nodes from a run of three nodes, which node 1 leads at first.
+fn replay(actions: &str, recorded_nodes: &[u64]) -> Player {
+    let scenario = format!("--seed 7 --no-faults --nodes 3 --actions {actions}").parse().unwrap();
+    let mut recorded = record(&scenario, 5_000_000_000, usize::MAX);
+    recorded.nodes.retain(|node, _| recorded_nodes.contains(&node.0));
+    let nodes = recorded.nodes.into_values().collect();
+    Player::open_recording(Recording { system: "kv".to_owned(), nodes, missing: Vec::new() })
+}
+
+#[test]
+fn a_node_that_was_restarted_is_not_called_silent() {
+    for recorded_nodes in [&[1, 2, 3][..], &[2, 3]] {
+        let player = replay("1500:kill:1,3000:start:1", recorded_nodes);
+        let explanations = player.timeline.steps.iter().flat_map(|step| &step.explanations);
+        let text: String = explanations.map(|one| one.text(Language::English)).collect();
+        assert!(text.contains("from node 1 before its process ends"), "{recorded_nodes:?}");
+        assert!(!text.contains("No message from node 1"), "{recorded_nodes:?}");
+        let last = player.timeline.messages.iter().rfind(|message| message.to == NodeId(1));
+        assert_eq!(last.map(|message| message.fate), Some(SendOutcome::InFlight));
+    }
+}
+
+#[test]
+fn the_links_of_an_isolated_node_are_shown_as_cut_until_they_heal() {
+    let cut_at_the_end = |actions| -> Vec<(u64, u64)> {
+        let timeline = replay(actions, &[1, 2, 3]).timeline;
+        let links = timeline.faulty_links.at(timeline.steps.len() - 1).into_iter().flatten();
+        links.map(|(from, to, _)| (from.0, to.0)).collect()
+    };
+    assert_eq!(cut_at_the_end("1500:cut:3"), [(1, 3), (3, 1), (3, 2)]);
+    assert_eq!(cut_at_the_end("1500:cut:3,2500:heal:3"), []);
+}
+
 /// Without a message between them, only the clocks order the inputs of two nodes.
 #[test]
 fn recordings_that_share_no_message_are_ordered_by_their_clocks() {

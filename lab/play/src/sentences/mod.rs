@@ -290,6 +290,12 @@ sentences! {
          others.",
         "Plus aucun message du nœud {0} n'arrive après celui-ci. Son processus est arrêté ou bloqué, ou il est coupé \
          des autres.";
+    PROCESS_ENDS: TurningPoint, None, "",
+        "This is the last message from node {0} before its process ends. The node is restarted later.",
+        "C'est le dernier message du nœud {0} avant l'arrêt de son processus. Le nœud redémarre plus tard.";
+    UNRECORDED_NODE_RESTARTS: TurningPoint, None, "",
+        "Node {0} has restarted, and sends messages again.",
+        "Le nœud {0} a redémarré, et envoie de nouveau des messages.";
     NODE_BREAKS_INVARIANT: TurningPoint, None, "",
         "Node {0} breaks one of its own invariants, and stops: {1}.",
         "Le nœud {0} viole l'un de ses propres invariants, et s'arrête : {1}.";

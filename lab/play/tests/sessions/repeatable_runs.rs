@@ -35,8 +35,10 @@ fn a_run_in_the_player_has_the_event_hash_of_archipel_sim() {
 /// A scenario with every kind of action.
 const ACTIONS: &str = "--seed 5 --no-faults --nodes 5 --time-limit 9s --actions \
     1000:cut:1-2,1000:slow:3,1100:lossy:4to5,1200:kill:1,1700:start:1,1800:pause:2,2200:resume:2,2300:heal:3,\
-    2400:torn-write:3,3000:fail-write:4,3600:stall-disk:5,3900:repair-disk:5,4000:fill-disk:1,4100:repair-disk:1,4200:expire-timer:2,4300:write:0@3,4350:read:1@3,\
-    4400:stale-read:1@3,4500:delay:2000,4500:drop:2001,4500:deliver:2002,5000:kill:2,5001:flip-bit:2,5100:start:2,6000:heal:1,\
+    2400:torn-write:3,3000:fail-write:4,3600:stall-disk:5,3900:repair-disk:5,4000:fill-disk:1,4100:repair-disk:1,\
+    4200:expire-timer:2,4300:write:0@3,4350:read:1@3,\
+    4400:stale-read:1@3,4500:delay:2000,4500:drop:2001,4500:deliver:2002,5000:kill:2,5001:flip-bit:2,5100:start:2,\
+    6000:heal:1,\
     6500:delay-writes:3,7000:delay-timer:4";
 
 /// A scenario with every kind of action in the hash table.

@@ -21,14 +21,16 @@ const RAFT_MUTANTS: &[(&str, BugKind, &str)] = &[
     ("b04", Liveness, "--seed 8"),
     ("b05", Liveness, "--seed 28 --spares 2 --clients 1 --think-time 300ms --majority-check \
         --weights partition-leader=1,membership-change=2,triggered-fault=1,membership-burst=1"),
-    ("b06", Liveness, "--seed 36 --nodes 2 --weights partition-leader=1,membership-change=2,triggered-fault=1,membership-burst=1"),
+    ("b06", Liveness, "--seed 36 --nodes 2 \
+        --weights partition-leader=1,membership-change=2,triggered-fault=1,membership-burst=1"),
     ("b07", Safety, "--seed 1"),
     ("b08", Assertion, "--seed 30"),
     ("b08b", Liveness, "--seed 55 --nodes 3 --clients 2 --think-time 200ms --delay-rate 0.1 --no-fifo \
         --no-majority-check --weights lost-vote=1"),
     ("b09", Safety, "--seed 16"),
     ("b10", Liveness, "--seed 2"),
-    ("b11", Safety, "--seed 24 --nodes 3 --reads-percent 60 --weights reorder-node=1,transfer-storm=1,isolate-candidate=1"),
+    ("b11", Safety, "--seed 24 --nodes 3 --reads-percent 60 \
+        --weights reorder-node=1,transfer-storm=1,isolate-candidate=1"),
     ("b12", Liveness, "--seed 83"),
     ("b13", Liveness, "--seed 17"),
     ("b14", Liveness, "--seed 8"),
@@ -39,7 +41,8 @@ const RAFT_MUTANTS: &[(&str, BugKind, &str)] = &[
         --no-majority-check --weights partition-leader=1,triggered-fault=3,partition-every-leader=3"),
     ("b18", Assertion, "--seed 6"),
     ("b19", Assertion, "--seed 130 --nodes 3 --clients 6 --think-time 40ms --reads-percent 0 --max-value-bytes 4 \
-        --delay-rate 0.02 --no-fifo --no-majority-check --weights reorder-node=1,transfer-storm=1,stale-ack=2,stale-heartbeat=1"),
+        --delay-rate 0.02 --no-fifo --no-majority-check \
+        --weights reorder-node=1,transfer-storm=1,stale-ack=2,stale-heartbeat=1"),
     ("b20", Safety, "--seed 59 --nodes 3 --weights partition-leader=1,partition-every-leader=1"),
     ("b21", Safety, "--seed 27 --nodes 1 --weights membership-change=1,membership-burst=1"),
     ("b22", Assertion, "--seed 1"),
@@ -66,12 +69,14 @@ const RAFT_MUTANTS: &[(&str, BugKind, &str)] = &[
     ("b46", Safety, "--seed 2"),
     ("b51", Safety, "--seed 42"),
     ("b52", Safety, "--seed 479 --nodes 3 --fault-interval 300ms --clients 3 --think-time 400ms --reads-percent 0 \
-        --max-value-bytes 4 --flush-latency 1ms --no-majority-check --flush-bytes 1 --weights partition-leader=3,partition-every-leader=3,compact=2"),
+        --max-value-bytes 4 --flush-latency 1ms --no-majority-check --flush-bytes 1 \
+        --weights partition-leader=3,partition-every-leader=3,compact=2"),
     ("b52b", Liveness, "--seed 43"),
     ("b55", Liveness, "--seed 2"),
     ("b56", Liveness, "--seed 46 --weights crash=2,membership-change=2,membership-burst=1"),
     ("b57", Liveness, "--seed 55"),
-    ("b58", Safety, "--seed 0 --weights membership-change=2,triggered-fault=1,partition-every-leader=1,membership-burst=2"),
+    ("b58", Safety, "--seed 0 \
+        --weights membership-change=2,triggered-fault=1,partition-every-leader=1,membership-burst=2"),
     ("b59", Safety, "--seed 2 --weights membership-burst=1"),
     ("b60", Safety, "--seed 42"),
     ("b62", Liveness, "--seed 53 --nodes 3 --spares 3 --fault-interval 200ms --clients 1 --think-time 500ms \
