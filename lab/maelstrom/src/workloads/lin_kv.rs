@@ -16,8 +16,10 @@ use super::{
 use crate::{
     SECOND_NS,
     history::{Operation, Outcome},
+    language::Language,
     message::{code, node_name},
     options::Options,
+    translate,
     verdict::{Verdict, Violation},
 };
 
@@ -28,6 +30,7 @@ const MINIMIZED_OPERATIONS_MAX: usize = 256;
 const SHOWN_OPERATIONS_MAX: usize = 12;
 
 pub(super) struct LinKv {
+    options: Options,
     key_count: u64,
     /// The number of requests after which all keys are replaced.
     period: u64,
@@ -39,7 +42,8 @@ impl LinKv {
         let groups = options.concurrency.div_ceil(2 * options.node_count);
         let key_count = options.key_count.unwrap_or(groups) as u64;
         let period = 2 * key_count * options.max_writes_per_key.unwrap_or(WRITES_PER_KEY) as u64;
-        Self { key_count, period, timeout_ns: SECOND_NS.max(options.latency_ns.saturating_mul(10)) }
+        let timeout_ns = SECOND_NS.max(options.latency_ns.saturating_mul(10));
+        Self { options: options.clone(), key_count, period, timeout_ns }
     }
 }
 
@@ -58,37 +62,55 @@ impl Workload for LinKv {
     }
 
     fn check(&self, history: &[Operation], _server_messages: u64) -> Verdict {
-        let mut keys: BTreeMap<Option<u64>, Vec<Access>> = BTreeMap::new();
-        for (index, operation) in history.iter().enumerate() {
-            keys.entry(operation.request["key"].as_u64())
-                .or_default()
-                .extend(Access::new(index, operation));
-        }
-        let mut verdict = Verdict::default();
-        for (key, accesses) in &keys {
-            match search(accesses, Limits::default()) {
-                check::Verdict::Linearizable => {}
-                check::Verdict::Unknown => {
-                    let key = json!(key);
-                    verdict.undecided = Some(format!(
-                        "Key {key} has too many concurrent requests to try all their orders. Lower `--concurrency`."
-                    ));
-                }
-                check::Verdict::NotLinearizable(found) => {
-                    let mut violation =
-                        explain(history, accesses, found.unexplained.process.0 as usize);
-                    violation.stricter =
-                        keys.values().all(|accesses| maelstrom_accepts(accesses)).then(|| {
-                            "Maelstrom does not check errors 20 and 22, or reads that return null."
-                                .to_owned()
-                        });
-                    verdict.violation = Some(violation);
-                    break;
-                }
+        check(&self.options, history)
+    }
+}
+
+/// Checks that the requests `read`, `write` and `cas` of a history are linearizable.
+pub(super) fn check(options: &Options, history: &[Operation]) -> Verdict {
+    // Numbers stay in their order, and come after texts.
+    let mut keys: BTreeMap<(Option<u64>, String), Vec<Access>> = BTreeMap::new();
+    for (index, operation) in history.iter().enumerate() {
+        let key = &operation.request["key"];
+        let access = Access::new(options.workload, index, operation);
+        keys.entry((key.as_u64(), key.to_string())).or_default().extend(access);
+    }
+    let (mut verdict, language) = (Verdict::default(), options.language);
+    for ((_, key), accesses) in &keys {
+        match search(accesses, Limits::default()) {
+            check::Verdict::Linearizable => {}
+            check::Verdict::Unknown => {
+                verdict.undecided = Some(translate!(
+                    language,
+                    "Key {key} has too many concurrent requests to try all their orders. Lower `--concurrency`.",
+                    "La clé {key} a trop de requêtes concurrentes pour essayer tous leurs ordres. Réduisez \
+                     `--concurrency`."
+                ));
+            }
+            check::Verdict::NotLinearizable(found) => {
+                let culprit = found.unexplained.process.0 as usize;
+                let mut violation = explain(history, accesses, culprit, language);
+                let is_stricter = options.workload == WorkloadKind::LinKv
+                    && keys.values().all(|accesses| maelstrom_accepts(accesses));
+                violation.stricter = is_stricter.then(|| {
+                    translate!(
+                        language,
+                        "Maelstrom does not check errors 20 and 22, or reads that return null.",
+                        "Maelstrom ne vérifie ni les erreurs 20 et 22, ni les lectures qui renvoient null."
+                    )
+                });
+                verdict.violation = Some(violation);
+                break;
             }
         }
-        verdict
     }
+    verdict
+}
+
+/// True if errors 20 and 22 are answers in this workload.
+pub(super) const fn has_refusals(workload: WorkloadKind) -> bool {
+    use WorkloadKind::{LinKv, PrimaryBackup, Quorums, Shards};
+    matches!(workload, LinKv | Shards | PrimaryBackup | Quorums)
 }
 
 /// True if the reply is an error that reports the state of the key: it does not exist, or has another value.
@@ -120,10 +142,11 @@ struct Access {
 }
 
 impl Access {
-    fn new(index: usize, operation: &Operation) -> Option<Self> {
+    fn new(workload: WorkloadKind, index: usize, operation: &Operation) -> Option<Self> {
         let field = |name: &str| operation.request[name].to_string();
-        let status = status(WorkloadKind::LinKv, operation);
+        let status = status(workload, operation);
         let (observed, written) = match (operation.kind(), status) {
+            (kind, _) if !matches!(kind, "read" | "write" | "cas") => return None,
             (_, Status::Failed) if !is_refusal(operation) => return None,
             (_, Status::Failed) => match operation.outcome {
                 Outcome::Error { code: code::KEY_DOES_NOT_EXIST, .. } => {
@@ -173,20 +196,20 @@ impl Access {
         fits && self.index != reader.index && !reader.ends_before(self.start)
     }
 
-    fn remark(&self) -> String {
+    fn remark(&self, language: Language) -> String {
         match (&self.observed, &self.written) {
             (_, Some(value)) if self.end.is_none() => {
-                format!("it may set the key to {value} at any later time")
+                translate!(language, "it may set the key to {value} at any later time", "elle peut donner à la clé la valeur {value} à tout moment par la suite")
             }
             (Some(Observation::Is(from)), Some(to)) => {
-                format!("it changes the key from {from} to {to}")
+                translate!(language, "it changes the key from {from} to {to}", "elle fait passer la clé de {from} à {to}")
             }
-            (_, Some(value)) => format!("it sets the key to {value}"),
-            (Some(Observation::Is(value)), None) => format!("it finds {value}"),
+            (_, Some(value)) => translate!(language, "it sets the key to {value}", "elle donne à la clé la valeur {value}"),
+            (Some(Observation::Is(value)), None) => translate!(language, "it finds {value}", "elle trouve {value}"),
             (Some(Observation::IsNot(value)), None) => {
-                format!("it finds something other than {value}")
+                translate!(language, "it finds something other than {value}", "elle trouve autre chose que {value}")
             }
-            (_, None) => "it finds no value".to_owned(),
+            (_, None) => translate!(language, "it finds no value", "elle ne trouve aucune valeur"),
         }
     }
 }
@@ -272,15 +295,20 @@ fn minimize(accesses: &[Access], culprit: &Access) -> Option<Vec<Access>> {
     Some(with_sources(accesses, &candidates))
 }
 
-fn explain(history: &[Operation], accesses: &[Access], index: usize) -> Violation {
+fn explain(history: &[Operation], accesses: &[Access], index: usize, language: Language) -> Violation {
     let culprit = accesses
         .iter()
         .find(|access| access.index == index)
         .expect("the search saw only these accesses");
-    let (summary, evidence) = explain_directly(history, accesses, culprit).unwrap_or_else(|| {
+    let direct = explain_directly(history, accesses, culprit, language);
+    let (summary, evidence) = direct.unwrap_or_else(|| {
         let key = &history[index].request["key"];
         let minimal = minimize(accesses, culprit).filter(|part| part.len() <= SHOWN_OPERATIONS_MAX);
-        let which = if minimal.is_some() { "these requests" } else { "the requests up to these" };
+        let which = language.choose(if minimal.is_some() {
+            ["these requests", "de ces requêtes"]
+        } else {
+            ["the requests up to these", "des requêtes jusqu'à celles-ci"]
+        });
         let shown: BTreeSet<usize> = match minimal {
             Some(part) => part.iter().map(|access| access.index).collect(),
             None => {
@@ -288,18 +316,25 @@ fn explain(history: &[Operation], accesses: &[Access], index: usize) -> Violatio
                 earlier.take(SHOWN_OPERATIONS_MAX).map(|access| access.index).collect()
             }
         };
-        let summary = format!(
+        let summary = translate!(
+            language,
             "No order of {which} explains their replies about key {key}. A request that ended before another one \
-             began must come first, and no other write can explain what they found."
+             began must come first, and no other write can explain what they found.",
+            "Aucun ordre {which} n'explique leurs réponses sur la clé {key}. Une requête terminée avant le début \
+             d'une autre doit la précéder, et aucune autre écriture n'explique ce qu'elles ont trouvé."
         );
         let shown = accesses.iter().filter(|access| shown.contains(&access.index));
-        (summary, shown.map(|access| (access.index, access.remark())).collect())
+        (summary, shown.map(|access| (access.index, access.remark(language))).collect())
     });
     Violation {
         rule: "not-linearizable",
-        guarantee: "The store must behave like a single copy: each request takes effect at one moment between its \
-                    start and its reply (linearizability)."
-            .to_owned(),
+        guarantee: translate!(
+            language,
+            "The store must behave like a single copy: each request takes effect at one moment between its start \
+             and its reply (linearizability).",
+            "Le stockage doit se comporter comme une copie unique : chaque requête prend effet à un instant situé \
+             entre son début et sa réponse (linéarisabilité)."
+        ),
         summary,
         evidence,
         ..Violation::default()
@@ -311,6 +346,7 @@ fn explain_directly(
     history: &[Operation],
     accesses: &[Access],
     culprit: &Access,
+    language: Language,
 ) -> Option<(String, Vec<(usize, String)>)> {
     if sources(accesses, culprit).next().is_some() {
         return None;
@@ -319,29 +355,37 @@ fn explain_directly(
     let (key, kind, node) =
         (&operation.request["key"], operation.kind(), node_name(operation.node));
     let found = match culprit.observed.as_ref()? {
-        Observation::Absent => "that the key does not exist".to_owned(),
-        Observation::Is(value) => format!("the value {value}"),
-        Observation::IsNot(value) => format!("that the value is not {value}"),
+        Observation::Absent => translate!(language, "that the key does not exist", "que la clé n'existe pas"),
+        Observation::Is(value) => translate!(language, "the value {value}", "la valeur {value}"),
+        Observation::IsNot(value) => translate!(language, "that the value is not {value}", "que la valeur n'est pas {value}"),
     };
     let older = accesses.iter().rfind(|write| write.may_explain(culprit));
-    let remark = |access: &Access| (access.index, access.remark());
+    let remark = |access: &Access| (access.index, access.remark(language));
     if let (Some(Observation::Is(value)), None) = (&culprit.observed, older) {
         let refused = history[..culprit.index].iter().rposition(|other| {
             let written = other.request.get("value").or_else(|| other.request.get("to"));
             other.request["key"] == *key && written.is_some_and(|written| show(written) == *value)
         });
-        let refused =
-            refused.map(|index| (index, "this error promises that nothing was written".to_owned()));
-        let summary = format!(
-            "A {kind} of key {key} at {node} found {found}, but nobody had written that value."
+        let promise = language.choose([
+            "this error promises that nothing was written",
+            "cette erreur promet que rien n'a été écrit",
+        ]);
+        let refused = refused.map(|index| (index, promise.to_owned()));
+        let summary = translate!(
+            language,
+            "A {kind} of key {key} at {node} found {found}, but nobody had written that value.",
+            "Un {kind} de la clé {key} sur {node} a trouvé {found}, mais personne n'avait écrit cette valeur."
         );
         return Some((summary, refused.into_iter().chain([remark(culprit)]).collect()));
     }
     let newer = last_write_before(accesses, culprit)?;
     let (value, writer) = (newer.written.as_ref()?, node_name(history[newer.index].node));
-    let summary = format!(
+    let summary = translate!(
+        language,
         "{writer} confirmed that key {key} was set to {value}. A {kind} at {node} began after that, and found {found}. \
-         No other write can have caused this in between."
+         No other write can have caused this in between.",
+        "{writer} a confirmé que la clé {key} valait {value}. Un {kind} sur {node} a commencé ensuite, et a trouvé \
+         {found}. Aucune autre écriture n'a pu causer cela entre-temps."
     );
     Some((summary, older.into_iter().chain([newer, culprit]).map(remark).collect()))
 }
