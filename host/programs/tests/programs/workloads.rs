@@ -71,7 +71,10 @@ fn assert_solution_passes(workload: WorkloadKind, seed_count: u64) {
 
 #[test]
 fn each_solution_passes_under_all_faults() {
-    for workload in WorkloadKind::ALL {
+    // The solutions of the course's own workloads are tested with their labs.
+    use WorkloadKind::{Basket, PrimaryBackup, Quorums, Shards};
+    let of_course = [Shards, PrimaryBackup, Quorums, Basket];
+    for workload in WorkloadKind::ALL.iter().filter(|kind| !of_course.contains(kind)) {
         assert_solution_passes(*workload, 1);
     }
 }

@@ -13,7 +13,10 @@ const REPLY_AFTER_FLUSH: &str = "    disk.after_flush(lambda: node.reply(message
 const ONE_NODE_MISTAKES: &[Mistake] = &[
     Mistake {
         name: "confirming before the flush",
-        patch: &[(REPLY_AFTER_FLUSH, "    node.reply(message, reply)\n    disk.after_flush(lambda: None)")],
+        patch: &[(
+            REPLY_AFTER_FLUSH,
+            "    node.reply(message, reply)\n    disk.after_flush(lambda: None)",
+        )],
         rule: "durable-write",
         told: "had not been flushed",
     },
@@ -101,7 +104,10 @@ const SHARDS_MISTAKES: &[Mistake] = &[
     },
     Mistake {
         name: "modulo",
-        patch: &[(BUILD_RING, "    return nodes[int.from_bytes(position(key), 'big') % len(nodes)]")],
+        patch: &[(
+            BUILD_RING,
+            "    return nodes[int.from_bytes(position(key), 'big') % len(nodes)]",
+        )],
         rule: "few-moves",
         told: "from one old node to another",
     },
@@ -172,7 +178,10 @@ const BACKUP_MISTAKES: &[Mistake] = &[
     },
     Mistake {
         name: "skipping every copy below the highest number",
-        patch: &[(HOLD_COPY, "        self.apply(message['body'])\n        self.acknowledge(message)\n")],
+        patch: &[(
+            HOLD_COPY,
+            "        self.apply(message['body'])\n        self.acknowledge(message)\n",
+        )],
         rule: "acknowledged-is-applied",
         told: "should have got the value \"Dan\"",
     },
@@ -202,7 +211,10 @@ const BACKUP_MISTAKES: &[Mistake] = &[
     },
     Mistake {
         name: "acknowledging a copy that is only held",
-        patch: &[(HOLD_COPY, "        self.early[number] = message\n        self.acknowledge(message)\n")],
+        patch: &[(
+            HOLD_COPY,
+            "        self.early[number] = message\n        self.acknowledge(message)\n",
+        )],
         rule: "acknowledged-is-applied",
         told: "You acknowledged copy 3",
     },
@@ -214,8 +226,11 @@ const BACKUP_MISTAKES: &[Mistake] = &[
     },
     Mistake {
         name: "resending only the latest write",
-        patch: &[(RESEND, "                if copy['number'] == self.applied:\n                    \
-                           node.call(reply['src'], copy, on_reply, RESEND_AFTER_S)\n")],
+        patch: &[(
+            RESEND,
+            "                if copy['number'] == self.applied:\n                    \
+                           node.call(reply['src'], copy, on_reply, RESEND_AFTER_S)\n",
+        )],
         rule: "nodes-disagree",
         told: "After ten quiet seconds",
     },
@@ -224,7 +239,10 @@ const BACKUP_MISTAKES: &[Mistake] = &[
 const BACKUP_VARIANTS: &[Variant] = &[
     Variant {
         name: "dropping early copies",
-        patch: &[(HOLD_COPY, "        if number == self.applied + 1:\n            self.early[number] = message\n")],
+        patch: &[(
+            HOLD_COPY,
+            "        if number == self.applied + 1:\n            self.early[number] = message\n",
+        )],
     },
     Variant {
         name: "a number for each key, and a timer that resends",
@@ -237,7 +255,10 @@ const BACKUP_VARIANTS: &[Variant] = &[
         if True:
 "#,
             ),
-            (r#"self.applied = copy["number"]"#, r#"self.applied = max(self.applied, copy["number"])"#),
+            (
+                r#"self.applied = copy["number"]"#,
+                r#"self.applied = max(self.applied, copy["number"])"#,
+            ),
             (
                 "        missing = set(self.backups)\n",
                 r#"        pending[copy["number"]] = (copy, list(self.backups), confirm)
@@ -284,7 +305,10 @@ const QUORUMS_MISTAKES: &[Mistake] = &[
     },
     Mistake {
         name: "versions from the own replica",
-        patch: &[(NEXT_NUMBER, r#"items.get(request["body"]["key"], NEVER_WRITTEN)["version"][0] + 1"#)],
+        patch: &[(
+            NEXT_NUMBER,
+            r#"items.get(request["body"]["key"], NEVER_WRITTEN)["version"][0] + 1"#,
+        )],
         rule: "higher-version",
         told: "the confirmed write is lost",
     },
@@ -341,7 +365,10 @@ const QUORUMS_VARIANTS: &[Variant] = &[Variant {
     patch: &[
         (NEXT_NUMBER, r#"max(__import__("time").time_ns(), newest["version"][0] + 1)"#),
         (REQUEST_NAME, "__import__('uuid').uuid4().hex"),
-        ("node.error(request, TIMEOUT,", r#"node.error(request, 11 if body["type"] == "get" else TIMEOUT,"#),
+        (
+            "node.error(request, TIMEOUT,",
+            r#"node.error(request, 11 if body["type"] == "get" else TIMEOUT,"#,
+        ),
         (
             r#"on_newest(max(replies, key=lambda reply: reply["version"]))"#,
             r#"on_newest({**max(replies, key=lambda reply: reply["version"]),
@@ -357,13 +384,17 @@ const QUORUMS_VARIANTS: &[Variant] = &[Variant {
 }];
 
 const NEW_TAG: &str = "uuid.uuid4().hex";
-const CANCEL: &str = "self.tombstones.update(tag for tag, added in self.additions.items() if added == item)";
+const CANCEL: &str =
+    "self.tombstones.update(tag for tag, added in self.additions.items() if added == item)";
 const MERGE_TOMBSTONES: &str = r#"self.tombstones.update(state["tombstones"])"#;
 
 const BASKET_MISTAKES: &[Mistake] = &[
     Mistake {
         name: "a union",
-        patch: &[(CANCEL, "self.additions = {tag: it for tag, it in self.additions.items() if it != item}")],
+        patch: &[(
+            CANCEL,
+            "self.additions = {tag: it for tag, it in self.additions.items() if it != item}",
+        )],
         rule: "removed-item-returns",
         told: "as a union does",
     },

@@ -34,6 +34,7 @@ macro_rules! rules {
 
 mod raft;
 mod stage;
+mod store;
 
 pub use stage::Stage;
 
@@ -44,7 +45,8 @@ use crate::{
 };
 
 /// The scenes of all labs.
-pub const SUITES: &[Suite] = &[Suite { name: "raft", groups: raft::GROUPS }];
+pub const SUITES: &[Suite] =
+    &[Suite { name: "raft", groups: raft::GROUPS }, Suite { name: "store", groups: store::GROUPS }];
 
 /// The scenes for one kind of program.
 #[derive(Clone, Copy, Debug)]

@@ -79,7 +79,7 @@ impl WithGeneralRules {
     fn is_success(&self, operation: &Operation) -> bool {
         let workload = self.options.workload;
         reply(workload, operation).is_some()
-            || (workload == WorkloadKind::LinKv && lin_kv::is_refusal(operation))
+            || (lin_kv::has_refusals(workload) && lin_kv::is_refusal(operation))
     }
 
     /// Looks for a kind of request that never succeeded. It replaces the workload's own violation, which is then

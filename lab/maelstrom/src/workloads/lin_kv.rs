@@ -199,15 +199,33 @@ impl Access {
     fn remark(&self, language: Language) -> String {
         match (&self.observed, &self.written) {
             (_, Some(value)) if self.end.is_none() => {
-                translate!(language, "it may set the key to {value} at any later time", "elle peut donner à la clé la valeur {value} à tout moment par la suite")
+                translate!(
+                    language,
+                    "it may set the key to {value} at any later time",
+                    "elle peut donner à la clé la valeur {value} à tout moment par la suite"
+                )
             }
             (Some(Observation::Is(from)), Some(to)) => {
-                translate!(language, "it changes the key from {from} to {to}", "elle fait passer la clé de {from} à {to}")
+                translate!(
+                    language,
+                    "it changes the key from {from} to {to}",
+                    "elle fait passer la clé de {from} à {to}"
+                )
             }
-            (_, Some(value)) => translate!(language, "it sets the key to {value}", "elle donne à la clé la valeur {value}"),
-            (Some(Observation::Is(value)), None) => translate!(language, "it finds {value}", "elle trouve {value}"),
+            (_, Some(value)) => translate!(
+                language,
+                "it sets the key to {value}",
+                "elle donne à la clé la valeur {value}"
+            ),
+            (Some(Observation::Is(value)), None) => {
+                translate!(language, "it finds {value}", "elle trouve {value}")
+            }
             (Some(Observation::IsNot(value)), None) => {
-                translate!(language, "it finds something other than {value}", "elle trouve autre chose que {value}")
+                translate!(
+                    language,
+                    "it finds something other than {value}",
+                    "elle trouve autre chose que {value}"
+                )
             }
             (_, None) => translate!(language, "it finds no value", "elle ne trouve aucune valeur"),
         }
@@ -295,7 +313,12 @@ fn minimize(accesses: &[Access], culprit: &Access) -> Option<Vec<Access>> {
     Some(with_sources(accesses, &candidates))
 }
 
-fn explain(history: &[Operation], accesses: &[Access], index: usize, language: Language) -> Violation {
+fn explain(
+    history: &[Operation],
+    accesses: &[Access],
+    index: usize,
+    language: Language,
+) -> Violation {
     let culprit = accesses
         .iter()
         .find(|access| access.index == index)
@@ -355,9 +378,13 @@ fn explain_directly(
     let (key, kind, node) =
         (&operation.request["key"], operation.kind(), node_name(operation.node));
     let found = match culprit.observed.as_ref()? {
-        Observation::Absent => translate!(language, "that the key does not exist", "que la clé n'existe pas"),
+        Observation::Absent => {
+            translate!(language, "that the key does not exist", "que la clé n'existe pas")
+        }
         Observation::Is(value) => translate!(language, "the value {value}", "la valeur {value}"),
-        Observation::IsNot(value) => translate!(language, "that the value is not {value}", "que la valeur n'est pas {value}"),
+        Observation::IsNot(value) => {
+            translate!(language, "that the value is not {value}", "que la valeur n'est pas {value}")
+        }
     };
     let older = accesses.iter().rfind(|write| write.may_explain(culprit));
     let remark = |access: &Access| (access.index, access.remark(language));

@@ -12,6 +12,7 @@ mod keys;
 mod lin_kv;
 mod replies;
 mod set;
+mod store;
 #[cfg(test)]
 mod tests;
 mod txn;
@@ -51,6 +52,14 @@ named_enum! {
         TxnRwRegister = "txn-rw-register",
         /// Transactions that read lists and append to them.
         TxnListAppend = "txn-list-append",
+        /// The course's store whose keys are divided among the nodes.
+        Shards = "shards",
+        /// The course's store with a primary and backups.
+        PrimaryBackup = "primary-backup",
+        /// The course's store that reads and writes by majorities.
+        Quorums = "quorums",
+        /// The course's set that merges after a partition.
+        Basket = "basket",
     }
 }
 
@@ -122,6 +131,10 @@ pub fn create(options: &Options) -> Result<Box<dyn Workload>, String> {
             Box::new(counter::Counter::new(options))
         }
         WorkloadKind::LinKv => Box::new(lin_kv::LinKv::new(options)),
+        WorkloadKind::Shards => Box::new(store::Shards::new(options)),
+        WorkloadKind::PrimaryBackup => Box::new(store::PrimaryBackup::new(options)),
+        WorkloadKind::Quorums => Box::new(store::Quorums::new(options)),
+        WorkloadKind::Basket => Box::new(store::Basket::new(options)),
         WorkloadKind::Kafka => Box::new(kafka::Kafka::new(options)),
         WorkloadKind::TxnRwRegister | WorkloadKind::TxnListAppend => {
             Box::new(txn::Txn::new(options))

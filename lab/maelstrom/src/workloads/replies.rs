@@ -74,6 +74,8 @@ fn field_of(workload: WorkloadKind, kind: &str) -> Option<(&'static str, Shape)>
         (WorkloadKind::Broadcast, "read") => ("messages", Shape::List),
         (WorkloadKind::GSet, "read") => ("value", Shape::List),
         (WorkloadKind::GCounter | WorkloadKind::PnCounter, "read") => ("value", Shape::Integer),
+        (WorkloadKind::Basket, "read") => ("items", Shape::List),
+        (WorkloadKind::Shards, "owner") => ("node", Shape::Any),
         (_, "read") => ("value", Shape::Any),
         (_, "send") => ("offset", Shape::Integer),
         (_, "poll") => ("msgs", Shape::Messages),

@@ -81,9 +81,17 @@ fn change(cluster: &mut Cluster<'_, '_>, kind: &str, item: &str) -> Result<(), S
         ));
     }
     if kind == "add" {
-        tell!(cluster, "As {name}, you added \"{item}\".", "En tant que {name}, vous avez ajouté \"{item}\".");
+        tell!(
+            cluster,
+            "As {name}, you added \"{item}\".",
+            "En tant que {name}, vous avez ajouté \"{item}\"."
+        );
     } else {
-        tell!(cluster, "As {name}, you removed \"{item}\".", "En tant que {name}, vous avez retiré \"{item}\".");
+        tell!(
+            cluster,
+            "As {name}, you removed \"{item}\".",
+            "En tant que {name}, vous avez retiré \"{item}\"."
+        );
     }
     Ok(())
 }

@@ -83,7 +83,8 @@ impl Peers for Others {
             "copy_ok" => true,
             _ => return Ok(()),
         };
-        let Some(number) = body["number"].as_u64().filter(|number| *number > 0 && has_fields) else {
+        let Some(number) = body["number"].as_u64().filter(|number| *number > 0 && has_fields)
+        else {
             let found = abbreviate(body, 120);
             return Err(fail!(
                 stage,
@@ -149,15 +150,15 @@ fn offer(
     cluster.peers.acknowledged.remove(&number);
     cluster.peers.sent_count += 1;
     let msg_id = cluster.peers.sent_count;
-    let copy = json!({ "type": "copy", "msg_id": msg_id, "number": number, "key": key, "value": value });
+    let copy =
+        json!({ "type": "copy", "msg_id": msg_id, "number": number, "key": key, "value": value });
     cluster.send("n0", copy);
     tell!(
         cluster,
         "The primary sent you copy {number}, which sets `{key}` to \"{value}\".",
         "Le primaire vous a envoyé la copie {number}, qui donne à `{key}` la valeur \"{value}\"."
     );
-    let is_acknowledged =
-        |cluster: &Cluster<'_, '_>| cluster.peers.acknowledged.contains(&number);
+    let is_acknowledged = |cluster: &Cluster<'_, '_>| cluster.peers.acknowledged.contains(&number);
     cluster.run_until(milliseconds, is_acknowledged)
 }
 
@@ -300,7 +301,11 @@ fn promotion(cluster: &mut Cluster<'_, '_>) -> Result<(), Stop> {
             "Vous avez acquitté la copie 3 : le primaire a donc pu confirmer cette écriture."
         );
     }
-    tell!(cluster, "Then the primary failed for good.", "Puis le primaire est tombé définitivement en panne.");
+    tell!(
+        cluster,
+        "Then the primary failed for good.",
+        "Puis le primaire est tombé définitivement en panne."
+    );
     cluster.expect(json!({ "type": "promote" }), &Answer::Done, SERVE)?;
     if is_acknowledged {
         cluster.expect(read("terrace"), &Answer::of("Bob"), APPLIED)?;

@@ -79,7 +79,8 @@ const KEY: &str = "party";
 /// Sends the node a `set` from n1, which it must acknowledge.
 fn set(cluster: &mut Cluster<'_, '_>, item: &Item) -> Result<(), Stop> {
     let (version, value, msg_id) = (&item.version, &item.value, cluster.now_ns() / 1000 + 1);
-    let body = json!({ "type": "set", "msg_id": msg_id, "key": KEY, "version": version, "value": value });
+    let body =
+        json!({ "type": "set", "msg_id": msg_id, "key": KEY, "version": version, "value": value });
     cluster.peers.has_acknowledged = false;
     cluster.send("n1", body);
     tell!(cluster, "n1 sent you a `set` with {item}.", "n1 vous a envoyé un `set` avec {item}.");
@@ -182,7 +183,8 @@ fn one_node_away(cluster: &mut Cluster<'_, '_>) -> Result<(), Stop> {
         let Some(lacking) = find_lacking(cluster, value)? else { continue };
         let stored = cluster.peers.item("n1");
         let offered = cluster.peers.offered.iter().rfind(|item| item.value == value).cloned();
-        if let Some(offered) = offered.filter(|item| item != &stored && item.rank() <= stored.rank())
+        if let Some(offered) =
+            offered.filter(|item| item != &stored && item.rank() <= stored.rank())
         {
             return Err(fail!(
                 cluster,
@@ -338,7 +340,11 @@ fn ask_patiently(cluster: &mut Cluster<'_, '_>, body: Value) -> Result<Answer, S
 fn minority(cluster: &mut Cluster<'_, '_>) -> Result<(), Stop> {
     begin_with(cluster, &Item::new(1, "a", "19:00"))?;
     cluster.peers.links = [("n1", Link::Cut), ("n2", Link::Cut)].into();
-    tell!(cluster, "Then you were cut off from n1 and n2.", "Puis vous avez été coupé de n1 et de n2.");
+    tell!(
+        cluster,
+        "Then you were cut off from n1 and n2.",
+        "Puis vous avez été coupé de n1 et de n2."
+    );
     let answer = ask_patiently(cluster, read(KEY))?;
     if matches!(answer, Answer::Value(_) | Answer::NO_KEY) {
         let clause = cluster.describe(&answer);

@@ -159,7 +159,11 @@ fn fourth_node(cluster: &mut Cluster<'_, '_>) -> Result<(), Stop> {
 fn find_key_of(cluster: &mut Cluster<'_, '_>, node: usize) -> Result<String, Stop> {
     for key in (0..KEY_COUNT).map(key) {
         if ask_owner(cluster, &key, 3)? == node {
-            tell!(cluster, "You placed `{key}` on n{node}.", "Vous avez placé `{key}` sur n{node}.");
+            tell!(
+                cluster,
+                "You placed `{key}` on n{node}.",
+                "Vous avez placé `{key}` sur n{node}."
+            );
             return Ok(key);
         }
     }
@@ -172,7 +176,11 @@ fn find_key_of(cluster: &mut Cluster<'_, '_>, node: usize) -> Result<String, Sto
 }
 
 fn others_stopped(cluster: &mut Cluster<'_, '_>) -> Result<(), Stop> {
-    tell!(cluster, "You were n0. n1 and n2 were stopped.", "Vous étiez n0. n1 et n2 étaient arrêtés.");
+    tell!(
+        cluster,
+        "You were n0. n1 and n2 were stopped.",
+        "Vous étiez n0. n1 et n2 étaient arrêtés."
+    );
     let key = find_key_of(cluster, 0)?;
     cluster.write(&key, "Ada")?;
     cluster.expect(read(&key), &Answer::of("Ada"), SERVE)
@@ -181,11 +189,16 @@ fn others_stopped(cluster: &mut Cluster<'_, '_>) -> Result<(), Stop> {
 fn foreign_key(cluster: &mut Cluster<'_, '_>) -> Result<(), Stop> {
     let key = find_key_of(cluster, 2)?;
     let request = cluster.begin(write(&key, "Ada"));
-    tell!(cluster, "A client sent you a write of this key.", "Un client vous a envoyé une écriture de cette clé.");
+    tell!(
+        cluster,
+        "A client sent you a write of this key.",
+        "Un client vous a envoyé une écriture de cette clé."
+    );
     let is_passed_on = |message: &&Message| {
         message.dest == "n2" && message.kind() == "write" && message.body["key"] == key
     };
-    cluster.run_until(TIMEOUT_MS, |cluster| cluster.peers.iter().any(|sent| is_passed_on(&sent)))?;
+    cluster
+        .run_until(TIMEOUT_MS, |cluster| cluster.peers.iter().any(|sent| is_passed_on(&sent)))?;
     let Some(passed_on) = cluster.peers.iter().find(is_passed_on).cloned() else {
         return Err(fail!(
             cluster,

@@ -69,7 +69,8 @@ impl Basket {
 
 impl Workload for Basket {
     fn request(&mut self, number: u64, client: usize, rng: &mut Rng) -> Value {
-        let item = format!("item-{}", number / REQUESTS_PER_ITEMS * ITEM_COUNT + rng.below(ITEM_COUNT));
+        let item =
+            format!("item-{}", number / REQUESTS_PER_ITEMS * ITEM_COUNT + rng.below(ITEM_COUNT));
         if rng.ratio(1, 2) {
             return json!({ "type": "add", "item": item });
         }
@@ -117,8 +118,10 @@ impl<'a> Checker<'a> {
                 }
                 ("read", _) | (_, Status::Failed) => {}
                 (kind, _) => {
-                    let changes = checker.changes.entry(show(&operation.request["item"])).or_default();
-                    if kind == "add" { &mut changes.additions } else { &mut changes.removals }.push(index);
+                    let changes =
+                        checker.changes.entry(show(&operation.request["item"])).or_default();
+                    if kind == "add" { &mut changes.additions } else { &mut changes.removals }
+                        .push(index);
                 }
             }
         }
@@ -155,7 +158,8 @@ impl<'a> Checker<'a> {
         if added.node == removed.node && added.end < removed.start && self.is_confirmed(addition) {
             return Some(addition);
         }
-        let shows_it = |read: &&Read| read.items.contains(item) && self.sources(item, read) == [addition];
+        let shows_it =
+            |read: &&Read| read.items.contains(item) && self.sources(item, read) == [addition];
         self.reads_before(removal).find(shows_it).map(|read| read.index)
     }
 
@@ -168,12 +172,14 @@ impl<'a> Checker<'a> {
         // Gossip takes time, so none that was sent earlier can arrive between two requests of the same instant.
         let read = self.reads_before(removal).next()?;
         let is_same_instant = self.history[read.index].start.ns == removed.end.ns;
-        (added.node != removed.node && is_same_instant && !read.items.contains(item)).then_some(read.index)
+        (added.node != removed.node && is_same_instant && !read.items.contains(item))
+            .then_some(read.index)
     }
 
     fn find_refusal(&self) -> Option<Violation> {
         let stops_node = |kind| matches!(kind, ActionKind::Node(..));
-        if may_stop_nodes(self.options) || self.options.actions.iter().any(|it| stops_node(it.kind)) {
+        if may_stop_nodes(self.options) || self.options.actions.iter().any(|it| stops_node(it.kind))
+        {
             return None;
         }
         let index = (0..self.history.len()).find(|index| !self.is_confirmed(*index))?;
@@ -185,14 +191,19 @@ impl<'a> Checker<'a> {
                 "Every request must succeed, even at a node that is cut off.",
                 "Toute requête doit réussir, même sur un nœud isolé."
             ),
-            summary: translate!(language, "A request failed at n{node}.", "Une requête a échoué sur n{node}."),
+            summary: translate!(
+                language,
+                "A request failed at n{node}.",
+                "Une requête a échoué sur n{node}."
+            ),
             evidence: cite([index]),
             ..Violation::default()
         })
     }
 
     fn find_invented(&self) -> Option<Violation> {
-        let mut found = self.reads.iter().flat_map(|read| read.items.iter().map(move |it| (read, it)));
+        let mut found =
+            self.reads.iter().flat_map(|read| read.items.iter().map(move |it| (read, it)));
         let (read, item) = found.find(|(read, item)| self.sources(item, read).is_empty())?;
         let (language, node) = (self.options.language, self.history[read.index].node);
         Some(Violation {
@@ -216,7 +227,8 @@ impl<'a> Checker<'a> {
         let first = self.final_reads().next()?;
         let other = self.final_reads().find(|read| read.items != first.items)?;
         let item = first.items.symmetric_difference(&other.items).next()?;
-        let (with, without) = if first.items.contains(item) { (first, other) } else { (other, first) };
+        let (with, without) =
+            if first.items.contains(item) { (first, other) } else { (other, first) };
         let (one, two) = (self.history[with.index].node, self.history[without.index].node);
         let (language, changes) = (self.options.language, self.changes.get(item)?);
         let changes = changes.additions.iter().chain(&changes.removals).copied();
@@ -253,7 +265,8 @@ impl<'a> Checker<'a> {
     fn find_returned(&self, item: &str, changes: &Changes, read: &Read) -> Option<Violation> {
         let mut cited = vec![read.index];
         for addition in &changes.additions {
-            let mut confirmed = changes.removals.iter().filter(|removal| self.is_confirmed(**removal));
+            let mut confirmed =
+                changes.removals.iter().filter(|removal| self.is_confirmed(**removal));
             cited.extend(confirmed.find_map(|removal| {
                 Some([*addition, self.proof_of_seen(item, *addition, *removal)?, *removal])
             })?);
@@ -278,9 +291,11 @@ impl<'a> Checker<'a> {
 
     /// For an item that the final basket lacks: a violation if no removal can have cancelled one of its additions.
     fn find_lost(&self, item: &str, changes: &Changes, read: &Read) -> Option<Violation> {
-        let mut confirmed = changes.additions.iter().filter(|addition| self.is_confirmed(**addition));
+        let mut confirmed =
+            changes.additions.iter().filter(|addition| self.is_confirmed(**addition));
         let (addition, proofs) = confirmed.find_map(|addition| {
-            let proofs = changes.removals.iter().map(|it| self.proof_of_unseen(item, *addition, *it));
+            let proofs =
+                changes.removals.iter().map(|it| self.proof_of_unseen(item, *addition, *it));
             Some((*addition, proofs.collect::<Option<Vec<_>>>()?))
         })?;
         let (language, node) = (self.options.language, self.history[addition].node);

@@ -56,7 +56,8 @@ impl PrimaryBackup {
         }
         let promote = self.is_failover().then(|| json!({ "type": "promote" }));
         let reads = self.written_keys.iter().map(|key| json!({ "type": "read", "key": key }));
-        let write = (client == primary).then(|| json!({ "type": "write", "key": "last", "value": 0 }));
+        let write =
+            (client == primary).then(|| json!({ "type": "write", "key": "last", "value": 0 }));
         promote.into_iter().chain(reads).chain(write).collect()
     }
 
@@ -191,7 +192,8 @@ impl PrimaryBackup {
                     (write, EventKind::Info)
                 }
                 ("read", _) if is_answered(&self.options, operation) => {
-                    let found = reply(self.options.workload, operation).map(|it| bytes(&it["value"]));
+                    let found =
+                        reply(self.options.workload, operation).map(|it| bytes(&it["value"]));
                     (OpInput::Read, EventKind::Ok(OpOutput::Found(found)))
                 }
                 _ => continue,

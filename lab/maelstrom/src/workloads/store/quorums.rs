@@ -69,7 +69,8 @@ impl Workload for Quorums {
     }
 
     fn final_request(&mut self, client: usize) -> Option<Value> {
-        let (count, own_key) = (self.final_counts.entry(client).or_default(), format!("last-{client}"));
+        let (count, own_key) =
+            (self.final_counts.entry(client).or_default(), format!("last-{client}"));
         *count += 1;
         match count {
             1 => Some(json!({ "type": "read", "key": "key-0" })),

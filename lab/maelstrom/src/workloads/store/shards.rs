@@ -34,7 +34,8 @@ pub(in crate::workloads) struct Shards {
 
 impl Shards {
     pub(in crate::workloads) fn new(options: &Options) -> Self {
-        let options = Options { key_count: options.key_count.or(Some(KEY_COUNT)), ..options.clone() };
+        let options =
+            Options { key_count: options.key_count.or(Some(KEY_COUNT)), ..options.clone() };
         Self {
             requests: LinKv::new(&options),
             names: (0..options.node_count).map(node_name).collect(),
@@ -50,7 +51,8 @@ impl Shards {
         history: &'a [Operation],
     ) -> Result<BTreeMap<String, (usize, &'a Value)>, Box<Violation>> {
         let mut owners = BTreeMap::new();
-        for (index, operation) in history.iter().enumerate().filter(|(_, it)| it.kind() == "owner") {
+        for (index, operation) in history.iter().enumerate().filter(|(_, it)| it.kind() == "owner")
+        {
             let Some(body) = reply(self.options.workload, operation) else { continue };
             let (key, owner) = (operation.request["key"].to_string(), &body["node"]);
             let (first, other) = *owners.entry(key.clone()).or_insert((index, owner));
@@ -131,7 +133,8 @@ impl Workload for Shards {
     fn final_request(&mut self, client: usize) -> Option<Value> {
         let count = self.final_read_counts.entry(client).or_default();
         *count += 1;
-        (*count <= KEY_COUNT).then(|| json!({ "type": "read", "key": format!("user-{}", *count - 1) }))
+        (*count <= KEY_COUNT)
+            .then(|| json!({ "type": "read", "key": format!("user-{}", *count - 1) }))
     }
 
     fn timeout_ns(&self) -> u64 {
