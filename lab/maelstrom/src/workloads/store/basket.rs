@@ -5,8 +5,8 @@
 //!
 //! | a removal has | if |
 //! |---|---|
-//! | seen an addition | it was confirmed at the same node before, or is the only one that explains an earlier read there |
-//! | not seen it | it began later; or it was at another node, and a read in the removal's instant lacked the item |
+//! | seen an addition | it was confirmed at its node before, or is the only one that explains an earlier read there |
+//! | not seen it | it began later; or it was elsewhere, and a read in the same instant lacked the item |
 
 use std::collections::{BTreeMap, BTreeSet};
 
