@@ -37,6 +37,18 @@ const PAGES: &[(&str, &str)] = &[
     ("faults", include_str!("../../docs/faults.md")),
     ("lab", include_str!("../../docs/lab.md")),
     ("histories", include_str!("../../docs/histories.md")),
+    ("node-options", include_str!("../../docs/reference/node-options.md")),
+    ("metrics", include_str!("../../docs/reference/metrics.md")),
+    ("errors", include_str!("../../docs/reference/errors.md")),
+    ("http", include_str!("../../docs/reference/http.md")),
+    ("http-kv", include_str!("../../docs/reference/http-kv.md")),
+    ("http-queue", include_str!("../../docs/reference/http-queue.md")),
+    ("http-store", include_str!("../../docs/reference/http-store.md")),
+    ("http-chat", include_str!("../../docs/reference/http-chat.md")),
+    ("http-shop", include_str!("../../docs/reference/http-shop.md")),
+    ("http-bank", include_str!("../../docs/reference/http-bank.md")),
+    ("http-dynamo", include_str!("../../docs/reference/http-dynamo.md")),
+    ("websocket", include_str!("../../docs/reference/websocket.md")),
     ("glossary", include_str!("../../docs/glossary.md")),
 ];
 

@@ -428,6 +428,21 @@ impl Client {
         other_user(room, &self.session.user).map_or_else(|| format!("#{}", text(room)), text)
     }
 
+    /// The other user of a direct conversation, spelled as that user does; nothing for a channel. The name of the room
+    /// has the nickname only in lower case.
+    pub(crate) async fn partner_name(&self, room: &Bytes) -> Option<String> {
+        let name = Bytes::copy_from_slice(other_user(room, &self.session.user)?);
+        match self.session.service.query_local(&chat::Query::NickOwner { name }).await {
+            Ok(chat::Response::NickOwner { name, .. }) => Some(text(&name)),
+            _ => Some(self.target(room)),
+        }
+    }
+
+    /// Like [`Client::target`], with the spelling of [`Client::partner_name`].
+    pub(crate) async fn displayed_target(&self, room: &Bytes) -> String {
+        self.partner_name(room).await.unwrap_or_else(|| self.target(room))
+    }
+
     /// The room that a target names: a channel, or the direct conversation with a user.
     pub(crate) fn room_of_target(&self, target: &str) -> Bytes {
         match target.strip_prefix('#') {

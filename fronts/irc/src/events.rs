@@ -49,7 +49,16 @@ impl Client {
                     MessageStep::Duplicate => {}
                     MessageStep::MissingBefore => self.read_missed(room).await?,
                     MessageStep::Show => {
-                        self.send_new_message(room, (*epoch, *number), message, encoded);
+                        let is_own = message.user.eq_ignore_ascii_case(&self.session.user);
+                        let partner =
+                            if is_own { Box::pin(self.partner_name(room)).await } else { None };
+                        self.send_new_message(
+                            room,
+                            (*epoch, *number),
+                            message,
+                            encoded,
+                            partner.as_deref(),
+                        );
                     }
                 }
             }
@@ -87,10 +96,11 @@ impl Client {
         position: (u64, u64),
         message: &ChatMessage,
         encoded: &EncodedMessage,
+        partner: Option<&str>,
     ) {
         if self.mark_sent(room, position.1, message) {
             let lines_of_variant = &encoded.other_protocol[self.capabilities.variant()];
-            let format = || self.format_message(room, position, message, None);
+            let format = || self.format_message(room, position, message, None, partner);
             // The users of a direct conversation see different names for it.
             let is_direct = direct_room_users(room).is_some();
             let lines = if is_direct { &format() } else { lines_of_variant.get_or_init(format) };
@@ -136,19 +146,25 @@ impl Client {
     /// kicked.
     pub(crate) async fn send_history(&mut self, room: &Bytes) -> Result<bool, ApiError> {
         let (mut batch, mut was_kicked) = (None, false);
+        let target = self.displayed_target(room).await;
         loop {
             let page = self.session.read_next(room).await?;
             if page.messages.is_empty() {
                 break;
             }
             if batch.is_none() {
-                batch = Some(self.begin_batch("chathistory", &self.target(room)));
+                batch = Some(self.begin_batch("chathistory", &target));
             }
             for (number, message) in &page.messages {
                 was_kicked |= message.kicks(&self.session.user);
                 if self.mark_sent(room, *number, message) {
-                    let lines =
-                        self.format_message(room, (page.epoch, *number), message, batch.as_deref());
+                    let lines = self.format_message(
+                        room,
+                        (page.epoch, *number),
+                        message,
+                        batch.as_deref(),
+                        Some(&target),
+                    );
                     self.connection.put_encoded(&lines);
                 }
             }

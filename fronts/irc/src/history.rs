@@ -43,7 +43,7 @@ impl Client {
         {
             // A direct conversation that nobody has begun has no messages.
             if direct_room_users(&room).is_some() {
-                self.send_messages(&room, 0, &Vec::new());
+                self.send_messages(&room, 0, &Vec::new()).await;
             } else {
                 self.reply_failure(
                     &subcommand,
@@ -56,7 +56,7 @@ impl Client {
         let from = params.get(2).map_or("", String::as_str);
         let to = params.get(3).map_or("", String::as_str);
         match self.find_messages(&room, (&subcommand, from, to), limit).await? {
-            Ok((epoch, lines)) => self.send_messages(&room, epoch, &lines),
+            Ok((epoch, lines)) => self.send_messages(&room, epoch, &lines).await,
             Err(wrong) => self.reply_failure(&subcommand, target, wrong),
         }
         Ok(())
@@ -208,10 +208,12 @@ impl Client {
         }
     }
 
-    fn send_messages(&mut self, room: &Bytes, epoch: u64, messages: &Messages) {
-        let batch = self.begin_batch("chathistory", &self.target(room));
+    async fn send_messages(&mut self, room: &Bytes, epoch: u64, messages: &Messages) {
+        let target = self.displayed_target(room).await;
+        let batch = self.begin_batch("chathistory", &target);
         for (number, message) in messages {
-            let messages = self.format_message(room, (epoch, *number), message, Some(&batch));
+            let messages =
+                self.format_message(room, (epoch, *number), message, Some(&batch), Some(&target));
             self.connection.put_encoded(&messages);
         }
         self.end_batch(&batch);
@@ -238,7 +240,7 @@ impl Client {
                 && start.min(end) < line.time_ms
                 && line.time_ms < start.max(end)
             {
-                found.push((line.time_ms, self.target(&room)));
+                found.push((line.time_ms, self.displayed_target(&room).await));
             }
         }
         found.sort();

@@ -184,16 +184,20 @@ impl Client {
         }
     }
 
-    /// Formats a message as one or more lines. `batch` is given for messages from the history.
+    /// Formats a message as one or more lines. `batch` is given for messages from the history. `own_target` is
+    /// the target to show if the client has sent the message itself.
     pub(crate) fn format_message(
         &self,
         room: &Bytes,
         (epoch, number): (u64, u64),
         message: &ChatMessage,
         batch: Option<&str>,
+        own_target: Option<&str>,
     ) -> String {
         let is_own = message.user.eq_ignore_ascii_case(&self.session.user);
-        let target = self.target_for_message(room, is_own);
+        let target = own_target
+            .filter(|_| is_own)
+            .map_or_else(|| self.target_for_message(room, is_own), str::to_owned);
         let source_prefix = source(&message.user);
         let (head, tail) = match message.kind {
             // A message that was deleted before the client has read it is not sent, nor is an edit of it.

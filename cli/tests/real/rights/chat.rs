@@ -18,10 +18,10 @@ use super::{
 use crate::real::users::PASSWORD;
 
 /// An IRC client.
-pub(super) struct IrcClient(BufReader<TcpStream>);
+pub(crate) struct IrcClient(BufReader<TcpStream>);
 
 impl IrcClient {
-    pub(super) fn connect(port: u16) -> Self {
+    pub(crate) fn connect(port: u16) -> Self {
         let entry = ENTRY_POINTS.iter().find(|entry| entry.front == "irc").unwrap();
         let stream = TcpStream::connect(("127.0.0.1", port + entry.offset)).unwrap();
         stream.set_read_timeout(Some(TIMEOUT)).unwrap();
@@ -29,7 +29,7 @@ impl IrcClient {
     }
 
     /// Connects with a nickname, and a password unless it is empty.
-    pub(super) fn connect_as(port: u16, name: &str, password: &str) -> Self {
+    pub(crate) fn connect_as(port: u16, name: &str, password: &str) -> Self {
         let mut client = Self::connect(port);
         if !password.is_empty() {
             client.send(&format!("PASS {password}"));
@@ -40,7 +40,7 @@ impl IrcClient {
     }
 
     /// Sends lines, and returns everything before the reply to a ping, or until the connection ends.
-    pub(super) fn send(&mut self, text: &str) -> String {
+    pub(crate) fn send(&mut self, text: &str) -> String {
         let _ = self.0.get_mut().write_all(format!("{text}\r\nPING :end\r\n").as_bytes());
         let mut response = String::new();
         while !response.contains(":end") {
@@ -54,16 +54,16 @@ impl IrcClient {
 }
 
 /// Registers a nickname with a password.
-pub(super) fn register(port: u16, name: &str, password: &str) {
+pub(crate) fn register(port: u16, name: &str, password: &str) {
     let response = IrcClient::connect_as(port, name, "").send(&format!("REGISTER * * {password}"));
     assert!(response.contains("REGISTER SUCCESS"), "{response}");
 }
 
 /// A client that sends JSON over a WebSocket, in small frames masked with zeros.
-pub(super) struct WebSocketClient(TcpStream);
+pub(crate) struct WebSocketClient(TcpStream);
 
 impl WebSocketClient {
-    pub(super) fn connect(port: u16) -> Self {
+    pub(crate) fn connect(port: u16) -> Self {
         let mut stream = TcpStream::connect(("127.0.0.1", port)).unwrap();
         stream.set_read_timeout(Some(TIMEOUT)).unwrap();
         let head = "GET / HTTP/1.1\r\nhost: localhost\r\nconnection: upgrade\r\nupgrade: websocket\r\n\
@@ -78,14 +78,14 @@ impl WebSocketClient {
         Self(stream)
     }
 
-    fn send(&mut self, message: &Value) {
+    pub(crate) fn send(&mut self, message: &Value) {
         let text = message.to_string();
         let length = u8::try_from(text.len()).ok().filter(|length| *length < 126).unwrap();
         let frame = [&[0x81, 0x80 | length, 0, 0, 0, 0], text.as_bytes()].concat();
         self.0.write_all(&frame).unwrap();
     }
 
-    fn next(&mut self) -> Value {
+    pub(crate) fn next(&mut self) -> Value {
         loop {
             let mut head = [0; 2];
             self.0.read_exact(&mut head).unwrap();
@@ -108,7 +108,7 @@ impl WebSocketClient {
     }
 
     /// Sends a message, and returns everything before the response to a ping.
-    pub(super) fn ask(&mut self, message: &Value) -> Vec<Value> {
+    pub(crate) fn ask(&mut self, message: &Value) -> Vec<Value> {
         self.send(message);
         self.send(&json!({ "type": "ping", "ref": "end" }));
         let is_last = |it: &Value| it["type"] == "pong" && it["data"]["ref"] == "end";

@@ -1,6 +1,6 @@
 //! Checks the program against the access table: each entry point, route and command, for each kind of caller.
 
-mod chat;
+pub(crate) mod chat;
 mod redis;
 mod room_modes;
 mod table;

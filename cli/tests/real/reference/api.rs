@@ -1,0 +1,219 @@
+//! The pages of the HTTP APIs, from the OpenAPI documents that the program prints.
+
+use std::collections::BTreeSet;
+
+use harness::{archipel, run};
+use serde_json::Value;
+
+use super::{examples::Example, table};
+
+/// An operation of an OpenAPI document.
+#[derive(PartialEq)]
+pub(super) struct Route {
+    method: String,
+    path: String,
+    operation: Value,
+}
+
+impl Route {
+    fn title(&self) -> String {
+        format!("{} {}", self.method, self.path)
+    }
+
+    fn has(&self, example: &Example) -> bool {
+        let (patterns, segments) = (self.path.split('/'), example.path.split('/'));
+        self.method == example.method
+            && patterns.clone().count() == segments.clone().count()
+            && patterns.zip(segments).all(|(pattern, it)| pattern == it || pattern.starts_with('{'))
+    }
+}
+
+fn document(system: &str) -> Value {
+    serde_json::from_str(&run(archipel().args(["openapi", system])).success()).unwrap()
+}
+
+fn entries(object: &Value) -> impl Iterator<Item = (&String, &Value)> {
+    object.as_object().into_iter().flatten()
+}
+
+fn items(array: &Value) -> impl Iterator<Item = &Value> {
+    array.as_array().into_iter().flatten()
+}
+
+fn text(value: &Value) -> &str {
+    value.as_str().unwrap_or_default()
+}
+
+fn routes(document: &Value) -> Vec<Route> {
+    let mut routes = Vec::new();
+    for (path, operations) in entries(&document["paths"]) {
+        routes.extend(entries(operations).map(|(method, operation)| Route {
+            method: method.to_uppercase(),
+            path: path.clone(),
+            operation: operation.clone(),
+        }));
+    }
+    routes
+}
+
+/// The routes that do not depend on the system: those that two unrelated systems have in common.
+pub(super) fn shared_routes() -> Vec<Route> {
+    let of_bank = routes(&document("bank"));
+    routes(&document("kv")).into_iter().filter(|route| of_bank.contains(route)).collect()
+}
+
+/// The page of the routes that every node has.
+pub(super) fn shared_page(shared: &[Route], examples: &[Example]) -> String {
+    page(&document("kv"), shared, examples)
+}
+
+/// The page of the other routes of a system. Each of them needs an example.
+pub(super) fn system_page(system: &str, shared: &[Route], examples: &[Example]) -> String {
+    let document = document(system);
+    let mut routes = routes(&document);
+    routes.retain(|route| !shared.contains(route));
+    for route in &routes {
+        let has_example = examples.iter().any(|example| route.has(example));
+        assert!(has_example, "add {} to examples/{system}.txt", route.title());
+    }
+    page(&document, &routes, examples)
+}
+
+fn page(document: &Value, routes: &[Route], examples: &[Example]) -> String {
+    let overview = |route: &Route| {
+        let title = route.title();
+        let anchor = title.to_lowercase().replace(['/', '{', '}', '.'], "").replace(' ', "-");
+        vec![format!("[`{title}`](#{anchor})"), text(&route.operation["summary"]).to_owned()]
+    };
+    let rows: Vec<_> = routes.iter().map(overview).collect();
+    let mut page = format!("## Routes\n\n{}", table(&["route", "what it does"], &rows));
+    let mut types = Types::default();
+    for route in routes {
+        page.push_str(&section(route, &mut types));
+        let own = examples.iter().filter(|example| route.has(example));
+        let lines: String = own.map(|example| example.text.as_str()).collect();
+        if !lines.is_empty() {
+            page.push_str(&format!("```\n{lines}```\n\n"));
+        }
+    }
+    page + &types.sections(&document["components"]["schemas"])
+}
+
+fn section(route: &Route, types: &mut Types) -> String {
+    let operation = &route.operation;
+    let mut section = format!("### `{}`\n\n{}.", route.title(), text(&operation["summary"]));
+    let mut rows = Vec::new();
+    for parameter in items(&operation["parameters"]) {
+        let (name, location) = (text(&parameter["name"]), text(&parameter["in"]));
+        if name == "X-Serial" {
+            section.push_str("\nIt accepts an [idempotency key](http.md#idempotency-keys).");
+        } else if location == "query" {
+            let name = format!("?{name}");
+            let row = types.row(&name, &parameter["schema"], parameter["required"] == true);
+            rows.push(vec![row[0].clone(), row[1].clone(), text(&parameter["description"]).into()]);
+        }
+    }
+    section.push_str("\n\n");
+    let body = &operation["requestBody"]["content"]["application/json"]["schema"];
+    rows.extend(types.fields("", body));
+    if !rows.is_empty() {
+        section.push_str(&table(&["request", "type", "meaning"], &rows));
+    }
+    for (status, response) in entries(&operation["responses"]).filter(|it| it.0.starts_with('2')) {
+        let (media_type, content) = entries(&response["content"]).next().unzip();
+        let schema = content.map_or(&Value::Null, |content| &content["schema"]);
+        let body = match media_type.map(String::as_str) {
+            Some("application/json") => types.name(schema),
+            Some(other) => format!("`{other}`"),
+            None => "no content".to_owned(),
+        };
+        let headers = entries(&response["headers"]).map(|(name, _)| format!(", header `{name}`"));
+        section.push_str(&format!("Response {status}: {body}{}.\n\n", headers.collect::<String>()));
+        let rows = types.fields("", schema);
+        if !rows.is_empty() {
+            section.push_str(&table(&["field", "type", "meaning"], &rows));
+        }
+    }
+    section
+}
+
+/// Describes schemas, and collects the named ones to which the descriptions link.
+#[derive(Default)]
+struct Types {
+    linked: BTreeSet<String>,
+}
+
+impl Types {
+    /// The type of a schema in a few words.
+    fn name(&mut self, schema: &Value) -> String {
+        if let Some(name) = text(&schema["$ref"]).strip_prefix("#/components/schemas/") {
+            self.linked.insert(name.to_owned());
+            return format!("[{name}](#{})", name.to_lowercase());
+        }
+        let mut variants: Vec<String> = items(&schema["anyOf"]).map(|it| self.name(it)).collect();
+        variants.extend(items(&schema["enum"]).map(|value| format!("`{value}`")));
+        variants.dedup();
+        if !variants.is_empty() {
+            return variants.join(" or ");
+        }
+        // Larger limits are those of the number types.
+        let limit = |name: &str| schema[name].as_u64().filter(|it| *it < u64::from(u32::MAX));
+        let values = &schema["additionalProperties"];
+        match (text(&schema["type"]), limit("maximum"), limit("maxLength")) {
+            ("", ..) => "any JSON".to_owned(),
+            ("array", ..) => format!("array of {}", self.name(&schema["items"])),
+            ("object", ..) if values.is_object() => format!("map to {}", self.name(values)),
+            (_, Some(maximum), _) => format!("integer, {} to {maximum}", schema["minimum"]),
+            (_, _, Some(length)) => format!("string, length up to {length}"),
+            (other, ..) => other.to_owned(),
+        }
+    }
+
+    fn row(&mut self, name: &str, schema: &Value, is_required: bool) -> Vec<String> {
+        let optional = if is_required { "" } else { " (optional)" };
+        let meaning = text(&schema["description"]).to_owned();
+        vec![format!("`{name}`{optional}"), self.name(schema), meaning]
+    }
+
+    /// A row for each field of a schema, and for those of the unnamed objects in it.
+    fn fields(&mut self, path: &str, schema: &Value) -> Vec<Vec<String>> {
+        let mut rows = Vec::new();
+        let separator = if path.is_empty() { "" } else { "." };
+        for (name, field) in entries(&schema["properties"]) {
+            let path = format!("{path}{separator}{name}");
+            let is_required = items(&schema["required"]).any(|required| required == name);
+            rows.push(self.row(&path, field, is_required));
+            rows.extend(self.fields(&path, field));
+        }
+        for variant in items(&schema["anyOf"]) {
+            rows.extend(self.fields(path, variant));
+        }
+        for (key, suffix) in [("items", "[]"), ("additionalProperties", ".*")] {
+            if schema[key].is_object() {
+                rows.extend(self.fields(&format!("{path}{suffix}"), &schema[key]));
+            }
+        }
+        rows
+    }
+
+    /// A section for each linked schema, including those to which these sections link.
+    fn sections(mut self, schemas: &Value) -> String {
+        let mut done = BTreeSet::new();
+        let mut sections = String::new();
+        while let Some(name) = self.linked.pop_first() {
+            if !done.insert(name.clone()) {
+                continue;
+            }
+            let schema = &schemas[&name];
+            sections.push_str(&format!("### {name}\n\n"));
+            if !schema["properties"].is_object() {
+                sections.push_str(&format!("Type: {}.\n\n", self.name(schema)));
+            }
+            let rows = self.fields("", schema);
+            if !rows.is_empty() {
+                sections.push_str(&table(&["field", "type", "meaning"], &rows));
+            }
+        }
+        if sections.is_empty() { sections } else { format!("## Types\n\n{sections}") }
+    }
+}
