@@ -55,7 +55,7 @@ fn height(folder: &str) -> u8 {
         system if system.starts_with("systems/") => 3,
         // It copies the sources of Raft, and shares its messages.
         "lab/mutants" => 4,
-        "fronts/front" => 4,
+        "fronts/front" | "lab/course" => 4,
         "fronts/http-kv" | "fronts/http-queue" | "fronts/http-store" | "fronts/http-chat"
         | "lab/worlds" => 5,
         front if front.starts_with("fronts/") => 6,
