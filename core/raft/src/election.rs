@@ -171,7 +171,7 @@ impl Raft {
             self.end_leadership(leader_state);
         }
         if was_leader || !was_following {
-            // A former leader or candidate waits for a whole election timeout again (E-1, K-11).
+            // A former leader or candidate waits for a whole election timeout again.
             self.reset_election_timer();
         }
         self.on_leader_change();

@@ -89,7 +89,7 @@ impl Raft {
         let outcome = AppendOutcome::Accepted { matched };
         let body = MessageBody::AppendReply { to_incarnation: from.incarnation, outcome };
         self.send_after_persist(from.node, body);
-        // Not beyond the last entry that this append has shown to match (K-10).
+        // Not beyond the last entry that this append has shown to match.
         self.commit_to(commit.min(matched));
     }
 

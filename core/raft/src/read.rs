@@ -137,7 +137,7 @@ impl Raft {
     }
 
     /// Starts a batch of reads at the current commit index. Before the first commit of its term, a leader does not know
-    /// which entries are committed, and reads wait (B42, K-3).
+    /// which entries are committed, and reads wait (B42).
     fn start_read_batch(&mut self) {
         let knows_commit = self.log.term_at(self.hard_state.commit) == Some(self.hard_state.term);
         if !knows_commit || self.reads.batches.len() >= READ_BATCHES_MAX {

@@ -2,21 +2,9 @@
 //!
 //! ```text
 //! {"error": "What is wrong, and what to do.", "code": "one_word", ...}
-//!
-//! 400  not_json bad_field bad_key bad_value bad_expect bad_query bad_header bad_path bad_member bad_change
-//!      bad_task bad_queue bad_type bad_lease too_many bad_room bad_name bad_text bad_mode
-//!      bad_password
-//! 401  who (with WWW-Authenticate)            403  auth banned private key room_full moderated host origin
-//! 404  not_found no_such_route no_such_member      405  method_not_allowed (with Allow)
-//! 408  too_slow      409  mismatch forgotten change_under_way not_caught_up too_few_voters too_much_work
-//!      not_held reserved wrong_state taken no_question many_masks
-//! 413  key_too_large value_too_large body_too_large payload_too_large result_too_large error_too_large
-//! 422  serial_used differs: the idempotency key was used for another request
-//! 429  full too_fast (with Retry-After)       431  head_too_large
-//! 500  fault         503  no_leader leadership_lost busy transferring stopping too_many_connections
-//!      corrupt
-//! 504  unknown: the request may have been executed   507  disk_full no_space
 //! ```
+//!
+//! `docs/reference/errors.md` lists the codes.
 
 use std::borrow::Cow;
 

@@ -1,42 +1,5 @@
-//! The chat as JSON over WebSocket. The messages are those of the course's chat, with its mistakes corrected.
-//!
-//! ```text
-//! client ─▶ node                                             node ─▶ client
-//! login      user, client?, session?, password?, token?      connected  clientId, user, account, node, nodes, token?
-//! register   password                                        connected
-//! join       room, since?, sinceTimestamp?, epoch?,          joined     room, epoch, sequence, recovered, ...
-//!            key?, filter?                                   presence   room, users, whole
-//!                                                            history    room, epoch, first, last, messages
-//! message    room, content, replyTo?, fields?, kind?,        ack        serial, id, sequence
-//!            serial?, session?                               message    id, room, ...
-//! private    to, content                                     as message, in the room @to
-//! edit       room, sequence, content, serial?, session?      as message, of the kind edit
-//! delete     room, sequence, serial?, session?               as message, of the kind delete
-//! typing     room, isTyping                                  typing     room, user, isTyping
-//! presence   room; or status                                 presence
-//! history    room, since? or before?, limit?                 history
-//! seen       room, sequence                                  nothing
-//! search     room, text, before?, limit?                     found      room, messages, before
-//! rooms      after?, follow?                                 rooms      rooms, more
-//!                                                            opened     room
-//! partners                                                   partners   users, conversations
-//! topic, settings, role, kick, clear, give_up   room, ...    done       room
-//! ban        room, user, address?; or room, range            done       room
-//! unban      room, user; or room, range                      done       room
-//! bans       room                                            bans       room, banned
-//! leave      room                                            left       room
-//! ping                                                       pong
-//! ```
-//! The first column is the field `type`. The other fields stand beside it or in `data`. A field `ref` comes back with
-//! the response, or with the error: `{type: error, data: {code, message}}`.
-//!
-//! `client` is a secret by which a client gets its nickname again. `session` is the name of one window or program of
-//! this client: a message that is repeated in the same session with the same `serial` is posted once, and a different
-//! message with that serial is refused. The names from an earlier chapter work as well: subscribe, unsubscribe, publish
-//! and get_history.
-//!
-//! A message that was edited or deleted keeps its `sequence`. Clients that display it learn of the change by a message
-//! of the kind `edit` or `delete`, whose field `edits` has the changed message's number.
+//! The chat as JSON over WebSocket. `docs/reference/websocket.md` describes all messages, and a test compares it with
+//! this module.
 
 mod lists;
 mod requests;

@@ -54,9 +54,9 @@ fn comments(file: &File) -> String {
     }
 }
 
-/// Whether a word is a number such as `B7`, `O10` or `K-11`.
+/// Whether a word is a number such as `B7` or `O10`.
 fn is_reference(word: &str) -> bool {
-    let starts = ["B", "O", "E-", "L-", "K-"].into_iter();
+    let starts = ["B", "O"].into_iter();
     let mut numbers = starts.filter_map(|start| word.strip_prefix(start));
     numbers.any(|number| {
         matches!(number.len(), 1 | 2) && number.chars().all(|digit| digit.is_ascii_digit())
@@ -68,7 +68,7 @@ mod tests {
     use super::{File, Repository, check};
 
     fn lines(path: &str, text: &str) -> Vec<usize> {
-        let page = b"| B8 | a mistake |\n| K-11 | another |\n".to_vec();
+        let page = b"| B8 | a mistake |\n| B11 | another |\n".to_vec();
         let files =
             vec![File::new("docs/mistakes.md", page), File::new(path, text.as_bytes().to_vec())];
         let findings = check(&Repository::of_files("", files));
@@ -78,7 +78,7 @@ mod tests {
     #[test]
     fn a_mistake_number_in_a_comment_is_documented() {
         assert_eq!(
-            lines("core/raft/src/a.rs", "// As in (B8, K-11).\n// As in (B9),\n/// O1 and E-1.\n"),
+            lines("core/raft/src/a.rs", "// As in (B8, B11).\n// As in (B9),\n/// O1 and B1.\n"),
             [2, 3, 3]
         );
         assert_eq!(lines("core/raft/scripts/a", "# As in B9.\nB9\n"), [1]);
