@@ -19,7 +19,7 @@ Examples:
   archipel exercise                      lists all exercises
   archipel exercise frozen-leader        shows one
   archipel exercise frozen-leader 2      checks your answer
-  archipel exercise borrowed-task --actions 1700:pause:1
+  archipel exercise someone-elses-task --actions 1000:write:0@1,1700:pause:1
                                          checks if these faults break anything")]
 pub(crate) struct ExerciseOptions {
     /// The exercise; without it, all are listed.

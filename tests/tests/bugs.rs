@@ -1,4 +1,4 @@
-//! The bug base: bugs that were found once must not return. `lab/bugs/README.md` explains it.
+//! The regression corpus: bugs that were found once must not return. `lab/bugs/README.md` explains it.
 
 use std::{
     fs,
@@ -12,7 +12,7 @@ const OTHER_SEEDS: u64 = 5;
 
 fn base() -> Vec<(PathBuf, Bug)> {
     let folder = concat!(env!("CARGO_MANIFEST_DIR"), "/../lab/bugs");
-    let entries = fs::read_dir(folder).expect("the bug base is part of the repository");
+    let entries = fs::read_dir(folder).expect("the corpus is part of the repository");
     let paths = entries.map(|entry| entry.expect("the folder can be read").path());
     let mut paths: Vec<PathBuf> =
         paths.filter(|path| path.extension().is_some_and(|end| end == "bug")).collect();
@@ -64,7 +64,7 @@ fn open_bugs_are_still_found() {
     for (path, bug) in base().iter().filter(|(_, bug)| is_run(bug)) {
         let found = bug.scenario.run(None).bug;
         let is_same = found.as_ref().is_some_and(|found| found.is_same_bug(&bug.found_bug));
-        assert!(is_same, "{}: found {found:?}; if it is mended, say so there", path.display());
+        assert!(is_same, "{}: found {found:?}; if it is fixed, say so there", path.display());
     }
 }
 

@@ -43,7 +43,7 @@ pub(crate) fn real(root: &Path) -> Result<(), String> {
     succeed(tests.env("ARCHIPEL_IRC_SEEDS", "3"))
 }
 
-/// Long simulations, the bug base, the mutants that are built in, and comparisons with models.
+/// Long simulations, the regression corpus, the mutants that are built in, and comparisons with models.
 ///
 /// # Errors
 /// If a test fails.

@@ -47,12 +47,12 @@ Development tasks of this project.
   cargo xtask ci --list        these steps
   cargo xtask ci --only STEP   one of them
   cargo xtask soak             a hundred kills, clients that stay connected for ten minutes, tests that measure time, an
-                               upgrade, all known bugs, then the fuzzer and new seeds, whose findings are recorded in
+                               upgrade, all known bugs, then the fuzzer and new seeds, whose failures are recorded in
                                lab/bugs/: --hours N, --minutes N, --kills N, --no-trials, --no-zoo
   cargo xtask soak --upgrade   upgrade clusters from b6905e9 to this version, node by node, under load;
                                ARCHIPEL_OLD names an earlier program that is already built
   cargo xtask fuzz             run a fuzzer on the decoders in docs/fuzzing.md: [TARGET] [--minutes N], or TARGET FILE
-                               to reproduce a finding
+                               to reproduce a failure
   cargo xtask zoo              add known bugs, which the simulator must find: [NAME...] [--seeds N]
                                [--first N] [--jobs N] [--json]
   cargo xtask zoo --carry COMMIT [NAMES]

@@ -1,7 +1,7 @@
 //! `cargo xtask soak`: what is too long for every change, or gives other results each time. First a hundred kills of
 //! real processes under load, clients that stay connected for ten minutes, tests that measure time, an upgrade from
 //! b6905e9, and all known bugs. Then, until the time is over, new inputs for the decoders and new seeds for the
-//! simulator. Findings of seeds are added to the bug base, and the soak continues.
+//! simulator. Failures are added to the regression corpus, and the soak continues.
 
 use std::{
     fmt,

@@ -119,7 +119,7 @@ const fn describe_kind(kind: BugKind) -> &'static str {
 /// Describes the size of a scenario.
 fn describe_size(size: RunSize) -> String {
     format!(
-        "{} nodes, {} clients, {} faults, {} operations, {} events, {} ms",
+        "nodes {}, clients {}, faults {}, operations {}, events {}, {} ms",
         size.computers,
         size.clients,
         grouped(size.faults),

@@ -277,7 +277,7 @@ fn another_page_can_embed_a_figure_and_receive_the_answer() {
         while (!inside.querySelector('.answers button')) await new Promise((done) => setTimeout(done, 10));
         inside.querySelector('.answers button').click();
         heard.push(await answered);
-        const done = next('archipel-deed');
+        const done = Promise.all([next('archipel-action'), next('archipel-deed')]).then(([action]) => action);
         inside.querySelector('.node').dispatchEvent(new MouseEvent('click', { bubbles: true }));
         inside.querySelector('dialog fieldset button').click();
         heard.push(await done);

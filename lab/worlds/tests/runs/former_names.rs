@@ -1,7 +1,7 @@
 //! Commands, links and files of earlier versions keep their meaning.
 
+use archipel_worlds::{Bug, Scenario, scenario_options};
 use sim::Counters;
-use worlds::{Bug, Scenario, scenario_options};
 
 /// Scenarios as earlier versions wrote them, and as they are written now.
 const SCENARIOS: [(&str, &str); 5] = [
