@@ -358,7 +358,9 @@ impl RecordedCluster {
         let is_lost = fate.outcome != SendOutcome::InFlight;
         // Messages to a node without a recording may be lost because it is down.
         let mut nodes = self.recordings.iter().zip(&self.nodes);
-        if nodes.any(|(recording, node)| recording.me.node == to && node.has_begun) {
+        let is_recorded = nodes.any(|(recording, node)| recording.me.node == to && node.has_begun);
+        // If the receiver's recording ends first, the fate of a message is unknown.
+        if is_recorded && (is_lost || fate.arrives_ns.is_some()) {
             let link = (self.numbers.of(from), self.numbers.of(to));
             self.link_losses.record(link, self.now_ns, is_lost);
         }
