@@ -27,12 +27,12 @@ macro_rules! fail {
 /// Declares rules as `CONSTANT = "name": "English", "French";`.
 macro_rules! rules {
     ($($constant:ident = $name:literal: $english:literal, $french:literal;)*) => {
-        $(pub(super) const $constant: $crate::scenes::Rule =
+        $(pub(crate) const $constant: $crate::scenes::Rule =
             $crate::scenes::Rule { name: $name, text: [$english, $french] };)*
     };
 }
 
-mod raft;
+pub(crate) mod raft;
 mod stage;
 mod store;
 

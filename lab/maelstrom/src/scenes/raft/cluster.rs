@@ -14,8 +14,10 @@ use super::{
     rules,
 };
 use crate::{
+    language::Language,
     message::{abbreviate, code},
     scenes::{Rule, Stage, Stop},
+    translate,
 };
 
 pub(super) const HEARTBEAT_MS: u64 = 50;
@@ -118,8 +120,12 @@ impl<'s, 'n> Cluster<'s, 'n> {
     pub(super) fn new(stage: &'s mut Stage<'n>) -> Self {
         let others = stage.names().iter().filter(|name| *name != stage.name());
         let peers = others.map(|name| (name.clone(), Peer::default())).collect();
-        let referee = Referee::new(stage.names().len());
+        let referee = Referee::new(stage.names().len(), stage.language());
         Self { stage, peers, referee, term: 0, replies: BTreeMap::new() }
+    }
+
+    pub(super) const fn language(&self) -> Language {
+        self.stage.language()
     }
 
     pub(super) fn tell(&mut self, sentence: impl Into<String>) {
@@ -161,9 +167,14 @@ impl<'s, 'n> Cluster<'s, 'n> {
     /// Takes the node's next message and its receiver, checks it, and lets a connected follower answer it.
     pub(super) fn next(&mut self, deadline_ns: u64) -> Result<Option<(String, Sent)>, Stop> {
         let Some(message) = self.stage.receive(deadline_ns)? else { return Ok(None) };
-        let sent = Sent::parse(&message).or_else(|clause| {
-            let body = abbreviate(&message.body, 240);
-            self.fail(rules::FORMAT, format!("You sent {body} to {}, but {clause}.", message.dest))
+        let sent = Sent::parse(&message, self.language()).or_else(|clause| {
+            let (body, dest) = (abbreviate(&message.body, 240), &message.dest);
+            fail!(
+                self,
+                rules::FORMAT,
+                "You sent {body} to {dest}, but {clause}.",
+                "Vous avez envoyé {body} à {dest}, mais {clause}."
+            )
         })?;
         self.term = self.term.max(sent.term().unwrap_or(0));
         self.referee.check(&message.dest, &sent).or_else(|(rule, end)| self.fail(rule, end))?;
@@ -181,9 +192,12 @@ impl<'s, 'n> Cluster<'s, 'n> {
             }
             Sent::Reply(body) => {
                 let body = abbreviate(body, 120);
-                let sentence =
-                    format!("You sent {body} to a client, but its `in_reply_to` must be 1.");
-                return self.fail(rules::FORMAT, sentence);
+                return fail!(
+                    self,
+                    rules::FORMAT,
+                    "You sent {body} to a client, but its `in_reply_to` must be 1.",
+                    "Vous avez envoyé {body} à un client, mais son `in_reply_to` doit valoir 1."
+                );
             }
             _ => {}
         }
@@ -251,10 +265,13 @@ impl Cluster<'_, '_> {
             _ => None,
         })?;
         let Some(campaign) = campaign else {
-            let sentence = format!(
-                "For two seconds you heard from no leader, but sent no `request_vote` for a term after {before}."
+            return fail!(
+                self,
+                rules::CAMPAIGN,
+                "For two seconds you heard from no leader, but sent no `request_vote` for a term after {before}.",
+                "Pendant deux secondes, aucun leader ne vous a écrit, mais vous n'avez envoyé aucun \
+             `request_vote` pour un mandat postérieur à {before}."
             );
-            return self.fail(rules::CAMPAIGN, sentence);
         };
         Ok(campaign)
     }
@@ -274,7 +291,11 @@ impl Cluster<'_, '_> {
                     }
                 }
                 Sent::Append(Append { term, .. }) if term > before => {
-                    self.tell(format!("You became the leader of term {term}."));
+                    tell!(
+                        self,
+                        "You became the leader of term {term}.",
+                        "Vous êtes devenu le leader du mandat {term}."
+                    );
                     return Ok(term);
                 }
                 _ => {}
@@ -282,14 +303,28 @@ impl Cluster<'_, '_> {
         }
         let ignored = voters.iter().find(|voter| !asked.iter().any(|name| name == *voter));
         match ignored {
-            _ if !has_campaigned => self.fail(
+            _ if !has_campaigned => fail!(
+                self,
                 rules::CAMPAIGN,
                 "For two seconds you heard from no leader, but sent no `request_vote` for a new term.",
+                "Pendant deux secondes, aucun leader ne vous a écrit, mais vous n'avez envoyé aucun \
+             `request_vote` pour un nouveau mandat."
             ),
-            Some(voter) => self.fail(rules::CAMPAIGN, format!("You campaigned, but never asked {voter}.")),
+            Some(voter) => fail!(
+                self,
+                rules::CAMPAIGN,
+                "You campaigned, but never asked {voter}.",
+                "Vous vous êtes présenté, mais sans jamais demander sa voix à {voter}."
+            ),
             None => {
-                let voters = voters.join(" and ");
-                self.fail(rules::WIN, format!("You campaigned and {voters} voted for you, but you sent no `append`."))
+                let voters = voters.join(self.language().choose([" and ", " et "]));
+                fail!(
+                    self,
+                    rules::WIN,
+                    "You campaigned and {voters} voted for you, but you sent no `append`.",
+                    "Vous vous êtes présenté et avez reçu le vote de {voters}, mais vous n'avez envoyé aucun \
+             `append`."
+                )
             }
         }
     }
@@ -331,16 +366,23 @@ impl Cluster<'_, '_> {
         for _ in 0..4 {
             let term = self.skip_terms(5);
             if self.ask_for_vote(candidate, term, end)? {
-                self.tell(format!("You gave {candidate} your vote in term {term}."));
+                tell!(
+                    self,
+                    "You gave {candidate} your vote in term {term}.",
+                    "Vous avez donné votre voix à {candidate} pour le mandat {term}."
+                );
                 return Ok(term);
             }
         }
-        let sentence = format!(
-            "{candidate} asked for your vote in four new terms, with `last_index` {} and `last_term` {}. \
-             You never granted it.",
-            end.index, end.term
-        );
-        self.fail(rules::GRANT, sentence)
+        let LogEnd { index, term } = end;
+        fail!(
+            self,
+            rules::GRANT,
+            "{candidate} asked for your vote in four new terms, with `last_index` {index} and `last_term` \
+             {term}. You never granted it.",
+            "{candidate} a demandé votre voix dans quatre nouveaux mandats, avec `last_index` {index} et \
+             `last_term` {term}. Vous ne l'avez jamais accordée."
+        )
     }
 }
 
@@ -392,10 +434,12 @@ impl Cluster<'_, '_> {
                     return Ok(());
                 }
                 Some(Sent::Acknowledgement { term: of, index }) if of == term && index > length => {
-                    let sentence = format!(
-                        "You acknowledged index {index} to {name}, whose log ends at index {length}."
+                    return fail!(
+                        self,
+                        rules::ACKNOWLEDGE,
+                        "You acknowledged index {index} to {name}, whose log ends at index {length}.",
+                        "Vous avez acquitté l'index {index} auprès de {name}, dont le journal finit à l'index {length}."
                     );
-                    return self.fail(rules::ACKNOWLEDGE, sentence);
                 }
                 Some(Sent::Rejection { hint, .. }) => {
                     previous = hint.min(previous.saturating_sub(1));
@@ -406,20 +450,57 @@ impl Cluster<'_, '_> {
         }
         let (rule, reaction) = match last_answer {
             Some(answer) if answer.term() != Some(term) => {
-                (rules::FOLLOW, format!("You answered with term {}.", answer.term().unwrap_or(0)))
+                let other = answer.term().unwrap_or(0);
+                (
+                    rules::FOLLOW,
+                    translate!(
+                        self.language(),
+                        "You answered with term {other}.",
+                        "Vous avez répondu avec le mandat {other}."
+                    ),
+                )
             }
-            Some(Sent::Acknowledgement { index, .. }) => {
-                (rules::ACKNOWLEDGE, format!("You acknowledged only index {index}."))
-            }
-            Some(_) => (rules::ACKNOWLEDGE, "You rejected it even with `prev_index` 0.".to_owned()),
-            None if previous > 0 => (rules::REJECT, "You sent no `appended`.".to_owned()),
-            None => (rules::ACKNOWLEDGE, "You sent no `appended`.".to_owned()),
+            Some(Sent::Acknowledgement { index, .. }) => (
+                rules::ACKNOWLEDGE,
+                translate!(
+                    self.language(),
+                    "You acknowledged only index {index}.",
+                    "Vous n'avez acquitté que l'index {index}."
+                ),
+            ),
+            Some(_) => (
+                rules::ACKNOWLEDGE,
+                translate!(
+                    self.language(),
+                    "You rejected it even with `prev_index` 0.",
+                    "Vous l'avez rejeté même avec `prev_index` 0."
+                ),
+            ),
+            None if previous > 0 => (
+                rules::REJECT,
+                translate!(
+                    self.language(),
+                    "You sent no `appended`.",
+                    "Vous n'avez envoyé aucun `appended`."
+                ),
+            ),
+            None => (
+                rules::ACKNOWLEDGE,
+                translate!(
+                    self.language(),
+                    "You sent no `appended`.",
+                    "Vous n'avez envoyé aucun `appended`."
+                ),
+            ),
         };
-        let sentence = format!(
-            "For two seconds {name}, the leader of term {term}, sent you its log, which ends at index {length}. \
-             {reaction}"
-        );
-        self.fail(rule, sentence)
+        fail!(
+            self,
+            rule,
+            "For two seconds {name}, the leader of term {term}, sent you its log, which ends at index \
+             {length}. {reaction}",
+            "Pendant deux secondes, {name}, le leader du mandat {term}, vous a envoyé son journal, qui finit \
+             à l'index {length}. {reaction}"
+        )
     }
 
     /// Sends an `append` that must not be accepted. Returns the index that the node acknowledges nevertheless, if that
@@ -464,10 +545,13 @@ impl Cluster<'_, '_> {
         loop {
             let client = self.stage.request(request.clone());
             if !self.wait_until(|cluster| cluster.reply(&client).is_some())? {
-                let sentence = format!(
-                    "A client sent you {request}. A majority answered every `append`, but the client got no reply."
+                return fail!(
+                    self,
+                    rules::SERVE,
+                    "A client sent you {request}. A majority answered every `append`, but the client got no reply.",
+                    "Un client vous a envoyé {request}. Une majorité a répondu à chaque `append`, mais le client n'a \
+             reçu aucune réponse."
                 );
-                return self.fail(rules::SERVE, sentence);
             }
             if let Some(result) = self.result(&client) {
                 return Ok(result.clone());
@@ -476,9 +560,11 @@ impl Cluster<'_, '_> {
             let is_definite = error["code"].as_i64().is_some_and(code::is_definite);
             if !is_definite || self.stage.now_ns() > deadline_ns {
                 let error = abbreviate(error, 160);
-                return self.fail(
+                return fail!(
+                    self,
                     rules::SERVE,
-                    format!("A client sent you {request}. You answered {error}."),
+                    "A client sent you {request}. You answered {error}.",
+                    "Un client vous a envoyé {request}. Vous avez répondu {error}."
                 );
             }
             self.wait(HEARTBEAT_MS)?;
@@ -492,14 +578,21 @@ impl Cluster<'_, '_> {
             return Ok(());
         }
         let result = abbreviate(&result, 160);
-        let sentence =
-            format!("A client sent you {request}. You answered {result} instead of {expected}.");
-        self.fail(rules::SERVE, sentence)
+        fail!(
+            self,
+            rules::SERVE,
+            "A client sent you {request}. You answered {result} instead of {expected}.",
+            "Un client vous a envoyé {request}. Vous avez répondu {result} au lieu de {expected}."
+        )
     }
 
     pub(super) fn commit_write(&mut self, value: u64) -> Result<(), Stop> {
         self.expect(&write(value), &json!({ "type": "write_ok" }))?;
-        self.tell(format!("You confirmed a client's write of {value}."));
+        tell!(
+            self,
+            "You confirmed a client's write of {value}.",
+            "Vous avez confirmé à un client l'écriture de {value}."
+        );
         Ok(())
     }
 
@@ -518,9 +611,12 @@ impl Cluster<'_, '_> {
         if has_fields(result, &json!({ "type": "read_ok", "value": value })) {
             return Ok(());
         }
-        self.fail(
+        let found = describe_read(result);
+        fail!(
+            self,
             rule,
-            format!("You answered a read with {} instead of {value}.", describe_read(result)),
+            "You answered a read with {found} instead of {value}.",
+            "Vous avez répondu {found} à une lecture, au lieu de {value}."
         )
     }
 }

@@ -9,9 +9,9 @@ mod cluster;
 mod disk;
 mod leaders;
 mod log;
-mod messages;
+pub(crate) mod messages;
 mod referee;
-mod rules;
+pub(crate) mod rules;
 mod votes;
 
 use super::Group;
@@ -24,12 +24,12 @@ pub(super) const GROUPS: &[Group] = &[
     Group { name: "clients", scenes: clients::SCENES },
 ];
 
-/// Lists scenes as `name, node count, function: summary`. Each function gets a [`cluster::Cluster`].
+/// Lists scenes as `name, node count, function: English, French`. Each function gets a [`cluster::Cluster`].
 macro_rules! scenes {
-    ($($name:literal, $node_count:literal, $script:ident: $summary:literal;)*) => {
+    ($($name:literal, $node_count:literal, $script:ident: $english:literal, $french:literal;)*) => {
         pub(super) const SCENES: &[crate::scenes::Scene] = &[$(crate::scenes::Scene {
             name: $name,
-            summary: [$summary, $summary],
+            summary: [$english, $french],
             node_count: $node_count,
             script: |stage| $script(&mut super::cluster::Cluster::new(stage)),
         }),*];

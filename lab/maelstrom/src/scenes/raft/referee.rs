@@ -8,7 +8,7 @@ use super::{
     messages::{Append, Sent},
     rules,
 };
-use crate::scenes::Rule;
+use crate::{language::Language, scenes::Rule, translate};
 
 /// A broken rule, and the last sentences of the story.
 pub(super) type Foul = (Rule, String);
@@ -27,6 +27,7 @@ struct Vote {
 #[derive(Default)]
 pub(super) struct Referee {
     node_count: usize,
+    language: Language,
     votes_of_node: BTreeMap<u64, Vote>,
     /// For each term, the peers that have voted for the node.
     voters: BTreeMap<u64, BTreeSet<String>>,
@@ -39,8 +40,8 @@ pub(super) struct Referee {
 }
 
 impl Referee {
-    pub(super) fn new(node_count: usize) -> Self {
-        Self { node_count, ..Self::default() }
+    pub(super) fn new(node_count: usize, language: Language) -> Self {
+        Self { node_count, language, ..Self::default() }
     }
 
     pub(super) fn record_vote(&mut self, term: u64, voter: &str) {
@@ -107,22 +108,41 @@ impl Referee {
             return Ok(());
         }
         let second = match candidate {
-            Some(peer) => format!("you gave {peer} your vote in term {term}"),
-            None => format!("you campaigned in term {term}, which is a vote for yourself"),
+            Some(peer) => translate!(
+                self.language,
+                "you gave {peer} your vote in term {term}",
+                "vous avez donné votre voix à {peer} pour le mandat {term}"
+            ),
+            None => translate!(
+                self.language,
+                "you campaigned in term {term}, which is a vote for yourself",
+                "vous vous êtes présenté au mandat {term}, ce qui revient à voter pour vous"
+            ),
         };
         Err(match first.lost_records {
-            None => {
-                (rules::ONE_VOTE, format!("Then {second}. That was your second vote in this term."))
-            }
+            None => (
+                rules::ONE_VOTE,
+                translate!(
+                    self.language,
+                    "Then {second}. That was your second vote in this term.",
+                    "Puis {second}. C'était votre deuxième voix dans ce mandat."
+                ),
+            ),
             Some(0) => (
                 rules::DURABLE_VOTE,
-                format!(
-                    "Afterwards {second}. The first vote was not on your disk, or you did not load it."
+                translate!(
+                    self.language,
+                    "Afterwards {second}. The first vote was not on your disk, or you did not load it.",
+                    "Ensuite, {second}. La première voix n'était pas sur votre disque, ou vous ne l'avez pas chargée."
                 ),
             ),
             Some(_) => (
                 rules::DURABLE_VOTE,
-                format!("Afterwards {second}. The first vote had not been flushed."),
+                translate!(
+                    self.language,
+                    "Afterwards {second}. The first vote had not been flushed.",
+                    "Ensuite, {second}. La première voix n'avait pas été rendue durable par un `flush`."
+                ),
             ),
         })
     }
@@ -132,10 +152,13 @@ impl Referee {
         if votes > self.node_count / 2 {
             return Ok(());
         }
-        let sentence = format!(
-            "You sent `append` as the leader of term {term}, although only {votes} of the {} nodes, counting you, \
-             had voted for you in that term.",
-            self.node_count
+        let node_count = self.node_count;
+        let sentence = translate!(
+            self.language,
+            "You sent `append` as the leader of term {term}, although only {votes} of the {node_count} nodes, \
+             counting you, had voted for you in that term.",
+            "Vous avez envoyé `append` en tant que leader du mandat {term}, alors que vous n'aviez dans ce \
+             mandat que {votes} voix sur {node_count}, la vôtre comprise."
         );
         Err((rules::MAJORITY, sentence))
     }
@@ -150,13 +173,20 @@ impl Referee {
         if commit <= self.commit_max {
             Ok(())
         } else if commit <= self.acknowledged_by(term, self.node_count / 2) {
-            let sentence = format!(
-                "You announced `commit` {commit}, although no entry of term {term} was on a majority yet."
+            let sentence = translate!(
+                self.language,
+                "You announced `commit` {commit}, although no entry of term {term} was on a majority yet.",
+                "Vous avez annoncé `commit` {commit}, alors qu'aucune entrée du mandat {term} n'était encore sur \
+             une majorité."
             );
             Err((rules::COMMIT_OWN_TERM, sentence))
         } else {
-            let sentence = format!(
-                "You announced `commit` {commit}, although no majority had acknowledged that entry in term {term}."
+            let sentence = translate!(
+                self.language,
+                "You announced `commit` {commit}, although no majority had acknowledged that entry in term \
+             {term}.",
+                "Vous avez annoncé `commit` {commit}, alors qu'aucune majorité n'avait acquitté cette entrée \
+             pendant le mandat {term}."
             );
             Err((rules::COMMIT_MAJORITY, sentence))
         }

@@ -10,27 +10,50 @@ use super::{
 use crate::{MILLISECOND_NS, scenes::Stop};
 
 scenes! {
-    "election", 3, election: "You campaign, win, and send heartbeats.";
-    "follow", 3, follow: "Another candidate wins your term, and later falls silent.";
-    "two-candidates", 3, two_candidates: "Two candidates ask for your vote in one term.";
-    "own-vote", 5, own_vote: "A candidate asks for your vote in the term in which you campaign.";
-    "refused-vote", 3, refused_vote: "Both peers refuse to vote for you.";
-    "late-vote", 3, late_vote: "A vote arrives when you already campaign in the next term.";
-    "copied-vote", 5, copied_vote: "One vote arrives three times.";
-    "old-leader", 3, old_leader: "A leader and a candidate of earlier terms reach you.";
-    "step-down", 3, step_down: "You lead, and a follower answers with a later term.";
-    "timeouts", 3, timeouts: "Nobody answers, and you campaign again and again.";
+    "election", 3, election:
+        "You campaign, win, and send heartbeats.",
+        "Vous êtes candidat, vous gagnez, et vous envoyez des battements de cœur.";
+    "follow", 3, follow:
+        "Another candidate wins your term, and later falls silent.",
+        "Un autre candidat gagne votre mandat, puis se tait.";
+    "two-candidates", 3, two_candidates:
+        "Two candidates ask for your vote in one term.",
+        "Deux candidats demandent votre voix dans le même mandat.";
+    "own-vote", 5, own_vote:
+        "A candidate asks for your vote in the term in which you campaign.",
+        "Un candidat demande votre voix dans le mandat où vous êtes vous-même candidat.";
+    "refused-vote", 3, refused_vote:
+        "Both peers refuse to vote for you.",
+        "Vos deux pairs refusent de voter pour vous.";
+    "late-vote", 3, late_vote:
+        "A vote arrives when you already campaign in the next term.",
+        "Une voix arrive alors que vous êtes déjà candidat au mandat suivant.";
+    "copied-vote", 5, copied_vote:
+        "One vote arrives three times.",
+        "Une même voix arrive trois fois.";
+    "old-leader", 3, old_leader:
+        "A leader and a candidate of earlier terms reach you.",
+        "Un leader et un candidat de mandats antérieurs vous écrivent.";
+    "step-down", 3, step_down:
+        "You lead, and a follower answers with a later term.",
+        "Vous êtes leader, et un suiveur répond avec un mandat plus récent.";
+    "timeouts", 3, timeouts:
+        "Nobody answers, and you campaign again and again.",
+        "Personne ne répond, et vous êtes candidat encore et encore.";
 }
 
 fn election(cluster: &mut Cluster<'_, '_>) -> Result<(), Stop> {
     let (_, end) = cluster.await_campaign()?;
     if end != LogEnd::default() {
-        let sentence = format!(
-            "Your log was empty, but you campaigned with `last_index` {} and `last_term` {}. Both must be 0: \
-             the first entry has index 1.",
-            end.index, end.term
+        let LogEnd { index, term } = end;
+        return fail!(
+            cluster,
+            rules::FORMAT,
+            "Your log was empty, but you campaigned with `last_index` {index} and `last_term` {term}. Both \
+             must be 0: the first entry has index 1.",
+            "Votre journal était vide, mais vous vous êtes présenté avec `last_index` {index} et `last_term` \
+             {term}. Les deux doivent valoir 0 : la première entrée a l'index 1."
         );
-        return cluster.fail(rules::FORMAT, sentence);
     }
     let term = cluster.elect(&["n2"])?;
     let mut heard_ns = BTreeMap::from(["n1", "n2"].map(|peer| (peer, cluster.stage.now_ns())));
@@ -43,15 +66,21 @@ fn election(cluster: &mut Cluster<'_, '_>) -> Result<(), Stop> {
                 *heard_ns.get_mut(dest.as_str()).expect("it is a peer") = cluster.stage.now_ns();
             }
             Some((_, Sent::RequestVote { term: later, .. })) if later > term => {
-                let sentence =
-                    format!("Both followers answered you, but you campaigned for term {later}.");
-                return cluster.fail(rules::HEARTBEAT, sentence);
+                return fail!(
+                    cluster,
+                    rules::HEARTBEAT,
+                    "Both followers answered you, but you campaigned for term {later}.",
+                    "Les deux suiveurs vous répondaient, mais vous vous êtes présenté au mandat {later}."
+                );
             }
             Some(_) => {}
             None => {
-                let sentence =
-                    format!("Then {peer} got no `append` for {ELECTION_TIMEOUT_MIN_MS} ms.");
-                return cluster.fail(rules::HEARTBEAT, sentence);
+                return fail!(
+                    cluster,
+                    rules::HEARTBEAT,
+                    "Then {peer} got no `append` for {ELECTION_TIMEOUT_MIN_MS} ms.",
+                    "Puis {peer} n'a reçu aucun `append` pendant {ELECTION_TIMEOUT_MIN_MS} ms."
+                );
             }
         }
     }
@@ -61,44 +90,66 @@ fn election(cluster: &mut Cluster<'_, '_>) -> Result<(), Stop> {
 fn follow(cluster: &mut Cluster<'_, '_>) -> Result<(), Stop> {
     let (term, _) = cluster.await_campaign()?;
     let leader = Leader { name: "n1", term, log: Vec::new(), commit: 0 };
-    cluster.tell(format!(
-        "You campaigned in term {term}, but n1 won it and sent you a heartbeat every 50 ms."
-    ));
+    tell!(
+        cluster,
+        "You campaigned in term {term}, but n1 won it and sent you a heartbeat every 50 ms.",
+        "Vous étiez candidat au mandat {term}, mais n1 l'a gagné et vous a envoyé un battement de cœur \
+             toutes les 50 ms."
+    );
     for _ in 0..2 * LONG_WAIT_MS / HEARTBEAT_MS {
         cluster.send_append(leader.name, &leader.heartbeat());
         let later =
             cluster.watch(HEARTBEAT_MS, |_, sent| sent.term().filter(|later| *later > term))?;
         if let Some(later) = later {
-            return cluster.fail(rules::FOLLOW, format!("You began term {later} nevertheless."));
+            return fail!(
+                cluster,
+                rules::FOLLOW,
+                "You began term {later} nevertheless.",
+                "Vous avez pourtant ouvert le mandat {later}."
+            );
         }
     }
     cluster.replicate(&leader, 0)?;
-    cluster.tell("Then n1 crashed.");
+    tell!(cluster, "Then n1 crashed.", "Puis n1 est tombé en panne.");
     cluster.await_campaign().map(drop)
 }
 
 fn two_candidates(cluster: &mut Cluster<'_, '_>) -> Result<(), Stop> {
     let term = cluster.obtain_vote("n1", LogEnd::default())?;
     cluster.ask_for_vote_within(HEARTBEAT_MS, "n2", term, LogEnd::default())?;
-    cluster.tell("n1 won, and sent you a heartbeat.");
+    tell!(
+        cluster,
+        "n1 won, and sent you a heartbeat.",
+        "n1 a gagné, et vous a envoyé un battement de cœur."
+    );
     cluster.send_append("n1", &Leader { name: "n1", term, log: Vec::new(), commit: 0 }.heartbeat());
     cluster.ask_for_vote("n2", term, LogEnd::default()).map(drop)
 }
 
 fn own_vote(cluster: &mut Cluster<'_, '_>) -> Result<(), Stop> {
     let (term, _) = cluster.await_campaign()?;
-    cluster.tell(format!("You campaigned in term {term}, and so voted for yourself."));
+    tell!(
+        cluster,
+        "You campaigned in term {term}, and so voted for yourself.",
+        "Vous vous êtes présenté au mandat {term}, et avez donc voté pour vous."
+    );
     cluster.ask_for_vote_within(HEARTBEAT_MS, "n2", term, LogEnd::default())?;
-    cluster.tell("n1 won that term, and sent you a heartbeat.");
+    tell!(
+        cluster,
+        "n1 won that term, and sent you a heartbeat.",
+        "n1 a gagné ce mandat, et vous a envoyé un battement de cœur."
+    );
     cluster.send_append("n1", &Leader { name: "n1", term, log: Vec::new(), commit: 0 }.heartbeat());
     cluster.ask_for_vote("n2", term, LogEnd::default()).map(drop)
 }
 
 fn refused_vote(cluster: &mut Cluster<'_, '_>) -> Result<(), Stop> {
     let (term, _) = cluster.await_campaign()?;
-    cluster.tell(format!(
-        "You campaigned in term {term}. n1 and n2 both answered with `granted` false."
-    ));
+    tell!(
+        cluster,
+        "You campaigned in term {term}. n1 and n2 both answered with `granted` false.",
+        "Vous vous êtes présenté au mandat {term}. n1 et n2 ont tous deux répondu avec `granted` à false."
+    );
     cluster.send_vote("n1", term, false);
     cluster.send_vote("n2", term, false);
     cluster.wait(LONG_WAIT_MS)
@@ -107,23 +158,37 @@ fn refused_vote(cluster: &mut Cluster<'_, '_>) -> Result<(), Stop> {
 fn late_vote(cluster: &mut Cluster<'_, '_>) -> Result<(), Stop> {
     let (first, _) = cluster.await_campaign()?;
     let (second, _) = cluster.await_campaign()?;
-    cluster.tell(format!(
-        "You campaigned in term {first}, got no answer, and campaigned in term {second}."
-    ));
-    cluster.tell(format!("Only then did the vote of n1 for term {first} arrive."));
+    tell!(
+        cluster,
+        "You campaigned in term {first}, got no answer, and campaigned in term {second}.",
+        "Vous vous êtes présenté au mandat {first}, sans réponse, puis au mandat {second}."
+    );
+    tell!(
+        cluster,
+        "Only then did the vote of n1 for term {first} arrive.",
+        "La voix de n1 pour le mandat {first} n'est arrivée qu'à ce moment."
+    );
     cluster.send_vote("n1", first, true);
     cluster.wait(LONG_WAIT_MS)
 }
 
 fn copied_vote(cluster: &mut Cluster<'_, '_>) -> Result<(), Stop> {
     let (term, _) = cluster.await_campaign()?;
-    cluster.tell(format!("You campaigned in term {term}."));
-    cluster.tell("n1 voted for you, and the network delivered that vote three times.");
+    tell!(cluster, "You campaigned in term {term}.", "Vous vous êtes présenté au mandat {term}.");
+    tell!(
+        cluster,
+        "n1 voted for you, and the network delivered that vote three times.",
+        "n1 a voté pour vous, et le réseau a livré cette voix trois fois."
+    );
     for _ in 0..3 {
         cluster.send_vote("n1", term, true);
     }
     let (next, _) = cluster.await_campaign()?;
-    cluster.tell(format!("In term {next} you campaigned again, and only n2 voted for you."));
+    tell!(
+        cluster,
+        "In term {next} you campaigned again, and only n2 voted for you.",
+        "Vous vous êtes représenté au mandat {next}, et seul n2 a voté pour vous."
+    );
     cluster.send_vote("n2", next, true);
     cluster.wait(2 * HEARTBEAT_MS)
 }
@@ -132,16 +197,27 @@ fn old_leader(cluster: &mut Cluster<'_, '_>) -> Result<(), Stop> {
     let old = cluster.new_leader("n1", &[]);
     let new = cluster.new_leader("n2", &[]);
     cluster.replicate(&new, 0)?;
-    cluster.tell(format!("You followed n2, the leader of term {}.", new.term));
+    let (old_term, new_term) = (old.term, new.term);
+    tell!(
+        cluster,
+        "You followed n2, the leader of term {new_term}.",
+        "Vous suiviez n2, le leader du mandat {new_term}."
+    );
     if cluster.offer(old.name, &old.heartbeat(), 0)?.is_some() {
-        let sentence =
-            format!("Then an `append` of term {} came from n1, and you accepted it.", old.term);
-        return cluster.fail(rules::OLD_TERM, sentence);
+        return fail!(
+            cluster,
+            rules::OLD_TERM,
+            "Then an `append` of term {old_term} came from n1, and you accepted it.",
+            "Puis un `append` du mandat {old_term} est arrivé de n1, et vous l'avez accepté."
+        );
     }
     if cluster.ask_for_vote("n1", old.term, LogEnd::default())? {
-        let sentence =
-            format!("Then a `request_vote` of term {} came from n1, and you granted it.", old.term);
-        return cluster.fail(rules::OLD_TERM, sentence);
+        return fail!(
+            cluster,
+            rules::OLD_TERM,
+            "Then a `request_vote` of term {old_term} came from n1, and you granted it.",
+            "Puis un `request_vote` du mandat {old_term} est arrivé de n1, et vous avez accordé votre voix."
+        );
     }
     Ok(())
 }
@@ -152,16 +228,22 @@ fn step_down(cluster: &mut Cluster<'_, '_>) -> Result<(), Stop> {
     for peer in ["n1", "n2"] {
         cluster.peer(peer).term = later;
     }
-    cluster.tell(format!(
-        "n1 and n2 moved on to term {later}, and rejected your `append` with that term."
-    ));
+    tell!(
+        cluster,
+        "n1 and n2 moved on to term {later}, and rejected your `append` with that term.",
+        "n1 et n2 sont passés au mandat {later}, et ont rejeté votre `append` en indiquant ce mandat."
+    );
     // The node needs one heartbeat to get the answer, and may have sent another one by then.
     cluster.wait(ELECTION_TIMEOUT_MIN_MS + HEARTBEAT_MS)?;
     let is_old =
         |_: &str, sent| matches!(sent, Sent::Append(append) if append.term == term).then_some(());
     if cluster.watch(ELECTION_TIMEOUT_MIN_MS, is_old)?.is_some() {
-        return cluster
-            .fail(rules::STEP_DOWN, format!("You went on sending `append` in term {term}."));
+        return fail!(
+            cluster,
+            rules::STEP_DOWN,
+            "You went on sending `append` in term {term}.",
+            "Vous avez continué à envoyer des `append` du mandat {term}."
+        );
     }
     cluster.await_campaign().map(drop)
 }
@@ -189,11 +271,16 @@ fn timeouts(cluster: &mut Cluster<'_, '_>) -> Result<(), Stop> {
         }
     }
     let [one, two, three] = [0, 1, 2].map(|election| first_ns[election] / MILLISECOND_NS);
-    cluster.tell(format!(
-        "Nobody answered you. You campaigned after {one}, {two} and {three} ms, and so on."
-    ));
-    let sentence = format!(
-        "Started as n1 and as n2, your program campaigned at the same {ELECTIONS} moments."
+    tell!(
+        cluster,
+        "Nobody answered you. You campaigned after {one}, {two} and {three} ms, and so on.",
+        "Personne ne vous a répondu. Vous vous êtes présenté après {one}, {two} et {three} ms, et ainsi \
+             de suite."
     );
-    cluster.fail(rules::RANDOM_TIMEOUT, sentence)
+    fail!(
+        cluster,
+        rules::RANDOM_TIMEOUT,
+        "Started as n1 and as n2, your program campaigned at the same {ELECTIONS} moments.",
+        "Lancé comme n1 et comme n2, votre programme s'est présenté aux mêmes {ELECTIONS} instants."
+    )
 }

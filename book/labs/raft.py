@@ -1,0 +1,434 @@
+#!/usr/bin/env python3
+"""A linearizable key/value store, replicated with Raft: the solution of the labs from raft-vote to raft-together.
+A § names a section of the Raft paper. docs/lab.md describes the messages. The log is never compacted.
+"""
+
+from __future__ import annotations
+
+import json
+import random
+
+from node import (
+    KEY_DOES_NOT_EXIST,
+    PRECONDITION_FAILED,
+    TEMPORARILY_UNAVAILABLE,
+    Action,
+    Body,
+    Disk,
+    Message,
+    Node,
+    Timer,
+)
+
+HEARTBEAT_S = 0.05
+ELECTION_TIMEOUT_S = (0.15, 0.3)
+ENTRIES_PER_APPEND_MAX = 64
+ENTRIES_SHOWN_MAX = 40
+
+node = Node()
+disk = Disk(node)
+
+
+def canonical(value: object) -> str:
+    """Returns the same text for equal JSON values."""
+    return json.dumps(value, sort_keys=True)
+
+
+class Store:
+    """The state machine. All nodes apply the same operations in the same order, and so get the same results."""
+
+    def __init__(self) -> None:
+        self.values: dict[str, object] = {}
+        # <raft-clients>
+        self.results: dict[str, Body] = {}
+        # </raft-clients>
+
+    def apply(self, op: Body) -> Body:
+        """Returns the reply to a committed operation."""
+        # <raft-clients>
+        #en: The log may hold a request twice. Execute it once, and give every copy the first result.
+        #fr: Le journal peut contenir deux fois une requête. Exécutez-la une fois, et rendez toujours ce résultat.
+        #: return self.execute(op["request"])
+        # A request that is in the log twice takes effect once (§8).
+        request_id = f"{op['client']} {op['request'].get('msg_id')}"
+        if request_id not in self.results:
+            self.results[request_id] = self.execute(op["request"])
+        return self.results[request_id]
+        # </raft-clients>
+
+    def execute(self, request: Body) -> Body:
+        key = canonical(request.get("key"))
+        if request["type"] == "write":
+            self.values[key] = request.get("value")
+            return {"type": "write_ok"}
+        if key not in self.values:
+            return {"type": "error", "code": KEY_DOES_NOT_EXIST, "text": "the key does not exist"}
+        if request["type"] == "read":
+            return {"type": "read_ok", "value": self.values[key]}
+        if canonical(self.values[key]) != canonical(request.get("from")):
+            return {"type": "error", "code": PRECONDITION_FAILED, "text": "the key has another value"}
+        self.values[key] = request.get("to")
+        return {"type": "cas_ok"}
+
+
+class Raft:
+    """One member of the cluster."""
+
+    def __init__(self) -> None:
+        self.term = 0
+        self.voted_for: str | None = None
+        self.log: list[Body] = [{"term": 0, "op": None}]  # A placeholder, so that the first entry has index 1.
+        self.role = "follower"  # Or "candidate", or "leader".
+        self.leader: str | None = None
+        self.timer: Timer | None = None  # The next election or, in a leader, the next heartbeat.
+        self.votes: set[str] = set()  # In a candidate: who has voted for it in this term.
+        self.next_index: dict[str, int] = {}  # In a leader: the next entry to send to each peer.
+        self.match_index: dict[str, int] = {}  # In a leader: the last entry that each node has acknowledged.
+        self.commit = 0  # The entries up to this index are committed and applied.
+        self.store = Store()
+        self.shown: Body = {}
+
+    @property
+    def last_index(self) -> int:
+        return len(self.log) - 1
+
+    @property
+    def majority(self) -> int:
+        return len(node.ids) // 2 + 1
+
+    def set_timer(self, seconds: float, action: Action) -> None:
+        """Replaces the one timer of this node."""
+        if self.timer is not None:
+            self.timer.cancel()
+        self.timer = node.after(seconds, action)
+        self.show()
+
+    def show(self) -> None:
+        """Shows the state in the player, with the terms of the last entries."""
+        first = max(1, len(self.log) - ENTRIES_SHOWN_MAX)
+        terms = [entry["term"] for entry in self.log[first:]]
+        state = {"role": self.role, "term": self.term, "commit": self.commit, "first_index": first, "log": terms}
+        if state != self.shown:
+            self.shown = state
+            node.show(state)
+
+    # The state that a crash must not erase. It changes only through save_vote and save_entries.
+
+    def start(self) -> None:
+        # <raft-disk>
+        #en: Load the term, the vote and the log from the disk. Become a follower only after that.
+        #fr: Chargez le mandat, la voix et le journal depuis le disque. Ne devenez suiveur qu'ensuite.
+        #: self.become_follower()
+        disk.load(self.recover)
+
+    def recover(self, records: list[Body]) -> None:
+        for record in records:
+            if "entries" in record:
+                self.log[record["index"] :] = record["entries"]
+            else:
+                self.term, self.voted_for = record["term"], record["voted_for"]
+        self.become_follower()
+        # </raft-disk>
+
+    def save_vote(self, term: int, voted_for: str | None) -> None:
+        self.term, self.voted_for = term, voted_for
+        # <raft-disk>
+        #en: Append a record of this change to the disk.
+        #fr: Ajoutez au disque un enregistrement de ce changement.
+        disk.append({"term": term, "voted_for": voted_for})
+        # </raft-disk>
+
+    def save_entries(self, index: int, entries: list[Body]) -> None:
+        """Replaces the log from this index on."""
+        self.log[index:] = entries
+        # <raft-disk>
+        #en: Append a record of this change to the disk. It may replace entries.
+        #fr: Ajoutez au disque un enregistrement de ce changement. Il peut remplacer des entrées.
+        disk.append({"index": index, "entries": entries})
+        # </raft-disk>
+        self.show()
+    # <raft-disk>
+
+    def send_after_flush(self, dest: str, body: Body) -> None:
+        """A vote or an acknowledgement is a promise, which must hold after a crash."""
+        disk.after_flush(lambda: node.send(dest, body))
+    # </raft-disk>
+
+    # Elections (§5.2)
+
+    def on_peer_message(self, message: Message) -> None:
+        peer, body = message["src"], message["body"]
+        # <raft-vote>
+        #en: If the message has a later term, adopt it, with no vote and no leader yet, and be a follower.
+        #fr: Si le message porte un mandat plus récent, adoptez-le, sans voix ni leader, et soyez suiveur.
+        if body["term"] > self.term:
+            self.save_vote(body["term"], None)
+            self.leader = None
+            if self.role != "follower":
+                self.become_follower()
+        # </raft-vote>
+        handlers = {"request_vote": self.on_request_vote, "vote": self.on_vote}
+        handlers |= {"append": self.on_append, "appended": self.on_appended}
+        handlers[body["type"]](peer, body)
+        self.show()
+
+    def become_follower(self) -> None:
+        self.role = "follower"
+        self.reset_election_timer()
+
+    def reset_election_timer(self) -> None:
+        """Plans the next campaign."""
+        # <raft-vote>
+        #en: Use set_timer, with a timeout within ELECTION_TIMEOUT_S.
+        #fr: Utilisez set_timer, avec un délai compris dans ELECTION_TIMEOUT_S.
+        # With equal timeouts, the nodes would campaign at the same moment and split the vote again and again.
+        self.set_timer(random.uniform(*ELECTION_TIMEOUT_S), self.campaign)
+        # </raft-vote>
+
+    def campaign(self) -> None:
+        """Begins an election."""
+        # <raft-vote>
+        #en: Become a candidate in the next term, vote for yourself, and send `request_vote` to all peers.
+        #en: This election may have no winner.
+        #fr: Devenez candidat du mandat suivant, votez pour vous, et envoyez `request_vote` à tous les pairs.
+        #fr: Cette élection peut rester sans vainqueur.
+        self.role, self.leader, self.votes = "candidate", None, set()
+        self.save_vote(self.term + 1, node.id)
+        self.reset_election_timer()
+        last = {"last_index": self.last_index, "last_term": self.log[-1]["term"]}
+        request = {"type": "request_vote", "term": self.term, **last}
+        # <raft-disk>
+        #en: Your own vote may count only when it is durable.
+        #fr: Votre propre voix ne peut compter qu'une fois durable.
+        #: self.ask_for_votes(request)
+        disk.after_flush(lambda: self.ask_for_votes(request))
+        # </raft-disk>
+
+    def ask_for_votes(self, request: Body) -> None:
+        for peer in node.peers:
+            node.send(peer, request)
+        self.on_vote(node.id, {"term": request["term"], "granted": True})
+        # </raft-vote>
+
+    def on_request_vote(self, candidate: str, body: Body) -> None:
+        """Grants or refuses the vote."""
+        # <raft-vote>
+        #en: Answer with `vote`. You have one vote in each term.
+        #fr: Répondez par `vote`. Vous avez une seule voix par mandat.
+        granted = body["term"] == self.term and self.voted_for in (None, candidate)
+        # <raft-leaders>
+        #en: Refuse a candidate whose log is less up to date than yours.
+        #fr: Refusez un candidat dont le journal est moins à jour que le vôtre.
+        # A candidate whose log is behind may lack a committed entry (§5.4.1).
+        is_up_to_date = (body["last_term"], body["last_index"]) >= (self.log[-1]["term"], self.last_index)
+        granted = granted and is_up_to_date
+        # </raft-leaders>
+        if granted:
+            self.save_vote(self.term, candidate)
+            self.reset_election_timer()
+        # <raft-disk>
+        #en: The vote must be durable before the candidate gets it.
+        #fr: La voix doit être durable avant que le candidat la reçoive.
+        #: node.send(candidate, {"type": "vote", "term": self.term, "granted": granted})
+        self.send_after_flush(candidate, {"type": "vote", "term": self.term, "granted": granted})
+        # </raft-disk>
+        # </raft-vote>
+
+    def on_vote(self, voter: str, body: Body) -> None:
+        """Counts a vote."""
+        # <raft-vote>
+        #en: Call become_leader when a majority has voted for you. Votes can be refused, late or copied.
+        #fr: Appelez become_leader quand une majorité a voté pour vous. Une voix peut être refusée, tardive ou copiée.
+        if self.role == "candidate" and body["term"] == self.term and body["granted"]:
+            self.votes.add(voter)
+            if len(self.votes) >= self.majority:
+                self.become_leader()
+        # </raft-vote>
+
+    def become_leader(self) -> None:
+        self.role, self.leader = "leader", node.id
+        # <raft-log>
+        #en: Set next_index and match_index. No node has acknowledged anything in this term yet.
+        #fr: Initialisez next_index et match_index. Aucun nœud n'a encore rien acquitté dans ce mandat.
+        self.next_index = dict.fromkeys(node.peers, self.last_index + 1)
+        self.match_index = dict.fromkeys(node.ids, 0)
+        # </raft-log>
+        self.send_heartbeats()
+
+    def send_heartbeats(self) -> None:
+        """Keeps the followers from campaigning."""
+        # <raft-vote>
+        #en: Call send_append for every peer, now and then every HEARTBEAT_S, for as long as you lead.
+        #fr: Appelez send_append pour chaque pair, maintenant puis toutes les HEARTBEAT_S, tant que vous êtes leader.
+        for peer in node.peers:
+            self.send_append(peer)
+        self.set_timer(HEARTBEAT_S, self.send_heartbeats)
+        # </raft-vote>
+
+    def on_append(self, leader: str, body: Body) -> None:
+        """Follows a leader, unless its term is over."""
+        # <raft-vote>
+        #en: Refuse an earlier term. Otherwise follow this leader, and pass the body to accept_entries.
+        #en: Answer with `appended`.
+        #fr: Refusez un mandat antérieur. Sinon, suivez ce leader, et passez le corps à accept_entries.
+        #fr: Répondez par `appended`.
+        success, index = False, 0
+        if body["term"] == self.term:
+            self.leader = leader
+            self.become_follower()
+            success, index = self.accept_entries(body)
+        # <raft-disk>
+        #en: The entries must be durable before the leader counts them.
+        #fr: Les entrées doivent être durables avant que le leader les compte.
+        #: node.send(leader, {"type": "appended", "term": self.term, "success": success, "index": index})
+        self.send_after_flush(leader, {"type": "appended", "term": self.term, "success": success, "index": index})
+        # </raft-disk>
+        # </raft-vote>
+
+    # Replication (§5.3). The lab raft-log fills this in.
+
+    def propose(self, op: Body | None) -> None:
+        """In a leader: adds an operation to the log."""
+        # <raft-log>
+        #en: Save a new entry of your term, and send it to the peers. Your own copy counts towards the majority.
+        #fr: Enregistrez une entrée de votre mandat, et envoyez-la aux pairs. Votre copie compte pour la majorité.
+        self.save_entries(self.last_index + 1, [{"term": self.term, "op": op}])
+        for peer in node.peers:
+            self.send_append(peer)
+        # The leader acknowledges its own entry like a follower.
+        stored = {"term": self.term, "success": True, "index": self.last_index}
+        # <raft-disk>
+        #en: Your own copy may count only when it is durable.
+        #fr: Votre propre copie ne peut compter qu'une fois durable.
+        #: self.on_appended(node.id, stored)
+        disk.after_flush(lambda: self.on_appended(node.id, stored))
+        # </raft-disk>
+        # </raft-log>
+
+    def send_append(self, peer: str) -> None:
+        """In a leader: sends what the peer has not acknowledged, so a heartbeat makes up for a lost message."""
+        # <raft-log>
+        #en: Send the entries from next_index on, with the index and the term of the entry before them.
+        #fr: Envoyez les entrées à partir de next_index, avec l'index et le mandat de l'entrée qui les précède.
+        #: entries: list[Body] = []
+        #: previous = {"prev_index": 0, "prev_term": 0}
+        first = self.next_index[peer]
+        entries = self.log[first : first + ENTRIES_PER_APPEND_MAX]
+        previous = {"prev_index": first - 1, "prev_term": self.log[first - 1]["term"]}
+        # </raft-log>
+        node.send(peer, {"type": "append", "term": self.term, **previous, "entries": entries, "commit": self.commit})
+
+    def accept_entries(self, body: Body) -> tuple[bool, int]:
+        """In a follower: handles the entries of an `append`, and returns `success` and `index` for the answer."""
+        # <raft-log>
+        #en: Reject entries that do not fit your log. Otherwise save the new ones, and follow the leader's `commit`.
+        #fr: Rejetez les entrées qui ne se raccordent pas à votre journal. Sinon, enregistrez les nouvelles,
+        #fr: et suivez le `commit` du leader.
+        #: return True, 0
+        previous, entries = body["prev_index"], body["entries"] or []
+        if previous > self.last_index or self.log[previous]["term"] != body["prev_term"]:
+            return False, min(previous - 1, self.last_index)
+        # The log is cut only where it conflicts. Otherwise a late `append` would delete acknowledged entries.
+        for index, entry in enumerate(entries, previous + 1):
+            if index > self.last_index or self.log[index]["term"] != entry["term"]:
+                self.save_entries(index, entries[index - previous - 1 :])
+                break
+        # Entries behind this index may be those of an earlier leader.
+        confirmed = previous + len(entries)
+        self.commit_through(min(body["commit"], confirmed))
+        return True, confirmed
+        # </raft-log>
+
+    def on_appended(self, peer: str, body: Body) -> None:
+        """In a leader: handles the answer to an `append`."""
+        # <raft-log>
+        #en: After a rejection, try earlier entries. After a success, note the peer's progress, and commit
+        #en: what a majority has. Answers can be late or copied.
+        #fr: Après un rejet, essayez des entrées antérieures. Après un succès, notez l'avancée du pair, et validez
+        #fr: ce qu'une majorité possède. Une réponse peut être tardive ou copiée.
+        if self.role != "leader":
+            return
+        # <raft-leaders>
+        #en: An answer from an earlier term is about a log that may have been replaced since.
+        #fr: Une réponse d'un mandat antérieur parle d'un journal qui a pu être remplacé depuis.
+        if body["term"] != self.term:
+            return
+        # </raft-leaders>
+        if not body["success"]:
+            self.back_up(peer, body.get("index", 0))
+        elif body["index"] > self.match_index[peer]:
+            self.match_index[peer] = body["index"]
+            self.next_index[peer] = body["index"] + 1
+            self.advance_commit()
+
+    def back_up(self, peer: str, hint: int) -> None:
+        """Tries an earlier entry, but none that the peer has acknowledged: the rejection may be a late one."""
+        earlier = max(self.match_index[peer] + 1, min(self.next_index[peer] - 1, hint + 1))
+        if earlier < self.next_index[peer]:
+            self.next_index[peer] = earlier
+            self.send_append(peer)
+
+    def advance_commit(self) -> None:
+        index = sorted(self.match_index.values(), reverse=True)[self.majority - 1]
+        # <raft-leaders>
+        #en: A majority is not enough for an entry of an earlier term.
+        #fr: Une majorité ne suffit pas pour une entrée d'un mandat antérieur.
+        # An entry of an earlier term can still be replaced, even if a majority has it (§5.4.2, figure 8).
+        if self.log[index]["term"] != self.term:
+            return
+        # </raft-leaders>
+        self.commit_through(index)
+        # </raft-log>
+
+    def commit_through(self, index: int) -> None:
+        """Applies the entries up to this index, each once, and answers the clients of this node."""
+        # <raft-log>
+        #en: Pass each `op` that is not None to store.apply. If its `node` is you, call reply with the result.
+        #fr: Passez chaque `op` autre que None à store.apply. Si son `node` est vous, appelez reply avec le résultat.
+        while self.commit < index:
+            self.commit += 1
+            op = self.log[self.commit].get("op")
+            if op is not None:
+                result = self.store.apply(op)
+                if op["node"] == node.id:
+                    self.reply(op, result)
+        # </raft-log>
+
+    # Clients (§8). Every request goes through the log, also a read.
+
+    def on_request(self, message: Message) -> None:
+        op = {"request": message["body"], "client": message["src"], "node": node.id}
+        if self.role == "leader":
+            self.propose(op)
+        # <raft-clients>
+        #en: If another node leads, send it the operation in a `forward`.
+        #fr: Si un autre nœud est leader, envoyez-lui l'opération dans un `forward`.
+        elif self.leader is not None:
+            node.send(self.leader, {"type": "forward", "op": op})
+        # </raft-clients>
+        else:
+            node.error(message, TEMPORARILY_UNAVAILABLE, "this node does not lead")
+    # <raft-clients>
+
+    def on_forward(self, message: Message) -> None:
+        # Any other node drops it. An error would be wrong, because a copy may have reached the leader.
+        if self.role == "leader":
+            self.propose(message["body"]["op"])
+    # </raft-clients>
+
+    def reply(self, op: Body, result: Body) -> None:
+        node.reply({"src": op["client"], "body": op["request"]}, result)
+
+
+raft = Raft()
+node.on_init(raft.start)
+for kind in ("request_vote", "vote", "append", "appended"):
+    node.on(kind)(raft.on_peer_message)
+for kind in ("read", "write", "cas"):
+    node.on(kind)(raft.on_request)
+# <raft-clients>
+#en: Handle `forward`. It has no term, and the node that gets it may no longer lead.
+#fr: Traitez `forward`. Il ne porte pas de mandat, et le nœud qui le reçoit n'est peut-être plus leader.
+node.on("forward")(raft.on_forward)
+# </raft-clients>
+node.run()
