@@ -13,6 +13,7 @@ macro_rules! source {
 mod chat;
 mod consensus;
 mod queue;
+mod raft;
 mod store;
 mod workshop;
 

@@ -69,7 +69,12 @@ struct Failure {
     story: String,
 }
 
-fn program(folder: &Folder, name: &str, code_language: CodeLanguage, text: &str) -> Program {
+pub(crate) fn program(
+    folder: &Folder,
+    name: &str,
+    code_language: CodeLanguage,
+    text: &str,
+) -> Program {
     for (name, text) in code_language.companions() {
         fs::write(folder.join(name), text).unwrap();
     }
@@ -166,7 +171,7 @@ pub(crate) fn assert_only_the_solution_passes(name: &str, code_language: CodeLan
     );
 }
 
-fn patched(lab: &Lab, patch: Patch) -> String {
+pub(crate) fn patched(lab: &Lab, patch: Patch) -> String {
     let solution = lab.program(CodeLanguage::Python, Version::Solution, Language::English);
     patch.iter().fold(solution, |text, (old, new)| {
         assert_eq!(
@@ -179,10 +184,12 @@ fn patched(lab: &Lab, patch: Patch) -> String {
     })
 }
 
-pub(crate) fn assert_mistakes_are_explained(name: &str, mistakes: &[Mistake]) {
+/// Returns the scenes that have caught them.
+pub(crate) fn assert_mistakes_are_explained(name: &str, mistakes: &[Mistake]) -> Vec<&'static str> {
     let lab = Lab::named(name).unwrap();
+    let mut scenes = Vec::new();
     for mistake in mistakes {
-        let Failure { rule, story, .. } =
+        let Failure { scene, rule, story } =
             assert_fails(lab, CodeLanguage::Python, &patched(lab, mistake.patch), mistake.name);
         let story = story.split_whitespace().collect::<Vec<_>>().join(" ");
         assert!(
@@ -190,7 +197,9 @@ pub(crate) fn assert_mistakes_are_explained(name: &str, mistakes: &[Mistake]) {
             "{}: `{rule}`: {story}",
             mistake.name
         );
+        scenes.extend(scene);
     }
+    scenes
 }
 
 pub(crate) fn assert_variants_pass(name: &str, variants: &[Variant]) {

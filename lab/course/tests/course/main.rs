@@ -8,5 +8,6 @@ mod judge;
 mod chat;
 mod consensus;
 mod queue;
+mod raft;
 mod store;
 mod workshop;

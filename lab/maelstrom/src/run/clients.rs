@@ -14,8 +14,7 @@ use crate::{
     trace::{Event, Party},
 };
 
-/// How long the nodes may converge before the final requests, and how long those may go on.
-const SETTLING_NS: u64 = 10 * SECOND_NS;
+/// How long the final requests may go on.
 const FINAL_PHASE_NS: u64 = 10 * SECOND_NS;
 /// The code of an error that has none: a crash, whose outcome is unknown.
 const CRASH: i64 = 13;
@@ -190,7 +189,7 @@ impl Run {
         }
         if self.phase == Phase::Draining && self.workload.has_final_phase() {
             self.phase = Phase::Settling;
-            self.plan(self.now_ns + SETTLING_NS, Planned::FinalPhase);
+            self.plan(self.now_ns + self.workload.settling_ns(), Planned::FinalPhase);
         } else {
             self.phase = Phase::Ended;
         }

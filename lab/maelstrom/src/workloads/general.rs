@@ -50,6 +50,10 @@ impl Workload for WithGeneralRules {
         self.workload.has_final_phase()
     }
 
+    fn settling_ns(&self) -> u64 {
+        self.workload.settling_ns()
+    }
+
     fn final_request(&mut self, client: usize) -> Option<Value> {
         self.workload.final_request(client)
     }

@@ -10,6 +10,7 @@ mod general;
 mod kafka;
 mod keys;
 mod lin_kv;
+mod raft;
 mod replies;
 mod set;
 mod store;
@@ -46,6 +47,8 @@ named_enum! {
         PnCounter = "pn-counter",
         /// A linearizable key/value store.
         LinKv = "lin-kv",
+        /// The same store, whose nodes speak the messages of the Raft labs.
+        Raft = "raft",
         /// Logs to which clients append, and which they poll.
         Kafka = "kafka",
         /// Transactions that read and write registers.
@@ -82,9 +85,14 @@ pub trait Workload {
     /// Notes a message at the moment when the node with this index sends it, to anybody. It may get lost afterwards.
     fn observe(&mut self, _node: usize, _now_ns: u64, _message: &Message) {}
 
-    /// True if the faults end after the time limit, ten seconds pass, and the clients send final requests.
+    /// True if the faults end after the time limit, the nodes have time to converge, and the clients send final requests.
     fn has_final_phase(&self) -> bool {
         false
+    }
+
+    /// How long the nodes may converge before the final requests.
+    fn settling_ns(&self) -> u64 {
+        10 * SECOND_NS
     }
 
     /// The next final request of a client. It is asked for one after the other until it has none, for ten seconds.
@@ -135,6 +143,7 @@ pub fn create(options: &Options) -> Result<Box<dyn Workload>, String> {
         WorkloadKind::PrimaryBackup => Box::new(store::PrimaryBackup::new(options)),
         WorkloadKind::Quorums => Box::new(store::Quorums::new(options)),
         WorkloadKind::Basket => Box::new(store::Basket::new(options)),
+        WorkloadKind::Raft => Box::new(raft::Raft::new(options)),
         WorkloadKind::Kafka => Box::new(kafka::Kafka::new(options)),
         WorkloadKind::TxnRwRegister | WorkloadKind::TxnListAppend => {
             Box::new(txn::Txn::new(options))

@@ -177,7 +177,8 @@ impl Invariants {
     fn check_entries(&mut self, origin: Origin, append: &Append) -> Checked {
         let mut previous = append.previous;
         for entry in &append.entries {
-            let id @ LogEnd { term, index } = LogEnd { term: entry.term, index: previous.index + 1 };
+            let id @ LogEnd { term, index } =
+                LogEnd { term: entry.term, index: previous.index + 1 };
             let (previous_term, known, first) =
                 self.entries.entry(id).or_insert_with(|| (previous.term, entry.clone(), origin));
             if *previous_term != previous.term || !has_same_request(known, entry) {
@@ -239,6 +240,7 @@ impl Invariants {
 
 /// Fields that a program has added to an `op` may get lost in another program, so they are not compared.
 fn has_same_request(one: &Entry, other: &Entry) -> bool {
-    let [one, other] = [one, other].map(|entry| entry.op.as_ref().map(|op| (&op.client, &op.request)));
+    let [one, other] =
+        [one, other].map(|entry| entry.op.as_ref().map(|op| (&op.client, &op.request)));
     one == other
 }

@@ -188,7 +188,10 @@ impl Workload for Raft {
     fn final_request(&mut self, client: usize) -> Option<Value> {
         let count = self.final_request_counts.entry(client).or_default();
         *count += 1;
-        self.unanswered.first().filter(|_| self.has_clients && *count <= FINAL_REQUESTS_MAX).cloned()
+        self.unanswered
+            .first()
+            .filter(|_| self.has_clients && *count <= FINAL_REQUESTS_MAX)
+            .cloned()
     }
 
     fn timeout_ns(&self) -> u64 {
