@@ -248,10 +248,10 @@ class Raft:
     def become_leader(self) -> None:
         self.role, self.leader = "leader", node.id
         # <raft-log>
-        #en: Set next_index and match_index. No node has acknowledged anything in this term yet.
-        #fr: Initialisez next_index et match_index. Aucun nœud n'a encore rien acquitté dans ce mandat.
+        #en: Set next_index and match_index. No peer has acknowledged anything in this term; you have your whole log.
+        #fr: Initialisez next_index et match_index. Aucun pair n'a rien acquitté ; vous avez tout votre journal.
         self.next_index = dict.fromkeys(node.peers, self.last_index + 1)
-        self.match_index = dict.fromkeys(node.ids, 0)
+        self.match_index = dict.fromkeys(node.peers, 0) | {node.id: self.last_index}
         # </raft-log>
         self.send_heartbeats()
 

@@ -280,10 +280,10 @@ class Raft {
     this.role = "leader";
     this.leader = node.id;
     // <raft-log>
-    //en: Set nextIndex and matchIndex. No node has acknowledged anything in this term yet.
-    //fr: Initialisez nextIndex et matchIndex. Aucun nœud n'a encore rien acquitté dans ce mandat.
+    //en: Set nextIndex and matchIndex. No peer has acknowledged anything in this term; you have your whole log.
+    //fr: Initialisez nextIndex et matchIndex. Aucun pair n'a rien acquitté ; vous avez tout votre journal.
     for (const peer of node.peers) this.nextIndex[peer] = this.lastIndex + 1;
-    for (const name of node.ids) this.matchIndex[name] = 0;
+    for (const name of node.ids) this.matchIndex[name] = name === node.id ? this.lastIndex : 0;
     // </raft-log>
     this.sendHeartbeats();
   }
