@@ -260,7 +260,7 @@ pub(super) const TOGETHER: Lab = Lab {
     hints: &[
         [
             "Check each program alone first. One that fails a scene, or fails among our nodes, is at fault.",
-            "Vérifiez d'abord chaque programme seul. Celui qui échoue dans une scène, ou parmi nos nœuds, est en cause.",
+            "Vérifiez d'abord chaque programme seul. Celui qui échoue dans une scène, ou parmi nos nœuds, a tort.",
         ],
         [
             "You may add fields to your messages, but must not need them: peers send only the documented ones.",

@@ -448,6 +448,17 @@ impl Cluster<'_, '_> {
             }
             last_answer = answer.or(last_answer);
         }
+        self.fail_to_replicate(leader, previous, last_answer)
+    }
+
+    /// Explains, from its last answer, why the node has not acknowledged the leader's log.
+    fn fail_to_replicate(
+        &mut self,
+        leader: &Leader,
+        previous: usize,
+        last_answer: Option<Sent>,
+    ) -> Result<(), Stop> {
+        let (name, term, length) = (leader.name, leader.term, leader.log.len());
         let (rule, reaction) = match last_answer {
             Some(answer) if answer.term() != Some(term) => {
                 let other = answer.term().unwrap_or(0);

@@ -47,7 +47,7 @@ struct Leader {
 pub(super) struct Invariants {
     node_count: usize,
     language: Language,
-    /// By term and voter: the candidate. A node's vote for itself counts when it leads; until then a crash may erase it.
+    /// By term and voter: the candidate. A node's vote for itself counts when it leads: a crash may erase it before.
     votes: BTreeMap<(u64, usize), (String, Origin)>,
     /// By term and candidate: the end of its log.
     campaigns: BTreeMap<(u64, usize), LogEnd>,

@@ -27,7 +27,10 @@ fn election(node: usize, term: u64, (last_index, last_term): (u64, u64)) -> Exch
 
 /// The whole log of a leader. An entry is a term and a client.
 fn append(node: usize, term: u64, log: &[(u64, &str)], commit: u64) -> Exchange {
-    let entry = |(term, client): &(u64, &str)| json!({ "term": term, "op": { "request": {}, "client": client, "node": "n0" } });
+    let entry = |(term, client): &(u64, &str)| {
+        let op = json!({ "request": {}, "client": client, "node": "n0" });
+        json!({ "term": term, "op": op })
+    };
     let entries: Vec<Value> = log.iter().map(entry).collect();
     let body = json!({
         "type": "append", "term": term, "prev_index": 0, "prev_term": 0, "entries": entries, "commit": commit,
