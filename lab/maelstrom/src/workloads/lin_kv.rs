@@ -109,8 +109,8 @@ pub(super) fn check(options: &Options, history: &[Operation]) -> Verdict {
 
 /// True if errors 20 and 22 are answers in this workload.
 pub(super) const fn has_refusals(workload: WorkloadKind) -> bool {
-    use WorkloadKind::{LinKv, PrimaryBackup, Quorums, Shards};
-    matches!(workload, LinKv | Shards | PrimaryBackup | Quorums)
+    use WorkloadKind::{LinKv, PrimaryBackup, Quorums, Raft, Shards};
+    matches!(workload, LinKv | Raft | Shards | PrimaryBackup | Quorums)
 }
 
 /// True if the reply is an error that reports the state of the key: it does not exist, or has another value.
