@@ -106,7 +106,7 @@ fn page(contents: &Contents, position: usize, language: Language) -> String {
         "<!doctype html>\n<html lang=\"{lang}\">\n<head>\n<meta charset=\"utf-8\">\n\
          <meta name=\"viewport\" content=\"width=device-width, initial-scale=1\">\n\
          <title>{title} · archipel</title>\n<link rel=\"icon\" href=\"data:,\">\n\
-         <link rel=\"stylesheet\" href=\"{up}play/palette.css\">\n\
+         <link rel=\"stylesheet\" href=\"{up}play/base.css\">\n\
          <link rel=\"stylesheet\" href=\"{up}page/site.css\">\n\
          <link rel=\"stylesheet\" href=\"{up}page/book.css\">\n\
          <link rel=\"stylesheet\" href=\"{up}page/widgets.css\">\n{scripts}</head>\n<body>\n\

@@ -29,7 +29,7 @@ static WITH_MODULES: LazyLock<Vec<PageFile>> = LazyLock::new(|| {
 static WITHOUT_MODULES: LazyLock<Vec<PageFile>> = LazyLock::new(|| text_files(None).collect());
 
 /// The files that the page for the running cluster shares with this one.
-const SHARED: [&str; 2] = ["elements.js", "palette.css"];
+const SHARED: [&str; 2] = ["elements.js", "base.css"];
 
 static CLUSTER_PAGE: LazyLock<Vec<PageFile>> = LazyLock::new(|| {
     let shared = text_files(None).filter(|file| SHARED.contains(&file.name));

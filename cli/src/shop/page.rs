@@ -143,7 +143,7 @@ pub(super) async fn respond(
     let (first, rest) = (parts.next().unwrap_or_default(), parts.next().unwrap_or_default());
     let service = match first {
         "" => {
-            let body = PAGE.into();
+            let body = PAGE.replace("%STYLE%", worlds::page::BASE_STYLE).into();
             return Some(ServiceResponse {
                 status: 200,
                 content_type: "text/html; charset=utf-8",

@@ -3,6 +3,7 @@
 use std::{
     collections::{BTreeMap, VecDeque},
     io,
+    net::IpAddr,
     sync::Arc,
 };
 
@@ -48,6 +49,7 @@ const REPLIES_BYTES: usize = 64 << 10;
 /// A connected client.
 pub(super) struct Client {
     pub(super) server: Arc<Server>,
+    pub(super) address: Option<IpAddr>,
     /// The owner of the jobs that this client reserves.
     pub(super) connection_id: ConnectionId,
     pub(super) request_ids: RequestIds,
@@ -83,7 +85,11 @@ enum ReadOutcome {
 }
 
 impl Client {
-    pub(super) fn new(server: Arc<Server>, rate_limiter: Option<Arc<RateLimiter>>) -> Self {
+    pub(super) fn new(
+        server: Arc<Server>,
+        address: Option<IpAddr>,
+        rate_limiter: Option<Arc<RateLimiter>>,
+    ) -> Self {
         let tube = Bytes::from_static(DEFAULT_TUBE);
         let mut totals = server.stats.totals();
         totals.connections += 1;
@@ -95,6 +101,7 @@ impl Client {
         drop(totals);
         let connection_id = server.service.new_connection_id();
         Self {
+            address,
             connection_id,
             request_ids: RequestIds::new(connection_id),
             used_tube: tube.clone(),

@@ -81,7 +81,7 @@ impl Server {
         let Some((stream, certificate)) = self.accept(stream).await else {
             return;
         };
-        let mut client = Client::new(Arc::clone(&self), rate_limiter);
+        let mut client = Client::new(Arc::clone(&self), address.map(|it| it.ip()), rate_limiter);
         let (stop_client, client_stopped) = watch::channel(false);
         {
             let mut connection = pin!(client.serve(stream, client_stopped));

@@ -12,7 +12,8 @@ use super::{
 };
 use front::{server::sleep_until_deadline, stream::ReadHalf};
 use http_queue::{
-    LeaseOptions, QueueService, RETRY_PAUSE, TakeFilter, TimedDelivery, WaitGuard, timed_deliveries,
+    Consumer, LeaseOptions, QueueService, RETRY_PAUSE, TakeFilter, TimedDelivery, WaitGuard,
+    timed_deliveries,
 };
 
 /// A client that waits is told `DEADLINE_SOON` this long before the time to run of one of its jobs ends.
@@ -40,6 +41,30 @@ impl Client {
         let mut queues = self.watched_tubes.clone();
         queues.sort();
         let filter = Arc::new(TakeFilter { queues, kinds: Vec::new() });
+        let service = Arc::clone(&self.server.service);
+        let request = service.consumers.begin_request(Consumer {
+            protocol: "beanstalkd",
+            address: self.address,
+            user: None,
+            filter: Arc::clone(&filter),
+        });
+        let reply = self.reserve_from(&filter, wait_s, input).await;
+        if let Some(Reply::Reserved(job, _)) = &reply {
+            let lease = self
+                .reserved_jobs
+                .get(job)
+                .map(|end| end.saturating_duration_since(Instant::now()));
+            request.count_delivery(lease.unwrap_or_default().as_secs().saturating_mul(1000));
+        }
+        reply
+    }
+
+    async fn reserve_from(
+        &mut self,
+        filter: &Arc<TakeFilter>,
+        wait_s: Option<u32>,
+        input: &mut ReadHalf,
+    ) -> Option<Reply> {
         if self.uncertain_takes.has_changed().unwrap_or_default()
             && let Some(reply) = self.find_unreported_job().await
         {
@@ -48,11 +73,11 @@ impl Client {
         let is_deadline_soon = self.is_deadline_soon().await;
         if wait_s == Some(0) || is_deadline_soon {
             let otherwise = if is_deadline_soon { Reply::DeadlineSoon } else { Reply::TimedOut };
-            return Some(self.reserve_now(&filter, otherwise).await);
+            return Some(self.reserve_now(filter, otherwise).await);
         }
         let timeout = wait_s.map(|wait_s| Instant::now() + Duration::from_secs(wait_s.into()));
         self.count_waiting(true);
-        let reply = self.wait(&filter, timeout, input).await;
+        let reply = self.wait(filter, timeout, input).await;
         self.count_waiting(false);
         reply
     }

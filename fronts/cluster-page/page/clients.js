@@ -16,7 +16,7 @@ function describe({ request, state, reason, lastedMs }) {
 }
 
 function describeInterruption({ startedAtMs, lastedMs, isOver }) {
-  const time = new Date(startedAtMs).toLocaleTimeString();
+  const time = new Date(startedAtMs).toLocaleTimeString("en-GB");
   return isOver ? `Interrupted for ${seconds(lastedMs)} at ${time}` : `Interrupted for ${seconds(lastedMs)} so far`;
 }
 
@@ -41,7 +41,7 @@ function drawClient({ node, experience: { requests, interruptions } }) {
 /** Adds the clients to `section`. Returns a function that shows what they have experienced; null if none runs. */
 export function openClients(section, { start, stop, confirm }) {
   const rows = element("tbody");
-  const about = element("span", { class: "soft" }, "See what clients experience while you break the cluster.");
+  const about = element("small", {}, "See what clients experience while you break the cluster.");
   const sign = (state, text) => element("span", {}, element("i", { class: state }), text);
   const legend = element("p", { class: "soft legend" }, "Each bar is a request. A high one took long.",
     sign("done", "done"), sign("waiting", "waiting"), sign("refused", "refused"), sign("unknown", "unknown outcome"));
@@ -54,7 +54,7 @@ export function openClients(section, { start, stop, confirm }) {
   });
   let isRunning = false;
   const table = element("table", {}, rows);
-  section.replaceChildren(element("div", { class: "title" }, element("h2", {}, "Clients"), toggle, about), table,
+  section.replaceChildren(element("div", { class: "toolbar" }, element("h2", {}, "Clients ", about), toggle), table,
     legend);
   return (clients) => {
     isRunning = clients !== null;

@@ -2,6 +2,7 @@
 // user in when the cluster asks for that, asks before something is changed, and passes on each new report.
 
 import { button, element } from "./elements.js";
+import { visible } from "./marks.js";
 
 /** How long a node may take to respond, in milliseconds. */
 const TIMEOUT_MS = 5000;
@@ -42,13 +43,6 @@ function parseJson(text, verbatim) {
   }
   return JSON.parse(parts.join(""));
 }
-
-/**
- * Replaces control characters with their code, as in ⟨U+202E⟩. They would be invisible, or reverse the text around
- * them.
- */
-export const visible = (text) => text.replace(/(?![\t\n\r])[\p{Cc}\u202a-\u202e\u2066-\u2069]/gu,
-  (character) => `⟨U+${character.charCodeAt(0).toString(16).toUpperCase().padStart(4, "0")}⟩`);
 
 const basicAuthorization = (user, password) => {
   const bytes = new TextEncoder().encode(`${user}:${password}`);
@@ -113,9 +107,6 @@ export class Context {
    * `parseJson`.
    */
   async request(method, path, body, { quiet = false, verbatim = [] } = {}) {
-    if (/^[^?]*\/\.\.?(\/|\?|$)/.test(path)) {
-      throw new Error("A browser removes the names . and .. from an address. Use a program such as curl for them.");
-    }
     const response = await this.#send(method, path, body);
     if (response.status === 401 && !quiet && await this.logIn()) return this.request(method, path, body, { verbatim });
     const text = await response.text();
@@ -128,8 +119,11 @@ export class Context {
   #send(method, path, body) {
     const headers = this.authorization;
     if (body !== undefined) headers["Content-Type"] = "application/json";
-    return fetch(path, { method, headers, body: typeof body === "object" ? JSON.stringify(body) : body,
-      signal: AbortSignal.timeout(TIMEOUT_MS) });
+    // A browser removes the names . and .. from a path, so they are sent in a header.
+    const [, before, dots, after] = /^([^?]*\/)(\.\.?)((?:[/?].*)?)$/s.exec(path) ?? [];
+    if (dots) headers["X-Path-Parameter"] = dots;
+    return fetch(dots ? before + after : path, { method, headers,
+      body: typeof body === "object" ? JSON.stringify(body) : body, signal: AbortSignal.timeout(TIMEOUT_MS) });
   }
 
   /** True if the node refuses requests until the user logs in. */
@@ -146,11 +140,11 @@ export class Context {
   #askForLogin(reason) {
     const problem = element("p", { class: "bad", role: "alert" });
     const form = element("form", {},
-      element("h2", {}, "This cluster asks who you are"), reason ? element("p", {}, reason) : null,
-      element("label", {}, "Name ", element("input", { name: "user", autocomplete: "username", required: true })), " ",
+      element("h2", {}, "Sign in"), reason ? element("p", {}, reason) : null,
+      element("label", {}, "User ", element("input", { name: "user", autocomplete: "username", required: true })), " ",
       element("label", {}, "Password ", element("input", { name: "password", type: "password",
         autocomplete: "current-password", required: true })),
-      problem, element("button", { class: "main" }, "Log in"), " ");
+      problem, element("button", { class: "main" }, "Sign in"), " ");
     return this.#ask(form, async () => {
       const { user, password } = Object.fromEntries(new FormData(form));
       const headers = { Authorization: basicAuthorization(user, password) };
@@ -166,9 +160,9 @@ export class Context {
   }
 
   /** Asks once before something is changed. True if the user agrees. `label` names the action: "Delete the key". */
-  confirm(question, label) {
-    const form = element("form", {}, element("p", {}, visible(question)), element("button", { class: "main" }, label),
-      " ");
+  confirm(question, label, isDestructive = false) {
+    const form = element("form", {}, element("p", {}, visible(question)),
+      element("button", { class: isDestructive ? "main danger" : "main" }, label), " ");
     return this.#ask(form, async () => true);
   }
 

@@ -3,12 +3,15 @@
 
 import { openClients } from "./clients.js";
 import { button, element } from "./elements.js";
+import { hrefOf, navigate } from "./route.js";
 
 const ACCESS_KEY = "archipel-up";
 const POLL_INTERVAL_MS = 500;
 /** How long `up` may take to send its state, and to act. Before the first link is cut, all nodes restart. */
 const [STATE_TIMEOUT_MS, ACTION_TIMEOUT_MS] = [5000, 60000];
-const EVENTS_SHOWN = 4;
+const EVENTS_SHOWN = 5;
+/** The actions that end a fault. */
+const REPAIRS = ["start", "heal"];
 
 /** Takes the port and the token out of the address of the page, so that nobody copies them with it. */
 function findAccess() {
@@ -90,9 +93,9 @@ const looksLikeUp = ({ nodes }) =>
 function showHint(section, context) {
   const hint = element("p", { class: "note" }, "If ", element("code", {}, "archipel up"),
     " runs this cluster, open the address that it prints: there you can stop nodes and cut links.");
-  context.onReport((report) => {
-    if (looksLikeUp(report) !== hint.isConnected) section.replaceChildren(...(hint.isConnected ? [] : [hint]));
-  });
+  section.replaceChildren(element("h2", {}, "Inject faults"), element("p", {}, "This page can inject faults only ",
+    "into a local cluster that ", element("code", {}, "archipel up"), " has started."), hint);
+  context.onReport((report) => { hint.hidden = !looksLikeUp(report); });
 }
 
 /** Why the controls do not respond, and what to do. */
@@ -130,7 +133,7 @@ export function openControls(section, clients, showInPicture, context) {
   async function act({ label, question, action, nodes, oneWay }) {
     const restarts = !state.forwardsLinks && ["cut", "isolate", "reset"].includes(action);
     const addition = restarts ? " Before that, the nodes restart one after the other. That is needed only once." : "";
-    if (!await context.confirm(question + addition, label)) return;
+    if (!await context.confirm(question + addition, label, !REPAIRS.includes(action))) return;
     await run(() => ask(access, "POST", "/actions", { action, nodes, oneWay }));
   }
 
@@ -147,6 +150,7 @@ export function openControls(section, clients, showInPicture, context) {
 
   function choose(names) {
     selection = names;
+    navigate(hrefOf("faults"));
     show(state);
   }
 
@@ -156,15 +160,26 @@ export function openControls(section, clients, showInPicture, context) {
     const title = selection.length === 2 ? `Link between ${list(selection)}` : node && `${node.name}: ${node.state}`;
     const heal = { label: "Restore all links", action: "heal", nodes: [],
       question: "All nodes will reach each other again." };
-    const hint = state.nodes.length > 1 ? "Choose a node or a link in the picture, and break it."
-      : "Choose the node in the picture, and break it.";
-    const buttons = actions.map((it) => button(it.label, () => act(it)));
+    const hint = state.nodes.length > 1 ? "Select a node to stop, pause or isolate it, or a link to cut it."
+      : "Select the node to stop or pause it.";
+    const buttons = actions.map((it) =>
+      button(it.label, () => act(it), { class: !REPAIRS.includes(it.action) && "danger" }));
     if (state.cutLinks.length > 0) buttons.push(button(heal.label, () => act(heal)));
-    choices.replaceChildren(element("h2", {}, title ?? hint), element("p", {}, ...buttons));
+    const targets = state.nodes.flatMap(({ name }, index) =>
+      [[name], ...state.nodes.slice(index + 1).map((other) => [name, other.name])]);
+    const options = targets.sort((one, other) => one.length - other.length).map((names) => element("option",
+      { value: names.join(" "), selected: names.join() === selection.join() }, names.join(" – ")));
+    const hadFocus = choices.querySelector("select:focus") !== null;
+    const target = element("select", { "aria-label": "Node or link",
+      onchange: () => choose(target.value.split(" ").filter(Boolean)) },
+    element("option", { value: "" }, "Node or link …"), ...options);
+    choices.replaceChildren(element("div", { class: "toolbar" }, element("h2", {}, "Inject faults"), target),
+      element("p", { class: !title && "note" }, title ?? hint), element("p", { class: "row" }, ...buttons));
+    if (hadFocus) target.focus();
   }
 
   function drawEvents() {
-    const time = (atMs) => new Date(atMs).toLocaleTimeString();
+    const time = (atMs) => new Date(atMs).toLocaleTimeString("en-GB");
     const last = state.events.slice(-EVENTS_SHOWN).reverse();
     const row = ({ atMs, text }) => element("li", {}, element("time", {}, time(atMs)), " ", text);
     if (events.dataset.last !== String(last[0]?.number)) events.replaceChildren(...last.map(row));

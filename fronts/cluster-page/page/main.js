@@ -8,8 +8,13 @@ import { openFindings } from "./findings.js";
 import { leaderOf, openNodes } from "./nodes.js";
 import { openPanel } from "./panels.js";
 import { openRecording } from "./recording.js";
+import { onRoute } from "./route.js";
+import { showTiles } from "./tiles.js";
 
 const REPORT_INTERVAL_MS = 1000;
+/** The names under which users know the systems, where the nodes report another. */
+const SYSTEM_NAMES = { store: "redis" };
+const nameOf = ({ system }) => SYSTEM_NAMES[system] ?? system;
 const byId = (id) => document.getElementById(id);
 const context = new Context(byId("dialog"));
 const showSilence = openFindings(byId("findings"), context);
@@ -17,7 +22,7 @@ let respondedAt = 0;
 
 /** The state of the cluster in one sentence. */
 function summary(report) {
-  const { system, nodes, findings } = report;
+  const { nodes, findings } = report;
   const responding = nodes.filter(({ status }) => status).length;
   const count = nodes.length === 1 ? "one node" : responding === nodes.length ? `${nodes.length} nodes`
     : `${responding} of ${nodes.length} nodes respond`;
@@ -26,7 +31,7 @@ function summary(report) {
   const leadership = leader ? `${leader.name} leads term ${leader.status.term}` : hasTerms ? "no leader" : "";
   const problems = findings.filter(({ isWrong }) => isWrong).length;
   const state = problems === 0 ? "no problems found" : problems === 1 ? "one problem" : `${problems} problems`;
-  return [`${system}: ${count}`, leadership, state].filter(Boolean).join(", ");
+  return [`${nameOf(report)}: ${count}`, leadership, state].filter(Boolean).join(", ");
 }
 
 async function refresh() {
@@ -40,7 +45,8 @@ async function refresh() {
   } catch (error) {
     context.isOutdated = true;
     document.body.classList.add("outdated");
-    document.title = `⚠ archipel ${context.report?.system ?? "cluster"}`;
+    document.title = `⚠ archipel ${context.report ? nameOf(context.report) : "cluster"}`;
+    byId("summary").className = "wrong";
     byId("summary").textContent = "This node does not respond";
     showSilence(context.report, Date.now() - respondedAt, error);
   }
@@ -51,17 +57,24 @@ context.onReport((report) => {
   const text = summary(report);
   if (byId("summary").textContent !== text) byId("summary").textContent = text;
   const isWrong = report.findings.some((finding) => finding.isWrong);
-  document.title = `${isWrong ? "⚠ " : ""}archipel ${report.system}`;
+  document.title = `${isWrong ? "⚠ " : ""}archipel ${nameOf(report)}`;
+  byId("summary").className = isWrong ? "wrong" : "healthy";
+  showTiles(byId("tiles"), report);
+});
+onRoute(({ view }) => {
+  document.body.dataset.view = view;
+  for (const part of document.querySelectorAll("[data-views]")) part.hidden = !part.dataset.views.includes(view);
+  for (const tab of byId("views").children) tab.ariaCurrent = tab.hash === `#${view}` ? "page" : null;
 });
 const showInPicture = openNodes(byId("stage"), byId("logs"), context);
-openCharts(byId("metrics"), context);
+openCharts(byId("charts"), context);
 openControls(byId("controls"), byId("clients"), showInPicture, context);
-openPanel(byId("panel"), byId("menu"), context);
+openPanel(byId("panel"), context);
 openRecording(byId("menu"), context);
 const logOut = button("", () => context.logOut(), { id: "log-out", hidden: true });
 byId("menu").append(logOut);
 context.onReport(() => {
   logOut.hidden = context.user === null;
-  logOut.textContent = `Log out ${context.user}`;
+  logOut.textContent = `Sign out ${context.user}`;
 });
 refresh();

@@ -1,10 +1,11 @@
 // The nodes with their roles and connections, and a table with their logs.
 
 import { element } from "./elements.js";
+import { headOf } from "./panel-parts.js";
 import { Picture } from "./picture.js";
 
 const ROLES = {
-  leader: "leader", follower: "follower", candidate: "candidate", "pre-candidate": "wants an election",
+  leader: "leader", follower: "follower", candidate: "candidate", "pre-candidate": "pre-candidate",
   replica: "replica", starting: "starting", removed: "removed", "old-copy": "old copy",
 };
 
@@ -135,6 +136,8 @@ function logBar({ status: { log, applied, commit } }, position) {
     part("applied", log.base, applied, label));
 }
 
+const roleCell = (node) => element("td", {}, element("span", { class: `tag ${node.status.role}` }, roleOf(node)));
+
 /** The table with the logs of all nodes. */
 function logTable({ nodes }) {
   const responding = nodes.filter(({ status }) => status);
@@ -143,14 +146,15 @@ function logTable({ nodes }) {
   const leader = responding.find(({ status }) => status.role === "leader" && status.term === term);
   const commit = leader?.status.commit ?? Math.max(0, ...responding.map(({ status }) => status.commit));
   const position = responding.length > 0 ? scale(responding) : null;
-  const head = ["node", "log", "applied", "behind"].map((text) => element("th", { scope: "col" }, text));
+  const head = headOf("Node", "Role", "Log", "#Applied", "#Lag");
   const rows = nodes.map((node) => {
     const name = element("th", { scope: "row" }, node.name);
-    if (!node.status) return element("tr", { class: "down" }, name, element("td", { colspan: 3 }, silence(node)));
+    if (!node.status) return element("tr", { class: "down" }, name, element("td", { colspan: 4 }, silence(node)));
     const behind = commit - node.status.applied;
-    return element("tr", { class: node.status.role }, name, element("td", {}, logBar(node, position)),
+    return element("tr", { class: node.status.role }, name, roleCell(node),
+      element("td", {}, logBar(node, position)),
       element("td", { class: "number" }, count(node.status.applied)),
-      element("td", { class: "number" }, behind > 0 ? count(behind) : "–"));
+      element("td", { class: "number" }, count(Math.max(0, behind))));
   });
   const legend = [["applied", "applied"], ["committed", "committed"], ["uncommitted", "not committed yet"]];
   return [
@@ -163,14 +167,14 @@ function logTable({ nodes }) {
 
 /** The table for a system without a leader, whose nodes have no common log. */
 function replicaTable({ nodes }) {
-  const head = ["node", "state", "operations", "kept for others"].map((text) => element("th", { scope: "col" }, text));
+  const head = headOf("Node", "Role", "#Operations", "#Hinted handoff");
   const rows = nodes.map((node) => {
     const name = element("th", { scope: "row" }, node.name);
     if (!node.status) return element("tr", { class: "down" }, name, element("td", { colspan: 3 }, silence(node)));
     const { operations, keptPartitions } = node.status;
-    return element("tr", {}, name, element("td", {}, roleOf(node)),
+    return element("tr", {}, name, roleCell(node),
       element("td", { class: "number", title: "Reads and changes in progress" }, count(operations)),
-      element("td", { class: "number", title: "Partitions whose data it keeps for replicas that it cannot reach" },
+      element("td", { class: "number", title: "Partitions with hints for replicas that it cannot reach" },
         count(keptPartitions)));
   });
   return [element("table", {}, element("thead", {}, element("tr", {}, ...head)), element("tbody", {}, ...rows))];
@@ -192,7 +196,7 @@ export function openNodes(stage, logs, context) {
     draw();
     const hasLogs = report.nodes.some(({ status }) => status?.log);
     const hasStatus = report.nodes.some(({ status }) => status);
-    logs.replaceChildren(...(hasLogs || !hasStatus ? logTable(report) : replicaTable(report)));
+    logs.replaceChildren(element("h2", {}, "Nodes"), ...(hasLogs || !hasStatus ? logTable(report) : replicaTable(report)));
   });
   return (current) => {
     controls = current;

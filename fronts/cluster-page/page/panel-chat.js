@@ -1,8 +1,11 @@
 // The chat: the rooms that the user may enter, who is in them, and their last messages.
 
+import { markedValue } from "./marks.js";
 import {
-  PagedTable, button, count, element, link, plural, problemOf, repeat, time, twoColumns,
+  PagedTable, button, count, detailHead, detailPane, element, link, plural, problemOf, repeat, time, toolbar,
+  twoColumns,
 } from "./panel-parts.js";
+import { onSelection } from "./route.js";
 
 const PAGE_ROOMS = 50;
 const MESSAGES = 30;
@@ -10,31 +13,31 @@ const MEMBERS = 100;
 const REFRESH_MS = 2000;
 
 export async function open(section, context) {
-  const detail = element("div", { class: "detail" });
+  const detail = detailPane("Select a room to see its members and messages.");
   let room = null;
   const rooms = new PagedTable({
-    columns: ["Room", "Members", "Topic"], empty: "There are no rooms that you may enter.",
+    columns: ["Room", "#Members", "Topic"], empty: "There are no rooms that you may enter.",
     load: async (after) => {
       const next = after === null ? "" : `&after=${encodeURIComponent(after)}`;
       const page = await context.request("GET", `/rooms?limit=${PAGE_ROOMS}${next}`);
       return { items: page.rooms, after: page.more ? page.rooms.at(-1).room : null };
     },
-    row: (item) => [link(item.room, () => {
-      room = new Room(detail, context, item.room);
-      return room.refresh();
-    }), count(item.people), item.topic],
+    row: (item) => [link(item.room, { room: item.room }), count(item.people), item.topic],
   });
   const who = element("p", { class: "note" },
     context.user ? `You see the rooms of ${context.user}.` : "You see public rooms. ");
   if (!context.user) {
-    who.append(button("Log in", async () => {
-      if (await context.logIn()) await open(section, context);
-    }), " to see your private rooms.");
+    who.append(button("Sign in", () => context.logIn()), " to see your private rooms.");
   }
-  const refresh = element("p", {}, button("Refresh", () => rooms.reload()));
-  section.replaceChildren(twoColumns("Rooms", [who, refresh, rooms.element], detail));
+  const controls = toolbar("Rooms", button("Refresh", () => rooms.reload()));
+  section.replaceChildren(twoColumns([controls, rooms.element, who], detail));
+  onSelection(detail, (parameters) => {
+    detail.replaceChildren();
+    room = parameters.has("room") ? new Room(detail, context, parameters.get("room")) : null;
+    room?.refresh();
+  });
   await rooms.reload();
-  repeat(REFRESH_MS, () => room?.refresh());
+  repeat(detail, REFRESH_MS, () => room?.refresh());
 }
 
 /** A room with its members and messages. */
@@ -44,7 +47,7 @@ class Room {
   #members = element("p");
   #messages = element("ol", { class: "messages" });
   #earlier;
-  #problem = element("p", { class: "bad", role: "status" });
+  #problem = element("p", { class: "note", role: "status" });
   /** The last message that is shown, or null. */
   #last = null;
   #first = null;
@@ -52,7 +55,7 @@ class Room {
   constructor(detail, context, name) {
     [this.#context, this.#path] = [context, `/rooms/${encodeURIComponent(name)}`];
     this.#earlier = button("Earlier messages", () => this.#readEarlier(), { hidden: true });
-    detail.replaceChildren(element("h2", {}, name), this.#problem, this.#members, this.#earlier, this.#messages);
+    detail.replaceChildren(detailHead(name, {}), this.#problem, this.#members, this.#earlier, this.#messages);
   }
 
   async refresh() {
@@ -109,7 +112,7 @@ function messageRow(message) {
   const kinds = { topic: "changed the topic: ", kick: "removed ", edit: "edited a message: ",
     delete: "deleted a message" };
   // A text that is written from right to left must not move the parts around it.
-  const isolated = (text) => element("bdi", {}, text);
+  const isolated = (text) => element("bdi", {}, markedValue(text));
   const subject = message.subject ? [isolated(message.subject), message.content ? ": " : ""] : [];
   return element("li", { value: message.sequence }, element("strong", {}, isolated(message.user)), " ",
     kinds[message.kind] ?? "", ...subject, message.deleted ? element("em", {}, "deleted") : isolated(message.content),

@@ -1,10 +1,12 @@
 // The key/value store: its keys, the value and the history of a key, and its changes as they happen.
 
 import {
-  PagedTable, accessTo, button, changeButton, count, element, facts, link, messageLine, problemOf, searchField,
-  searchFor, shortValue, size, textEditor, twoColumns, valueView,
+  PagedTable, accessTo, button, changeButton, count, detailHead, detailPane, editForm, element, facts, headOf, keyIn,
+  keyLink, keyQuery, labelled, messageLine, problemOf, searchField, searchFor, shortValue, showForm, size, textEditor,
+  toolbar, twoColumns, valueView,
 } from "./panel-parts.js";
 import { Prefixes, prefixOf } from "./prefixes.js";
+import { hrefOf, navigate, onSelection } from "./route.js";
 
 const PAGE_KEYS = 50;
 /** How many keys a request reads to find prefixes, and how many such requests are sent. */
@@ -14,18 +16,13 @@ const WAIT_S = 3;
 /** How many changes are shown. */
 const CHANGES_SHOWN = 50;
 
-/** The parameter for a key, which may be any bytes. */
-const keyQuery = ({ key, keyBase64 }) => keyBase64 === undefined
-  ? `key=${encodeURIComponent(key)}` : `keyBase64=${encodeURIComponent(keyBase64)}`;
-
 export async function open(section, context) {
   let prefix = "";
-  const detail = element("div", { class: "detail" });
+  const detail = detailPane("Select a key to see its value and its history.");
   const reload = () => Promise.all([keys.reload(), prefixes.show(prefix)]);
-  const show = (item) => showKey(detail, context, item, reload);
   const prefixes = new Prefixes((parent) => sampleKeys(context, parent), (chosen) => searchFor(search, chosen));
   const keys = new PagedTable({
-    columns: ["Key", "Size", "Writes", "Revision"],
+    columns: ["Key", "#Size", "#Version", "#Revision"],
     empty: "No key begins with this.",
     load: async (after) => {
       const parameters = new URLSearchParams({ prefix, limit: PAGE_KEYS });
@@ -38,22 +35,24 @@ export async function open(section, context) {
       const next = page.afterBase64 ? ["afterBase64", page.afterBase64] : ["after", page.after];
       return { items: page.items, after: page.after === null ? null : next };
     },
-    row: (item) => [link(item.key, () => show(item)), size(item.valueBytes), count(item.version), count(item.revision)],
+    row: (item) => [keyLink(item), size(item.valueBytes), count(item.version), count(item.revision)],
   });
-  const search = searchField("Keys that begin with", "users/", (text) => {
+  const search = searchField("Keys that begin with", "Prefix, such as users/", (text) => {
     prefix = text;
     reload();
     changes.restart();
   });
-  const changes = new Changes(context, () => prefix, show);
-  const controls = element("p", {});
-  const refresh = button("Refresh", reload);
-  const list = [search, prefixes.element, controls, changes.element, keys.element];
-  section.replaceChildren(twoColumns("Keys", list, detail));
-  controls.append(refresh);
+  const changes = new Changes(context, () => prefix);
+  const controls = toolbar("Keys", button("Refresh", reload));
+  section.replaceChildren(twoColumns([controls, search, prefixes.element, changes.element, keys.element], detail));
+  onSelection(detail, (parameters) => {
+    const item = keyIn(parameters);
+    detail.replaceChildren();
+    if (item) showKey(detail, context, item, reload);
+  });
   await reload();
   if ((await accessTo(context)).write) {
-    controls.append(" ", button("New key", () => editKey(detail, context, null, reload)));
+    controls.append(button("New key", () => editKey(detail, context, null, reload), { class: "main" }));
   }
 }
 
@@ -79,7 +78,12 @@ async function showKey(detail, context, item, changed) {
   const { key } = item;
   const message = messageLine();
   const content = element("div");
-  detail.replaceChildren(element("h2", {}, key), message, content);
+  const again = () => {
+    changed();
+    return showKey(detail, context, item, changed);
+  };
+  const controls = detailHead(key, {}, button("Refresh", again));
+  detail.replaceChildren(controls, message, content);
   let latest;
   const history = new PagedTable({
     columns: ["Revision", "Change", "Value"],
@@ -100,30 +104,25 @@ async function showKey(detail, context, item, changed) {
     content.replaceChildren(history.element);
     return;
   }
-  const again = () => {
-    changed();
-    return showKey(detail, context, item, changed);
-  };
   const exists = latest.type === "put";
-  const controls = element("p", {}, button("Refresh", again));
   content.replaceChildren(
-    exists ? valueView(latest.value, latest.valueBase64) : element("p", {}, "This key does not exist now."),
-    facts([["Revision", latest.revision && count(latest.revision)], ["Writes since it was created", latest.version],
+    facts([["Revision", latest.revision && count(latest.revision)], ["Version", latest.version],
       ["Lease", latest.ttlSeconds && `ends ${count(latest.ttlSeconds)} s after its last renewal`]]),
-    controls, element("h2", {}, "History"), history.element);
+    exists ? valueView(latest.value, latest.valueBase64) : element("p", {}, "This key does not exist now."),
+    element("h3", {}, "History"), history.element);
   if (!(await accessTo(context, key)).write || item.keyBase64 !== undefined) return;
   if (latest.valueBase64 === undefined) {
     const edit = () => editKey(detail, context, { key, ...latest }, changed);
-    controls.append(" ", button(exists ? "Edit" : "Write again", edit));
+    controls.append(button(exists ? "Edit" : "Write again", edit));
   }
   if (exists) {
-    controls.append(" ", changeButton(context, "Delete", {
+    controls.append(changeButton(context, "Delete", {
       question: () => `Delete the key ${JSON.stringify(key)}? Its history stays until it is compacted.`,
       send: () => {
         const body = { expect: { revision: latest.revision } };
         return context.request("DELETE", `/kv/${encodeURIComponent(key)}`, body);
       },
-      message, done: again,
+      message, done: again, isDestructive: true,
     }));
   }
 }
@@ -131,52 +130,48 @@ async function showKey(detail, context, item, changed) {
 /** A form for a value. `pair` is the key with its present value, or null for a new key. */
 function editKey(detail, context, pair, changed) {
   const exists = pair?.type === "put";
-  const message = messageLine();
   const key = element("input", { name: "key", required: true, maxlength: 4096, autocomplete: "off" });
   const value = textEditor(pair?.value ?? "", 8);
   const seconds = element("input", { name: "seconds", type: "number", min: 1, placeholder: "none" });
   if (pair?.ttlSeconds) seconds.value = pair.ttlSeconds;
-  const submit = async (event) => {
-    event.preventDefault();
-    const name = pair?.key ?? key.value;
-    // A program may keep the lease alive or revoke it, so the key stays on it unless the user changes the time.
-    const hasLease = pair?.ttlSeconds !== undefined;
-    const keepsLease = hasLease && Number(seconds.value) === pair.ttlSeconds;
-    const warning = hasLease && !keepsLease ? " It leaves its lease, because you have changed the time to live." : "";
-    if (!await context.confirm(`Write the key ${JSON.stringify(name)}?${warning}`, "Write")) return;
-    const body = { key: name, value: value.read(), expect: exists ? { revision: pair.revision } : null };
-    if (keepsLease) body.keepLease = true;
+  const name = () => pair?.key ?? key.value;
+  // A program may keep the lease alive or revoke it, so the key stays on it unless the user changes the time.
+  const hasLease = pair?.ttlSeconds !== undefined;
+  const keepsLease = () => hasLease && Number(seconds.value) === pair.ttlSeconds;
+  const warning = " It leaves its lease, because you have changed the time to live.";
+  const send = () => {
+    const body = { key: name(), value: value.read(), expect: exists ? { revision: pair.revision } : null };
+    if (keepsLease()) body.keepLease = true;
     else if (seconds.value) body.ttlSeconds = Number(seconds.value);
-    try {
-      await context.request("POST", "/kv", body);
-      changed();
-      await showKey(detail, context, { key: name }, changed);
-    } catch (error) {
+    return context.request("POST", "/kv", body).catch((error) => {
       const why = exists ? "Somebody has changed this key meanwhile." : "This key exists already.";
-      message.className = "bad";
-      message.textContent = error.status === 409 ? `${why} Open it again to see its value.` : problemOf(error);
-    }
+      throw error.status === 409 ? new Error(`${why} Open it again to see its value.`) : error;
+    });
   };
-  const form = element("form", { class: "edit", onsubmit: submit },
-    pair ? null : element("label", {}, "Key ", key), element("label", {}, "Value ", value.field), value.note,
-    element("label", {}, "Time to live in seconds ", seconds), message, element("button", { class: "main" }, "Write"));
-  detail.replaceChildren(element("h2", {}, pair ? pair.key : "New key"), form);
-  (pair ? value.field : key).focus();
+  const fields = [pair ? null : labelled("Key", key), labelled("Value", value.field), value.note,
+    labelled("Time to live in seconds", seconds)];
+  showForm(detail, pair ? pair.key : "New key", editForm(context, "Write", fields, {
+    question: () => `Write the key ${JSON.stringify(name())}?${hasLease && !keepsLease() ? warning : ""}`,
+    send,
+    done: () => {
+      changed();
+      navigate(hrefOf("data", { key: name() }));
+    },
+  }));
 }
 
 /** The changes of the keys that the list shows, as they happen. */
 class Changes {
   #context;
   #prefix;
-  #show;
   #rows = element("tbody");
   #table;
   #message = messageLine();
   #run = 0;
 
-  constructor(context, prefix, show) {
-    [this.#context, this.#prefix, this.#show] = [context, prefix, show];
-    const heads = ["Revision", "Key", "Change"].map((name) => element("th", { scope: "col" }, name));
+  constructor(context, prefix) {
+    [this.#context, this.#prefix] = [context, prefix];
+    const heads = headOf("Revision", "Key", "Change");
     this.#table = element("table", { hidden: true }, element("thead", {}, element("tr", {}, ...heads)), this.#rows);
     const details = element("details", { class: "changes", ontoggle: () => {
       if (details.open) this.#watch();
@@ -195,7 +190,7 @@ class Changes {
     this.#run += 1;
     const run = this.#run;
     let after = null;
-    while (run === this.#run) {
+    while (run === this.#run && this.element.isConnected) {
       this.#message.className = "note";
       if (this.#rows.childElementCount === 0) this.#message.textContent = "Waiting for the next change …";
       const parameters = new URLSearchParams({ prefix: this.#prefix(), wait: WAIT_S });
@@ -223,7 +218,7 @@ class Changes {
     this.#message.textContent = events.length > CHANGES_SHOWN
       ? `The last ${CHANGES_SHOWN} of many changes. Some are left out.` : "";
     const row = (event) => element("tr", {}, element("td", {}, count(event.revision)),
-      element("td", {}, link(event.key, () => this.#show(event))),
+      element("td", {}, keyLink(event)),
       element("td", {}, event.type === "put" ? shortValue(event.value, event.valueBase64) : "deleted"));
     this.#rows.prepend(...events.slice(-CHANGES_SHOWN).reverse().map(row));
     while (this.#rows.childElementCount > CHANGES_SHOWN) this.#rows.lastElementChild.remove();

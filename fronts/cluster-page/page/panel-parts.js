@@ -1,7 +1,9 @@
 // What the panels have in common: lists that are read page by page, values, and requests that change something.
 
-import { DEPTH_CHANGES, jsonTokens, visible } from "./context.js";
+import { DEPTH_CHANGES, jsonTokens } from "./context.js";
 import { element as plainElement } from "./elements.js";
+import { markedName, markedValue, visible } from "./marks.js";
+import { currentRoute, hrefOf, navigate, onRoute } from "./route.js";
 
 export { svgElement } from "./elements.js";
 
@@ -59,6 +61,7 @@ export function ago(ms) {
 export function problemOf(error) {
   if (error.name === "TimeoutError") return "The node has not responded in time. Try again.";
   if (error instanceof TypeError) return "The node does not respond. Try again, or open the page of another node.";
+  if (error.code === "mismatch") return `${visible(error.message)} Open the key again to see its current value.`;
   return visible(error.message);
 }
 
@@ -126,7 +129,7 @@ export function valueView(text, base64) {
   let shown = 0;
   const show = (end) => {
     shown = end;
-    content.textContent = visible(whole.slice(0, end));
+    content.replaceChildren(markedValue(whole.slice(0, end)));
     more.hidden = end >= whole.length;
   };
   show(TEXT_LENGTH);
@@ -138,18 +141,22 @@ export function valueView(text, base64) {
 /** The beginning of a value in one line. */
 export function shortValue(text, base64) {
   if (base64 !== undefined) return element("span", { class: "note" }, `binary, ${size(bytesOf(base64).length)}`);
-  const line = text.slice(0, SHORT_LENGTH).replace(/\s+/g, " ");
-  return element("span", { class: "short" }, text.length > SHORT_LENGTH ? `${line}…` : line);
+  const line = text.slice(0, SHORT_LENGTH).replace(/\n\s*(?=\S)/g, " ");
+  return element("span", { class: "short" }, markedValue(text.length > SHORT_LENGTH ? `${line}…` : line));
 }
 
 export const facts = (pairs) => element("dl", { class: "facts" },
   ...pairs.filter(([, value]) => value !== null && value !== undefined)
     .map(([name, value]) => element("div", {}, element("dt", {}, name), element("dd", {}, value))));
 
+/** The head of a table. A name that begins with # is that of a column of numbers. */
+export const headOf = (...columns) => columns.map((name) =>
+  element("th", { scope: "col", class: name.startsWith("#") && "number" }, name.replace(/^#/, "")));
+
 /**
  * A table that is read page by page. `load(after)` returns `{ items, after }`, where `after` is null on the last page.
  * Several requests are sent for a page until it has `limit` items. `row(item)` returns the cells of a row. With
- * `details(item)`, the first cell is a button that shows more below the row.
+ * `details(item)`, the first cell is a button that shows more below the row. `columns` are as for `headOf`.
  */
 export class PagedTable {
   #options;
@@ -163,7 +170,7 @@ export class PagedTable {
   constructor(options) {
     this.#options = options;
     this.#more = button("More", () => this.#read(this.#after), { hidden: true });
-    const head = element("tr", {}, ...options.columns.map((name) => element("th", { scope: "col" }, name)));
+    const head = element("tr", {}, ...headOf(...options.columns));
     this.element = element("div", {}, element("div", { class: "scroll" },
       element("table", {}, element("thead", {}, head), this.#body)), this.#message, this.#more);
   }
@@ -202,14 +209,12 @@ export class PagedTable {
     this.#message.textContent = !isEmpty ? "" : next === null ? this.#options.empty : "Nothing found so far.";
   }
 
-  /** Replaces all rows. The focus and the mark of the selected one stay where they are. */
+  /** Replaces all rows. The focus stays where it is. */
   #replaceRows(rows) {
     const focused = this.#body.contains(document.activeElement) ? document.activeElement.textContent : null;
-    const current = this.#body.querySelector("[aria-current]")?.textContent;
     this.#body.replaceChildren(...rows);
-    for (const control of this.#body.querySelectorAll("button")) {
-      if (control.textContent === current) control.setAttribute("aria-current", "true");
-      if (control.textContent === focused) control.focus();
+    for (const control of this.#body.querySelectorAll("a, button")) {
+      if (control.textContent === focused) control.focus({ preventScroll: true });
     }
   }
 
@@ -217,7 +222,8 @@ export class PagedTable {
     const cells = this.#options.row(item);
     const row = element("tr");
     if (this.#options.details) cells[0] = this.#toggle(cells[0], row, item);
-    row.append(...cells.map((cell) => element("td", {}, cell ?? "")));
+    row.append(...cells.map((cell, index) =>
+      element("td", { class: this.#options.columns[index].startsWith("#") && "number" }, cell ?? "")));
     return row;
   }
 
@@ -249,7 +255,7 @@ export class PagedTable {
 export function searchField(label, placeholder, search) {
   let timer;
   const input = element("input", { type: "search", placeholder, autocomplete: "off", spellcheck: "false",
-    oninput: () => {
+    "aria-label": label, oninput: () => {
       clearTimeout(timer);
       timer = setTimeout(() => search(input.value), 250);
     } });
@@ -257,7 +263,7 @@ export function searchField(label, placeholder, search) {
     event.preventDefault();
     clearTimeout(timer);
     search(input.value);
-  } }, element("label", {}, `${label} `, input));
+  } }, input);
   return form;
 }
 
@@ -286,9 +292,9 @@ export async function accessTo(context, name) {
  * A button that changes something: it asks once and sends the request. Then it calls `done` with the response, or shows
  * in `message` why the request was refused.
  */
-export function changeButton(context, label, { question, send, message, done, attributes = {} }) {
+export function changeButton(context, label, { question, send, message, done, isDestructive = false }) {
   const control = button(label, async () => {
-    if (!await context.confirm(question(), label)) return;
+    if (!await context.confirm(question(), label, isDestructive)) return;
     control.disabled = true;
     message.className = "note";
     message.textContent = "";
@@ -300,34 +306,100 @@ export function changeButton(context, label, { question, send, message, done, at
     } finally {
       control.disabled = false;
     }
-  }, attributes);
+  }, { class: isDestructive && "danger" });
   return control;
 }
 
 export const messageLine = () => element("p", { class: "note", role: "status" });
 
-/** Calls `refresh` every `ms` milliseconds while the page is visible, and never twice at a time. */
-export function repeat(ms, refresh) {
+export const labelled = (label, field) => element("label", {}, `${label} `, field);
+
+/** A form that changes something: it asks once, calls `send` and then `done`, or shows why that was refused. */
+export function editForm(context, label, fields, { question, send, done, cancel = () => navigate(location.hash) }) {
+  const message = messageLine();
+  const onsubmit = async (event) => {
+    event.preventDefault();
+    if (!await context.confirm(question(), label)) return;
+    try {
+      await done(await send());
+    } catch (error) {
+      message.className = "bad";
+      message.textContent = problemOf(error);
+    }
+  };
+  return element("form", { class: "edit", onsubmit }, ...fields, message,
+    element("div", { class: "row" }, element("button", { class: "main" }, label), button("Cancel", () => cancel())));
+}
+
+/** Shows a form in place of the details. `back` is as for `detailHead`. */
+export function showForm(detail, title, form, back = {}) {
+  detail.replaceChildren(detailHead(title, back), form);
+  form.querySelector(":is(input, textarea):enabled")?.focus();
+}
+
+/** Calls `refresh` every `ms` milliseconds while `owner` is in the visible data view, and never twice at a time. */
+export function repeat(owner, ms, refresh) {
   const next = async () => {
-    if (!document.hidden) await refresh();
+    if (!owner.isConnected) return;
+    if (!document.hidden && currentRoute().view === "data") await refresh();
     setTimeout(next, ms);
   };
   setTimeout(next, ms);
 }
 
-/** A list on the left and what is selected in it on the right. */
-export function twoColumns(title, list, detail) {
-  const left = element("div", { class: "list" }, element("h2", {}, title), ...list);
-  return element("div", { class: "panel" }, left, detail);
+/** A heading with buttons at its right. */
+export const toolbar = (title, ...controls) =>
+  element("div", { class: "toolbar" }, element("h2", {}, title), ...controls);
+
+/** The place for what is selected. `hint` is shown while it is empty. */
+export const detailPane = (hint) => element("div", { class: "card detail", "data-hint": hint });
+
+/** The heading of the details. On a phone they replace the list, and a link leads `back` to that selection. */
+export const detailHead = (name, back, ...controls) => element("div", { class: "toolbar" },
+  element("h2", {}, anchor(hrefOf("data", back), { class: "back", "aria-label": "Back" }, "←"), markedName(name)),
+  ...controls);
+
+/** A list on the left, with further cards below it, and what is selected on the right. */
+export const twoColumns = (list, detail, ...cards) => element("div", { class: "panel" },
+  element("div", { class: "list" }, element("div", { class: "card" }, ...list), ...cards), detail);
+
+/** A link within the page. A click on the link to the current URL shows its content anew. */
+function anchor(href, attributes, ...content) {
+  const onclick = (event) => {
+    if (event.ctrlKey || event.metaKey || event.shiftKey) return;
+    event.preventDefault();
+    navigate(href);
+    if (matchMedia("(max-width: 800px)").matches) scrollTo(0, 0);
+  };
+  return element("a", { href, onclick, ...attributes }, ...content);
 }
 
-/** A name in a list that opens its details. */
-export function link(text, open) {
-  return button(text === "" ? "(empty)" : text, (event) => {
-    for (const other of document.querySelectorAll("button.link[aria-current]")) other.removeAttribute("aria-current");
-    event.currentTarget.setAttribute("aria-current", "true");
-    open();
-    // On a phone the details are below the list.
-    if (matchMedia("(max-width: 800px)").matches) document.querySelector(".panel .detail")?.scrollIntoView();
-  }, { class: "link" });
+/** Marks a link if the URL has all its parameters. */
+function markIfCurrent(link) {
+  const { parameters } = currentRoute();
+  const own = new URLSearchParams(link.hash.slice("#data?".length));
+  link.ariaCurrent = [...own].every(([name, value]) => parameters.get(name) === value) ? "true" : null;
+  return link;
+}
+onRoute(() => document.querySelectorAll("a.link").forEach(markIfCurrent));
+
+/** A name in a list, as a link to its details. */
+export const link = (name, selection) =>
+  markIfCurrent(anchor(hrefOf("data", selection), { class: "link" }, markedName(name)));
+
+/** The parameter for a key, which may be any bytes. */
+const keyParameter = ({ key, keyBase64 }) => (keyBase64 === undefined ? { key } : { keyBase64 });
+export const keyQuery = (item) => String(new URLSearchParams(keyParameter(item)));
+export const keyLink = (item, scope = {}) => link(item.key, { ...scope, ...keyParameter(item) });
+
+/** The key that the parameters of a URL name, or null. */
+export function keyIn(parameters) {
+  const keyBase64 = parameters.get("keyBase64");
+  if (keyBase64 === null) return parameters.has("key") ? { key: parameters.get("key") } : null;
+  try {
+    return { key: new TextDecoder().decode(bytesOf(keyBase64)), keyBase64 };
+  } catch {
+    // The node explains what is wrong with it.
+    return { key: keyBase64, keyBase64 };
+  }
 }

@@ -2,6 +2,7 @@
 
 import { button, element } from "./elements.js";
 import { problemOf } from "./panel-parts.js";
+import { currentRoute, onRoute } from "./route.js";
 
 const PANELS = {
   kv: () => import("./panel-kv.js"),
@@ -14,32 +15,34 @@ const PANELS = {
   dynamo: () => import("./panel-dynamo.js"),
 };
 
-const TITLES = { queue: "Queues", chat: "Rooms", shop: "Orders", market: "Orders", bank: "Payments" };
-
-/** Shows the panel of the system in `section` and a link to it in `menu`, once a report says which one runs. */
-export function openPanel(section, menu, context) {
+/** Shows the panel of the system in `section`, once its view is open and a report says which system runs. */
+export function openPanel(section, context) {
   const openOrExplain = (system) => open(section, context, system).catch((error) => section.replaceChildren(
-    element("p", { class: "bad" }, problemOf(error), " ", button("Try again", () => openOrExplain(system)))));
-  let user = context.user;
-  context.onReport(({ system }) => {
-    if (!(system in PANELS)) return;
+    element("p", { class: "card bad" }, problemOf(error), " ", button("Try again", () => openOrExplain(system)))));
+  const update = () => {
+    const system = context.report?.system;
+    if (!system || currentRoute().view !== "data") return;
     // A login in another part of the page changes what the panel may show.
-    if (section.dataset.isWaitingForLogin && context.user !== user) openOrExplain(system);
-    user = context.user;
-    if (section.dataset.system) return;
+    const isOtherUser = "user" in section.dataset && section.dataset.user !== String(context.user);
+    if (!section.dataset.system || isOtherUser) openOrExplain(system);
     section.dataset.system = system;
-    menu.prepend(element("a", { href: `#${section.id}` }, `${TITLES[system] ?? "Keys"} ↓`));
-    openOrExplain(system);
-  });
+  };
+  context.onReport(update);
+  onRoute(update);
 }
 
 async function open(section, context, system) {
-  delete section.dataset.isWaitingForLogin;
+  if (!(system in PANELS)) {
+    section.replaceChildren(element("p", { class: "card note" }, `This page cannot show the data of ${system}.`));
+    return;
+  }
   // Everybody may read the public rooms of a chat.
-  if (system !== "chat" && await context.needsLogin() && !await context.logIn()) {
-    section.dataset.isWaitingForLogin = "true";
-    section.replaceChildren(element("p", {}, "Log in to see what this cluster has stored. ",
-      button("Log in", () => open(section, context, system))));
+  delete section.dataset.user;
+  const isRefused = system !== "chat" && await context.needsLogin() && !await context.logIn();
+  section.dataset.user = context.user;
+  if (isRefused) {
+    section.replaceChildren(element("p", { class: "card" }, "Sign in to see what this cluster has stored. ",
+      button("Sign in", () => open(section, context, system), { class: "main" })));
     return;
   }
   const panel = await PANELS[system]();

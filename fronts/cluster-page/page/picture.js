@@ -3,7 +3,7 @@
 
 import { svgElement } from "./elements.js";
 
-const WIDTH = 640, RADIUS = 34;
+const WIDTH = 480, RADIUS = 32;
 /** The longest name that fits into a node. */
 const NAME_LENGTH_MAX = 7;
 
@@ -23,7 +23,9 @@ function shortNames(nodes) {
 /** Where the nodes are: on a ring. */
 const pointsOf = (nodes) => nodes.map((_, index) => {
   const angle = (index / nodes.length) * 2 * Math.PI - Math.PI / 2;
-  return nodes.length === 1 ? [WIDTH / 2, 60] : [WIDTH / 2 + 215 * Math.cos(angle), 175 + 135 * Math.sin(angle)];
+  const radius = nodes.length <= 3 ? 85 : 20 * Math.max(6, nodes.length);
+  return nodes.length === 1 ? [WIDTH / 2, 60]
+    : [WIDTH / 2 + 175 * Math.cos(angle), 40 + radius * (1 + Math.sin(angle))];
 });
 
 export class Picture {

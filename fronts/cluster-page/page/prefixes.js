@@ -1,5 +1,6 @@
 // Keys grouped by their prefixes, such as `users/` or `cart:`. A click on a prefix narrows the search to it.
 
+import { markedName } from "./marks.js";
 import { button, count, element } from "./panel-parts.js";
 
 /** How many prefixes are shown. */
@@ -18,7 +19,7 @@ const parentOf = (prefix) => /^(.*[^/:][/:])[/:]*[^/:]+[/:]*$/s.exec(prefix)?.[1
 
 /** The prefixes below the text of a search. */
 export class Prefixes {
-  element = element("p", { class: "prefixes", role: "group", "aria-label": "Prefixes" });
+  element = element("p", { class: "row prefixes", role: "group", "aria-label": "Prefixes" });
   #sample;
   #choose;
   #generation = 0;
@@ -43,7 +44,7 @@ export class Prefixes {
     }
     const largest = [...counts].sort(([, one], [, other]) => other - one).slice(0, PREFIXES_MAX);
     const buttons = largest.sort(([one], [other]) => (one < other ? -1 : 1)).map(([prefix, number]) => {
-      const control = button(prefix, () => this.#choose(prefix), { "data-prefix": prefix });
+      const control = button(markedName(prefix), () => this.#choose(prefix), { "data-prefix": prefix });
       const isExact = isComplete && !partial.includes(prefix);
       control.append(" ", element("small", {}, `(${count(number)}${isExact ? "" : "+"})`));
       return control;

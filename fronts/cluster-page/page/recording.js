@@ -35,7 +35,7 @@ async function open(context) {
     }
     // In a chat or a shop without root, everybody has full access, and the node says how to change that.
     const { root } = await accessTo(context);
-    explain(dialog, root ? error.message : ONLY_ROOT, button("Log in as root", logInAgain), " ");
+    explain(dialog, root ? error.message : ONLY_ROOT, button("Sign in as root", logInAgain), " ");
   }
 }
 

@@ -30,7 +30,7 @@ export class RingView {
   constructor(context) {
     this.#context = context;
     this.#refresh();
-    repeat(REFRESH_MS, () => this.#refresh());
+    repeat(this.element, REFRESH_MS, () => this.#refresh());
   }
 
   /**
@@ -92,7 +92,7 @@ function picture({ members, partitions, movement }, marked) {
   const step = Math.min(22, (OUTER - INNER) / members.length);
   const circles = members.map((member, position) => {
     const radius = OUTER - (position + 0.5) * step;
-    const attributes = { class: `member-${position % COLOURS}${member.suspected ? " suspected" : ""}`,
+    const attributes = { class: `series-${position % COLOURS}${member.suspected ? " suspected" : ""}`,
       "stroke-width": 0.8 * step };
     return svgElement("g", attributes, svgElement("title", {}, member.name),
       svgElement("circle", { cx: CENTER, cy: CENTER, r: radius }),
@@ -100,7 +100,7 @@ function picture({ members, partitions, movement }, marked) {
       svgElement("path", { d: arcs(partitions, position, radius) }));
   });
   const ends = [INNER - 6, CENTER].map((radius) => point(radius, ((marked ?? 0) + 0.5) / partitions.length));
-  const mark = marked === null ? [] : [svgElement("path", { class: "mark", d: `M${ends.join("L")}` }),
+  const mark = marked === null ? [] : [svgElement("path", { class: "pointer", d: `M${ends.join("L")}` }),
     svgElement("text", { x: CENTER, y: CENTER + 4 }, `partition ${marked}`)];
   return svgElement("svg", { viewBox: `0 0 ${2 * CENTER} ${2 * CENTER}`, role: "img",
     "aria-label": "The partitions of each node. The table has their numbers." }, ...circles, ...mark);
@@ -115,10 +115,10 @@ function membersTable({ members, partitions, movement }) {
     : movement?.joining.includes(name) ? "joining" : part;
   /** @type {(member: Member, position: number) => HTMLElement} */
   const row = (member, position) => element("tr", {},
-    element("td", {}, element("span", { class: `swatch member-${position % COLOURS}` }), member.name),
+    element("td", {}, element("span", { class: `swatch series-${position % COLOURS}` }), member.name),
     element("td", {}, stored(partitions, position), movement ? ` → ${stored(movement.partitions, position)}` : ""),
     element("td", member.suspected ? { class: "bad" } : {}, stateOf(member)));
-  const head = ["node", "partitions", "state"].map((name) => element("th", { scope: "col" }, name));
+  const head = ["Node", "Partitions", "State"].map((name) => element("th", { scope: "col" }, name));
   return element("table", {}, element("tr", {}, ...head), ...members.map(row));
 }
 

@@ -2,14 +2,16 @@
 //!
 //! ```text
 //!   main.js ── context.js ─▶ the node: requests, login, confirmation, the latest report
+//!      ├─ route.js       the view and the selection, in the fragment of the URL
+//!      ├─ tiles.js       the main figures
 //!      ├─ findings.js    what is wrong, and what to do
 //!      ├─ nodes.js       the nodes, their connections and their logs; picture.js draws them
-//!      ├─ charts.js      the metrics of the last quarter of an hour
+//!      ├─ charts.js      the metrics of the last quarter of an hour; chart.js draws one
 //!      ├─ panels.js      what the system has stored; ring.js draws where the store without a leader has it
 //!      ├─ controls.js    faults, on a cluster of `archipel up`: they are chosen in the same picture
 //!      └─ recording.js   the last inputs of all nodes
 //! ```
-//! The page has no framework. `elements.js` and `palette.css` are those of `archipel play`; the program adds them.
+//! The page has no framework. `elements.js` and `base.css` are those of `archipel play`; the program adds them.
 
 use front::PageFile;
 
@@ -32,12 +34,14 @@ pub const FILES: &[PageFile] = files! {
     "index.html": HTML;
     "clients.js": SCRIPT;
     "cluster.css": CSS;
+    "chart.js": SCRIPT;
     "charts.js": SCRIPT;
+    "consumers.js": SCRIPT;
     "context.js": SCRIPT;
-    "controls.css": CSS;
     "controls.js": SCRIPT;
     "findings.js": SCRIPT;
     "main.js": SCRIPT;
+    "marks.js": SCRIPT;
     "nodes.js": SCRIPT;
     "panel-chat.js": SCRIPT;
     "panel-dynamo.js": SCRIPT;
@@ -52,6 +56,10 @@ pub const FILES: &[PageFile] = files! {
     "prefixes.js": SCRIPT;
     "recording.js": SCRIPT;
     "ring.js": SCRIPT;
+    "route.js": SCRIPT;
+    "store-editor.js": SCRIPT;
+    "tiles.js": SCRIPT;
+    "units.js": SCRIPT;
 };
 
 #[cfg(test)]
@@ -59,7 +67,7 @@ mod tests {
     use super::FILES;
 
     /// Files that the program adds.
-    const ADDED: [&str; 2] = ["elements.js", "palette.css"];
+    const ADDED: [&str; 2] = ["elements.js", "base.css"];
 
     #[test]
     fn every_file_to_which_the_page_refers_exists() {

@@ -303,7 +303,7 @@ impl Front {
         let deadline = Instant::now() + self.limits.client_timeout;
         let route_match = find(self.api, &head.method, head.uri.path());
         let body = body::receive(&head.headers, incoming, deadline, &self.request_memory).await?;
-        let RouteMatch { route, path_parameter } = route_match?;
+        let RouteMatch { route, path_parameter } = route_match?.with_dots(&head.headers);
         if !self.is_open() && !route.action.is_node_info() {
             return Err(outcome::not_open());
         }

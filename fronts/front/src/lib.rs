@@ -35,6 +35,7 @@ pub mod method_metrics;
 mod node_handle;
 mod observe;
 pub mod origin;
+pub mod other_nodes;
 pub mod outcome;
 mod pages;
 pub mod parse_time;

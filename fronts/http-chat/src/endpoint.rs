@@ -50,7 +50,8 @@ static PAGE: LazyLock<String> = LazyLock::new(|| {
         include_str!("page/main.js"),
     );
     let page = include_str!("page/page.html");
-    page.replace("%STYLE%", include_str!("page/style.css")).replace("%SCRIPT%", script)
+    let style = concat!(include_str!("../../front/base.css"), include_str!("page/style.css"));
+    page.replace("%STYLE%", style).replace("%SCRIPT%", script)
 });
 
 /// Placeholder in the page for the nonce of its content security policy. Only scripts with the nonce are run.

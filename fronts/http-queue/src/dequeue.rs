@@ -7,10 +7,10 @@ use queue::{Query, Response, TASKS_PER_ENTRY_MAX};
 use tokio::time::timeout;
 
 use super::{
-    Action, DEFAULT_QUEUE, LeaseOptions, TakeFilter, TimedDelivery, fields, invalid_error, json,
-    lease, permissions, service, write_error,
+    Action, Consumer, DEFAULT_QUEUE, LeaseOptions, TakeFilter, TimedDelivery, fields,
+    invalid_error, json, lease, permissions, service, write_error,
 };
-use front::{Front, api_request::ApiRequest, error::ApiError, response};
+use front::{Front, access, api_request::ApiRequest, error::ApiError, response};
 
 /// The longest time that a request may wait for a task, in seconds.
 pub(super) const WAIT_S_MAX: u64 = 300;
@@ -21,11 +21,18 @@ pub(super) async fn dequeue(
     front: &Front,
     request: &ApiRequest,
 ) -> Result<response::ApiResponse, ApiError> {
-    let filter = take_filter(request)?;
+    let filter = Arc::new(take_filter(request)?);
     let lease_options =
         LeaseOptions { lease_ms: fields::query_time_ms(request, "leaseMs")?, holder: None };
     let count = task_limit(request)?;
-    let deliveries = match wait_time(request)? {
+    let wait = wait_time(request)?;
+    let consumer_request = service(front).consumers.begin_request(Consumer {
+        protocol: "http",
+        address: request.client.address,
+        user: access::authenticate(front, request).await?.map(|caller| caller.user),
+        filter: Arc::clone(&filter),
+    });
+    let deliveries = match wait {
         Duration::ZERO => {
             let deliveries =
                 service(front).take_now(&filter, lease_options, count.unwrap_or(1)).await;
@@ -35,6 +42,7 @@ pub(super) async fn dequeue(
             wait_for((front, request), filter, lease_options, (count.unwrap_or(1), wait)).await?
         }
     };
+    consumer_request.count_deliveries(&deliveries);
     if deliveries.is_empty() {
         return Ok(response::ApiResponse::empty(StatusCode::NO_CONTENT));
     }
@@ -48,11 +56,11 @@ pub(super) async fn dequeue(
 /// Waits in the queue for the first task, and takes others that are ready by then.
 async fn wait_for(
     (front, request): (&Front, &ApiRequest),
-    filter: TakeFilter,
+    filter: Arc<TakeFilter>,
     lease_options: LeaseOptions,
     (count, wait): (u32, Duration),
 ) -> Result<Vec<TimedDelivery>, ApiError> {
-    let (service, filter) = (service(front), Arc::new(filter));
+    let service = service(front);
     let mut waiter = service.wait(&filter, lease_options);
     let first = tokio::select! {
         // Permissions are checked first: a user who has lost them must not get a task that has just arrived.

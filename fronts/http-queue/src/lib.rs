@@ -17,6 +17,7 @@
 //! DELETE /dead?queue=                         200 {purged}
 //! POST   /dead/retry?queue=                   200 {retried}
 //! POST   /dead/{id}/retry                     200
+//! GET    /consumers?queue=                    200 {consumers, unreachable}
 //! GET    /queues                              200 {queues, after}
 //! GET    /queues/{name}                       200 counts and settings
 //! PUT    /queues/{name}  {maxLength, ...}     200
@@ -25,6 +26,7 @@
 //! A response with status 202 means that the task is on a majority of disks. A worker that takes a task gets a lease on
 //! it. The lease's token proves that the task is leased to this worker, until the lease expires.
 
+mod consumers;
 mod dead_letters;
 mod delivery;
 mod dequeue;
@@ -45,8 +47,8 @@ mod tasks;
 
 pub use metrics::write as write_metrics;
 pub use service::{
-    LeaseOptions, QueueService, RETRY_PAUSE, RequestFailure, TakeFilter, TimedDelivery, WaitGuard,
-    timed_deliveries, unexpected_response_failure,
+    Consumer, ConsumerRequest, Consumers, LeaseOptions, QueueService, RETRY_PAUSE, RequestFailure,
+    TakeFilter, TimedDelivery, WaitGuard, timed_deliveries, unexpected_response_failure,
 };
 pub use system::WorkQueue;
 pub use table::ROUTES;
@@ -90,6 +92,7 @@ async fn respond(
         Action::Purge => dead_letters::purge(front, request).await,
         Action::RetryAll => dead_letters::retry_all(front, request).await,
         Action::Retry => dead_letters::retry(front, request).await,
+        Action::Consumers => consumers::list(front, request).await,
         Action::Queues => queues::list(front, request).await,
         Action::Queue => queues::get(front, request).await,
         Action::Configure => queues::configure(front, request).await,

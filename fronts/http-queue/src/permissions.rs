@@ -88,7 +88,7 @@ async fn required_access(
         Action::Complete | Action::Fail | Action::Extend | Action::Release => {
             (Access::Read, queue_of_task(front, task_id(request)?).await?)
         }
-        Action::Queues => (Access::Read, Vec::new()),
+        Action::Queues | Action::Consumers => (Access::Read, Vec::new()),
         // Totals over all queues reveal nothing about a single one.
         Action::Stats if request.query.get("queue").is_none() => (Access::Read, Vec::new()),
         Action::Peek | Action::Stats | Action::Tasks => (Access::Read, queues_named(request)),

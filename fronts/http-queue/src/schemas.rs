@@ -134,6 +134,28 @@ pub(super) const TASK: Schema = Named(
     ]),
 );
 
+pub(super) const CONSUMERS: Schema = Object(&[
+    Field::new(
+        "consumers",
+        Array(&CONSUMER),
+        "Workers with the same node, protocol, address, user, queues and types are one consumer. It stays listed for \
+         a minute after its last request, plus the length of its last lease.",
+    ),
+    Field::new("unreachable", Array(&Text), "The nodes whose consumers are missing."),
+]);
+
+const CONSUMER: Schema = Object(&[
+    Field::new("node", Text, "The node that it asks."),
+    Field::new("protocol", Enum(&["http", "beanstalkd"]), ""),
+    Field::new("address", Nullable(&Text), "Its IP address."),
+    Field::new("user", Nullable(&Text), ""),
+    Field::new("queues", Array(&Text), "Those of its queues that you may read."),
+    Field::new("types", Array(&Text), "The task types that it takes; empty for all."),
+    Field::new("waiting", COUNT, "How many of its requests wait for a task now."),
+    Field::new("delivered", COUNT, "How many tasks it got since it is listed."),
+    Field::new("idleMs", COUNT, "How long ago its last request ended; 0 while one waits."),
+]);
+
 const ATTEMPT: Schema = Object(&[
     Field::new("delivery", COUNT, ""),
     Field::new("startedAt", COUNT, "In milliseconds since 1970."),

@@ -8,8 +8,8 @@ use super::{
     dequeue::{WAIT_S_MAX, wait_time},
     fields::TIME_MS_MAX,
     schemas::{
-        DELETED, LEASE, NAME, NEW_TASK, PAUSED, PRIORITY, PUT, QUEUE, QUEUE_COUNTS, RETRIED,
-        SETTINGS, SETTINGS_RESPONSE, SETTLED_TASK, STATE, STATS, TAKEN_TASK, TASK,
+        CONSUMERS, DELETED, LEASE, NAME, NEW_TASK, PAUSED, PRIORITY, PUT, QUEUE, QUEUE_COUNTS,
+        RETRIED, SETTINGS, SETTINGS_RESPONSE, SETTLED_TASK, STATE, STATS, TAKEN_TASK, TASK,
     },
 };
 use front::{
@@ -42,6 +42,7 @@ pub(super) enum Action {
     Purge,
     RetryAll,
     Retry,
+    Consumers,
     Queues,
     Queue,
     Configure,
@@ -167,6 +168,12 @@ pub const ROUTES: &[Route] = &[
         .responses(&[ResponseSpec::ok(Object(&[Field::new("retried", COUNT, "")]))]),
     post("/dead/{id}/retry", &Action::Retry, "Retry one dead letter")
         .responses(&[ResponseSpec::ok(RETRIED)]),
+    get("/consumers", &Action::Consumers, "List the clients that ask for tasks")
+        .query(&[
+            Field::optional("queue", NAME, "Only the consumers of this queue."),
+            Field::optional("local", Boolean, "If true, the other nodes are not asked for theirs."),
+        ])
+        .responses(&[ResponseSpec::ok(CONSUMERS)]),
     get("/queues", &Action::Queues, "List all queues")
         .query(&[
             LIMIT,

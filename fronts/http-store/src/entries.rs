@@ -11,7 +11,7 @@ use front::{
 };
 use kernel::{ClusterTime, FatalError, ReadView};
 use serde_json::{Map, Value, json};
-use store::{ListedKey, ReadConditions, Reply, ReplyLimits, RespItem, glob};
+use store::{DATABASES, ListedKey, ReadConditions, Reply, ReplyLimits, RespItem, glob};
 
 use super::{
     ReplicatedStore, may_count_keys,
@@ -38,14 +38,14 @@ pub(super) async fn list(
     let pattern = Bytes::copy_from_slice(request.query.get("pattern").unwrap_or("*").as_bytes());
     let kind = request.query.get("type").map(str::to_owned);
     let after = request.query.number("after", u64::MAX)?.unwrap_or(0);
-    let limit = limit(request)?;
+    let (limit, database) = (limit(request)?, database(request)?);
     let system = front.system::<ReplicatedStore>();
     let (users, now) = (system.users.clone(), system.service.cluster_time());
     let consistency = consistency(front, request, caller.as_ref())?;
     let view = read_view(front, request, consistency).await?;
     let counts_all = (users.as_ref().zip(caller.as_ref()))
         .is_none_or(|(users, caller)| may_count_keys(users, &caller.user));
-    let mut page = read_blocking(move || {
+    let (mut page, databases) = read_blocking(move || {
         let may_read = |key: &Bytes| match (&users, &caller) {
             (Some(users), Some(caller)) => {
                 users.is_allowed(&caller.user, Access::Read, std::slice::from_ref(key))
@@ -56,7 +56,9 @@ pub(super) async fn list(
         let is_wanted = |listed: &ListedKey| {
             has_type(listed) && glob::matches(&pattern, &listed.key) && may_read(&listed.key)
         };
-        store::list_keys(&view, (0, after), (limit, KEYS_SEARCHED_MAX), now, is_wanted)
+        let page =
+            store::list_keys(&view, (database, after), (limit, KEYS_SEARCHED_MAX), now, is_wanted)?;
+        Ok((page, store::store_info(&view)?.keys))
     })
     .await?;
     // The store reads several keys at a time, so it can have found too many.
@@ -68,7 +70,10 @@ pub(super) async fn list(
     // Positions can be too large for exact JSON numbers, so they are texts.
     let after = page.next.map(|next| next.to_string());
     let total = if counts_all { page.total } else { keys.len() as u64 };
-    let body = json!({ "keys": keys, "after": after, "total": total, "countsAll": counts_all });
+    let mut body = json!({ "keys": keys, "after": after, "total": total, "countsAll": counts_all });
+    if counts_all {
+        body["databases"] = databases.into();
+    }
     Ok(ApiResponse::ok(&body))
 }
 
@@ -80,13 +85,17 @@ pub(super) async fn get(
 ) -> Result<ApiResponse, ApiError> {
     let key = request.key()?;
     let after = Cursor::parse(request.query.get("after"))?;
-    let limit = limit(request)?;
+    let (limit, database) = (limit(request)?, database(request)?);
     let now = front.system::<ReplicatedStore>().service.cluster_time();
     let consistency = consistency(front, request, caller.as_ref())?;
     let view = read_view(front, request, consistency).await?;
     let (name, start) = (key.clone(), after.clone());
-    let found = read_blocking(move || read_part(&view, &name, &start, limit, now)).await?;
-    let Some((listed, reply)) = found else {
+    let found = read_blocking(move || {
+        let (_, revision) = store::key_status(&view, database, &name)?;
+        Ok((read_part(&view, (database, &name), &start, limit, now)?, revision))
+    })
+    .await?;
+    let (Some((listed, reply)), revision) = found else {
         return Err(missing_key(&String::from_utf8_lossy(&key)));
     };
     if let RespItem::Error(text) = RespItem::next(&mut &reply[..]) {
@@ -94,6 +103,7 @@ pub(super) async fn get(
     }
     let (items, next) = part::items(&listed, &after, &reply);
     let mut body = key_json(&listed);
+    body["revision"] = revision.into();
     body["items"] = items.into();
     body["after"] = next.into();
     Ok(ApiResponse::ok(&body))
@@ -102,12 +112,12 @@ pub(super) async fn get(
 /// The key and the reply to the command that reads a part of its value; `None` if there is no such key.
 fn read_part(
     view: &ReadView,
-    key: &Bytes,
+    (database, key): (u8, &Bytes),
     after: &Cursor,
     limit: usize,
     now: ClusterTime,
 ) -> Result<Option<(ListedKey, Bytes)>, FatalError> {
-    let Some(listed) = store::find_key(view, 0, key, now)? else {
+    let Some(listed) = store::find_key(view, database, key, now)? else {
         return Ok(None);
     };
     let mut count = limit;
@@ -117,7 +127,7 @@ fn read_part(
             ReplyLimits { stop_after_bytes: usize::MAX, reply_bytes_max: Some(READ_BYTES_MAX) };
         let mut reply = Reply::default();
         let conditions = ReadConditions { seed: 0, cluster_time: now };
-        store::run_read_only_within(view, 0, &[args], conditions, (&mut reply, limits))?;
+        store::run_read_only_within(view, database, &[args], conditions, (&mut reply, limits))?;
         // Long items leave room for few of them.
         if reply.bytes.starts_with(b"-OOM") && count > 1 {
             count = (count / 8).max(1);
@@ -125,6 +135,12 @@ fn read_part(
         }
         return Ok(Some((listed, reply.bytes.into())));
     }
+}
+
+/// The database that the request names.
+pub(super) fn database(request: &ApiRequest) -> Result<u8, ApiError> {
+    let number = request.query.number("database", u64::from(DATABASES) - 1)?.unwrap_or(0);
+    Ok(u8::try_from(number).expect("there are few databases"))
 }
 
 fn limit(request: &ApiRequest) -> Result<usize, ApiError> {

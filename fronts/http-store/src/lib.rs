@@ -11,9 +11,14 @@
 //! GET    /keys?pattern=        200 {totalKeys, keys}
 //! GET    /entries?pattern=     200 {keys: [{key, type, length}], after, total}
 //! GET    /entry?key=           200 {key, type, length, items, after}: a part of a value of any type
+//! PUT    /entry?key=  {type, value, field?, score?, position?}      200 {revision}: writes a string or an item
+//! DELETE /entry?key=  {type?, value?, field?, position?, id?}       200 {revision}: removes an item, or the key
+//! POST   /entry/expire?key=  {ttlSeconds}                           200 {revision}
+//!        ?database=            for /entries and /entry; 0 by default
 //!        ?forward=false        503 with the leader's address, unless this node leads
 //! ```
 
+mod edit;
 mod entries;
 mod leader;
 mod metrics;
@@ -57,6 +62,9 @@ async fn respond(
         Action::Keys => read::keys(front, request, caller).await,
         Action::Entries => entries::list(front, request, caller).await,
         Action::Entry => entries::get(front, request, caller).await,
+        Action::WriteItem | Action::RemoveItem | Action::Expire => {
+            edit::change(front, request, caller, action).await
+        }
         Action::Put => write::put(front, request, caller).await,
         Action::Delete => write::delete(front, request, caller).await,
     }

@@ -10,11 +10,11 @@ use front::{
     level::ConsistencyLevel,
 };
 use store::{
-    Permissions,
+    CommandArgs, Permissions,
     commands::{CommandSpec, lookup_command},
 };
 
-use super::{ReplicatedStore, table::Action};
+use super::{ReplicatedStore, edit, table::Action};
 
 /// True if a user may run a command. Commands inside scripts are checked when the script runs them.
 #[must_use]
@@ -65,12 +65,23 @@ pub(super) async fn check(
     };
     let caller = access::authenticate(front, request).await?.ok_or_else(access::unauthenticated)?;
     let key = match action {
-        Action::Entry => request.key()?,
+        Action::Entry | Action::WriteItem | Action::RemoveItem | Action::Expire => request.key()?,
         _ => Bytes::copy_from_slice(request.path_parameter.as_bytes()),
     };
     let name: &[u8] = match action {
         // It lists only the keys that the caller may read.
         Action::Entries => return Ok(Some(caller)),
+        Action::WriteItem | Action::RemoveItem | Action::Expire => {
+            let is_permitted = |CommandArgs(args): &CommandArgs| {
+                let spec = lookup_command(&args[0]).expect("the store has this command");
+                is_allowed(users, &caller.user, spec, args)
+            };
+            if edit::commands(request, action)?.iter().all(is_permitted) {
+                return Ok(Some(caller));
+            }
+            let key = String::from_utf8_lossy(&key);
+            return Err(ApiError::forbidden(format!("{} may not write {key:?}.", caller.user)));
+        }
         Action::Get | Action::Entry => b"get",
         Action::Put => b"set",
         Action::Delete => b"del",
@@ -84,7 +95,7 @@ pub(super) async fn check(
     let operation = match action {
         Action::Keys | Action::Entries => "list all keys".to_owned(),
         Action::Get | Action::Entry => format!("read {:?}", String::from_utf8_lossy(&key)),
-        Action::Put | Action::Delete => format!("write {:?}", request.path_parameter),
+        _ => format!("write {:?}", request.path_parameter),
     };
     Err(ApiError::forbidden(format!("{} may not {operation}.", caller.user)))
 }

@@ -13,7 +13,9 @@ use front::{
     },
 };
 
-use super::{entries::PAGE_MAX, part::Cursor};
+use store::DATABASES;
+
+use super::{edit::POSITION_MAX, entries::PAGE_MAX, part::Cursor};
 
 /// What a request does.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -24,6 +26,9 @@ pub(super) enum Action {
     Keys,
     Entries,
     Entry,
+    WriteItem,
+    RemoveItem,
+    Expire,
 }
 
 impl route::Action for Action {
@@ -72,6 +77,7 @@ pub const ROUTES: &[Route] = &[
         .query(&[
             Field::optional("pattern", Text, "Only keys that match this glob pattern."),
             Field::optional("type", TYPES, "Only keys with values of this type."),
+            DATABASE,
             LIMIT,
             Field::optional("after", IntegerText, "The `after` of the previous page."),
             CONSISTENCY,
@@ -89,17 +95,62 @@ pub const ROUTES: &[Route] = &[
                 "The number of all keys if you may read all of them; otherwise of those on this page.",
             ),
             Field::new("countsAll", Boolean, "True if `total` is the number of all keys."),
+            Field::optional("databases", Array(&COUNT), "The number of keys in each database, if you may read all keys."),
         ]))]),
     Route::get("/entry", &Action::Entry, "Read a part of a value of any type")
         .query(&[
-            Field::optional("key", Text, ""),
-            Field::optional("keyBase64", Text, "The key in base64, if it is not valid UTF-8."),
+            KEY_PARAMETER,
+            KEY_BASE64_PARAMETER,
+            DATABASE,
             LIMIT,
             Field::optional("after", Pattern(Cursor::PATTERN), "The `after` of the previous part."),
             CONSISTENCY,
         ])
         .responses(&[ResponseSpec::ok(VALUE_PART)]),
+    Route::new(RouteMethod::Put, "/entry", &Action::WriteItem, "Write a string, or an item of another type")
+        .query(CHANGED_KEY)
+        .body(&[
+            TYPE,
+            Field::new("value", Text, "The string, item or member. The key keeps its time to live."),
+            FIELD,
+            Field::optional("score", Text, "The score in a sorted set."),
+            POSITION,
+        ])
+        .responses(&[ResponseSpec::ok(CHANGED)])
+        .refusals(&[409, 504]),
+    Route::new(RouteMethod::Delete, "/entry", &Action::RemoveItem, "Remove an item, or without a body the whole key")
+        .query(CHANGED_KEY)
+        .body(&[
+            Field::optional("type", Enum(&["list", "hash", "set", "zset", "stream"]), ""),
+            Field::optional("value", Text, "The member of a set or a sorted set."),
+            Field::optional("field", Text, "The field of a hash."),
+            Field::optional("id", Text, "The id of a stream's entry."),
+            POSITION,
+        ])
+        .responses(&[ResponseSpec::ok(CHANGED)])
+        .refusals(&[409, 504]),
+    Route::new(RouteMethod::Post, "/entry/expire", &Action::Expire, "Set the time to live of a key")
+        .query(CHANGED_KEY)
+        .body(&[Field::new("ttlSeconds", Nullable(&Integer(1, SECONDS_MAX)), "Null if the key should not expire.")])
+        .responses(&[ResponseSpec::ok(CHANGED)])
+        .refusals(&[409, 504]),
 ];
+
+const KEY_PARAMETER: Field = Field::optional("key", Text, "");
+const KEY_BASE64_PARAMETER: Field =
+    Field::optional("keyBase64", Text, "The key in base64, if it is not valid UTF-8.");
+const DATABASE: Field = Field::optional(
+    "database",
+    Integer(0, DATABASES as u64 - 1),
+    "The database, as for SELECT; 0 by default.",
+);
+const CHANGED_KEY: &[Field] = &[KEY_PARAMETER, KEY_BASE64_PARAMETER, DATABASE, EXPECT];
+const POSITION: Field = Field::optional(
+    "position",
+    Integer(0, POSITION_MAX),
+    "The position in a list, from 0. A write without it appends.",
+);
+const CHANGED: Schema = Object(&[Field::new("revision", COUNT, "The log entry of the change.")]);
 
 const LIMIT: Field = Field::optional("limit", Integer(0, PAGE_MAX), "The most items to return.");
 const NEXT: Field =
@@ -135,6 +186,7 @@ const VALUE_PART: Schema = Object(&[
     TYPE,
     LENGTH,
     EXPIRES_IN_MS,
+    Field::new("revision", COUNT, "The log entry that wrote the key last, for `expect`."),
     Field::new(
         "items",
         Array(&Object(&[

@@ -13,7 +13,7 @@ use front::{
 use hyper::{StatusCode, header::HeaderValue};
 use kernel::Session;
 use serde_json::{json, value::RawValue};
-use store::{Batch, RespItem, WatchedKey};
+use store::{Batch, CommandArgs, RespItem, WatchedKey};
 
 use super::{
     CATCH_UP_TIMEOUT, ReplicatedStore, RetryBudget, leader,
@@ -51,7 +51,10 @@ pub(super) async fn put(
     let body = |success: bool, more| {
         with_value(&json!({"success": success, "key": key}), json.get(), more)
     };
-    match execute(front, request, caller, &args).await? {
+    let ack = write_concern(front, request, caller.as_ref())?;
+    match execute(front, request, caller, key_in_path(request), vec![command_args(&args)], ack)
+        .await?
+    {
         Some(WriteResult { revision, .. }) => {
             let response = ApiResponse::json_text(body(true, &json!({})));
             Ok(with_seen(response.header(REVISION, HeaderValue::from(revision)), revision))
@@ -67,7 +70,9 @@ pub(super) async fn delete(
 ) -> Result<ApiResponse, ApiError> {
     let key = request.path_parameter.as_str();
     let body = json!({"success": true, "key": key});
-    match execute(front, request, caller, &[b"del", key.as_bytes()]).await? {
+    let commands = vec![command_args(&[b"del", key.as_bytes()])];
+    let ack = write_concern(front, request, caller.as_ref())?;
+    match execute(front, request, caller, key_in_path(request), commands, ack).await? {
         Some(WriteResult { count: 0, .. }) => Err(missing_key(key)),
         Some(WriteResult { revision, .. }) => Ok(with_seen(ApiResponse::ok(&body), revision)),
         None => {
@@ -77,28 +82,32 @@ pub(super) async fn delete(
     }
 }
 
+/// The database and the key of a request that names its key in the path.
+fn key_in_path(request: &ApiRequest) -> (u8, Bytes) {
+    (0, Bytes::copy_from_slice(request.path_parameter.as_bytes()))
+}
+
 /// The response to a write that was sent to the leader and whose outcome is unknown.
 fn accepted_response(body: String) -> ApiResponse {
     ApiResponse::json_text(body).with_status(StatusCode::ACCEPTED)
 }
 
 /// The result of a write.
-struct WriteResult {
+pub(super) struct WriteResult {
     /// How many keys were deleted; 1 for other commands.
     count: i64,
     /// The log entry of the write.
-    revision: i64,
+    pub(super) revision: i64,
 }
 
-/// Executes a command and waits as the client wants; nothing if it does not wait for the outcome.
-async fn execute(
+/// What the client wants a write to wait for.
+fn write_concern(
     front: &Front,
     request: &ApiRequest,
-    caller: Option<AuthenticatedUser>,
-    args: &[&[u8]],
-) -> Result<Option<WriteResult>, ApiError> {
+    caller: Option<&AuthenticatedUser>,
+) -> Result<WriteConcern, ApiError> {
     let ack = match request.query.get("ack") {
-        None => permissions::default_level(front, caller.as_ref()).write,
+        None => permissions::default_level(front, caller).write,
         Some(name) => WriteConcern::of(name).ok_or_else(|| {
             let message = format!(
                 "There is no acknowledgement level {name:?}. Choose majority, all or leader."
@@ -106,11 +115,30 @@ async fn execute(
             ApiError::bad_request("bad_query", message)
         })?,
     };
-    let watched = expected_revision(request)?;
+    Ok(ack)
+}
+
+/// Executes commands on a key in one step, and waits as the client wants; nothing if it does not wait for the outcome.
+pub(super) async fn execute(
+    front: &Front,
+    request: &ApiRequest,
+    caller: Option<AuthenticatedUser>,
+    (database, key): (u8, Bytes),
+    mut commands: Vec<CommandArgs>,
+    ack: WriteConcern,
+) -> Result<Option<WriteResult>, ApiError> {
+    let watched = expected_revision(request)?.map(|revision| WatchedKey {
+        database,
+        key: key.clone(),
+        revision,
+    });
     leader::check_forward(front, request)?;
+    let command_count = commands.len();
+    commands.push(command_args(&[b"revision"]));
     let batch = Batch {
+        database,
         watched: watched.iter().cloned().collect(),
-        commands: vec![command_args(args), command_args(&[b"revision"])],
+        commands,
         ..Batch::default()
     };
     let service = &front.system::<ReplicatedStore>().service;
@@ -130,11 +158,14 @@ async fn execute(
     let reply = service.write(batch, session, budget).await.map_err(outcome::write_error)?;
     let mut rest = &reply[..];
     let count = match RespItem::next(&mut rest) {
-        RespItem::Nothing => return Err(mismatch_error(front, &request.path_parameter).await),
+        RespItem::Nothing => return Err(mismatch_error(front, database, key).await),
         RespItem::Error(text) => return Err(refusal_error(text)),
         RespItem::Integer(count) => count,
         _ => 1,
     };
+    for _ in 1..command_count {
+        RespItem::next(&mut rest);
+    }
     let result = WriteResult { count, revision: next_integer(&mut rest) };
     if ack == WriteConcern::All {
         let entry = u64::try_from(result.revision).expect("entries count from 1");
@@ -149,7 +180,7 @@ async fn execute(
 }
 
 /// What the key must be for the write: absent, or last written by a certain log entry.
-fn expected_revision(request: &ApiRequest) -> Result<Option<WatchedKey>, ApiError> {
+fn expected_revision(request: &ApiRequest) -> Result<Option<u64>, ApiError> {
     let revision = match request.query.get("expect") {
         None => return Ok(None),
         Some("absent") => 0,
@@ -159,14 +190,12 @@ fn expected_revision(request: &ApiRequest) -> Result<Option<WatchedKey>, ApiErro
             ApiError::bad_request("bad_expect", message)
         })?,
     };
-    let key = Bytes::copy_from_slice(request.path_parameter.as_bytes());
-    Ok(Some(WatchedKey { database: 0, key, revision }))
+    Ok(Some(revision))
 }
 
-async fn mismatch_error(front: &Front, key: &str) -> ApiError {
-    let key = Bytes::copy_from_slice(key.as_bytes());
+async fn mismatch_error(front: &Front, database: u8, key: Bytes) -> ApiError {
     let view = front.system::<ReplicatedStore>().service.local_view().await;
-    let revisions = view.ok().and_then(|view| store::key_revisions(&view, 0, &[key]).ok());
+    let revisions = view.ok().and_then(|view| store::key_revisions(&view, database, &[key]).ok());
     let revision = revisions.and_then(|revisions| Some(revisions.first()?.revision)).unwrap_or(0);
     let message = match revision {
         0 => "The key does not exist, so nothing was changed.",

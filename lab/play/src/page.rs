@@ -57,7 +57,7 @@ pub fn page_files(modules: Option<ModuleNames<'_>>) -> Vec<PageFile> {
     let module_line = modules.map_or_else(String::new, |ModuleNames { cluster, store }| {
         MODULE_LINE.replace("cluster.wasm.gz", cluster).replace("store.wasm.gz", store)
     });
-    let mut files = vec![PALETTE];
+    let mut files = vec![BASE_STYLE];
     files.extend_from_slice(TEXT_FILES);
     for file in &mut files {
         if file.text.contains(MODULE_LINE) {
@@ -81,7 +81,7 @@ const HTML: &str = "text/html; charset=utf-8";
 const STYLE: &str = "text/css; charset=utf-8";
 const SCRIPT: &str = "text/javascript; charset=utf-8";
 
-/// All text files except the colours.
+/// All text files except the shared style sheet.
 const TEXT_FILES: &[PageFile] = files! {
     "index.html": HTML;
     "figure.html": HTML;
@@ -106,11 +106,11 @@ const TEXT_FILES: &[PageFile] = files! {
     "verdict.js": SCRIPT;
 };
 
-/// The colours, which the page shares with the one that `archipel sim` writes.
-const PALETTE: PageFile = PageFile {
-    name: "palette.css",
+/// The style sheet that all pages share.
+const BASE_STYLE: PageFile = PageFile {
+    name: "base.css",
     content_type: STYLE,
-    text: Cow::Borrowed(worlds::page::PALETTE),
+    text: Cow::Borrowed(worlds::page::BASE_STYLE),
 };
 
 #[cfg(test)]

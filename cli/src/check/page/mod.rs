@@ -6,6 +6,8 @@ use ::check::{
     Consistency, ConsistencyReport, Counterexample, ModelResult, OpEnd, OpInput, Operation,
 };
 
+use worlds::page::BASE_STYLE;
+
 use super::{describe, history_file::RecordedHistory, report};
 
 const STYLE: &str = include_str!("page.css");
@@ -27,7 +29,7 @@ pub(super) fn draw(recorded: &RecordedHistory, results: &ConsistencyReport) -> O
         "{START}<html lang=\"en\">\n<head>\n<meta charset=\"utf-8\">\n\
          <meta name=\"viewport\" content=\"width=device-width, initial-scale=1\">\n\
          <meta name=\"color-scheme\" content=\"light dark\">\n\
-         <title>{title}</title>\n<style>\n{STYLE}</style>\n</head>\n<body>\n<main>\n<h1>{title}</h1>\n"
+         <title>{title}</title>\n<style>\n{BASE_STYLE}{STYLE}</style>\n</head>\n<body>\n<main>\n<h1>{title}</h1>\n"
     );
     if let Some(witness) = &results.counterexample {
         page.push_str(&introduction(recorded, witness));

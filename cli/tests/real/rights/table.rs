@@ -240,6 +240,7 @@ pub(super) const OF_QUEUE: &[Row] = &[
     ("delete", "/dead", "/dead?queue=mail", "", "wnyy"),
     ("post", "/dead/retry", "/dead/retry?queue=mail", "", "wnyy"),
     ("post", "/dead/{id}/retry", "/dead/{id}/retry", "", "wnyy"),
+    ("get", "/consumers", "/consumers", "", "wyyy"),
     ("get", "/queues", "/queues", "", "wyyy"),
     ("get", "/queues/{name}", "/queues/mail", "", "wnyy"),
     ("put", "/queues/{name}", "/queues/mail", "{}", "wnyy"),
@@ -284,6 +285,9 @@ const OF_STORE: &[Row] = &[
     ("get", "/keys", "/keys?pattern=mail*", "", "wnny"),
     ("get", "/entries", "/entries", "", "wyyy"),
     ("get", "/entry", "/entry?key=mail1", "", "wnyy"),
+    ("put", "/entry", "/entry?key=mail1", r#"{"type":"string","value":"1"}"#, "wnyy"),
+    ("delete", "/entry", "/entry?key=mail1", "", "wnyy"),
+    ("post", "/entry/expire", "/entry/expire?key=mail1", r#"{"ttlSeconds":null}"#, "wnyy"),
 ];
 
 /// The public rooms and their messages.

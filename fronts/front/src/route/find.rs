@@ -2,7 +2,7 @@
 
 use std::borrow::Cow;
 
-use hyper::{Method, StatusCode};
+use hyper::{HeaderMap, Method, StatusCode};
 
 use super::{Route, node};
 use crate::{error::ApiError, percent, system::HttpApi};
@@ -13,6 +13,21 @@ pub(crate) struct RouteMatch {
     pub route: &'static Route,
     /// The path parameter, decoded; empty if the route has none.
     pub path_parameter: String,
+}
+
+impl RouteMatch {
+    /// Browsers remove `.` and `..` from a path, even if they are percent-encoded. So a client may leave the path
+    /// parameter empty, and send these two names in the header `X-Path-Parameter`.
+    pub(crate) fn with_dots(mut self, headers: &HeaderMap) -> Self {
+        let name = headers.get("x-path-parameter").and_then(|value| value.to_str().ok());
+        if let Some(dots @ ("." | "..")) = name
+            && self.path_parameter.is_empty()
+            && self.route.path_parameter().is_some()
+        {
+            self.path_parameter.push_str(dots);
+        }
+        self
+    }
 }
 
 /// All routes of a node. Those of its system come first.

@@ -127,7 +127,7 @@ function handleConnected(data) {
   [me.user, me.account, isRegistering] = [data.user, data.account, false];
   saveSetting("user", me.user);
   if (data.token) saveSetting("token", me.token = data.token);
-  $("user").value = me.user;
+  [$("user").value, isRenaming] = [me.user, false];
   $("keep").hidden = me.account;
   pingedAt = performance.now();
   send({ type: "ping" });
@@ -138,6 +138,7 @@ function handleConnected(data) {
   send({ type: "rooms", follow: true });
   send({ type: "partners" });
   showConnection();
+  showPeople();
 }
 
 function handleMessage({ type, data }) {
@@ -174,6 +175,9 @@ function handleError({ code, status, message, room, serial: of }) {
     [me.user, me.token] = [like.slice(0, 27) + "_" + randomId().slice(0, 4), null];
     login();
   }
+  // The field shows the nickname that is in use, not one that was refused.
+  if (isRenaming) $("user").value = me.user;
+  isRenaming = false;
   const target = rooms.get(room) ?? shown;
   if (!target) return;
   const isKeptOut = ["banned", "private", "key", "room_full"].includes(code);

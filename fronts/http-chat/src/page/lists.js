@@ -5,7 +5,16 @@ function handlePresence(room, { users, whole }) {
   for (const { user, status } of users) {
     if (status === "offline") room.people.delete(user); else room.people.set(user, status);
   }
-  if (room === shown) showPeople();
+  if (room === shown || (shown && isDirect(shown))) showPeople();
+}
+
+// Nodes report presence only in rooms. So the status of a partner is that in a shared room, and otherwise unknown.
+function peopleOf(room) {
+  if (!isDirect(room)) return [...room.people];
+  const partner = room.name.slice(1), own = me.user ?? "";
+  const found = [...rooms.values()].flatMap(it => [...it.people]).find(([user]) => user.toLowerCase() === partner);
+  const others = partner === own.toLowerCase() ? [] : [found ?? [partner, "elsewhere"]];
+  return isOpen() ? [[own, "online"], ...others] : others;
 }
 
 // Replaces the items of a list. The focus stays on the same button.
@@ -18,11 +27,13 @@ function replaceItems(list, items) {
 }
 
 function showPeople() {
-  const sorted = [...(shown?.people ?? [])].sort(([a], [b]) => a.localeCompare(b)).slice(0, 500);
+  const sorted = (shown ? peopleOf(shown) : []).sort(([a], [b]) => a.localeCompare(b)).slice(0, 500);
   replaceItems($("people"), sorted.map(([user, status]) => {
     const item = element("li", undefined, status);
     const button = buttonElement(undefined, () => { enter("@" + user); showPanel(); });
-    button.append(element("bdi", user), element("span", ` (${texts[status]})`, "visually-hidden"));
+    button.append(element("bdi", user),
+      status === "elsewhere" ? element("small", ` (${texts[status]})`)
+        : element("span", ` (${texts[status]})`, "visually-hidden"));
     button.dataset.name = user;
     button.title = texts.talk(user);
     item.append(element("span", undefined, "dot"), button);

@@ -1,6 +1,6 @@
 // ---- Name, language and start ----
 
-let isRegistering = false;
+let isRegistering = false, isRenaming = false;
 
 $("open").onsubmit = event => {
   event.preventDefault();
@@ -14,6 +14,7 @@ $("name").onsubmit = event => {
   event.preventDefault();
   const password = $("password").value || undefined;
   $("password").value = "";
+  isRenaming = true;
   send({ type: "login", user: $("user").value.trim(), client: me.client, session, password });
   showPanel();
 };

@@ -26,6 +26,7 @@ const TEXTS = {
     notify: ["Notifications: off", "Notifications: on", "Notifications are blocked"],
     blocked: "The browser blocks notifications of this page. You can allow them in its settings.",
     theme: ["Theme: system", "Theme: light", "Theme: dark"], away: "away", online: "online",
+    elsewhere: "in none of your rooms",
     find: "Search", query: "Search in this room", found: "Search results", searching: "Searching…",
     none: "No message contains this text.", more: "Search earlier messages",
     long: bytes => `This text has ${bytes} bytes. A message can have 4096: shorten it, or send it in parts.`,
@@ -61,6 +62,7 @@ const TEXTS = {
     notify: ["Notifications : non", "Notifications : oui", "Notifications bloquées"],
     blocked: "Le navigateur bloque les notifications de cette page. Ses réglages permettent de les autoriser.",
     theme: ["Thème : système", "Thème : clair", "Thème : sombre"], away: "absent", online: "en ligne",
+    elsewhere: "dans aucun de vos salons",
     find: "Rechercher", query: "Rechercher dans ce salon", found: "Résultats", searching: "Recherche…",
     none: "Aucun message ne contient ce texte.", more: "Chercher plus loin",
     long: bytes => `Ce texte a ${bytes} octets. Un message en a 4096 au plus : raccourcissez-le ou envoyez-le en ` +

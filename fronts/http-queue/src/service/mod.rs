@@ -5,6 +5,7 @@
 //! whether tasks are ready, and takes tasks for them. If a consumer disconnects meanwhile, its task is returned to the
 //! queue.
 
+mod consumers;
 mod wait_queues;
 
 use std::{
@@ -36,6 +37,7 @@ use front::{
 };
 use wait_queues::{BatchedTake, TakeDecision, WaitQueues};
 
+pub use consumers::{Consumer, ConsumerRequest, Consumers};
 pub use wait_queues::{LeaseOptions, TakeFilter, TimedDelivery};
 
 /// The pause before a refused request is tried again.
@@ -50,6 +52,8 @@ const TURN_PER_RANK: Duration = Duration::from_millis(3);
 pub struct QueueService {
     /// The node.
     pub node: NodeHandle,
+    /// The clients that have asked this node for tasks lately.
+    pub consumers: Consumers,
     clock: ClusterClock,
     wait_queues: Mutex<WaitQueues>,
     /// Wakes the task that checks for ready tasks, without an applied entry.
@@ -81,6 +85,7 @@ impl QueueService {
     pub fn start(node: NodeHandle) -> Arc<Self> {
         let service = Arc::new(Self {
             node,
+            consumers: Consumers::default(),
             clock: ClusterClock::default(),
             wait_queues: Mutex::default(),
             recheck: Notify::new(),

@@ -2,8 +2,8 @@
 
 use super::{data, recorder::PageRecorder};
 
-/// The colours, as CSS variables. All pages that draw a run share them.
-pub const PALETTE: &str = include_str!("palette.css");
+/// The style sheet that all pages share.
+pub const BASE_STYLE: &str = include_str!("../../../../fronts/front/base.css");
 
 const STYLE: &str = include_str!("page.css");
 const SCRIPT: &str = include_str!("page.js");
@@ -32,7 +32,7 @@ pub(super) fn render(
         "<!doctype html>\n<html lang=\"en\">\n<head>\n<meta charset=\"utf-8\">\n\
          <meta name=\"viewport\" content=\"width=device-width, initial-scale=1\">\n\
          <meta name=\"color-scheme\" content=\"light dark\">\n\
-         <title>{title}</title>\n<style>\n{PALETTE}{STYLE}</style>\n</head>\n<body>\n\
+         <title>{title}</title>\n<style>\n{BASE_STYLE}{STYLE}</style>\n</head>\n<body>\n\
          <header>\n<h1>{title}</h1>\n{verdict}\n\
          <p class=\"again\">Run it again: <code>{command}</code></p>\n{omission_note}</header>\n\
          <main id=\"run-view\" hidden></main>\n\

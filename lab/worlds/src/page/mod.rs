@@ -4,12 +4,12 @@
 //! ```text
 //!   Recorder      the observer that records what the page shows      recorder
 //!   data          the recorded run as JSON                           data
-//!   document      the HTML around it                                 document, page.css, palette.css, page.js
+//!   document      the HTML around it                                 document, page.css, page.js
 //! ```
 
 mod data;
 mod document;
 mod recorder;
 
-pub use document::PALETTE;
+pub use document::BASE_STYLE;
 pub use recorder::PageRecorder;
