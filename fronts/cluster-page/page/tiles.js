@@ -32,7 +32,7 @@ export function showTiles(list, report) {
   const hasTerms = responding.some(({ status }) => status?.term !== undefined);
   const isMissing = responding.length < report.nodes.length;
   list.replaceChildren(
-    tile("Nodes up", `${responding.length} of ${report.nodes.length}`, `seen from ${report.node}`, isMissing),
+    tile("Nodes up", `${responding.length} of ${report.nodes.length}`, `via ${report.node}`, isMissing),
     hasTerms ? tile("Leader", leader?.name ?? "none", leader ? `term ${leader.status.term}` : "", !leader)
       : tile("Leader", "–", "leaderless"),
     tile("Requests", PER_SECOND.format(sum("requests")), "all nodes"),
