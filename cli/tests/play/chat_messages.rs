@@ -401,3 +401,16 @@ fn layout_count(browser: &mut Browser) -> u64 {
     let count = metrics.iter().find(|metric| metric["name"] == "LayoutCount").unwrap();
     count["value"].as_f64().unwrap() as u64
 }
+
+#[test]
+#[ignore = "needs Chromium: `cargo xtask ci --only play` runs it"]
+fn a_partner_is_shown_as_online_and_a_refused_nickname_leaves_its_field() {
+    let node = start_chat(&[]);
+    let mut browser = Browser::start();
+    open(&mut browser, &node);
+    connect_other(&mut browser, "bo", &["general"]);
+    browser.evaluate("enter('@bo')");
+    browser.wait_for("$('people').querySelectorAll('.online').length === 2");
+    browser.evaluate("$('user').value = 'no spaces!'; $('name').requestSubmit()");
+    browser.wait_for("$('user').value === me.user");
+}

@@ -22,7 +22,7 @@ const CONTENT: &str = "(() => { const body = document.body.cloneNode(true);
     const isBelow = (one) => one.getBoundingClientRect().top > innerHeight;
     const below = [...document.querySelectorAll('figure')].map(isBelow);
     [...body.querySelectorAll('figure')].forEach((one, index) => { if (below[index]) one.remove(); });
-    for (const one of body.querySelectorAll('script, noscript, dialog, #panel')) one.remove();
+    for (const one of body.querySelectorAll('script, noscript, dialog, [hidden]')) one.remove();
     return new XMLSerializer().serializeToString(body); })()";
 
 /// A cluster that `archipel up` runs.
@@ -92,7 +92,7 @@ fn the_page_tells_a_silent_node_from_its_own() {
     browser.wait_for(&format!("{SUMMARY}.includes('kv: 3 nodes, node')"));
     // The policy of the page allows its own styles.
     browser.wait_for("document.querySelector('.log .applied').getBoundingClientRect().width > 50");
-    browser.wait_for("document.querySelectorAll('figure path[d^=M]').length > 12");
+    browser.wait_for("document.querySelectorAll('figure path[d^=M]').length >= 6");
 
     let silent = if leader(&mut browser) == 1 { 2 } else { 1 };
     pause(nodes.process_id(silent));

@@ -49,6 +49,8 @@ fn a_learner_cuts_a_link_and_stops_a_node_and_sees_clients_notice() {
     browser.wait_for("document.querySelectorAll('.node[role=button]').length === 3");
     assert_eq!(browser.evaluate("document.querySelectorAll('.node').length"), 3, "one picture");
     assert_eq!(browser.evaluate("location.hash"), "", "the token is not in the address");
+    crate::play::click(&mut browser, "[href='#faults']");
+    browser.wait_for("document.body.dataset.view === 'faults'");
     press(&mut browser, "Start clients");
     browser.wait_for("document.querySelectorAll('.clients td i.done').length > 10");
 
@@ -82,7 +84,7 @@ fn a_learner_cuts_a_link_and_stops_a_node_and_sees_clients_notice() {
     // Without the token there are no controls.
     browser.evaluate("sessionStorage.clear()");
     let address = page.split('#').next().unwrap();
-    browser.open(address);
+    browser.open(&format!("{address}#faults"));
     browser.wait_for(&format!("{CONTROLS}.includes('open the address that it prints')"));
     assert_eq!(browser.evaluate("document.querySelector('[data-names]')"), Value::Null);
 

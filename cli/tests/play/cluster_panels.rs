@@ -19,21 +19,21 @@ use crate::play::{
 const PASSWORD: &str = "a long password";
 
 /// Starts a cluster with one node.
-fn start(system: &str, options: &[&str]) -> Nodes {
+pub(crate) fn start(system: &str, options: &[&str]) -> Nodes {
     // The timeouts of the store without a leader are fixed.
     let timeout = if system == "dynamo" { &[][..] } else { &["--request-timeout-ms=600000"] };
     Nodes::start(1, &["--system", system], &[options, timeout].concat())
 }
 
-/// Opens the page, and waits until the panel is there or asks for a login.
-fn open(browser: &mut Browser, cluster: &Nodes) {
+/// Opens the data view, and waits until the panel is there or asks for a login.
+pub(crate) fn open(browser: &mut Browser, cluster: &Nodes) {
     wait_until("the node is ready", || is_ready(cluster.up.port));
-    browser.open(&format!("http://127.0.0.1:{}/cluster/", cluster.up.port));
+    browser.open(&format!("http://127.0.0.1:{}/cluster/#data", cluster.up.port));
     browser.wait_for("!!document.querySelector('#panel h2, dialog[open]')");
 }
 
 /// Sends a request from the page, and returns the response.
-fn request(browser: &mut Browser, method: &str, path: &str, body: &str) -> Value {
+pub(crate) fn request(browser: &mut Browser, method: &str, path: &str, body: &str) -> Value {
     request_as(browser, "", method, path, body)
 }
 
@@ -59,32 +59,32 @@ pub(crate) fn request_as(
 
 const PANEL: &str = "document.querySelector('#panel')";
 
-/// The first button or summary of the panel with this text.
+/// The first link, button or summary of the panel with this text.
 fn control(text: &str) -> String {
     format!(
-        "[...{PANEL}.querySelectorAll('button, summary')].find((it) => it.textContent.trim() === {text:?})"
+        "[...{PANEL}.querySelectorAll('a, button, summary')].find((it) => it.textContent.trim() === {text:?})"
     )
 }
 
-fn click(browser: &mut Browser, text: &str) {
+pub(crate) fn click(browser: &mut Browser, text: &str) {
     let control = control(text);
     browser.wait_for(&format!("!!({control})"));
     browser.evaluate(&format!("({control}).click()"));
 }
 
 /// Clicks a button that changes something, and agrees.
-fn click_and_confirm(browser: &mut Browser, text: &str) {
+pub(crate) fn click_and_confirm(browser: &mut Browser, text: &str) {
     click(browser, text);
     browser.wait_for("!!document.querySelector('dialog[open] button.main')");
     browser.evaluate("document.querySelector('dialog[open] button.main').click()");
     browser.wait_for("!document.querySelector('dialog[open]')");
 }
 
-fn wait_for_text(browser: &mut Browser, text: &str) {
+pub(crate) fn wait_for_text(browser: &mut Browser, text: &str) {
     browser.wait_for(&format!("{PANEL}.innerText.includes({text:?})"));
 }
 
-fn fill(browser: &mut Browser, selector: &str, text: &str) {
+pub(crate) fn fill(browser: &mut Browser, selector: &str, text: &str) {
     browser.wait_for(&format!("!!{PANEL}.querySelector({selector:?})"));
     browser.evaluate(&format!(
         "(() => {{ const field = {PANEL}.querySelector({selector:?}); field.value = {text:?};
@@ -240,17 +240,18 @@ fn a_dead_letter_is_retried_by_those_who_may() {
     click(&mut browser, task["id"].as_str().unwrap());
     wait_for_text(&mut browser, "person 0");
     click_and_confirm(&mut browser, "Retry");
-    wait_for_text(&mut browser, "No task has failed for good.");
+    browser.wait_for(&format!("!({})", control("Retry")));
+    click(&mut browser, "mail");
     wait_for_text(&mut browser, "Ready (40)");
     browser.evaluate(&format!(
         "void fetch('/dequeue?queue=empty&wait=300', {{ method: 'POST',
             headers: {{ Authorization: 'Basic ' + btoa('root:{PASSWORD}') }} }})"
     ));
-    wait_for_text(&mut browser, "1 consumer waits");
+    wait_for_text(&mut browser, "1 worker waits");
 }
 
 /// Runs Redis commands without spaces in their arguments.
-fn run_redis(port: u16, commands: &[&str]) {
+pub(crate) fn run_redis(port: u16, commands: &[&str]) {
     let mut stream = TcpStream::connect(("127.0.0.1", port + 3378)).unwrap();
     stream.set_read_timeout(Some(TIMEOUT)).unwrap();
     for command in commands {
@@ -298,7 +299,8 @@ fn values_of_every_type_are_readable() {
     }
     click_and_confirm(&mut browser, "Delete");
     browser.wait_for(&format!("{PANEL}.querySelectorAll('.list .scroll tbody tr').length === 5"));
-    browser.wait_for("document.querySelector('#metrics').innerText.includes('Redis commands')");
+    crate::play::click(&mut browser, "[href='#metrics']");
+    browser.wait_for("document.querySelector('#charts').innerText.includes('Redis commands')");
     // The recording shows the beginning of a long command, and its size.
     run_redis(cluster.up.port, &[&format!("rpush long{}", " é".repeat(500))]);
     crate::play::click(&mut browser, "#what-happened");
@@ -318,9 +320,9 @@ fn a_reader_of_the_store_sees_the_keys_of_their_role() {
     log_in(&mut browser, "ann");
     click(&mut browser, "Refresh");
     click(&mut browser, "mail1");
-    browser.wait_for(&format!("{PANEL}.querySelectorAll('.detail tbody tr').length === 1"));
+    browser.wait_for(&format!("{PANEL}.querySelectorAll('.detail .value').length === 1"));
     assert!(!has_control(&mut browser, "secret") && !has_control(&mut browser, "Delete"));
-    assert_eq!(browser.evaluate(&format!("{PANEL}.innerText.includes('in the store')")), false);
+    assert_eq!(browser.evaluate(&format!("{PANEL}.innerText.includes('db0 (')")), false);
 }
 
 #[test]
@@ -352,6 +354,7 @@ fn a_room_shows_who_is_there_and_what_they_say() {
     assert_eq!(browser.evaluate(is_in_order), true);
     browser.evaluate("says({ type: 'delete', room: 'general', sequence: 2 })");
     browser.wait_for(&format!("!{PANEL}.innerText.includes('and now')"));
+    assert_eq!(browser.evaluate("location.hash"), "#data?room=general");
     browser.save_screenshot("panel-chat");
     crate::play::click(&mut browser, "#what-happened");
     wait_for_entry(&mut browser, "say(general:and");
@@ -383,6 +386,8 @@ fn orders_and_accounts_are_listed() {
     wait_for_text(&mut browser, "<b>Tim</b>");
     wait_for_text(&mut browser, "… 4242");
     wait_for_text(&mut browser, "379.50");
+    click(&mut browser, "1");
+    browser.wait_for("location.hash === '#data?order=1' && document.querySelector('.detail').innerText.includes('120.50')");
     browser.save_screenshot("panel-shop");
     // Everybody administers a shop without root, but nobody gets the data of its customers in a recording.
     expect_refusal(&mut browser, "has no user root yet");
@@ -414,6 +419,7 @@ fn siblings_are_shown_and_replaced_by_the_next_write() {
         "document.querySelector('.ring text')?.textContent === 'partition {partition}'"
     ));
     browser.save_screenshot("panel-dynamo");
+    click(&mut browser, "Edit");
     fill(&mut browser, "textarea", "water");
     click_and_confirm(&mut browser, "Write");
     browser.wait_for(&format!("!{PANEL}.innerText.includes('coffee')"));
@@ -484,7 +490,9 @@ fn a_payload_is_put_and_shown_as_it_was_typed() {
     fill(&mut browser, "textarea", EXACT_JSON);
     click_and_confirm(&mut browser, "Put");
     wait_for_text(&mut browser, EXACT_JSON);
-    crate::play::click(&mut browser, "#panel [aria-expanded]");
+    crate::play::click(&mut browser, "#panel [href*='task=']");
+    wait_for_exact_json(&mut browser);
+    browser.open(&format!("http://127.0.0.1:{}/cluster/#data?task=1", cluster.up.port));
     wait_for_exact_json(&mut browser);
     browser.save_screenshot("panel-queue-json");
 }

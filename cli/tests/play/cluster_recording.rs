@@ -154,7 +154,7 @@ fn with_tls_and_users_only_root_opens_the_recordings_of_all_nodes() {
     }
     let mut browser = Browser::start();
     browser.call("Security.setIgnoreCertificateErrors", json!({ "ignore": true }));
-    browser.open(&format!("https://127.0.0.1:{port}/cluster/"));
+    browser.open(&format!("https://127.0.0.1:{port}/cluster/#data"));
     log_in(&mut browser, "ann");
     let task = json!({ "type": "mail", "queue": "mail", "payload": "x".repeat(5000) });
     request_as(&mut browser, "root", "POST", "/task", &task.to_string());
@@ -164,5 +164,5 @@ fn with_tls_and_users_only_root_opens_the_recordings_of_all_nodes() {
     wait_for_entry(&mut browser, "put(mail:");
     assert_eq!(browser.evaluate("document.querySelector('#recording .missing')"), Value::Null);
     click(&mut browser, "#back-to-cluster");
-    browser.wait_for("document.querySelector('#log-out')?.innerText === 'Log out root'");
+    browser.wait_for("document.querySelector('#log-out')?.innerText === 'Sign out root'");
 }

@@ -9,6 +9,7 @@ mod cluster;
 mod cluster_controls;
 mod cluster_panels;
 mod cluster_recording;
+mod cluster_views;
 mod lab;
 mod learn;
 mod mutants;
