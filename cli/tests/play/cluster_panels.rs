@@ -387,7 +387,8 @@ fn orders_and_accounts_are_listed() {
     wait_for_text(&mut browser, "… 4242");
     wait_for_text(&mut browser, "379.50");
     click(&mut browser, "1");
-    browser.wait_for("location.hash === '#data?order=1' && document.querySelector('.detail').innerText.includes('120.50')");
+    browser.wait_for("location.hash === '#data?order=1'");
+    browser.wait_for("document.querySelector('.detail').innerText.includes('120.50')");
     browser.save_screenshot("panel-shop");
     // Everybody administers a shop without root, but nobody gets the data of its customers in a recording.
     expect_refusal(&mut browser, "has no user root yet");

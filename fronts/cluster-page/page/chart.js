@@ -7,7 +7,8 @@ import { ticksUpTo } from "./units.js";
  * Times are seconds since 1970. A series has a value for some seconds, and is interrupted where `gapS` of them in a
  * row have none. A mark is a vertical line, such as an election.
  * @typedef {{ name: string, values: Map<number, number> }} Series
- * @typedef {{ series: Series[], fromS: number, toS: number, gapS: number, marks: { atS: number, text: string }[] }} Plot
+ * @typedef {{ series: Series[], fromS: number, toS: number, gapS: number,
+ *   marks: { atS: number, text: string }[] }} Plot
  */
 
 /** The room around the lines, in pixels. */

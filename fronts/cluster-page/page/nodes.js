@@ -196,7 +196,8 @@ export function openNodes(stage, logs, context) {
     draw();
     const hasLogs = report.nodes.some(({ status }) => status?.log);
     const hasStatus = report.nodes.some(({ status }) => status);
-    logs.replaceChildren(element("h2", {}, "Nodes"), ...(hasLogs || !hasStatus ? logTable(report) : replicaTable(report)));
+    logs.replaceChildren(element("h2", {}, "Nodes"),
+      ...(hasLogs || !hasStatus ? logTable(report) : replicaTable(report)));
   });
   return (current) => {
     controls = current;

@@ -111,7 +111,8 @@ class RecentNumbers {
   /** The tasks that are ready and reserved, for a chart. */
   plot(queue) {
     const toS = Math.floor(Date.now() / 1000);
-    const samples = (this.#samples.get(queue) ?? []).map((sample) => ({ ...sample, atS: Math.floor(sample.now / 1000) }))
+    const samples = (this.#samples.get(queue) ?? [])
+      .map((sample) => ({ ...sample, atS: Math.floor(sample.now / 1000) }))
       .filter(({ atS }) => atS >= toS - CHART_S);
     const series = [["ready", "ready"], ["reserved", "processing"]].map(([name, field]) =>
       ({ name, values: new Map(samples.map((sample) => [sample.atS, sample[field]])) }));

@@ -95,7 +95,7 @@ pub const ROUTES: &[Route] = &[
                 "The number of all keys if you may read all of them; otherwise of those on this page.",
             ),
             Field::new("countsAll", Boolean, "True if `total` is the number of all keys."),
-            Field::optional("databases", Array(&COUNT), "The number of keys in each database, if you may read all keys."),
+            Field::optional("databases", Array(&COUNT), "Keys in each database, if you may read all keys."),
         ]))]),
     Route::get("/entry", &Action::Entry, "Read a part of a value of any type")
         .query(&[
