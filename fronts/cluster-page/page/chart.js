@@ -1,6 +1,6 @@
 // A line chart over time, with axes, a legend that has the latest values, and the values under the pointer.
 
-import { element, svgElement } from "./elements.js";
+import { element, svgElement } from "./panel-parts.js";
 import { ticksUpTo } from "./units.js";
 
 /**

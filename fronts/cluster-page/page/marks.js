@@ -1,6 +1,15 @@
 // Shows the characters of stored texts that would be invisible: control characters, and spaces at an end.
 
-import { element } from "./elements.js";
+/**
+ * @param {string} tag
+ * @param {{ className?: string, title?: string }} properties
+ * @param {string | Node} content
+ */
+function element(tag, properties, content) {
+  const created = Object.assign(document.createElement(tag), properties);
+  created.append(content);
+  return created;
+}
 
 /** Control characters, marks of direction, and spaces without a width. Joiners are part of many scripts and emoji. */
 const INVISIBLE = String.raw`[\p{Cc}\u00ad\u061c\u200b\u200e\u200f\u2028-\u202e\u2060\u2066-\u2069\ufeff]`;
@@ -28,9 +37,9 @@ const WHITE_SPACE = { " ": "space", "\t": "tab", "\n": "newline", "\r": "return"
  */
 function mark(found, isName) {
   const kind = WHITE_SPACE[found.charAt(0)];
-  if (!kind || (isName && kind !== "space")) return element("span", { class: "mark" }, codeOf(found));
+  if (!kind || (isName && kind !== "space")) return element("span", { className: "mark" }, codeOf(found));
   const title = found.length > 1 ? `${found.length} spaces` : kind === "return" ? "carriage return" : kind;
-  return element("span", { class: `mark ${kind}`, title }, found);
+  return element("span", { className: `mark ${kind}`, title }, found);
 }
 
 /**
@@ -51,7 +60,7 @@ function marked(text, isName) {
  * @param {string} name
  */
 export const markedName = (name) =>
-  name === "" ? element("em", {}, "(empty)") : element("bdi", { class: "name" }, marked(name, true));
+  name === "" ? element("em", {}, "(empty)") : element("bdi", { className: "name" }, marked(name, true));
 
 /**
  * A value with any number of lines.

@@ -1,7 +1,7 @@
 // The main figures of the cluster, at the top of the overview.
 
-import { element } from "./elements.js";
 import { leaderOf } from "./nodes.js";
+import { element } from "./panel-parts.js";
 import { BYTES, MICROSECONDS, PER_SECOND } from "./units.js";
 
 /**
