@@ -405,6 +405,7 @@ fn orders_and_accounts_are_listed() {
 fn siblings_are_shown_and_replaced_by_the_next_write() {
     let cluster = start("dynamo", &[]);
     let mut browser = Browser::start();
+    browser.resize(1280, 900);
     open(&mut browser, &cluster);
     for value in ["tea", "coffee"] {
         let body = format!(r#"{{"value":"{value}"}}"#);

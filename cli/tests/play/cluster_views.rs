@@ -59,6 +59,7 @@ fn a_chart_has_units_a_time_range_and_values_at_its_cursor() {
 fn values_in_another_database_are_edited_unless_they_have_changed() {
     let cluster = start("store", &[]);
     let mut browser = Browser::start();
+    browser.resize(1280, 900);
     open(&mut browser, &cluster);
     let port = cluster.up.port;
     run_redis(port, &["select 3", "set text old ex 5000", "rpush list a b a"]);
