@@ -36,7 +36,6 @@ COPY --from=build /archipel.cdx.json /third-party-licences.txt /usr/share/doc/ar
 COPY --from=build --chown=65532:65532 /data /data
 USER 65532:65532
 WORKDIR /data
-ENV PORT=3000
 EXPOSE 3000 4000
 VOLUME /data
 STOPSIGNAL SIGTERM

@@ -16,27 +16,27 @@ x-node: &node
 x-peers: &peers
   # Every client that reaches the published ports may read and change everything.
   ARCHIPEL_TRUST_NETWORK: "true"
-  PEER_IDS: node1=raft-node1:3000,node2=raft-node2:3000,node3=raft-node3:3000
+  ARCHIPEL_PEERS: node1=raft-node1:3000,node2=raft-node2:3000,node3=raft-node3:3000
 
 services:
   node1:
     <<: *node
     container_name: raft-node1
-    environment: { <<: *peers, NODE_ID: node1 }
+    environment: { <<: *peers, ARCHIPEL_NAME: node1 }
     ports: ["3001:3000"]
     volumes: ["three-node1:/data"]
 
   node2:
     <<: *node
     container_name: raft-node2
-    environment: { <<: *peers, NODE_ID: node2 }
+    environment: { <<: *peers, ARCHIPEL_NAME: node2 }
     ports: ["3002:3000"]
     volumes: ["three-node2:/data"]
 
   node3:
     <<: *node
     container_name: raft-node3
-    environment: { <<: *peers, NODE_ID: node3 }
+    environment: { <<: *peers, ARCHIPEL_NAME: node3 }
     ports: ["3003:3000"]
     volumes: ["three-node3:/data"]
 

@@ -16,7 +16,7 @@ x-node: &node
 x-peers: &peers
   # Every client that reaches the published ports may read and change everything.
   ARCHIPEL_TRUST_NETWORK: "true"
-  PEER_IDS: >-
+  ARCHIPEL_PEERS: >-
     node1=raft-node1:3000,node2=raft-node2:3000,node3=raft-node3:3000,
     node4=raft-node4:3000,node5=raft-node5:3000
 
@@ -24,35 +24,35 @@ services:
   node1:
     <<: *node
     container_name: raft-node1
-    environment: { <<: *peers, NODE_ID: node1 }
+    environment: { <<: *peers, ARCHIPEL_NAME: node1 }
     ports: ["3001:3000"]
     volumes: ["five-node1:/data"]
 
   node2:
     <<: *node
     container_name: raft-node2
-    environment: { <<: *peers, NODE_ID: node2 }
+    environment: { <<: *peers, ARCHIPEL_NAME: node2 }
     ports: ["3002:3000"]
     volumes: ["five-node2:/data"]
 
   node3:
     <<: *node
     container_name: raft-node3
-    environment: { <<: *peers, NODE_ID: node3 }
+    environment: { <<: *peers, ARCHIPEL_NAME: node3 }
     ports: ["3003:3000"]
     volumes: ["five-node3:/data"]
 
   node4:
     <<: *node
     container_name: raft-node4
-    environment: { <<: *peers, NODE_ID: node4 }
+    environment: { <<: *peers, ARCHIPEL_NAME: node4 }
     ports: ["3004:3000"]
     volumes: ["five-node4:/data"]
 
   node5:
     <<: *node
     container_name: raft-node5
-    environment: { <<: *peers, NODE_ID: node5 }
+    environment: { <<: *peers, ARCHIPEL_NAME: node5 }
     ports: ["3005:3000"]
     volumes: ["five-node5:/data"]
 

@@ -19,7 +19,7 @@ x-node: &node
 x-peers: &peers
   # Every client that reaches the published ports may use the chat.
   ARCHIPEL_TRUST_NETWORK: "true"
-  PEER_IDS: node1=chat-node1:3000,node2=chat-node2:3000,node3=chat-node3:3000
+  ARCHIPEL_PEERS: node1=chat-node1:3000,node2=chat-node2:3000,node3=chat-node3:3000
 
 services:
   balancer:
@@ -33,19 +33,19 @@ services:
   node1:
     <<: *node
     container_name: chat-node1
-    environment: { <<: *peers, NODE_ID: node1 }
+    environment: { <<: *peers, ARCHIPEL_NAME: node1 }
     volumes: ["chat-node1:/data"]
 
   node2:
     <<: *node
     container_name: chat-node2
-    environment: { <<: *peers, NODE_ID: node2 }
+    environment: { <<: *peers, ARCHIPEL_NAME: node2 }
     volumes: ["chat-node2:/data"]
 
   node3:
     <<: *node
     container_name: chat-node3
-    environment: { <<: *peers, NODE_ID: node3 }
+    environment: { <<: *peers, ARCHIPEL_NAME: node3 }
     volumes: ["chat-node3:/data"]
 
 volumes:

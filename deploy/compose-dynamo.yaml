@@ -20,7 +20,7 @@ x-node: &node
 x-peers: &peers
   # Every client that reaches the published ports may read and change everything.
   ARCHIPEL_TRUST_NETWORK: "true"
-  PEER_IDS: >-
+  ARCHIPEL_PEERS: >-
     node1=dynamo-node1:3000,node2=dynamo-node2:3000,node3=dynamo-node3:3000,
     node4=dynamo-node4:3000,node5=dynamo-node5:3000
 
@@ -28,35 +28,35 @@ services:
   node1:
     <<: *node
     container_name: dynamo-node1
-    environment: { <<: *peers, NODE_ID: node1 }
+    environment: { <<: *peers, ARCHIPEL_NAME: node1 }
     ports: ["3001:3000"]
     volumes: ["dynamo-node1:/data"]
 
   node2:
     <<: *node
     container_name: dynamo-node2
-    environment: { <<: *peers, NODE_ID: node2 }
+    environment: { <<: *peers, ARCHIPEL_NAME: node2 }
     ports: ["3002:3000"]
     volumes: ["dynamo-node2:/data"]
 
   node3:
     <<: *node
     container_name: dynamo-node3
-    environment: { <<: *peers, NODE_ID: node3 }
+    environment: { <<: *peers, ARCHIPEL_NAME: node3 }
     ports: ["3003:3000"]
     volumes: ["dynamo-node3:/data"]
 
   node4:
     <<: *node
     container_name: dynamo-node4
-    environment: { <<: *peers, NODE_ID: node4 }
+    environment: { <<: *peers, ARCHIPEL_NAME: node4 }
     ports: ["3004:3000"]
     volumes: ["dynamo-node4:/data"]
 
   node5:
     <<: *node
     container_name: dynamo-node5
-    environment: { <<: *peers, NODE_ID: node5 }
+    environment: { <<: *peers, ARCHIPEL_NAME: node5 }
     ports: ["3005:3000"]
     volumes: ["dynamo-node5:/data"]
 

@@ -20,7 +20,7 @@ x-node: &node
 x-peers: &peers
   # Every client that reaches the published ports may read and change everything.
   ARCHIPEL_TRUST_NETWORK: "true"
-  PEER_IDS: node1=queue-node1:3000,node2=queue-node2:3000,node3=queue-node3:3000
+  ARCHIPEL_PEERS: node1=queue-node1:3000,node2=queue-node2:3000,node3=queue-node3:3000
 
 x-client: &client
   image: archipel-examples
@@ -38,21 +38,21 @@ services:
   queue-node1:
     <<: *node
     container_name: queue-node1
-    environment: { <<: *peers, NODE_ID: node1 }
+    environment: { <<: *peers, ARCHIPEL_NAME: node1 }
     ports: ["3000:3000", "3001:3000"]
     volumes: ["queue-node1:/data"]
 
   queue-node2:
     <<: *node
     container_name: queue-node2
-    environment: { <<: *peers, NODE_ID: node2 }
+    environment: { <<: *peers, ARCHIPEL_NAME: node2 }
     ports: ["3002:3000"]
     volumes: ["queue-node2:/data"]
 
   queue-node3:
     <<: *node
     container_name: queue-node3
-    environment: { <<: *peers, NODE_ID: node3 }
+    environment: { <<: *peers, ARCHIPEL_NAME: node3 }
     ports: ["3003:3000"]
     volumes: ["queue-node3:/data"]
 

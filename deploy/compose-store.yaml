@@ -6,7 +6,7 @@
 #   docker kill store-node1
 #   redis-cli -p 6381 get greeting
 #
-# REDIS_ADVERTISED is the address that clients get from a node when they look for a master (Redis Sentinel).
+# ARCHIPEL_REDIS_ADVERTISED is the address that clients get from a node when they look for a master (Redis Sentinel).
 #
 # The older docker-compose has no option --wait: leave it out.
 
@@ -15,7 +15,7 @@ x-node: &node
   build:
     context: ..
     dockerfile: deploy/Dockerfile
-  command: [node, --dir, /data/node, --listen, 0.0.0.0, --system, store, --redis-address, "0.0.0.0:6379"]
+  command: [node, --dir, /data/node, --listen, 0.0.0.0, --system, redis, --redis-address, "0.0.0.0:6379"]
   restart: unless-stopped
   networks: [store-network]
 
@@ -23,27 +23,27 @@ x-node: &node
 x-peers: &peers
   # Every client that reaches the published ports may read and change everything.
   ARCHIPEL_TRUST_NETWORK: "true"
-  PEER_IDS: node1=store-node1:3000,node2=store-node2:3000,node3=store-node3:3000
+  ARCHIPEL_PEERS: node1=store-node1:3000,node2=store-node2:3000,node3=store-node3:3000
 
 services:
   node1:
     <<: *node
     container_name: store-node1
-    environment: { <<: *peers, NODE_ID: node1, REDIS_ADVERTISED: "localhost:6379" }
+    environment: { <<: *peers, ARCHIPEL_NAME: node1, ARCHIPEL_REDIS_ADVERTISED: "localhost:6379" }
     ports: ["3001:3000", "6379:6379"]
     volumes: ["store-node1:/data"]
 
   node2:
     <<: *node
     container_name: store-node2
-    environment: { <<: *peers, NODE_ID: node2, REDIS_ADVERTISED: "localhost:6380" }
+    environment: { <<: *peers, ARCHIPEL_NAME: node2, ARCHIPEL_REDIS_ADVERTISED: "localhost:6380" }
     ports: ["3002:3000", "6380:6379"]
     volumes: ["store-node2:/data"]
 
   node3:
     <<: *node
     container_name: store-node3
-    environment: { <<: *peers, NODE_ID: node3, REDIS_ADVERTISED: "localhost:6381" }
+    environment: { <<: *peers, ARCHIPEL_NAME: node3, ARCHIPEL_REDIS_ADVERTISED: "localhost:6381" }
     ports: ["3003:3000", "6381:6379"]
     volumes: ["store-node3:/data"]
 

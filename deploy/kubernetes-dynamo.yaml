@@ -111,9 +111,9 @@ spec:
             - --listen=0.0.0.0
             - --trust-network
           env:
-            - name: NODE_ID
+            - name: ARCHIPEL_NAME
               valueFrom: { fieldRef: { fieldPath: metadata.name } }
-            - name: PEER_IDS
+            - name: ARCHIPEL_PEERS
               value: >-
                 dynamo-0=dynamo-0.dynamo-nodes:3000,
                 dynamo-1=dynamo-1.dynamo-nodes:3000,
@@ -194,10 +194,10 @@ spec:
             - --dir=/data/node
             - --listen=0.0.0.0
             - --trust-network
-            - --host=$(NODE_ID).dynamo-nodes
+            - --host=$(ARCHIPEL_NAME).dynamo-nodes
             - --join=dynamo-0.dynamo-nodes:3000,dynamo-1.dynamo-nodes:3000,dynamo-2.dynamo-nodes:3000
           env:
-            - name: NODE_ID
+            - name: ARCHIPEL_NAME
               valueFrom: { fieldRef: { fieldPath: metadata.name } }
           ports:
             - { name: clients, containerPort: 3000 }

@@ -108,9 +108,9 @@ spec:
             - --listen=0.0.0.0
             - --trust-network
           env:
-            - name: NODE_ID
+            - name: ARCHIPEL_NAME
               valueFrom: { fieldRef: { fieldPath: metadata.name } }
-            - name: PEER_IDS
+            - name: ARCHIPEL_PEERS
               value: >-
                 archipel-0=archipel-0.archipel-nodes:3000,
                 archipel-1=archipel-1.archipel-nodes:3000,
@@ -190,10 +190,10 @@ spec:
             - --dir=/data/node
             - --listen=0.0.0.0
             - --trust-network
-            - --host=$(NODE_ID).archipel-nodes
+            - --host=$(ARCHIPEL_NAME).archipel-nodes
             - --join=archipel-0.archipel-nodes:3000,archipel-1.archipel-nodes:3000,archipel-2.archipel-nodes:3000
           env:
-            - name: NODE_ID
+            - name: ARCHIPEL_NAME
               valueFrom: { fieldRef: { fieldPath: metadata.name } }
           ports:
             - { name: clients, containerPort: 3000 }

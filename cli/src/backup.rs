@@ -47,7 +47,7 @@ const ONLY_KV: &str = "only the key/value store can be backed up. Other systems 
 const STALE_WARNING: &str = "This is one node's own copy. Writes that were acknowledged, but that this node has not \
                              applied yet, may be missing.";
 
-/// Write the whole content of a key/value store to a file.
+/// Back up the key/value store to a file.
 ///
 /// The file has all keys with their revisions and history, leases, users and roles, as they were at one moment. Every
 /// write that was acknowledged before the backup began is in it. The file gets its name only after it has been checked.
@@ -142,13 +142,14 @@ async fn responding_first(cluster: &Cluster) -> CommandResult<Vec<&str>> {
     let (mut responding, mut silent) = (Vec::new(), Vec::new());
     for address in cluster.addresses() {
         let members = client::Request::get("/members");
-        let Ok(reply) = cluster.ask_one(address, &members, PROBE_TIMEOUT).await else {
+        let Ok(reply) = cluster.send_to(address, &members, PROBE_TIMEOUT).await else {
             silent.push(address.as_str());
             continue;
         };
         match reply.body["system"].as_str() {
             None | Some("" | "kv") => responding.push(address.as_str()),
             Some(system) => {
+                let system = crate::system::display_name(system);
                 return Err(CommandError::usage(format!(
                     "{address} is a node of the system {system}, and {ONLY_KV}"
                 )));
@@ -165,7 +166,7 @@ async fn back_up_node(
     options: &BackupOptions,
 ) -> CommandResult<SnapshotSummary> {
     let to_error = |status: Status| node_error(address, &status);
-    let (entry, request_timeout) = (cluster.entry(), cluster.patience());
+    let (entry, request_timeout) = (cluster.connect_options(), cluster.timeout());
     let channel = cluster::channel(address, entry, request_timeout).await.map_err(|error| {
         let message = format!("{address} cannot be reached ({error}). Is the cluster running?");
         CommandError::new(Exit::Unavailable, message)

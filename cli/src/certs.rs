@@ -5,20 +5,24 @@ use std::{
     io::{self, Write},
     os::unix::fs::OpenOptionsExt,
     path::{Path, PathBuf},
+    time::Duration,
 };
 
 use clap::{Args, Subcommand};
 use serde_json::json;
 use tls::{Authority, IssuedCertificate};
 
-use crate::exit::{CommandError, CommandResult, Exit};
+use crate::{
+    duration::{self, DAY},
+    exit::{CommandError, CommandResult, Exit},
+};
 
 /// The name of the authority's own files, without the extension.
 const AUTHORITY: &str = "ca";
 
-/// Create certificates for nodes and clients.
+/// Create TLS certificates for nodes and clients.
 ///
-/// The first call also creates a certificate authority of your own, which signs them.
+/// The first call also creates a certificate authority (CA) of your own, which signs them.
 #[derive(Debug, Subcommand)]
 #[command(after_help = "\
 Examples:
@@ -64,15 +68,28 @@ pub(crate) struct UserCertOptions {
 /// Where to write the certificate, and how long it is valid.
 #[derive(Args, Debug)]
 struct OutputOptions {
-    /// The folder for the authority and its certificates.
+    /// The folder for the CA and its certificates.
     #[arg(long, value_name = "FOLDER", default_value = "certs")]
     dir: PathBuf,
-    /// For how many days the certificate is valid.
-    #[arg(long, value_name = "DAYS", default_value_t = 365, value_parser = clap::value_parser!(u32).range(0..=3650))]
-    days: u32,
+    /// How long the certificate is valid; rounded up to whole days.
+    #[arg(
+        long,
+        alias = "days",
+        value_name = "DURATION",
+        default_value = "365d",
+        value_parser = duration::parser(DAY, 0..=3650 * DAY)
+    )]
+    valid_for: Duration,
     /// Print the file names as JSON.
     #[arg(long)]
     json: bool,
+}
+
+impl OutputOptions {
+    fn days(&self) -> u32 {
+        u32::try_from(duration::to_ms(self.valid_for).div_ceil(DAY))
+            .expect("checked to be ten years at most")
+    }
 }
 
 /// Creates a certificate.
@@ -83,8 +100,8 @@ pub(crate) fn run(command: &CertsCommand) -> CommandResult {
     };
     let authority_folder = AuthorityFolder::open(&output.dir)?;
     let (certificate, key) = match hosts {
-        Some(hosts) => authority_folder.for_node(name, hosts, output.days)?,
-        None => authority_folder.for_user(name, output.days)?,
+        Some(hosts) => authority_folder.for_node(name, hosts, output.days())?,
+        None => authority_folder.for_user(name, output.days())?,
     };
     let authority_file = authority_folder.authority_file();
     if output.json {

@@ -1,6 +1,6 @@
 //! `archipel completions`: scripts for the completion of commands and options in a shell.
 
-use clap::{Args, Command, CommandFactory, ValueHint};
+use clap::{Arg, Args, Command, CommandFactory, ValueHint};
 use clap_complete::Shell;
 
 use crate::{
@@ -27,7 +27,7 @@ _archipel_or_members() {
     case "${COMP_WORDS[*]:1:2} ${COMP_WORDS[COMP_CWORD - 1]}" in
         "member remove remove" | "member promote promote" | "leader transfer --to")
             local members
-            members=$("${COMP_WORDS[0]}" member list --timeout 1 2>/dev/null | awk 'NR > 1 { print $1 }')
+            members=$("${COMP_WORDS[0]}" member list --timeout 1s 2>/dev/null | awk 'NR > 1 { print $1 }')
             COMPREPLY=($(compgen -W "$members" -- "${COMP_WORDS[COMP_CWORD]}")) ;;
         "fault "*)
             case "${COMP_WORDS[COMP_CWORD - 1]}" in
@@ -45,14 +45,49 @@ complete -F _archipel_or_members -o nosort archipel
 
 /// Prints the completion script.
 pub(crate) fn run(options: &CompletionsOptions) -> CommandResult {
-    let mut script = Vec::new();
-    let mut command = with_hints(Arguments::command());
-    clap_complete::generate(options.shell, &mut command, "archipel", &mut script);
-    print!("{}", String::from_utf8_lossy(&script));
+    print!("{}", script(options.shell));
     if options.shell == Shell::Bash {
         print!("{BASH_MEMBER_COMPLETION}");
     }
     Ok(Exit::Success)
+}
+
+fn script(shell: Shell) -> String {
+    let mut script = Vec::new();
+    let mut command = with_hints(visible(&Arguments::command())).version(env!("CARGO_PKG_VERSION"));
+    clap_complete::generate(shell, &mut command, "archipel", &mut script);
+    String::from_utf8_lossy(&script).into_owned()
+}
+
+/// A copy without hidden commands and options, which `clap_complete` would offer too. Conflicts between options are
+/// left out, because they may name hidden ones.
+fn visible(command: &Command) -> Command {
+    Command::new(command.get_name().to_owned())
+        .about(command.get_about().cloned().unwrap_or_default())
+        .args(command.get_arguments().filter(|option| !option.is_hide_set()).map(copy_option))
+        .subcommands(command.get_subcommands().filter(|inner| !inner.is_hide_set()).map(visible))
+}
+
+fn copy_option(old: &Arg) -> Arg {
+    let mut new = Arg::new(old.get_id())
+        .short(old.get_short())
+        .visible_aliases(old.get_visible_aliases().into_iter().flatten().map(str::to_owned))
+        .help(old.get_help().cloned().unwrap_or_default())
+        .action(old.get_action().clone())
+        .required(old.is_required_set())
+        .last(old.is_last_set());
+    if let Some(long) = old.get_long() {
+        new = new.long(long.to_owned());
+    }
+    if !old.get_action().takes_values() {
+        return new;
+    }
+    if let Some(count) = old.get_num_args() {
+        new = new.num_args(count);
+    }
+    new.value_parser(old.get_value_parser().clone())
+        .value_hint(old.get_value_hint())
+        .value_names(old.get_value_names().unwrap_or_default())
 }
 
 /// Tells the shell to offer files for arguments that are paths, and for no others.
@@ -69,4 +104,29 @@ fn with_hints(command: Command) -> Command {
         }
     });
     command.mut_subcommands(with_hints)
+}
+
+#[cfg(test)]
+mod tests {
+    use clap::ValueEnum;
+
+    use super::{Shell, script};
+
+    #[test]
+    fn no_shell_offers_old_names() {
+        for shell in Shell::value_variants() {
+            let script = script(*shell);
+            assert!(script.contains("max-attempts") && script.contains("partition"), "{shell}");
+            for old in [
+                "max-retries",
+                "heartbeat-ms",
+                "stop-with-stdin",
+                "supervise",
+                "one-log",
+                "subcmd__store",
+            ] {
+                assert!(!script.contains(old), "{shell} offers {old}");
+            }
+        }
+    }
 }

@@ -3,7 +3,7 @@
 use std::{io, path::PathBuf, time::Duration};
 
 use clap::{Args, Subcommand};
-use client::{Connection, Entry, Request, Response};
+use client::{ConnectOptions, Connection, Request, Response};
 use serde_json::Value;
 
 use crate::{
@@ -15,7 +15,7 @@ use crate::{
 /// How long `archipel up` may take to accept a connection.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(2);
 
-/// Stop nodes and cut links of a cluster that `archipel up` runs.
+/// Inject faults into the cluster of `archipel up`: kill nodes and cut links.
 ///
 /// The page of the cluster, whose address `archipel up` shows, can do the same. A restart of `archipel up` ends all
 /// faults. Before the first link is cut, the nodes restart one after the other, unless the cluster was started with
@@ -28,18 +28,18 @@ Examples:
   archipel fault list
   archipel fault list --json")]
     List(Target),
-    /// Stop a node in an orderly way. It stays stopped until `archipel fault start`.
+    /// Shut a node down gracefully. It stays stopped until `archipel fault start`.
     #[command(after_help = "\
 Examples:
   archipel fault stop node2
   archipel fault stop node2 --dir ./other")]
     Stop(OneNode),
-    /// Kill a node, as a power failure does. It stays stopped until `archipel fault start`.
+    /// Crash a node with SIGKILL. It stays stopped until `archipel fault start`.
     #[command(after_help = "\
 Examples:
   archipel fault kill node1")]
     Kill(OneNode),
-    /// Pause a node: it neither responds nor ends until `archipel fault start`.
+    /// Pause a node with SIGSTOP, until `archipel fault start`.
     #[command(after_help = "\
 Examples:
   archipel fault pause node1
@@ -150,7 +150,7 @@ pub(crate) async fn run(command: &FaultCommand) -> CommandResult {
     };
     let is_one_way = matches!(command, FaultCommand::Cut(CutOptions { one_way: true, .. }));
     let action = Action { kind, nodes: nodes.into_iter().cloned().collect(), is_one_way };
-    let state = target.ask(&Request::post("/actions", &action.to_json().to_string())).await?;
+    let state = target.send(&Request::post("/actions", &action.to_json().to_string())).await?;
     if target.json {
         print_json(&state);
     } else {
@@ -160,7 +160,7 @@ pub(crate) async fn run(command: &FaultCommand) -> CommandResult {
 }
 
 async fn list(target: &Target) -> CommandResult {
-    let state = target.ask(&Request::get("/")).await?;
+    let state = target.send(&Request::get("/")).await?;
     if target.json {
         print_json(&state);
         return Ok(Exit::Success);
@@ -182,7 +182,7 @@ async fn list(target: &Target) -> CommandResult {
 
 impl Target {
     /// Sends a request to the controls of the running cluster.
-    async fn ask(&self, request: &Request<'_>) -> CommandResult<Value> {
+    async fn send(&self, request: &Request<'_>) -> CommandResult<Value> {
         let folder = self.dir.display();
         let not_running = || {
             CommandError::new(
@@ -197,7 +197,8 @@ impl Target {
         let headers = format!("authorization: {}\r\n", access.authorization());
         let (mut bytes, mut response) = (Vec::new(), Response::default());
         request.write_to(&address, &headers, &mut bytes);
-        let connection = Connection::open(&address, &Entry::default(), CONNECT_TIMEOUT).await;
+        let connection =
+            Connection::open(&address, &ConnectOptions::default(), CONNECT_TIMEOUT).await;
         let mut connection = connection.map_err(|_| not_running())?;
         let exchange = connection.exchange(&bytes, &mut response).await;
         exchange.map_err(|error: io::Error| {

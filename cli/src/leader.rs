@@ -35,7 +35,7 @@ pub(crate) async fn run(command: &LeaderCommand) -> CommandResult {
     let LeaderCommand::Transfer(options) = command;
     let body = json!({ "to": options.to }).to_string();
     let request = Request::post("/leader/transfer", &body);
-    let reply = options.cluster.cluster()?.ask(&request).await?.done()?;
+    let reply = options.cluster.cluster()?.send(&request).await?.error_for_status()?;
     if options.cluster.json {
         print_json(&reply.body);
     } else {

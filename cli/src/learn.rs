@@ -13,7 +13,7 @@ use crate::{
 /// Where the files of the cluster are in the site.
 const PLAY: &str = "play/";
 
-/// Open the course: a book in English and French whose figures run the real cluster.
+/// Open the course: an interactive book in English and French.
 ///
 /// You need no other program and no network. What you have solved is stored in your browser only.
 #[derive(Args, Debug)]

@@ -11,6 +11,7 @@ mod completions;
 mod dht;
 mod docs;
 mod doctor;
+mod duration;
 mod dynamo;
 mod exercise;
 mod exit;
@@ -98,7 +99,7 @@ fn run(ParsedArguments { command, matches }: ParsedArguments) -> CommandResult {
         Command::Doctor(options) => block_on(doctor::run(&options, &matches)),
         Command::Member(command) => block_on(member::run(&command)),
         Command::Leader(command) => block_on(leader::run(&command)),
-        Command::Bench(command) => block_on(bench::run(&command)),
+        Command::Bench(command) => bench::run(&command),
         Command::Dht(command) => dht::run(&command),
         Command::Check(options) => check::run(&options),
         Command::Sim(options) => sim::run(&options),

@@ -13,7 +13,7 @@ use crate::{
 #[derive(Args, Debug)]
 #[command(after_help = "\
 Examples:
-  archipel openapi > store.json
+  archipel openapi > kv.json
   archipel openapi queue > queue.json")]
 pub(crate) struct OpenapiOptions {
     /// The system whose API is printed.

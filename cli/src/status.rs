@@ -132,14 +132,14 @@ fn show(nodes: Vec<(String, Value)>, json: bool) -> CommandResult {
 /// Sends a health check to the first node. Returns its address and its response.
 async fn probe<'a>(cluster: &'a Cluster, path: &str) -> CommandResult<(&'a str, Reply)> {
     let address = &cluster.addresses()[0];
-    let reply = cluster.ask_one(address, &Request::get(path), READY_TIMEOUT).await;
+    let reply = cluster.send_to(address, &Request::get(path), READY_TIMEOUT).await;
     let reply = reply.map_err(|error| {
         CommandError::new(
             Exit::Unavailable,
             format!("{address} does not respond ({error}). Is the node running?"),
         )
     })?;
-    Ok((address, reply.done()?))
+    Ok((address, reply.error_for_status()?))
 }
 
 /// Checks whether the first node responds.
@@ -220,7 +220,7 @@ pub(crate) async fn request_status_within(
     address: &str,
     timeout: Duration,
 ) -> Value {
-    match cluster.ask_one(address, &Request::get("/status"), timeout).await {
+    match cluster.send_to(address, &Request::get("/status"), timeout).await {
         Ok(reply) if reply.status == 200 => reply.body,
         _ => Value::Null,
     }

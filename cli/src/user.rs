@@ -19,7 +19,7 @@ use crate::exit::{CommandError, CommandResult, Exit};
 const HEADER: &str =
     "# The users of a work queue or a store. All nodes need the same file. Keep it secret.\n";
 
-/// Edit the file of users for a work queue or a store.
+/// Edit the file of users and roles for queue, redis or dynamo.
 ///
 /// Nodes read the file that `archipel node --users FILE` names, and read it again when it changes. It must be the same
 /// on all nodes. The users of the key/value store are in the store itself: see `etcdctl user add` and `etcdctl auth
@@ -64,7 +64,7 @@ pub(crate) struct AddOptions {
 pub(crate) struct RoleOptions {
     /// The role's name.
     name: String,
-    /// Permissions for queues or keys. In a store, level:LEVEL also sets the consistency level for requests that name
+    /// Permissions for queues or keys. With redis, level:LEVEL also sets the consistency level for requests that name
     /// none, for example level:eventual.
     #[arg(value_name = "read:NAME|write:NAME")]
     rights: Vec<String>,

@@ -18,7 +18,7 @@ use std::{
 use tokio::time::{Instant, sleep_until};
 
 use crate::{
-    cluster::{Cluster, NoAnswer},
+    cluster::{Cluster, SendError},
     error::Error,
     request::{Reply, Request},
 };
@@ -39,7 +39,7 @@ const RETRY_PAUSE: Duration = Duration::from_millis(200);
 /// The error code for a repeated request whose response is not stored, because it was large.
 const FORGOTTEN: &str = "forgotten";
 
-type Response = Result<(Reply, Vec<u8>), NoAnswer>;
+type Response = Result<(Reply, Vec<u8>), SendError>;
 
 /// A request that a node has not responded to yet.
 struct Attempt<'a> {
@@ -185,7 +185,7 @@ impl<'a> Attempts<'a> {
     }
 
     fn remaining(&self) -> Duration {
-        (self.cluster.patience() + self.wait).saturating_sub(self.started.elapsed())
+        (self.cluster.timeout() + self.wait).saturating_sub(self.started.elapsed())
     }
 
     /// Returns a response if it is definite, and otherwise records why there is none.
@@ -204,10 +204,10 @@ impl<'a> Attempts<'a> {
                 self.may_have_happened |= reply.status == 504;
                 Failure::Refused(format!("{address} responded: {}", reply.error()))
             }
-            Err(NoAnswer::NotSent(error)) => {
+            Err(SendError::NotSent(error)) => {
                 Failure::Unreachable(format!("{address} cannot be reached ({error})."))
             }
-            Err(NoAnswer::Lost(error)) => {
+            Err(SendError::Lost(error)) => {
                 self.may_have_happened |= !self.request.is_read();
                 Failure::Silent(format!("{address} did not respond ({error})."))
             }
@@ -243,7 +243,7 @@ impl<'a> Attempts<'a> {
                  {reason}"
             ));
         }
-        let seconds = self.cluster.patience().as_secs();
+        let seconds = self.cluster.timeout().as_secs_f64();
         if self.failure.is_reached() {
             return Error::Unavailable(format!("Not done within {seconds} s. {reason}"));
         }
@@ -312,8 +312,8 @@ mod tests {
             let hanging = [server(None).await, server(None).await];
             let healthy = server(Some((Duration::ZERO, OK))).await;
             let addresses = hanging.into_iter().chain([healthy]).collect();
-            let cluster = Cluster::new(addresses).with_patience(HOUR);
-            assert_eq!(cluster.ask(&request).await.unwrap().status, 200);
+            let cluster = Cluster::new(addresses).with_timeout(HOUR);
+            assert_eq!(cluster.send(&request).await.unwrap().status, 200);
         }
     }
 
@@ -325,7 +325,7 @@ mod tests {
         // The second request begins at the node that has responded.
         for limit in [2 * SILENCE_MAX, SILENCE_MAX] {
             let start = Instant::now();
-            assert_eq!(cluster.ask(&Request::post("/kv", "{}")).await.unwrap().status, 200);
+            assert_eq!(cluster.send(&Request::post("/kv", "{}")).await.unwrap().status, 200);
             assert!(start.elapsed() < limit, "{:?}", start.elapsed());
         }
     }
@@ -334,16 +334,16 @@ mod tests {
     #[tokio::test]
     async fn a_slow_node_may_still_respond_first() {
         let slow = server(Some((SILENCE_MAX * 3 / 2, OK))).await;
-        let cluster = Cluster::new(vec![slow, server(None).await]).with_patience(HOUR);
-        assert_eq!(cluster.ask(&Request::get("/status")).await.unwrap().status, 200);
+        let cluster = Cluster::new(vec![slow, server(None).await]).with_timeout(HOUR);
+        assert_eq!(cluster.send(&Request::get("/status")).await.unwrap().status, 200);
     }
 
     #[tokio::test]
     async fn nodes_without_a_leader_are_asked_again_while_another_one_hangs() {
         let addresses = vec![server(None).await, server(Some((Duration::ZERO, NO_LEADER))).await];
-        let cluster = Cluster::new(addresses).with_patience(Duration::from_secs(3));
+        let cluster = Cluster::new(addresses).with_timeout(Duration::from_secs(3));
         let start = Instant::now();
-        let error = cluster.ask(&Request::get("/kv/a")).await.unwrap_err();
+        let error = cluster.send(&Request::get("/kv/a")).await.unwrap_err();
         assert!(error.to_string().contains("No one."), "{error}");
         assert!(start.elapsed() > Duration::from_millis(2800));
         assert!(matches!(error, Error::Unavailable(_)) && !error.is_unreachable(), "{error}");
@@ -354,8 +354,8 @@ mod tests {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let address = listener.local_addr().unwrap().to_string();
         drop(listener);
-        let cluster = Cluster::new(vec![address]).with_patience(Duration::from_millis(500));
-        let error = cluster.ask(&Request::post("/kv", "{}")).await.unwrap_err();
+        let cluster = Cluster::new(vec![address]).with_timeout(Duration::from_millis(500));
+        let error = cluster.send(&Request::post("/kv", "{}")).await.unwrap_err();
         assert!(error.is_unreachable(), "{error}");
     }
 }

@@ -14,7 +14,7 @@ use tokio_tungstenite::{
 
 use crate::{
     cluster::{Cluster, PROGRAM_HEADER},
-    entry::{Stream, said},
+    connect_options::{Stream, describe_io_error},
     error::Error,
     session::random_u64,
 };
@@ -99,7 +99,8 @@ enum SendResult {
 }
 
 impl Chat {
-    /// Joins a room. If the cluster's [`Entry`](crate::Entry) has a login with the same name, its password is used. The
+    /// Joins a room. If the cluster's [`ConnectOptions`](crate::ConnectOptions) has a login with the same name, its
+    /// password is used. The
     /// latest messages of the room come first.
     ///
     /// # Errors
@@ -143,7 +144,7 @@ impl Chat {
     /// [`Error::Refused`] if the message was not posted, [`Error::Unknown`] if that is uncertain.
     pub async fn say(&mut self, content: &str) -> Result<u64, Error> {
         self.serial += 1;
-        let deadline = Instant::now() + self.cluster.patience();
+        let deadline = Instant::now() + self.cluster.timeout();
         let message = json!({ "type": "message", "room": self.room, "content": content, "serial": self.serial });
         let mut was_sent = false;
         while Instant::now() < deadline {
@@ -275,20 +276,21 @@ impl Chat {
 
     /// Tries one node after the other until one accepts the client.
     async fn connect(&mut self) -> Result<(), Error> {
-        let deadline = Instant::now() + self.cluster.patience();
+        let deadline = Instant::now() + self.cluster.timeout();
         let (mut is_reached, mut reason) = (false, String::new());
         loop {
             let address =
                 self.cluster.addresses()[self.node_index % self.cluster.addresses().len()].clone();
             let mut is_connected = false;
             let joining = async {
-                let stream =
-                    self.cluster.entry().connect(&address, None).await.map_err(|error| {
+                let stream = self.cluster.connect_options().connect(&address, None).await.map_err(
+                    |error| {
                         Error::Unavailable(format!(
                             "{address} cannot be reached ({}).",
-                            said(&error)
+                            describe_io_error(&error)
                         ))
-                    })?;
+                    },
+                )?;
                 is_connected = true;
                 self.log_in_and_join(&address, stream).await
             };
@@ -319,8 +321,8 @@ impl Chat {
     async fn log_in_and_join(&mut self, address: &str, stream: Stream) -> Result<(), Error> {
         let unavailable =
             |reason: String| Error::Unavailable(format!("{address} did not respond ({reason})."));
-        let entry = self.cluster.entry();
-        let scheme = if entry.is_secure() { "wss" } else { "ws" };
+        let connect_options = self.cluster.connect_options();
+        let scheme = if connect_options.is_secure() { "wss" } else { "ws" };
         let request = format!("{scheme}://{address}/").into_client_request();
         let mut request = request.map_err(|error| unavailable(error.to_string()))?;
         request.headers_mut().insert(PROGRAM_HEADER.0, HeaderValue::from_static(PROGRAM_HEADER.1));
@@ -333,7 +335,8 @@ impl Chat {
             }
             error => unavailable(error.to_string()),
         })?;
-        let credentials = entry.login().filter(|login| login.user.eq_ignore_ascii_case(&self.name));
+        let credentials =
+            connect_options.login().filter(|login| login.user.eq_ignore_ascii_case(&self.name));
         let mut login = json!({
             "type": "login", "user": self.name, "client": self.client_id, "session": self.client_id,
         });
@@ -417,7 +420,7 @@ mod tests {
     async fn a_chat_that_does_not_run_is_told_apart_from_one_that_refuses_clients() {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let address = listener.local_addr().unwrap().to_string();
-        let cluster = Cluster::new(vec![address]).with_patience(Duration::from_millis(300));
+        let cluster = Cluster::new(vec![address]).with_timeout(Duration::from_millis(300));
         let join = async || Chat::join(&cluster, "ann", "general").await.unwrap_err();
         let closing = tokio::spawn(async move { while listener.accept().await.is_ok() {} });
         let error = join().await;

@@ -14,8 +14,8 @@ use tokio::time::timeout;
 use crate::{
     address::address,
     attempts::Attempts,
+    connect_options::{ConnectOptions, describe_io_error},
     connection::{Connection, Response},
-    entry::{Entry, said},
     error::Error,
     request::{Reply, Request},
     session::{IdleSessions, Session, random_u64},
@@ -36,7 +36,7 @@ const IDLE_CONNECTIONS_MAX: usize = 256;
 #[derive(Clone, Debug)]
 pub struct Cluster {
     addresses: Arc<[String]>,
-    entry: Entry,
+    connect_options: ConnectOptions,
     timeout: Duration,
     /// Called if a request takes longer than usual.
     notify: Option<fn(&str)>,
@@ -53,14 +53,14 @@ struct Pool {
 
 /// Why a node did not respond.
 #[derive(Debug)]
-pub enum NoAnswer {
+pub enum SendError {
     /// The request was not sent.
     NotSent(String),
     /// The request was sent, but no response came.
     Lost(String),
 }
 
-impl fmt::Display for NoAnswer {
+impl fmt::Display for SendError {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         let (Self::NotSent(reason) | Self::Lost(reason)) = self;
         formatter.write_str(reason)
@@ -76,8 +76,14 @@ impl Cluster {
     pub fn new(addresses: Vec<String>) -> Self {
         assert!(!addresses.is_empty(), "a cluster has at least one node");
         let pool = Arc::default();
-        let entry = Entry::default();
-        Self { addresses: addresses.into(), entry, timeout: DEFAULT_TIMEOUT, notify: None, pool }
+        let connect_options = ConnectOptions::default();
+        Self {
+            addresses: addresses.into(),
+            connect_options,
+            timeout: DEFAULT_TIMEOUT,
+            notify: None,
+            pool,
+        }
     }
 
     /// A cluster with the nodes in `text`, separated by commas: `host:port`, a URL, a host without a port, or a port of
@@ -95,21 +101,21 @@ impl Cluster {
 
     /// Returns the cluster with another TLS configuration and login. It shares no connections with the original.
     #[must_use]
-    pub fn with_entry(self, entry: Entry) -> Self {
+    pub fn with_connect_options(self, connect_options: ConnectOptions) -> Self {
         let preferred = self.preferred().into();
-        Self { entry, pool: Arc::new(Pool { preferred, ..Pool::default() }), ..self }
+        Self { connect_options, pool: Arc::new(Pool { preferred, ..Pool::default() }), ..self }
     }
 
     /// Returns the cluster with another timeout for requests; the default is ten seconds.
     #[must_use]
-    pub fn with_patience(self, timeout: Duration) -> Self {
+    pub fn with_timeout(self, timeout: Duration) -> Self {
         Self { timeout, ..self }
     }
 
     /// Returns the cluster with a callback for slow requests. It gets a sentence, at most once for each request, if no
     /// node can be reached or if the request takes longer than an election.
     #[must_use]
-    pub fn with_news(self, notify: fn(&str)) -> Self {
+    pub fn on_slow_request(self, notify: fn(&str)) -> Self {
         Self { notify: Some(notify), ..self }
     }
 
@@ -121,13 +127,13 @@ impl Cluster {
 
     /// The TLS configuration and the login.
     #[must_use]
-    pub const fn entry(&self) -> &Entry {
-        &self.entry
+    pub const fn connect_options(&self) -> &ConnectOptions {
+        &self.connect_options
     }
 
     /// The timeout of a request.
     #[must_use]
-    pub const fn patience(&self) -> Duration {
+    pub const fn timeout(&self) -> Duration {
         self.timeout
     }
 
@@ -136,25 +142,29 @@ impl Cluster {
     /// however often they are sent.
     ///
     /// # Errors
-    /// [`Error::Unavailable`] or [`Error::Unknown`]. A definite refusal is a response: see [`Reply::done`].
-    pub async fn ask(&self, request: &Request<'_>) -> Result<Reply, Error> {
+    /// [`Error::Unavailable`] or [`Error::Unknown`]. A definite refusal is a response: see [`Reply::error_for_status`].
+    pub async fn send(&self, request: &Request<'_>) -> Result<Reply, Error> {
         Ok(self.send_with_retries(request, Duration::ZERO).await?.0)
     }
 
-    /// As [`Cluster::ask`], and also returns the bytes of the body, since a [`Value`](serde_json::Value) cannot
+    /// As [`Cluster::send`], and also returns the bytes of the body, since a [`Value`](serde_json::Value) cannot
     /// represent every number exactly.
     ///
     /// # Errors
-    /// As [`Cluster::ask`].
-    pub async fn ask_exactly(&self, request: &Request<'_>) -> Result<(Reply, Vec<u8>), Error> {
+    /// As [`Cluster::send`].
+    pub async fn send_raw(&self, request: &Request<'_>) -> Result<(Reply, Vec<u8>), Error> {
         self.send_with_retries(request, Duration::ZERO).await
     }
 
-    /// As [`Cluster::ask`], for long polling: a node may take `wait` longer to respond.
+    /// As [`Cluster::send`], for long polling: a node may take `wait` longer to respond.
     ///
     /// # Errors
-    /// As [`Cluster::ask`].
-    pub async fn ask_waiting(&self, request: &Request<'_>, wait: Duration) -> Result<Reply, Error> {
+    /// As [`Cluster::send`].
+    pub async fn send_long_poll(
+        &self,
+        request: &Request<'_>,
+        wait: Duration,
+    ) -> Result<Reply, Error> {
         Ok(self.send_with_retries(request, wait).await?.0)
     }
 
@@ -188,34 +198,40 @@ impl Cluster {
     /// Sends a request only to the node at `address`.
     ///
     /// # Errors
-    /// [`NoAnswer`] tells whether the request was sent.
-    pub async fn ask_one(
+    /// [`SendError`] tells whether the request was sent.
+    pub async fn send_to(
         &self,
         address: &str,
         request: &Request<'_>,
         wait: Duration,
-    ) -> Result<Reply, NoAnswer> {
+    ) -> Result<Reply, SendError> {
         Ok(self.exchange(address, &self.encode(address, request, ""), wait).await?.0)
     }
 
-    /// As [`Cluster::ask_one`], and also returns the bytes of the body, which need not be JSON.
+    /// As [`Cluster::send_to`], and also returns the bytes of the body, which need not be JSON.
     ///
     /// # Errors
-    /// As [`Cluster::ask_one`].
-    pub async fn ask_one_exactly(
+    /// As [`Cluster::send_to`].
+    pub async fn send_raw_to(
         &self,
         address: &str,
         request: &Request<'_>,
         wait: Duration,
-    ) -> Result<(Reply, Vec<u8>), NoAnswer> {
+    ) -> Result<(Reply, Vec<u8>), SendError> {
         self.exchange(address, &self.encode(address, request, ""), wait).await
     }
 
     pub(crate) fn encode(&self, address: &str, request: &Request<'_>, headers: &str) -> Vec<u8> {
         let mut bytes = Vec::new();
-        let headers =
-            [PROGRAM_HEADER.0, ": ", PROGRAM_HEADER.1, "\r\n", self.entry.headers(), headers]
-                .concat();
+        let headers = [
+            PROGRAM_HEADER.0,
+            ": ",
+            PROGRAM_HEADER.1,
+            "\r\n",
+            self.connect_options.headers(),
+            headers,
+        ]
+        .concat();
         request.write_to(address, &headers, &mut bytes);
         bytes
     }
@@ -225,7 +241,7 @@ impl Cluster {
         address: &str,
         request: &[u8],
         wait: Duration,
-    ) -> Result<(Reply, Vec<u8>), NoAnswer> {
+    ) -> Result<(Reply, Vec<u8>), SendError> {
         let mut response = Response::default();
         let exchange = timeout(wait, async {
             // The node may just have closed an idle connection, so a failure here does not mean that the node is down.
@@ -234,16 +250,17 @@ impl Cluster {
             {
                 return Ok(connection);
             }
-            let opened = Connection::open(address, &self.entry, CONNECT_TIMEOUT).await;
-            let mut connection = opened.map_err(|error| NoAnswer::NotSent(said(&error)))?;
+            let opened = Connection::open(address, &self.connect_options, CONNECT_TIMEOUT).await;
+            let mut connection =
+                opened.map_err(|error| SendError::NotSent(describe_io_error(&error)))?;
             let exchange = connection.exchange(request, &mut response).await;
             exchange.map(|()| connection).map_err(|error| match tls::describe_error(&error) {
                 // With TLS 1.3 a refused client learns of it only when it reads.
-                Some(reason) => NoAnswer::NotSent(reason),
-                None => NoAnswer::Lost(error.to_string()),
+                Some(reason) => SendError::NotSent(reason),
+                None => SendError::Lost(error.to_string()),
             })
         });
-        let timed_out = |_| NoAnswer::Lost("timed out".to_owned());
+        let timed_out = |_| SendError::Lost("timed out".to_owned());
         let connection = exchange.await.map_err(timed_out)??;
         if !response.will_close {
             self.pool.put_back(connection);

@@ -8,7 +8,7 @@ use tokio::{
 };
 use tokio_util::either::Either;
 
-use crate::entry::{Entry, Stream};
+use crate::connect_options::{ConnectOptions, Stream};
 
 /// The most header lines of a response.
 const HEADERS_MAX: usize = 32;
@@ -40,9 +40,13 @@ impl Connection {
     /// Connects to `address`, `host:port`.
     ///
     /// # Errors
-    /// As [`Entry::connect`], or [`io::ErrorKind::TimedOut`] after `connect_timeout`.
-    pub async fn open(address: &str, entry: &Entry, connect_timeout: Duration) -> io::Result<Self> {
-        let connecting = timeout(connect_timeout, entry.connect(address, None));
+    /// As [`ConnectOptions::connect`], or [`io::ErrorKind::TimedOut`] after `connect_timeout`.
+    pub async fn open(
+        address: &str,
+        connect_options: &ConnectOptions,
+        connect_timeout: Duration,
+    ) -> io::Result<Self> {
+        let connecting = timeout(connect_timeout, connect_options.connect(address, None));
         let stream = connecting.await.map_err(|_| io::Error::from(io::ErrorKind::TimedOut))??;
         Ok(Self { address: address.to_owned(), stream, received: Vec::with_capacity(4096) })
     }
@@ -230,7 +234,7 @@ mod tests {
     };
 
     use super::{BodyLength, Connection, Response, parse};
-    use crate::entry::Entry;
+    use crate::connect_options::ConnectOptions;
 
     #[test]
     fn a_response_is_parsed_once_its_head_is_complete() {
@@ -282,7 +286,8 @@ mod tests {
                 }
             });
             let wait = Duration::from_secs(9);
-            let mut connection = Connection::open(&address, &Entry::default(), wait).await.unwrap();
+            let mut connection =
+                Connection::open(&address, &ConnectOptions::default(), wait).await.unwrap();
             let mut response = Response::default();
             connection.exchange(b"ask.", &mut response).await.unwrap();
             assert_eq!(

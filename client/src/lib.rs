@@ -27,15 +27,16 @@
 //!
 //! Clones share a pool of connections. Only the tasks of a worker run in the background.
 //!
-//! An [`Entry`] adds TLS and a login. [`Cluster::ask`] sends any other request that a node's `/openapi.json` describes:
+//! [`ConnectOptions`] add TLS and a login. [`Cluster::send`] sends any other request that a node's `/openapi.json`
+//! describes:
 //!
 //! ```no_run
-//! # use archipel_client::{Cluster, Entry, Error, Queue, Request};
+//! # use archipel_client::{Cluster, ConnectOptions, Error, Queue, Request};
 //! # async fn example(ca: &std::path::Path) -> Result<(), Error> {
-//! let entry = Entry::default().inside_tls(ca, None)?.with_login("ann", "secret")?;
-//! let cluster = Cluster::at("node1.example.org,node2.example.org")?.with_entry(entry);
-//! let status = cluster.ask(&Request::get("/status")).await?.done()?.body;
-//! let queue = Queue::of(cluster);
+//! let connect_options = ConnectOptions::default().with_tls(ca, None)?.with_login("ann", "secret")?;
+//! let cluster = Cluster::at("node1.example.org,node2.example.org")?.with_connect_options(connect_options);
+//! let status = cluster.send(&Request::get("/status")).await?.error_for_status()?.body;
+//! let queue = Queue::new(cluster);
 //! # Ok(())
 //! # }
 //! ```
@@ -45,9 +46,10 @@ mod attempts;
 #[cfg(feature = "chat")]
 mod chat;
 mod cluster;
+mod connect_options;
 mod connection;
-mod entry;
 mod error;
+mod old_names;
 mod queue;
 mod request;
 mod session;
@@ -58,13 +60,20 @@ mod worker;
 pub use address::address;
 #[cfg(feature = "chat")]
 pub use chat::{Chat, ChatLine};
-pub use cluster::{Cluster, NoAnswer};
+pub use cluster::{Cluster, SendError};
+pub use connect_options::{ConnectOptions, Login, Stream, describe_io_error};
 pub use connection::{Connection, Response};
-pub use entry::{Entry, Login, Stream, said};
 pub use error::Error;
-pub use queue::{Placed, Queue, Wants};
+pub use queue::{PutOutcome, Queue, TakeOptions};
 pub use request::{Reply, Request, encode};
 pub use serde_json::{Value, json};
 pub use store::{CacheCounts, Store, StoreReply};
 pub use task::{NewTask, Task};
 pub use worker::Worker;
+
+#[doc(hidden)]
+pub use self::{
+    cluster::SendError as NoAnswer,
+    connect_options::{ConnectOptions as Entry, describe_io_error as said},
+    queue::{PutOutcome as Placed, TakeOptions as Wants},
+};

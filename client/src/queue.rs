@@ -28,7 +28,7 @@ pub struct Queue {
 /// The result of a put.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
-pub struct Placed {
+pub struct PutOutcome {
     /// The id of the task.
     pub id: String,
     /// False if there already was a task with the same deduplication key, so that none was added.
@@ -37,7 +37,7 @@ pub struct Placed {
 
 /// Which tasks a worker takes, and on what terms.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Wants {
+pub struct TakeOptions {
     /// The queues; `default` if the list is empty.
     pub queues: Vec<String>,
     /// The types; any type if the list is empty.
@@ -49,7 +49,7 @@ pub struct Wants {
     pub wait: Duration,
 }
 
-impl Default for Wants {
+impl Default for TakeOptions {
     fn default() -> Self {
         Self { queues: Vec::new(), kinds: Vec::new(), lease: None, wait: Duration::from_secs(5) }
     }
@@ -61,12 +61,12 @@ impl Queue {
     /// # Errors
     /// [`Error::Invalid`] if one of them is not an address.
     pub fn at(nodes: &str) -> Result<Self, Error> {
-        Ok(Self::of(Cluster::at(nodes)?))
+        Ok(Self::new(Cluster::at(nodes)?))
     }
 
     /// The work queue of a cluster.
     #[must_use]
-    pub const fn of(cluster: Cluster) -> Self {
+    pub const fn new(cluster: Cluster) -> Self {
         Self { cluster }
     }
 
@@ -88,19 +88,19 @@ impl Queue {
     ///
     /// # Errors
     /// As [`Queue::put`].
-    pub async fn put_once(&self, task: &NewTask) -> Result<Placed, Error> {
+    pub async fn put_once(&self, task: &NewTask) -> Result<PutOutcome, Error> {
         let body = task.to_json();
-        let reply = self.cluster.ask(&Request::post("/task", &body)).await?.done()?;
+        let reply = self.cluster.send(&Request::post("/task", &body)).await?.error_for_status()?;
         let id = reply.body["taskId"].as_str().unwrap_or_default().to_owned();
-        Ok(Placed { id, is_new: reply.body["duplicate"] != true })
+        Ok(PutOutcome { id, is_new: reply.body["duplicate"] != true })
     }
 
     /// Takes a task; returns `None` if none was ready in time.
     ///
     /// # Errors
     /// [`Error::Unavailable`] if no node gives a definite response. Other errors are permanent.
-    pub async fn take(&self, wants: &Wants) -> Result<Option<Task>, Error> {
-        let (task, json) = self.dequeue(wants, "").await?;
+    pub async fn take(&self, options: &TakeOptions) -> Result<Option<Task>, Error> {
+        let (task, json) = self.dequeue(options, "").await?;
         Ok((!task.is_null()).then(|| Task::from_json(task, &json)))
     }
 
@@ -108,8 +108,8 @@ impl Queue {
     ///
     /// # Errors
     /// As [`Queue::take`].
-    pub async fn take_up_to(&self, count: u32, wants: &Wants) -> Result<Vec<Task>, Error> {
-        let (mut body, json) = self.dequeue(wants, &format!("&count={count}")).await?;
+    pub async fn take_up_to(&self, count: u32, options: &TakeOptions) -> Result<Vec<Task>, Error> {
+        let (mut body, json) = self.dequeue(options, &format!("&count={count}")).await?;
         let Value::Array(tasks) = body["tasks"].take() else {
             return Ok(Vec::new());
         };
@@ -124,11 +124,15 @@ impl Queue {
     }
 
     /// Returns the response of `GET /dequeue` as a value, null if there is no task, and as the original JSON.
-    async fn dequeue(&self, wants: &Wants, extra_query: &str) -> Result<(Value, Vec<u8>), Error> {
-        let path = wants.path() + extra_query;
-        let wait = Duration::from_secs(wants.wait.as_secs());
+    async fn dequeue(
+        &self,
+        options: &TakeOptions,
+        extra_query: &str,
+    ) -> Result<(Value, Vec<u8>), Error> {
+        let path = options.path() + extra_query;
+        let wait = Duration::from_secs(options.wait.as_secs());
         let (reply, json) = self.cluster.send_with_retries(&Request::get(&path), wait).await?;
-        Ok((reply.done()?.body, json))
+        Ok((reply.error_for_status()?.body, json))
     }
 
     /// Completes a task with a result. Returns the task's new status, like all methods that end a lease.
@@ -196,16 +200,16 @@ impl Queue {
 
     async fn update_lease(&self, action: &str, task: &Task, body: String) -> Result<Value, Error> {
         let path = format!("/{action}/{}", task.id);
-        Ok(self.cluster.ask(&Request::post(&path, &body)).await?.done()?.body)
+        Ok(self.cluster.send(&Request::post(&path, &body)).await?.error_for_status()?.body)
     }
 
     /// Counts the unfinished tasks of a queue.
     ///
     /// # Errors
     /// [`Error::Unavailable`] if no node responds.
-    pub async fn left(&self, queue: &str) -> Result<u64, Error> {
+    pub async fn count_unfinished(&self, queue: &str) -> Result<u64, Error> {
         let path = format!("/stats?queue={}", encode(queue));
-        let stats = self.cluster.ask(&Request::get(&path)).await?.done()?.body;
+        let stats = self.cluster.send(&Request::get(&path)).await?.error_for_status()?.body;
         let count = |name: &str| stats[name].as_u64().unwrap_or_default();
         Ok(count("pending") + count("processing"))
     }
@@ -214,13 +218,13 @@ impl Queue {
     ///
     /// # Errors
     /// `not_found` if there is no such task, or if it has been deleted.
-    pub async fn look_at(&self, id: &str) -> Result<Value, Error> {
+    pub async fn peek(&self, id: &str) -> Result<Value, Error> {
         let path = format!("/task/{}", encode(id));
-        Ok(self.cluster.ask(&Request::get(&path)).await?.done()?.body)
+        Ok(self.cluster.send(&Request::get(&path)).await?.error_for_status()?.body)
     }
 }
 
-impl Wants {
+impl TakeOptions {
     fn path(&self) -> String {
         let mut path = format!("/dequeue?wait={}", self.wait.as_secs());
         for (name, values) in [("queue", &self.queues), ("type", &self.kinds)] {
@@ -239,18 +243,18 @@ impl Wants {
 mod tests {
     use std::time::Duration;
 
-    use super::Wants;
+    use super::TakeOptions;
 
     #[test]
     fn the_path_contains_queues_types_lease_and_wait() {
-        let wants = Wants {
+        let wants = TakeOptions {
             queues: vec!["a b".to_owned(), "c".to_owned()],
             kinds: vec!["email".to_owned()],
             lease: Some(Duration::from_secs(2)),
             wait: Duration::ZERO,
         };
         let expected = "/dequeue?wait=0&queue=a%20b&queue=c&type=email&leaseMs=2000";
-        assert_eq!(wants.path(), expected);
-        assert_eq!(Wants::default().path(), "/dequeue?wait=5");
+        assert_eq!(options.path(), expected);
+        assert_eq!(TakeOptions::default().path(), "/dequeue?wait=5");
     }
 }

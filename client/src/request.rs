@@ -78,7 +78,7 @@ impl Reply {
     ///
     /// # Errors
     /// [`Error::Refused`] with the node's code and message, or [`Error::KeyReused`].
-    pub fn done(self) -> Result<Self, Error> {
+    pub fn error_for_status(self) -> Result<Self, Error> {
         if (200..300).contains(&self.status) {
             return Ok(self);
         }

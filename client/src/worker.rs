@@ -16,7 +16,7 @@ use tokio::{
 
 use crate::{
     error::Error,
-    queue::{Queue, Wants},
+    queue::{Queue, TakeOptions},
     task::Task,
 };
 
@@ -30,33 +30,33 @@ const LAST_TASK_TIMEOUT: Duration = Duration::from_millis(300);
 #[derive(Clone, Debug)]
 pub struct Worker {
     queue: Queue,
-    wants: Wants,
+    options: TakeOptions,
     concurrency: usize,
 }
 
 impl Worker {
     pub(crate) fn new(queue: Queue) -> Self {
-        Self { queue, wants: Wants::default(), concurrency: 1 }
+        Self { queue, options: TakeOptions::default(), concurrency: 1 }
     }
 
     /// Takes tasks from this queue too. Of several queues, the most urgent task comes first.
     #[must_use]
     pub fn from_queue(mut self, name: &str) -> Self {
-        self.wants.queues.push(name.to_owned());
+        self.options.queues.push(name.to_owned());
         self
     }
 
     /// Takes tasks of this type too.
     #[must_use]
     pub fn of_type(mut self, kind: &str) -> Self {
-        self.wants.kinds.push(kind.to_owned());
+        self.options.kinds.push(kind.to_owned());
         self
     }
 
     /// Sets how long a lease lasts. If the worker crashes, its tasks are available again after this time.
     #[must_use]
     pub fn lease(mut self, lease: Duration) -> Self {
-        self.wants.lease = Some(lease);
+        self.options.lease = Some(lease);
         self
     }
 
@@ -120,7 +120,7 @@ impl Worker {
         E: Display + Send + 'static,
     {
         while !*stopped.borrow() {
-            let mut take = std::pin::pin!(self.queue.take(&self.wants));
+            let mut take = std::pin::pin!(self.queue.take(&self.options));
             let result = tokio::select! {
                 result = &mut take => result,
                 // A task may already be on its way. After that the node notices that the client no longer waits.

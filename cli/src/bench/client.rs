@@ -7,7 +7,7 @@ use std::{
     time::{Duration, Instant},
 };
 
-use client::{Connection, Entry, Request, Response};
+use client::{ConnectOptions, Connection, Request, Response};
 use hdrhistogram::Histogram;
 use kernel::Rng;
 use tokio::time::{sleep, timeout};
@@ -26,7 +26,7 @@ pub(super) struct Workload {
     pub(super) prefix: String,
     pub(super) keys: u32,
     pub(super) value: String,
-    pub(super) entry: Entry,
+    pub(super) entry: ConnectOptions,
 }
 
 /// The results of one step.

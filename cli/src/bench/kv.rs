@@ -15,23 +15,26 @@ use super::{
 };
 use crate::{
     cluster::ClusterOptions,
+    duration::{self, HOUR, SECOND},
     exit::{CommandError, CommandResult, Exit},
     progress::Progress,
     status,
     stop_signals::StopSignals,
 };
 
-/// Measures a running cluster: requests per second and their latency, for several numbers of clients. Each client sends
-/// its next request when it has the response to the previous one.
+/// Measure the throughput and latency of a running key/value store.
+///
+/// There is one step for each operation and number of clients. Each client sends its next request when it has the
+/// response to the previous one (a closed loop).
 ///
 /// It writes keys that begin with bench- and a random number, and deletes them at the end. Latencies are in
-/// microseconds, from the first byte of a request to the last byte of its response. The benchmark needs processor time
-/// too, so results are lower if it runs on the machine of the nodes.
+/// microseconds, from the first byte of a request to the last byte of its response. The benchmark needs CPU time too,
+/// so results are lower if it runs on the machine of the nodes.
 #[derive(Args, Debug)]
 #[command(after_help = "\
 Examples:
   archipel bench kv
-  archipel bench kv --clients 1,64 --operations put --seconds 10 --json
+  archipel bench kv --clients 1,64 --operations put --duration 10s --json
   archipel bench kv --clients 1,4,16,64,256 --svg bench.svg
   archipel bench kv --cluster 192.0.2.1:3000,192.0.2.2:3000 --to any")]
 pub(crate) struct KvBenchOptions {
@@ -48,10 +51,15 @@ pub(crate) struct KvBenchOptions {
         default_value = "put,get,stale,mixed"
     )]
     operations: Vec<Operation>,
-    /// How long each step takes, in seconds.
-    #[arg(long, value_name = "SECONDS", default_value_t = 5,
-        value_parser = clap::value_parser!(u64).range(1..=3600))]
-    seconds: u64,
+    /// How long each step takes.
+    #[arg(
+        long,
+        alias = "seconds",
+        value_name = "DURATION",
+        default_value = "5s",
+        value_parser = duration::parser(SECOND, 100..=HOUR)
+    )]
+    duration: Duration,
     /// Which nodes the clients connect to.
     #[arg(long, value_enum, value_name = "NODES", default_value_t = Target::Leader)]
     to: Target,
@@ -106,7 +114,7 @@ pub(super) async fn run(options: &KvBenchOptions) -> CommandResult {
         prefix: format!("bench-{:08x}-", host::random_u64() >> 32),
         keys: options.keys,
         value: "x".repeat(options.value_bytes as usize),
-        entry: cluster.entry().clone(),
+        entry: cluster.connect_options().clone(),
     };
     if !options.cluster.json {
         eprintln!(
@@ -124,7 +132,7 @@ pub(super) async fn run(options: &KvBenchOptions) -> CommandResult {
         }
     };
     let path = format!("/kv?prefix={}", workload.prefix);
-    let deletion = cluster.ask(&Request { method: "DELETE", path: &path, body: "" }).await;
+    let deletion = cluster.send(&Request { method: "DELETE", path: &path, body: "" }).await;
     if !deletion.is_ok_and(|reply| reply.status == 200) {
         eprintln!("The keys that begin with {} could not be deleted.", workload.prefix);
     }
@@ -159,7 +167,7 @@ async fn measure(
                 operation,
                 clients,
                 addresses: nodes.addresses(to),
-                length: Duration::from_secs(options.seconds),
+                length: options.duration,
             };
             // The disk is measured directly before and after the step that is compared with it.
             let is_compared = operation == Operation::Put && clients == 1;

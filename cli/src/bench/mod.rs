@@ -1,4 +1,4 @@
-//! `archipel bench`: load generators that measure a running cluster.
+//! `archipel bench`: all measurements. Those of `redis`, `dynamo`, `dht` and `sim` are in their own modules.
 //!
 //! ```text
 //!   kv ─▶ step ─▶ client    one step: a number of clients, one operation, a duration
@@ -19,21 +19,30 @@ mod step;
 
 use clap::Subcommand;
 
-use crate::exit::CommandResult;
+use crate::{block_on, dht, dynamo, exit::CommandResult, sim, store};
 
-/// Measure the speed of a running cluster.
+/// Measure throughput, latency and availability.
 #[derive(Debug, Subcommand)]
 pub(crate) enum BenchCommand {
-    /// Measure the key/value store.
     Kv(kv::KvBenchOptions),
-    /// Measure the chat.
+    #[command(subcommand)]
+    Redis(store::StoreCommand),
     Chat(chat::ChatBenchOptions),
+    Dynamo(dynamo::measure::MeasureOptions),
+    Partition(dynamo::compare::CompareOptions),
+    Dht(dht::sim::DhtSimOptions),
+    Sim(sim::SimBenchOptions),
 }
 
 /// Runs a benchmark.
-pub(crate) async fn run(command: &BenchCommand) -> CommandResult {
+pub(crate) fn run(command: &BenchCommand) -> CommandResult {
     match command {
-        BenchCommand::Kv(options) => kv::run(options).await,
-        BenchCommand::Chat(options) => chat::run(options).await,
+        BenchCommand::Kv(options) => block_on(kv::run(options)),
+        BenchCommand::Redis(command) => block_on(store::run(command)),
+        BenchCommand::Chat(options) => block_on(chat::run(options)),
+        BenchCommand::Dynamo(options) => block_on(dynamo::measure::run(options)),
+        BenchCommand::Partition(options) => block_on(dynamo::compare::run(options)),
+        BenchCommand::Dht(options) => dht::sim::run(options),
+        BenchCommand::Sim(options) => sim::bench(options),
     }
 }

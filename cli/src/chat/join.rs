@@ -21,7 +21,7 @@ use crate::{
 /// Moves the cursor up one line and clears it: the typed text appears again as a message of the room.
 const ERASE_PREVIOUS_LINE: &str = "\x1b[1A\x1b[2K";
 
-/// Joins a room: prints its messages, and sends what is typed.
+/// Join a room: print its messages, and send what is typed.
 #[derive(Args, Debug)]
 #[command(after_help = "\
 Examples:
@@ -43,7 +43,7 @@ pub(crate) struct JoinOptions {
 
 pub(super) async fn run(options: &JoinOptions) -> CommandResult {
     let cluster = options.cluster.cluster()?;
-    let login = cluster.entry().login().map(|login| login.user.clone());
+    let login = cluster.connect_options().login().map(|login| login.user.clone());
     let system_user = || env::var("USER").ok().filter(|name| name != "root");
     let name = options.name.clone().or(login).or_else(system_user);
     let name = name.unwrap_or_else(|| format!("guest_{}", std::process::id()));

@@ -6,10 +6,9 @@ use clap::Subcommand;
 
 use crate::exit::CommandResult;
 
-/// Use a room of the chat.
+/// Chat from a terminal.
 #[derive(Debug, Subcommand)]
 pub(crate) enum ChatCommand {
-    /// Print the messages of a room, and send what is typed.
     Join(join::JoinOptions),
 }
 

@@ -7,7 +7,7 @@ use std::{
 };
 
 use clap::Args;
-use client::Entry;
+use client::ConnectOptions;
 use tls::ClientConfig;
 
 use crate::exit::{CommandError, CommandResult};
@@ -15,7 +15,7 @@ use crate::exit::{CommandError, CommandResult};
 /// TLS and login options of client commands.
 #[derive(Args, Clone, Debug)]
 pub(crate) struct EntryOptions {
-    /// The certificate of the cluster's authority. Needed if the cluster uses TLS.
+    /// The certificate of the cluster's certificate authority (CA). Needed if the cluster uses TLS.
     #[arg(long, value_name = "FILE", env = "ARCHIPEL_CACERT", help_heading = "Cluster")]
     cacert: Option<PathBuf>,
 
@@ -51,16 +51,16 @@ impl EntryOptions {
         Self { cacert: Some(cacert), cert: Some(cert), cert_key: Some(key), user: None }
     }
 
-    /// The client library's [`Entry`] for these options.
-    pub(crate) fn entry(&self) -> CommandResult<Entry> {
-        let mut entry = Entry::default();
+    /// The client library's [`ConnectOptions`] for these options.
+    pub(crate) fn entry(&self) -> CommandResult<ConnectOptions> {
+        let mut entry = ConnectOptions::default();
         if let Some(cacert) = &self.cacert {
             let client_certificate = self.cert.as_deref();
             let client_certificate =
                 client_certificate.map(|cert| (cert, key_of(cert, self.cert_key.as_deref())));
             let client_certificate =
                 client_certificate.as_ref().map(|(cert, key)| (*cert, key.as_path()));
-            entry = entry.inside_tls(cacert, client_certificate)?;
+            entry = entry.with_tls(cacert, client_certificate)?;
         }
         match &self.user {
             Some(user) => log_in(entry, user),
@@ -70,7 +70,7 @@ impl EntryOptions {
 }
 
 /// Adds a login with the password from the environment.
-fn log_in(entry: Entry, user: &str) -> CommandResult<Entry> {
+fn log_in(entry: ConnectOptions, user: &str) -> CommandResult<ConnectOptions> {
     if user.contains(':') {
         return Err(CommandError::usage(
             "--user takes a name alone, because everybody on this machine can see command lines. Put the password \
@@ -86,8 +86,10 @@ fn log_in(entry: Entry, user: &str) -> CommandResult<Entry> {
 }
 
 /// How a node connects to other nodes of its cluster: with its certificate, or as the user in the environment.
-pub(crate) fn node_entry(config: Option<Arc<ClientConfig>>) -> Entry {
-    let entry = config.map_or_else(Entry::default, |config| Entry::default().with_config(config));
+pub(crate) fn node_entry(config: Option<Arc<ClientConfig>>) -> ConnectOptions {
+    let entry = config.map_or_else(ConnectOptions::default, |config| {
+        ConnectOptions::default().with_config(config)
+    });
     let user = env::var("ARCHIPEL_USER").ok();
     user.and_then(|user| log_in(entry.clone(), &user).ok()).unwrap_or(entry)
 }

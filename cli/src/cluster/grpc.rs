@@ -10,7 +10,7 @@ use std::{
     time::Duration,
 };
 
-use client::{Entry, Stream, said};
+use client::{ConnectOptions, Stream, describe_io_error};
 use hyper_util::rt::TokioIo;
 use tonic::{
     codegen::{Service, http::Uri},
@@ -26,7 +26,7 @@ const HTTP2: &str = "h2";
 /// The reason as text, if the connection fails.
 pub(crate) async fn channel(
     address: &str,
-    entry: &Entry,
+    entry: &ConnectOptions,
     timeout: Duration,
 ) -> Result<Channel, String> {
     // The scheme is irrelevant: `Connector` makes the connection and decides about TLS.
@@ -39,7 +39,7 @@ pub(crate) async fn channel(
 /// Finds the innermost error; the outer ones only say that there was one.
 fn root_cause(error: &(dyn Error + 'static)) -> String {
     match (error.source(), error.downcast_ref::<io::Error>()) {
-        (_, Some(error)) => said(error),
+        (_, Some(error)) => describe_io_error(error),
         (Some(inner), None) => root_cause(inner),
         (None, None) => error.to_string(),
     }
@@ -48,7 +48,7 @@ fn root_cause(error: &(dyn Error + 'static)) -> String {
 /// Opens connections for a tonic channel.
 struct Connector {
     address: Arc<str>,
-    entry: Entry,
+    entry: ConnectOptions,
 }
 
 impl Service<Uri> for Connector {

@@ -3,6 +3,7 @@
 mod entry;
 mod grpc;
 mod options;
+mod single_node;
 
 pub(crate) use entry::{EntryOptions, key_of, node_entry};
 pub(crate) use grpc::channel;

@@ -2,15 +2,21 @@
 
 use std::{
     io::{Write, stderr},
+    net::{Ipv4Addr, SocketAddr},
     time::Duration,
 };
 
 use clap::Args;
 use client::Cluster;
 
-use super::entry::EntryOptions;
+use super::{
+    entry::EntryOptions,
+    single_node::{self, AddressSource},
+};
 use crate::{
+    duration::{self, HOUR, SECOND},
     exit::{CommandError, CommandResult},
+    node::DEFAULT_PORT,
     table::escape_line,
 };
 
@@ -20,8 +26,11 @@ const HTTPS: &str = "https://";
 /// The cluster to use, and how to print results.
 #[derive(Args, Clone, Debug)]
 pub(crate) struct ClusterOptions {
+    #[command(flatten)]
+    source: AddressSource,
+
     /// Addresses of nodes, separated by commas. If one does not respond, the next one is tried. A port alone means this
-    /// machine.
+    /// machine. The default is the cluster of `archipel up` or, if there is none, a single node on port 3000.
     #[arg(
         long,
         visible_alias = "endpoints",
@@ -33,15 +42,15 @@ pub(crate) struct ClusterOptions {
     )]
     cluster: Vec<String>,
 
-    /// How many seconds to keep trying before giving up.
+    /// How long to keep trying before giving up.
     #[arg(
         long,
-        value_name = "SECONDS",
-        default_value_t = 10,
-        value_parser = clap::value_parser!(u64).range(1..=3600),
+        value_name = "DURATION",
+        default_value = "10s",
+        value_parser = duration::parser(SECOND, 1..=HOUR),
         help_heading = "Cluster"
     )]
-    timeout: u64,
+    timeout: Duration,
 
     /// Print the result as JSON.
     #[arg(long, help_heading = "Cluster")]
@@ -54,7 +63,13 @@ pub(crate) struct ClusterOptions {
 impl ClusterOptions {
     /// The client for this cluster.
     pub(crate) fn cluster(&self) -> CommandResult<Cluster> {
-        self.cluster_at(&self.cluster)
+        let cluster = self.cluster_at(&self.cluster)?;
+        let single = SocketAddr::from((Ipv4Addr::LOCALHOST, DEFAULT_PORT));
+        let uses_tls = cluster.connect_options().is_secure();
+        if self.source.is_default && single_node::replaces(cluster.addresses(), single, uses_tls) {
+            return self.cluster_at(&[single.to_string()]);
+        }
+        Ok(cluster)
     }
 
     /// The client for the cluster at these addresses.
@@ -72,8 +87,10 @@ impl ClusterOptions {
                 "The cluster uses TLS. Give the certificate of its authority with --cacert or in ARCHIPEL_CACERT.",
             ));
         }
-        let timeout = Duration::from_secs(self.timeout);
-        Ok(Cluster::new(addresses).with_entry(entry).with_patience(timeout).with_news(print_notice))
+        Ok(Cluster::new(addresses)
+            .with_connect_options(entry)
+            .with_timeout(self.timeout)
+            .on_slow_request(print_notice))
     }
 }
 

@@ -10,7 +10,7 @@ use super::{
 };
 use crate::exit::{CommandError, CommandResult, Exit};
 
-/// Announces for 45 minutes that a peer on this machine has a torrent.
+/// Announce for 45 minutes that a peer on this machine has a torrent.
 #[derive(Args, Debug)]
 #[command(after_help = "\
 Examples:

@@ -13,7 +13,7 @@ use super::{
 };
 use crate::exit::{CommandError, CommandResult, Exit};
 
-/// Finds a value by its id and prints it.
+/// Find a value by its id, and print it.
 #[derive(Args, Debug)]
 #[command(after_help = "\
 Examples:

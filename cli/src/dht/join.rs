@@ -21,17 +21,17 @@ pub(super) struct JoinOptions {
     pub(super) nodes: Vec<SocketAddrV4>,
     /// Communicate with nodes on the internet, and only with them. If the given node is part of BitTorrent's hash
     /// table, so is this one.
-    #[arg(long)]
-    pub(super) on_the_public_network: bool,
+    #[arg(long, alias = "on-the-public-network")]
+    pub(super) public: bool,
 }
 
 impl JoinOptions {
     pub(super) fn scope(&self) -> Scope {
-        if self.on_the_public_network { Scope::Public } else { Scope::Loopback }
+        if self.public { Scope::Public } else { Scope::Loopback }
     }
 
     fn bootstrap(&self, is_read_only: bool) -> Vec<Endpoint> {
-        if is_read_only && self.nodes.is_empty() && !self.on_the_public_network {
+        if is_read_only && self.nodes.is_empty() && !self.public {
             return vec![Endpoint { ip: [127, 0, 0, 1], port: DEFAULT_PORT }];
         }
         self.nodes.iter().map(to_endpoint).collect()
@@ -53,7 +53,7 @@ pub(super) fn start_node(
     })?;
     let endpoint = socket.endpoint();
     let id = Id(random_secret());
-    let id = if join.on_the_public_network { id.bound_to(endpoint.ip) } else { id };
+    let id = if join.public { id.bound_to(endpoint.ip) } else { id };
     let settings = Settings {
         id,
         endpoint,
@@ -71,7 +71,7 @@ pub(super) fn start_node(
 
 /// A free port on the loopback interface, or on all interfaces for the public network.
 pub(super) fn any_port(join: &JoinOptions) -> Endpoint {
-    let ip = if join.on_the_public_network { [0; 4] } else { [127, 0, 0, 1] };
+    let ip = if join.public { [0; 4] } else { [127, 0, 0, 1] };
     Endpoint { ip, port: 0 }
 }
 
@@ -83,15 +83,15 @@ pub(super) fn to_endpoint(address: &SocketAddrV4) -> Endpoint {
 /// Ensures that nothing is sent to other machines by accident.
 fn check_scope(bind: Endpoint, join: &JoinOptions) -> CommandResult<()> {
     let has_remote_node = join.nodes.iter().any(|node| !node.ip().is_loopback());
-    if !join.on_the_public_network && (has_remote_node || !bind.is_loopback()) {
+    if !join.public && (has_remote_node || !bind.is_loopback()) {
         return Err(CommandError::usage(
             "By default only addresses of this machine, 127.0.0.0/8, are allowed. For others add \
-             --on-the-public-network.",
+             --public.",
         ));
     }
-    if join.on_the_public_network && bind.is_loopback() {
+    if join.public && bind.is_loopback() {
         return Err(CommandError::usage(
-            "127.0.0.1 cannot be reached from the public network. Use --bind 0.0.0.0, or another address of this \
+            "127.0.0.1 cannot be reached from the public network. Use --listen 0.0.0.0, or another address of this \
              machine.",
         ));
     }

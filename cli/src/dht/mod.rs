@@ -18,7 +18,7 @@ mod peers;
 mod put;
 mod ring;
 mod ring_svg;
-mod sim;
+pub(crate) mod sim;
 mod svg_file;
 mod swarm;
 mod up;
@@ -28,28 +28,20 @@ use clap::Subcommand;
 
 use crate::exit::CommandResult;
 
-/// Run nodes of a distributed hash table, and store and find values in it.
+/// Run and use a distributed hash table (BitTorrent's DHT).
 #[derive(Debug, Subcommand)]
 pub(crate) enum DhtCommand {
-    /// Run one node.
     Node(node::NodeOptions),
-    /// Run many connected nodes in this process.
     Up(up::UpOptions),
-    /// Store a value.
     Put(put::PutOptions),
-    /// Find a value.
     Get(get::GetOptions),
-    /// Announce that a peer on this machine has a torrent.
     Announce(announce::AnnounceOptions),
-    /// List the peers that have a torrent.
     Peers(peers::PeersOptions),
-    /// Share files.
     Share(swarm::share::ShareOptions),
-    /// Download a file from all peers that share it.
     Fetch(swarm::fetch::FetchOptions),
-    /// Show how consistent hashing assigns keys to nodes.
     Ring(ring::RingOptions),
-    /// Measure a simulated network of thousands of nodes.
+    /// The old name of `archipel bench dht`.
+    #[command(hide = true)]
     Sim(sim::DhtSimOptions),
 }
 

@@ -19,16 +19,18 @@ use crate::{
 /// The longest time in which a stopped node may hand over its values, so that its user need not wait longer.
 const LEAVE_TIMEOUT: Duration = Duration::from_secs(8);
 
-/// Runs a node until it is stopped. It then hands over its values to other nodes.
+/// Run one node until it is stopped.
+///
+/// It then hands its values over to other nodes.
 #[derive(Args, Debug)]
 #[command(after_help = "\
 Examples:
   archipel dht node
   archipel dht node --port 6882 --node 127.0.0.1:6881")]
 pub(crate) struct NodeOptions {
-    /// The address to bind to; 0.0.0.0 for all addresses of this machine.
-    #[arg(long, value_name = "ADDRESS", default_value_t = Ipv4Addr::LOCALHOST)]
-    bind: Ipv4Addr,
+    /// The IP address to listen on; 0.0.0.0 for all addresses of this machine.
+    #[arg(long, alias = "bind", value_name = "ADDRESS", default_value_t = Ipv4Addr::LOCALHOST)]
+    listen: Ipv4Addr,
     /// The port; 0 chooses a free one.
     #[arg(long, default_value_t = DEFAULT_PORT)]
     port: u16,
@@ -37,7 +39,7 @@ pub(crate) struct NodeOptions {
 }
 
 pub(super) fn run(options: &NodeOptions) -> CommandResult {
-    let bind = Endpoint { ip: options.bind.octets(), port: options.port };
+    let bind = Endpoint { ip: options.listen.octets(), port: options.port };
     let (host, endpoint, id) = start_node(bind, &options.join, false)?;
     println!("Node {id} is at {endpoint}.");
     wait_for_stop(|| host.is_running())?;

@@ -10,7 +10,7 @@ use super::{
 };
 use crate::exit::{CommandError, CommandResult, Exit};
 
-/// Lists the peers that have a torrent, one address a line.
+/// List the peers that have a torrent, one address per line.
 #[derive(Args, Debug)]
 #[command(after_help = "\
 Examples:

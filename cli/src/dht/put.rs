@@ -17,7 +17,7 @@ use crate::exit::{CommandError, CommandResult, Exit};
 /// A lookup takes less time than this, even if many nodes are dead.
 pub(super) const LOOKUP_TIMEOUT: Duration = Duration::from_secs(60);
 
-/// Stores a value for two hours, and prints its id.
+/// Store a value for two hours, and print its id.
 #[derive(Args, Debug)]
 #[command(after_help = "\
 Examples:

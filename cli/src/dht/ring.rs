@@ -16,19 +16,20 @@ const KEYS: u32 = 100_000;
 /// How many positions of the ring share a character of the line.
 const POSITIONS_PER_MARK: u8 = 4;
 
-/// Shows consistent hashing: which node on a ring of 256 positions owns which key, and how many keys move when a node
-/// joins.
+/// Show how consistent hashing assigns keys to nodes.
+///
+/// Shows which node on a ring of 256 positions owns which key, and how many keys move when a node joins.
 #[derive(Args, Debug)]
 #[command(after_help = "\
 Examples:
   archipel dht ring
-  archipel dht ring apple pear --place 10 --place 90 --svg ring.svg")]
+  archipel dht ring apple pear --position 10 --position 90 --svg ring.svg")]
 pub(crate) struct RingOptions {
     /// The keys.
     #[arg(default_values = ["filename1", "hello", "filename2"])]
     keys: Vec<String>,
     /// The position of a node, from 0 to 255; may be given several times.
-    #[arg(long = "place", value_name = "PLACE", default_values_t = [100, 150, 200])]
+    #[arg(long = "position", alias = "place", value_name = "POSITION", default_values_t = [100, 150, 200])]
     positions: Vec<u8>,
     /// The number of nodes before another one joins.
     #[arg(long, default_value_t = 3, value_parser = clap::value_parser!(u32).range(1..=100))]

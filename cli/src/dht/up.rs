@@ -20,7 +20,7 @@ use crate::{
     table::Table,
 };
 
-/// Runs many nodes in this process, each on its own port.
+/// Run many connected nodes in this process, each on its own port.
 #[derive(Args, Debug)]
 #[command(after_help = "\
 Examples:
@@ -75,8 +75,7 @@ fn start_all(options: &UpOptions) -> CommandResult<Vec<RunningNode>> {
         })?;
         let previous =
             nodes.last().map(|node| SocketAddrV4::new(Ipv4Addr::LOCALHOST, node.endpoint.port));
-        let join =
-            JoinOptions { nodes: previous.into_iter().collect(), on_the_public_network: false };
+        let join = JoinOptions { nodes: previous.into_iter().collect(), public: false };
         let bind = Endpoint { ip: [127, 0, 0, 1], port };
         let (host, endpoint, id) = start_node(bind, &join, false)?;
         let node = RunningNode { host, endpoint, id };

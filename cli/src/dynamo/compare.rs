@@ -1,4 +1,4 @@
-//! `archipel dynamo compare`: the same partition for a system with a leader and for one without (the CAP theorem).
+//! `archipel bench partition`: the same partition for a system with a leader and for one without (the CAP theorem).
 
 use std::{path::Path, time::Duration};
 
@@ -12,6 +12,7 @@ use super::{
     repair,
 };
 use crate::{
+    duration::{self, MINUTE, SECOND},
     exit::{CommandError, CommandResult, Exit},
     progress::Progress,
     table::{Table, print_json},
@@ -29,20 +30,26 @@ const POLL_EVERY: Duration = Duration::from_millis(50);
 /// The longest wait until both sides have the same data again.
 const MERGE_TIMEOUT: Duration = Duration::from_secs(60);
 
-/// Cut a cluster in two, and compare a system with a leader to one without.
+/// Compare the availability of dynamo and redis during a network partition.
 ///
-/// Starts five nodes of the replicated store and five of this one, and cuts the links between two nodes and the other
-/// three. On each side a client writes keys and reads them back; both systems get the same requests. Then the links are
-/// restored. Once the nodes have exchanged what they missed, the command checks that no accepted write is lost.
+/// Starts five nodes of each on this machine, and partitions them into two and three. On each side a client writes keys
+/// and reads them back; both systems get the same requests. Then the partition heals. Once the replicas have converged,
+/// the command checks that no acknowledged write is lost.
 #[derive(Args, Debug)]
 #[command(after_help = "\
 Examples:
-  archipel dynamo compare
-  archipel dynamo compare --seconds 20 --json")]
+  archipel bench partition
+  archipel bench partition --duration 20s --json")]
 pub(crate) struct CompareOptions {
-    /// How long the sides are cut apart, in seconds.
-    #[arg(long, value_name = "SECONDS", default_value_t = 8, value_parser = clap::value_parser!(u64).range(1..=600))]
-    seconds: u64,
+    /// How long the partition lasts.
+    #[arg(
+        long,
+        alias = "seconds",
+        value_name = "DURATION",
+        default_value = "8s",
+        value_parser = duration::parser(SECOND, 100..=10 * MINUTE)
+    )]
+    duration: Duration,
     /// Print the result as JSON.
     #[arg(long)]
     json: bool,
@@ -72,12 +79,12 @@ struct SystemResult {
     merged_after: Duration,
 }
 
-pub(super) async fn run(options: &CompareOptions) -> CommandResult {
+pub(crate) async fn run(options: &CompareOptions) -> CommandResult {
     let results = with_folder(async |folder| run_all(options, folder).await).await?;
     if options.json {
         print_json(&by_system(results.iter().map(SystemResult::json)));
     } else {
-        print(options.seconds, &results);
+        print(options.duration, &results);
     }
     Ok(Exit::Success)
 }
@@ -88,9 +95,7 @@ async fn run_all(options: &CompareOptions, folder: &Path) -> CommandResult<Vec<S
     for (step, system) in SYSTEMS.into_iter().enumerate() {
         progress.show_step(step, SYSTEMS.len(), &format!("five nodes of {system} are cut apart"));
         let nodes = OwnNodes::start(system, folder, are_on_two_sides).await?;
-        results.push(
-            partition(&nodes, system != "dynamo", Duration::from_secs(options.seconds)).await?,
-        );
+        results.push(partition(&nodes, system != "dynamo", options.duration).await?);
     }
     progress.clear();
     Ok(results)
@@ -177,7 +182,7 @@ fn is_in_place(partitions: &[Value], hashes: &[Value]) -> bool {
 async fn read(cluster: &Cluster, address: &str, key: &str) -> CommandResult<Option<Value>> {
     let (path, started) = (format!("/key/{key}"), Instant::now());
     while started.elapsed() < MERGE_TIMEOUT {
-        match cluster.ask_one(address, &Request::get(&path), RESPONSE_TIMEOUT).await {
+        match cluster.send_to(address, &Request::get(&path), RESPONSE_TIMEOUT).await {
             Ok(reply) if reply.status == 200 => return Ok(Some(reply.body)),
             Ok(reply) if reply.status == 404 => return Ok(None),
             _ => sleep(PAUSE).await,
@@ -224,13 +229,13 @@ async fn use_side(
 async fn put(cluster: &Cluster, address: &str, key: &str, value: &str) -> bool {
     let (path, body) = (format!("/key/{key}"), json!({ "value": value }).to_string());
     let request = Request { method: "PUT", path: &path, body: &body };
-    let reply = cluster.ask_one(address, &request, RESPONSE_TIMEOUT).await;
+    let reply = cluster.send_to(address, &request, RESPONSE_TIMEOUT).await;
     reply.is_ok_and(|reply| reply.status == 200)
 }
 
 async fn get(cluster: &Cluster, address: &str, key: &str) -> Option<Value> {
     let path = format!("/key/{key}");
-    let reply = cluster.ask_one(address, &Request::get(&path), RESPONSE_TIMEOUT).await.ok()?;
+    let reply = cluster.send_to(address, &Request::get(&path), RESPONSE_TIMEOUT).await.ok()?;
     (reply.status == 200).then_some(reply.body)
 }
 
@@ -292,7 +297,8 @@ impl SystemResult {
     }
 }
 
-fn print(seconds: u64, results: &[SystemResult]) {
+fn print(duration: Duration, results: &[SystemResult]) {
+    let seconds = duration.as_secs_f64();
     println!(
         "Five nodes were cut into two and three for {seconds} s, with a client on each side.\n"
     );

@@ -3,7 +3,7 @@
 use clap::Args;
 use client::Request;
 
-use super::exchange::{Kind, QuorumOptions, print_change, send};
+use super::exchange::{Kind, WriteQuorum, print_change, send};
 use crate::{cluster::ClusterOptions, exit::CommandResult};
 
 /// Delete a key.
@@ -13,21 +13,21 @@ use crate::{cluster::ClusterOptions, exit::CommandResult};
 #[command(after_help = "\
 Examples:
   archipel dynamo delete color
-  archipel dynamo delete cart --kind map")]
+  archipel dynamo delete cart --type map")]
 pub(crate) struct DeleteOptions {
     /// The key.
     key: String,
-    /// The kind of its value.
-    #[arg(long, value_enum, default_value_t)]
+    /// The type of its value.
+    #[arg(long = "type", alias = "kind", value_name = "TYPE", value_enum, default_value_t)]
     kind: Kind,
     #[command(flatten)]
-    quorum: QuorumOptions,
+    quorum: WriteQuorum,
     #[command(flatten)]
     cluster: ClusterOptions,
 }
 
 pub(super) async fn run(options: &DeleteOptions) -> CommandResult {
-    let path = options.kind.path(&options.key) + &options.quorum.query("w");
+    let path = options.kind.path(&options.key) + &options.quorum.query();
     let request = Request { method: "DELETE", path: &path, body: "" };
     print_change(send(&options.cluster.cluster()?, &request).await?, options.cluster.json)
 }

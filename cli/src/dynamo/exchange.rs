@@ -1,7 +1,7 @@
 //! Sends one request, and prints which nodes took part.
 
 use clap::{Args, ValueEnum};
-use client::{Cluster, NoAnswer, Reply, Request, encode};
+use client::{Cluster, Reply, Request, SendError, encode};
 use serde_json::Value;
 
 use crate::{
@@ -12,14 +12,14 @@ use crate::{
 /// The kind of a key's value. Keys with the same name and different kinds are different keys.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, ValueEnum)]
 pub(super) enum Kind {
-    /// A text that is written as a whole.
+    /// A string that is written as a whole.
     #[default]
     Register,
     /// A number to which clients add.
     Counter,
     /// Elements that clients insert and remove.
     Set,
-    /// Fields of all kinds, such as a shopping cart.
+    /// Fields of any type, such as a shopping cart.
     Map,
 }
 
@@ -36,26 +36,49 @@ impl Kind {
     }
 }
 
-/// How many nodes take part in a request.
+/// The quorum of a read.
 #[derive(Args, Clone, Copy, Debug)]
-pub(super) struct QuorumOptions {
-    /// How many nodes must take part: r for a read, w for a write. Default: a majority of those that store the key.
-    #[arg(long, value_name = "COUNT", value_parser = clap::value_parser!(u8).range(1..))]
-    pub(super) nodes: Option<u8>,
+pub(super) struct ReadQuorum {
+    /// R, the number of nodes that must respond. Default: a majority of the key's replicas.
+    #[arg(short, long, alias = "nodes", value_name = "COUNT", value_parser = clap::value_parser!(u8).range(1..))]
+    read_quorum: Option<u8>,
 
-    /// Count only nodes that store the key. Without it, others stand in for those that do not respond.
-    #[arg(long)]
-    strict: bool,
+    /// Count only the key's replicas. Otherwise the quorum is sloppy: other nodes replace those that do not respond.
+    #[arg(long, alias = "strict")]
+    strict_quorum: bool,
 }
 
-impl QuorumOptions {
-    /// The query string. `parameter` is `r` for a read and `w` for a write.
-    pub(super) fn query(self, parameter: &str) -> String {
-        let nodes = self.nodes.map(|count| format!("{parameter}={count}"));
-        let strict = self.strict.then(|| "strict=true".to_owned());
-        let query: Vec<String> = nodes.into_iter().chain(strict).collect();
-        if query.is_empty() { String::new() } else { format!("?{}", query.join("&")) }
+/// The quorum of a write.
+#[derive(Args, Clone, Copy, Debug)]
+pub(super) struct WriteQuorum {
+    /// W, the number of nodes that must store the write. Default: a majority of the key's replicas.
+    #[arg(short, long, alias = "nodes", value_name = "COUNT", value_parser = clap::value_parser!(u8).range(1..))]
+    pub(super) write_quorum: Option<u8>,
+
+    /// Count only the key's replicas. Otherwise the quorum is sloppy: other nodes replace those that do not respond.
+    #[arg(long, alias = "strict")]
+    strict_quorum: bool,
+}
+
+impl ReadQuorum {
+    /// The query string of the read.
+    pub(super) fn query(self) -> String {
+        query("r", self.read_quorum, self.strict_quorum)
     }
+}
+
+impl WriteQuorum {
+    /// The query string of the write.
+    pub(super) fn query(self) -> String {
+        query("w", self.write_quorum, self.strict_quorum)
+    }
+}
+
+fn query(parameter: &str, count: Option<u8>, is_strict: bool) -> String {
+    let count = count.map(|count| format!("{parameter}={count}"));
+    let strict = is_strict.then(|| "strict=true".to_owned());
+    let query: Vec<String> = count.into_iter().chain(strict).collect();
+    if query.is_empty() { String::new() } else { format!("?{}", query.join("&")) }
 }
 
 /// Sends a request to the first node that can be reached. A change is never repeated, because no node could tell that
@@ -63,13 +86,13 @@ impl QuorumOptions {
 pub(super) async fn send(cluster: &Cluster, request: &Request<'_>) -> CommandResult<Reply> {
     let mut reasons = Vec::new();
     for address in cluster.addresses() {
-        match cluster.ask_one(address, request, cluster.patience()).await {
+        match cluster.send_to(address, request, cluster.timeout()).await {
             // A node that stops or has left has done nothing, so the next one can be asked.
             Ok(reply) if reply.body["code"] == "stopping" => {
                 reasons.push(format!("{address}: {}", escape_line(reply.error())));
             }
             Ok(reply) => return Ok(reply),
-            Err(NoAnswer::Lost(reason)) if request.method != "GET" => {
+            Err(SendError::Lost(reason)) if request.method != "GET" => {
                 let message = format!(
                     "{address} did not respond: {}. It may have made the change, which can still become visible. If \
                      you repeat it, an addition to a counter may count twice.",
@@ -94,7 +117,7 @@ pub(super) fn print_change(reply: Reply, json: bool) -> CommandResult {
     if reply.body["code"] == "too_few_nodes" {
         return Err(CommandError::new(Exit::Unknown, escape_line(reply.error())));
     }
-    let reply = reply.done()?;
+    let reply = reply.error_for_status()?;
     if json {
         print_json(&reply.body);
         return Ok(Exit::Success);
@@ -110,7 +133,7 @@ pub(super) fn print_change(reply: Reply, json: bool) -> CommandResult {
 pub(super) fn nodes_table(body: &Value) -> Table {
     let mut table = Table::new(&["node", "role", "version"]);
     for node in body["nodes"].as_array().into_iter().flatten() {
-        let role = if node["replica"] == true { "replica" } else { "stands in" };
+        let role = if node["replica"] == true { "replica" } else { "fallback" };
         let version = match node["versionAgeMs"].as_u64() {
             None => "none".to_owned(),
             Some(ms) => format!("{}.{:03} s old", ms / 1000, ms % 1000),

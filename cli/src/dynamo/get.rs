@@ -4,7 +4,7 @@ use clap::Args;
 use client::Request;
 use serde_json::Value;
 
-use super::exchange::{Kind, QuorumOptions, nodes_table, send};
+use super::exchange::{Kind, ReadQuorum, nodes_table, send};
 use crate::{
     cluster::ClusterOptions,
     exit::{CommandResult, Exit},
@@ -19,30 +19,30 @@ use crate::{
 Examples:
   archipel dynamo get color
   archipel dynamo get color --sources
-  archipel dynamo get cart --kind map")]
+  archipel dynamo get cart --type map")]
 pub(crate) struct GetOptions {
     /// The key.
     key: String,
-    /// The kind of its value.
-    #[arg(long, value_enum, default_value_t)]
+    /// The type of its value.
+    #[arg(long = "type", alias = "kind", value_name = "TYPE", value_enum, default_value_t)]
     kind: Kind,
     /// Also show which nodes responded, and how old their versions were.
     #[arg(long)]
     sources: bool,
     #[command(flatten)]
-    quorum: QuorumOptions,
+    quorum: ReadQuorum,
     #[command(flatten)]
     cluster: ClusterOptions,
 }
 
 pub(super) async fn run(options: &GetOptions) -> CommandResult {
-    let path = options.kind.path(&options.key) + &options.quorum.query("r");
+    let path = options.kind.path(&options.key) + &options.quorum.query();
     let reply = send(&options.cluster.cluster()?, &Request::get(&path)).await?;
     if options.cluster.json && [200, 404].contains(&reply.status) {
         print_json(&reply.body);
         return Ok(if reply.status == 200 { Exit::Success } else { Exit::Missing });
     }
-    let body = reply.done()?.body;
+    let body = reply.error_for_status()?.body;
     for line in lines(&body) {
         println!("{}", escape_line(&line));
     }

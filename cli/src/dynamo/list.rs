@@ -13,7 +13,7 @@ use crate::{
 
 /// List the keys that begin with a prefix, or export them with their values.
 ///
-/// Each line has the kind and the name of a key. The keys are in the order of the ring, not sorted by name. With
+/// Each line has the type and the name of a key. The keys are in the order of the ring, not sorted by name. With
 /// --json or --values, each line is a JSON object. If the command fails, its output is incomplete.
 #[derive(Args, Debug)]
 #[command(after_help = "\
@@ -27,9 +27,9 @@ pub(crate) struct ListOptions {
     /// Also print the values, as JSON.
     #[arg(long)]
     values: bool,
-    /// How many of the nodes that store a key must respond. Default: a majority.
-    #[arg(long, value_name = "COUNT", value_parser = clap::value_parser!(u8).range(1..))]
-    nodes: Option<u8>,
+    /// R, the number of replicas of each key that must respond. Default: a majority.
+    #[arg(short, long, alias = "nodes", value_name = "COUNT", value_parser = clap::value_parser!(u8).range(1..))]
+    read_quorum: Option<u8>,
     #[command(flatten)]
     cluster: ClusterOptions,
 }
@@ -37,12 +37,12 @@ pub(crate) struct ListOptions {
 pub(super) async fn run(options: &ListOptions) -> CommandResult {
     let cluster = options.cluster.cluster()?;
     let prefix = encode(options.prefix.as_deref().unwrap_or_default());
-    let nodes = options.nodes.map(|count| format!("&r={count}")).unwrap_or_default();
+    let nodes = options.read_quorum.map(|count| format!("&r={count}")).unwrap_or_default();
     let path = format!("/keys?prefix={prefix}&values={}{nodes}", options.values);
     let mut next = Some(String::new());
     while let Some(cursor) = next {
         let path = format!("{path}&cursor={}", encode(&cursor));
-        let page = send(&cluster, &Request::get(&path)).await?.done()?.body;
+        let page = send(&cluster, &Request::get(&path)).await?.error_for_status()?.body;
         for key in page["keys"].as_array().into_iter().flatten() {
             print_key(key, options.values || options.cluster.json);
         }

@@ -1,4 +1,4 @@
-//! `archipel dynamo measure`: the speed of this store beside that of the replicated store, and of a repair.
+//! `archipel bench dynamo`: the speed of this store beside that of the replicated store, and of a repair.
 
 use std::{
     path::Path,
@@ -19,6 +19,7 @@ use super::{
     repair::{self, AWAY, Repair},
 };
 use crate::{
+    duration::{self, MINUTE, SECOND},
     exit::{CommandError, CommandResult, Exit},
     progress::Progress,
     table::{Table, print_json},
@@ -33,20 +34,26 @@ const RESPONSE_TIMEOUT: Duration = Duration::from_secs(10);
 /// How long each message from and to the slow node takes.
 const DELAY: Duration = Duration::from_millis(50);
 
-/// Measure the store without a leader beside the replicated store.
+/// Compare the speed of the leaderless store (dynamo) and the one with a leader (redis).
 ///
 /// Starts five nodes of each on this machine, and measures reads and writes of 32 clients, the same at the four other
-/// nodes while one is slow (the leader, if there is one), and how long a node takes to get what it has missed. The
-/// command itself needs processor time too, so compare the two systems rather than with other machines.
+/// nodes while one is slow (the leader, if there is one), and how long a node takes to catch up. The command itself
+/// needs CPU time too, so compare the two systems with each other, not with other machines.
 #[derive(Args, Debug)]
 #[command(after_help = "\
 Examples:
-  archipel dynamo measure
-  archipel dynamo measure --writes 10000 --seconds 2 --json")]
+  archipel bench dynamo
+  archipel bench dynamo --writes 10000 --duration 2s --json")]
 pub(crate) struct MeasureOptions {
-    /// How long each kind of request is measured, in seconds.
-    #[arg(long, value_name = "SECONDS", default_value_t = 5, value_parser = clap::value_parser!(u64).range(1..=600))]
-    seconds: u64,
+    /// How long each kind of request is measured.
+    #[arg(
+        long,
+        alias = "seconds",
+        value_name = "DURATION",
+        default_value = "5s",
+        value_parser = duration::parser(SECOND, 100..=10 * MINUTE)
+    )]
+    duration: Duration,
     /// How many writes a node misses before its repair is measured.
     #[arg(long, value_name = "COUNT", default_value_t = 100_000,
         value_parser = clap::value_parser!(u32).range(1..=10_000_000))]
@@ -78,7 +85,7 @@ const SPEED_NAMES: [&str; 5] = [
     "writes before the node is slow",
 ];
 
-pub(super) async fn run(options: &MeasureOptions) -> CommandResult {
+pub(crate) async fn run(options: &MeasureOptions) -> CommandResult {
     let results = with_folder(async |folder| measure_all(options, folder).await).await?;
     if options.json {
         print_json(&by_system(results.iter().map(SystemResult::json)));
@@ -90,7 +97,7 @@ pub(super) async fn run(options: &MeasureOptions) -> CommandResult {
 
 async fn measure_all(options: &MeasureOptions, folder: &Path) -> CommandResult<Vec<SystemResult>> {
     let progress = Progress::new(options.json);
-    let duration = Duration::from_secs(options.seconds);
+    let duration = options.duration;
     let mut results = Vec::new();
     for (step, system) in SYSTEMS.into_iter().enumerate() {
         let show =
@@ -160,7 +167,7 @@ async fn load(
                 let body = if method == "PUT" { r#"{"value":"a short value"}"# } else { "" };
                 let sent = Instant::now();
                 let request = Request { method, path: &path, body };
-                let reply = cluster.ask_one(&address, &request, RESPONSE_TIMEOUT).await;
+                let reply = cluster.send_to(&address, &request, RESPONSE_TIMEOUT).await;
                 times.push(sent.elapsed());
                 failed += usize::from(!reply.is_ok_and(|reply| reply.status == 200));
             }

@@ -10,35 +10,39 @@
 //! ```
 
 mod change;
-mod compare;
+pub(crate) mod compare;
 mod delete;
 mod exchange;
 mod get;
 mod links;
 mod list;
-mod measure;
+pub(crate) mod measure;
 mod own_nodes;
 mod put;
 mod repair;
 mod ring;
-mod settings;
+pub(crate) mod settings;
 
 use clap::Subcommand;
 
-use crate::exit::CommandResult;
+use crate::{exit::CommandResult, member};
 
-/// Use the store without a leader: any node accepts writes, also when it cannot reach the others.
+/// Read and write the leaderless store, which stays available during partitions.
 #[derive(Debug, Subcommand)]
 pub(crate) enum DynamoCommand {
     Put(put::PutOptions),
     Get(get::GetOptions),
     List(list::ListOptions),
-    Change(change::ChangeOptions),
+    #[command(alias = "change")]
+    Update(change::ChangeOptions),
     Delete(delete::DeleteOptions),
     Ring(ring::RingOptions),
-    Remove(settings::RemoveOptions),
+    #[command(hide = true)]
+    Remove(member::RemoveOptions),
     Bucket(settings::BucketOptions),
+    #[command(hide = true)]
     Compare(compare::CompareOptions),
+    #[command(hide = true)]
     Measure(measure::MeasureOptions),
 }
 
@@ -48,7 +52,7 @@ pub(crate) async fn run(command: &DynamoCommand) -> CommandResult {
         DynamoCommand::Put(options) => put::run(options).await,
         DynamoCommand::Get(options) => get::run(options).await,
         DynamoCommand::List(options) => list::run(options).await,
-        DynamoCommand::Change(options) => change::run(options).await,
+        DynamoCommand::Update(options) => change::run(options).await,
         DynamoCommand::Delete(options) => delete::run(options).await,
         DynamoCommand::Ring(options) => ring::run(options).await,
         DynamoCommand::Remove(options) => settings::remove(options).await,

@@ -143,7 +143,7 @@ impl OwnNodes {
         let (deadline, cluster) = (Instant::now() + START_TIMEOUT, self.cluster());
         for address in cluster.addresses() {
             let is_ready = async || {
-                let reply = cluster.ask_one(address, &Request::get("/ready"), START_TIMEOUT).await;
+                let reply = cluster.send_to(address, &Request::get("/ready"), START_TIMEOUT).await;
                 reply.is_ok_and(|reply| reply.status == 200)
             };
             while !is_ready().await {

@@ -4,10 +4,10 @@ use clap::Args;
 use client::Request;
 use serde_json::json;
 
-use super::exchange::{Kind, QuorumOptions, print_change, send};
+use super::exchange::{Kind, WriteQuorum, print_change, send};
 use crate::{cluster::ClusterOptions, exit::CommandResult};
 
-/// Write a text.
+/// Write a value.
 ///
 /// The command first reads the key, and replaces what it finds. If somebody else writes at the same time, both values
 /// remain as siblings.
@@ -16,20 +16,20 @@ use crate::{cluster::ClusterOptions, exit::CommandResult};
 Examples:
   archipel dynamo put color red
   archipel dynamo put color blue --blind      keeps red as a sibling
-  archipel dynamo put color green --nodes 1   is fast, and less safe")]
+  archipel dynamo put color green -w 1        is fast, and less safe")]
 pub(crate) struct PutOptions {
     /// The key.
     key: String,
     /// The value.
     value: String,
-    /// Replace only what a read returned with this context (`get --json` shows it).
+    /// Replace only what a read returned with this causal context (`get --json` shows it).
     #[arg(long, value_name = "TEXT", conflicts_with = "blind")]
     context: Option<String>,
-    /// Do not read the key first. The new value replaces nothing, and stands beside what is there.
+    /// Write blindly, without reading the key first. The new value replaces nothing, and becomes a sibling.
     #[arg(long)]
     blind: bool,
     #[command(flatten)]
-    quorum: QuorumOptions,
+    quorum: WriteQuorum,
     #[command(flatten)]
     cluster: ClusterOptions,
 }
@@ -41,15 +41,15 @@ pub(super) async fn run(options: &PutOptions) -> CommandResult {
     if options.context.is_none() && !options.blind {
         let mut reply = send(&cluster, &Request::get(&path)).await?;
         // If fewer nodes than a majority are enough for the write, they are enough for this read too.
-        if reply.body["code"] == "too_few_nodes" && options.quorum.nodes == Some(1) {
+        if reply.body["code"] == "too_few_nodes" && options.quorum.write_quorum == Some(1) {
             reply = send(&cluster, &Request::get(&format!("{path}?r=1"))).await?;
         }
         // A key that does not exist has a context too, if it was deleted.
-        let reply = if reply.status == 404 { reply } else { reply.done()? };
+        let reply = if reply.status == 404 { reply } else { reply.error_for_status()? };
         context = reply.body["context"].clone();
     }
     let body = json!({ "value": options.value, "context": context }).to_string();
-    let path = path + &options.quorum.query("w");
+    let path = path + &options.quorum.query();
     let reply = send(&cluster, &Request { method: "PUT", path: &path, body: &body }).await?;
     print_change(reply, options.cluster.json)
 }

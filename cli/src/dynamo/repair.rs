@@ -133,14 +133,14 @@ async fn poll<T>(
 /// The response of a node, if its status is 200.
 pub(super) async fn get(nodes: &OwnNodes, node: u16, path: &str) -> Option<Value> {
     let (cluster, address) = (nodes.cluster(), nodes.address(node));
-    let reply = cluster.ask_one(&address, &Request::get(path), RESPONSE_TIMEOUT).await.ok()?;
+    let reply = cluster.send_to(&address, &Request::get(path), RESPONSE_TIMEOUT).await.ok()?;
     (reply.status == 200).then_some(reply.body)
 }
 
 /// How many bytes the node has received from other nodes since its start.
 async fn received_bytes(nodes: &OwnNodes) -> Option<u64> {
     let node = Cluster::new(vec![nodes.address(AWAY)]);
-    let (_, text) = node.ask_exactly(&Request::get("/metrics")).await.ok()?;
+    let (_, text) = node.send_raw(&Request::get("/metrics")).await.ok()?;
     let value =
         |line: &str| line.strip_prefix("archipel_message_bytes_received_total ")?.parse().ok();
     str::from_utf8(&text).ok()?.lines().find_map(value)

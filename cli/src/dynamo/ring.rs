@@ -26,15 +26,22 @@ const MARKS: [char; PARTITIONS_PER_MARK + 1] = ['·', '░', '▒', '▓', '█'
 #[command(after_help = "\
 Examples:
   archipel dynamo ring
-  archipel dynamo ring --key cart --kind map
+  archipel dynamo ring --key cart --type map
   archipel dynamo ring --add 1
   archipel dynamo ring --remove node2")]
 pub(crate) struct RingOptions {
     /// Also show which nodes store this key.
     #[arg(long)]
     key: Option<String>,
-    /// The kind of its value.
-    #[arg(long, value_enum, default_value_t, requires = "key")]
+    /// The type of its value.
+    #[arg(
+        long = "type",
+        alias = "kind",
+        value_name = "TYPE",
+        value_enum,
+        default_value_t,
+        requires = "key"
+    )]
     kind: Kind,
     /// Also show what would move if so many nodes joined.
     #[arg(long, value_name = "COUNT", value_parser = clap::value_parser!(u8).range(1..=16))]
@@ -59,7 +66,8 @@ impl RingOptions {
 
 pub(super) async fn run(options: &RingOptions) -> CommandResult {
     let path = options.path();
-    let body = send(&options.cluster.cluster()?, &Request::get(&path)).await?.done()?.body;
+    let body =
+        send(&options.cluster.cluster()?, &Request::get(&path)).await?.error_for_status()?.body;
     if options.cluster.json {
         print_json(&body);
         return Ok(Exit::Success);

@@ -1,4 +1,4 @@
-//! `archipel dynamo remove` and `bucket`.
+//! `archipel member remove` for this system, and `archipel dynamo bucket`.
 
 use clap::Args;
 use client::{Request, encode};
@@ -8,27 +8,9 @@ use super::exchange::send;
 use crate::{
     cluster::ClusterOptions,
     exit::{CommandError, CommandResult, Exit},
+    member::RemoveOptions,
     table::{escape_line, print_json},
 };
-
-/// Let a node leave the cluster.
-///
-/// It first gives others what it stores. `archipel dynamo ring` shows how far that is, and no longer lists the node
-/// once its process can be stopped.
-#[derive(Args, Debug)]
-#[command(after_help = "\
-Examples:
-  archipel dynamo remove node2
-  archipel dynamo remove node2 --lost      # its machine is gone")]
-pub(crate) struct RemoveOptions {
-    /// The node, by name or id.
-    node: String,
-    /// The node has ended and will not return. What only this node has stored is lost.
-    #[arg(long)]
-    lost: bool,
-    #[command(flatten)]
-    cluster: ClusterOptions,
-}
 
 /// Choose what happens to concurrent writes in a bucket: all keys that begin with its name and a slash.
 ///
@@ -48,9 +30,10 @@ pub(crate) struct BucketOptions {
     cluster: ClusterOptions,
 }
 
-pub(super) async fn remove(options: &RemoveOptions) -> CommandResult {
+/// Removes a member of the leaderless store.
+pub(crate) async fn remove(options: &RemoveOptions) -> CommandResult {
     let query = if options.lost { "?lost=true" } else { "" };
-    let path = format!("/members/{}{query}", encode(&options.node));
+    let path = format!("/members/{}{query}", encode(&options.member));
     let request = Request { method: "DELETE", path: &path, body: "" };
     let reply = send(&options.cluster.cluster()?, &request).await?;
     // The node's own message names a parameter of HTTP.
@@ -58,16 +41,16 @@ pub(super) async fn remove(options: &RemoveOptions) -> CommandResult {
         let message = format!(
             "{} does not respond, so it cannot give others what only it has stored. Start it again. If it will never \
              return, remove it with --lost.",
-            escape_line(&options.node)
+            escape_line(&options.member)
         );
         return Err(CommandError::new(Exit::Refused, message));
     }
-    let body = reply.done()?.body;
+    let body = reply.error_for_status()?.body;
     if options.cluster.json {
         print_json(&body);
         return Ok(Exit::Success);
     }
-    let name = escape_line(body["name"].as_str().unwrap_or(&options.node));
+    let name = escape_line(body["name"].as_str().unwrap_or(&options.member));
     if options.lost {
         println!("{name} was removed. The other nodes copy what it had.");
     } else {
@@ -80,7 +63,7 @@ pub(super) async fn change_bucket(options: &BucketOptions) -> CommandResult {
     let path = format!("/bucket/{}", encode(&options.bucket));
     let body = json!({ "lastWriteWins": options.last_write_wins }).to_string();
     let request = Request { method: "PUT", path: &path, body: &body };
-    let body = send(&options.cluster.cluster()?, &request).await?.done()?.body;
+    let body = send(&options.cluster.cluster()?, &request).await?.error_for_status()?.body;
     if options.cluster.json {
         print_json(&body);
         return Ok(Exit::Success);

@@ -7,6 +7,7 @@ use clap::{Args, ValueEnum};
 use super::server::Server;
 use crate::{
     cluster::EntryOptions,
+    duration::{self, DAY, SECOND},
     exit::{CommandError, CommandResult},
 };
 
@@ -22,11 +23,11 @@ pub(crate) struct RedisImportOptions {
     )]
     pub(crate) from: Option<String>,
 
-    /// The certificate of the authority that the Redis server's own is signed by. Default: those of this machine.
+    /// The CA certificate for the Redis server. Default: the CAs that this machine trusts.
     #[arg(long, value_name = "FILE", requires = "from", help_heading = "From Redis")]
     from_cacert: Option<PathBuf>,
 
-    /// The nodes of the replicated store, by their addresses for Redis clients.
+    /// The nodes of the target cluster, by their addresses for Redis clients.
     #[arg(
         long,
         value_name = "HOST:PORT,...",
@@ -36,7 +37,7 @@ pub(crate) struct RedisImportOptions {
     )]
     to: Vec<String>,
 
-    /// What happens to keys that the replicated store already has.
+    /// What happens to keys that the target cluster already has.
     #[arg(long, value_enum, default_value_t, requires = "from", help_heading = "From Redis")]
     pub(super) existing: Existing,
 
@@ -56,15 +57,15 @@ pub(crate) struct RedisImportOptions {
     #[arg(long, requires = "from", conflicts_with = "until_idle", help_heading = "From Redis")]
     pub(super) once: bool,
 
-    /// End when the source has had no changes for so many seconds, instead of copying them until Ctrl-C.
+    /// End when the source has had no changes for this long, instead of copying them until Ctrl-C.
     #[arg(
         long,
-        value_name = "SECONDS",
+        value_name = "DURATION",
+        value_parser = duration::parser(SECOND, 1..=DAY),
         requires = "from",
-        value_parser = clap::value_parser!(u64).range(1..=86_400),
         help_heading = "From Redis"
     )]
-    until_idle: Option<u64>,
+    until_idle: Option<Duration>,
 
     /// Do not compare the keys of both sides at the end.
     #[arg(long, requires = "from", help_heading = "From Redis")]
@@ -85,7 +86,7 @@ pub(crate) struct RedisImportOptions {
 /// What happens to keys that exist before an import.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, ValueEnum)]
 pub(super) enum Existing {
-    /// Import only into an empty store, or continue an interrupted import.
+    /// Import only into an empty cluster, or continue an interrupted import.
     #[default]
     Refuse,
     /// Overwrite keys that the source has too, and keep the others.
@@ -135,7 +136,7 @@ impl RedisImportOptions {
         self.buffer_dir.clone().unwrap_or_else(env::temp_dir)
     }
 
-    pub(super) fn idle_time(&self) -> Option<Duration> {
-        self.until_idle.map(Duration::from_secs)
+    pub(super) const fn idle_time(&self) -> Option<Duration> {
+        self.until_idle
     }
 }

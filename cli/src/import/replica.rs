@@ -159,7 +159,7 @@ impl<'f> Replica<'f> {
             let error = self.receive_changes(&mut connection).await?;
             self.report.warn(&format!(
                 "The connection to the source broke: {}. No changes are copied until it is back.",
-                client::said(&error)
+                client::describe_io_error(&error)
             ));
             self.is_connected.set(false);
             connection = self.reconnect(&error).await?;
@@ -270,8 +270,11 @@ impl<'f> Replica<'f> {
 
 /// The error for a source that does not respond.
 pub(super) fn unreachable(server: &Server, error: &io::Error) -> CommandError {
-    let message =
-        format!("The source {} does not respond: {}.", server.address, client::said(error));
+    let message = format!(
+        "The source {} does not respond: {}.",
+        server.address,
+        client::describe_io_error(error)
+    );
     CommandError::new(Exit::Unavailable, message)
 }
 

@@ -94,7 +94,7 @@ impl ScanCopy<'_, '_> {
                 let message = format!(
                     "The connection to the source broke, and changes may be missing: {}. Start the import again with \
                      --existing replace.",
-                    client::said(&error)
+                    client::describe_io_error(&error)
                 );
                 CommandError::new(Exit::Unavailable, message)
             })?;

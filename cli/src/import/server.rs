@@ -5,7 +5,7 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use client::Entry;
+use client::ConnectOptions;
 
 use crate::exit::{CommandError, CommandResult};
 
@@ -27,7 +27,7 @@ const SYSTEM_AUTHORITIES: [&str; 4] = [
 pub(super) struct Server {
     /// `host:port`
     pub(super) address: String,
-    pub(super) entry: Entry,
+    pub(super) entry: ConnectOptions,
     /// The user, which may be empty, and the password.
     pub(super) login: Option<(String, String)>,
 }
@@ -63,9 +63,9 @@ impl Server {
                      with --from-cacert.",
                 ));
             };
-            Entry::default().inside_tls(&authority, None)?
+            ConnectOptions::default().with_tls(&authority, None)?
         } else {
-            Entry::default()
+            ConnectOptions::default()
         };
         Ok((Self { address, entry, login }, database))
     }

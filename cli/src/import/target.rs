@@ -76,7 +76,7 @@ impl Target {
                     }
                     Some(text) => text.to_owned(),
                 },
-                Err(error) => client::said(&error),
+                Err(error) => client::describe_io_error(&error),
             };
             self.retry(deadline, &reason).await?;
         }
@@ -175,7 +175,7 @@ impl Target {
                     (None, reply) => return Err(refusal(&reply)),
                 }
             }
-            Err(error) => client::said(&error),
+            Err(error) => client::describe_io_error(&error),
         };
         self.retry(deadline, &reason).await?;
         Ok(Outcome::Unknown)

@@ -46,7 +46,7 @@ pub(super) async fn run(options: &DeleteOptions) -> CommandResult {
     let expect = expectation(false, options.if_value.as_ref(), options.if_revision);
     let body = expect.map_or_else(String::new, |expect| json!({ "expect": expect }).to_string());
     let request = Request { method: "DELETE", path: &path, body: &body };
-    let reply = options.cluster.cluster()?.ask(&request).await?;
+    let reply = options.cluster.cluster()?.send(&request).await?;
     let count = reply.body["deleted"].as_u64();
     let existed = reply.body["deleted"] == true || count.is_some_and(|count| count > 0);
     let exit = if existed { Exit::Success } else { Exit::Missing };
@@ -54,7 +54,7 @@ pub(super) async fn run(options: &DeleteOptions) -> CommandResult {
         print_reply(&reply);
         return Ok(exit);
     }
-    reply.done()?;
+    reply.error_for_status()?;
     match count {
         Some(1) => println!("Deleted 1 key."),
         Some(count) if existed => println!("Deleted {count} keys."),

@@ -34,11 +34,11 @@ pub(crate) struct GetOptions {
 pub(super) async fn run(options: &GetOptions) -> CommandResult {
     let consistency = if options.stale { "?consistency=stale" } else { "" };
     let path = format!("/kv/{}{consistency}", client::encode(&options.key));
-    let reply = options.cluster.cluster()?.ask(&Request::get(&path)).await?;
+    let reply = options.cluster.cluster()?.send(&Request::get(&path)).await?;
     if options.cluster.json && is_result(&reply) {
         return Ok(print_reply(&reply));
     }
-    let reply = reply.done()?;
+    let reply = reply.error_for_status()?;
     let mut value = bytes::field_bytes(&reply.body, "value");
     if !options.raw {
         if stdout().is_terminal() {

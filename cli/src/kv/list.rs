@@ -104,5 +104,5 @@ async fn page(
     if options.stale {
         path.push_str("&consistency=stale");
     }
-    Ok(cluster.ask(&Request::get(&path)).await?.done()?.body)
+    Ok(cluster.send(&Request::get(&path)).await?.error_for_status()?.body)
 }

@@ -166,5 +166,5 @@ async fn call_gateway(
     wait: Duration,
 ) -> CommandResult<Value> {
     let (path, body) = (format!("/v3/{method}"), body.to_string());
-    Ok(cluster.ask_waiting(&Request::post(&path, &body), wait).await?.done()?.body)
+    Ok(cluster.send_long_poll(&Request::post(&path, &body), wait).await?.error_for_status()?.body)
 }

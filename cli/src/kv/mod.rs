@@ -18,7 +18,7 @@ use serde_json::Value;
 use crate::exit::{CommandResult, Exit};
 use crate::table::print_json;
 
-/// Read and write keys.
+/// Read and write the key/value store.
 #[derive(Debug, Subcommand)]
 pub(crate) enum KvCommand {
     Put(put::PutOptions),

@@ -1,6 +1,6 @@
 //! `archipel kv put`.
 
-use std::io::Read;
+use std::{io::Read, time::Duration};
 
 use clap::Args;
 use client::Request;
@@ -9,6 +9,7 @@ use serde_json::{Map, Value};
 use super::{bytes, expectation, is_result, print_reply};
 use crate::{
     cluster::ClusterOptions,
+    duration::{self, SECOND},
     exit::{CommandError, CommandResult, Exit},
 };
 
@@ -26,9 +27,13 @@ pub(crate) struct PutOptions {
     key: String,
     /// The value. With -, it is read from standard input and may be any bytes.
     value: String,
-    /// Delete the key after this time, unless it is written again: seconds, or a duration such as 10m or 1h30m.
-    #[arg(long, value_name = "TIME", value_parser = parse_seconds)]
-    ttl: Option<u64>,
+    /// Delete the key after this time, unless it is written again; rounded up to whole seconds.
+    #[arg(
+        long,
+        value_name = "DURATION",
+        value_parser = duration::parser(SECOND, 1..=u64::MAX)
+    )]
+    ttl: Option<Duration>,
     /// Write only if the key does not exist.
     #[arg(long, group = "expectation")]
     if_absent: bool,
@@ -49,28 +54,16 @@ pub(super) async fn run(options: &PutOptions) -> CommandResult {
     bytes::insert_bytes(&mut body, "value", &value);
     let expect = expectation(options.if_absent, options.if_value.as_ref(), options.if_revision);
     body.extend(expect.map(|expect| ("expect".to_owned(), expect)));
-    body.extend(options.ttl.map(|seconds| ("ttlSeconds".to_owned(), seconds.into())));
+    let ttl_s = options.ttl.map(|ttl| duration::to_ms(ttl).div_ceil(SECOND));
+    body.extend(ttl_s.map(|seconds| ("ttlSeconds".to_owned(), seconds.into())));
     let body = Value::from(body).to_string();
-    let reply = options.cluster.cluster()?.ask(&Request::post("/kv", &body)).await?;
+    let reply = options.cluster.cluster()?.send(&Request::post("/kv", &body)).await?;
     if options.cluster.json && is_result(&reply) {
         return Ok(print_reply(&reply));
     }
-    let reply = reply.done()?;
+    let reply = reply.error_for_status()?;
     println!("Written at revision {}.", reply.revision.unwrap_or_default());
     Ok(Exit::Success)
-}
-
-/// Parses a number of seconds or a duration.
-fn parse_seconds(text: &str) -> Result<u64, String> {
-    let seconds = match text.parse() {
-        Ok(seconds) => seconds,
-        Err(_) => front::parse_time::parse_duration(text)?.div_ceil(1000),
-    };
-    if seconds == 0 {
-        Err("the time must be longer than 0 seconds".to_owned())
-    } else {
-        Ok(seconds)
-    }
 }
 
 fn from_stdin() -> CommandResult<Vec<u8>> {

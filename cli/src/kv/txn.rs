@@ -44,8 +44,12 @@ pub(super) async fn run(options: &TxnOptions) -> CommandResult {
     stdin().read_to_end(&mut bytes).map_err(|error| read_error(error.to_string()))?;
     let text = text_encoding::decode_lines(bytes).map_err(|wrong| read_error(wrong.to_string()))?;
     let body = transaction(&text).map_err(CommandError::usage)?.to_string();
-    let reply =
-        options.cluster.cluster()?.ask(&Request::post("/v3/kv/txn", &body)).await?.done()?;
+    let reply = options
+        .cluster
+        .cluster()?
+        .send(&Request::post("/v3/kv/txn", &body))
+        .await?
+        .error_for_status()?;
     let succeeded = reply.body["succeeded"] == true;
     if options.cluster.json {
         print_json(&reply.body);

@@ -109,6 +109,12 @@ fn token(text: &str, delimiter: Option<char>) -> Result<(String, &str), String> 
              \"KEY\""
         ));
     }
+    if text.starts_with('\'') {
+        return Err(
+            "single quotes do not delimit a text; use double quotes, as in \"KEY\", or \"'KEY'\" if they belong to it"
+                .to_owned(),
+        );
+    }
     if !text.starts_with('"') {
         let end =
             text.find(|it: char| it.is_whitespace() || Some(it) == delimiter).unwrap_or(text.len());
@@ -153,6 +159,14 @@ mod tests {
         assert_eq!(operation("put r f(x)"), Ok(operation("put r \"f(x)\"").unwrap()));
         assert_eq!(condition("value(r) = f(x)"), Ok(condition("value(r) = \"f(x)\"").unwrap()));
         assert!(operation(")").is_err());
+    }
+
+    #[test]
+    fn single_quotes_are_refused_around_a_text_but_not_inside() {
+        for wrong in ["value('k') = \"v\"", "value(k) = 'v'", "\nput 'k' v"] {
+            assert!(transaction(wrong).unwrap_err().contains("use double quotes"), "{wrong}");
+        }
+        assert!(transaction("value(it's) = \"'v'\"").is_ok());
     }
 
     #[test]

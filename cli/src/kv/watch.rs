@@ -51,12 +51,12 @@ pub(super) async fn run(options: &WatchOptions) -> CommandResult {
             None => (String::new(), Duration::ZERO),
         };
         let path = format!("/watch?{keys}{start}");
-        let reply = match cluster.ask_waiting(&Request::get(&path), wait).await {
+        let reply = match cluster.send_long_poll(&Request::get(&path), wait).await {
             Err(Error::Unavailable(_)) if after.is_some() => {
                 sleep(RETRY_PAUSE).await;
                 continue;
             }
-            reply => reply?.done()?,
+            reply => reply?.error_for_status()?,
         };
         for event in reply.body["events"].as_array().into_iter().flatten() {
             if options.cluster.json {

@@ -189,7 +189,7 @@ fn compose_file(options: &ComposeOptions) -> String {
         format!(
             r#"  n{node}:
     <<: *node
-    environment: {{ <<: *peers, NODE_ID: n{node} }}
+    environment: {{ <<: *peers, ARCHIPEL_NAME: n{node} }}
     ports: ["127.0.0.1:{}:3000"]
     volumes: ["n{node}:/data"]
 
@@ -213,7 +213,7 @@ x-node: &node
 x-peers: &peers
   # Every client that reaches the ports may send any request to the program.
   ARCHIPEL_TRUST_NETWORK: "true"
-  PEER_IDS: {peers}
+  ARCHIPEL_PEERS: {peers}
 
 services:
 {services}volumes:

@@ -13,6 +13,7 @@ use front_lab::{Config, ServeError};
 use programs::Program;
 
 use crate::{
+    duration::{self, HOUR, MILLISECOND, MINUTE},
     exit::{CommandError, CommandResult, Exit},
     node::{OriginOptions, PEER_PORT_OFFSET, Peer, init_plain_log},
     stop_signals::StopSignals,
@@ -34,12 +35,12 @@ Examples:
   archipel lab serve --peers n1=localhost:3002,n2=localhost:3003 -- ./raft.py")]
 pub(crate) struct ServeOptions {
     /// The name of this node.
-    #[arg(long, env = "NODE_ID", value_name = "NAME", default_value = "n0")]
+    #[arg(long, env = "ARCHIPEL_NAME", value_name = "NAME", default_value = "n0")]
     node: String,
 
     /// The nodes of the cluster, with their ports for clients; this one may be left out. Nodes reach each other 1000
     /// above that port, or at the one after a slash: n1=host:3001/4001.
-    #[arg(long, env = "PEER_IDS", value_name = "NAME=HOST:PORT,...", value_delimiter = ',')]
+    #[arg(long, env = "ARCHIPEL_PEERS", value_name = "NAME=HOST:PORT,...", value_delimiter = ',')]
     peers: Vec<Peer>,
 
     /// The folder for this node's disk. Default: `archipel-lab/NAME`.
@@ -54,22 +55,35 @@ pub(crate) struct ServeOptions {
     #[arg(long, value_name = "ADDRESS")]
     listen: Option<IpAddr>,
 
-    /// How long a request waits for the program's reply, in milliseconds. After that its outcome is unknown.
-    #[arg(long, value_name = "MS", default_value_t = 5000, value_parser = value_parser!(u64).range(10..=600_000))]
-    request_timeout_ms: u64,
+    /// How long a request waits for the program's reply. After that its outcome is unknown.
+    #[arg(
+        long,
+        alias = "request-timeout-ms",
+        value_name = "DURATION",
+        default_value = "5s",
+        value_parser = duration::parser(MILLISECOND, 10..=10 * MINUTE)
+    )]
+    request_timeout: Duration,
 
-    /// How long a request may take to arrive, and a response to be read, in milliseconds.
-    #[arg(long, value_name = "MS", default_value_t = 30_000, value_parser = value_parser!(u64).range(10..=3_600_000))]
-    client_timeout_ms: u64,
+    /// How long a request may take to arrive, and a response to be read.
+    #[arg(
+        long,
+        alias = "client-timeout-ms",
+        value_name = "DURATION",
+        default_value = "30s",
+        value_parser = duration::parser(MILLISECOND, 10..=HOUR)
+    )]
+    client_timeout: Duration,
 
     /// The maximum number of client connections.
     #[arg(
         long,
+        alias = "connections-max",
         value_name = "COUNT",
         default_value_t = 16_384,
         value_parser = value_parser!(u32).range(16..=1_000_000)
     )]
-    connections_max: u32,
+    max_connections: u32,
 
     /// The maximum number of requests per second from one IP address. Default: no limit.
     #[arg(long, value_name = "COUNT", value_parser = value_parser!(u32).range(1..=1_000_000))]
@@ -152,9 +166,9 @@ fn configure(options: &ServeOptions) -> CommandResult<Config> {
         peer_address: SocketAddr::new(address, peer_port),
         request_types: options.request_types.clone(),
         limits: front::Limits {
-            connections_max: front::raise_open_files(options.connections_max),
-            client_timeout: Duration::from_millis(options.client_timeout_ms),
-            request_timeout: Duration::from_millis(options.request_timeout_ms),
+            connections_max: front::raise_open_files(options.max_connections),
+            client_timeout: options.client_timeout,
+            request_timeout: options.request_timeout,
             requests_per_second_max: options.requests_per_second,
             ..front::Limits::default()
         },

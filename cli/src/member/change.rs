@@ -6,6 +6,7 @@ use serde_json::json;
 
 use crate::{
     cluster::ClusterOptions,
+    dynamo,
     exit::{CommandResult, Exit},
     table::{escape_line, print_json},
 };
@@ -54,16 +55,22 @@ pub(crate) struct PromoteOptions {
 
 /// Remove a member from the cluster.
 ///
-/// Afterwards its process can be stopped and its data deleted.
+/// In a system with a leader, its process can then be stopped and its data deleted. With --system dynamo, the node
+/// first hands its data over to the others: stop it once `archipel dynamo ring` no longer lists it.
 #[derive(Args, Debug)]
 #[command(after_help = "\
-Example:
-  archipel member remove node4")]
+Examples:
+  archipel member remove node4
+  archipel member remove node2 --lost    a node of dynamo whose machine is gone")]
 pub(crate) struct RemoveOptions {
     /// The member, by name or id.
-    member: String,
+    pub(crate) member: String,
+    /// The node will never return. With --system dynamo, it is removed without a handover, and what only it has stored
+    /// is lost. Systems with a leader need no handover.
+    #[arg(long)]
+    pub(crate) lost: bool,
     #[command(flatten)]
-    cluster: ClusterOptions,
+    pub(crate) cluster: ClusterOptions,
 }
 
 pub(super) async fn add(options: &AddOptions) -> CommandResult {
@@ -89,6 +96,10 @@ pub(super) async fn promote(options: &PromoteOptions) -> CommandResult {
 }
 
 pub(super) async fn remove(options: &RemoveOptions) -> CommandResult {
+    let status = options.cluster.cluster()?.send(&Request::get("/status")).await?;
+    if status.body["system"] == "dynamo" {
+        return dynamo::settings::remove(options).await;
+    }
     let path = format!("/members/{}", client::encode(&options.member));
     let reply = send(&options.cluster, "DELETE", &path, "").await?;
     print_result(&options.cluster, &reply, "is no longer a member; its process can be stopped");
@@ -101,7 +112,7 @@ async fn send(
     path: &str,
     body: &str,
 ) -> CommandResult<Reply> {
-    Ok(cluster.cluster()?.ask(&Request { method, path, body }).await?.done()?)
+    Ok(cluster.cluster()?.send(&Request { method, path, body }).await?.error_for_status()?)
 }
 
 fn print_result(cluster: &ClusterOptions, reply: &Reply, result: &str) {

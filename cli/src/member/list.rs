@@ -17,12 +17,14 @@ pub(crate) struct ListOptions {
 }
 
 pub(super) async fn run(options: &ListOptions) -> CommandResult {
-    let reply = options.cluster.cluster()?.ask(&Request::get("/members")).await?.done()?;
+    let reply =
+        options.cluster.cluster()?.send(&Request::get("/members")).await?.error_for_status()?;
     if options.cluster.json {
         print_json(&reply.body);
         return Ok(Exit::Success);
     }
-    let mut table = Table::new(&["member", "part", "leads", "clients", "other nodes", "id"]);
+    let mut table =
+        Table::new(&["member", "role", "leader", "client address", "peer address", "id"]);
     for member in reply.body["members"].as_array().into_iter().flatten() {
         let text = |name: &str| member[name].as_str().unwrap_or("-").to_owned();
         let leads = if member["name"] == reply.body["leader"] { "leader" } else { "" };

@@ -5,6 +5,7 @@ mod list;
 
 use clap::Subcommand;
 
+pub(crate) use self::change::RemoveOptions;
 use crate::exit::CommandResult;
 
 /// Show and change the members of a cluster.
@@ -13,7 +14,7 @@ pub(crate) enum MemberCommand {
     List(list::ListOptions),
     Add(change::AddOptions),
     Promote(change::PromoteOptions),
-    Remove(change::RemoveOptions),
+    Remove(RemoveOptions),
 }
 
 /// Runs a subcommand of `archipel member`.

@@ -3,17 +3,39 @@
 //! The lines of the file are turned into flags and parsed before the other arguments, so one parser checks both.
 //! `--print-config` takes its comments from the help texts, so they are always up to date.
 
-use std::{ffi::OsString, fmt::Display, fs, path::Path};
+use std::{
+    any::TypeId,
+    collections::BTreeMap,
+    ffi::OsString,
+    fmt::Display,
+    fs,
+    path::{Path, PathBuf},
+    time::Duration,
+};
 
 use clap::{Arg, ArgAction, ArgMatches, Command, parser::ValueSource};
-use toml::{Table, Value};
+use toml::{Spanned, Value};
 
 use front::text_encoding;
 
-use crate::exit::{CommandError, CommandResult};
+use super::SampleRate;
+use crate::{
+    arguments::old_names,
+    duration,
+    exit::{CommandError, CommandResult},
+    system::System,
+};
 
 /// Options that only make sense on the command line.
 const COMMAND_LINE_ONLY: [&str; 5] = ["config", "print_config", "check", "help", "stop_with_stdin"];
+
+/// A key of the file with its value.
+struct Line {
+    /// The file and the line, as `node1.toml:7`.
+    place: String,
+    key: String,
+    value: Value,
+}
 
 /// The flags for the file at `path`, without those that the command line or the environment sets.
 pub(crate) fn flags(
@@ -36,66 +58,174 @@ pub(crate) fn parse(
     command: &Command,
     matches: &ArgMatches,
 ) -> CommandResult<Vec<OsString>> {
-    let path_text = path.display();
+    let (mut flags, mut keys) = (Vec::new(), BTreeMap::new());
+    for Line { place, key, value } in lines(path, bytes)? {
+        let error = |what: String| CommandError::usage(format!("{place}: {what}"));
+        let setting = settings(command).find(|setting| names(setting).any(|name| name == key));
+        let setting = setting.ok_or_else(|| error(unknown_key(command, &key, &value)))?;
+        if let Some(other) = keys.insert(setting.get_id(), key.clone()) {
+            return Err(error(format!("{key:?} and {other:?} are the same option. Remove one.")));
+        }
+        let source = matches.value_source(setting.get_id().as_str());
+        if !matches!(source, Some(ValueSource::CommandLine | ValueSource::EnvVariable)) {
+            let own = flags_of(setting, &key, &value);
+            flags.extend(
+                own.map_err(|why| error(format!("The value of {key:?} is invalid: {why}.")))?,
+            );
+        }
+    }
+    Ok(flags)
+}
+
+/// The keys of a file, from top to bottom.
+fn lines(path: &Path, bytes: Vec<u8>) -> CommandResult<Vec<Line>> {
     let text = text_encoding::decode_lines(bytes).map_err(|error| read_error(path, &error))?;
-    let table: Table = text.parse().map_err(|error| {
+    let place = |offset: usize| {
+        let line = 1 + text.get(..offset).unwrap_or(&text).matches('\n').count();
+        format!("{}:{line}", path.display())
+    };
+    let table: BTreeMap<Spanned<String>, Value> = toml::from_str(&text).map_err(|error| {
         let advice =
             text.lines().position(|line| line.contains(['\u{a0}', '\u{202f}'])).map(|index| {
                 format!("Line {} has a non-breaking space: type a normal one.\n", index + 1)
             });
         CommandError::usage(format!(
-            "The configuration file {path_text} is not TOML.\n{}{error}",
+            "{}: The configuration file is not TOML.\n{}{error}",
+            place(error.span().map_or(0, |span| span.start)),
             advice.unwrap_or_default()
         ))
     })?;
-    let mut flags = Vec::new();
-    for (name, value) in &table {
-        let setting = settings(command).find(|setting| setting.get_long() == Some(name));
-        let Some(setting) = setting else {
-            return Err(CommandError::usage(format!(
-                "The configuration file {path_text} contains {name:?}, which is not an option. `archipel node \
-                 --print-config` shows all options."
-            )));
-        };
-        let source = matches.value_source(setting.get_id().as_str());
-        if matches!(source, Some(ValueSource::CommandLine | ValueSource::EnvVariable)) {
-            continue;
-        }
-        push_flags(&mut flags, setting, name, value).map_err(|expected| {
-            CommandError::usage(format!(
-                "In the configuration file {path_text}, {name:?} must be {expected}."
-            ))
-        })?;
-    }
-    Ok(flags)
+    let mut entries: Vec<_> = table.into_iter().collect();
+    entries.sort_by_key(|(key, _)| key.span().start);
+    let line = |(key, value): (Spanned<String>, Value)| Line {
+        place: place(key.span().start),
+        key: key.into_inner(),
+        value,
+    };
+    Ok(entries.into_iter().map(line).collect())
 }
 
-fn push_flags(
-    flags: &mut Vec<OsString>,
-    setting: &Arg,
-    name: &str,
-    value: &Value,
-) -> Result<(), &'static str> {
-    if matches!(setting.get_action(), ArgAction::SetTrue) {
-        let is_set = value.as_bool().ok_or("true or false")?;
-        if is_set {
-            flags.push(format!("--{name}").into());
+/// The file and the line in which `key` has this value, if there is one.
+pub(super) fn place_of(path: &Path, key: &str, value: &str) -> Option<String> {
+    let mut lines = lines(path, fs::read(path).ok()?).ok()?.into_iter();
+    lines.find(|line| line.key == key && line.value.as_str() == Some(value)).map(|line| line.place)
+}
+
+/// The error for options that are valid one by one, but not together.
+pub(crate) fn combination_error(path: &Path, error: &clap::Error) -> CommandError {
+    let text = error.to_string();
+    let reason = text.split("\n\n").next().unwrap_or_default().trim_start_matches("error: ");
+    CommandError::usage(format!(
+        "{}: Its options need others or exclude them: {reason}",
+        path.display()
+    ))
+}
+
+/// The current name of a setting, and its old ones.
+fn names(setting: &Arg) -> impl Iterator<Item = &str> {
+    setting.get_long().into_iter().chain(setting.get_aliases().into_iter().flatten())
+}
+
+/// Says that a key is unknown, and which one is closest.
+fn unknown_key(command: &Command, key: &str, value: &Value) -> String {
+    if value.is_table() {
+        return format!(
+            "The file has the section [{key}], which is not an option. Write all keys without sections."
+        );
+    }
+    let wanted = key.to_lowercase().replace('_', "-");
+    // `heartbeat` is closer to `heartbeat-interval` than to any short key.
+    let distance = |name: &str| {
+        let edits = edit_distance(&wanted, name);
+        if wanted.len() > 3 && name.contains(&wanted) {
+            (edits.min(2), edits)
+        } else {
+            (edits, edits)
         }
-        return Ok(());
+    };
+    let closest = settings(command).min_by_key(|setting| names(setting).map(distance).min());
+    format!(
+        "The file contains {key:?}, which is not an option. The closest one is {:?}. `archipel node --print-config` \
+         shows all.",
+        closest.and_then(Arg::get_long).expect("a node has options")
+    )
+}
+
+/// The edit distance: how many letters must be inserted, deleted, replaced or swapped with their neighbour.
+fn edit_distance(from: &str, to: &str) -> usize {
+    let (from, to): (Vec<char>, Vec<char>) = (from.chars().collect(), to.chars().collect());
+    let (mut before, mut above) = (Vec::new(), (0..=to.len()).collect::<Vec<_>>());
+    for (row, letter) in from.iter().enumerate() {
+        let mut current = vec![row + 1];
+        for (column, other) in to.iter().enumerate() {
+            let replaced = above[column] + usize::from(letter != other);
+            let edits = replaced.min(above[column + 1] + 1).min(current[column] + 1);
+            let is_swap =
+                row > 0 && column > 0 && from[row - 1] == *other && to[column - 1] == *letter;
+            current.push(if is_swap { edits.min(before[column - 1] + 1) } else { edits });
+        }
+        before = std::mem::replace(&mut above, current);
+    }
+    above[to.len()]
+}
+
+/// The flags for one key, or why its value is invalid.
+fn flags_of(setting: &Arg, key: &str, value: &Value) -> Result<Vec<OsString>, String> {
+    if matches!(setting.get_action(), ArgAction::SetTrue) {
+        let is_set = value.as_bool().ok_or("it must be true or false")?;
+        return Ok(is_set.then(|| format!("--{key}").into()).into_iter().collect());
     }
     let texts = match value {
         Value::Array(values) => values.iter().map(value_text).collect::<Option<Vec<String>>>(),
         value => value_text(value).map(|text| vec![text]),
     };
-    let texts = texts.ok_or("a string, a number or a list of strings")?;
-    flags.extend(texts.iter().map(|text| OsString::from(format!("--{name}={text}"))));
-    Ok(())
+    let texts = texts.ok_or("it must be a string, a number or a list of strings")?;
+    if texts.len() > 1 && !matches!(setting.get_action(), ArgAction::Append) {
+        return Err("it must be one value, not a list".to_owned());
+    }
+    for text in &texts {
+        check_value(setting, text)?;
+        if setting.get_long() == Some(key) {
+            old_names::check_unit(setting, text)?;
+        }
+    }
+    Ok(texts.iter().map(|text| format!("--{key}={text}").into()).collect())
+}
+
+/// Runs the option's own parser on one value, so that an error can name the line.
+fn check_value(setting: &Arg, text: &str) -> Result<(), String> {
+    let parser = setting.get_value_parser();
+    // Nothing expands `~` here. A path that exists as it is written stays valid, because a node may have data there.
+    if parser.type_id() == TypeId::of::<PathBuf>() && !Path::new(text).exists() {
+        if text.starts_with('~') {
+            return Err(format!("only a shell replaces the ~ in {text:?}; write the full path"));
+        }
+        if text.trim() != text {
+            return Err(format!("{text:?} begins or ends with a space"));
+        }
+    }
+    let alone = Arg::new("value")
+        .value_parser(parser.clone())
+        .value_delimiter(setting.get_value_delimiter());
+    let Err(error) = Command::new("node").arg(alone).try_get_matches_from(["node", "--", text])
+    else {
+        return Ok(());
+    };
+    let values = setting.get_possible_values();
+    let values: Vec<&str> = values.iter().map(clap::builder::PossibleValue::get_name).collect();
+    Err(match std::error::Error::source(&error) {
+        Some(reason) => format!("{text:?}: {reason}"),
+        None if values.is_empty() => format!("{text:?}: {}", error.kind()),
+        None => format!("{text:?} is not one of {}", values.join(", ")),
+    })
 }
 
 fn value_text(value: &Value) -> Option<String> {
     match value {
         Value::String(text) => Some(text.clone()),
         Value::Integer(number) => Some(number.to_string()),
+        // With its decimal point, so that an option for whole numbers refuses it.
+        Value::Float(number) => Some(format!("{number:?}")),
         _ => None,
     }
 }
@@ -175,6 +305,16 @@ fn setting_line(setting: &Arg, matches: &ArgMatches) -> String {
     if matches!(setting.get_action(), ArgAction::SetTrue) {
         return format!("{name} = {}\n", matches.get_flag(id));
     }
+    // These may have been given in an old form, which the current key does not accept or the help does not show.
+    if let Ok(Some(length)) = matches.try_get_one::<Duration>(id) {
+        return format!("{name} = \"{}\"\n", duration::format(*length));
+    }
+    if let Ok(Some(rate)) = matches.try_get_one::<SampleRate>(id) {
+        return format!("{name} = {rate}\n");
+    }
+    if let Ok(Some(system)) = matches.try_get_one::<System>(id) {
+        return format!("{name} = \"{system}\"\n");
+    }
     let raw: Vec<String> = matches
         .get_raw(id)
         .into_iter()
@@ -190,5 +330,76 @@ fn setting_line(setting: &Arg, matches: &ArgMatches) -> String {
             _ => format!("{name} = {}\n", Value::from(value.as_str())),
         },
         values => format!("{name} = {}\n", Value::from(values.to_vec())),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::path::Path;
+
+    use super::{parse, print};
+    use crate::arguments::node_command;
+
+    fn flags(text: &str) -> Result<Vec<String>, String> {
+        let matches = node_command().get_matches_from(["node"]);
+        let flags = parse(Path::new("a.toml"), text.into(), &node_command(), &matches);
+        let flags = flags.map_err(|error| error.message)?;
+        Ok(flags.into_iter().map(|flag| flag.into_string().unwrap()).collect())
+    }
+
+    #[test]
+    fn an_unknown_key_is_reported_with_its_line_and_the_closest_key() {
+        for (key, closest) in [
+            ("prot", "port"),
+            ("nmae", "name"),
+            ("peer_port", "peer-port"),
+            ("heartbeat", "heartbeat-interval"),
+            ("election_min_ms", "min-election-timeout"),
+            ("Cache-MB", "cache-mib"),
+        ] {
+            let error = flags(&format!("\u{feff}# {key}\r\nlog = \"json\"\r\n\r\n{key} = 1\r\n"))
+                .unwrap_err();
+            assert!(error.starts_with("a.toml:4: "), "{error}");
+            assert!(error.contains(&format!("The closest one is {closest:?}")), "{error}");
+        }
+    }
+
+    #[test]
+    fn an_invalid_value_is_reported_with_its_line() {
+        for (line, reason) in [
+            ("port = 70000", "is not in 1..=65535"),
+            ("port = [1, 2]", "one value"),
+            ("port = ", "is not TOML"),
+            ("system = \"chess\"", "is not one of kv, queue, redis"),
+            ("learner = 1", "true or false"),
+            ("request-timeout = 50", "write 50ms"),
+            ("heartbeat-ms = 9", "are the same option"),
+            ("dir = \"~/data\"", "write the full path"),
+            ("users = \"users \"", "ends with a space"),
+            ("[node]", "without sections"),
+            ("tls.cert = \"a\"", "without sections"),
+        ] {
+            let error = flags(&format!("heartbeat-interval = \"9ms\"\n{line}\n")).unwrap_err();
+            assert!(error.starts_with("a.toml:2: ") && error.contains(reason), "{error}");
+        }
+    }
+
+    #[test]
+    fn a_file_with_old_keys_is_printed_with_current_ones() {
+        let printed = |text: &str| {
+            let args = ["node".to_owned()].into_iter().chain(flags(text).unwrap());
+            print(&node_command(), &node_command().get_matches_from(args))
+        };
+        let current =
+            printed("system = \"store\"\nheartbeat-ms = 20\ntoken-hours = 48\ntraces-one-in = 8\n");
+        for line in [
+            "system = \"redis\"",
+            "heartbeat-interval = \"20ms\"",
+            "token-ttl = \"2d\"",
+            "trace-sample-rate = 0.125",
+        ] {
+            assert!(current.lines().any(|it| it == line), "{line} in {current}");
+        }
+        assert_eq!(printed(&current), current);
     }
 }

@@ -21,18 +21,18 @@ use crate::{
     system::System,
 };
 
-/// Import a snapshot of etcd into a new key/value store, or a live Redis into a replicated store.
+/// Import the data of etcd or of a live Redis server.
 ///
-/// With --from, all databases, types, times of expiry and functions of a Redis server are copied into a replicated
-/// store that runs. The server stays in use: changes are copied as they happen, until you press Ctrl-C. Then both sides
-/// are compared.
+/// With --from, all databases, types, expiry times and functions of a Redis server are copied into a running cluster
+/// of the system redis. The server stays in use: changes are copied as they happen, until you press Ctrl-C. Then both
+/// sides are compared.
 ///
 /// With a FILE, a node's data folder is created from a snapshot of etcd. The node is a member of a new cluster, which
 /// begins with the data in the snapshot. Keys keep their revisions and history, leases their remaining time, and users
 /// their passwords. Authentication is off until `etcdctl auth enable`.
 ///
-/// Run this for every first member, with the same file and with the options with which the node will be started. For a
-/// whole cluster on this machine, use `archipel up -- --import FILE`.
+/// Run this for every initial member, with the same file and with the options with which the node will be started. For
+/// a whole cluster on this machine, use `archipel up -- --import FILE`.
 #[derive(Args, Debug)]
 #[command(after_help = "\
 Examples:
@@ -68,7 +68,7 @@ pub(crate) fn run(options: &ImportOptions) -> CommandResult {
     Ok(Exit::Success)
 }
 
-/// Creates the data folder of the first member that the options describe, and returns its path.
+/// Creates the data folder of the initial member that the options describe, and returns its path.
 pub(super) fn create_first_member(node: &NodeOptions, file: &Path) -> CommandResult<PathBuf> {
     let addresses = plan::addresses(node)?;
     plan::check(node)?;

@@ -106,6 +106,7 @@ impl Joiner {
         if system::by_name(name) == Ok(self.system) {
             return Ok(());
         }
+        let name = system::display_name(name);
         Err(CommandError::usage(format!(
             "The cluster to join runs {name}, but this node would run {}. Start it with --system {name}.",
             self.system
@@ -263,17 +264,17 @@ impl Joiner {
     /// A client for the cluster to join. It uses the current certificate, which may have been renewed.
     fn client(&self) -> Cluster {
         let config = self.credentials.as_ref().map(|credentials| credentials.for_dialing());
-        let cluster = Cluster::new(self.addresses.clone()).with_patience(REQUEST_TIMEOUT);
-        cluster.with_entry(node_entry(config))
+        let cluster = Cluster::new(self.addresses.clone()).with_timeout(REQUEST_TIMEOUT);
+        cluster.with_connect_options(node_entry(config))
     }
 
     async fn members(&self) -> CommandResult<Value> {
-        Ok(self.client().ask(&Request::get("/members")).await?.done()?.body)
+        Ok(self.client().send(&Request::get("/members")).await?.error_for_status()?.body)
     }
 
     async fn send(&self, method: &'static str, path: &str, body: &str) -> CommandResult<()> {
         let request = Request { method, path, body };
-        self.client().ask(&request).await?.done()?;
+        self.client().send(&request).await?.error_for_status()?;
         Ok(())
     }
 }

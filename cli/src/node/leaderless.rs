@@ -18,10 +18,10 @@ pub(super) fn check(options: &NodeOptions) -> CommandResult<()> {
         )));
     }
     let timing = [
-        ("--heartbeat-ms", options.heartbeat_ms != 50),
-        ("--election-min-ms", options.election_min_ms != 150),
-        ("--election-max-ms", options.election_max_ms != 300),
-        ("--request-timeout-ms", options.request_timeout_ms != 3000),
+        ("--heartbeat-interval", options.heartbeat_interval.as_millis() != 50),
+        ("--min-election-timeout", options.min_election_timeout.as_millis() != 150),
+        ("--max-election-timeout", options.max_election_timeout.as_millis() != 300),
+        ("--request-timeout", options.request_timeout.as_millis() != 3000),
     ];
     if let Some((option, _)) = timing.iter().find(|(_, is_given)| *is_given) {
         return Err(CommandError::usage(format!(
@@ -29,7 +29,10 @@ pub(super) fn check(options: &NodeOptions) -> CommandResult<()> {
              {option} out."
         )));
     }
-    let log = [("--retain-mib", options.retain_mib != 64), ("--history", options.history != 3600)];
+    let log = [
+        ("--retain-mib", options.retain_mib != 64),
+        ("--history", options.history.as_millis() != 3_600_000),
+    ];
     if let Some((option, _)) = log.iter().find(|(_, is_given)| *is_given) {
         return Err(CommandError::usage(format!(
             "The system {system} keeps no log for other nodes and no earlier versions. Leave {option} out."

@@ -30,13 +30,14 @@ use host::{FolderIdentity, HostConfig, StartError, StartMode};
 
 pub(crate) use log_lines::init_plain as init_plain_log;
 use options::CLUSTER_TOKEN;
-pub(crate) use options::{NodeOptions, replicas_parser};
+pub(crate) use options::{DEFAULT_PORT, NodeOptions, replicas_parser};
 pub(crate) use peer::{PEER_PORT_OFFSET, Peer};
 use plan::Addresses;
 pub(crate) use run::folder_error;
 use run::start_error;
 pub(crate) use security::OriginOptions;
 use security::Security;
+pub(crate) use traces::SampleRate;
 
 use crate::{
     arguments::node_command,
@@ -65,6 +66,9 @@ pub(crate) fn run(options: &NodeOptions, matches: &ArgMatches) -> CommandResult 
     }
     let folder = plan::folder(options);
     let identity = host::read_identity(&folder).map_err(|error| start_error(&error))?;
+    if identity.is_none() {
+        check_spaces(options)?;
+    }
     if options.check {
         return check(options, &addresses, identity.as_ref());
     }
@@ -86,6 +90,21 @@ pub(crate) fn run(options: &NodeOptions, matches: &ArgMatches) -> CommandResult 
     let result = runtime.block_on(run::run(options, addresses, identity));
     runtime.shutdown_background();
     result
+}
+
+/// Refuses a name or a host with spaces around it, which nobody sees. A node that has data keeps the name that it has.
+fn check_spaces(options: &NodeOptions) -> CommandResult<()> {
+    for (key, value) in [("name", Some(&options.name)), ("host", options.host.as_ref())] {
+        let Some(value) = value.filter(|value| value.trim() != value.as_str()) else { continue };
+        let place =
+            options.config.as_deref().and_then(|path| config_file::place_of(path, key, value));
+        let place = place.map_or_else(String::new, |place| format!("{place}: "));
+        return Err(CommandError::usage(format!(
+            "{place}The {key} {value:?} begins or ends with a space. Write {:?}.",
+            value.trim()
+        )));
+    }
+    Ok(())
 }
 
 /// `--check`: reads everything that a start would read, but opens no port and changes no file.

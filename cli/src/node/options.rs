@@ -4,15 +4,22 @@
 use std::{
     net::{IpAddr, SocketAddr},
     path::PathBuf,
+    time::Duration,
 };
 
 use clap::{Args, ValueEnum, builder::RangedI64ValueParser};
 
-use super::{memory::MIB_MIN, peer::Peer, security::SecurityOptions};
-use crate::system::{self, System};
+use super::{memory::MIB_MIN, peer::Peer, security::SecurityOptions, traces::SampleRate};
+use crate::{
+    duration::{self, HOUR, MILLISECOND, MINUTE, SECOND},
+    system::{self, System},
+};
 
 /// The default token of a cluster.
 pub(super) const CLUSTER_TOKEN: &str = "archipel";
+
+/// The port for clients of a node that is started without options.
+pub(crate) const DEFAULT_PORT: u16 = 3000;
 
 /// Parses `--replicas`.
 pub(crate) fn replicas_parser() -> RangedI64ValueParser<u8> {
@@ -33,7 +40,7 @@ fn parse_host_and_port(text: &str) -> Result<String, String> {
 
 /// Run one node until Ctrl-C or a signal stops it.
 ///
-/// To create a new cluster, start each of its first members with the names and addresses of the others (--peers). To
+/// To create a new cluster, start each of its initial members with the names and addresses of the others (--peers). To
 /// add a node to a running cluster, start it with --join and the address of any member. Once a node has a data folder,
 /// it continues from there.
 ///
@@ -66,38 +73,38 @@ pub(crate) struct NodeOptions {
     /// The node's name, which must be unique in the cluster.
     #[arg(
         long,
-        env = "NODE_ID",
+        env = "ARCHIPEL_NAME",
         value_name = "NAME",
         default_value = "node1",
         help_heading = "Identity"
     )]
     pub(crate) name: String,
 
-    /// The other first members of a new cluster, each as name=host:port with its port for clients. If the name is also
-    /// the host, name:port is enough. If the port for other nodes is not the client port plus 1000, add it:
-    /// name=host:port/peer-port. The list may contain the node itself, so all first members can use the same one.
+    /// The other initial members of a new cluster, each as name=host:port with its port for clients. If the name is
+    /// also the host, name:port is enough. If the port for other nodes is not the client port plus 1000, add it:
+    /// name=host:port/peer-port. The list may contain the node itself, so all initial members can use the same one.
     #[arg(
         long,
-        env = "PEER_IDS",
+        env = "ARCHIPEL_PEERS",
         value_name = "NAME=HOST:PORT,...",
         value_delimiter = ',',
         help_heading = "Identity"
     )]
     pub(crate) peers: Vec<Peer>,
 
-    /// A text that all first members of a cluster share. Two clusters whose members have the same names need different
-    /// tokens. It is not a secret.
+    /// A string that all initial members of a cluster share. Two clusters whose members have the same names need
+    /// different tokens. It is not a secret.
     #[arg(
         long,
-        env = "CLUSTER_TOKEN",
+        env = "ARCHIPEL_CLUSTER_TOKEN",
         value_name = "TEXT",
         default_value = CLUSTER_TOKEN,
         help_heading = "Identity"
     )]
     pub(crate) cluster_token: String,
 
-    /// With --system dynamo: N, the number of nodes that store each key, from 1 to 7. All first members need the same,
-    /// and it cannot be changed later. Default: as in the data folder or in the cluster to join, otherwise 3.
+    /// With --system dynamo: N, the number of nodes that store each key, from 1 to 7. All initial members need the
+    /// same, and it cannot be changed later. Default: as in the data folder or in the cluster to join, otherwise 3.
     #[arg(long, value_name = "COUNT", value_parser = replicas_parser(), help_heading = "Identity")]
     pub(crate) replicas: Option<u8>,
 
@@ -117,16 +124,18 @@ pub(crate) struct NodeOptions {
     pub(crate) learner: bool,
 
     /// Start a new cluster with the keys, leases, users and roles from a snapshot of etcd, as written by `etcdctl
-    /// snapshot save`. Use the same file for all first members. Ignored with --join, and if the node already has data.
+    /// snapshot save`. Use the same file for all initial members. Ignored with --join, and if the node already has
+    /// data.
     #[arg(long, value_name = "FILE", help_heading = "Identity")]
     pub(crate) import: Option<PathBuf>,
 
-    /// The port for clients (HTTP).
+    /// The port for clients (HTTP). Commands such as `archipel kv` find a single node on the default port by
+    /// themselves; otherwise they need --cluster.
     #[arg(
         long,
-        env = "PORT",
+        env = "ARCHIPEL_PORT",
         value_name = "PORT",
-        default_value_t = 3000,
+        default_value_t = DEFAULT_PORT,
         value_parser = clap::value_parser!(u16).range(1..),
         help_heading = "Addresses"
     )]
@@ -137,7 +146,7 @@ pub(crate) struct NodeOptions {
     #[arg(long, value_name = "ADDRESS:PORT", help_heading = "Addresses")]
     pub(crate) beanstalkd_address: Option<SocketAddr>,
 
-    /// With --system store: the address to listen on for clients of Redis. They share the keys with clients over HTTP.
+    /// With --system redis: the address to listen on for clients of Redis. They share the keys with clients over HTTP.
     /// Default: none.
     #[arg(long, value_name = "ADDRESS:PORT", help_heading = "Addresses")]
     pub(crate) redis_address: Option<SocketAddr>,
@@ -146,14 +155,14 @@ pub(crate) struct NodeOptions {
     /// by Docker. Default: the host of the node's address for clients, with the port of --redis-address.
     #[arg(
         long,
-        env = "REDIS_ADVERTISED",
+        env = "ARCHIPEL_REDIS_ADVERTISED",
         value_name = "HOST:PORT",
         value_parser = parse_host_and_port,
         help_heading = "Addresses"
     )]
     pub(crate) redis_advertised: Option<String>,
 
-    /// With --system chat: the address to listen on for clients of IRC. They share the rooms with people in the
+    /// With --system chat: the address to listen on for clients of IRC. They share the rooms with clients in a
     /// browser. Default: none.
     #[arg(long, value_name = "ADDRESS:PORT", help_heading = "Addresses")]
     pub(crate) irc_address: Option<SocketAddr>,
@@ -212,7 +221,7 @@ pub(crate) struct NodeOptions {
     )]
     pub(crate) memory_mib: Option<u64>,
 
-    /// Memory for caching pages of the tables, in MiB. A filter of their keys can take half as much again.
+    /// Memory for caching pages of the tables, in MiB. A Bloom filter of their keys can take half as much again.
     #[arg(
         long,
         value_name = "MIB",
@@ -244,88 +253,93 @@ pub(crate) struct NodeOptions {
     )]
     pub(crate) quota_mib: Option<u64>,
 
-    /// How long earlier revisions of keys can be read and watched at least, in seconds. Then the leader compacts them
-    /// to free space. 0: they stay until a client compacts them, as in etcd.
+    /// How long earlier revisions of keys can be read and watched, at least. Then the leader compacts them to free
+    /// space. With 0 they stay until a client compacts them, as in etcd.
     #[arg(
         long,
-        value_name = "SECONDS",
-        default_value_t = 3600,
-        value_parser = clap::value_parser!(u64).range(0..=1 << 32),
+        value_name = "DURATION",
+        default_value = "1h",
+        value_parser = duration::parser(SECOND, 0..=(1 << 32) * SECOND),
         help_heading = "Data"
     )]
-    pub(crate) history: u64,
+    pub(crate) history: Duration,
 
-    /// The interval between a leader's heartbeats, in milliseconds.
+    /// The time between a leader's heartbeats.
     #[arg(
         long,
-        value_name = "MS",
-        default_value_t = 50,
-        value_parser = clap::value_parser!(u64).range(1..=60_000),
+        alias = "heartbeat-ms",
+        value_name = "DURATION",
+        default_value = "50ms",
+        value_parser = duration::parser(MILLISECOND, 1..=MINUTE),
         help_heading = "Timing"
     )]
-    pub(crate) heartbeat_ms: u64,
+    pub(crate) heartbeat_interval: Duration,
 
-    /// The shortest election timeout, in milliseconds: how long a follower waits for a leader before it starts an
-    /// election.
+    /// The shortest election timeout: how long a follower waits for a leader before it starts an election.
     #[arg(
         long,
-        value_name = "MS",
-        default_value_t = 150,
-        value_parser = clap::value_parser!(u64).range(2..=600_000),
+        alias = "election-min-ms",
+        value_name = "DURATION",
+        default_value = "150ms",
+        value_parser = duration::parser(MILLISECOND, 2..=10 * MINUTE),
         help_heading = "Timing"
     )]
-    pub(crate) election_min_ms: u64,
+    pub(crate) min_election_timeout: Duration,
 
-    /// The longest election timeout, in milliseconds. Each timeout is chosen at random between the two, so that
-    /// elections seldom collide.
+    /// The longest election timeout. Each timeout is chosen at random between the two, so that split votes are rare.
     #[arg(
         long,
-        value_name = "MS",
-        default_value_t = 300,
-        value_parser = clap::value_parser!(u64).range(2..=600_000),
+        alias = "election-max-ms",
+        value_name = "DURATION",
+        default_value = "300ms",
+        value_parser = duration::parser(MILLISECOND, 2..=10 * MINUTE),
         help_heading = "Timing"
     )]
-    pub(crate) election_max_ms: u64,
+    pub(crate) max_election_timeout: Duration,
 
-    /// Simulate a distant network: delay every message from other nodes by this time, in milliseconds.
+    /// Simulate a wide-area network: delay every message from other nodes by this time.
     #[arg(
         long,
-        value_name = "MS",
-        default_value_t = 0,
-        value_parser = clap::value_parser!(u64).range(0..=10_000),
+        alias = "distance-ms",
+        value_name = "DURATION",
+        default_value = "0ms",
+        value_parser = duration::parser(MILLISECOND, 0..=10 * SECOND),
         help_heading = "Timing"
     )]
-    pub(crate) distance_ms: u64,
+    pub(crate) simulated_latency: Duration,
 
-    /// The timeout of a request, in milliseconds. After that it is refused, or its outcome is reported as unknown.
+    /// The timeout of a request. After that it is refused, or its outcome is reported as unknown.
     #[arg(
         long,
-        value_name = "MS",
-        default_value_t = 3000,
-        value_parser = clap::value_parser!(u64).range(10..=600_000),
+        alias = "request-timeout-ms",
+        value_name = "DURATION",
+        default_value = "3s",
+        value_parser = duration::parser(MILLISECOND, 10..=10 * MINUTE),
         help_heading = "Timing"
     )]
-    pub(crate) request_timeout_ms: u64,
+    pub(crate) request_timeout: Duration,
 
-    /// How long a client's connection may be idle, and how long a request may take to arrive, in milliseconds.
+    /// How long a client's connection may be idle, and how long a request may take to arrive.
     #[arg(
         long,
-        value_name = "MS",
-        default_value_t = 30_000,
-        value_parser = clap::value_parser!(u64).range(10..=3_600_000),
+        alias = "client-timeout-ms",
+        value_name = "DURATION",
+        default_value = "30s",
+        value_parser = duration::parser(MILLISECOND, 10..=HOUR),
         help_heading = "Clients"
     )]
-    pub(crate) client_timeout_ms: u64,
+    pub(crate) client_timeout: Duration,
 
     /// The maximum number of client connections. The limit of open files is raised if necessary.
     #[arg(
         long,
+        alias = "connections-max",
         value_name = "COUNT",
         default_value_t = 16_384,
         value_parser = clap::value_parser!(u32).range(16..=1_000_000),
         help_heading = "Clients"
     )]
-    pub(crate) connections_max: u32,
+    pub(crate) max_connections: u32,
 
     /// The maximum number of requests per second from one IP address, over all its connections. Further requests are
     /// told to retry later. Default: no limit.
@@ -337,8 +351,8 @@ pub(crate) struct NodeOptions {
     )]
     pub(crate) requests_per_second: Option<u32>,
 
-    /// The number of threads that serve clients. One is fastest if several nodes share the processors; more help if
-    /// processors are idle.
+    /// The number of threads that serve clients. One is fastest if several nodes share the CPUs; more help if CPUs are
+    /// idle.
     #[arg(
         long,
         value_name = "COUNT",
@@ -352,27 +366,28 @@ pub(crate) struct NodeOptions {
     pub(crate) security: SecurityOptions,
 
     /// The format of the log lines, which go to standard error.
-    #[arg(long, value_enum, value_name = "FORMAT", default_value_t = LogFormat::Human, help_heading = "Log lines")]
+    #[arg(long, value_enum, value_name = "FORMAT", default_value_t = LogFormat::Human, help_heading = "Logging")]
     pub(crate) log: LogFormat,
 
     /// The least severe level to log.
-    #[arg(long, value_enum, value_name = "LEVEL", default_value_t = LogLevel::Info, help_heading = "Log lines")]
+    #[arg(long, value_enum, value_name = "LEVEL", default_value_t = LogLevel::Info, help_heading = "Logging")]
     pub(crate) log_level: LogLevel,
 
     /// Send traces to this OpenTelemetry collector (OTLP over HTTP), for example http://127.0.0.1:4318. Default: no
     /// traces.
-    #[arg(long, value_name = "URL", help_heading = "Traces")]
+    #[arg(long, value_name = "URL", help_heading = "Tracing")]
     pub(crate) traces: Option<String>,
 
-    /// Trace one request out of this many. Requests with a `traceparent` header are always traced.
+    /// The share of requests to trace, as 0.01 or 1%; it is rounded to one request in N. Requests with a `traceparent`
+    /// header are always traced.
     #[arg(
         long,
-        value_name = "COUNT",
-        default_value_t = 100,
-        value_parser = clap::value_parser!(u64).range(1..),
-        help_heading = "Traces"
+        alias = "traces-one-in",
+        value_name = "RATE",
+        default_value = "0.01",
+        help_heading = "Tracing"
     )]
-    pub(crate) traces_one_in: u64,
+    pub(crate) trace_sample_rate: SampleRate,
 
     /// Stop when standard input is closed, so that the node does not outlive the process that started it.
     #[arg(long, hide = true)]
@@ -408,7 +423,7 @@ Examples:
         --peers node2=127.0.0.1:3002,node3=127.0.0.1:3003
 
   The same with environment variables, in a container:
-    export NODE_ID=node1 PORT=3000 PEER_IDS=node2:3000,node3:3000
+    export ARCHIPEL_NAME=node1 ARCHIPEL_PEERS=node2:3000,node3:3000
     archipel node --trust-network
 
   A node of a work queue, for clients over HTTP and clients of beanstalkd:

@@ -94,13 +94,13 @@ fn default_listen_address(host: &str) -> IpAddr {
 
 /// Checks conditions between options, which clap cannot express.
 pub(crate) fn check(options: &NodeOptions) -> CommandResult<()> {
-    if options.election_min_ms > options.election_max_ms {
-        return Err(CommandError::usage("--election-min-ms is above --election-max-ms."));
+    if options.min_election_timeout > options.max_election_timeout {
+        return Err(CommandError::usage("--min-election-timeout is above --max-election-timeout."));
     }
-    if options.heartbeat_ms >= options.election_min_ms {
+    if options.heartbeat_interval >= options.min_election_timeout {
         return Err(CommandError::usage(
-            "--heartbeat-ms must be below --election-min-ms, at best a third of it or less. Otherwise followers start \
-             elections although the leader is well.",
+            "--heartbeat-interval must be below --min-election-timeout, at best a third of it or less. Otherwise \
+             followers start elections although the leader is healthy.",
         ));
     }
     check_line_breaks(options)?;

@@ -16,8 +16,8 @@ use crate::exit::{CommandError, CommandResult, Exit};
 /// The node is a member of a new cluster, which begins with the data in the backup. Keys keep their revisions and
 /// history, leases their remaining time, and users their passwords.
 ///
-/// Run this for every first member, with the same file and with the options with which the node will be started. Before
-/// you start them, make sure that the old cluster is stopped, or at least that no client can reach it.
+/// Run this for every initial member, with the same file and with the options with which the node will be started.
+/// Before you start them, make sure that the old cluster is stopped, or at least that no client can reach it.
 #[derive(Args, Debug)]
 #[command(after_help = "\
 Examples:

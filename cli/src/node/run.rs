@@ -30,7 +30,7 @@ pub(crate) async fn run(
     addresses: Addresses,
     identity: Option<FolderIdentity>,
 ) -> CommandResult {
-    let connections_max = front::raise_open_files(options.connections_max);
+    let connections_max = front::raise_open_files(options.max_connections);
     let listeners = Listeners::open(options, addresses.client_listen.as_str())?;
     let security = Security::open(&options.security)?;
     tokio::spawn(security.clone().reload_on_change());
@@ -83,15 +83,14 @@ pub(crate) async fn run(
 
 /// The limits for clients.
 fn front_limits(options: &NodeOptions, connections_max: u32) -> front::Limits {
-    let request_timeout = Duration::from_millis(options.request_timeout_ms);
+    let request_timeout = options.request_timeout;
     let mut limits = front::Limits {
         requests_per_second_max: options.requests_per_second,
         connections_max,
-        client_timeout: Duration::from_millis(options.client_timeout_ms),
-        token_lifetime: Duration::from_secs(options.security.token_hours * 3600),
+        client_timeout: options.client_timeout,
+        token_lifetime: options.security.token_ttl,
         tables_bytes_max: options.quota_mib.map(|mib| mib << 20),
-        history_retention: Some(Duration::from_secs(options.history))
-            .filter(|kept| !kept.is_zero()),
+        history_retention: Some(options.history).filter(|kept| !kept.is_zero()),
         request_timeout,
         response_timeout: request_timeout + Duration::from_secs(2),
         ..front::Limits::default()
@@ -240,7 +239,7 @@ pub(super) fn host_config(
     const MIB: u64 = 1 << 20;
     let mut config = HostConfig::new(plan::folder(options), plan.node, plan.start_mode.clone());
     config.name.clone_from(&options.name);
-    config.system = options.system.to_string();
+    config.system = options.system.name().to_owned();
     config.peer_listen.clone_from(&addresses.peer_listen);
     config.peer_advertised.clone_from(&addresses.peer);
     config.limits.segment_bytes = options.segment_mib * MIB;
@@ -249,17 +248,17 @@ pub(super) fn host_config(
     if let Some(mib) = options.memory_mib {
         MemoryBudget::from_mib(mib).limit_host(&mut config.limits);
     }
-    config.added_latency = Duration::from_millis(options.distance_ms);
+    config.added_latency = options.simulated_latency;
     config.notices = NoticeSink::new(|sentence| tracing::warn!("{sentence}"));
     config
 }
 
 fn raft_config(options: &NodeOptions) -> raft::Config {
     let mut config = raft::Config {
-        heartbeat_interval: Duration::from_millis(options.heartbeat_ms),
-        election_timeout_min: Duration::from_millis(options.election_min_ms),
-        election_timeout_max: Duration::from_millis(options.election_max_ms),
-        request_timeout: Duration::from_millis(options.request_timeout_ms),
+        heartbeat_interval: options.heartbeat_interval,
+        election_timeout_min: options.min_election_timeout,
+        election_timeout_max: options.max_election_timeout,
+        request_timeout: options.request_timeout,
         retain_bytes: options.retain_mib << 20,
         ..raft::Config::default()
     };

@@ -14,6 +14,7 @@ use tokio::time::sleep;
 use super::{options::NodeOptions, plan::Addresses};
 use crate::{
     cluster::key_of,
+    duration::{self, DAY, HOUR, SECOND},
     exit::{CommandError, CommandResult},
     system::UserLocation,
 };
@@ -24,8 +25,8 @@ const POLL_INTERVAL: Duration = Duration::from_secs(1);
 /// Options for TLS and authentication.
 #[derive(Args, Clone, Debug)]
 pub(crate) struct SecurityOptions {
-    /// The certificate of the authority that signs the certificates of nodes and clients (PEM). With it, all ports use
-    /// TLS. `archipel certs` creates an authority and certificates. If the files change, the node reads them again.
+    /// The certificate of the CA that signs the certificates of nodes and clients (PEM). With it, all ports use
+    /// TLS. `archipel certs` creates a CA and certificates. If the files change, the node reads them again.
     #[arg(long, value_name = "FILE", requires = "cert", help_heading = "Security")]
     pub(crate) cacert: Option<PathBuf>,
 
@@ -37,26 +38,26 @@ pub(crate) struct SecurityOptions {
     #[arg(long, value_name = "FILE", requires = "cert", help_heading = "Security")]
     pub(crate) cert_key: Option<PathBuf>,
 
-    /// Accept only clients with a certificate from the authority.
+    /// Accept only clients with a certificate from the CA.
     #[arg(long, requires = "cacert", help_heading = "Security")]
     pub(crate) require_client_certs: bool,
 
-    /// With --system queue, store or dynamo: the file with users, passwords and permissions; see `archipel user
+    /// With --system queue, redis or dynamo: the file with users, passwords and permissions; see `archipel user
     /// --help`. If it changes, the node reads it again. The users of the key/value store are in the store itself: see
     /// `etcdctl auth enable`.
     #[arg(long, value_name = "FILE", help_heading = "Security")]
     pub(crate) users: Option<PathBuf>,
 
-    /// How long a token is valid after login, in hours. It cannot be extended, and becomes invalid earlier if the user
-    /// changes.
+    /// How long a token is valid after login. It cannot be extended, and becomes invalid earlier if the user changes.
     #[arg(
         long,
-        value_name = "HOURS",
-        default_value_t = 720,
-        value_parser = clap::value_parser!(u64).range(1..=720),
+        alias = "token-hours",
+        value_name = "DURATION",
+        default_value = "30d",
+        value_parser = duration::parser(HOUR, SECOND..=30 * DAY),
         help_heading = "Security"
     )]
-    pub(crate) token_hours: u64,
+    pub(crate) token_ttl: Duration,
 
     #[command(flatten)]
     pub(crate) origins: OriginOptions,

@@ -13,7 +13,7 @@ use crate::{
     table::{Table, print_json, print_raw_json},
 };
 
-/// List the failed tasks of a queue.
+/// List the dead tasks of a queue.
 ///
 /// These are the tasks that have used up all their attempts (dead letters), the oldest failure first.
 #[derive(Args, Debug)]
@@ -45,7 +45,7 @@ pub(super) async fn run(options: &DeadOptions) -> CommandResult {
         return Ok(Exit::Success);
     }
     if tasks.is_empty() {
-        println!("The queue {} has no failed tasks.", options.queue);
+        println!("The queue {} has no dead tasks.", options.queue);
         return Ok(Exit::Success);
     }
     let mut table = Table::new(&["task", "type", "retries", "error", "payload"]);
@@ -63,13 +63,13 @@ pub(super) async fn run(options: &DeadOptions) -> CommandResult {
     Ok(Exit::Success)
 }
 
-/// All failed tasks, as raw JSON from the server.
+/// All dead tasks, as raw JSON from the server.
 async fn list_dead(cluster: &Cluster, queue: &str) -> CommandResult<Vec<Box<RawValue>>> {
     let (mut tasks, mut after) = (Vec::new(), String::new());
     loop {
         let path = format!("/dead?queue={}{after}", encode(queue));
-        let (reply, text) = cluster.ask_exactly(&Request::get(&path)).await?;
-        let page = reply.done()?.body;
+        let (reply, text) = cluster.send_raw(&Request::get(&path)).await?;
+        let page = reply.error_for_status()?.body;
         let fields: BTreeMap<String, &RawValue> = serde_json::from_slice(&text).unwrap_or_default();
         let listed = fields.get("tasks").map(|tasks| serde_json::from_str::<Vec<_>>(tasks.get()));
         tasks.extend(listed.and_then(Result::ok).unwrap_or_default());
@@ -83,7 +83,7 @@ async fn list_dead(cluster: &Cluster, queue: &str) -> CommandResult<Vec<Box<RawV
 async fn purge(options: &DeadOptions, cluster: &Cluster) -> CommandResult {
     let path = format!("/dead?queue={}", encode(&options.queue));
     let request = Request { method: "DELETE", path: &path, body: "" };
-    let body = cluster.ask(&request).await?.done()?.body;
+    let body = cluster.send(&request).await?.error_for_status()?.body;
     if options.cluster.json {
         print_json(&body);
     } else {

@@ -9,9 +9,9 @@ use crate::{
     table::print_json,
 };
 
-/// Delete tasks, whether they are waiting, failed or completed.
+/// Delete tasks, whether they are ready, delayed, dead or completed.
 ///
-/// A task that a worker is processing is not deleted.
+/// A task that a worker has reserved is not deleted.
 #[derive(Args, Debug)]
 #[command(after_help = "\
 Examples:
@@ -29,7 +29,7 @@ pub(super) async fn run(options: &DeleteOptions) -> CommandResult {
     for task in &options.tasks {
         let path = format!("/task/{task}");
         let request = Request { method: "DELETE", path: &path, body: "" };
-        let body = cluster.ask(&request).await?.done()?.body;
+        let body = cluster.send(&request).await?.error_for_status()?.body;
         if options.cluster.json {
             print_json(&body);
         } else {

@@ -57,6 +57,10 @@ pub(super) fn print(task: &Value, text: &str) {
     for (name, value) in fields {
         match value {
             Value::Null => {}
+            // The status is a coarser name for the state.
+            _ if name == "status" && fields.contains_key("state") => {}
+            _ if name == "state" && value == "buried" => println!("state: dead"),
+            _ if name == "maxRetries" => println!("maxAttempts: {}", one_line(value)),
             Value::Array(attempts) => {
                 for attempt in attempts {
                     let (number, end) = (&attempt["delivery"], one_line(&attempt["end"]));

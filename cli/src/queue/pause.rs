@@ -1,11 +1,14 @@
 //! `archipel queue pause` and `archipel queue resume`.
 
+use std::time::Duration;
+
 use clap::Args;
 use client::{Request, encode};
 use serde_json::json;
 
 use crate::{
     cluster::ClusterOptions,
+    duration::{self, MILLISECOND},
     exit::{CommandResult, Exit},
     table::print_json,
 };
@@ -14,20 +17,23 @@ use crate::{
 ///
 /// The pause lasts until the queue is resumed, or for the given time. Tasks can still be added. A queue that does not
 /// exist yet is created.
-///
-/// A queue that has no tasks yet is there from now on, and paused.
 #[derive(Args, Debug)]
 #[command(after_help = "\
 Examples:
   archipel queue pause print
-  archipel queue pause print --for-ms 600000")]
+  archipel queue pause print --for 10m")]
 pub(crate) struct PauseOptions {
     /// The queue.
     #[arg(default_value = "default")]
     queue: String,
-    /// End the pause after this many milliseconds.
-    #[arg(long, value_name = "MS")]
-    for_ms: Option<u64>,
+    /// End the pause after this time.
+    #[arg(
+        long = "for",
+        alias = "for-ms",
+        value_name = "DURATION",
+        value_parser = duration::parser(MILLISECOND, 0..=u64::MAX)
+    )]
+    length: Option<Duration>,
     #[command(flatten)]
     cluster: ClusterOptions,
 }
@@ -46,7 +52,7 @@ pub(crate) struct ResumeOptions {
 }
 
 pub(super) async fn pause(options: &PauseOptions) -> CommandResult {
-    let body = options.for_ms.map(|for_ms| json!({ "forMs": for_ms }).to_string());
+    let body = options.length.map(|length| json!({ "forMs": duration::to_ms(length) }).to_string());
     let message = format!("The queue {} is paused.", options.queue);
     change(&options.cluster, &options.queue, ("pause", &body.unwrap_or_default()), &message).await
 }
@@ -63,7 +69,7 @@ async fn change(
     message: &str,
 ) -> CommandResult {
     let path = format!("/queues/{}/{action}", encode(queue));
-    let reply = cluster.cluster()?.ask(&Request::post(&path, body)).await?.done()?;
+    let reply = cluster.cluster()?.send(&Request::post(&path, body)).await?.error_for_status()?;
     if cluster.json {
         print_json(&reply.body);
     } else {

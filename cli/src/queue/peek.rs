@@ -1,6 +1,6 @@
 //! `archipel queue peek`.
 
-use clap::Args;
+use clap::{Args, ValueEnum};
 use client::{Request, encode};
 
 use super::display;
@@ -18,7 +18,7 @@ use crate::{
 Examples:
   archipel queue peek 17
   archipel queue peek --queue print
-  archipel queue peek --queue print --state failed")]
+  archipel queue peek --queue print --state dead")]
 pub(crate) struct PeekOptions {
     /// The id of the task.
     task: Option<u64>,
@@ -26,20 +26,41 @@ pub(crate) struct PeekOptions {
     #[arg(long, value_name = "NAME", default_value = "default", conflicts_with = "task")]
     queue: String,
     /// Show the next task in this state.
-    #[arg(long, value_name = "STATE", value_parser = ["ready", "delayed", "failed"], default_value = "ready",
-        conflicts_with = "task")]
-    state: String,
+    #[arg(long, value_enum, default_value_t = State::Ready, conflicts_with = "task")]
+    state: State,
     #[command(flatten)]
     cluster: ClusterOptions,
+}
+
+/// The states in which tasks wait in order.
+#[derive(Clone, Copy, Debug, ValueEnum)]
+enum State {
+    Ready,
+    Delayed,
+    #[value(alias = "failed")]
+    Dead,
+}
+
+impl State {
+    /// The value of the query parameter `state`.
+    const fn parameter(self) -> &'static str {
+        match self {
+            Self::Ready => "ready",
+            Self::Delayed => "delayed",
+            Self::Dead => "failed",
+        }
+    }
 }
 
 pub(super) async fn run(options: &PeekOptions) -> CommandResult {
     let path = match options.task {
         Some(task) => format!("/task/{task}"),
-        None => format!("/peek?queue={}&state={}", encode(&options.queue), options.state),
+        None => {
+            format!("/peek?queue={}&state={}", encode(&options.queue), options.state.parameter())
+        }
     };
-    let (reply, text) = options.cluster.cluster()?.ask_exactly(&Request::get(&path)).await?;
-    let (task, text) = (reply.done()?.body, String::from_utf8_lossy(&text));
+    let (reply, text) = options.cluster.cluster()?.send_raw(&Request::get(&path)).await?;
+    let (task, text) = (reply.error_for_status()?.body, String::from_utf8_lossy(&text));
     if options.cluster.json {
         print_raw_json(&text);
     } else {

@@ -15,6 +15,7 @@ use serde_json::{Map, Value};
 use super::display;
 use crate::{
     cluster::ClusterOptions,
+    duration::{self, MILLISECOND},
     exit::{CommandError, CommandResult, Exit},
     line_reader::{LineReader, NextLine},
     progress::Progress,
@@ -29,8 +30,8 @@ const FIRST_LINES_TIMEOUT: Duration = Duration::from_secs(1);
 #[command(after_help = "\
 Examples:
   archipel queue put '{\"to\": \"ada@example.org\"}' --type email
-  archipel queue put report.pdf --queue print --priority high --max-retries 5
-  archipel queue put backup --delay-ms 3600000 --key nightly
+  archipel queue put report.pdf --queue print --priority high --max-attempts 5
+  archipel queue put backup --delay 1h --key nightly
   archipel queue put greet --execute-at 2027-01-01T00:00:00Z
   archipel queue put --lines jobs.txt
   ls *.png | archipel queue put --lines - --queue thumbnails
@@ -52,23 +53,39 @@ pub(crate) struct PutOptions {
     /// high, normal, low, or a number; the lowest number is served first.
     #[arg(long, value_name = "PRIORITY")]
     priority: Option<String>,
-    /// Wait this many milliseconds before the task is ready.
-    #[arg(long, value_name = "MS", conflicts_with = "execute_at")]
-    delay_ms: Option<u64>,
+    /// Wait this long before the task is ready.
+    #[arg(
+        long,
+        alias = "delay-ms",
+        value_name = "DURATION",
+        value_parser = duration::parser(MILLISECOND, 0..=u64::MAX),
+        conflicts_with = "execute_at"
+    )]
+    delay: Option<Duration>,
     /// Wait until this time: 2027-01-01T08:00:00+01:00, +1 day, +1h30m, or seconds or milliseconds since 1970.
     #[arg(long, value_name = "TIME", value_parser = parse_time)]
     execute_at: Option<u64>,
-    /// How long a worker may take, in milliseconds, unless it extends the lease. Then another worker gets the task.
-    #[arg(long, value_name = "MS")]
-    lease_ms: Option<u64>,
-    /// Drop the task if it is not done after this many milliseconds.
-    #[arg(long, value_name = "MS")]
-    ttl_ms: Option<u64>,
-    /// How many attempts the task has.
-    #[arg(long, value_name = "COUNT")]
-    max_retries: Option<u64>,
+    /// How long a worker may take, unless it extends the lease. Then another worker gets the task.
+    #[arg(
+        long,
+        alias = "lease-ms",
+        value_name = "DURATION",
+        value_parser = duration::parser(MILLISECOND, 0..=u64::MAX)
+    )]
+    lease: Option<Duration>,
+    /// Drop the task if it is not completed after this time.
+    #[arg(
+        long,
+        alias = "ttl-ms",
+        value_name = "DURATION",
+        value_parser = duration::parser(MILLISECOND, 0..=u64::MAX)
+    )]
+    ttl: Option<Duration>,
+    /// How often the task is tried before it is dead; 1 means no retry.
+    #[arg(long, alias = "max-retries", value_name = "COUNT")]
+    max_attempts: Option<u64>,
     /// A deduplication key: no second task with this key is added while the first one waits, runs or was completed
-    /// recently. A task that has failed for good does not count.
+    /// recently. A dead task does not count.
     #[arg(long, value_name = "NAME")]
     key: Option<String>,
     #[command(flatten)]
@@ -121,6 +138,10 @@ async fn put_lines(options: &PutOptions, cluster: &Cluster) -> CommandResult {
             NextLine::Timeout | NextLine::End => break,
         }
     }
+    let texts: Vec<&str> = buffered.iter().map(|(_, text)| text.as_str()).collect();
+    if let Some(warning) = document_warning(&texts) {
+        eprintln!("archipel: {warning}");
+    }
     let (mut added, progress) = (AddedTasks::default(), Progress::new(options.cluster.json));
     let with_progress = |count: u64, line: u64, error: CommandError| {
         let message = format!(
@@ -162,6 +183,26 @@ async fn put_lines(options: &PutOptions, cluster: &Cluster) -> CommandResult {
     }
 }
 
+/// A warning if the lines are one document, and so probably not one task each.
+fn document_warning(lines: &[&str]) -> Option<&'static str> {
+    if lines.iter().any(|line| line.trim_start().starts_with("```")) {
+        return Some(
+            "The input has a Markdown fence (```), which becomes a task like every other line.",
+        );
+    }
+    match serde_json::from_str(&lines.join("\n")) {
+        Ok(Value::Array(_)) => Some(
+            "The input is one JSON array, but each line becomes a task. For a task for each element, pipe it through \
+             `jq -c '.[]'`.",
+        ),
+        Ok(Value::Object(_)) if lines.len() > 1 => Some(
+            "The input is one JSON object, but each line becomes a task. For one task, use `archipel queue put - < \
+             FILE`.",
+        ),
+        _ => None,
+    }
+}
+
 /// A task that was put, or the one that already has its key.
 struct PutTask {
     body: Value,
@@ -171,7 +212,11 @@ struct PutTask {
 
 /// Puts a task.
 async fn put(options: &PutOptions, cluster: &Cluster, payload: &str) -> CommandResult<PutTask> {
-    let body = cluster.ask(&Request::post("/task", &task(options, payload))).await?.done()?.body;
+    let body = cluster
+        .send(&Request::post("/task", &task(options, payload)))
+        .await?
+        .error_for_status()?
+        .body;
     let id = body["taskId"].as_str().unwrap_or_default().to_owned();
     Ok(PutTask { id, is_new: body["duplicate"] != true, body })
 }
@@ -229,11 +274,11 @@ fn task(options: &PutOptions, payload: &str) -> String {
     set("queue", Some(options.queue.as_str().into()));
     set("type", Some(options.kind.as_str().into()));
     set("priority", options.priority.as_deref().map(priority));
-    set("delayMs", options.delay_ms.map(Value::from));
+    set("delayMs", options.delay.map(duration::to_ms).map(Value::from));
     set("executeAt", options.execute_at.map(Value::from));
-    set("leaseMs", options.lease_ms.map(Value::from));
-    set("ttlMs", options.ttl_ms.map(Value::from));
-    set("maxRetries", options.max_retries.map(Value::from));
+    set("leaseMs", options.lease.map(duration::to_ms).map(Value::from));
+    set("ttlMs", options.ttl.map(duration::to_ms).map(Value::from));
+    set("maxRetries", options.max_attempts.map(Value::from));
     set("key", options.key.as_deref().map(Value::from));
     if is_reformatted_json(payload) {
         eprintln!(
@@ -281,7 +326,20 @@ fn from_stdin() -> CommandResult<String> {
 mod tests {
     use serde_json::Value;
 
-    use super::{AddedTasks, PutTask, is_reformatted_json};
+    use super::{AddedTasks, PutTask, document_warning, is_reformatted_json};
+
+    #[test]
+    fn a_document_in_place_of_lines_is_noticed() {
+        let warning =
+            |text: &str| document_warning(&text.lines().collect::<Vec<_>>()).unwrap_or_default();
+        assert!(warning("[\n {\"a\": 1},\n {\"a\": 2}\n]").contains("JSON array"));
+        assert!(warning("[1, 2]").contains("JSON array"));
+        assert!(warning("{\n\"a\": 1\n}").contains("JSON object"));
+        assert!(warning("```json\n{}\n```").contains("Markdown"));
+        for fine in ["", "[1]\n[2]", "{\"a\": 1}", "a.png\nb.png"] {
+            assert_eq!(warning(fine), "", "{fine}");
+        }
+    }
 
     #[test]
     fn reformatted_json_is_noticed() {

@@ -9,7 +9,7 @@ use crate::{
     table::print_json,
 };
 
-/// Retry failed tasks, with as many attempts as before.
+/// Retry dead tasks, with as many attempts as before.
 #[derive(Args, Debug)]
 #[command(after_help = "\
 Examples:
@@ -19,7 +19,7 @@ pub(crate) struct RetryOptions {
     /// The ids of the tasks.
     #[arg(required_unless_present = "all")]
     tasks: Vec<u64>,
-    /// Retry all failed tasks of the queue.
+    /// Retry all dead tasks of the queue.
     #[arg(long, conflicts_with = "tasks")]
     all: bool,
     /// The queue.
@@ -36,7 +36,7 @@ pub(super) async fn run(options: &RetryOptions) -> CommandResult {
         false => options.tasks.iter().map(|task| format!("/dead/{task}/retry")).collect(),
     };
     for path in &paths {
-        let body = cluster.ask(&Request::post(path, "")).await?.done()?.body;
+        let body = cluster.send(&Request::post(path, "")).await?.error_for_status()?.body;
         match body["taskId"].as_str() {
             _ if options.cluster.json => print_json(&body),
             Some(task) => println!("Task {task} will be retried."),

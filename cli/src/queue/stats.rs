@@ -12,6 +12,9 @@ use crate::{
 
 /// List the queues with the number of tasks in each state.
 ///
+/// A task is ready (it waits for a worker), delayed, reserved (a worker has it), dead (its last attempt has failed) or
+/// completed.
+///
 /// If a task has been ready for a minute or more, the last line says for how long. With --json, each queue has this
 /// time in the field oldestReadyMs.
 #[derive(Args, Debug)]
@@ -65,13 +68,14 @@ fn longest_wait(queues: &[Value]) -> Option<String> {
 async fn queues(cluster: &Cluster) -> CommandResult<Vec<Value>> {
     let (mut queues, mut after) = (Vec::new(), String::new());
     loop {
-        let page = cluster.ask(&Request::get(&format!("/queues{after}"))).await?.done()?.body;
+        let page =
+            cluster.send(&Request::get(&format!("/queues{after}"))).await?.error_for_status()?.body;
         for name in page["queues"].as_array().into_iter().flatten().filter_map(Value::as_str) {
             let path = format!("/queues/{}", encode(name));
-            let reply = cluster.ask(&Request::get(&path)).await?;
+            let reply = cluster.send(&Request::get(&path)).await?;
             // The queue may have been deleted in the meantime.
             if reply.status != 404 {
-                queues.push(reply.done()?.body);
+                queues.push(reply.error_for_status()?.body);
             }
         }
         let Some(last) = page["after"].as_str() else {
@@ -83,7 +87,7 @@ async fn queues(cluster: &Cluster) -> CommandResult<Vec<Value>> {
 
 fn table(queues: &[Value]) -> Table {
     let mut table =
-        Table::new(&["queue", "ready", "delayed", "held", "dead", "completed", "state"]);
+        Table::new(&["queue", "ready", "delayed", "reserved", "dead", "completed", "state"]);
     for queue in queues {
         let mut row = vec![escape_line(queue["queue"].as_str().unwrap_or_default())];
         row.extend(NUMBERS.iter().map(|name| queue["stats"][*name].to_string()));

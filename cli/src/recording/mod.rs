@@ -70,7 +70,7 @@ pub(crate) fn members_of(membership: &Membership) -> Vec<MemberAddress> {
 
 /// Asks a cluster for its members.
 pub(crate) async fn request_members(cluster: &Cluster) -> CommandResult<Vec<MemberAddress>> {
-    let response = cluster.ask(&Request::get("/members")).await?.done()?.body;
+    let response = cluster.send(&Request::get("/members")).await?.error_for_status()?.body;
     let system = response["system"].as_str().unwrap_or_default();
     if system::by_name(system).is_ok_and(|system| !system.has_leader()) {
         return Err(CommandError::usage(format!(
@@ -180,7 +180,7 @@ fn file_name(member: &MemberAddress) -> String {
 /// Requests the recording of one node. If that fails, returns the reason as a sentence.
 async fn request_recording(cluster: &Cluster, address: &str) -> Result<Bytes, String> {
     let request = Request::get("/recording");
-    match cluster.ask_one_exactly(address, &request, RESPONSE_TIMEOUT).await {
+    match cluster.send_raw_to(address, &request, RESPONSE_TIMEOUT).await {
         Ok((reply, bytes)) if reply.status == 200 => Ok(bytes.into()),
         Ok((reply, _)) => Err(reply.error().to_owned()),
         Err(no_answer) => Err(format!("It does not respond at {address}: {no_answer}.")),

@@ -5,7 +5,7 @@ use std::{
     time::Duration,
 };
 
-use client::{Cluster, Entry};
+use client::{Cluster, ConnectOptions};
 use front::{BoxFuture, Front, ReplayService, api_request::ApiRequest, error::ApiError};
 use kernel::NodeId;
 use play::PlaySession;
@@ -83,7 +83,11 @@ impl ClusterReplay {
                 return CollectedRecordings::default();
             }
             let addresses = others.iter().map(|member| member.address.clone()).collect();
-            CollectedRecordings::request(&Cluster::new(addresses).with_entry(entry), others).await
+            CollectedRecordings::request(
+                &Cluster::new(addresses).with_connect_options(entry),
+                others,
+            )
+            .await
         };
         // All recordings must end at about the same time. Under load they cover only seconds, so one that is taken
         // after the others have arrived shares few events with them.
@@ -95,7 +99,7 @@ impl ClusterReplay {
         Ok(collected)
     }
 
-    fn entry(&self, request: &ApiRequest) -> Result<Entry, String> {
+    fn entry(&self, request: &ApiRequest) -> Result<ConnectOptions, String> {
         let config = self.credentials.as_ref().map(|credentials| credentials.for_dialing());
         let entry = node_entry(config);
         match request.headers.get("authorization").and_then(|value| value.to_str().ok()) {

@@ -12,7 +12,7 @@ use tokio::{
     time::sleep,
 };
 
-use super::{Carrier, ForwardedRequest, ShopDemo};
+use super::{ForwardedRequest, Mode, ShopDemo};
 
 /// Of ten messages, so many are lost, and so many are duplicated.
 const LOST_OF_TEN: u64 = 2;
@@ -29,7 +29,7 @@ pub(super) struct LossyMailboxes {
 impl LossyMailboxes {
     /// Starts both actors, if the shop and the bank communicate by mailboxes.
     pub(super) fn open(demo: &Arc<ShopDemo>) -> Option<Self> {
-        if demo.by != Carrier::Letters {
+        if demo.mode != Mode::Actors {
             return None;
         }
         let ((bank, bank_messages), (shop, shop_messages)) =

@@ -49,13 +49,13 @@ const STORE_PORT_OFFSET: u16 = 31;
 #[command(after_help = "\
 Examples:
   archipel shop
-  archipel shop --by calls      the shop calls the bank while the customer waits
-  archipel shop --by letters    actors whose messages are lost, late or repeated
-  archipel shop --by one-log    the shop and the bank share a log")]
+  archipel shop --mode rpc          the shop calls the bank and waits
+  archipel shop --mode actors       messages are lost, late or duplicated
+  archipel shop --mode single-log   the shop and the bank share a log")]
 pub(crate) struct ShopOptions {
     /// How the shop and the bank communicate.
-    #[arg(long, value_enum, value_name = "CARRIER", default_value_t = Carrier::Raft)]
-    by: Carrier,
+    #[arg(long, alias = "by", value_enum, default_value_t = Mode::Saga)]
+    mode: Mode,
 
     /// The folder for all data.
     #[arg(long, value_name = "FOLDER", default_value = "./archipel-shop")]
@@ -86,34 +86,44 @@ pub(crate) struct ShopOptions {
 
 /// How the shop and the bank communicate.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
-pub(crate) enum Carrier {
+pub(crate) enum Mode {
     /// One node each. The customer's request calls the bank, without retries.
-    Calls,
+    #[value(alias = "calls")]
+    Rpc,
     /// One node each, as actors with mailboxes. Messages are lost, delayed, duplicated and reordered.
-    Letters,
+    #[value(alias = "letters")]
+    Actors,
     /// Three nodes each. The shop sends messages from its outbox until the bank responds.
-    Raft,
+    #[value(alias = "raft")]
+    Saga,
     /// Both services share the log of three nodes: one entry orders and pays.
-    OneLog,
+    #[value(alias = "one-log")]
+    SingleLog,
 }
 
-impl Carrier {
-    fn name(self) -> String {
-        self.to_possible_value().expect("no carrier is hidden").get_name().to_owned()
+impl Mode {
+    /// The name of its data folder, and its name in the state of the page.
+    const fn name(self) -> &'static str {
+        match self {
+            Self::Rpc => "calls",
+            Self::Actors => "letters",
+            Self::Saga => "raft",
+            Self::SingleLog => "one-log",
+        }
     }
 
     /// The number of nodes of each service.
     const fn nodes(self) -> u16 {
         match self {
-            Self::Calls | Self::Letters => 1,
-            Self::Raft | Self::OneLog => 3,
+            Self::Rpc | Self::Actors => 1,
+            Self::Saga | Self::SingleLog => 3,
         }
     }
 }
 
 /// The services of the demo.
 pub(crate) struct ShopDemo {
-    by: Carrier,
+    mode: Mode,
     shop: Service,
     bank: Service,
     store: Service,
@@ -123,22 +133,22 @@ pub(crate) struct ShopDemo {
 
 /// Runs the demo until Ctrl-C.
 pub(crate) async fn run(options: &ShopOptions) -> CommandResult {
-    let ShopOptions { by, port, listen, trust_network, .. } = *options;
+    let ShopOptions { mode, port, listen, trust_network, .. } = *options;
     if !listen.is_loopback() && !trust_network {
         return Err(CommandError::usage(format!(
             "With --listen {listen}, everybody on the network could kill the processes of the demo. Add \
              --trust-network if that is intended."
         )));
     }
-    let shop = Service::new("shop", port + SHOP_PORT_OFFSET, by.nodes());
-    let bank = if by == Carrier::OneLog {
+    let shop = Service::new("shop", port + SHOP_PORT_OFFSET, mode.nodes());
+    let bank = if mode == Mode::SingleLog {
         shop.clone()
     } else {
-        Service::new("bank", port + BANK_PORT_OFFSET, by.nodes())
+        Service::new("bank", port + BANK_PORT_OFFSET, mode.nodes())
     };
     let store = Service::new("store", port + STORE_PORT_OFFSET, 1);
     let demo = Arc::new(ShopDemo {
-        by,
+        mode,
         shop,
         bank,
         store,
@@ -153,12 +163,12 @@ pub(crate) async fn run(options: &ShopOptions) -> CommandResult {
         bank_proxy::respond(demo, request, mailboxes.clone())
     }));
     tokio::spawn(set_up(Arc::clone(&demo), port));
-    let shop_system = if by == Carrier::OneLog { "market" } else { "shop" };
-    let shop = up_options(options, "shop", shop_system, (port + SHOP_PORT_OFFSET, by.nodes()));
-    let bank = up_options(options, "bank", "bank", (port + BANK_PORT_OFFSET, by.nodes()));
+    let shop_system = if mode == Mode::SingleLog { "market" } else { "shop" };
+    let shop = up_options(options, "shop", shop_system, (port + SHOP_PORT_OFFSET, mode.nodes()));
+    let bank = up_options(options, "bank", "bank", (port + BANK_PORT_OFFSET, mode.nodes()));
     let store = up_options(options, "store", "kv", (port + STORE_PORT_OFFSET, 1));
     let run_bank = async {
-        if by == Carrier::OneLog { Ok(()) } else { up::run_with_prefix("bank", &bank).await }
+        if mode == Mode::SingleLog { Ok(()) } else { up::run_with_prefix("bank", &bank).await }
     };
     tokio::try_join!(
         up::run_with_prefix("shop", &shop),
@@ -180,7 +190,7 @@ fn up_options(
         replicas: None,
         system: Some(system::by_name(system_name).expect("a system of this build")),
         nodes: Some(nodes.to_string()),
-        dir: options.dir.join(options.by.name()).join(name),
+        dir: options.dir.join(options.mode.name()).join(name),
         port: Some(port),
         peer_port: options.peer_port.map(|first| first + (port - options.port - SHOP_PORT_OFFSET)),
         native_port: None,
@@ -195,12 +205,12 @@ fn up_options(
 /// Gives the shop the bank's address, adds sample data, and opens the page.
 async fn set_up(demo: Arc<ShopDemo>, port: u16) {
     // With a shared log the proxy is not needed: the same nodes have the routes of the bank.
-    let bank_address = if demo.by == Carrier::OneLog {
+    let bank_address = if demo.mode == Mode::SingleLog {
         demo.shop.addresses.join(",")
     } else {
         format!("127.0.0.1:{}", port + 1)
     };
-    let uses_outbox = matches!(demo.by, Carrier::Letters | Carrier::Raft);
+    let uses_outbox = matches!(demo.mode, Mode::Actors | Mode::Saga);
     let body = json!({ "at": bank_address, "posts": uses_outbox });
     let request = ForwardedRequest::new("PUT", "/bank", body.to_string());
     loop {

@@ -168,7 +168,7 @@ pub(super) async fn respond(
     let is_order = first == "shop" && request.method == "POST" && rest.starts_with("orders/");
     let response = service.send(&ForwardedRequest { path: format!("/{rest}"), ..request }).await;
     // With a shared log the bank sends no response to the shop, so the one to the customer is lost instead.
-    if is_order && demo.by == super::Carrier::OneLog && !demo.response_gets_through().await {
+    if is_order && demo.mode == super::Mode::SingleLog && !demo.response_gets_through().await {
         return None;
     }
     let no_response = || {
@@ -190,10 +190,10 @@ fn is_named_root(new_customer: &str) -> bool {
 /// Returns the state of all services for the page.
 async fn state(demo: &ShopDemo) -> Value {
     let mut services = vec![nodes(&demo.shop).await];
-    if demo.by != super::Carrier::OneLog {
+    if demo.mode != super::Mode::SingleLog {
         services.push(nodes(&demo.bank).await);
     }
-    json!({ "by": demo.by.name(), "services": services, "deeds": demo.fault_injector.to_json() })
+    json!({ "by": demo.mode.name(), "services": services, "deeds": demo.fault_injector.to_json() })
 }
 
 async fn nodes(service: &Service) -> Value {

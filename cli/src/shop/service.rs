@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use client::{Connection, Entry, Request, Response};
+use client::{ConnectOptions, Connection, Request, Response};
 use rustix::process::{Pid, Signal, kill_process};
 use serde_json::Value;
 use tokio::time::{Instant, sleep, timeout};
@@ -51,7 +51,8 @@ impl Service {
         let started = Instant::now();
         loop {
             for address in &self.addresses {
-                let opened = Connection::open(address, &Entry::default(), CONNECT_TIMEOUT).await;
+                let opened =
+                    Connection::open(address, &ConnectOptions::default(), CONNECT_TIMEOUT).await;
                 let Ok(connection) = opened else {
                     continue;
                 };
@@ -72,7 +73,8 @@ impl Service {
         let mut statuses = Vec::new();
         let request = ForwardedRequest::new("GET", "/status", String::new());
         for address in &self.addresses {
-            let opened = Connection::open(address, &Entry::default(), STATUS_TIMEOUT).await;
+            let opened =
+                Connection::open(address, &ConnectOptions::default(), STATUS_TIMEOUT).await;
             let response = match opened {
                 Ok(connection) => exchange(connection, address, &request, STATUS_TIMEOUT).await,
                 Err(_) => None,

@@ -24,7 +24,7 @@ mod summary;
 pub(crate) use mutants::print_mutants;
 pub(crate) use options::SimOptions;
 pub(crate) use scenario_options::ScenarioOptions;
-pub(crate) use speed::{SimBenchOptions, run as bench};
+pub(crate) use speed::{SimBenchOptions, bench};
 
 use crate::exit::{CommandError, CommandResult, Exit};
 
@@ -35,7 +35,7 @@ pub(crate) fn run(options: &SimOptions) -> CommandResult {
         return Ok(Exit::Success);
     }
     if options.bench {
-        return bench(&SimBenchOptions::of_sim(options)?);
+        return speed::run(options);
     }
     match (&options.bug, options.scenario.has("seed")) {
         (Some(path), _) => single_run::run_bug(options, path),

@@ -8,6 +8,7 @@ use worlds::speed::{Speed, measure};
 
 use super::{options::SimOptions, print_line};
 use crate::{
+    duration::{self, HOUR, SECOND},
     exit::{CommandError, CommandResult, Exit},
     progress::Progress,
     table::Table,
@@ -16,36 +17,42 @@ use crate::{
 /// How long each cluster size is measured.
 const DURATION_PER_SIZE: Duration = Duration::from_secs(5);
 
-/// The cluster sizes that are measured unless others are given.
-const DEFAULT_NODES: &str = "3,5,7";
-
 /// Measure the speed of the simulator on one thread.
 #[derive(Args, Debug)]
+#[command(after_help = "\
+Examples:
+  archipel bench sim
+  archipel bench sim --nodes 3 --duration 1s --json")]
 pub(crate) struct SimBenchOptions {
-    /// The sizes of the simulated clusters. Each is measured for five seconds.
-    #[arg(long, value_name = "N,...", value_delimiter = ',', default_value = DEFAULT_NODES,
+    /// The cluster sizes to measure.
+    #[arg(long, value_name = "COUNT,...", value_delimiter = ',', default_value = "3,5,7",
         value_parser = clap::value_parser!(u64).range(1..))]
     nodes: Vec<u64>,
+    /// How long each size is measured.
+    #[arg(long, value_name = "DURATION", default_value = "5s", value_parser = duration::parser(SECOND, 100..=HOUR))]
+    duration: Duration,
     /// Print the results as JSON.
     #[arg(long)]
     json: bool,
 }
 
-impl SimBenchOptions {
-    /// The options of `archipel sim --bench`.
-    pub(super) fn of_sim(options: &SimOptions) -> CommandResult<Self> {
-        Ok(Self { nodes: sizes(options)?, json: options.json })
-    }
+/// Runs `archipel sim --bench`, the old name of the command.
+pub(super) fn run(options: &SimOptions) -> CommandResult {
+    bench(&SimBenchOptions {
+        nodes: sizes(options)?,
+        duration: DURATION_PER_SIZE,
+        json: options.json,
+    })
 }
 
 /// Runs the measurement and prints the results.
-pub(crate) fn run(options: &SimBenchOptions) -> CommandResult {
+pub(crate) fn bench(options: &SimBenchOptions) -> CommandResult {
     let progress = Progress::new(options.json);
     let mut speeds = Vec::new();
     let sizes = &options.nodes;
     for (index, nodes) in sizes.iter().enumerate() {
         progress.show_step(index, sizes.len(), &format!("{nodes} nodes"));
-        speeds.push(measure(*nodes, DURATION_PER_SIZE));
+        speeds.push(measure(*nodes, options.duration));
     }
     progress.clear();
     if options.json {
@@ -58,7 +65,7 @@ pub(crate) fn run(options: &SimBenchOptions) -> CommandResult {
 
 /// The cluster sizes to measure.
 fn sizes(options: &SimOptions) -> CommandResult<Vec<u64>> {
-    let text = options.scenario.value("nodes").unwrap_or(DEFAULT_NODES);
+    let text = options.scenario.value("nodes").unwrap_or("3,5,7");
     let sizes: Result<Vec<u64>, _> = text.split(',').map(str::parse).collect();
     sizes.ok().filter(|sizes| !sizes.contains(&0)).ok_or_else(|| {
         CommandError::usage(format!(
@@ -69,16 +76,16 @@ fn sizes(options: &SimOptions) -> CommandResult<Vec<u64>> {
 
 fn print(speeds: &[Speed]) {
     print_line(format_args!(
-        "One thread, seconds of CPU time; heartbeat 50 ms, all kinds of faults, tables in memory, messages not \
+        "One thread, seconds of processor time; heartbeat 50 ms, all kinds of faults, tables in memory, messages not \
          encoded, no trace."
     ));
     let mut table = Table::new(&[
         "nodes",
         "virtual seconds per second",
         "events per second",
-        "events per virtual second",
-        "operations per virtual second",
-        "faults",
+        "events per cluster second",
+        "operations per cluster second",
+        "mishaps",
     ]);
     for speed in speeds {
         let operations = speed.operations_per_100_s();

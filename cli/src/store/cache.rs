@@ -1,4 +1,4 @@
-//! `archipel store cache`.
+//! `archipel bench redis cache`.
 
 use std::time::{Duration, Instant};
 
@@ -12,26 +12,34 @@ use super::{
 };
 use crate::{
     cluster::ClusterOptions,
+    duration::{self, MINUTE, SECOND},
     exit::{CommandResult, Exit},
     table::print_json,
 };
 
-/// Measures client-side caching: writes a value again and again at the leader, and reads it at another node through a
-/// cache, which keeps it until the node invalidates it. Shows how many reads needed no request, and how stale the
-/// cached values were.
+/// Measure the hit rate and staleness of a client-side cache.
+///
+/// Writes a value again and again at the leader, and reads it at another node through a cache, which keeps it until the
+/// node invalidates it.
 #[derive(Args, Debug)]
 #[command(after_help = "\
 Examples:
-  archipel store cache
-  archipel store cache --redis 127.0.0.1:6380 --seconds 10")]
+  archipel bench redis cache
+  archipel bench redis cache --redis 127.0.0.1:6380 --duration 10s")]
 pub(crate) struct CacheOptions {
     /// The address of a node for Redis clients. Default: the port that `archipel up` chooses.
     #[arg(long, value_name = "HOST:PORT")]
     redis: Option<String>,
 
-    /// How long to read, in seconds.
-    #[arg(long, value_name = "SECONDS", default_value_t = 5, value_parser = clap::value_parser!(u64).range(1..=600))]
-    seconds: u64,
+    /// How long to read.
+    #[arg(
+        long,
+        alias = "seconds",
+        value_name = "DURATION",
+        default_value = "5s",
+        value_parser = duration::parser(SECOND, 100..=10 * MINUTE)
+    )]
+    duration: Duration,
 
     #[command(flatten)]
     cluster: ClusterOptions,
@@ -46,8 +54,9 @@ pub(super) async fn run(options: &CacheOptions) -> CommandResult {
         let port = store_system().native_port_for(port.parse().unwrap_or(3001));
         format!("{host}:{}", port.unwrap_or(u16::MAX))
     });
-    let store = Store::at(&address)?.with_entry(cluster.entry().clone()).remembering();
-    let duration = Duration::from_secs(options.seconds);
+    let store =
+        Store::at(&address)?.with_connect_options(cluster.connect_options().clone()).with_cache();
+    let duration = options.duration;
     let read_loop = async {
         let (started, mut statistics) = (Instant::now(), ReadStatistics::default());
         while started.elapsed() < duration {
@@ -65,7 +74,7 @@ pub(super) async fn run(options: &CacheOptions) -> CommandResult {
         ended = probe.write_continuously(&cluster, &pair.leader) => Err(ended.expect_err("it loops")),
     };
     probe.remove(&cluster).await;
-    let (statistics, counts) = (statistics?, store.counts().await);
+    let (statistics, counts) = (statistics?, store.cache_counts().await);
     let quantile = |part| Duration::from_micros(statistics.latency_us.value_at_quantile(part));
     if options.cluster.json {
         print_json(&json!({

@@ -1,10 +1,10 @@
-//! `archipel store levels`.
+//! `archipel bench redis levels`.
 
 use std::time::{Duration, Instant};
 
 use clap::Args;
 use client::{Cluster, Request, encode};
-use http_store::level::{ReadConsistency, parse_short_duration};
+use http_store::level::ReadConsistency;
 use serde_json::{Value, json};
 
 use super::{
@@ -15,6 +15,7 @@ use super::{
 };
 use crate::{
     cluster::ClusterOptions,
+    duration::{self, MILLISECOND, MINUTE, SECOND},
     exit::{CommandError, CommandResult, Exit},
     progress::Progress,
     table::{Table, print_json},
@@ -23,14 +24,15 @@ use crate::{
 /// The write concerns: who must have a write before it is acknowledged.
 const ACKS: [&str; 3] = ["leader", "majority", "all"];
 
-/// Compares consistency levels: writes a value again and again at the leader, reads it at another node, and shows for
-/// each level the latency and how stale the values were.
+/// Compare the latency and staleness of consistency levels.
+///
+/// Writes a value again and again at the leader, and reads it at another node with each level.
 #[derive(Args, Debug)]
 #[command(after_help = "\
 Examples:
-  archipel store levels
-  archipel store levels --reads strong,eventual --seconds 10
-  archipel store levels --delay 100ms    starts three nodes with this delay")]
+  archipel bench redis levels
+  archipel bench redis levels --reads strong,eventual --duration 10s
+  archipel bench redis levels --delay 100ms    starts three nodes with this delay")]
 pub(crate) struct LevelsOptions {
     /// The consistency levels of the reads.
     #[arg(
@@ -42,12 +44,22 @@ pub(crate) struct LevelsOptions {
     )]
     reads: Vec<ReadConsistency>,
 
-    /// How long each level is measured, in seconds.
-    #[arg(long, value_name = "SECONDS", default_value_t = 2, value_parser = clap::value_parser!(u64).range(1..=600))]
-    seconds: u64,
+    /// How long each level is measured.
+    #[arg(
+        long,
+        alias = "seconds",
+        value_name = "DURATION",
+        default_value = "2s",
+        value_parser = duration::parser(SECOND, 100..=10 * MINUTE)
+    )]
+    duration: Duration,
 
-    /// Start three nodes for this measurement, with this delay for each message between them: 100ms.
-    #[arg(long, value_name = "TIME", value_parser = parse_delay)]
+    /// Start three nodes for this measurement, with this delay for each message between them.
+    #[arg(
+        long,
+        value_name = "DURATION",
+        value_parser = duration::parser(MILLISECOND, 0..=2 * SECOND)
+    )]
     delay: Option<Duration>,
 
     #[command(flatten)]
@@ -56,11 +68,6 @@ pub(crate) struct LevelsOptions {
 
 fn parse_level(text: &str) -> Result<ReadConsistency, String> {
     ReadConsistency::of(text).ok_or_else(|| format!("the levels are {}", ReadConsistency::NAMES))
-}
-
-fn parse_delay(text: &str) -> Result<Duration, String> {
-    let time = parse_short_duration(text).filter(|time| *time <= Duration::from_secs(2));
-    time.ok_or_else(|| "a time is written as 100ms, and is at most two seconds".to_owned())
 }
 
 /// The results for one level.
@@ -90,7 +97,7 @@ pub(super) async fn run(options: &LevelsOptions) -> CommandResult {
 async fn compare(options: &LevelsOptions, cluster: &Cluster) -> CommandResult {
     let (pair, probe) = (NodePair::find(cluster).await?, StalenessProbe::new());
     let progress = Progress::new(options.cluster.json);
-    let duration = Duration::from_secs(options.seconds);
+    let duration = options.duration;
     let result = async {
         let replication_delay = measure_replication_delay(cluster, &pair, &probe).await?;
         let mut results = Vec::new();

@@ -18,12 +18,10 @@ use crate::{
     system::{self, System},
 };
 
-/// Measure the cost of consistency in the replicated store.
+/// Measure the cost of consistency in a cluster of the system redis.
 #[derive(Debug, Subcommand)]
 pub(crate) enum StoreCommand {
-    /// Compare the latency and staleness of consistency levels.
     Levels(levels::LevelsOptions),
-    /// Read through a client-side cache.
     Cache(cache::CacheOptions),
 }
 

@@ -39,7 +39,7 @@ impl OwnCluster {
 
     pub(super) fn cluster(&self) -> Cluster {
         Cluster::new((0..3).map(|node| format!("127.0.0.1:{}", self.port + node)).collect())
-            .with_patience(START_TIMEOUT)
+            .with_timeout(START_TIMEOUT)
     }
 
     /// Runs the nodes until Ctrl-C.
@@ -48,12 +48,12 @@ impl OwnCluster {
         // A candidate receives the votes after twice the delay.
         let election = 300 + 4 * ms;
         let options = [
-            ("--distance-ms", ms),
-            ("--election-min-ms", election),
-            ("--election-max-ms", 2 * election),
+            ("--simulated-latency", ms),
+            ("--min-election-timeout", election),
+            ("--max-election-timeout", 2 * election),
         ];
         let options =
-            options.iter().flat_map(|(name, value)| [(*name).to_owned(), value.to_string()]);
+            options.iter().flat_map(|(name, value)| [(*name).to_owned(), format!("{value}ms")]);
         let options = UpOptions {
             replicas: None,
             system: Some(store_system()),
@@ -78,7 +78,7 @@ impl OwnCluster {
             self.delay.as_millis()
         );
         let deadline = Instant::now() + START_TIMEOUT;
-        while !cluster.ask(&Request::get("/keys")).await.is_ok_and(|reply| reply.status == 200) {
+        while !cluster.send(&Request::get("/keys")).await.is_ok_and(|reply| reply.status == 200) {
             if Instant::now() > deadline {
                 return Err(CommandError::new(Exit::Unavailable, "The nodes elected no leader."));
             }

@@ -69,7 +69,7 @@ impl NodePair {
             }
             if status["system"] != "store" {
                 return Err(CommandError::usage(format!(
-                    "{address} runs the system {}. Start the store with `archipel up --system store`, or give the \
+                    "{address} runs the system {}. Start the store with `archipel up --system redis`, or give the \
                      addresses of its nodes with --cluster.",
                     status["system"].as_str().unwrap_or("kv")
                 )));
@@ -80,7 +80,7 @@ impl NodePair {
         }
         let leader: NodeAddress = leader.ok_or_else(|| {
             let message = format!(
-                "None of {} is the leader. Start a cluster with `archipel up --system store`, or give the addresses \
+                "None of {} is the leader. Start a cluster with `archipel up --system redis`, or give the addresses \
                  of all its nodes with --cluster.",
                 cluster.addresses().join(", ")
             );
@@ -93,9 +93,10 @@ impl NodePair {
 
 /// Connects to a node.
 pub(super) async fn connect(cluster: &Cluster, node: &NodeAddress) -> CommandResult<Connection> {
-    let opened = Connection::open(&node.address, cluster.entry(), CONNECT_TIMEOUT).await;
+    let opened = Connection::open(&node.address, cluster.connect_options(), CONNECT_TIMEOUT).await;
     opened.map_err(|error| {
-        let message = format!("{} cannot be reached: {}.", node.name, client::said(&error));
+        let message =
+            format!("{} cannot be reached: {}.", node.name, client::describe_io_error(&error));
         CommandError::new(Exit::Unavailable, message)
     })
 }
@@ -108,12 +109,12 @@ pub(super) async fn exchange(
     headers: &str,
 ) -> CommandResult<Response> {
     let (mut bytes, mut response) = (Vec::new(), Response::default());
-    request.write(&(headers.to_owned() + cluster.entry().headers()), &mut bytes);
+    request.write(&(headers.to_owned() + cluster.connect_options().headers()), &mut bytes);
     let result = connection.exchange(&bytes, &mut response).await;
     let reason = match result {
         Ok(()) if response.status < 300 => return Ok(response),
         Ok(()) => String::from_utf8_lossy(&response.body).trim_end().to_owned(),
-        Err(error) => client::said(&error),
+        Err(error) => client::describe_io_error(&error),
     };
     Err(CommandError::new(
         Exit::Unavailable,
@@ -166,7 +167,7 @@ impl StalenessProbe {
     pub(super) async fn remove(&self, cluster: &Cluster) {
         let path = format!("/key/{}", encode(&self.key));
         // An error is ignored: the key is small, and no other client uses it.
-        let _ = cluster.ask(&Request { method: "DELETE", path: &path, body: "" }).await;
+        let _ = cluster.send(&Request { method: "DELETE", path: &path, body: "" }).await;
     }
 }
 

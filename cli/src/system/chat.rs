@@ -19,6 +19,7 @@ static HTTP_API: HttpApi = HttpApi {
 
 pub(super) static SPEC: SystemSpec = SystemSpec {
     api: &HTTP_API,
+    summary: "A chat for browsers and IRC clients",
     cluster_kind: "cluster of chat",
     users: UserLocation::Tables {
         advice: "Set a password for the name root while only this machine can reach the node: take the name on the \

@@ -18,6 +18,7 @@ static HTTP_API: HttpApi = HttpApi {
 
 pub(super) static SPEC: SystemSpec = SystemSpec {
     api: &HTTP_API,
+    summary: "A leaderless store in the style of Dynamo",
     cluster_kind: "cluster of dynamo",
     users: UserLocation::File,
     options,

@@ -20,6 +20,7 @@ static HTTP_API: HttpApi = HttpApi {
 
 pub(super) static SPEC: SystemSpec = SystemSpec {
     api: &HTTP_API,
+    summary: "A key/value store with the API of etcd",
     cluster_kind: "cluster",
     users: UserLocation::Tables {
         advice: "Turn authentication on (`etcdctl auth enable`) while only clients with certificates can connect",

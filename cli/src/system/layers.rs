@@ -41,7 +41,7 @@ const LAYERS: &[Layer] = &[
         has_row: |system, _| Arguments::command().find_subcommand(system).is_some(),
         exceptions: &[
             ("bank", "`archipel shop` runs it"),
-            ("market", "`archipel shop --by one-log` runs it"),
+            ("market", "`archipel shop --mode single-log` runs it"),
         ],
     },
     Layer {

@@ -26,6 +26,7 @@ static MARKET_API: HttpApi =
 
 pub(super) static SHOP: SystemSpec = SystemSpec {
     api: &SHOP_API,
+    summary: "The shop of `archipel shop`",
     cluster_kind: "cluster of shop",
     users: UserLocation::File,
     options: |_| Vec::new(),
@@ -48,6 +49,7 @@ pub(super) static SHOP: SystemSpec = SystemSpec {
 
 pub(super) static BANK: SystemSpec = SystemSpec {
     api: &BANK_API,
+    summary: "The bank of `archipel shop`",
     cluster_kind: "cluster of bank",
     start: |config, raft_config| start(config, raft_config, BankMachine),
     start_service: |_, _| Arc::new(Bank),
@@ -64,6 +66,7 @@ pub(super) static BANK: SystemSpec = SystemSpec {
 
 pub(super) static MARKET: SystemSpec = SystemSpec {
     api: &MARKET_API,
+    summary: "The shop and the bank in one log",
     cluster_kind: "cluster of market",
     start: |config, raft_config| start(config, raft_config, AtomicMarket::default()),
     start_service: |node, _| {

@@ -12,7 +12,7 @@ mod store;
 
 use std::{fmt, net::SocketAddr, str::FromStr, sync::Arc};
 
-use clap::builder::{PossibleValuesParser, TypedValueParser};
+use clap::builder::{PossibleValue, PossibleValuesParser, TypedValueParser};
 use front::{BoxFuture, Front, HttpApi, NodeHandle, SharedPortProtocol, access::Users};
 use host::{HostConfig, Hosted, Running, StartError};
 use kernel::{ClusterId, FatalError, StateMachine};
@@ -36,6 +36,9 @@ const ALL: [&SystemSpec; 8] = [
     &dynamo::SPEC,
 ];
 
+/// The systems whose name in data folders and in JSON differs from the one that users see. `--system` accepts both.
+const DISPLAY_NAMES: [(&str, &str); 2] = [("store", "redis"), ("market", "shop+bank")];
+
 /// A system that a node can run.
 #[derive(Clone, Copy)]
 pub(crate) struct System(&'static SystemSpec);
@@ -44,6 +47,8 @@ pub(crate) struct System(&'static SystemSpec);
 pub(crate) struct SystemSpec {
     /// Its routes and metrics over HTTP, and its name.
     pub(crate) api: &'static HttpApi,
+    /// What it is, in the help of `--system`.
+    pub(crate) summary: &'static str,
     /// Part of the cluster id, so that nodes of different systems never form a cluster, even if their names are the
     /// same.
     pub(crate) cluster_kind: &'static str,
@@ -128,7 +133,7 @@ pub(crate) struct ClusterAccess<'a> {
 }
 
 impl System {
-    /// The system's name, as in `--system` and in data folders.
+    /// The system's name, as in data folders and in JSON. `Display` gives the name for people.
     pub(crate) const fn name(self) -> &'static str {
         self.0.api.system
     }
@@ -176,7 +181,7 @@ impl fmt::Debug for System {
 
 impl fmt::Display for System {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        formatter.write_str(self.name())
+        formatter.write_str(display_name(self.name()))
     }
 }
 
@@ -184,17 +189,29 @@ impl FromStr for System {
     type Err = String;
 
     fn from_str(name: &str) -> Result<Self, String> {
-        let found = ALL.into_iter().map(Self).find(|system| system.name() == name);
+        let found = ALL
+            .into_iter()
+            .map(Self)
+            .find(|system| display_name(system.name()) == display_name(name));
         found.ok_or_else(|| {
-            let names = ALL.map(|spec| spec.api.system).join(", ");
+            let names = ALL.map(|spec| display_name(spec.api.system)).join(", ");
             format!("this build has no system {name:?}, only {names}")
         })
     }
 }
 
+/// The name that users see for a system's name in a data folder or in JSON.
+pub(crate) fn display_name(name: &str) -> &str {
+    DISPLAY_NAMES.iter().find(|(stored, _)| *stored == name).map_or(name, |(_, shown)| shown)
+}
+
 /// Parses `--system`.
 pub(crate) fn parser() -> impl TypedValueParser<Value = System> {
-    PossibleValuesParser::new(ALL.map(|spec| System(spec).name()))
+    let value = |spec: &SystemSpec| {
+        let (stored, shown) = (spec.api.system, display_name(spec.api.system));
+        PossibleValue::new(shown).aliases((stored != shown).then_some(stored)).help(spec.summary)
+    };
+    PossibleValuesParser::new(ALL.map(value))
         .map(|name| name.parse().expect("only names of systems are possible"))
 }
 
@@ -248,6 +265,14 @@ mod tests {
         assert_eq!(by_name("").unwrap().name(), "kv");
         assert_eq!(by_name("queue").unwrap().name(), "queue");
         assert!(by_name("chess").is_err());
+    }
+
+    #[test]
+    fn a_renamed_system_keeps_its_stored_name() {
+        for name in ["redis", "store"] {
+            let system = by_name(name).unwrap();
+            assert_eq!((system.name(), system.to_string().as_str()), ("store", "redis"));
+        }
     }
 
     #[test]

@@ -19,6 +19,7 @@ static HTTP_API: HttpApi = HttpApi {
 
 pub(super) static SPEC: SystemSpec = SystemSpec {
     api: &HTTP_API,
+    summary: "A work queue with the protocol of beanstalkd",
     cluster_kind: "cluster of queue",
     users: UserLocation::File,
     options,

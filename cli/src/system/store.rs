@@ -19,6 +19,7 @@ static HTTP_API: HttpApi = HttpApi {
 
 pub(super) static SPEC: SystemSpec = SystemSpec {
     api: &HTTP_API,
+    summary: "A replicated store with the protocol of Redis",
     cluster_kind: "cluster of store",
     users: UserLocation::File,
     options,

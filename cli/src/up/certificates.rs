@@ -2,7 +2,7 @@
 
 use std::path::PathBuf;
 
-use client::Entry;
+use client::ConnectOptions;
 
 use super::folder::ClusterFolder;
 use crate::{certs::AuthorityFolder, cluster::EntryOptions, exit::CommandResult};
@@ -16,7 +16,7 @@ const NAME: &str = "up";
 pub(super) struct Certificates {
     authority_folder: AuthorityFolder,
     /// How this process connects to the nodes.
-    pub(super) entry: Entry,
+    pub(super) entry: ConnectOptions,
 }
 
 impl Certificates {

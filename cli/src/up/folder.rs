@@ -51,7 +51,7 @@ impl ClusterPorts {
 
     /// Each port with those who use it.
     pub(super) fn with_users(self) -> impl Iterator<Item = (u16, &'static str)> {
-        let native = self.native.map(|port| (port, "clients of the system's native protocol"));
+        let native = self.native.map(|port| (port, "clients of beanstalkd, Redis or IRC"));
         [(self.client, "clients"), (self.peer, "the other nodes")].into_iter().chain(native)
     }
 }
@@ -186,7 +186,7 @@ impl ClusterFolder {
         let ports = [
             ("--port", options.port, Some(client)),
             ("--peer-port", options.peer_port, Some(peer)),
-            ("--native-port", options.native_port, native),
+            ("--protocol-port", options.native_port, native),
         ];
         for (option, given, port) in ports {
             let Some(port) = port else {
@@ -235,7 +235,7 @@ impl ClusterFolder {
             if let Some(other) = users.insert(port, user) {
                 return Err(CommandError::usage(format!(
                     "Port {port} would be both for {other} and for {user}. Each of the {} nodes needs its own ports: \
-                     choose others with --port, --peer-port and --native-port.",
+                     choose others with --port, --peer-port and --protocol-port.",
                     self.nodes
                 )));
             }

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use client::{Cluster, Entry};
+use client::{Cluster, ConnectOptions};
 use serde_json::Value;
 use tokio::{
     task::JoinSet,
@@ -29,10 +29,10 @@ pub(super) struct Health {
 }
 
 /// Queries all nodes at the same time. The result is `None` for one that does not respond.
-pub(super) async fn query_all(addresses: &[String], entry: &Entry) -> Vec<Option<Health>> {
+pub(super) async fn query_all(addresses: &[String], entry: &ConnectOptions) -> Vec<Option<Health>> {
     let mut requests = JoinSet::new();
     for (index, address) in addresses.iter().cloned().enumerate() {
-        let cluster = Cluster::new(vec![address.clone()]).with_entry(entry.clone());
+        let cluster = Cluster::new(vec![address.clone()]).with_connect_options(entry.clone());
         requests.spawn(async move {
             (index, status::request_status_within(&cluster, &address, FIRST_TIMEOUT).await)
         });

@@ -117,8 +117,9 @@ impl Supervisor {
     async fn transfer_leadership(&self, to: &str) {
         let addresses = (0..self.processes.len()).map(|node| self.address(node)).collect();
         let entry = self.certificates.as_ref().map(|it| it.entry.clone()).unwrap_or_default();
-        let cluster = Cluster::new(addresses).with_entry(entry).with_patience(TRANSFER_TIMEOUT);
+        let cluster =
+            Cluster::new(addresses).with_connect_options(entry).with_timeout(TRANSFER_TIMEOUT);
         let body = json!({ "to": to }).to_string();
-        let _ = cluster.ask(&Request::post("/leader/transfer", &body)).await;
+        let _ = cluster.send(&Request::post("/leader/transfer", &body)).await;
     }
 }

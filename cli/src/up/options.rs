@@ -24,8 +24,8 @@ pub(crate) const DEFAULT_FOLDER: &str = "./archipel-data";
 /// ...; the nodes reach each other on the ports 4001, 4002, ....
 ///
 /// The cluster runs the key/value store unless --system names another system. Existing clients can also connect: those
-/// of beanstalkd to a work queue on the ports 11300, 11301, ..., those of Redis to a store on 6379, 6380, ..., and
-/// those of IRC to a chat on 6667, 6668, ....
+/// of beanstalkd to `queue` on the ports 11300, 11301, ..., those of Redis to `redis` on 6379, 6380, ..., and those of
+/// IRC to `chat` on 6667, 6668, ....
 #[derive(Args, Debug)]
 #[command(after_help = "\
 Examples:
@@ -33,11 +33,11 @@ Examples:
   archipel up --nodes 5 --dir /tmp/five --port 3101
   archipel up --dir ./other --port 5001 --peer-port 5101
   archipel up --system queue --dir ./queue
-  archipel up --system store --dir ./store
+  archipel up --system redis --dir ./redis
   archipel up --system chat --dir ./chat
   archipel up --system dynamo --nodes 5 --dir ./dynamo
   archipel up --tls
-  archipel up -- --log json --heartbeat-ms 20")]
+  archipel up -- --log json --heartbeat-interval 20ms")]
 pub(crate) struct UpOptions {
     /// The system to run. Default: the system in --dir, or kv for a new cluster.
     #[arg(long, value_name = "SYSTEM", value_parser = system::parser())]
@@ -67,21 +67,26 @@ pub(crate) struct UpOptions {
 
     /// The first node's port for clients of beanstalkd, Redis or IRC, if the system has any; the other nodes use the
     /// next ports. Default: as in --dir, or above --port: by 8299 for beanstalkd, 3378 for Redis, 3666 for IRC.
-    #[arg(long, value_name = "PORT", value_parser = clap::value_parser!(u16).range(1..=65_000))]
+    #[arg(
+        long = "protocol-port",
+        alias = "native-port",
+        value_name = "PORT",
+        value_parser = clap::value_parser!(u16).range(1..=65_000)
+    )]
     pub(crate) native_port: Option<u16>,
 
     /// Use TLS between the nodes and for clients. The certificates are created in the folder `certs` inside --dir.
     #[arg(long)]
     pub(crate) tls: bool,
 
-    /// Let the connections between the nodes pass through this process from the start. Otherwise they do so once
-    /// somebody cuts a link, and the nodes restart for that, one after the other. Writes take longer this way.
+    /// Proxy the connections between the nodes through this process from the start. Otherwise that begins when
+    /// somebody cuts a link, and takes a rolling restart. Writes take longer this way.
     #[arg(long)]
     pub(crate) forward_links: bool,
 
-    /// Where the controls for faults listen: 127.0.0.1:PORT, or 0.0.0.0:PORT in a container, which then publishes this
-    /// port under the same number. They always require the token in the address of the page. Default: a free port of
-    /// 127.0.0.1.
+    /// Where the API for fault injection listens: 127.0.0.1:PORT, or 0.0.0.0:PORT in a container, which then publishes
+    /// this port under the same number. It always requires the token in the address of the page. Default: a free port
+    /// of 127.0.0.1.
     #[arg(long, value_name = "ADDRESS:PORT", value_parser = parse_controls_address)]
     pub(crate) controls: Option<SocketAddrV4>,
 

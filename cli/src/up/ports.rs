@@ -64,7 +64,7 @@ pub(super) async fn check(folder: &ClusterFolder) -> CommandResult<()> {
             CommandError::usage(format!(
                 "Port {port} on 127.0.0.1, for {user}, cannot be used: {error}. {} If it belongs to another cluster, \
                  start this one with other ports and another folder: archipel up --port 3101 --dir ./archipel-other. \
-                 The ports for other nodes and for other protocols can be chosen with --peer-port and --native-port.",
+                 The ports for other nodes and for other protocols can be chosen with --peer-port and --protocol-port.",
                 host::listen_advice(&error)
             ))
         })?;

@@ -10,7 +10,7 @@ use std::{
     time::{Duration, Instant},
 };
 
-use rustix::process::{Pid, Signal, kill_process};
+use rustix::process::{Pid, Signal, WaitId, WaitIdOptions, kill_process, waitid};
 
 /// The delay before the first restart. It doubles with each further one.
 const RESTART_DELAY_MIN: Duration = Duration::from_millis(500);
@@ -23,8 +23,19 @@ const LOG_BYTES_MAX: u64 = 16 << 20;
 /// How much of a log file's end is searched for the last error.
 const LAST_ERROR_BYTES: u64 = 4096;
 /// Environment variables that are meant for a node that is started by hand.
-const REMOVED_VARIABLES: [&str; 6] =
-    ["NODE_ID", "PORT", "PEER_IDS", "CLUSTER_TOKEN", "ARCHIPEL_CONFIG", "REDIS_ADVERTISED"];
+const REMOVED_VARIABLES: [&str; 11] = [
+    "ARCHIPEL_CONFIG",
+    "ARCHIPEL_NAME",
+    "ARCHIPEL_PORT",
+    "ARCHIPEL_PEERS",
+    "ARCHIPEL_CLUSTER_TOKEN",
+    "ARCHIPEL_REDIS_ADVERTISED",
+    "NODE_ID",
+    "PORT",
+    "PEER_IDS",
+    "CLUSTER_TOKEN",
+    "REDIS_ADVERTISED",
+];
 
 /// One node's process.
 #[derive(Debug)]
@@ -90,9 +101,13 @@ impl Process {
         self.is_held
     }
 
-    /// True if it neither responds nor ends until it is continued.
-    pub(super) const fn is_paused(&self) -> bool {
-        self.is_paused
+    /// True if the process is paused, by the controls or by somebody's `kill -STOP`.
+    pub(super) fn is_paused(&self) -> bool {
+        // NOWAIT leaves the state for the next call.
+        let options = WaitIdOptions::STOPPED | WaitIdOptions::NOHANG | WaitIdOptions::NOWAIT;
+        let is_stopped =
+            |child| matches!(waitid(WaitId::Pid(Pid::from_child(child)), options), Ok(Some(_)));
+        self.is_paused || self.child.as_ref().is_some_and(is_stopped)
     }
 
     /// Lets the process stay stopped once it has ended.

@@ -461,7 +461,8 @@ fn start_controls(
     certificates: Option<&Certificates>,
 ) -> CommandResult<Controls> {
     let names = (1..=folder.nodes()).map(|number| format!("node{number}")).collect();
-    let cluster_state = ClusterState::new(folder.system().to_string(), names, Arc::clone(links));
+    let cluster_state =
+        ClusterState::new(folder.system().name().to_owned(), names, Arc::clone(links));
     let ports = (0..folder.nodes()).map(|it| folder.ports().of_node(it).client).collect();
     let entry = certificates.map(|it| it.entry.clone()).unwrap_or_default();
     let address = address.unwrap_or(CONTROLS_ADDRESS);

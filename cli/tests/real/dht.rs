@@ -104,7 +104,7 @@ fn no_packet_leaves_this_machine_unless_requested() {
     let node = format!("0.0.0.0:{}", socket.local_addr().unwrap().port());
     let output = run(&["dht", "put", "hello", "--node", &node]);
     assert_eq!(output.code, Some(2));
-    assert!(output.stderr.contains("--on-the-public-network"));
+    assert!(output.stderr.contains("--public"));
     socket.set_nonblocking(true).unwrap();
     assert_eq!(socket.recv(&mut [0; 1]).unwrap_err().kind(), ErrorKind::WouldBlock);
 }

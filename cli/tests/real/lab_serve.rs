@@ -101,7 +101,8 @@ fn compose_writes_its_files_once_and_quotes_the_command() {
         "{dockerfile}"
     );
     assert!(
-        cluster.contains("PEER_IDS: n0:3000,n1:3000\n") && cluster.contains("127.0.0.1:3002:3000"),
+        cluster.contains("ARCHIPEL_PEERS: n0:3000,n1:3000\n")
+            && cluster.contains("127.0.0.1:3002:3000"),
         "{cluster}"
     );
 

@@ -23,6 +23,7 @@ mod lab_scenes;
 mod lab_serve;
 mod listings;
 mod locks;
+mod names;
 mod night;
 mod node;
 mod origins;

@@ -13,7 +13,7 @@ use tokio::{
 
 use crate::{
     address,
-    entry::{Entry, Stream, said},
+    connect_options::{ConnectOptions, Stream, describe_io_error},
     error::Error,
 };
 use cache::Cache;
@@ -42,18 +42,18 @@ const RETRY_PAUSE: Duration = Duration::from_millis(50);
 /// use archipel_client::{Error, Store};
 ///
 /// # async fn example() -> Result<(), Error> {
-/// let store = Store::at("127.0.0.1:6379,127.0.0.1:6380,127.0.0.1:6381")?.remembering();
+/// let store = Store::at("127.0.0.1:6379,127.0.0.1:6380,127.0.0.1:6381")?.with_cache();
 /// store.set(b"greeting", b"hello").await?;
 /// let first = store.get(b"greeting").await?;
 /// let second = store.get(b"greeting").await?; // served by the cache
-/// println!("{:?}", store.counts().await);
+/// println!("{:?}", store.cache_counts().await);
 /// # Ok(())
 /// # }
 /// ```
 #[derive(Clone, Debug)]
 pub struct Store {
     addresses: Arc<[String]>,
-    entry: Entry,
+    connect_options: ConnectOptions,
     is_caching: bool,
     state: Arc<Mutex<State>>,
 }
@@ -90,36 +90,41 @@ impl Store {
     pub fn at(text: &str) -> Result<Self, Error> {
         let address = |text| address::normalize(text, &["redis://"], PORT);
         let addresses = text.split(',').map(address).collect::<Result<_, _>>()?;
-        Ok(Self { addresses, entry: Entry::default(), is_caching: false, state: Arc::default() })
+        Ok(Self {
+            addresses,
+            connect_options: ConnectOptions::default(),
+            is_caching: false,
+            state: Arc::default(),
+        })
     }
 
     /// Returns the store with another TLS configuration and login.
     #[must_use]
-    pub fn with_entry(self, entry: Entry) -> Self {
-        Self { entry, state: Arc::default(), ..self }
+    pub fn with_connect_options(self, connect_options: ConnectOptions) -> Self {
+        Self { connect_options, state: Arc::default(), ..self }
     }
 
     /// Returns the store with a client-side cache: [`Store::get`] caches values until a node invalidates them. A cached
     /// value may be stale for as long as the invalidation takes.
     #[must_use]
-    pub fn remembering(self) -> Self {
+    pub fn with_cache(self) -> Self {
         Self { is_caching: true, state: Arc::default(), ..self }
     }
 
     /// Compares one of `count` cache hits with the cluster's value, to count how many are stale.
-    pub async fn compare_one_in(&self, count: u64) {
+    pub async fn verify_one_in(&self, count: u64) {
         self.state.lock().await.cache.compare_interval = count;
     }
 
     /// The counters of the client-side cache.
-    pub async fn counts(&self) -> CacheCounts {
+    pub async fn cache_counts(&self) -> CacheCounts {
         self.state.lock().await.cache.counts
     }
 
     /// Returns the value of a key, if it has one.
     ///
     /// # Errors
-    /// As [`Store::ask`].
+    /// As [`Store::send`].
     pub async fn get(&self, key: &[u8]) -> Result<Option<Vec<u8>>, Error> {
         let mut state = self.state.lock().await;
         let args = [&b"get"[..], key];
@@ -144,9 +149,9 @@ impl Store {
     /// Sets the value of a key.
     ///
     /// # Errors
-    /// As [`Store::ask`].
+    /// As [`Store::send`].
     pub async fn set(&self, key: &[u8], value: &[u8]) -> Result<(), Error> {
-        self.ask(&[b"set", key, value]).await.map(drop)
+        self.send(&[b"set", key, value]).await.map(drop)
     }
 
     /// Runs any command of the store: its name, then its arguments.
@@ -154,7 +159,7 @@ impl Store {
     /// # Errors
     /// [`Error::Refused`] with the node's error, [`Error::Unavailable`] if no node could run the command, and
     /// [`Error::Unknown`] if the connection broke before the reply.
-    pub async fn ask(&self, args: &[&[u8]]) -> Result<StoreReply, Error> {
+    pub async fn send(&self, args: &[&[u8]]) -> Result<StoreReply, Error> {
         let mut state = self.state.lock().await;
         self.exchange(&mut state, args).await
     }
@@ -201,21 +206,22 @@ impl Store {
         }
         let reply_timeout = if is_read(args) { READ_TIMEOUT } else { REPLY_TIMEOUT };
         let reply = state.exchange(args, reply_timeout).await;
-        reply.map_err(|error| RequestFailure::Uncertain(said(&error)))
+        reply.map_err(|error| RequestFailure::Uncertain(describe_io_error(&error)))
     }
 
     async fn connect(&self, state: &mut State) -> Result<(), RequestFailure> {
         // The new node does not know which keys this client has cached, so it cannot invalidate them.
         state.cache.invalidate_all();
         let address = &self.addresses[state.node_index % self.addresses.len()];
-        let not_executed =
-            |error: &io::Error| RequestFailure::NotExecuted(format!("{address}: {}", said(error)));
-        let stream = timeout(CONNECT_TIMEOUT, self.entry.connect(address, None)).await;
+        let not_executed = |error: &io::Error| {
+            RequestFailure::NotExecuted(format!("{address}: {}", describe_io_error(error)))
+        };
+        let stream = timeout(CONNECT_TIMEOUT, self.connect_options.connect(address, None)).await;
         let stream = stream.unwrap_or_else(|_| Err(io::ErrorKind::TimedOut.into()));
         let stream = stream.map_err(|error| not_executed(&error))?;
         state.connection = Some(RedisConnection { stream, received: Vec::new() });
         let mut setup_commands: Vec<Vec<&[u8]>> = vec![vec![b"hello", b"3"]];
-        if let Some(login) = self.entry.login() {
+        if let Some(login) = self.connect_options.login() {
             setup_commands[0].extend([b"auth", login.user.as_bytes(), login.password.as_bytes()]);
         }
         if self.is_caching {

@@ -6,7 +6,7 @@
 use std::{
     fmt,
     fs::File,
-    io::{self, Read},
+    io::{self, Read, Seek},
     os::unix::fs::FileExt,
     path::Path,
 };
@@ -74,6 +74,23 @@ impl Source for &EtcdSnapshot {
     }
 }
 
+/// How much of a file [`archive_format`] needs.
+const TAR_HEADER_BYTES: u64 = 512;
+
+/// The format of a compressed file or an archive that begins with these bytes, and the command that unpacks it.
+fn archive_format(start: &[u8]) -> Option<(&'static str, &'static str)> {
+    match start {
+        [0x1f, 0x8b, ..] => Some(("gzip", "gunzip")),
+        [0x28, 0xb5, 0x2f, 0xfd, ..] => Some(("zstd", "unzstd")),
+        [0xfd, b'7', b'z', b'X', b'Z', ..] => Some(("xz", "unxz")),
+        [b'B', b'Z', b'h', ..] => Some(("bzip2", "bunzip2")),
+        [0x04, 0x22, 0x4d, 0x18, ..] => Some(("lz4", "unlz4")),
+        [b'P', b'K', 3, 4, ..] => Some(("zip", "unzip")),
+        [b'7', b'z', 0xbc, 0xaf, ..] => Some(("7-Zip", "7z x")),
+        _ => (start.get(257..262) == Some(b"ustar")).then_some(("tar", "tar xf")),
+    }
+}
+
 impl EtcdSnapshot {
     /// Opens the file and checks its hash.
     ///
@@ -83,6 +100,15 @@ impl EtcdSnapshot {
         let unreadable = |error| format!("{} cannot be read: {error}.", path.display());
         let mut file = File::open(path).map_err(unreadable)?;
         let length = file.metadata().map_err(unreadable)?.len();
+        let mut start = Vec::new();
+        (&mut file).take(TAR_HEADER_BYTES).read_to_end(&mut start).map_err(unreadable)?;
+        if let Some((format, tool)) = archive_format(&start) {
+            return Err(format!(
+                "{} is a {format} file. Unpack it with `{tool}`, and give the name of the result.",
+                path.display()
+            ));
+        }
+        file.rewind().map_err(unreadable)?;
         if length < HASH_BYTES || length % SECTOR_BYTES != HASH_BYTES {
             return Err(format!(
                 "{} does not end with a hash, so it is no complete snapshot. Make one with `etcdctl snapshot save`.",

@@ -235,7 +235,7 @@ impl Client {
             if error.kind() == io::ErrorKind::TimedOut && !self.reply.bytes.is_empty() {
                 tracing::warn!(
                     "The Redis client at {address} is disconnected: it has not read its replies within \
-                     --client-timeout-ms."
+                     --client-timeout."
                 );
             }
             return Err(error);

@@ -27,7 +27,11 @@ use crate::wait::{TIMEOUT, poll, wait_until};
 const GUARD: &str = "trap '' HUP INT QUIT TERM; read -r _; kill -KILL 0";
 
 /// Variables that configure `archipel`. A developer's own values must not reach a test.
-const SETTINGS: [&str; 7] = [
+const SETTINGS: [&str; 11] = [
+    "ARCHIPEL_NAME",
+    "ARCHIPEL_PEERS",
+    "ARCHIPEL_PORT",
+    "ARCHIPEL_CLUSTER_TOKEN",
     "NODE_ID",
     "PEER_IDS",
     "PORT",

@@ -22,10 +22,13 @@ pub fn program() -> &'static Path {
     })
 }
 
-/// Returns a command for [`program`].
+/// Returns a command for [`program`]. Its help lists the old names too, because the tests of promises read from the
+/// help what the program accepts. A test of the ordinary help removes `ARCHIPEL_HELP`.
 #[must_use]
 pub fn archipel() -> Command {
-    command(program())
+    let mut archipel = command(program());
+    archipel.env("ARCHIPEL_HELP", "all");
+    archipel
 }
 
 /// Returns the path of an example of the client library, which is built with [`program`].

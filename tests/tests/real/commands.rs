@@ -75,7 +75,7 @@ fn a_configuration_that_is_printed_can_be_loaded() {
     let data = folder.join("data");
     let data = data.to_str().expect("the path is text");
     assert_eq!(archipel(&["node", "--config", file, "--dir", data, "--check"]).code, Some(0));
-    archipel(&["node", "--heartbeat-ms", "400", "--check"]).expect(2, "--heartbeat-ms");
+    archipel(&["node", "--heartbeat-ms", "400", "--check"]).expect(2, "--heartbeat-interval");
     archipel(&["node", "--name", "a", "--peers", "a=127.0.0.1:5", "--check"])
         .expect(2, "Two members");
     fs::write(folder.join("wrong.toml"), "prot = 3001\n").unwrap();

@@ -302,10 +302,12 @@ fn check_rate_limit(system: &str, option: Option<&str>, protocol: &Protocol) {
 
 #[test]
 fn every_port_has_a_row() {
-    let help = archipel(&["node", "--help"]).stdout;
+    let help = archipel(&["node", "-h"]).stdout.split_whitespace().collect::<Vec<_>>().join(" ");
     let (_, of_system) = help.split_once("--system").expect("there is such an option");
     let (_, systems) = of_system.split_once("possible values: ").expect("they are listed");
-    let systems: BTreeSet<&str> = systems.split(']').next().unwrap().split(", ").collect();
+    let mut systems: BTreeSet<&str> = systems.split(']').next().unwrap().split(", ").collect();
+    // The rows have the other names of these two, as in data folders.
+    systems.retain(|system| !["redis", "shop+bank"].contains(system));
     let with_http = PORTS.iter().filter(|row| row.1.is_none()).map(|row| row.0);
     assert_eq!(with_http.collect::<BTreeSet<_>>(), systems);
     let words = help.split_whitespace();

@@ -27,6 +27,7 @@ use clap::Args;
 use tokio::{net::lookup_host, task::LocalSet, time::Instant};
 
 use crate::{
+    duration::{self, HOUR, SECOND},
     exit::{CommandError, CommandResult, Exit},
     progress::Progress,
     stop_signals::StopSignals,
@@ -40,39 +41,45 @@ use room::Room;
 /// The IRC ports of `archipel up --system chat`.
 const PORTS: [u16; 3] = [6667, 6668, 6669];
 
-/// Measures a running chat: the memory for each connection, the messages that a room delivers per second, and the
-/// latency of a message from a sender at one node to a receiver at another.
+/// Measure the throughput, latency and memory of a running chat.
 ///
-/// All clients run on this machine, so it does a good part of the work.
+/// Shows the memory for each connection, the messages that a room delivers per second, and the latency of a message
+/// from a sender at one node to a receiver at another. All clients run on this machine, so it does a good part of the
+/// work.
 #[derive(Args, Debug)]
 #[command(after_help = "\
 Examples:
   archipel bench chat
-  archipel bench chat --people 10000 --room 1000 --speakers 50
+  archipel bench chat --clients 10000 --room 1000 --publishers 50
   archipel bench chat --irc 192.0.2.1:6667,192.0.2.2:6667 --json
   archipel bench chat --redis 127.0.0.1:6379")]
 pub(crate) struct ChatBenchOptions {
     /// How many clients are connected.
-    #[arg(long, value_name = "COUNT", default_value_t = 1000,
+    #[arg(long, alias = "people", value_name = "COUNT", default_value_t = 1000,
         value_parser = clap::value_parser!(u32).range(2..=50_000))]
-    people: u32,
+    clients: u32,
     /// How many of them are in the room.
     #[arg(long, value_name = "COUNT", default_value_t = 100,
         value_parser = clap::value_parser!(u32).range(1..=50_000))]
     room: u32,
     /// How many more clients send messages there. A node accepts ten messages per second from each.
-    #[arg(long, value_name = "COUNT", default_value_t = 50,
+    #[arg(long, alias = "speakers", value_name = "COUNT", default_value_t = 50,
         value_parser = clap::value_parser!(u32).range(1..=1000))]
-    speakers: u32,
-    /// How long each step takes, in seconds.
-    #[arg(long, value_name = "SECONDS", default_value_t = 5,
-        value_parser = clap::value_parser!(u64).range(1..=3600))]
-    seconds: u64,
-    /// The IRC addresses of the nodes. The clients connect to the first one, the speakers to the last. Default: ports
-    /// 6667 to 6669 of this machine.
+    publishers: u32,
+    /// How long each step takes.
+    #[arg(
+        long,
+        alias = "seconds",
+        value_name = "DURATION",
+        default_value = "5s",
+        value_parser = duration::parser(SECOND, 100..=HOUR)
+    )]
+    duration: Duration,
+    /// The IRC addresses of the nodes. The clients connect to the first one, the publishers to the last. Default:
+    /// ports 6667 to 6669 of this machine.
     #[arg(long, value_name = "ADDRESS,...", value_delimiter = ',')]
     irc: Vec<String>,
-    /// Measure publish and subscribe at these Redis addresses instead, of the replicated store or of Redis itself.
+    /// Measure publish and subscribe at these Redis addresses instead, of --system redis or of Redis itself.
     #[arg(long, value_name = "ADDRESS,...", value_delimiter = ',', conflicts_with = "irc")]
     redis: Vec<String>,
     /// Print the results as JSON.
@@ -105,11 +112,11 @@ impl ChatBenchOptions {
 
 /// Runs the benchmark.
 pub(super) async fn run(options: &ChatBenchOptions) -> CommandResult {
-    if options.room > options.people {
-        let message = "--room cannot be greater than --people.";
+    if options.room > options.clients {
+        let message = "--room cannot be greater than --clients.";
         return Err(CommandError::usage(message));
     }
-    let _ = front::raise_open_files(options.people + options.speakers);
+    let _ = front::raise_open_files(options.clients + options.publishers);
     let (tasks, mut signals) = (LocalSet::new(), StopSignals::listen()?);
     let report = tokio::select! {
         report = tasks.run_until(measure(options)) => report?,
@@ -138,7 +145,7 @@ async fn measure(options: &ChatBenchOptions) -> CommandResult<Report> {
     let mut bench_clients = BenchClients::new(protocol, addresses.clone(), Rc::clone(&room));
 
     let (before, started) = (memory::of_listener(first), Instant::now());
-    let count = options.people - options.room;
+    let count = options.clients - options.room;
     let idle_clients = IdleClients::connect(protocol, addresses, count, options.json).await;
     let idle_clients = idle_clients.map_err(|error| unreachable(first, error))?;
     bench_clients
@@ -148,16 +155,16 @@ async fn measure(options: &ChatBenchOptions) -> CommandResult<Report> {
     let connect_time = started.elapsed();
     let bytes_per_connection = before.zip(memory::of_listener(first));
     let bytes_per_connection = bytes_per_connection
-        .map(|(before, after)| after.saturating_sub(before) / u64::from(options.people));
-    let speakers = bench_clients.connect_speakers(options.speakers).await;
+        .map(|(before, after)| after.saturating_sub(before) / u64::from(options.clients));
+    let speakers = bench_clients.connect_speakers(options.publishers).await;
     let mut speakers = speakers.map_err(|error| unreachable(last, error))?;
 
-    let duration = Duration::from_secs(options.seconds);
+    let duration = options.duration;
     progress.show("sending at full speed");
     let full_speed = bench_clients.send_messages(&mut speakers, None, duration).await;
     // At this interval all speakers together send half as many messages.
     let interval =
-        duration.mul_f64(f64::from(options.speakers) * 2.0 / full_speed.sent.max(1) as f64);
+        duration.mul_f64(f64::from(options.publishers) * 2.0 / full_speed.sent.max(1) as f64);
     progress.show("sending at half speed");
     let half_speed = bench_clients.send_messages(&mut speakers, Some(interval), duration).await;
     let mut steps = vec![("full speed", full_speed), ("half of it", half_speed)];
@@ -171,9 +178,9 @@ async fn measure(options: &ChatBenchOptions) -> CommandResult<Report> {
     }
     progress.clear();
     Ok(Report {
-        people: options.people,
+        people: options.clients,
         room: options.room,
-        speakers: options.speakers,
+        speakers: options.publishers,
         connect_time,
         bytes_per_connection,
         steps,

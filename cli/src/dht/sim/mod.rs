@@ -1,4 +1,4 @@
-//! `archipel dht sim`: measures a hash table of thousands of nodes in virtual time.
+//! `archipel bench dht`: measures a hash table of thousands of nodes in virtual time.
 //!
 //! ```text
 //!   options ─▶ experiments ─▶ parallel: on all processors ─▶ report: a table or JSON
@@ -9,38 +9,41 @@ mod parallel;
 mod plot;
 mod report;
 
-use std::path::PathBuf;
+use std::{path::PathBuf, time::Duration};
 
 use clap::{Args, value_parser};
 use worlds::dht::Experiment;
 
 use super::svg_file;
-use crate::exit::{CommandError, CommandResult, Exit};
+use crate::{
+    duration::{self, MINUTE},
+    exit::{CommandError, CommandResult, Exit},
+};
 
-/// Measures a simulated hash table of many nodes, which run the code of `archipel dht node` on a simulated internet.
+/// Measure lookups in a simulated DHT of thousands of nodes.
 ///
-/// After the nodes have joined, 200 values are stored. Then random nodes look up random values, while other nodes
-/// disappear, datagrams are lost, and hostile nodes return only each other. The same seed gives the same results.
-/// Options that take a list give a row for each number.
+/// The nodes run the code of `archipel dht node` on a simulated internet. After they have joined, 200 values are
+/// stored. Then random nodes look up random values, while other nodes disappear, datagrams are lost, and hostile nodes
+/// return only each other. The same seed gives the same results. Options that take a list give a row for each number.
 #[derive(Args, Debug)]
 #[command(after_help = "\
 Examples:
-  archipel dht sim
-  archipel dht sim --nodes 10,100,1000,10000 --svg growth.svg
-  archipel dht sim --hostile 20 --paths 1,2,4,8
+  archipel bench dht
+  archipel bench dht --nodes 10,100,1000,10000 --svg growth.svg
+  archipel bench dht --hostile 20 --paths 1,2,4,8
   archipel sim --system dht      small networks from many seeds, with checks")]
 pub(crate) struct DhtSimOptions {
     /// The number of nodes, including hostile ones.
     #[arg(long, value_name = "LIST", default_value = "1000", value_delimiter = ',',
         value_parser = value_parser!(u64).range(5..=100_000))]
     nodes: Vec<u64>,
-    /// How many nodes in a hundred are replaced by new ones per hour.
+    /// The percentage of nodes that are replaced by new ones per hour.
     #[arg(long, value_name = "PERCENT", default_value_t = 20, value_parser = value_parser!(u64).range(..=1000))]
     churn: u64,
-    /// How many datagrams in a hundred are lost.
+    /// The percentage of datagrams that are lost.
     #[arg(long, value_name = "PERCENT", default_value_t = 10, value_parser = value_parser!(u64).range(..=90))]
     loss: u64,
-    /// How many nodes in a hundred are hostile.
+    /// The percentage of nodes that are hostile (Byzantine).
     #[arg(long, value_name = "LIST", default_value = "0", value_delimiter = ',',
         value_parser = value_parser!(u64).range(..=60))]
     hostile: Vec<u64>,
@@ -48,16 +51,22 @@ pub(crate) struct DhtSimOptions {
     #[arg(long, value_name = "LIST", default_value = "2", value_delimiter = ',',
         value_parser = value_parser!(u64).range(1..=16))]
     paths: Vec<u64>,
-    /// How long values are looked up, in minutes of virtual time.
-    #[arg(long, default_value_t = 60, value_parser = value_parser!(u64).range(1..=10_000))]
-    minutes: u64,
+    /// How long values are looked up, in virtual time; rounded up to whole minutes.
+    #[arg(
+        long,
+        alias = "minutes",
+        value_name = "DURATION",
+        default_value = "1h",
+        value_parser = duration::parser(MINUTE, 1..=10_000 * MINUTE)
+    )]
+    duration: Duration,
     /// The number of lookups.
     #[arg(long, default_value_t = 10_000, value_parser = value_parser!(u64).range(1..=10_000_000))]
     gets: u64,
     /// The seed of all random choices.
     #[arg(long, default_value_t = 1)]
     seed: u64,
-    /// How many rows are measured at the same time. Default: one for each processor.
+    /// How many rows are measured at the same time. Default: one for each CPU.
     #[arg(long, value_name = "COUNT", value_parser = value_parser!(u64).range(1..=1024))]
     jobs: Option<u64>,
     /// Print the results as JSON.
@@ -69,7 +78,7 @@ pub(crate) struct DhtSimOptions {
 }
 
 /// Runs the command.
-pub(super) fn run(options: &DhtSimOptions) -> CommandResult {
+pub(crate) fn run(options: &DhtSimOptions) -> CommandResult {
     if options.svg.is_some() && options.nodes.len() < 2 {
         return Err(CommandError::usage(
             "--svg plots the results by number of nodes: give several numbers, as in --nodes 10,100,1000.",
@@ -103,7 +112,7 @@ fn experiments(options: &DhtSimOptions) -> Vec<Experiment> {
                     loss_percent: options.loss,
                     hostile_percent: *hostile_percent,
                     paths: *paths,
-                    minutes: options.minutes,
+                    minutes: duration::to_ms(options.duration).div_ceil(MINUTE),
                     gets: options.gets,
                 });
             }

@@ -36,7 +36,9 @@ const CHECK_INTERVAL: Duration = Duration::from_secs(2);
 /// The most peers at the same time. Others are disconnected and try again.
 const PEERS_MAX: usize = 64;
 
-/// Shares files until it is stopped, and prints their ids. Other BitTorrent clients can download them too.
+/// Share files until Ctrl-C, and print their ids.
+///
+/// Other BitTorrent clients can download them too.
 #[derive(Args, Debug)]
 #[command(after_help = "\
 Examples:
@@ -46,13 +48,13 @@ pub(crate) struct ShareOptions {
     /// The files. They must not change while they are shared.
     #[arg(required = true, value_name = "FILE")]
     files: Vec<PathBuf>,
-    /// The address to bind to.
-    #[arg(long, value_name = "ADDRESS", default_value_t = Ipv4Addr::LOCALHOST)]
-    bind: Ipv4Addr,
+    /// The IP address to listen on.
+    #[arg(long, alias = "bind", value_name = "ADDRESS", default_value_t = Ipv4Addr::LOCALHOST)]
+    listen: Ipv4Addr,
     /// The port for peers and for the node of the hash table; 0 chooses free ones.
     #[arg(long, default_value_t = 0)]
     port: u16,
-    /// The upload limit for each peer.
+    /// The upload limit for each peer, in KiB per second.
     #[arg(long, value_name = "KIB", value_parser = clap::value_parser!(u32).range(1..))]
     kib_per_second: Option<u32>,
     #[command(flatten)]
@@ -76,7 +78,7 @@ pub(crate) fn run(options: &ShareOptions) -> CommandResult {
         files: files.into_iter().map(|file| (file.shared.id().target(), file)).collect(),
         pause_per_block: options.kib_per_second.map_or(Duration::ZERO, pause),
     });
-    let bind = Endpoint { ip: options.bind.octets(), port: options.port };
+    let bind = Endpoint { ip: options.listen.octets(), port: options.port };
     let (host, node, _) = start_node(bind, &options.join, false)?;
     let host = Arc::new(host);
     let port = listen(bind, &shared_files)?;

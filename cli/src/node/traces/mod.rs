@@ -6,8 +6,9 @@
 //! Requests never wait for the collector. While it does not respond, spans are dropped.
 
 mod otlp;
+mod sample_rate;
 
-use std::{num::NonZeroU64, time::Duration};
+use std::time::Duration;
 
 use client::{Cluster, Request};
 use host::{Span, Traces};
@@ -16,6 +17,7 @@ use tokio::{
     time::sleep,
 };
 
+pub(crate) use self::sample_rate::SampleRate;
 use super::options::NodeOptions;
 use crate::exit::{CommandError, CommandResult};
 
@@ -38,12 +40,11 @@ pub(super) fn start(options: &NodeOptions) -> CommandResult<Option<Traces>> {
     let collector = address(text)?;
     let (spans, queue) = channel(QUEUED_SPANS_MAX);
     tokio::spawn(deliver(collector, options.name.clone(), queue));
-    let one_in = NonZeroU64::new(options.traces_one_in).expect("checked to be 1 at least");
     let send = move |span| {
         // If the queue is full, the span is dropped.
         let _ = spans.try_send(span);
     };
-    Ok(Some(Traces::new(one_in, send)))
+    Ok(Some(Traces::new(options.trace_sample_rate.0, send)))
 }
 
 /// The collector's `host:port`, from a URL or an address.
@@ -67,7 +68,7 @@ async fn deliver(collector: String, node: String, mut queue: Receiver<Span>) {
         let body = otlp::document(&node, &spans).to_string();
         spans.clear();
         let result =
-            cluster.ask_one(&collector, &Request::post("/v1/traces", &body), REQUEST_TIMEOUT).await;
+            cluster.send_to(&collector, &Request::post("/v1/traces", &body), REQUEST_TIMEOUT).await;
         let error = match result {
             Ok(reply) if reply.status < 300 => None,
             Ok(reply) => Some(format!("it responds with status {}", reply.status)),

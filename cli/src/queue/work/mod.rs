@@ -14,7 +14,7 @@ mod slot;
 use std::{cell::Cell, rc::Rc, time::Duration};
 
 use clap::Args;
-use client::{Queue, Wants};
+use client::{Queue, TakeOptions};
 use tokio::{
     sync::watch,
     task::{JoinSet, LocalSet},
@@ -23,6 +23,7 @@ use tokio::{
 
 use crate::{
     cluster::ClusterOptions,
+    duration::{self, MILLISECOND},
     exit::{CommandResult, Exit},
     progress::Progress,
     stop_signals::StopSignals,
@@ -55,7 +56,7 @@ pub(crate) struct WorkOptions {
     /// The command to run with sh.
     #[arg(long, value_name = "COMMAND")]
     exec: String,
-    /// The queue to take tasks from. Repeat the option for several; then the most urgent task of all comes first.
+    /// The queue to take tasks from. Repeat the option for several; then the highest priority of all comes first.
     #[arg(long, value_name = "NAME", default_value = "default")]
     queue: Vec<String>,
     /// Take only tasks of this type. Repeat the option for several.
@@ -64,9 +65,14 @@ pub(crate) struct WorkOptions {
     /// How many commands run at the same time.
     #[arg(long, value_name = "COUNT", default_value_t = 1, value_parser = clap::value_parser!(u16).range(1..=256))]
     concurrency: u16,
-    /// How long a lease lasts before it must be extended, in milliseconds. Default: as the task says.
-    #[arg(long, value_name = "MS", value_parser = clap::value_parser!(u64).range(100..))]
-    lease_ms: Option<u64>,
+    /// How long a lease lasts before it must be extended. Default: the lease of the task.
+    #[arg(
+        long,
+        alias = "lease-ms",
+        value_name = "DURATION",
+        value_parser = duration::parser(MILLISECOND, 100..=u64::MAX)
+    )]
+    lease: Option<Duration>,
     /// Stop when no task is ready.
     #[arg(long)]
     drain: bool,
@@ -76,10 +82,10 @@ pub(crate) struct WorkOptions {
 
 impl WorkOptions {
     /// Which tasks a slot takes. With `--drain`, it does not wait for new ones.
-    fn wants(&self) -> Wants {
-        let wait = if self.drain { Duration::ZERO } else { Wants::default().wait };
-        let lease = self.lease_ms.map(Duration::from_millis);
-        Wants { queues: self.queue.clone(), kinds: self.kind.clone(), lease, wait }
+    fn wants(&self) -> TakeOptions {
+        let wait = if self.drain { Duration::ZERO } else { TakeOptions::default().wait };
+        let lease = self.lease;
+        TakeOptions { queues: self.queue.clone(), kinds: self.kind.clone(), lease, wait }
     }
 }
 
@@ -102,7 +108,7 @@ pub(super) async fn run(options: &WorkOptions) -> CommandResult {
 }
 
 async fn work(options: &WorkOptions) -> CommandResult {
-    let queue = Queue::of(options.cluster.cluster()?);
+    let queue = Queue::new(options.cluster.cluster()?);
     let counts = Rc::new(TaskCounts::default());
     let progress = Rc::new(Progress::new(options.cluster.json));
     let (stage, stages) = watch::channel(Stage::Work);
@@ -180,7 +186,7 @@ impl ProgressDisplay<'_> {
         let done = self.counts.completed.get() + self.counts.failed.get();
         let mut remaining = 0;
         for name in self.queues {
-            let Ok(count) = self.queue.left(name).await else { return };
+            let Ok(count) = self.queue.count_unfinished(name).await else { return };
             remaining += usize::try_from(count).unwrap_or(usize::MAX);
         }
         self.progress.show_count(done, done + remaining, "tasks; Ctrl-C to stop");

@@ -18,7 +18,7 @@ use std::{
 };
 
 use bytes::Bytes;
-use client::Entry;
+use client::ConnectOptions;
 use http_body_util::{BodyExt, Full, Limited};
 use hyper::{
     Method, Request, Response, StatusCode,
@@ -85,7 +85,7 @@ impl Controls {
         folder: &Path,
         cluster_state: ClusterState,
         client_ports: Vec<u16>,
-        entry: Entry,
+        entry: ConnectOptions,
     ) -> io::Result<Self> {
         let listener = TcpListener::bind(address)?;
         listener.set_nonblocking(true)?;

@@ -6,7 +6,9 @@ use super::table;
 
 /// A table of options for each heading of the help.
 pub(super) fn page() -> String {
-    let help = run(archipel().args(["node", "--help"]).env("COLUMNS", "100")).success();
+    let help =
+        run(archipel().args(["node", "--help"]).env("COLUMNS", "100").env_remove("ARCHIPEL_HELP"))
+            .success();
     let mut groups: Vec<(&str, Vec<(&str, String)>)> = Vec::new();
     for line in help.lines().filter(|line| !line.trim().is_empty()) {
         let text = line.trim();

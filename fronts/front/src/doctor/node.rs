@@ -109,7 +109,7 @@ pub fn slow_disk(owner: &str, p99_microseconds: u64) -> Finding {
             p99_microseconds / 1000
         ),
         "Give the log a disk of its own, or a faster one. Until then, raise the timeouts to avoid needless elections: \
-         --heartbeat-ms, --election-min-ms and --election-max-ms.",
+         --heartbeat-interval, --min-election-timeout and --max-election-timeout.",
     )
 }
 

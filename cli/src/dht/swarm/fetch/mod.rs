@@ -27,7 +27,9 @@ use crate::{
 /// The most events in the queue: some 4 MiB of messages.
 const EVENTS_MAX: usize = 256;
 
-/// Downloads a file from all peers that share it. An interrupted download is resumed.
+/// Download a file from all peers that share it.
+///
+/// An interrupted download is resumed.
 #[derive(Args, Debug)]
 #[command(after_help = "\
 Examples:

@@ -10,7 +10,7 @@ use std::{
     time::{Duration, Instant},
 };
 
-use client::{Connection, Entry, Response};
+use client::{ConnectOptions, Connection, Response};
 use serde_json::{Value, json};
 use tokio::{
     sync::watch,
@@ -34,7 +34,7 @@ const ATTENTION_MAX: Duration = Duration::from_secs(90);
 pub(super) struct Clients {
     system: String,
     nodes: Vec<(String, u16)>,
-    entry: Entry,
+    entry: ConnectOptions,
     running: Mutex<Option<Running>>,
 }
 
@@ -51,7 +51,7 @@ struct Running {
 struct SteadyClient {
     /// The node of this client, and then the others. These are asked only to remove its keys.
     addresses: VecDeque<String>,
-    entry: Entry,
+    entry: ConnectOptions,
     /// Complete header lines.
     headers: String,
     connection: Option<Connection>,
@@ -61,7 +61,7 @@ struct SteadyClient {
 
 impl Clients {
     /// Clients of the nodes at these ports.
-    pub(super) fn new(cluster_state: &ClusterState, ports: &[u16], entry: Entry) -> Self {
+    pub(super) fn new(cluster_state: &ClusterState, ports: &[u16], entry: ConnectOptions) -> Self {
         let nodes = cluster_state.names.iter().cloned().zip(ports.iter().copied()).collect();
         Self { system: cluster_state.system.clone(), nodes, entry, running: Mutex::default() }
     }
@@ -154,7 +154,7 @@ impl SteadyClient {
             }
             let request = self.workload.next();
             lock(&self.experience).send(request.name);
-            let (outcome, body) = self.ask(&request).await;
+            let (outcome, body) = self.send(&request).await;
             if outcome == Outcome::Done {
                 self.workload.record(&request, &body);
             }
@@ -167,7 +167,7 @@ impl SteadyClient {
     async fn remove_keys(&mut self) {
         let mut nodes_left = self.addresses.len();
         while let Some(request) = self.workload.next_removal() {
-            let (outcome, body) = self.ask(&request).await;
+            let (outcome, body) = self.send(&request).await;
             if outcome == Outcome::Done {
                 self.workload.record_removal(&request, &body);
                 continue;
@@ -182,7 +182,7 @@ impl SteadyClient {
         }
     }
 
-    async fn ask(&mut self, request: &ClientRequest) -> (Outcome, Value) {
+    async fn send(&mut self, request: &ClientRequest) -> (Outcome, Value) {
         match timeout(REQUEST_TIMEOUT, self.exchange(request)).await {
             Ok(Ok(response)) => {
                 let body: Value = serde_json::from_slice(&response.body).unwrap_or_default();
@@ -213,11 +213,11 @@ impl SteadyClient {
         request.as_request().write(&self.headers, &mut bytes);
         let mut connection = match self.connection.take() {
             Some(connection) => connection,
-            None => {
-                Connection::open(&self.addresses[0], &self.entry, CONNECT_TIMEOUT).await.map_err(
-                    |error| format!("The node cannot be reached: {}.", client::said(&error)),
-                )?
-            }
+            None => Connection::open(&self.addresses[0], &self.entry, CONNECT_TIMEOUT)
+                .await
+                .map_err(|error| {
+                    format!("The node cannot be reached: {}.", client::describe_io_error(&error))
+                })?,
         };
         let exchange = connection.exchange(&bytes, &mut response).await;
         exchange.map_err(|error| format!("The connection broke: {error}."))?;

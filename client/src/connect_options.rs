@@ -1,4 +1,4 @@
-//! [`Entry`]: TLS configuration and login, with which a client enters a cluster.
+//! [`ConnectOptions`]: TLS configuration and login, with which a client connects.
 
 use std::{fmt, io, path::Path, sync::Arc};
 
@@ -13,9 +13,9 @@ use crate::error::Error;
 /// A connection with or without TLS.
 pub type Stream = Either<TcpStream, Box<TlsStream<TcpStream>>>;
 
-/// How a client enters a cluster. The default uses neither TLS nor a login.
+/// How a client connects to a cluster. The default uses neither TLS nor a login.
 #[derive(Clone, Default)]
-pub struct Entry {
+pub struct ConnectOptions {
     /// The trusted authority and the client's certificate; `None` for connections without TLS.
     config: Option<Arc<ClientConfig>>,
     login: Option<Arc<Login>>,
@@ -33,7 +33,7 @@ pub struct Login {
     header: String,
 }
 
-impl Entry {
+impl ConnectOptions {
     /// Uses this TLS configuration.
     #[must_use]
     pub fn with_config(self, config: Arc<ClientConfig>) -> Self {
@@ -45,7 +45,7 @@ impl Entry {
     ///
     /// # Errors
     /// [`Error::Invalid`] names the invalid file.
-    pub fn inside_tls(
+    pub fn with_tls(
         self,
         authority: &Path,
         client_certificate: Option<(&Path, &Path)>,
@@ -102,7 +102,7 @@ impl Entry {
     /// Connects to `address`, `host:port`. With TLS, `protocol` is the ALPN name if the protocol is not HTTP/1.1.
     ///
     /// # Errors
-    /// An I/O error or a failed TLS handshake; [`said`] describes it.
+    /// An I/O error or a failed TLS handshake; [`describe_io_error`] describes it.
     pub async fn connect(&self, address: &str, protocol: Option<&str>) -> io::Result<Stream> {
         let socket = TcpStream::connect(address).await?;
         socket.set_nodelay(true)?;
@@ -122,27 +122,31 @@ impl Entry {
 }
 
 /// The output leaves out the login, since it contains a password.
-impl fmt::Debug for Entry {
+impl fmt::Debug for ConnectOptions {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        formatter.write_str(if self.is_secure() { "Entry with TLS" } else { "Entry" })
+        formatter.write_str(if self.is_secure() {
+            "ConnectOptions with TLS"
+        } else {
+            "ConnectOptions"
+        })
     }
 }
 
 /// Describes a connection error. If the other side refused the TLS handshake, it says why.
 #[must_use]
-pub fn said(error: &io::Error) -> String {
+pub fn describe_io_error(error: &io::Error) -> String {
     tls::describe_error(error).unwrap_or_else(|| error.to_string())
 }
 
 #[cfg(test)]
 mod tests {
-    use super::Entry;
+    use super::ConnectOptions;
 
     #[test]
     fn credentials_are_in_each_request_and_not_in_debug_output() {
-        let entry = Entry::default().with_login("ann", "a:b").unwrap();
-        assert_eq!(entry.headers(), "authorization: Basic YW5uOmE6Yg==\r\n");
-        assert_eq!(format!("{entry:?}"), "Entry");
-        assert!(Entry::default().with_login("ann:a", "b").is_err());
+        let options = ConnectOptions::default().with_login("ann", "a:b").unwrap();
+        assert_eq!(options.headers(), "authorization: Basic YW5uOmE6Yg==\r\n");
+        assert_eq!(format!("{options:?}"), "ConnectOptions");
+        assert!(ConnectOptions::default().with_login("ann:a", "b").is_err());
     }
 }

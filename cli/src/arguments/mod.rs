@@ -1,11 +1,16 @@
 //! The command line, declared with clap: the doc comments of commands and options are their help texts.
 
-use std::ffi::OsString;
+mod groups;
+pub(crate) mod old_names;
+#[cfg(test)]
+mod tests;
+
+use std::{ffi::OsString, path::PathBuf};
 
 use clap::{
     ArgMatches, CommandFactory, FromArgMatches, Parser, Subcommand,
     builder::StyledStr,
-    error::{ContextKind, ContextValue},
+    error::{ContextKind, ContextValue, ErrorKind},
 };
 
 use crate::{
@@ -20,7 +25,7 @@ use crate::{
     doctor::DoctorOptions,
     dynamo::DynamoCommand,
     exercise::ExerciseOptions,
-    exit::{self, CommandResult},
+    exit::{self, CommandError, CommandResult},
     fault::FaultCommand,
     kv::KvCommand,
     lab::{self, LabCommand},
@@ -45,6 +50,9 @@ use crate::{
 ///
 /// Start three nodes on this machine with `archipel up`. Then read and write with `archipel kv` in another terminal,
 /// and kill nodes while you do.
+///
+/// Durations are written as 500ms, 30s, 10m, 2h or 1h30m. The commands and options of earlier versions still work; with
+/// ARCHIPEL_HELP=all, the help lists them too.
 #[derive(Debug, Parser)]
 #[command(name = "archipel", version, arg_required_else_help = true, after_help = exit::TABLE, max_term_width = 100)]
 pub(crate) struct Arguments {
@@ -69,7 +77,7 @@ pub(crate) enum Command {
     Kv(KvCommand),
     #[command(subcommand)]
     Queue(QueueCommand),
-    #[command(subcommand)]
+    #[command(subcommand, hide = true)]
     Store(StoreCommand),
     #[command(subcommand)]
     Chat(ChatCommand),
@@ -123,24 +131,41 @@ impl ParsedArguments {
     }
 }
 
+/// clap's description of the program.
+pub(crate) fn command() -> clap::Command {
+    groups::with_groups(old_names::with_old_variables(Arguments::command()))
+}
+
 /// Parses the command line, and the configuration file if `archipel node` names one. Exits the process itself for
 /// `--help`, `--version` and invalid arguments, after printing the help or the error.
 pub(crate) fn parse(mut args: Vec<OsString>) -> CommandResult<ParsedArguments> {
     lab::repair_dashes(&mut args);
-    let matches = Arguments::command().try_get_matches_from(&args);
-    let mut matches = matches.unwrap_or_else(|error| suggest_group(error, &args).exit());
+    let mut root = command();
+    let matches = root.try_get_matches_from_mut(&args);
+    let mut matches = matches.unwrap_or_else(|error| improve_error(error, &args).exit());
+    old_names::check_units(&root, &matches, &args).map_err(CommandError::usage)?;
     if let Some(("node", node)) = matches.subcommand()
-        && let Some(path) = node.get_one::<std::path::PathBuf>("config")
+        && let Some(path) = node.get_one::<PathBuf>("config")
     {
         let flags = config_file::flags(path, &node_command(), node)?;
         let position =
             1 + args.iter().position(|arg| arg == "node").expect("clap has just found it");
         let (before, after) = args.split_at(position);
         let all_args = before.iter().chain(&flags).chain(after).cloned();
-        matches = Arguments::command().get_matches_from(all_args);
+        let all_matches = command().try_get_matches_from(all_args);
+        matches = all_matches.map_err(|error| config_file::combination_error(path, &error))?;
     }
     let parsed = Arguments::from_arg_matches(&matches).unwrap_or_else(|error| error.exit());
     Ok(ParsedArguments { command: parsed.command, matches })
+}
+
+/// Replaces a help text by the one with old names if the user wants that, and adds suggestions to other errors.
+fn improve_error(error: clap::Error, args: &[OsString]) -> clap::Error {
+    if error.kind() == ErrorKind::DisplayHelp && old_names::are_listed() {
+        let listed = old_names::listed(Arguments::command());
+        return listed.try_get_matches_from(args).err().unwrap_or(error);
+    }
+    suggest_group(error, args)
 }
 
 /// Adds a suggestion to the error about `archipel put`: the command is `archipel kv put`.
@@ -148,7 +173,10 @@ fn suggest_group(mut error: clap::Error, args: &[OsString]) -> clap::Error {
     let name = args.get(1).and_then(|name| name.to_str()).unwrap_or_default();
     let unknown = ContextValue::String(name.to_owned());
     let root = Arguments::command();
-    let groups = root.get_subcommands().filter(|group| group.find_subcommand(name).is_some());
+    let is_current = |command: &&clap::Command| !command.is_hide_set();
+    let groups = root.get_subcommands().filter(is_current).filter(|group| {
+        group.get_subcommands().filter(is_current).any(|command| command.get_name() == name)
+    });
     let commands: Vec<String> =
         groups.map(|group| format!("`archipel {} {name}`", group.get_name())).collect();
     let is_unknown = error.get(ContextKind::InvalidSubcommand) == Some(&unknown);
@@ -163,46 +191,4 @@ fn suggest_group(mut error: clap::Error, args: &[OsString]) -> clap::Error {
 pub(crate) fn node_command() -> clap::Command {
     let root = Arguments::command();
     root.find_subcommand("node").expect("there is a command node").clone()
-}
-
-#[cfg(test)]
-mod tests {
-    use super::Arguments;
-    use clap::CommandFactory;
-
-    /// clap breaks longer lines at the width of the terminal. A broken example cannot be copied.
-    #[test]
-    fn examples_and_tables_fit_into_a_terminal() {
-        const COLUMNS: usize = 80;
-        let (mut commands, mut lines) = (vec![Arguments::command()], 0);
-        while let Some(command) = commands.pop() {
-            let help = [command.get_after_help(), command.get_after_long_help()];
-            for text in help.into_iter().flatten().map(ToString::to_string) {
-                for line in text.lines().filter(|line| line.starts_with("  ")) {
-                    assert!(line.chars().count() <= COLUMNS, "{}: {line}", command.get_name());
-                    lines += 1;
-                }
-            }
-            commands.extend(command.get_subcommands().cloned());
-        }
-        assert!(lines > 100, "{lines}");
-    }
-
-    #[test]
-    fn a_command_without_its_group_is_suggested() {
-        let suggest = |args: &[&str]| {
-            let args: Vec<_> = ["archipel"].iter().chain(args).map(Into::into).collect();
-            let error = Arguments::command().try_get_matches_from(&args).unwrap_err();
-            super::suggest_group(error, &args).to_string()
-        };
-        let message = suggest(&["get", "greeting"]);
-        assert!(message.contains("`archipel kv get`"), "{message}");
-        assert!(!suggest(&["frobnicate"]).contains("try `archipel"));
-        assert!(!suggest(&["kv", "frobnicate"]).contains("try `archipel"));
-    }
-
-    #[test]
-    fn the_definition_of_the_command_line_is_valid() {
-        Arguments::command().debug_assert();
-    }
 }
