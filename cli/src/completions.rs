@@ -99,6 +99,7 @@ fn with_hints(command: Command) -> Command {
         let hint = if is_path { ValueHint::AnyPath } else { ValueHint::Other };
         match argument.get_value_hint() {
             _ if !argument.get_action().takes_values() => argument,
+            _ if argument.get_num_args().is_some_and(|count| !count.takes_values()) => argument,
             ValueHint::Unknown => argument.value_hint(hint),
             _ => argument,
         }

@@ -50,8 +50,8 @@ pub(crate) struct RunOptions {
     /// Requests a second, of all clients together.
     #[arg(long, value_name = "N", default_value_t = 5.0)]
     rate: f64,
-    /// For how long clients send requests. The default is 60 seconds for `test`, and 10 for `play`.
-    #[arg(long, value_name = "SECONDS", value_parser = parse_duration::<SECOND_NS>)]
+    /// For how long clients send requests; a plain number is seconds. Default: 60s for `test`, 10s for `play`.
+    #[arg(long, value_name = "DURATION", value_parser = parse_duration::<SECOND_NS>)]
     time_limit: Option<u64>,
     /// Run by the wall clock, like Maelstrom. Such a run cannot be repeated.
     #[arg(long)]
@@ -63,12 +63,12 @@ pub(crate) struct RunOptions {
     /// The kinds of faults: partition, one-way, loss, duplicate, reorder, pause, clock, kill, or all.
     #[arg(long, value_name = "KIND,...", value_delimiter = ',', help_heading = FAULTS, value_parser = parse_nemeses)]
     nemesis: Vec<BTreeSet<Nemesis>>,
-    /// The mean duration of a fault, and of the time until the next one.
-    #[arg(long, value_name = "SECONDS", default_value = "10", help_heading = FAULTS)]
+    /// The mean duration of a fault, and of the time until the next one; a plain number is seconds.
+    #[arg(long, value_name = "DURATION", default_value = "10", help_heading = FAULTS)]
     #[arg(value_parser = parse_duration::<SECOND_NS>)]
     nemesis_interval: u64,
-    /// The mean latency between nodes, and to services.
-    #[arg(long, value_name = "MS", default_value = "0", help_heading = FAULTS)]
+    /// The mean latency between nodes, and to services; a plain number is milliseconds.
+    #[arg(long, value_name = "DURATION", default_value = "0", help_heading = FAULTS)]
     #[arg(value_parser = parse_duration::<MILLISECOND_NS>)]
     latency: u64,
     /// How it varies: constant, uniform or exponential.
@@ -234,7 +234,10 @@ fn parse_duration<const UNIT_NS: u64>(text: &str) -> Result<u64, String> {
     let units = text.parse::<f64>().ok().filter(|units| units.is_finite() && *units >= 0.0);
     units
         .map(|units| (units * UNIT_NS as f64).round() as u64)
-        .ok_or_else(|| "write a number, such as 10 or 0.5".into())
+        .or_else(|| front::parse_time::parse_duration(text).ok()?.checked_mul(MILLISECOND_NS))
+        .ok_or_else(|| {
+            "write a number, such as 10 or 0.5, or a duration, such as 500ms or 2m".into()
+        })
 }
 
 fn parse_availability(text: &str) -> Result<f64, String> {

@@ -32,7 +32,7 @@ const ACKS: [&str; 3] = ["leader", "majority", "all"];
 Examples:
   archipel bench redis levels
   archipel bench redis levels --reads strong,eventual --duration 10s
-  archipel bench redis levels --delay 100ms    starts three nodes with this delay")]
+  archipel bench redis levels --delay 100ms    starts its own three nodes")]
 pub(crate) struct LevelsOptions {
     /// The consistency levels of the reads.
     #[arg(

@@ -37,7 +37,7 @@ const LAYERS: &[Layer] = &[
     },
     Layer {
         name: "command",
-        place: "cli/src/arguments.rs",
+        place: "cli/src/arguments/mod.rs",
         has_row: |system, _| Arguments::command().find_subcommand(system).is_some(),
         exceptions: &[
             ("bank", "`archipel shop` runs it"),
