@@ -2,21 +2,24 @@
 
 use book::{Answers, Choice, Exercise, Language, Task, exercises};
 use clap::Args;
+use course::{Lab, labs};
+use maelstrom::translate;
 use serde_json::json;
 
 use crate::{
+    course_progress::CourseProgress,
     exit::{CommandError, CommandResult, Exit},
     learn,
     table::{Table, print_json},
 };
 
-/// Do the exercises of the course: predict what a cluster does, or break one that has a bug.
+/// Do the exercises of the course: predict what a cluster does, break one that has a bug, or build one.
 ///
 /// `archipel learn` has the same exercises, next to the pages that explain them.
 #[derive(Args, Debug)]
 #[command(after_help = "\
 Examples:
-  archipel exercise                      lists all exercises
+  archipel exercise                      lists all labs and exercises, and which you have solved
   archipel exercise frozen-leader        shows one
   archipel exercise frozen-leader 2      checks your answer
   archipel exercise someone-elses-task --actions 1000:write:0@1,1700:pause:1
@@ -51,7 +54,12 @@ pub(crate) fn run(options: &ExerciseOptions) -> CommandResult {
         list(language, options.json);
         return Ok(Exit::Success);
     };
-    let exercise = exercises().iter().find(|exercise| exercise.id == *name).ok_or_else(|| {
+    let exercise = exercises().iter().find(|exercise| exercise.id == *name);
+    if let Some(lab) = Lab::named(name).filter(|_| exercise.is_none()) {
+        describe_lab(lab, language, options.json);
+        return Ok(Exit::Success);
+    }
+    let exercise = exercise.ok_or_else(|| {
         CommandError::usage(format!(
             "There is no exercise `{name}`. `archipel exercise` lists them all."
         ))
@@ -76,6 +84,9 @@ pub(crate) fn run(options: &ExerciseOptions) -> CommandResult {
             ));
         }
     };
+    if attempt.is_solved {
+        CourseProgress::update(|progress| progress.set_solved(&exercise.id));
+    }
     if options.json {
         print_json(
             &json!({ "exercise": exercise.id, "solved": attempt.is_solved, "text": attempt.text }),
@@ -94,26 +105,51 @@ const fn kind(task: &Task, language: Language) -> &'static str {
 }
 
 fn list(language: Language, wants_json: bool) {
+    let progress = CourseProgress::load();
+    let of_exercises = exercises().iter().map(|exercise| {
+        let kind = Language::ALL.map(|language| kind(&exercise.task, language));
+        (&*exercise.id, &*exercise.chapter, kind, exercise.title.get(language))
+    });
+    let of_labs = labs().map(|lab| {
+        let chapter = lab.page.split('/').next().unwrap_or_default();
+        (lab.name, chapter, ["build", "construire"], language.choose(lab.title))
+    });
+    let all: Vec<_> = of_exercises.chain(of_labs).collect();
     if wants_json {
-        let all = exercises().iter().map(|exercise| {
-            json!({
-                "name": exercise.id,
-                "chapter": exercise.chapter,
-                "kind": kind(&exercise.task, Language::English),
-                "title": exercise.title.get(language),
-            })
-        });
-        print_json(&all.collect());
-        return;
+        let to_json = |(name, chapter, [kind, _], title): (&str, &str, [&str; 2], &str)| json!({ "name": name, "chapter": chapter, "kind": kind, "title": title, "solved": progress.is_solved(name) });
+        return print_json(&all.into_iter().map(to_json).collect());
     }
-    let mut table = Table::new(
-        &[["name", "nom"], ["kind", "type"], ["title", "titre"]].map(|name| language.choose(name)),
-    );
-    for exercise in exercises() {
-        let kind = kind(&exercise.task, language).to_owned();
-        table.add_row(vec![exercise.id.clone(), kind, exercise.title.get(language).to_owned()]);
+    let head = [["name", "nom"], ["kind", "type"], ["solved", "réussi"], ["title", "titre"]];
+    let mut table = Table::new(&head.map(|name| language.choose(name)));
+    for (name, _, kind, title) in &all {
+        let solved = if progress.is_solved(name) { language.choose(["yes", "oui"]) } else { "" };
+        table.add_row([name, language.choose(*kind), solved, title].map(str::to_owned).into());
     }
     table.print();
+    let solved = all.iter().filter(|(name, ..)| progress.is_solved(name)).count();
+    let (count, labs, labs_solved) =
+        (all.len(), labs().count(), labs().filter(|lab| progress.is_solved(lab.name)).count());
+    let summary = translate!(
+        language,
+        "You have solved {solved} of {count}, among them {labs_solved} of {labs} labs.",
+        "Vous en avez réussi {solved} sur {count}, dont {labs_solved} TP sur {labs}."
+    );
+    println!("\n{summary}");
+}
+
+fn describe_lab(lab: &Lab, language: Language, wants_json: bool) {
+    let (name, page, heading) = (lab.name, lab.page, lab.heading(language));
+    if wants_json {
+        return print_json(
+            &json!({ "name": name, "title": language.choose(lab.title), "page": page }),
+        );
+    }
+    let text = translate!(
+        language,
+        "Read the task:  archipel learn {page}\nBegin:          archipel lab new {name} --python",
+        "Lire l'énoncé :  archipel learn {page}\nCommencer :      archipel lab new {name} --python"
+    );
+    println!("{heading}\n\n{text}");
 }
 
 fn describe(exercise: &Exercise, language: Language, wants_json: bool) -> CommandResult<()> {

@@ -1,12 +1,12 @@
 //! `archipel learn`: the course. Its figures are the cluster of `archipel play`.
 
-use std::{env, path::PathBuf};
+use std::{env, net::TcpListener, path::PathBuf};
 
 use book::{Language, site_file, site_files};
 use clap::Args;
 
 use crate::{
-    exit::{CommandResult, Exit},
+    exit::{CommandError, CommandResult, Exit},
     play::{self, Runs, ServedFile, Site},
 };
 
@@ -21,8 +21,12 @@ const PLAY: &str = "play/";
 Examples:
   archipel learn
   archipel learn --lang fr
+  archipel learn queue-labs/echo
   archipel learn --out site    writes the course to a folder for any web server")]
 pub(crate) struct LearnOptions {
+    /// The page to open, such as queue-labs/echo.
+    #[arg(value_name = "PAGE", conflicts_with = "out")]
+    page: Option<String>,
     /// The port on this machine; 0 chooses a free one.
     #[arg(long, value_name = "PORT", default_value_t = 7500)]
     port: u16,
@@ -54,14 +58,26 @@ pub(crate) fn run(options: &LearnOptions) -> CommandResult {
         return Ok(Exit::Success);
     }
     let language = language(options.lang.as_deref()).tag();
+    let page = options
+        .page
+        .as_ref()
+        .map_or_else(String::new, |page| format!("{}.html", page.trim_end_matches(".html")));
+    if !page.is_empty() && site_file(&format!("{language}/{page}")).is_none() {
+        return Err(CommandError::usage(format!(
+            "The course has no page {page}. `archipel learn` opens its contents."
+        )));
+    }
+    // A failed lab names a page, and the course is often open already.
+    let is_taken = !page.is_empty() && TcpListener::bind(("127.0.0.1", options.port)).is_err();
+    let port = if is_taken { 0 } else { options.port };
     let site = if play::pages().is_some() {
         Site { find: |name| find(name, play::file_with_modules), runs: None }
     } else {
         let runs = Some(Runs::new());
         Site { find: |name| find(name, play::file_without_modules), runs }
     };
-    play::serve_and_open(site, options.port, !options.no_open, |port| {
-        let page = format!("http://127.0.0.1:{port}/{language}/");
+    play::serve_and_open(site, port, !options.no_open, |port| {
+        let page = format!("http://127.0.0.1:{port}/{language}/{page}");
         println!("The course is at {page}\nStop with Ctrl-C.");
         page
     })

@@ -8,6 +8,7 @@ mod chat;
 mod check;
 mod cluster;
 mod completions;
+mod course_progress;
 mod dht;
 mod docs;
 mod doctor;

@@ -1,6 +1,7 @@
 //! `archipel lab`: runs anybody's program under faults, and judges it. `docs/lab.md` is the manual.
 //!
 //! ```text
+//!   course                           the labs of the course: `new`, `check`, `hint` and `solution`
 //!   program_options  run_options     which programs run; Maelstrom's options and ours
 //!   test ─▶ search ─▶ summary        many seeds, and a failure repeated and shrunk; the result for people or as JSON
 //!   play                             one run in the player
@@ -9,6 +10,7 @@
 //! ```
 
 mod compose;
+mod course;
 mod play;
 mod program_options;
 mod run_options;
@@ -24,9 +26,13 @@ use clap::Subcommand;
 
 use crate::exit::CommandResult;
 
-/// Test your own program, in any language, under faults. It speaks the protocol of Jepsen's Maelstrom.
+/// Build the systems of the course yourself, or test any program under faults, as Jepsen's Maelstrom does.
 #[derive(Debug, Subcommand)]
 pub(crate) enum LabCommand {
+    New(course::starter::NewOptions),
+    Check(Box<course::check::CheckOptions>),
+    Hint(course::starter::HintOptions),
+    Solution(course::starter::SolutionOptions),
     Test(Box<test::TestOptions>),
     Play(Box<play::PlayOptions>),
     Serve(Box<serve::ServeOptions>),
@@ -37,6 +43,10 @@ pub(crate) enum LabCommand {
 /// Runs a subcommand of `archipel lab`.
 pub(crate) fn run(command: &LabCommand) -> CommandResult {
     match command {
+        LabCommand::New(options) => course::starter::new(options),
+        LabCommand::Check(options) => course::check::run(options),
+        LabCommand::Hint(options) => course::starter::hint(options),
+        LabCommand::Solution(options) => course::starter::solution(options),
         LabCommand::Test(options) => test::run(options),
         LabCommand::Play(options) => play::run(options),
         LabCommand::Serve(options) => crate::block_on(serve::run(options)),

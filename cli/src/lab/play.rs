@@ -3,10 +3,13 @@
 use std::sync::Arc;
 
 use clap::Args;
-use maelstrom::{options::Options, playback::LabSession};
+use maelstrom::{options::Options, playback::LabSession, report::Report};
 use play::address_hash;
 
-use super::{run_options::RunOptions, search::Runner};
+use super::{
+    run_options::{RunOptions, Setup},
+    search::Runner,
+};
 use crate::{
     exit::{CommandError, CommandResult},
     play::{Runs, Session, Site, file_without_modules, serve_and_open},
@@ -27,6 +30,13 @@ Examples:
 pub(crate) struct PlayOptions {
     #[command(flatten)]
     run: RunOptions,
+    #[command(flatten)]
+    page: PageOptions,
+}
+
+/// Where the player is served.
+#[derive(Args, Debug)]
+pub(super) struct PageOptions {
     /// The port on this machine; 0 chooses a free one.
     #[arg(long, value_name = "PORT", default_value_t = 7400, help_heading = "Page")]
     port: u16,
@@ -44,7 +54,6 @@ impl Session for LabSession {
 /// Runs the command.
 pub(super) fn run(options: &PlayOptions) -> CommandResult {
     let setup = options.run.setup(10)?;
-    let scenario = LabSession::scenario(&setup.options, setup.seed);
     let watched = if setup.options.is_real_time {
         let progress = Progress::new(false);
         progress.show("Running by the wall clock …");
@@ -55,19 +64,28 @@ pub(super) fn run(options: &PlayOptions) -> CommandResult {
         None
     };
     let run_options = options.run.clone();
+    let command = move |options: &Options, seed| run_options.command_line("test", options, seed);
+    serve_run(setup, watched, command, &options.page)
+}
+
+/// Serves the player. It runs the programs, unless it can only watch a report. `command` says how to repeat a run.
+pub(super) fn serve_run(
+    setup: Setup,
+    watched: Option<Arc<Report>>,
+    command: impl Fn(&Options, u64) -> String + Clone + Send + Sync + 'static,
+    options: &PageOptions,
+) -> CommandResult {
+    let scenario = LabSession::scenario(&setup.options, setup.seed);
     let runs = Runs::of_sessions(move || {
-        let (mut runner, watched, run_options) =
-            (Runner::new(setup.programs.clone()), watched.clone(), run_options.clone());
+        let (mut runner, watched) = (Runner::new(setup.programs.clone()), watched.clone());
         let run = move |options: &Options, seed| {
             watched.clone().map_or_else(|| runner.run(options, seed).map(Arc::new), Ok)
         };
-        let command =
-            move |options: &Options, seed| run_options.command_line("test", options, seed);
         Box::new(LabSession::new(
             setup.options.clone(),
             setup.seed,
             Box::new(run),
-            Box::new(command),
+            Box::new(command.clone()),
         ))
     });
     serve_and_open(

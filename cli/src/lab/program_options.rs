@@ -57,7 +57,7 @@ pub(crate) fn choose_time(programs: &[Program], wish: TimeWish) -> bool {
 }
 
 /// A word for a POSIX shell.
-fn quote(word: &str) -> String {
+pub(super) fn quote(word: &str) -> String {
     let is_plain =
         |character: char| character.is_ascii_alphanumeric() || "-_./,:=+@%".contains(character);
     if !word.is_empty() && word.chars().all(is_plain) {

@@ -3,6 +3,7 @@
 use clap::{Args, builder::PossibleValuesParser};
 use maelstrom::{
     explain::format_time,
+    language::Language,
     scenes::{Event, Outcome, SUITES, Scene, Stop, Suite},
     turn::Nodes,
 };
@@ -78,8 +79,7 @@ pub(super) fn run(options: &ScenesOptions) -> CommandResult {
     let mut nodes = options.nodes()?;
     let mut played = Vec::new();
     for scene in &scenes {
-        let mut outcome =
-            scene.play(nodes.as_mut(), options.seed, maelstrom::language::Language::English);
+        let mut outcome = scene.play(nodes.as_mut(), options.seed, Language::English);
         if !options.json {
             print_scene(scene, &outcome, options.verbose);
         }
@@ -154,7 +154,9 @@ impl ScenesOptions {
         }
         text += &match stop {
             Stop::Broken(rule) => format!("\nThe rule: {}", rule.text[0]),
-            Stop::Misbehaviour(misbehaviour) => format!("\n{}", misbehaviour.explain()),
+            Stop::Misbehaviour(misbehaviour) => {
+                format!("\n{}", misbehaviour.explain(Language::English))
+            }
         };
         format!("{text}\n\nTo repeat it and see every message:\n  {}", self.repeat_command(scene))
     }
@@ -176,31 +178,40 @@ impl ScenesOptions {
             result["failure"] = failure;
         }
         if self.verbose {
-            result["transcript"] = outcome.transcript.iter().map(event_to_json).collect();
+            result["transcript"] = outcome.transcript.iter().filter_map(event_to_json).collect();
         }
         result
     }
 }
 
-fn event_to_json((at_ns, event): &(u64, Event)) -> Value {
-    match event {
+fn event_to_json((at_ns, event): &(u64, Event)) -> Option<Value> {
+    Some(match event {
         Event::Told(sentence) => json!({ "timeNs": at_ns, "story": sentence }),
         Event::Logged(line) => json!({ "timeNs": at_ns, "log": line }),
         Event::Received(message) | Event::Sent(message) => {
             json!({ "timeNs": at_ns, "src": message.src, "dest": message.dest, "body": message.body })
         }
-    }
+        Event::Shown(_) | Event::Started(_) | Event::PowerCut(_) => return None,
+    })
 }
 
-fn print_scene(scene: &Scene, outcome: &Outcome, is_verbose: bool) {
-    for (at_ns, event) in outcome.transcript.iter().filter(|_| is_verbose) {
+/// Prints every message of a scene, its story, and what the node wrote to standard error.
+pub(super) fn print_transcript(outcome: &Outcome) {
+    for (at_ns, event) in &outcome.transcript {
         let line = match event {
             Event::Told(sentence) => format!("-- {sentence}"),
             Event::Received(message) => format!("from {:<4} {}", message.src, message.body),
             Event::Sent(message) => format!("to   {:<4} {}", message.dest, message.body),
             Event::Logged(line) => format!("log       {line}"),
+            Event::Shown(_) | Event::Started(_) | Event::PowerCut(_) => continue,
         };
         println!("{:>10}  {}", format_time(*at_ns), escape_line(&line));
+    }
+}
+
+fn print_scene(scene: &Scene, outcome: &Outcome, is_verbose: bool) {
+    if is_verbose {
+        print_transcript(outcome);
     }
     let verdict = if outcome.stop.is_none() { "ok" } else { "FAILED" };
     println!("{verdict:<6}  {:<20}  {}", scene.name, scene.summary[0]);
@@ -213,7 +224,7 @@ fn list(suite: &Suite, scenes: &[&Scene], is_json: bool) {
     if is_json {
         let to_json = |(group, scene): (&str, &Scene)| {
             let Scene { name, node_count, summary, .. } = scene;
-            json!({ "name": name, "group": group, "nodeCount": node_count, "summary": summary })
+            json!({ "name": name, "group": group, "nodeCount": node_count, "summary": summary[0] })
         };
         return print_json(&json!({ "scenes": chosen.map(to_json).collect::<Vec<_>>() }));
     }

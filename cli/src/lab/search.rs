@@ -27,8 +27,6 @@ use crate::{
     progress::Progress,
 };
 
-/// How long shrinking may take. The rest of the promised 30 seconds is left for the turn and the check under way.
-const SHRINK_TIME: Duration = Duration::from_secs(28);
 /// How often a long run shows its progress.
 const PROGRESS_INTERVAL: Duration = Duration::from_millis(200);
 
@@ -93,8 +91,22 @@ impl Runner {
     }
 }
 
+/// Which seeds run, and how.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Search {
+    /// The number of seeds.
+    pub(super) count: u64,
+    /// The distance between them.
+    pub(super) step: u64,
+    /// The number of threads.
+    pub(super) jobs: u64,
+    /// How long a failure may be shrunk, if at all.
+    pub(super) shrink_time: Option<Duration>,
+}
+
 /// The seeds that several threads share.
-struct Search<'a> {
+struct Seeds<'a> {
+    step: u64,
     setup: &'a Setup,
     progress: &'a Progress,
     count: u64,
@@ -107,7 +119,7 @@ struct Search<'a> {
     chosen: Mutex<Option<((u8, u64), Report)>>,
 }
 
-impl Search<'_> {
+impl Seeds<'_> {
     fn work(&self) -> Result<(), String> {
         let mut runner = Runner::new(self.setup.programs.clone());
         loop {
@@ -116,7 +128,8 @@ impl Search<'_> {
             if !is_needed() {
                 return Ok(());
             }
-            let (seed, mut shown_at) = (self.setup.seed.wrapping_add(number), Instant::now());
+            let (seed, mut shown_at) =
+                (self.setup.seed.wrapping_add(number * self.step), Instant::now());
             self.show_progress(None);
             let goes_on = |now_ns| {
                 if self.count == 1
@@ -168,49 +181,49 @@ impl Search<'_> {
     }
 }
 
-/// Runs `count` seeds in `jobs` threads, and examines the first failure.
-pub(super) fn search(
-    setup: &Setup,
-    count: u64,
-    jobs: u64,
-    shrinks: bool,
-    progress: &Progress,
-) -> CommandResult<Outcome> {
-    let [begun, ended, needed] = [0, 0, count].map(AtomicU64::new);
-    let search = Search { setup, progress, count, begun, ended, needed, chosen: Mutex::new(None) };
-    thread::scope(|scope| {
-        let workers: Vec<_> = (0..jobs.min(count)).map(|_| scope.spawn(|| search.work())).collect();
-        workers.into_iter().try_for_each(|worker| worker.join().expect("a run does not panic"))
-    })
-    .map_err(CommandError::usage)?;
-    let chosen = search.chosen.into_inner().unwrap_or_else(PoisonError::into_inner);
-    let (_, report) = chosen.expect("at least one seed has run");
-    let mut outcome =
-        Outcome { report, runs: search.needed.into_inner(), repetition: None, shrunk: None };
-    // A program that hangs or floods would only do that again, and its limit is not reached at the same message.
-    let is_by_limit =
-        |failure: &Failure| matches!(failure.rule(), "hang" | "flood" | "memory" | "fork");
-    if !setup.options.is_real_time
-        && outcome.report.failure.as_ref().is_some_and(|failure| !is_by_limit(failure))
-    {
-        examine(setup, &mut outcome, shrinks, progress).map_err(CommandError::usage)?;
+impl Search {
+    /// Runs the seeds, beginning with that of `setup`, and examines the first failure.
+    pub(super) fn run(self, setup: &Setup, progress: &Progress) -> CommandResult<Outcome> {
+        let Self { count, step, jobs, shrink_time } = self;
+        let [begun, ended, needed] = [0, 0, count].map(AtomicU64::new);
+        let search =
+            Seeds { step, setup, progress, count, begun, ended, needed, chosen: Mutex::new(None) };
+        thread::scope(|scope| {
+            let workers: Vec<_> =
+                (0..jobs.min(count)).map(|_| scope.spawn(|| search.work())).collect();
+            workers.into_iter().try_for_each(|worker| worker.join().expect("a run does not panic"))
+        })
+        .map_err(CommandError::usage)?;
+        let chosen = search.chosen.into_inner().unwrap_or_else(PoisonError::into_inner);
+        let (_, report) = chosen.expect("at least one seed has run");
+        let mut outcome =
+            Outcome { report, runs: search.needed.into_inner(), repetition: None, shrunk: None };
+        // A program that hangs or floods would only do that again, and its limit is not reached at the same message.
+        let is_by_limit =
+            |failure: &Failure| matches!(failure.rule(), "hang" | "flood" | "memory" | "fork");
+        if !setup.options.is_real_time
+            && outcome.report.failure.as_ref().is_some_and(|failure| !is_by_limit(failure))
+        {
+            examine(setup, &mut outcome, shrink_time, progress).map_err(CommandError::usage)?;
+        }
+        progress.clear();
+        Ok(outcome)
     }
-    progress.clear();
-    Ok(outcome)
 }
 
 fn examine(
     setup: &Setup,
     outcome: &mut Outcome,
-    shrinks: bool,
+    shrink_time: Option<Duration>,
     progress: &Progress,
 ) -> Result<(), String> {
     let (first, mut runner) = (&outcome.report, Runner::new(setup.programs.clone()));
     progress.show(&format!("Seed {} is invalid. Running it again …", first.seed));
     let second = runner.run(&first.options, first.seed)?;
     if let Some(messages) = first.first_difference(&second) {
-        let describe =
-            |sent: &SentMessage| format!("{}  {}", format_time(sent.sent_ns), sent.describe());
+        let describe = |sent: &SentMessage| {
+            format!("{}  {}", format_time(sent.sent_ns), sent.describe(first.options.language))
+        };
         let texts =
             messages.map(|message| message.map_or_else(|| "no more messages".to_owned(), describe));
         outcome.repetition = Some(Repetition::Differs(texts));
@@ -218,8 +231,8 @@ fn examine(
     }
     outcome.repetition = Some(Repetition::Same);
     // A run with chosen requests was shrunk before.
-    if shrinks && first.options.requests == Selection::All {
-        let (deadline, mut attempts) = (Instant::now() + SHRINK_TIME, 0);
+    if let Some(shrink_time) = shrink_time.filter(|_| first.options.requests == Selection::All) {
+        let (deadline, mut attempts) = (Instant::now() + shrink_time, 0);
         let shrunk = shrink(second, |options| {
             attempts += 1;
             progress.show(&format!(

@@ -1,11 +1,11 @@
 //! `archipel lab test`: runs a program with random requests and faults, and judges what its clients saw.
 
-use std::{num::NonZero, thread};
+use std::{num::NonZero, thread, time::Duration};
 
 use clap::Args;
 use maelstrom::{explain::format_time, report::Report, trace::Event};
 
-use super::{run_options::RunOptions, search::search, summary::Summary};
+use super::{run_options::RunOptions, search::Search, summary::Summary};
 use crate::{
     exit::{CommandResult, Exit},
     progress::Progress,
@@ -13,6 +13,8 @@ use crate::{
 };
 
 const OUTPUT: &str = "Output";
+/// How long shrinking may take. The rest of the promised 30 seconds is left for the turn and the check under way.
+const SHRINK_TIME: Duration = Duration::from_secs(28);
 
 /// Run your program as a cluster, with random requests and faults, and judge it.
 ///
@@ -63,15 +65,16 @@ pub(super) fn run(options: &TestOptions) -> CommandResult {
     let processors = thread::available_parallelism().map_or(1, |count| count.get() as u64);
     let jobs =
         options.jobs.map_or(if setup.options.is_real_time { 1 } else { processors }, NonZero::get);
-    let outcome = search(
-        &setup,
-        options.seeds.get(),
-        jobs,
-        !options.no_shrink,
-        &Progress::new(options.json),
-    )?;
+    let shrink_time = (!options.no_shrink).then_some(SHRINK_TIME);
+    let search = Search { count: options.seeds.get(), step: 1, jobs, shrink_time };
+    let outcome = search.run(&setup, &Progress::new(options.json))?;
     let summary = Summary { outcome: &outcome, first_seed: setup.seed, run_options: &options.run };
-    print_log(summary.smallest(), options);
+    let logged = Logged {
+        stderr: options.log_stderr,
+        sent: options.log_net_send,
+        received: options.log_net_recv,
+    };
+    print_log(summary.smallest(), logged, |line| eprintln!("{line}"));
     if options.json {
         print_json(&summary.to_json());
     } else {
@@ -84,25 +87,32 @@ pub(super) fn run(options: &TestOptions) -> CommandResult {
     })
 }
 
-/// Prints the lines that the `--log` options ask for, on standard error.
-fn print_log(report: &Report, options: &TestOptions) {
+/// Which lines of a run are printed.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Logged {
+    pub(super) stderr: bool,
+    pub(super) sent: bool,
+    pub(super) received: bool,
+}
+
+/// Passes these lines to `write`, escaped and with their times.
+pub(super) fn print_log(report: &Report, logged: Logged, write: fn(&str)) {
     for step in &report.trace.steps {
-        let print =
-            |line: String| eprintln!("{:>10}  {}", format_time(step.at_ns), escape_line(&line));
+        let print = |line: String| {
+            write(&format!("{:>10}  {}", format_time(step.at_ns), escape_line(&line)))
+        };
         if let Event::Turn(node, input) = step.event {
             if let Some(message) =
-                input.filter(|_| options.log_net_recv).map(|number| &report.trace.messages[number])
+                input.filter(|_| logged.received).map(|number| &report.trace.messages[number])
             {
                 print(format!("n{node} gets from {}: {}", message.from, message.body));
             }
             step.log
                 .iter()
-                .filter(|_| options.log_stderr)
+                .filter(|_| logged.stderr)
                 .for_each(|line| print(format!("n{node}: {line}")));
         }
-        for message in
-            report.trace.messages[step.sent.clone()].iter().filter(|_| options.log_net_send)
-        {
+        for message in report.trace.messages[step.sent.clone()].iter().filter(|_| logged.sent) {
             print(format!("{} sends to {}: {}", message.from, message.to, message.body));
         }
     }

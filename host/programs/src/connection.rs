@@ -11,7 +11,9 @@ use std::{
 };
 
 use maelstrom::{
+    language::Language,
     message::{LAB, Message},
+    translate,
     turn::{Misbehaviour, Output},
 };
 use rustix::{
@@ -37,7 +39,7 @@ const QUOTE_CHARACTERS_MAX: usize = 120;
 struct Stream {
     /// `None` once the node has closed it.
     pipe: Option<File>,
-    name: &'static str,
+    name: [&'static str; 2],
     buffer: Vec<u8>,
     /// Where the next line begins, and how far there is no line break after that.
     line_start: usize,
@@ -46,7 +48,7 @@ struct Stream {
 }
 
 impl Stream {
-    fn new(pipe: OwnedFd, name: &'static str, limits: &Limits) -> Self {
+    fn new(pipe: OwnedFd, name: [&'static str; 2], limits: &Limits) -> Self {
         let (pipe, allowance) = (Some(without_blocking(pipe)), Allowance::new(limits.burst_bytes));
         Self { pipe, name, buffer: Vec::new(), line_start: 0, searched: 0, allowance }
     }
@@ -90,14 +92,19 @@ impl Stream {
     }
 
     /// Says what is wrong if the stream has written too much.
-    fn charge(&mut self, bytes: u64, limits: &Limits) -> Option<String> {
-        let (name, length) = (self.name, self.rest().len() as u64);
+    fn charge(&mut self, bytes: u64, limits: &Limits, language: Language) -> Option<String> {
+        let (name, length) = (language.choose(self.name), self.rest().len() as u64);
         if length > limits.burst_bytes / 2 {
             let size = size_text(limits.burst_bytes / 2);
-            return Some(format!("has written more than {size} to {name} without a line break."));
+            return Some(translate!(
+                language,
+                "has written more than {size} to {name} without a line break.",
+                "a écrit plus de {size} sur {name} sans retour à la ligne."
+            ));
         }
         (!self.allowance.spend(bytes))
-            .then(|| format!("floods {name}: it writes far more than its input explains. Does it print in a loop?"))
+            .then(|| {
+translate!(language, "floods {name}: it writes far more than its input explains. Does it print in a loop?", "inonde {name} : il écrit bien plus que ses entrées ne l'expliquent. Affiche-t-il en boucle ?")})
     }
 }
 
@@ -111,6 +118,7 @@ fn without_blocking(pipe: OwnedFd) -> File {
 pub(crate) struct Connection {
     pub(crate) process: Process,
     pub(crate) limits: Limits,
+    pub(crate) language: Language,
     node: usize,
     stdin: Option<File>,
     unsent: VecDeque<u8>,
@@ -140,12 +148,21 @@ impl Connection {
         Ok(Self {
             process,
             limits: program.limits,
+            language: program.explains_in,
             node,
             stdin: Some(without_blocking(pipes.stdin.into())),
             unsent: VecDeque::new(),
             sent_bytes: 0,
-            stdout: Stream::new(pipes.stdout.into(), "standard output", &program.limits),
-            stderr: Stream::new(pipes.stderr.into(), "standard error", &program.limits),
+            stdout: Stream::new(
+                pipes.stdout.into(),
+                ["standard output", "la sortie standard"],
+                &program.limits,
+            ),
+            stderr: Stream::new(
+                pipes.stderr.into(),
+                ["standard error", "la sortie d'erreur"],
+                &program.limits,
+            ),
             scratch: vec![0; READ_BYTES],
             output: Output::default(),
             time_ns: 0,
@@ -233,7 +250,11 @@ impl Connection {
     pub(crate) fn read_lines(&mut self) -> Result<Vec<Vec<u8>>, Misbehaviour> {
         let bytes = self.stdout.read(&mut self.scratch) as u64;
         let lines: Vec<_> = std::iter::from_fn(|| self.stdout.next_line()).collect();
-        match self.stdout.charge(bytes + Allowance::LINE_BYTES * lines.len() as u64, &self.limits) {
+        match self.stdout.charge(
+            bytes + Allowance::LINE_BYTES * lines.len() as u64,
+            &self.limits,
+            self.language,
+        ) {
             Some(excess) => Err(self.blame("flood", &excess)),
             None => Ok(lines),
         }
@@ -242,7 +263,7 @@ impl Connection {
     /// Reads what standard error holds now.
     pub(crate) fn read_log(&mut self) -> Result<(), Misbehaviour> {
         let bytes = self.collect_log();
-        match self.stderr.charge(bytes, &self.limits) {
+        match self.stderr.charge(bytes, &self.limits, self.language) {
             Some(excess) => Err(self.blame("flood", &excess)),
             None => Ok(()),
         }
@@ -277,18 +298,8 @@ impl Connection {
 
     /// Adds a line of standard output to the node's output. Returns the body if it is an `idle` message.
     pub(crate) fn accept(&mut self, line: &[u8]) -> Result<Option<Value>, Misbehaviour> {
-        let mut message = Message::parse(line).map_err(|error| {
-            let text = match line.trim_ascii() {
-                [] => "an empty line to standard output".to_owned(),
-                _ => format!("`{}` to standard output, but {error}", quote(line)),
-            };
-            let advice = if line.starts_with(b"{'") {
-                "JSON needs double quotes: print `json.dumps(message)`."
-            } else {
-                "Write one message to a line there, and everything else to standard error."
-            };
-            self.blame("bad-line", &format!("has written {text}. {advice}"))
-        })?;
+        let mut message = Message::parse(line)
+            .map_err(|error| self.blame("bad-line", &error.blame(&quote(line), self.language)))?;
         match (message.dest == LAB, message.kind()) {
             (false, _) => self.output.messages.push(message),
             (true, "show") => self.output.shown = Some(message.body["state"].take()),
@@ -336,27 +347,45 @@ impl Connection {
     }
 
     fn blame_exit(&mut self, status: ExitStatus) -> Misbehaviour {
-        let how = match (status.code(), status.signal()) {
-            (Some(code), _) => format!("has exited with the code {code}"),
-            (None, signal) => format!("was ended by signal {}", signal.unwrap_or_default()),
+        let language = self.language;
+        let how = match (status.code(), status.signal().unwrap_or_default()) {
+            (Some(code), _) => translate!(
+                language,
+                "has exited with the code {code}",
+                "s'est terminé avec le code {code}"
+            ),
+            (None, signal) => translate!(
+                language,
+                "was ended by signal {signal}",
+                "a été arrêté par le signal {signal}"
+            ),
         };
-        self.blame("exit", &format!("{how}. A node must run until its standard input ends."))
+        let text = translate!(
+            language,
+            "{how}. A node must run until its standard input ends.",
+            "{how}. Un nœud doit tourner jusqu'à la fin de son entrée standard."
+        );
+        self.blame("exit", &text)
     }
 
     pub(crate) fn blame_missing_flush(&mut self, line: &[u8]) -> Misbehaviour {
-        let advice = "Flush standard output after each message.";
-        self.blame(
-            "no-flush",
-            &format!("has written `{}`, but has not flushed it. {advice}", quote(line)),
-        )
+        let line = quote(line);
+        let text = translate!(
+            self.language,
+            "has written `{line}`, but has not flushed it. Flush standard output after each message.",
+            "a écrit `{line}`, mais n'a pas vidé son tampon. Videz la sortie standard (`flush`) après chaque message."
+        );
+        self.blame("no-flush", &text)
     }
 
     pub(crate) fn blame_missing_line_break(&mut self, text: &[u8]) -> Misbehaviour {
-        let advice = "Each message must end with one.";
-        self.blame(
-            "bad-line",
-            &format!("has written `{}` without a line break. {advice}", quote(text)),
-        )
+        let line = quote(text);
+        let text = translate!(
+            self.language,
+            "has written `{line}` without a line break. Each message must end with one.",
+            "a écrit `{line}` sans retour à la ligne. Chaque message doit finir par un retour à la ligne."
+        );
+        self.blame("bad-line", &text)
     }
 
     /// Describes a misbehaviour. The node's name is put before `predicate`.

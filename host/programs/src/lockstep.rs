@@ -13,6 +13,7 @@ use std::time::{Duration, Instant};
 use maelstrom::{
     MILLISECOND_NS,
     message::Message,
+    translate,
     turn::{Clock, Misbehaviour, Nodes, Output},
 };
 use rustix::process::Signal;
@@ -245,16 +246,27 @@ impl Node {
             self.connection.await_line(STACK_TIMEOUT);
         }
         let advice = match (self.shim, is_computing) {
-            (Some(_), true) => {
-                "Look for an endless loop. If the loop waits for another thread, use --real-time."
-            }
-            (Some(_), false) => {
-                "It waits for something that has no virtual time, such as a socket: use --real-time."
-            }
-            (None, _) => "It must end each turn with an `idle` message to `lab`, and flush it.",
+            (Some(_), true) => [
+                "Look for an endless loop. If the loop waits for another thread, use --real-time.",
+                "Cherchez une boucle infinie. Si elle attend un autre thread, utilisez --real-time.",
+            ],
+            (Some(_), false) => [
+                "It waits for something that has no virtual time, such as a socket: use --real-time.",
+                "Il attend quelque chose qui n'a pas de temps virtuel, comme un socket : utilisez --real-time.",
+            ],
+            (None, _) => [
+                "It must end each turn with an `idle` message to `lab`, and flush it.",
+                "Il doit finir chaque tour par un message `idle` à `lab`, et vider son tampon.",
+            ],
         };
-        self.connection
-            .blame("hang", &format!("hangs: it {what} without ending its turn. {advice}"))
+        let language = self.connection.language;
+        let advice = language.choose(advice);
+        let text = translate!(
+            language,
+            "hangs: it {what} without ending its turn. {advice}",
+            "est bloqué : il ne finit pas son tour. {advice}"
+        );
+        self.connection.blame("hang", &text)
     }
 }
 

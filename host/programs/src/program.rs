@@ -28,6 +28,8 @@ const NODE_STRIPS_TYPES_BY_DEFAULT: (u32, u32) = (23, 6);
 pub struct Program {
     /// What each of its nodes may use.
     pub limits: Limits,
+    /// The language in which its misbehaviour is described.
+    pub explains_in: maelstrom::language::Language,
     /// The command as it was typed.
     name: String,
     executable: PathBuf,
@@ -58,6 +60,7 @@ impl Program {
         let limits = Limits::default();
         let mut program = Self {
             limits,
+            explains_in: maelstrom::language::Language::English,
             name,
             executable,
             arguments: all,
@@ -70,6 +73,27 @@ impl Program {
             program.inspect_interpreter(language)?;
         }
         Ok(program)
+    }
+
+    /// Writes files with these names into a temporary folder. The first one is the program.
+    ///
+    /// # Errors
+    /// A sentence that says why they cannot be written, or what is missing.
+    pub fn from_files(files: &[(&str, &[u8])]) -> Result<Self, String> {
+        let cannot_write =
+            |error| format!("The lab cannot write to {}: {error}.", env::temp_dir().display());
+        let workspace = Workspace::shared().map_err(cannot_write)?;
+        let folder = workspace.create_working_folder().map_err(cannot_write)?;
+        for (name, bytes) in files {
+            fs::write(folder.join(name), bytes).map_err(cannot_write)?;
+        }
+        Self::new(files.iter().take(1).map(|(name, _)| folder.join(name).into()).collect())
+    }
+
+    /// The major and minor version of its interpreter, if that is Python or Node.
+    #[must_use]
+    pub fn interpreter_version(&self) -> Option<(u32, u32)> {
+        self.interpreter.as_ref().map(|interpreter| interpreter.version)
     }
 
     fn inspect_interpreter(&mut self, language: Language) -> Result<(), String> {

@@ -4,6 +4,7 @@ use maelstrom::{
     language::Language,
     options::Options,
     scenes::{Scene, Suite},
+    translate,
 };
 
 use crate::labs;
@@ -67,6 +68,13 @@ impl Lab {
     #[must_use]
     pub fn number(&self) -> usize {
         1 + labs().position(|lab| lab.name == self.name).expect("every lab is in a part")
+    }
+
+    /// Its number, name and title in one line.
+    #[must_use]
+    pub fn heading(&self, language: Language) -> String {
+        let (number, name, title) = (self.number(), self.name, language.choose(self.title));
+        translate!(language, "Lab {number}, {name}: {title}", "TP {number}, {name} : {title}")
     }
 
     /// Its scenes, in the order in which they are played.

@@ -96,9 +96,7 @@ impl Lab {
     }
 
     fn header(&self, version: Version, language: Language) -> String {
-        let (number, name, title) = (self.number(), self.name, language.choose(self.title));
-        let first =
-            translate!(language, "Lab {number}, {name}: {title}", "TP {number}, {name} : {title}");
+        let first = self.heading(language);
         let Some(failure) = self.starter_failure.filter(|_| version == Version::Starter) else {
             return first;
         };

@@ -9,10 +9,12 @@ use serde_json::Value;
 use crate::{
     MILLISECOND_NS, SECOND_NS,
     history::{Operation, Outcome},
+    language::Language,
     message::abbreviate,
     report::{Failure, Report},
     run::LOG_END_LINES,
     trace::{Event, Fate, Party, SentMessage},
+    translate,
     turn::Misbehaviour,
     verdict::Violation,
 };
@@ -53,19 +55,40 @@ impl SentMessage {
 
     /// A sentence about it, and about what became of it.
     #[must_use]
-    pub fn describe(&self) -> String {
-        let Self { from, to, .. } = self;
+    pub fn describe(&self, language: Language) -> String {
+        let (Self { from, to, .. }, text) = (self, self.text());
         let sending = if self.is_copy {
-            format!("The network makes a copy of {} from {from} to {to}", self.text())
+            translate!(
+                language,
+                "The network makes a copy of {text} from {from} to {to}",
+                "Le réseau duplique {text}, de {from} à {to}"
+            )
         } else {
-            format!("{from} sends {} to {to}", self.text())
+            translate!(language, "{from} sends {text} to {to}", "{from} envoie {text} à {to}")
         };
         match self.fate {
-            Fate::Cut => format!("{sending}, but the link is cut."),
-            Fate::Lost => format!("{sending}, but the network loses it."),
-            Fate::Missed(_) => format!("{sending}, but {to} is down."),
+            Fate::Cut => translate!(
+                language,
+                "{sending}, but the link is cut.",
+                "{sending}, mais la liaison est coupée."
+            ),
+            Fate::Lost => translate!(
+                language,
+                "{sending}, but the network loses it.",
+                "{sending}, mais le réseau le perd."
+            ),
+            Fate::Missed(_) => translate!(
+                language,
+                "{sending}, but {to} is down.",
+                "{sending}, mais {to} est arrêté."
+            ),
             Fate::Delivered(at_ns) if at_ns > self.sent_ns + 10 * MILLISECOND_NS => {
-                format!("{sending}, which gets it at {}.", format_time(at_ns))
+                let time = format_time(at_ns);
+                translate!(
+                    language,
+                    "{sending}, which gets it at {time}.",
+                    "{sending}, qui le reçoit à {time}."
+                )
             }
             Fate::Delivered(_) | Fate::InFlight => format!("{sending}."),
         }
@@ -75,34 +98,41 @@ impl SentMessage {
 impl Operation {
     /// How it ended, as the end of a sentence: "gets read_ok {...}".
     #[must_use]
-    pub fn describe_outcome(&self) -> String {
-        match &self.outcome {
-            Outcome::Reply(body) => format!("gets {}", format_body(body)),
-            Outcome::Error { code, text } if text.is_empty() => format!("gets error {code}"),
+    pub fn describe_outcome(&self, language: Language) -> String {
+        let reply = match &self.outcome {
+            Outcome::Reply(body) => format_body(body),
             Outcome::Error { code, text } => {
-                format!("gets error {code} {}", abbreviate(&text.as_str().into(), 60))
+                let error = translate!(language, "error {code}", "l'erreur {code}");
+                if text.is_empty() {
+                    error
+                } else {
+                    format!("{error} {}", abbreviate(&text.as_str().into(), 60))
+                }
             }
-            Outcome::Timeout => "gets no reply".to_owned(),
-        }
+            Outcome::Timeout => return translate!(language, "gets no reply", "reste sans réponse"),
+        };
+        translate!(language, "gets {reply}", "reçoit {reply}")
     }
 
-    fn describe(&self, remark: &str) -> String {
+    fn describe(&self, remark: &str, language: Language) -> String {
         let (client, node, request) = (self.client + 1, self.node, format_body(&self.request));
         let has_waited = self.end.ns / MILLISECOND_NS > self.start.ns / MILLISECOND_NS;
-        let preposition = if self.outcome == Outcome::Timeout { "by" } else { "at" };
+        let prepositions =
+            if self.outcome == Outcome::Timeout { ["by", "jusqu'à"] } else { ["at", "à"] };
         let when = if has_waited {
-            format!(" {preposition} {}", format_time(self.end.ns))
+            format!(" {} {}", language.choose(prepositions), format_time(self.end.ns))
         } else {
             String::new()
         };
-        let remark = if remark.is_empty() {
-            String::new()
-        } else {
-            format!(": {}", remark.trim_end_matches('.'))
+        let remark = match remark.trim_end_matches('.') {
+            "" => String::new(),
+            remark => translate!(language, ": {remark}", " : {remark}"),
         };
-        format!(
-            "c{client} sends {request} to n{node}, and {}{when}{remark}.",
-            self.describe_outcome()
+        let outcome = self.describe_outcome(language);
+        translate!(
+            language,
+            "c{client} sends {request} to n{node}, and {outcome}{when}{remark}.",
+            "c{client} envoie {request} à n{node}, et {outcome}{when}{remark}."
         )
     }
 }
@@ -110,17 +140,21 @@ impl Operation {
 impl Event {
     /// A sentence about a fault, a repair or a crash that has lost records; `None` for other events.
     #[must_use]
-    pub fn describe_fault(&self) -> Option<String> {
+    pub fn describe_fault(&self, language: Language) -> Option<String> {
         match self {
-            Self::FaultStart(fault) => Some(fault.describe_start()),
-            Self::FaultEnd(fault) => Some(fault.describe_end()),
+            Self::FaultStart(fault) => Some(fault.describe_start(language)),
+            Self::FaultEnd(fault) => Some(fault.describe_end(language)),
             Self::Action(action) => Some(action.describe()),
-            Self::Crash(node, 1) => {
-                Some(format!("n{node} loses a record that it had not flushed."))
-            }
-            Self::Crash(node, lost @ 2..) => {
-                Some(format!("n{node} loses {lost} records that it had not flushed."))
-            }
+            Self::Crash(node, 1) => Some(translate!(
+                language,
+                "n{node} loses a record that it had not flushed.",
+                "n{node} perd un enregistrement qu'aucun `flush` n'avait rendu durable."
+            )),
+            Self::Crash(node, lost @ 2..) => Some(translate!(
+                language,
+                "n{node} loses {lost} records that it had not flushed.",
+                "n{node} perd {lost} enregistrements qu'aucun `flush` n'avait rendus durables."
+            )),
             _ => None,
         }
     }
@@ -137,16 +171,18 @@ fn quote_line(line: &str) -> String {
 impl Misbehaviour {
     /// Its sentence, the last input and the end of the log, in several lines.
     #[must_use]
-    pub fn explain(&self) -> String {
+    pub fn explain(&self, language: Language) -> String {
         let mut lines = vec![self.sentence.clone()];
         if let Some(input) = &self.last_input {
-            lines.extend([String::new(), "Its last input:".to_owned(), quote_line(input)]);
+            let title = translate!(language, "Its last input:", "Sa dernière entrée :");
+            lines.extend([String::new(), title, quote_line(input)]);
         }
         lines.push(String::new());
-        lines.push(
-            if self.log_end.is_empty() { "Its log is empty." } else { "The end of its log:" }
-                .to_owned(),
-        );
+        lines.push(if self.log_end.is_empty() {
+            translate!(language, "Its log is empty.", "Sa sortie d'erreur est vide.")
+        } else {
+            translate!(language, "The end of its log:", "La fin de sa sortie d'erreur :")
+        });
         lines.extend(self.log_end.iter().map(|line| quote_line(line)));
         lines.join("\n")
     }
@@ -158,7 +194,9 @@ impl Report {
     pub fn explain(&self) -> String {
         match &self.failure {
             None => String::new(),
-            Some(Failure::Misbehaviour(misbehaviour)) => misbehaviour.explain(),
+            Some(Failure::Misbehaviour(misbehaviour)) => {
+                misbehaviour.explain(self.options.language)
+            }
             Some(Failure::Violation(violation)) => {
                 let story = self
                     .story()
@@ -188,11 +226,12 @@ impl Report {
         let log: Vec<String> =
             steps.flat_map(|step| &step.log).map(|line| quote_line(line)).collect();
         let end = log[log.len().saturating_sub(LOG_END_LINES)..].join("\n");
+        let (node, client) = (silent.node, silent.client + 1);
         (!log.is_empty()).then(|| {
-            format!(
-                "The end of what n{} logged while c{} waited:\n{end}",
-                silent.node,
-                silent.client + 1
+            translate!(
+                self.options.language,
+                "The end of what n{node} logged while c{client} waited:\n{end}",
+                "La fin de la sortie d'erreur de n{node}, pendant que c{client} attendait :\n{end}"
             )
         })
     }
@@ -209,20 +248,25 @@ impl Report {
                 operation.start.ns,
                 self.requests[*index].message,
                 1,
-                operation.describe(remark),
+                operation.describe(remark, self.options.language),
             ));
         }
         let end_ns = violation.evidence.iter().map(|(index, _)| self.history[*index].end.ns).max();
         let steps =
             self.trace.steps.iter().take_while(|step| step.at_ns <= end_ns.unwrap_or(u64::MAX));
         let faults = steps.filter_map(|step| {
-            Some((step.at_ns, step.sent.start, 0, step.event.describe_fault()?))
+            Some((
+                step.at_ns,
+                step.sent.start,
+                0,
+                step.event.describe_fault(self.options.language)?,
+            ))
         });
         let faults: Vec<_> = faults.collect();
         lines.extend_from_slice(&faults[faults.len().saturating_sub(FAULTS_MAX)..]);
         for number in self.telling_messages(violation) {
             let message = &self.trace.messages[number];
-            lines.push((message.sent_ns, number, 1, message.describe()));
+            lines.push((message.sent_ns, number, 1, message.describe(self.options.language)));
         }
         lines.sort_by_key(|(ns, number, rank, _)| (*ns, *number, *rank));
         lines.into_iter().map(|(ns, _, _, text)| (ns, text)).collect()

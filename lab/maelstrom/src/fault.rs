@@ -7,8 +7,10 @@ use kernel::Rng;
 
 use crate::{
     MILLISECOND_NS,
+    language::Language,
     message::node_name,
     options::{Nemesis, Options},
+    translate,
 };
 
 /// Something that goes wrong for a while. Nodes are given by their indexes.
@@ -124,63 +126,121 @@ impl Fault {
 
     /// A sentence about its start.
     #[must_use]
-    pub fn describe_start(&self) -> String {
+    pub fn describe_start(&self, language: Language) -> String {
+        let nodes = self.list_nodes(language);
         match self {
-            Self::Split(side) => {
-                format!("A partition cuts {} off from the other nodes.", list(side))
-            }
-            Self::Ring(order) => {
-                format!(
-                    "A partition puts {} into a ring: each reaches only its nearest neighbours.",
-                    list(order)
+            Self::Split(_) => translate!(
+                language,
+                "A partition cuts {nodes} off from the other nodes.",
+                "Une partition isole {nodes} des autres nœuds."
+            ),
+            Self::Ring(_) => translate!(
+                language,
+                "A partition puts {nodes} into a ring: each reaches only its nearest neighbours.",
+                "Une partition dispose {nodes} en anneau : chacun ne joint que ses plus proches voisins."
+            ),
+            Self::OneWay(_, to) => {
+                let to = list(to, language);
+                translate!(
+                    language,
+                    "Messages from {nodes} to {to} are lost, but not those in the other direction.",
+                    "Les messages de {nodes} vers {to} sont perdus, mais pas ceux de l'autre sens."
                 )
             }
-            Self::OneWay(from, to) => {
-                format!(
-                    "Messages from {} to {} are lost, but not those in the other direction.",
-                    list(from),
-                    list(to)
-                )
+            Self::Loss(percent) => translate!(
+                language,
+                "The network begins to lose {percent} % of the messages.",
+                "Le réseau se met à perdre {percent} % des messages."
+            ),
+            Self::Duplicate(percent) => translate!(
+                language,
+                "The network begins to deliver {percent} % of the messages twice.",
+                "Le réseau se met à livrer deux fois {percent} % des messages."
+            ),
+            Self::Reorder(ms) => translate!(
+                language,
+                "The network begins to delay some messages by up to {ms} ms.",
+                "Le réseau se met à retarder certains messages, de {ms} ms au plus."
+            ),
+            Self::Pause(node) => {
+                translate!(language, "n{node} is paused.", "n{node} est suspendu.")
             }
-            Self::Loss(percent) => {
-                format!("The network begins to lose {percent} % of the messages.")
-            }
-            Self::Duplicate(percent) => {
-                format!("The network begins to deliver {percent} % of the messages twice.")
-            }
-            Self::Reorder(ms) => {
-                format!("The network begins to delay some messages by up to {ms} ms.")
-            }
-            Self::Pause(node) => format!("n{node} is paused."),
             Self::Skew(node, ms) => {
-                let direction = if *ms > 0 { "forward" } else { "back" };
-                format!("The wall clock of n{node} jumps {direction} by {} ms.", ms.unsigned_abs())
+                let directions = if *ms > 0 { ["forward", "avance"] } else { ["back", "recule"] };
+                let (direction, ms) = (language.choose(directions), ms.unsigned_abs());
+                translate!(
+                    language,
+                    "The wall clock of n{node} jumps {direction} by {ms} ms.",
+                    "L'horloge de n{node} {direction} de {ms} ms."
+                )
             }
-            Self::Kill(nodes) => format!("The power of {} fails.", list(nodes)),
+            Self::Kill(_) => translate!(
+                language,
+                "The power of {nodes} fails.",
+                "Le courant de {nodes} est coupé."
+            ),
         }
     }
 
     /// A sentence about its end.
     #[must_use]
-    pub fn describe_end(&self) -> String {
+    pub fn describe_end(&self, language: Language) -> String {
+        let nodes = self.list_nodes(language);
         match self {
-            Self::Split(_) | Self::Ring(_) => "The partition ends.".to_owned(),
-            Self::OneWay(..) => "The one-way cut ends.".to_owned(),
-            Self::Loss(_) => "The network stops losing messages.".to_owned(),
-            Self::Duplicate(_) => "The network stops duplicating messages.".to_owned(),
-            Self::Reorder(_) => "The network stops delaying messages.".to_owned(),
-            Self::Pause(node) => format!("n{node} continues."),
-            Self::Skew(node, _) => format!("The wall clock of n{node} is right again."),
-            Self::Kill(nodes) => format!("The power of {} returns.", list(nodes)),
+            Self::Split(_) | Self::Ring(_) => {
+                translate!(language, "The partition ends.", "La partition prend fin.")
+            }
+            Self::OneWay(..) => {
+                translate!(language, "The one-way cut ends.", "La coupure à sens unique prend fin.")
+            }
+            Self::Loss(_) => translate!(
+                language,
+                "The network stops losing messages.",
+                "Le réseau cesse de perdre des messages."
+            ),
+            Self::Duplicate(_) => translate!(
+                language,
+                "The network stops duplicating messages.",
+                "Le réseau cesse de dupliquer des messages."
+            ),
+            Self::Reorder(_) => translate!(
+                language,
+                "The network stops delaying messages.",
+                "Le réseau cesse de retarder des messages."
+            ),
+            Self::Pause(node) => translate!(language, "n{node} continues.", "n{node} reprend."),
+            Self::Skew(node, _) => translate!(
+                language,
+                "The wall clock of n{node} is right again.",
+                "L'horloge de n{node} est de nouveau à l'heure."
+            ),
+            Self::Kill(_) => translate!(
+                language,
+                "The power of {nodes} returns.",
+                "Le courant de {nodes} revient."
+            ),
+        }
+    }
+
+    fn list_nodes(&self, language: Language) -> String {
+        match self {
+            Self::Split(nodes) | Self::Ring(nodes) | Self::OneWay(nodes, _) | Self::Kill(nodes) => {
+                list(nodes, language)
+            }
+            _ => String::new(),
         }
     }
 }
 
 /// "n0, n1 and n2".
-fn list(nodes: &[usize]) -> String {
+fn list(nodes: &[usize], language: Language) -> String {
     let mut names: Vec<String> = nodes.iter().copied().map(node_name).collect();
-    let last = names.pop().unwrap_or_default();
-    if names.is_empty() { last } else { format!("{} and {last}", names.join(", ")) }
+    let (last, first) = (names.pop().unwrap_or_default(), names.join(", "));
+    if names.is_empty() {
+        last
+    } else {
+        translate!(language, "{first} and {last}", "{first} et {last}")
+    }
 }
 
 #[cfg(test)]

@@ -8,6 +8,8 @@ use std::fmt;
 
 use serde_json::{Value, json};
 
+use crate::{language::Language, translate};
+
 /// The name to which a node addresses what it tells the lab itself: `idle` and `show`.
 pub const LAB: &str = "lab";
 
@@ -120,17 +122,65 @@ pub enum LineError {
     UnknownField(String),
 }
 
+impl LineError {
+    fn describe(&self, language: Language) -> String {
+        match self {
+            Self::NotJson => translate!(language, "it is not JSON", "ce n'est pas du JSON"),
+            Self::NotAnObject => {
+                translate!(language, "it is not a JSON object", "ce n'est pas un objet JSON")
+            }
+            Self::NoName(field) => translate!(
+                language,
+                "its `{field}` is missing or is not a string",
+                "son champ `{field}` manque ou n'est pas une chaîne"
+            ),
+            Self::NoBody => translate!(
+                language,
+                "its `body` is missing or is not an object",
+                "son champ `body` manque ou n'est pas un objet"
+            ),
+            Self::UnknownField(field) => translate!(
+                language,
+                "its field `{field}` belongs into `body`",
+                "son champ `{field}` doit se trouver dans `body`"
+            ),
+        }
+    }
+
+    /// What a node has done by writing this line, as a predicate, and what it should do. `quoted` may be cut.
+    #[must_use]
+    pub fn blame(&self, quoted: &str, language: Language) -> String {
+        let advice = language.choose(if quoted.starts_with("{'") {
+            [
+                "JSON needs double quotes: print `json.dumps(message)`.",
+                "JSON exige des guillemets doubles : affichez `json.dumps(message)`.",
+            ]
+        } else {
+            [
+                "Write one message to a line there, and everything else to standard error.",
+                "N'y écrivez qu'un message par ligne, et tout le reste sur la sortie d'erreur.",
+            ]
+        });
+        let error = self.describe(language);
+        if quoted.trim().is_empty() {
+            translate!(
+                language,
+                "has written an empty line to standard output. {advice}",
+                "a écrit une ligne vide sur la sortie standard. {advice}"
+            )
+        } else {
+            translate!(
+                language,
+                "has written `{quoted}` to standard output, but {error}. {advice}",
+                "a écrit `{quoted}` sur la sortie standard, mais {error}. {advice}"
+            )
+        }
+    }
+}
+
 impl fmt::Display for LineError {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Self::NotJson => write!(formatter, "it is not JSON"),
-            Self::NotAnObject => write!(formatter, "it is not a JSON object"),
-            Self::NoName(field) => write!(formatter, "its `{field}` is missing or is not a string"),
-            Self::NoBody => write!(formatter, "its `body` is missing or is not an object"),
-            Self::UnknownField(field) => {
-                write!(formatter, "its field `{field}` belongs into `body`")
-            }
-        }
+        formatter.write_str(&self.describe(Language::English))
     }
 }
 

@@ -106,6 +106,8 @@ pub enum Event {
     Action(ActionKind),
     /// The time limit is reached, and all faults end.
     TimeLimit,
+    /// A sentence of the story of a scene.
+    Story(String),
 }
 
 /// The steps and messages of a run so far.

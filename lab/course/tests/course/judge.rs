@@ -97,7 +97,8 @@ fn judge(
     language: Language,
 ) -> Option<Failure> {
     let folder = Folder::new("course");
-    let own = program(&folder, "main", code_language, text);
+    let mut own = program(&folder, "main", code_language, text);
+    own.explains_in = language;
     let mut node = Lockstep::new(vec![own.clone()]).unwrap();
     for scene in lab.all_scenes() {
         let outcome = scene.play(&mut node, 1, language);

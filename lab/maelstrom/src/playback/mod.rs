@@ -181,6 +181,9 @@ fn add_actions(timeline: &Timeline, request: &Value) -> Result<Value, String> {
     if report.options.is_real_time {
         return Err("a run in real time can only be watched".to_owned());
     }
+    if report.trace.steps.iter().any(|step| matches!(step.event, Event::Story(_))) {
+        return Ok(json!({ "refusal": "a scene follows its script" }));
+    }
     if report.trace.steps[..=step].iter().any(|step| step.event == Event::TimeLimit) {
         return Ok(json!({ "refusal": "all faults end at the time limit" }));
     }

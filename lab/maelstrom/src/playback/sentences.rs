@@ -4,6 +4,7 @@ use super::timeline::Timeline;
 use crate::{
     disk,
     explain::format_body,
+    language::Language,
     trace::{Event, Party, SentMessage},
 };
 
@@ -49,14 +50,15 @@ pub(super) fn describe_step(timeline: &Timeline, number: usize) -> String {
             format!(
                 "c{} {} from n{}{remark}.",
                 operation.client + 1,
-                operation.describe_outcome(),
+                operation.describe_outcome(Language::English),
                 operation.node
             )
         }
+        Event::Story(ref sentence) => sentence.clone(),
         Event::TimeLimit => {
             "The time limit is reached: all faults end, and no more requests begin.".to_owned()
         }
-        _ => step.event.describe_fault().unwrap_or_default(),
+        _ => step.event.describe_fault(Language::English).unwrap_or_default(),
     }
 }
 

@@ -6,6 +6,7 @@ use super::{sentences::describe_step, timeline::Timeline};
 use crate::{
     explain::format_body,
     history::Outcome,
+    language::Language,
     message::{abbreviate, code},
     trace::{Event, Fate, Party, SentMessage},
 };
@@ -152,13 +153,14 @@ fn client(timeline: &Timeline, id: usize, step: usize) -> Value {
         }
         Outcome::Timeout => ("timeout".to_owned(), "unknown"),
     };
-    let request = format_body(&operation.request);
+    let (request, outcome) =
+        (format_body(&operation.request), operation.describe_outcome(Language::English));
     json!({
         "id": id,
         "name": name,
         "wants": (!has_ended).then_some(&request),
         "asks": operation.node,
-        "told": has_ended.then(|| json!([format!("{request}: {name} {}", operation.describe_outcome()), class])),
+        "told": has_ended.then(|| json!([format!("{request}: {name} {outcome}"), class])),
         "caption": [operation.kind(), if *has_ended { result.as_str() } else { "…" }],
     })
 }

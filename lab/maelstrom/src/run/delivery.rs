@@ -7,6 +7,7 @@ use crate::{
     message::{Message, abbreviate},
     services,
     trace::{Event, Fate, Party},
+    translate,
 };
 
 /// How long the disk takes for what needs no flush.
@@ -53,10 +54,13 @@ impl Run {
                 let (field, name) =
                     if to.is_none() { ("dest", message.dest) } else { ("src", message.src) };
                 let (name, last) = (abbreviate(&name.into(), 40), self.nodes.len() - 1);
-                let sentence = format!(
+                let services = services::NAMES.join(", ");
+                let sentence = translate!(
+                    self.options.language,
                     "n{node} has sent a message whose `{field}` is {name}, but nobody has that name. The nodes are n0 \
-                     to n{last}, and the services are {} and disk.",
-                    services::NAMES.join(", ")
+                     to n{last}, and the services are {services} and disk.",
+                    "n{node} a envoyé un message dont `{field}` vaut {name}, mais personne ne porte ce nom. Les nœuds \
+                     vont de n0 à n{last}, et les services sont {services} et disk."
                 );
                 self.blame(node, "bad-line", sentence);
             }

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use kernel::checksum::crc32c;
 
 use super::{Phase, Run};
-use crate::{MILLISECOND_NS, SECOND_NS, options::Options, trace::Party};
+use crate::{MILLISECOND_NS, SECOND_NS, options::Options, trace::Party, translate};
 
 const NODES_MAX: usize = 100;
 const CLIENTS_MAX: usize = 10_000;
@@ -18,8 +18,10 @@ const SAMPLE: usize = 10_000;
 /// How often nodes may answer a message with the same one, or with the one that it answers, in virtual time.
 const REPETITIONS_MAX: u32 = 1_000;
 
-const FLOOD_ADVICE: &str = "Does a node answer replies, or pass on what it has seen before? If that is on purpose, use \
-                            --real-time.";
+const FLOOD_ADVICE: [&str; 2] = [
+    "Does a node answer replies, or pass on what it has seen before? If that is on purpose, use --real-time.",
+    "Un nœud répond-il aux réponses, ou relaie-t-il ce qu'il a déjà vu ? Si c'est voulu, utilisez --real-time.",
+];
 
 /// Checks that options are within the limits, and fit together.
 pub(super) fn check_options(options: &Options) -> Result<(), String> {
@@ -99,10 +101,13 @@ impl Run {
         self.usage.turns += 1;
         let is_by_timers = self.usage.turns / 2 > self.trace.messages.len() as u64;
         if self.usage.turns > self.usage.budget && is_by_timers {
-            let sentence = format!(
-                "The timers of n{node} fire so often that the nodes have had {} turns. Let it sleep for at least a \
-                 millisecond, or use --real-time.",
-                self.usage.budget
+            let turns = self.usage.budget;
+            let sentence = translate!(
+                self.options.language,
+                "The timers of n{node} fire so often that the nodes have had {turns} turns. Let it sleep for at least \
+                 a millisecond, or use --real-time.",
+                "Les minuteurs de n{node} se déclenchent si souvent que les nœuds ont eu {turns} tours. Laissez-le \
+                 dormir au moins une milliseconde, ou utilisez --real-time."
             );
             self.blame(node, "flood", sentence);
         }
@@ -121,11 +126,14 @@ impl Run {
         });
         repetitions.push((hash, count));
         if count == REPETITIONS_MAX {
-            let sentence = format!(
-                "n{node} keeps sending {} to {}: the nodes have answered each other with the same messages \
-                 {REPETITIONS_MAX} times in a row. {FLOOD_ADVICE}",
-                message.text(),
-                message.to
+            let (text, to, advice) =
+                (message.text(), message.to, self.options.language.choose(FLOOD_ADVICE));
+            let sentence = translate!(
+                self.options.language,
+                "n{node} keeps sending {text} to {to}: the nodes have answered each other with the same messages \
+                 {REPETITIONS_MAX} times in a row. {advice}",
+                "n{node} ne cesse d'envoyer {text} à {to} : les nœuds se sont répondu par les mêmes messages \
+                 {REPETITIONS_MAX} fois de suite. {advice}"
             );
             self.blame(node, "flood", sentence);
         }
@@ -133,12 +141,17 @@ impl Run {
 
     pub(super) fn check_messages(&mut self) {
         let Usage { budget, in_flight, in_flight_bytes, .. } = self.usage;
+        let (language, megabytes) = (self.options.language, in_flight_bytes >> 20);
         let excess = if self.phase == Phase::Ended {
             return;
         } else if in_flight > IN_FLIGHT_MAX || in_flight_bytes > IN_FLIGHT_BYTES_MAX {
-            format!("{in_flight} messages with {} MB are in flight", in_flight_bytes >> 20)
+            translate!(
+                language,
+                "{in_flight} messages with {megabytes} MB are in flight",
+                "{in_flight} messages, soit {megabytes} Mo, sont en transit"
+            )
         } else if self.trace.messages.len() as u64 > budget {
-            format!("{budget} messages were sent")
+            translate!(language, "{budget} messages were sent", "{budget} messages ont été envoyés")
         } else {
             return;
         };
@@ -151,8 +164,12 @@ impl Run {
         let Some(((node, to, kind), _)) = counts.into_iter().max_by_key(|(_, count)| *count) else {
             return;
         };
-        let sentence =
-            format!("n{node} keeps sending `{kind}` to {to}, and {excess}. {FLOOD_ADVICE}");
+        let advice = language.choose(FLOOD_ADVICE);
+        let sentence = translate!(
+            language,
+            "n{node} keeps sending `{kind}` to {to}, and {excess}. {advice}",
+            "n{node} ne cesse d'envoyer `{kind}` à {to}, et {excess}. {advice}"
+        );
         self.blame(node, "flood", sentence);
     }
 }

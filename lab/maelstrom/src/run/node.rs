@@ -16,6 +16,7 @@ use crate::{
     disk::Disk,
     message::{Message, abbreviate, init_body},
     trace::{Event, Fate, Party},
+    translate,
     turn::{Clock, Command, Misbehaviour, Output},
 };
 
@@ -153,13 +154,22 @@ impl Run {
             return self.plan_start_timeout(index);
         }
         let kind = self.setup_kind(index);
-        let sentence = format!(
+        let language = self.options.language;
+        let sentence = translate!(
+            language,
             "n{index} has not answered `{kind}`. It must write and flush a line with the type `{kind}_ok`, whose \
-             `in_reply_to` is the `msg_id` of the request."
+             `in_reply_to` is the `msg_id` of the request.",
+            "n{index} n'a pas répondu à `{kind}`. Il doit écrire une ligne de type `{kind}_ok`, dont `in_reply_to` est \
+             le `msg_id` de la requête, et vider son tampon."
         );
         let last_sent = self.trace.messages.iter().rfind(|sent| sent.from == Party::Node(index));
-        let hint = last_sent
-            .map(|sent| format!(" Its last message went to {}: {:.200}", sent.to, sent.body));
+        let hint = last_sent.map(|sent| (sent.to, &sent.body)).map(|(to, body)| {
+            translate!(
+                language,
+                " Its last message went to {to}: {body:.200}",
+                " Son dernier message allait à {to} : {body:.200}"
+            )
+        });
         self.blame(index, "no-init", sentence + &hint.unwrap_or_default());
     }
 
@@ -176,7 +186,11 @@ impl Run {
             return self.blame(
                 index,
                 "no-init",
-                format!("n{index} has answered `{kind}` with {body}, not `{kind}_ok`."),
+                translate!(
+                    self.options.language,
+                    "n{index} has answered `{kind}` with {body}, not `{kind}_ok`.",
+                    "n{index} a répondu à `{kind}` par {body}, et non par `{kind}_ok`."
+                ),
             );
         }
         match self.workload.setup().filter(|_| node.state == NodeState::Initializing) {

@@ -33,6 +33,7 @@ macro_rules! rules {
 }
 
 pub(crate) mod raft;
+mod report;
 mod stage;
 mod store;
 
@@ -182,7 +183,11 @@ impl Outcome {
             .concat();
         match &self.stop {
             None => story,
-            Some(Stop::Misbehaviour(misbehaviour)) => format!("{story}{}", misbehaviour.explain()),
+            Some(Stop::Misbehaviour(misbehaviour)) => {
+                format!("{story}\n{}", misbehaviour.explain(language))
+                    .trim_start_matches('\n')
+                    .to_owned()
+            }
             Some(Stop::Broken(Rule { name, text })) => {
                 let text = language.choose(*text);
                 crate::translate!(
@@ -206,4 +211,10 @@ pub enum Event {
     Sent(Message),
     /// The node has written a line to standard error.
     Logged(String),
+    /// The node has shown its state.
+    Shown(serde_json::Value),
+    /// The node with this index has started.
+    Started(usize),
+    /// The power has failed, and this many records are lost.
+    PowerCut(usize),
 }

@@ -19,7 +19,7 @@ use crate::{
 };
 
 /// The time that a message takes to the node. Without it, an endless exchange would stop the clock.
-const LATENCY_NS: u64 = MILLISECOND_NS;
+pub(super) const LATENCY_NS: u64 = MILLISECOND_NS;
 /// Every flush takes as long as the disk may, which leaves the most room for a power cut.
 const FLUSH_NS: u64 = 8 * MILLISECOND_NS;
 const INIT_TIMEOUT_NS: u64 = 10 * SECOND_NS;
@@ -186,6 +186,7 @@ impl<'a> Stage<'a> {
     pub fn cut_power(&mut self) -> Result<usize, Stop> {
         let lost = self.disk.unflushed();
         self.disk.crash(0);
+        self.transcript.push((self.now_ns, Event::PowerCut(lost)));
         tell!(
             self,
             "Then the power failed, and you started again.",
@@ -215,6 +216,7 @@ impl<'a> Stage<'a> {
     /// Starts the program, and waits for its `init_ok`. What it has sent before that is kept for the script.
     pub(super) fn start(&mut self) -> Result<(), Stop> {
         self.nodes.start(0, self.rng.next(), Clock::at(self.now_ns))?;
+        self.transcript.push((self.now_ns, Event::Started(self.position)));
         let mut init = init_body(self.name(), &self.names);
         init["msg_id"] = json!(1);
         self.deliver(0, Message::new(FIRST_CLIENT, self.name(), init), None);
@@ -288,6 +290,10 @@ impl<'a> Stage<'a> {
         for line in output.log {
             self.written_bytes += line.len() + 1;
             self.transcript.push((self.now_ns, Event::Logged(line)));
+        }
+        if let Some(state) = output.shown {
+            self.written_bytes += state.to_string().len();
+            self.transcript.push((self.now_ns, Event::Shown(state)));
         }
         output.messages.into_iter().try_for_each(|message| self.route(message))
     }

@@ -1,0 +1,347 @@
+//! `archipel lab check`: judges a learner's program, or a folder of submissions.
+
+use std::{
+    fs,
+    io::{IsTerminal, stdout},
+    num::NonZero,
+    path::{Path, PathBuf},
+    sync::Arc,
+    thread,
+    time::{Duration, SystemTime},
+};
+
+use clap::Args;
+use course::{CodeLanguage, Lab};
+use maelstrom::{language::Language, options::Options, translate};
+use programs::{Program, TimeWish};
+use serde_json::{Value, json};
+
+use super::{
+    LanguageOption, folder,
+    grade::{Check, Grade, SCENE_SEED},
+    text,
+};
+use crate::{
+    course_progress::CourseProgress,
+    exit::{CommandError, CommandResult, Exit},
+    lab::{
+        play::{PageOptions, serve_run},
+        program_options::{choose_time, quote},
+        run_options::Setup,
+        scenes::print_transcript,
+        test::{Logged, print_log},
+    },
+    progress::Progress,
+    table::{escape_line, escape_lines, print_json},
+};
+
+const WATCH_INTERVAL: Duration = Duration::from_millis(200);
+const PART: &str = "Part of the check";
+
+/// Check your solution of a lab: scripted scenes first, then random runs with faults.
+///
+/// A failure is told as a story. For a folder of submissions, each of its folders and files is graded. A program runs
+/// with your rights: see `archipel docs course-labs` before you check somebody else's.
+#[derive(Args, Debug)]
+#[command(after_help = "\
+Examples:
+  archipel lab check                      in the folder of a lab
+  archipel lab check --watch              again after every save
+  archipel lab check --play               shows the failure in the browser
+  archipel lab check --lab raft-log ../raft-vote/main.py
+  archipel lab check --lab pay-once --json submissions
+
+Exit codes:
+  0  everything has passed
+  1  a scene or a run has failed
+  2  the command is wrong, or the interpreter is missing
+  4  the checker could not decide")]
+#[expect(clippy::struct_excessive_bools, reason = "they are flags")]
+pub(crate) struct CheckOptions {
+    /// The folder of a lab, a program, or a folder of submissions.
+    #[arg(value_name = "PATH", default_value = ".")]
+    path: PathBuf,
+    /// The lab. By default, it is the one in the folder's lab.toml.
+    #[arg(long, value_name = "LAB")]
+    lab: Option<String>,
+    /// Run another program or lab folder as one node of the random runs, such as n1=../ann.
+    #[arg(long, value_name = "NODE=PATH")]
+    node: Vec<String>,
+    /// Check again whenever a file in the folder is saved.
+    #[arg(long, conflicts_with_all = ["play", "json"])]
+    watch: bool,
+    /// Open the failure in the player, or else the last scene or run.
+    #[arg(long, conflicts_with = "json")]
+    play: bool,
+    /// Print every message of the failure, and what your program wrote to standard error.
+    #[arg(long, short, conflicts_with = "json")]
+    verbose: bool,
+    /// Print the result as JSON.
+    #[arg(long)]
+    json: bool,
+    /// Run by the wall clock. This is slow, and a run cannot be repeated.
+    #[arg(long)]
+    real_time: bool,
+    #[command(flatten)]
+    language: LanguageOption,
+    /// Play only this scene.
+    #[arg(long, value_name = "NAME", conflicts_with_all = ["seed", "seeds"], help_heading = PART)]
+    scene: Option<String>,
+    /// Run only this seed.
+    #[arg(long, value_name = "N", conflicts_with = "seeds", help_heading = PART)]
+    seed: Option<u32>,
+    /// The number of random runs. Each lab has its own default.
+    #[arg(long, value_name = "N", help_heading = PART)]
+    seeds: Option<NonZero<u32>>,
+    #[command(flatten)]
+    page: PageOptions,
+}
+
+pub(in crate::lab) fn run(options: &CheckOptions) -> CommandResult {
+    let language = options.language.get();
+    let lab = folder::choose_lab(options.lab.as_deref(), options.folder(), language)?;
+    if folder::has_submissions(&options.path) {
+        return options.grade_submissions(lab, language);
+    }
+    if !options.watch {
+        return options.check_once(lab, language);
+    }
+    loop {
+        let saved = modification_times(options.folder());
+        if stdout().is_terminal() {
+            print!("\u{1b}[H\u{1b}[2J");
+        }
+        if let Err(error) = options.check_once(lab, language) {
+            println!("{}", escape_lines(&error.message));
+        }
+        let waiting = [
+            "Waiting for the next save. Stop with Ctrl-C.",
+            "En attente du prochain enregistrement. Ctrl-C arrête.",
+        ];
+        println!("\n{}", language.choose(waiting));
+        while modification_times(options.folder()) == saved {
+            thread::sleep(WATCH_INTERVAL);
+        }
+        // An editor may save in several steps.
+        thread::sleep(WATCH_INTERVAL);
+    }
+}
+
+/// The programs in a folder, each with its size and the time of its last change.
+fn modification_times(folder: &Path) -> Vec<(PathBuf, Option<(SystemTime, u64)>)> {
+    let paths = fs::read_dir(folder).into_iter().flatten().flatten().map(|entry| entry.path());
+    let is_hidden = |path: &PathBuf| {
+        path.file_name().is_some_and(|name| name.to_string_lossy().starts_with('.'))
+    };
+    let is_program =
+        |path: &PathBuf| folder::code_language(path).is_some() || path.extension().is_none();
+    let stamp = |path: &Path| {
+        fs::metadata(path).ok().and_then(|file| Some((file.modified().ok()?, file.len())))
+    };
+    let programs = paths.filter(|path| path.is_file() && !is_hidden(path) && is_program(path));
+    let mut times: Vec<_> = programs.map(|path| (path.clone(), stamp(&path))).collect();
+    times.sort();
+    times
+}
+
+impl CheckOptions {
+    fn folder(&self) -> &Path {
+        match self.path.parent().filter(|_| !self.path.is_dir()) {
+            Some(parent) if parent.as_os_str().is_empty() => Path::new("."),
+            Some(parent) => parent,
+            None => &self.path,
+        }
+    }
+
+    /// This command, without the options that choose a part or an output.
+    fn command(&self) -> String {
+        let mut words = ["archipel", "lab", "check"].map(str::to_owned).to_vec();
+        words.extend(
+            (self.path != Path::new(".")).then(|| self.path.to_string_lossy().into_owned()),
+        );
+        words.extend(self.lab.iter().flat_map(|lab| ["--lab".to_owned(), lab.clone()]));
+        words.extend(self.node.iter().flat_map(|node| ["--node".to_owned(), node.clone()]));
+        words.extend(self.real_time.then(|| "--real-time".to_owned()));
+        words.iter().map(|word| quote(word)).collect::<Vec<_>>().join(" ")
+    }
+
+    fn prepare(&self, lab: &'static Lab, path: &Path, language: Language) -> Result<Check, String> {
+        let own = folder::load(path, language)?;
+        let mut others = Vec::new();
+        for (node, name) in lab.supplied {
+            let supplied = Lab::named(name).expect("a lab supplies solutions of labs");
+            others.push((*node, folder::load_solution(supplied, code_language(path), language)?));
+        }
+        for replacement in &self.node {
+            others.push(parse_node(replacement, lab, language)?);
+        }
+        let mut scenes = lab.all_scenes();
+        if let Some(name) =
+            self.scene.as_ref().filter(|name| !scenes.iter().any(|scene| scene.name == *name))
+        {
+            let names = scenes.iter().map(|scene| scene.name).collect::<Vec<_>>().join(", ");
+            return Err(translate!(
+                language,
+                "This lab has no scene `{name}`. Its scenes are {names}.",
+                "Ce TP n'a pas de scène `{name}`. Ses scènes sont {names}."
+            ));
+        }
+        if self.seed.is_some() && lab.runs.is_empty() {
+            return Err(translate!(
+                language,
+                "This lab has only scenes.",
+                "Ce TP n'a que des scènes."
+            ));
+        }
+        scenes.retain(|scene| {
+            self.seed.is_none() && self.scene.as_ref().is_none_or(|name| scene.name == name)
+        });
+        let count = if self.scene.is_some() {
+            0
+        } else {
+            self.seeds.map_or(lab.seeds, |count| count.get().into())
+        };
+        let seeds = self.seed.map_or(1..=count, |seed| seed.into()..=seed.into());
+        let programs: Vec<Program> =
+            others.iter().map(|(_, program)| program).chain([&own]).cloned().collect();
+        let wish = if self.real_time { TimeWish::RealTime } else { TimeWish::Automatic };
+        Ok(Check {
+            lab,
+            language,
+            scenes,
+            seeds,
+            own,
+            others,
+            is_real_time: !choose_time(&programs, wish),
+        })
+    }
+
+    fn check_once(&self, lab: &'static Lab, language: Language) -> CommandResult {
+        let check = self.prepare(lab, &self.path, language).map_err(CommandError::usage)?;
+        if !self.json {
+            println!("{}\n", lab.heading(language));
+        }
+        let grade = check.run(&Progress::new(self.json), |scene, outcome| {
+            if !self.json {
+                println!("{}", text::scene_line(scene, outcome, language));
+            }
+        })?;
+        let is_whole =
+            self.scene.is_none() && self.seed.is_none() && check.seed_count() >= lab.seeds;
+        let is_solved = is_whole && grade.exit() == Exit::Success;
+        if is_solved {
+            CourseProgress::update(|progress| progress.set_solved(lab.name));
+        }
+        if self.json {
+            print_json(&text::to_json(&check, &grade));
+            return Ok(grade.exit());
+        }
+        if self.verbose {
+            print_messages(&grade);
+        }
+        println!("\n{}", escape_lines(&text::conclusion(&check, &grade, &self.command())));
+        if is_solved {
+            let flag = format!("--{}", code_language(&self.path).name().to_lowercase());
+            println!("{}", text::next_steps(&check, &flag));
+        }
+        if self.play { self.play(&check, &grade) } else { Ok(grade.exit()) }
+    }
+
+    fn play(&self, check: &Check, grade: &Grade) -> CommandResult {
+        let command = self.command();
+        if let Some(report) = grade.report() {
+            let mut setup = check.setup(report.seed);
+            setup.options.clone_from(&report.options);
+            let watched = check.is_real_time.then(|| Arc::new(report.clone()));
+            return serve_run(
+                setup,
+                watched,
+                move |_: &Options, seed| format!("{command} --seed {seed}"),
+                &self.page,
+            );
+        }
+        let (scene, outcome) = grade.shown_scene().expect("a check without runs has a scene");
+        let report = outcome.to_report(scene, SCENE_SEED, check.language);
+        let setup =
+            Setup { options: report.options.clone(), programs: Vec::new(), seed: SCENE_SEED };
+        let command = format!("{command} --scene {}", scene.name);
+        serve_run(setup, Some(Arc::new(report)), move |_: &Options, _| command.clone(), &self.page)
+    }
+
+    fn grade_submissions(&self, lab: &'static Lab, language: Language) -> CommandResult {
+        let shown = self.path.display();
+        let paths = folder::submissions(&self.path)
+            .map_err(|error| CommandError::from_io_error(&error, format!("{shown}: {error}.")))?;
+        if paths.is_empty() || self.watch || self.play || self.verbose {
+            return Err(CommandError::usage(
+                folder::main_file(&self.path, language).err().unwrap_or_default(),
+            ));
+        }
+        let mut results = Vec::new();
+        for path in &paths {
+            let name = path.file_name().unwrap_or_default().to_string_lossy();
+            let graded = self.prepare(lab, path, language).and_then(|check| {
+                let grade =
+                    check.run(&Progress::new(false), |_, _| {}).map_err(|error| error.message)?;
+                Ok((text::counts(&check, &grade), text::to_json(&check, &grade)))
+            });
+            let (line, mut result) = graded.unwrap_or_else(|error| {
+                (error.clone(), json!({ "lab": lab.name, "passed": false, "error": error }))
+            });
+            if !self.json {
+                let verdict = language.choose(if result["passed"] == true {
+                    ["ok", "ok"]
+                } else {
+                    ["FAILED", "ÉCHEC"]
+                });
+                let rule = result["failure"]["rule"]
+                    .as_str()
+                    .map(|rule| format!(" ({rule})"))
+                    .unwrap_or_default();
+                println!("{}", escape_line(&format!("{verdict:<6}  {name:<20}  {line}{rule}")));
+            }
+            result["submission"] = name.into();
+            results.push(result);
+        }
+        let have_all_passed = results.iter().all(|result| result["passed"] == true);
+        if self.json {
+            print_json(&Value::from(results));
+        }
+        Ok(if have_all_passed { Exit::Success } else { Exit::Missing })
+    }
+}
+
+/// The language of a program, or Python if it has another one.
+fn code_language(path: &Path) -> CodeLanguage {
+    let file = folder::main_file(path, Language::English).ok();
+    file.and_then(|file| folder::code_language(&file)).unwrap_or(CodeLanguage::Python)
+}
+
+/// Parses `n1=PATH`.
+fn parse_node(text: &str, lab: &Lab, language: Language) -> Result<(usize, Program), String> {
+    let last = lab.runs.iter().map(|options| options().node_count - 1).max().unwrap_or_default();
+    let parsed = text
+        .split_once('=')
+        .and_then(|(name, path)| Some((name.strip_prefix('n')?.parse().ok()?, path)));
+    let (node, path) = parsed.filter(|(node, _)| *node <= last).ok_or_else(|| {
+        translate!(
+            language,
+            "--node {text}: write a node from n0 to n{last}, `=`, and a file or folder.",
+            "--node {text} : écrivez un nœud de n0 à n{last}, `=`, puis un fichier ou un dossier."
+        )
+    })?;
+    Ok((node, folder::load(Path::new(path), language)?))
+}
+
+fn print_messages(grade: &Grade) {
+    println!();
+    match (grade.report(), grade.shown_scene()) {
+        (Some(report), _) => {
+            print_log(report, Logged { stderr: true, sent: false, received: true }, |line| {
+                println!("{line}")
+            })
+        }
+        (None, Some((_, outcome))) => print_transcript(outcome),
+        (None, None) => {}
+    }
+}
