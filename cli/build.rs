@@ -11,7 +11,7 @@ fn main() {
     let folder = env::var("ARCHIPEL_PLAY_MODULES").unwrap_or_else(|_| BUILT.to_owned());
     println!("cargo::rerun-if-changed={folder}");
     let out = env::var_os("OUT_DIR").expect("Cargo names a folder for what is made");
-    for name in ["cluster", "store"] {
+    for name in ["cluster", "store", "course"] {
         let file = format!("{name}.wasm.gz");
         let module = fs::read(Path::new(&folder).join(&file)).unwrap_or_default();
         let variable = format!("PLAY_{}", name.to_uppercase());

@@ -226,6 +226,13 @@ window.archipelElements = {
       exercise.classList.toggle("solved", solved.has(exercise.dataset.exercise));
       exercise.querySelector(".check").addEventListener("click", () => checkRun(exercise));
     }
+    for (const lab of document.querySelectorAll(".lab[data-lab]")) {
+      lab.classList.toggle("solved", solved.has(lab.dataset.lab));
+      lab.addEventListener("archipel-solved", () => {
+        lab.classList.add("solved");
+        storeSolved(lab.dataset.lab);
+      });
+    }
     for (const place of document.querySelectorAll(".widget")) {
       window.archipelWidgets[place.dataset.widget]?.(place, language);
     }

@@ -5,7 +5,7 @@ use std::{borrow::Cow, fmt::Write};
 use play::address_hash;
 
 use crate::{
-    Answers, Choice, Exercise, Language, Question, Task, Translated, exercises, file, files,
+    Answers, Choice, Exercise, Language, Question, Task, Translated, exercises, file, files, labs,
     markdown::{escape, keep_punctuation, render_inline},
     questions,
 };
@@ -57,6 +57,14 @@ fn expand_insert(insert: &str, language: Language, up: &str) -> Result<String, S
             Ok(format!("<div class=\"widget\" data-widget=\"{name}\"></div>"))
         }
         "code" => code(name),
+        "lab" | "solution" => {
+            let lab = course::Lab::named(name).ok_or("there is no such lab")?;
+            Ok(if kind == "lab" {
+                labs::start(lab, language, up)
+            } else {
+                labs::solution(lab, language)
+            })
+        }
         "program" => program(name, language),
         "question" => {
             let question = questions().iter().find(|question| question.id == name);

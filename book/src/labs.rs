@@ -8,10 +8,18 @@ use crate::{Language, markdown::escape};
 /// The editor, if the lab runs in the page, and the commands for a terminal.
 pub(crate) fn start(lab: &Lab, language: Language, up: &str) -> String {
     let name = lab.name;
-    let editor = lab.javascript(Version::Starter, language).map(|starter| editor(lab, &starter, language, up));
+    let editor = lab
+        .javascript(Version::Starter, language)
+        .map(|starter| editor(lab, &starter, language, up));
     let introduction = language.choose(match editor {
-        Some(_) => ["Or work in a terminal, in Python or TypeScript:", "Vous pouvez aussi travailler dans un terminal, en Python ou en TypeScript :"],
-        None => ["Write the starter into a new folder, and check it:", "Créez le programme de départ dans un nouveau dossier, puis vérifiez-le :"],
+        Some(_) => [
+            "Or work in a terminal, in Python or TypeScript:",
+            "Vous pouvez aussi travailler dans un terminal, en Python ou en TypeScript :",
+        ],
+        None => [
+            "Write the starter into a new folder, and check it:",
+            "Créez le programme de départ dans un nouveau dossier, puis vérifiez-le :",
+        ],
     });
     let or = language.choose(["or", "ou"]);
     let help = translate!(
@@ -33,7 +41,10 @@ fn editor(lab: &Lab, starter: &str, language: Language, up: &str) -> String {
         ["Check", "Vérifier"],
         ["Stop", "Arrêter"],
         ["Start again", "Recommencer"],
-        ["Ctrl+Enter checks. Escape, then Tab leaves the editor.", "Ctrl+Entrée vérifie. Échap puis Tab quitte l'éditeur."],
+        [
+            "Ctrl+Enter checks. Escape, then Tab leaves the editor.",
+            "Ctrl+Entrée vérifie. Échap puis Tab quitte l'éditeur.",
+        ],
         ["Hint", "Indice"],
     ]
     .map(|text| language.choose(text));
@@ -58,7 +69,8 @@ fn editor(lab: &Lab, starter: &str, language: Language, up: &str) -> String {
 /// Our solution in both programming languages, folded.
 pub(crate) fn solution(lab: &Lab, language: Language) -> String {
     let folded = |code_language: CodeLanguage| {
-        let (name, code) = (code_language.name(), lab.code(code_language, Version::Solution, language));
+        let (name, code) =
+            (code_language.name(), lab.code(code_language, Version::Solution, language));
         let title = translate!(language, "Our solution in {name}", "Notre solution en {name}");
         format!(
             "<details class=\"program solution\" name=\"solution\"><summary>{title}</summary>\n\n```{}\n{code}```\n\n\

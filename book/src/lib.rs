@@ -11,6 +11,7 @@
 mod contents;
 mod exercises;
 mod inserts;
+mod labs;
 mod markdown;
 mod questions;
 mod run;

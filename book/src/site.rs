@@ -109,6 +109,7 @@ fn page(contents: &Contents, position: usize, language: Language) -> String {
          <link rel=\"stylesheet\" href=\"{up}play/base.css\">\n\
          <link rel=\"stylesheet\" href=\"{up}page/site.css\">\n\
          <link rel=\"stylesheet\" href=\"{up}page/book.css\">\n\
+         <link rel=\"stylesheet\" href=\"{up}page/lab.css\">\n\
          <link rel=\"stylesheet\" href=\"{up}page/widgets.css\">\n{scripts}</head>\n<body>\n\
          <a class=\"skip\" href=\"#text\">{skip}</a>\n<header>\n\
          <button id=\"contents-button\" aria-controls=\"contents\" aria-expanded=\"false\">{navigation}</button>\n\

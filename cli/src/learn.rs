@@ -4,10 +4,11 @@ use std::{env, net::TcpListener, path::PathBuf};
 
 use book::{Language, site_file, site_files};
 use clap::Args;
+use course::CheckSession;
 
 use crate::{
     exit::{CommandError, CommandResult, Exit},
-    play::{self, Runs, ServedFile, Site},
+    play::{self, Runs, ServedFile, Session, Site},
 };
 
 /// Where the files of the cluster are in the site.
@@ -39,6 +40,21 @@ pub(crate) struct LearnOptions {
     /// Write the course to this folder, for any web server.
     #[arg(long, value_name = "FOLDER", conflicts_with_all = ["port", "no_open", "lang"])]
     out: Option<PathBuf>,
+}
+
+/// What a figure or a lab asks for, if the program was built without WebAssembly.
+#[derive(Default)]
+struct BookSession {
+    figure: ::play::PlaySession,
+    lab: CheckSession,
+}
+
+impl Session for BookSession {
+    fn respond(&mut self, request: &str) -> String {
+        let parsed: serde_json::Value = serde_json::from_str(request).unwrap_or_default();
+        let is_of_lab = parsed["ask"].as_str().is_some_and(|ask| ask.starts_with("lab-"));
+        if is_of_lab { self.lab.respond(request) } else { self.figure.respond(request) }
+    }
 }
 
 /// Runs the command.
@@ -73,7 +89,7 @@ pub(crate) fn run(options: &LearnOptions) -> CommandResult {
     let site = if play::pages().is_some() {
         Site { find: |name| find(name, play::file_with_modules), runs: None }
     } else {
-        let runs = Some(Runs::new());
+        let runs = Some(Runs::of_sessions(|| Box::<BookSession>::default()));
         Site { find: |name| find(name, play::file_without_modules), runs }
     };
     play::serve_and_open(site, port, !options.no_open, |port| {

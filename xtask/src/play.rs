@@ -24,8 +24,11 @@ const PACKAGE: &str = "lab/play/module";
 const BUILT: &str = "lab/play/built";
 
 /// The modules, each with its features and its maximum compressed size in bytes.
-const MODULES: [(&str, &[&str], usize); 2] =
-    [("cluster.wasm.gz", &[], 1_850_000), ("store.wasm.gz", &["--features", "store"], 2_500_000)];
+const MODULES: [(&str, &[&str], usize); 3] = [
+    ("cluster.wasm.gz", &[], 1_850_000),
+    ("store.wasm.gz", &["--features", "store"], 2_500_000),
+    ("course.wasm.gz", &["--features", "course"], 700_000),
+];
 
 /// The number of browsers at a time.
 const BROWSERS: u32 = 3;
@@ -49,7 +52,7 @@ pub(crate) fn build(root: &Path) -> Result<(), String> {
 pub(crate) fn modules(root: &Path) -> Result<PathBuf, String> {
     needs_target(root)?;
     let target = crate::target_folder(root).join("play");
-    // Cargo keeps only one of the two modules, so it would link both again at every call.
+    // Cargo keeps only one of the modules, so it would link all again at every call.
     once::in_run("modules", || build_modules(root, &target))?;
     Ok(target.join("modules"))
 }

@@ -7,20 +7,25 @@ use play::ModuleNames;
 
 use super::serve::ServedFile;
 
-/// The simulated cluster as WebAssembly, and the replicated store as another module. They are empty if `cargo xtask
+/// The simulated cluster as WebAssembly, the replicated store, and the judge of the labs.
+/// They are empty if `cargo xtask
 /// play` has not built them before this program.
 static CLUSTER: &[u8] = include_bytes!(concat!(env!("OUT_DIR"), "/cluster.wasm.gz"));
 static STORE: &[u8] = include_bytes!(concat!(env!("OUT_DIR"), "/store.wasm.gz"));
+static COURSE: &[u8] = include_bytes!(concat!(env!("OUT_DIR"), "/course.wasm.gz"));
 
 /// The names of the modules. They contain a hash, so that browsers may cache the files forever.
-const MODULES: ModuleNames<'static> =
-    ModuleNames { cluster: env!("PLAY_CLUSTER"), store: env!("PLAY_STORE") };
+const MODULES: ModuleNames<'static> = ModuleNames {
+    cluster: env!("PLAY_CLUSTER"),
+    store: env!("PLAY_STORE"),
+    course: env!("PLAY_COURSE"),
+};
 
 /// The page with the modules, for any web server.
 static WITH_MODULES: LazyLock<Vec<PageFile>> = LazyLock::new(|| {
     // The page unpacks them itself, so the server need not know about compression.
     let content_type = "application/gzip";
-    let modules = [(MODULES.cluster, CLUSTER), (MODULES.store, STORE)];
+    let modules = [(MODULES.cluster, CLUSTER), (MODULES.store, STORE), (MODULES.course, COURSE)];
     let modules = modules.map(|(name, bytes)| PageFile { name, content_type, bytes });
     text_files(Some(MODULES)).chain(modules).collect()
 });

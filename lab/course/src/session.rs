@@ -50,7 +50,8 @@ impl CheckSession {
         match text("ask") {
             "lab-check" => {
                 let lab = Lab::named(text("lab")).ok_or("there is no such lab")?;
-                let mut step = self.0.insert(Check::new(lab, Language::from_tag(text("lang")))).advance()?;
+                let mut step =
+                    self.0.insert(Check::new(lab, Language::from_tag(text("lang")))).advance()?;
                 step["library"] = LIBRARY.into();
                 Ok(step)
             }
@@ -88,7 +89,16 @@ struct Turn {
 impl Check {
     fn new(lab: &'static Lab, language: Language) -> Self {
         let scenes = lab.all_scenes().into_iter().rev().collect();
-        Self { lab, language, scenes, replay: Replay::default(), run: None, seeds_passed: 0, turn: None, log_end: Vec::new() }
+        Self {
+            lab,
+            language,
+            scenes,
+            replay: Replay::default(),
+            run: None,
+            seeds_passed: 0,
+            turn: None,
+            log_end: Vec::new(),
+        }
     }
 
     /// Goes on until the program must run, or the result is known.
@@ -112,7 +122,9 @@ impl Check {
                 return Some(self.begin_turn(&starts, turn));
             }
             let summary = self.language.choose(scene.summary);
-            ended.push(json!({ "name": scene.name, "summary": summary, "passed": outcome.stop.is_none() }));
+            ended.push(
+                json!({ "name": scene.name, "summary": summary, "passed": outcome.stop.is_none() }),
+            );
             if let Some(stop) = &outcome.stop {
                 return Some(self.failure(stop.name(), &outcome.explain(self.language)));
             }
@@ -128,8 +140,13 @@ impl Check {
         loop {
             let Some(run) = &mut self.run else {
                 let seed = self.seeds_passed + 1;
-                let options = self.lab.options(seed, self.language).filter(|_| seed <= self.lab.seeds.min(SEEDS_MAX));
-                let Some(options) = options else { return Ok(json!({ "result": { "passed": true } })) };
+                let options = self
+                    .lab
+                    .options(seed, self.language)
+                    .filter(|_| seed <= self.lab.seeds.min(SEEDS_MAX));
+                let Some(options) = options else {
+                    return Ok(json!({ "result": { "passed": true } }));
+                };
                 self.run = Some(Run::new(&options, seed)?);
                 continue;
             };
@@ -153,7 +170,8 @@ impl Check {
 
     fn begin_turn(&mut self, starts: &[(usize, u64)], turn: Turn) -> Value {
         let Turn { node, clock, line } = self.turn.insert(turn);
-        let start = |(node, seed): &(usize, u64)| json!({ "node": node, "seed": seed & 0xffff_ffff });
+        let start =
+            |(node, seed): &(usize, u64)| json!({ "node": node, "seed": seed & 0xffff_ffff });
         json!({
             "start": starts.iter().map(start).collect::<Vec<_>>(),
             "turn": { "node": node, "nowNs": clock.monotonic_ns, "wallMs": clock.wall_ns / MILLISECOND_NS, "line": line },
@@ -183,22 +201,35 @@ impl Check {
     }
 
     fn read_output(&mut self, request: &Value) -> Result<Output, (&'static str, String)> {
-        let texts = |name: &str| request[name].as_array().into_iter().flatten().filter_map(Value::as_str);
+        let texts =
+            |name: &str| request[name].as_array().into_iter().flatten().filter_map(Value::as_str);
         let language = self.language;
         let mut output = Output { wake_ns: request["wake"].as_u64(), ..Output::default() };
         output.log = texts("log").map(str::to_owned).collect();
         self.log_end.extend_from_slice(&output.log);
         self.log_end.drain(..self.log_end.len().saturating_sub(LOG_END_LINES));
         if let Some(error) = request["error"].as_str() {
-            return Err(("exit", translate!(language, "has stopped with an error: {error}", "s'est arrêté sur une erreur : {error}")));
+            return Err((
+                "exit",
+                translate!(
+                    language,
+                    "has stopped with an error: {error}",
+                    "s'est arrêté sur une erreur : {error}"
+                ),
+            ));
         }
         if self.replay.outputs.len() > SCENE_TURNS_MAX {
-            let text = translate!(language, "does not come to rest. Does a timer fire every few milliseconds?", "ne s'arrête jamais. Un minuteur se déclenche-t-il toutes les quelques millisecondes ?");
+            let text = translate!(
+                language,
+                "does not come to rest. Does a timer fire every few milliseconds?",
+                "ne s'arrête jamais. Un minuteur se déclenche-t-il toutes les quelques millisecondes ?"
+            );
             return Err(("flood", text));
         }
         for line in texts("lines") {
             let quoted: String = line.chars().take(200).collect();
-            let message = Message::parse(line.as_bytes()).map_err(|error| ("bad-line", error.blame(&quoted, language)))?;
+            let message = Message::parse(line.as_bytes())
+                .map_err(|error| ("bad-line", error.blame(&quoted, language)))?;
             if message.dest != LAB {
                 output.messages.push(message);
             }
@@ -225,11 +256,26 @@ impl Nodes for Replay {
         Ok(())
     }
 
-    fn turn(&mut self, node: usize, clock: Clock, message: Option<&Message>) -> Result<Output, Misbehaviour> {
+    fn turn(
+        &mut self,
+        node: usize,
+        clock: Clock,
+        message: Option<&Message>,
+    ) -> Result<Output, Misbehaviour> {
         self.position += 1;
         self.outputs.get(self.position - 1).cloned().unwrap_or_else(|| {
-            self.next.get_or_insert_with(|| Turn { node, clock, line: message.map(|message| message.to_line(0)) });
-            Err(Misbehaviour { node, kind: "pending", sentence: String::new(), last_input: None, log_end: Vec::new() })
+            self.next.get_or_insert_with(|| Turn {
+                node,
+                clock,
+                line: message.map(|message| message.to_line(0)),
+            });
+            Err(Misbehaviour {
+                node,
+                kind: "pending",
+                sentence: String::new(),
+                last_input: None,
+                log_end: Vec::new(),
+            })
         })
     }
 

@@ -111,9 +111,6 @@ impl Lab {
     }
 
     /// Its starter or its solution without the first paragraph.
-    ///
-    /// # Panics
-    /// If the marks of its source are not paired, or name no lab.
     #[must_use]
     pub fn code(
         &self,
@@ -125,6 +122,16 @@ impl Lab {
             CodeLanguage::Python => self.source.python,
             CodeLanguage::TypeScript => self.source.typescript,
         };
+        self.derive(source, code_language, version, language)
+    }
+
+    pub(crate) fn derive(
+        &self,
+        source: &str,
+        code_language: CodeLanguage,
+        version: Version,
+        language: Language,
+    ) -> String {
         let state = |name: &str| {
             let other = Self::named(name).unwrap_or_else(|| panic!("`{name}` is not a lab"));
             match (other.number().cmp(&self.number()), version) {

@@ -21,6 +21,14 @@ export async function openCluster() {
   };
 }
 
+/** Opens the judge of the course's labs in the same way, from a page in any folder. */
+export async function openCourse() {
+  const figure = await (await fetch(new URL("figure.html", import.meta.url))).text();
+  const name = new DOMParser().parseFromString(figure, "text/html").getElementById("module")?.dataset.course;
+  const send = name ? await startModule(new URL(name, import.meta.url)) : connectToServer(import.meta.url);
+  return (name, fields) => send({ ask: name, ...fields }).then(checkResponse);
+}
+
 function checkResponse(response) {
   if (response.broken) throw new NodePanic(response.broken);
   if (response.error) throw new Error(response.error);
@@ -41,9 +49,9 @@ async function readError(response) {
 }
 
 /** Connects to the program that serves this page. It runs a cluster for this tab until the tab is closed. */
-function connectToServer() {
+function connectToServer(base = document.baseURI) {
   const id = Array.from(crypto.getRandomValues(new Uint32Array(4)), (part) => part.toString(36)).join("");
-  const url = `run/${id}`;
+  const url = new URL(`run/${id}`, base);
   const token = loadToken();
   const headers = { "Content-Type": "application/json", ...(token ? { Authorization: `Bearer ${token}` } : {}) };
   addEventListener("pagehide", () => { fetch(`${url}/close`, { method: "POST", headers, keepalive: true }); });

@@ -4,7 +4,7 @@ use std::borrow::Cow;
 
 /// The line of the HTML files that names the modules. Their names change with each build.
 const MODULE_LINE: &str = "<link rel=\"preload\" id=\"module\" href=\"cluster.wasm.gz\" \
-                           data-store=\"store.wasm.gz\" as=\"fetch\" crossorigin>\n";
+                           data-store=\"store.wasm.gz\"\n  data-course=\"course.wasm.gz\" as=\"fetch\" crossorigin>\n";
 
 /// The file names of the WebAssembly modules.
 #[derive(Clone, Copy, Debug)]
@@ -13,6 +13,8 @@ pub struct ModuleNames<'a> {
     pub cluster: &'a str,
     /// The replicated store, which the page loads when a reader opens it.
     pub store: &'a str,
+    /// The judge of the labs that run in the book's page.
+    pub course: &'a str,
 }
 
 /// A file of the page.
@@ -54,8 +56,11 @@ pub fn normalize_actions(actions: &str) -> String {
 /// run the cluster and respond to the page's requests itself.
 #[must_use]
 pub fn page_files(modules: Option<ModuleNames<'_>>) -> Vec<PageFile> {
-    let module_line = modules.map_or_else(String::new, |ModuleNames { cluster, store }| {
-        MODULE_LINE.replace("cluster.wasm.gz", cluster).replace("store.wasm.gz", store)
+    let module_line = modules.map_or_else(String::new, |ModuleNames { cluster, store, course }| {
+        MODULE_LINE
+            .replace("cluster.wasm.gz", cluster)
+            .replace("store.wasm.gz", store)
+            .replace("course.wasm.gz", course)
     });
     let mut files = vec![BASE_STYLE];
     files.extend_from_slice(TEXT_FILES);
@@ -127,9 +132,14 @@ mod tests {
 
     #[test]
     fn every_file_to_which_the_page_refers_exists() {
-        let modules = ModuleNames { cluster: "cluster-1.wasm.gz", store: "store-2.wasm.gz" };
+        let modules = ModuleNames {
+            cluster: "cluster-1.wasm.gz",
+            store: "store-2.wasm.gz",
+            course: "course-3.wasm.gz",
+        };
         let files = page_files(Some(modules));
-        let is_module = |name: &str| name == modules.cluster || name == modules.store;
+        let is_module =
+            |name: &str| [modules.cluster, modules.store, modules.course].contains(&name);
         let exists = |name: &str| is_module(name) || files.iter().any(|file| file.name == name);
         let mut references = 0;
         for file in &files {

@@ -69,6 +69,10 @@ struct Failure {
     story: String,
 }
 
+pub(crate) fn node() -> PathBuf {
+    env::var_os("ARCHIPEL_NODE").map_or_else(|| harness::foreign("node/bin/node"), PathBuf::from)
+}
+
 pub(crate) fn program(
     folder: &Folder,
     name: &str,
@@ -82,8 +86,7 @@ pub(crate) fn program(
     fs::write(&file, text).unwrap();
     let interpreter = match code_language {
         CodeLanguage::Python => PathBuf::from("python3"),
-        CodeLanguage::TypeScript => env::var_os("ARCHIPEL_NODE")
-            .map_or_else(|| harness::foreign("node/bin/node"), PathBuf::from),
+        CodeLanguage::TypeScript => node(),
     };
     Program::new(vec![interpreter.into(), file.into()]).unwrap()
 }

@@ -7,6 +7,7 @@ mod judge;
 
 mod chat;
 mod consensus;
+mod javascript;
 mod queue;
 mod raft;
 mod store;

@@ -1,15 +1,20 @@
 //! The cluster of the page as WebAssembly. The page writes a request into [`request_buffer`], calls [`handle_request`],
-//! and reads the response from [`response`]; `page/cluster.js` is the other side.
+//! and reads the response from [`response`]; `page/cluster.js` is the other side. With the feature `course`, the
+//! module judges the labs of the book instead.
 //!
 //! This is the only file of the repository with `unsafe` attributes: a function that the page calls by its name must
 //! keep that name, and the compiler cannot check that no other crate uses it. There is no unsafe block.
 
 use std::{cell::RefCell, panic, sync::Once};
 
-use archipel_play::{PlaySession, panic_response};
+#[cfg(feature = "course")]
+use archipel_course::CheckSession as Session;
+#[cfg(not(feature = "course"))]
+use archipel_play::PlaySession as Session;
+use archipel_play::panic_response;
 
 thread_local! {
-    static SESSION: RefCell<PlaySession> = RefCell::default();
+    static SESSION: RefCell<Session> = RefCell::default();
     static REQUEST: RefCell<Vec<u8>> = const { RefCell::new(Vec::new()) };
     static RESPONSE: RefCell<String> = const { RefCell::new(String::new()) };
 }
