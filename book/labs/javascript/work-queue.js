@@ -91,7 +91,7 @@ function deadLetters(message) {
   // <work-queue>
   //en: List the tasks whose last attempt has failed.
   //fr: Donnez les tâches dont la dernière tentative a échoué.
-  //: const dead: Task[] = [];
+  //: const dead = [];
   const dead = [...tasks.values()].filter((task) => isPending(task) && task.attempts === ATTEMPTS_MAX);
   // </work-queue>
   answer(message, { type: "dead_letters_ok", tasks: dead.map((task) => task.name) });
