@@ -85,7 +85,7 @@ fn print(speeds: &[Speed]) {
         "events per second",
         "events per cluster second",
         "operations per cluster second",
-        "mishaps",
+        "faults",
     ]);
     for speed in speeds {
         let operations = speed.operations_per_100_s();

@@ -26,6 +26,9 @@ const SIMULATED_AS_MARKET: &[(&str, &str)] = &[
     ("bank", "`market` simulates both services with their messages"),
 ];
 
+/// The simulator accepts `shop` as a name of both services.
+const SIMULATED_AS_SHOP: &[(&str, &str)] = &[("bank", "`shop` simulates both services")];
+
 const WITHOUT_HTTP: &[(&str, &str)] = &[("dht", "its nodes have no HTTP interface")];
 
 const LAYERS: &[Layer] = &[
@@ -48,7 +51,7 @@ const LAYERS: &[Layer] = &[
         name: "simulated cluster",
         place: "lab/worlds/src/scenario/system_kind.rs",
         has_row: |system, _| system.parse::<SystemKind>().is_ok(),
-        exceptions: SIMULATED_AS_MARKET,
+        exceptions: SIMULATED_AS_SHOP,
     },
     Layer {
         name: "entry in `archipel play`",
@@ -72,7 +75,7 @@ const LAYERS: &[Layer] = &[
             let kind = system.parse::<SystemKind>();
             kind.is_ok_and(|kind| text.contains(&format!("check_promises(SystemKind::{kind:?},")))
         },
-        exceptions: SIMULATED_AS_MARKET,
+        exceptions: SIMULATED_AS_SHOP,
     },
     Layer {
         name: "row for `cargo xtask`",
