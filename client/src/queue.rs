@@ -247,7 +247,7 @@ mod tests {
 
     #[test]
     fn the_path_contains_queues_types_lease_and_wait() {
-        let wants = TakeOptions {
+        let options = TakeOptions {
             queues: vec!["a b".to_owned(), "c".to_owned()],
             kinds: vec!["email".to_owned()],
             lease: Some(Duration::from_secs(2)),

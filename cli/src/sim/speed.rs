@@ -76,15 +76,15 @@ fn sizes(options: &SimOptions) -> CommandResult<Vec<u64>> {
 
 fn print(speeds: &[Speed]) {
     print_line(format_args!(
-        "One thread, seconds of processor time; heartbeat 50 ms, all kinds of faults, tables in memory, messages not \
+        "One thread, seconds of CPU time; heartbeat 50 ms, all kinds of faults, tables in memory, messages not \
          encoded, no trace."
     ));
     let mut table = Table::new(&[
         "nodes",
         "virtual seconds per second",
         "events per second",
-        "events per cluster second",
-        "operations per cluster second",
+        "events per virtual second",
+        "operations per virtual second",
         "faults",
     ]);
     for speed in speeds {
