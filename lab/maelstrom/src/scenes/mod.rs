@@ -32,8 +32,10 @@ macro_rules! rules {
     };
 }
 
+mod queue;
 pub(crate) mod raft;
 mod report;
+mod request;
 mod stage;
 mod store;
 
@@ -46,8 +48,13 @@ use crate::{
 };
 
 /// The scenes of all labs.
-pub const SUITES: &[Suite] =
-    &[Suite { name: "raft", groups: raft::GROUPS }, Suite { name: "store", groups: store::GROUPS }];
+pub const SUITES: &[Suite] = &[
+    Suite { name: "echo", groups: queue::ECHO },
+    Suite { name: "pay-once", groups: queue::PAY_ONCE },
+    Suite { name: "work-queue", groups: queue::WORK_QUEUE },
+    Suite { name: "raft", groups: raft::GROUPS },
+    Suite { name: "store", groups: store::GROUPS },
+];
 
 /// The scenes for one kind of program.
 #[derive(Clone, Copy, Debug)]

@@ -10,28 +10,42 @@ use super::{
 };
 use crate::{
     history::{Operation, Outcome},
+    language::Language,
     options::Options,
+    translate,
     verdict::{Verdict, Violation},
 };
 
 pub(super) struct Echo {
+    language: Language,
     may_time_out: bool,
 }
 
 impl Echo {
     pub(super) fn new(options: &Options) -> Self {
-        Self { may_time_out: may_stop_nodes(options) }
+        Self { language: options.language, may_time_out: may_stop_nodes(options) }
     }
 
     fn describe_mistake(&self, operation: &Operation) -> Option<String> {
         let sent = &operation.request["echo"];
         let mistake = match reply(WorkloadKind::Echo, operation) {
             Some(body) if body["echo"] == *sent => return None,
-            Some(body) => format!("the node returned {}", show(&body["echo"])),
+            Some(body) => {
+                let returned = show(&body["echo"]);
+                translate!(
+                    self.language,
+                    "the node returned {returned}",
+                    "le nœud a renvoyé {returned}"
+                )
+            }
             None if self.may_time_out && operation.outcome == Outcome::Timeout => return None,
-            None => describe_failure(WorkloadKind::Echo, operation),
+            None => describe_failure(WorkloadKind::Echo, operation, self.language),
         };
-        Some(format!("A client sent {sent}, but {mistake}."))
+        Some(translate!(
+            self.language,
+            "A client sent {sent}, but {mistake}.",
+            "Un client a envoyé {sent}, mais {mistake}."
+        ))
     }
 }
 
@@ -45,7 +59,11 @@ impl Workload for Echo {
             Some(Violation {
                 rule: "wrong-echo",
                 summary: self.describe_mistake(operation)?,
-                guarantee: "A node must reply `echo_ok` with the text that it was sent.".to_owned(),
+                guarantee: translate!(
+                    self.language,
+                    "A node must reply `echo_ok` with the text that it was sent.",
+                    "Un nœud doit répondre `echo_ok` avec le texte qu'il a reçu."
+                ),
                 evidence: vec![(index, String::new())],
                 ..Violation::default()
             })

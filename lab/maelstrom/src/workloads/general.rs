@@ -8,13 +8,14 @@ use serde_json::Value;
 
 use super::{
     Workload, WorkloadKind, lin_kv,
-    replies::{counted, describe_failure, malformation, reply},
+    replies::{describe_failure, malformation, reply},
 };
 use crate::{
     MILLISECOND_NS,
     history::{Operation, Outcome},
     message::{Message, code},
     options::{Nemesis, Options, Selection},
+    translate,
     verdict::{Figure, Verdict, Violation},
 };
 
@@ -86,6 +87,16 @@ impl WithGeneralRules {
             || (lin_kv::has_refusals(workload) && lin_kv::is_refusal(operation))
     }
 
+    /// "2 `read` requests".
+    fn count_requests(&self, count: usize, kind: &str) -> String {
+        let s = if count == 1 { "" } else { "s" };
+        translate!(
+            self.options.language,
+            "{count} `{kind}` request{s}",
+            "{count} requête{s} `{kind}`"
+        )
+    }
+
     /// Looks for a kind of request that never succeeded. It replaces the workload's own violation, which is then
     /// usually a consequence.
     fn check_kinds(&self, history: &[Operation], successes: &[bool], verdict: &mut Verdict) {
@@ -94,6 +105,7 @@ impl WithGeneralRules {
             kinds.entry(operation.kind()).or_default().push(index);
         }
         kinds.retain(|_, indexes| !indexes.iter().any(|index| successes[*index]));
+        let language = self.options.language;
         let has_faults =
             !self.options.nemeses.is_empty() && self.options.faults != Selection::Only(Vec::new());
         for (kind, indexes) in kinds {
@@ -101,26 +113,35 @@ impl WithGeneralRules {
             let is_ignored = !has_faults
                 && indexes.iter().all(|index| history[*index].outcome == Outcome::Timeout);
             let misunderstood = indexes.iter().find(|index| is_misunderstood(&history[**index]));
-            let requests = counted(indexes.len(), &format!("`{kind}` request"));
+            let requests = self.count_requests(indexes.len(), kind);
             if misunderstood.is_some()
                 || indexes.len() >= CONCLUSIVE_FAILURES
                 || (is_suspicious && is_ignored)
             {
                 let example = *misunderstood.unwrap_or(&indexes[indexes.len() - 1]);
-                let failure = describe_failure(self.options.workload, &history[example]);
+                let failure = describe_failure(self.options.workload, &history[example], language);
                 verdict.violation = Some(Violation {
                     rule: "never-succeeded",
-                    guarantee: "Every kind of request must succeed at least once.".to_owned(),
-                    summary: format!(
-                        "Clients sent {requests}, without any success. In this example, {failure}."
+                    guarantee: translate!(
+                        language,
+                        "Every kind of request must succeed at least once.",
+                        "Chaque type de requête doit réussir au moins une fois."
+                    ),
+                    summary: translate!(
+                        language,
+                        "Clients sent {requests}, without any success. In this example, {failure}.",
+                        "Les clients ont envoyé {requests}, sans aucun succès. Dans cet exemple, {failure}."
                     ),
                     evidence: vec![(example, String::new())],
                     ..Violation::default()
                 });
                 return;
             }
-            let sentence = format!(
-                "Clients sent only {requests}, without any success. A longer run shows whether that is chance."
+            let sentence = translate!(
+                language,
+                "Clients sent only {requests}, without any success. A longer run shows whether that is chance.",
+                "Les clients n'ont envoyé que {requests}, sans aucun succès. Une exécution plus longue dira si \
+                 c'est un hasard."
             );
             if is_suspicious {
                 verdict.undecided.get_or_insert(sentence);
@@ -138,20 +159,29 @@ impl WithGeneralRules {
         {
             return None;
         }
-        let share = if required >= 1.0 {
-            "Every request".to_owned()
+        let (language, percent) = (self.options.language, (required * 1e6).round() / 1e4);
+        let demand = if required >= 1.0 {
+            translate!(language, "Every request must succeed", "Chaque requête doit réussir")
         } else {
-            format!("At least {}% of the requests", (required * 1e6).round() / 1e4)
+            translate!(
+                language,
+                "At least {percent}% of the requests must succeed",
+                "Au moins {percent} % des requêtes doivent réussir"
+            )
         };
+        let (failed, total) = (failures.len(), history.len());
+        let s = if total == 1 { "" } else { "s" };
         Some(Violation {
             rule: "availability",
-            guarantee: format!(
-                "{share} must succeed, even during faults, because `--availability` demands it."
+            guarantee: translate!(
+                language,
+                "{demand}, even during faults, because `--availability` demands it.",
+                "{demand}, même pendant les pannes, car `--availability` l'exige."
             ),
-            summary: format!(
-                "{} of {} did not succeed.",
-                failures.len(),
-                counted(history.len(), "request")
+            summary: translate!(
+                language,
+                "{failed} of {total} request{s} did not succeed.",
+                "Requêtes en échec : {failed} sur {total}."
             ),
             evidence: failures.iter().take(3).map(|index| (*index, String::new())).collect(),
             ..Violation::default()
@@ -162,13 +192,20 @@ impl WithGeneralRules {
     fn note_malformed_replies(&self, history: &[Operation]) -> impl Iterator<Item = String> {
         let mut kinds: BTreeMap<&str, (usize, String)> = BTreeMap::new();
         for operation in history {
-            if let Some(clause) = malformation(self.options.workload, operation) {
+            if let Some(clause) =
+                malformation(self.options.workload, operation, self.options.language)
+            {
                 kinds.entry(operation.kind()).or_insert((0, clause)).0 += 1;
             }
         }
         kinds.into_iter().map(|(kind, (count, clause))| {
-            let requests = counted(count, &format!("`{kind}` request"));
-            format!("{requests} got a malformed reply, which leaves the outcome unknown. In the first case, {clause}.")
+            let requests = self.count_requests(count, kind);
+            translate!(
+                self.options.language,
+                "{requests} got a malformed reply, which leaves the outcome unknown. In the first case, {clause}.",
+                "Pour {requests}, la réponse est mal formée, et l'issue reste donc inconnue. Dans le premier cas, \
+                 {clause}."
+            )
         })
     }
 

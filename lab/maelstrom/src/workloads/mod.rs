@@ -10,16 +10,20 @@ mod general;
 mod kafka;
 mod keys;
 mod lin_kv;
+pub(crate) mod pay_once;
 mod raft;
 mod replies;
 mod set;
+pub(crate) mod shared_rules;
 mod store;
 #[cfg(test)]
 mod tests;
 mod txn;
 mod unique_ids;
+pub(crate) mod work_queue;
 
 use kernel::Rng;
+pub(crate) use replies::integer;
 use serde_json::Value;
 
 use crate::{
@@ -55,6 +59,10 @@ named_enum! {
         TxnRwRegister = "txn-rw-register",
         /// Transactions that read lists and append to them.
         TxnListAppend = "txn-list-append",
+        /// The course's account that charges each payment once.
+        PayOnce = "pay-once",
+        /// The course's queue that leases tasks to workers.
+        WorkQueue = "work-queue",
         /// The course's store whose keys are divided among the nodes.
         Shards = "shards",
         /// The course's store with a primary and backups.
@@ -139,6 +147,8 @@ pub fn create(options: &Options) -> Result<Box<dyn Workload>, String> {
             Box::new(counter::Counter::new(options))
         }
         WorkloadKind::LinKv => Box::new(lin_kv::LinKv::new(options)),
+        WorkloadKind::PayOnce => Box::new(pay_once::PayOnce::new(options)),
+        WorkloadKind::WorkQueue => Box::new(work_queue::WorkQueue::new(options)),
         WorkloadKind::Shards => Box::new(store::Shards::new(options)),
         WorkloadKind::PrimaryBackup => Box::new(store::PrimaryBackup::new(options)),
         WorkloadKind::Quorums => Box::new(store::Quorums::new(options)),

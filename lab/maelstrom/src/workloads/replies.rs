@@ -7,7 +7,9 @@ use serde_json::Value;
 use super::WorkloadKind;
 use crate::{
     history::{Operation, Outcome},
+    language::Language,
     message::{abbreviate, code},
+    translate,
 };
 
 /// Whether a request has taken effect.
@@ -24,7 +26,9 @@ pub(super) enum Status<'a> {
 /// Classifies the outcome of an operation.
 pub(super) fn status(workload: WorkloadKind, operation: &Operation) -> Status<'_> {
     match &operation.outcome {
-        Outcome::Reply(body) if malformation(workload, operation).is_none() => Status::Ok(body),
+        Outcome::Reply(body) if malformation(workload, operation, Language::English).is_none() => {
+            Status::Ok(body)
+        }
         Outcome::Error { code, .. } if code::is_definite(*code) => Status::Failed,
         _ => Status::Unknown,
     }
@@ -39,30 +43,49 @@ pub(super) fn reply(workload: WorkloadKind, operation: &Operation) -> Option<&Va
 }
 
 /// What is wrong with the reply of an operation, as a clause: "it lacks the field `id`".
-pub(super) fn malformation(workload: WorkloadKind, operation: &Operation) -> Option<String> {
+pub(super) fn malformation(
+    workload: WorkloadKind,
+    operation: &Operation,
+    language: Language,
+) -> Option<String> {
     let Outcome::Reply(body) = &operation.outcome else { return None };
     let kind = operation.kind();
     if body["type"].as_str().and_then(|name| name.strip_suffix("_ok")) != Some(kind) {
-        return Some(format!("its `type` is {}, not \"{kind}_ok\"", show(&body["type"])));
+        let found = show(&body["type"]);
+        return Some(translate!(
+            language,
+            "its `type` is {found}, not \"{kind}_ok\"",
+            "son `type` est {found}, et non \"{kind}_ok\""
+        ));
+    }
+    // These workloads allow further fields, and their checkers examine the ones that they need.
+    if matches!(workload, WorkloadKind::PayOnce | WorkloadKind::WorkQueue) {
+        return None;
     }
     let field = field_of(workload, kind);
     if let Some((name, shape)) = field {
         let Some(value) = body.get(name) else {
-            return Some(format!("it lacks the field `{name}`"));
+            return Some(translate!(
+                language,
+                "it lacks the field `{name}`",
+                "il lui manque le champ `{name}`"
+            ));
         };
         if !shape.fits(value) {
-            return Some(format!(
-                "its `{name}` is {}, but must be {}",
-                show(value),
-                shape.description()
+            let (found, expected) = (show(value), language.choose(shape.description()));
+            return Some(translate!(
+                language,
+                "its `{name}` is {found}, but must be {expected}",
+                "son champ `{name}` vaut {found}, mais doit être {expected}"
             ));
         }
     }
     let is_expected = |name: &str| name == "type" || field.is_some_and(|(field, _)| field == name);
-    let extra = body.as_object()?.keys().find(|name| !is_expected(name))?;
-    Some(format!(
-        "it has the field {}, which `{kind}_ok` must not have",
-        show(&extra.as_str().into())
+    let extra = show(&body.as_object()?.keys().find(|name| !is_expected(name))?.as_str().into());
+    Some(translate!(
+        language,
+        "it has the field {extra}, which `{kind}_ok` must not have",
+        "elle a le champ {extra}, que `{kind}_ok` ne doit pas avoir"
     ))
 }
 
@@ -112,13 +135,18 @@ impl Shape {
         }
     }
 
-    const fn description(self) -> &'static str {
+    const fn description(self) -> [&'static str; 2] {
         match self {
-            Self::Any => "JSON",
-            Self::Integer => "an integer",
-            Self::List => "a list",
-            Self::Offsets => "an object with an integer for each key",
-            Self::Messages => "an object with a list of [offset, message] pairs for each key",
+            Self::Any => ["JSON", "du JSON"],
+            Self::Integer => ["an integer", "un entier"],
+            Self::List => ["a list", "une liste"],
+            Self::Offsets => {
+                ["an object with an integer for each key", "un objet avec un entier par clé"]
+            }
+            Self::Messages => [
+                "an object with a list of [offset, message] pairs for each key",
+                "un objet avec une liste de paires [offset, message] par clé",
+            ],
         }
     }
 }
@@ -129,7 +157,7 @@ pub(super) fn items(list: &Value) -> &[Value] {
 }
 
 /// The integer that a value is, also if it is written as `5.0`.
-pub(super) fn integer(value: &Value) -> Option<i64> {
+pub(crate) fn integer(value: &Value) -> Option<i64> {
     let is_whole = |number: &f64| number.fract() == 0.0 && number.abs() < 1e15;
     value.as_i64().or_else(|| value.as_f64().filter(is_whole).map(|number| number as i64))
 }
@@ -145,10 +173,22 @@ pub(super) fn counted(count: usize, noun: &str) -> String {
 }
 
 /// How an operation without a well-formed reply ended, as a clause.
-pub(super) fn describe_failure(workload: WorkloadKind, operation: &Operation) -> String {
-    match (&operation.outcome, malformation(workload, operation)) {
-        (_, Some(clause)) => format!("the reply is malformed: {clause}"),
-        (Outcome::Error { code, .. }, _) => format!("the reply is error {code}"),
-        _ => "no reply came in time".to_owned(),
+pub(super) fn describe_failure(
+    workload: WorkloadKind,
+    operation: &Operation,
+    language: Language,
+) -> String {
+    match (&operation.outcome, malformation(workload, operation, language)) {
+        (_, Some(clause)) => {
+            translate!(
+                language,
+                "the reply is malformed: {clause}",
+                "la réponse est mal formée : {clause}"
+            )
+        }
+        (Outcome::Error { code, .. }, _) => {
+            translate!(language, "the reply is error {code}", "la réponse est l'erreur {code}")
+        }
+        _ => translate!(language, "no reply came in time", "aucune réponse n'est arrivée à temps"),
     }
 }

@@ -10,6 +10,7 @@ use serde_json::{Value, json};
 use super::{entries, fields, last_offsets};
 use crate::{
     history::Operation,
+    language::Language,
     verdict::{Verdict, Violation},
     workloads::{
         WorkloadKind,
@@ -221,9 +222,11 @@ impl<'a> Checker<'a> {
                 };
                 let remark = match (passing, self.replies[poll]) {
                     (Some(_), _) => "it returns a later offset".to_owned(),
-                    (None, Value::Null) => {
-                        describe_failure(WorkloadKind::Kafka, &self.history[poll])
-                    }
+                    (None, Value::Null) => describe_failure(
+                        WorkloadKind::Kafka,
+                        &self.history[poll],
+                        Language::English,
+                    ),
                     (None, _) => "this final poll finds nothing more".to_owned(),
                 };
                 let mut lost = violation(

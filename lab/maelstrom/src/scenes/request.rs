@@ -1,0 +1,177 @@
+//! [`Request`]: a client's request in a scene, and the checks that every reply must pass.
+
+use std::slice;
+
+use serde_json::{Value, json};
+
+use super::{Scene, Stage, Stop};
+use crate::{
+    message::{Message, abbreviate},
+    workloads::shared_rules::REPLY,
+};
+
+/// The time after which a node has failed to reply.
+const REPLY_TIMEOUT_MS: u64 = 1000;
+
+/// A scene whose node has no peers.
+pub(super) const fn scene(
+    name: &'static str,
+    script: fn(&mut Stage<'_>) -> Result<(), Stop>,
+    summary: [&'static str; 2],
+) -> Scene {
+    Scene { name, summary, node_count: 1, script }
+}
+
+/// A value from the program, short enough for a sentence.
+pub(super) fn show(value: &Value) -> String {
+    abbreviate(value, 100)
+}
+
+/// Lets time pass, and drops what the node sends.
+pub(super) fn wait_until(stage: &mut Stage<'_>, deadline_ns: u64) -> Result<(), Stop> {
+    while stage.receive(deadline_ns)?.is_some() {}
+    Ok(())
+}
+
+/// Why something is missing after a power cut that has lost this many records, as a sentence.
+pub(super) fn describe_loss(stage: &Stage<'_>, lost_records: usize) -> &'static str {
+    stage.language().choose(if lost_records == 0 {
+        [
+            "The power cut lost no record, so this was not on your disk, or you did not load it correctly.",
+            "La coupure n'a perdu aucun enregistrement : cela n'était donc pas sur votre disque, ou a été mal rechargé.",
+        ]
+    } else {
+        [
+            "You had sent your message before the record was flushed, so the power cut erased that record.",
+            "Vous aviez envoyé votre message avant le flush : la coupure a donc effacé l'enregistrement.",
+        ]
+    })
+}
+
+/// A request that has been sent to the node.
+pub(super) struct Request {
+    client: String,
+    msg_id: u64,
+    kind: String,
+}
+
+impl Request {
+    pub(super) fn send(stage: &mut Stage<'_>, client: &str, msg_id: u64, mut body: Value) -> Self {
+        let kind = body["type"].as_str().unwrap_or_default().to_owned();
+        body["msg_id"] = json!(msg_id);
+        stage.send(client, body);
+        Self { client: client.to_owned(), msg_id, kind }
+    }
+
+    /// Sends the only request of a new client.
+    pub(super) fn send_once(stage: &mut Stage<'_>, body: Value) -> Self {
+        let client = stage.new_client();
+        Self::send(stage, &client, 1, body)
+    }
+
+    /// Waits for the reply, which may be an error.
+    pub(super) fn reply(&self, stage: &mut Stage<'_>) -> Result<Reply, Stop> {
+        Self::first_reply(stage, slice::from_ref(self), |_, _| Ok(())).map(|(_, reply)| reply)
+    }
+
+    /// Waits for the first reply to one of the requests, and returns it with the index of its request. Messages to
+    /// other nodes go to `on_peer_message`.
+    pub(super) fn first_reply(
+        stage: &mut Stage<'_>,
+        requests: &[Self],
+        mut on_peer_message: impl FnMut(&mut Stage<'_>, &Message) -> Result<(), Stop>,
+    ) -> Result<(usize, Reply), Stop> {
+        let (deadline_ns, mut stray) = (stage.after_ms(REPLY_TIMEOUT_MS), None);
+        while let Some(message) = stage.receive(deadline_ns)? {
+            let is_answered = |request: &Self| {
+                message.dest == request.client && message.in_reply_to() == Some(request.msg_id)
+            };
+            if let Some(index) = requests.iter().position(is_answered) {
+                let kind = requests[index].kind.clone();
+                return Ok((index, Reply { kind, body: message.body }));
+            }
+            if stage.names().contains(&message.dest) {
+                on_peer_message(stage, &message)?;
+            } else {
+                stray = Some(message);
+            }
+        }
+        Err(requests[0].fail_without_reply(stage, stray))
+    }
+
+    /// `stray` is the last message that went to a client meanwhile. It was probably meant as the reply.
+    fn fail_without_reply(&self, stage: &mut Stage<'_>, stray: Option<Message>) -> Stop {
+        let Self { client, msg_id, kind } = self;
+        let Some(Message { dest, body, .. }) = stray else {
+            return fail!(
+                stage,
+                REPLY,
+                "{client} got no reply to its `{kind}` request within a second.",
+                "{client} n'a reçu aucune réponse à sa requête `{kind}` en une seconde."
+            );
+        };
+        let (is_misaddressed, dest, body) = (dest != *client, show(&json!(dest)), show(&body));
+        if is_misaddressed {
+            return fail!(
+                stage,
+                REPLY,
+                "You sent {body} to {dest}, but the `{kind}` request had come from {client}.",
+                "Vous avez envoyé {body} à {dest}, mais la requête `{kind}` venait de {client}."
+            );
+        }
+        fail!(
+            stage,
+            REPLY,
+            "You sent {body}. {client} ignored that: the reply to its `{kind}` request needs \"in_reply_to\": {msg_id}.",
+            "Vous avez envoyé {body}. {client} l'a ignoré : la réponse à sa requête `{kind}` doit contenir \
+             \"in_reply_to\": {msg_id}."
+        )
+    }
+}
+
+/// The reply to a request of the type `kind`.
+pub(super) struct Reply {
+    kind: String,
+    pub body: Value,
+}
+
+impl Reply {
+    /// True if it is an error with this code.
+    pub(super) fn is_error(&self, code: i64) -> bool {
+        self.body["type"] == "error" && self.body["code"] == code
+    }
+
+    /// Demands that the request has succeeded.
+    pub(super) fn expect_ok(&self, stage: &mut Stage<'_>) -> Result<(), Stop> {
+        let (kind, body) = (&self.kind, show(&self.body));
+        if self.body["type"] == format!("{kind}_ok") {
+            return Ok(());
+        }
+        Err(fail!(
+            stage,
+            REPLY,
+            "You answered `{kind}` with {body}, but the reply must have the type \"{kind}_ok\".",
+            "Vous avez répondu à `{kind}` par {body}, mais la réponse doit être de type \"{kind}_ok\"."
+        ))
+    }
+
+    /// A field of a successful reply. `shape` says in both languages what `parse` accepts: "a number".
+    pub(super) fn field<T>(
+        &self,
+        stage: &mut Stage<'_>,
+        name: &str,
+        shape: [&'static str; 2],
+        parse: impl FnOnce(&Value) -> Option<T>,
+    ) -> Result<T, Stop> {
+        self.expect_ok(stage)?;
+        let (kind, body, shape) = (&self.kind, show(&self.body), stage.language().choose(shape));
+        self.body.get(name).and_then(parse).ok_or_else(|| {
+            fail!(
+                stage,
+                REPLY,
+                "You answered `{kind}` with {body}, but the reply needs the field `{name}`, with {shape}.",
+                "Vous avez répondu à `{kind}` par {body}, mais la réponse doit avoir le champ `{name}`, avec {shape}."
+            )
+        })
+    }
+}
