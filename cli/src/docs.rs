@@ -36,6 +36,7 @@ const PAGES: &[(&str, &str)] = &[
     ("lab-serve", include_str!("../../docs/lab-serve.md")),
     ("faults", include_str!("../../docs/faults.md")),
     ("lab", include_str!("../../docs/lab.md")),
+    ("course-labs", include_str!("../../docs/course-labs.md")),
     ("histories", include_str!("../../docs/histories.md")),
     ("node-options", include_str!("../../docs/reference/node-options.md")),
     ("metrics", include_str!("../../docs/reference/metrics.md")),
