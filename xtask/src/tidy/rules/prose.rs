@@ -32,7 +32,10 @@ pub(super) fn check(file: &File) -> Vec<Finding> {
         findings.push(Finding::new(&file.path, 1, message));
     }
     for block in &blocks {
-        if let Block::Paragraph { line, text } = block {
+        // An inline picture is not prose.
+        if let Block::Paragraph { line, text } = block
+            && !text.contains("<svg ")
+        {
             findings
                 .extend(paragraph(text).map(|message| Finding::new(&file.path, *line, message)));
         }
@@ -107,6 +110,13 @@ mod tests {
         assert_eq!(findings("a.md", &format!("# T\n\n{}", sentence(45).repeat(3))), [""; 0]);
         assert!(findings("a.md", &format!("# T\n\n{}", sentence(46)))[0].contains("of 46 words"));
         assert!(findings("a.md", &format!("# T\n\n{}", sentence(36).repeat(4)))[0].contains("144"));
+    }
+
+    #[test]
+    fn an_inline_picture_is_not_a_sentence() {
+        let shapes = "<path d=\"M0 0V9\"/>\n".repeat(50);
+        let text = format!("# T\n\n<svg role=\"img\">\n{shapes}</svg>\n");
+        assert_eq!(findings("a.md", &text), [""; 0]);
     }
 
     #[test]
