@@ -51,7 +51,10 @@ const BANK_MISTAKES: &[Mistake] = &[
     },
     Mistake {
         name: "keeping a cancellation only in memory",
-        patch: &[(r#"decide({"order": order, "status": "cancelled"})"#, "payments[order] = 'cancelled'")],
+        patch: &[(
+            r#"decide({"order": order, "status": "cancelled"})"#,
+            "payments[order] = 'cancelled'",
+        )],
         rule: "durable-decision",
         told: "did not record this decision",
     },
@@ -72,10 +75,22 @@ const BANK_MISTAKES: &[Mistake] = &[
 const BANK_VARIANTS: &[Variant] = &[Variant {
     name: "snapshots, and late replies with another field",
     patch: &[
-        ("    disk.append(record)\n    apply(record)", "    apply(record)\n    disk.append([balances, payments])"),
-        ("        apply(record)", "        balances.update(record[0])\n        payments.update(record[1])"),
-        (ANSWER_PAY, "    answer(message, {'type': 'pay_ok', 'status': payments[order], 'order': order})"),
-        (ANSWER, "    node.after(0.05, lambda: disk.after_flush(lambda: node.reply(request, body)))"),
+        (
+            "    disk.append(record)\n    apply(record)",
+            "    apply(record)\n    disk.append([balances, payments])",
+        ),
+        (
+            "        apply(record)",
+            "        balances.update(record[0])\n        payments.update(record[1])",
+        ),
+        (
+            ANSWER_PAY,
+            "    answer(message, {'type': 'pay_ok', 'status': payments[order], 'order': order})",
+        ),
+        (
+            ANSWER,
+            "    node.after(0.05, lambda: disk.after_flush(lambda: node.reply(request, body)))",
+        ),
     ],
 }];
 
@@ -117,7 +132,10 @@ const SHOP_MISTAKES: &[Mistake] = &[
     },
     Mistake {
         name: "asking the bank before the flush",
-        patch: &[(SEND, "node.call(node.peers[0], request, lambda reply: on_bank_reply(order, reply), RETRY_S)")],
+        patch: &[(
+            SEND,
+            "node.call(node.peers[0], request, lambda reply: on_bank_reply(order, reply), RETRY_S)",
+        )],
         rule: "durable-order",
         told: "before its record was durable",
     },
@@ -143,8 +161,10 @@ const SHOP_VARIANTS: &[Variant] = &[
         name: "sending only from a slow timer",
         patch: &[
             ("RETRY_S = 1", "RETRY_S = 4"),
-            ("        send(order)\n    reply_with_status(message)\n\n\n@node.on(\"cancel\")",
-             "    reply_with_status(message)\n\n\n@node.on(\"cancel\")"),
+            (
+                "        send(order)\n    reply_with_status(message)\n\n\n@node.on(\"cancel\")",
+                "    reply_with_status(message)\n\n\n@node.on(\"cancel\")",
+            ),
         ],
     },
     Variant {

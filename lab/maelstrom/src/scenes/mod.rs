@@ -38,6 +38,7 @@ mod report;
 mod request;
 mod stage;
 mod store;
+mod workshop;
 
 pub use stage::Stage;
 
@@ -54,6 +55,7 @@ pub const SUITES: &[Suite] = &[
     Suite { name: "work-queue", groups: queue::WORK_QUEUE },
     Suite { name: "raft", groups: raft::GROUPS },
     Suite { name: "store", groups: store::GROUPS },
+    Suite { name: "workshop", groups: workshop::GROUPS },
 ];
 
 /// The scenes for one kind of program.

@@ -15,6 +15,7 @@ mod raft;
 mod replies;
 mod set;
 pub(crate) mod shared_rules;
+mod shop;
 mod store;
 #[cfg(test)]
 mod tests;
@@ -71,6 +72,8 @@ named_enum! {
         Quorums = "quorums",
         /// The course's set that merges after a partition.
         Basket = "basket",
+        /// The course's shop and bank, which are two programs.
+        Shop = "shop",
     }
 }
 
@@ -153,6 +156,7 @@ pub fn create(options: &Options) -> Result<Box<dyn Workload>, String> {
         WorkloadKind::PrimaryBackup => Box::new(store::PrimaryBackup::new(options)),
         WorkloadKind::Quorums => Box::new(store::Quorums::new(options)),
         WorkloadKind::Basket => Box::new(store::Basket::new(options)),
+        WorkloadKind::Shop => Box::new(shop::Shop::new(options)?),
         WorkloadKind::Raft => Box::new(raft::Raft::new(options)),
         WorkloadKind::Kafka => Box::new(kafka::Kafka::new(options)),
         WorkloadKind::TxnRwRegister | WorkloadKind::TxnListAppend => {

@@ -62,6 +62,10 @@ pub(super) fn malformation(
     if matches!(workload, WorkloadKind::PayOnce | WorkloadKind::WorkQueue) {
         return None;
     }
+    if workload == WorkloadKind::Shop {
+        // Its checker reads the fields, and ignores those that it does not know.
+        return None;
+    }
     let field = field_of(workload, kind);
     if let Some((name, shape)) = field {
         let Some(value) = body.get(name) else {

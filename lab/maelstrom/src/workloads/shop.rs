@@ -40,7 +40,11 @@ impl Shop {
             return Err("The workload shop needs --node-count 2, for the shop and the bank, and at least 2 clients."
                 .to_owned());
         }
-        Ok(Self { language: options.language, cancelling: BTreeSet::new(), audited: BTreeSet::new() })
+        Ok(Self {
+            language: options.language,
+            cancelling: BTreeSet::new(),
+            audited: BTreeSet::new(),
+        })
     }
 }
 
@@ -84,6 +88,9 @@ impl Workload for Shop {
     }
 
     fn check(&self, history: &[Operation], _server_messages: u64) -> Verdict {
+        if history.is_empty() {
+            return Verdict::default();
+        }
         let violation = match Audits::new(self.language, history) {
             Err(violation) => Some(*violation),
             Ok(audits) => audits
@@ -126,7 +133,8 @@ impl<'a> Audits<'a> {
                 Box::new(violation("no-final-answer", language.choose(guarantee), summary, index))
             })
         };
-        let placed = history.iter().enumerate().rev().filter(|(_, it)| it.request["card"].is_string());
+        let placed =
+            history.iter().enumerate().rev().filter(|(_, it)| it.request["card"].is_string());
         Ok(Self {
             language,
             history,
@@ -190,7 +198,8 @@ impl<'a> Audits<'a> {
     }
 
     fn find_open_order(&self) -> Option<Violation> {
-        let (order, index) = self.orders().find(|(order, _)| self.statuses[SHOP][*order] == "open")?;
+        let (order, index) =
+            self.orders().find(|(order, _)| self.statuses[SHOP][*order] == "open")?;
         let guarantee = [
             "Ten seconds after the last fault, no order may be open.",
             "Dix secondes après la dernière panne, aucune commande ne doit rester ouverte.",
@@ -205,7 +214,8 @@ impl<'a> Audits<'a> {
 
     fn find_disagreement(&self) -> Option<Violation> {
         let is_paid = |node: usize, order: &str| self.statuses[node][order] == "paid";
-        let (order, index) = self.orders().find(|(order, _)| is_paid(SHOP, order) != is_paid(BANK, order))?;
+        let (order, index) =
+            self.orders().find(|(order, _)| is_paid(SHOP, order) != is_paid(BANK, order))?;
         let [shop, bank] = self.statuses.map(|statuses| show(&statuses[order]));
         let guarantee = [
             "An order is paid at the shop if and only if it is paid at the bank.",
@@ -225,9 +235,11 @@ impl<'a> Audits<'a> {
         let mut sales = paid.flat_map(|(_, index)| {
             items(&self.history[index].request["animals"]).iter().map(move |it| (show(it), index))
         });
-        let (animal, indexes) = sales
-            .find_map(|(animal, index)| Some((animal.clone(), [owners.insert(animal, index)?, index])))?;
-        let guarantee = ["An animal is sold at most once.", "Un animal est vendu au plus une fois."];
+        let (animal, indexes) = sales.find_map(|(animal, index)| {
+            Some((animal.clone(), [owners.insert(animal, index)?, index]))
+        })?;
+        let guarantee =
+            ["An animal is sold at most once.", "Un animal est vendu au plus une fois."];
         let summary = translate!(
             self.language,
             "Two paid orders contain {animal}.",
@@ -243,7 +255,9 @@ fn order_of(operation: &Operation) -> &str {
 
 /// What a `pay` or an `order` costs.
 fn amount(request: &Value) -> i64 {
-    request["amount"].as_i64().unwrap_or_else(|| items(&request["animals"]).iter().map(|_| PRICE).sum())
+    request["amount"]
+        .as_i64()
+        .unwrap_or_else(|| items(&request["animals"]).iter().map(|_| PRICE).sum())
 }
 
 fn violation(

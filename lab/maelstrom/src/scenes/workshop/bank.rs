@@ -219,7 +219,10 @@ impl<'s, 'a> Shop<'s, 'a> {
 
     fn audit(&mut self) -> Result<Value, Stop> {
         let (_, Message { body, .. }) = self.send("audit", json!({})).reply()?;
-        if body["type"] == "audit_ok" && body["balances"].is_object() && body["payments"].is_object() {
+        if body["type"] == "audit_ok"
+            && body["balances"].is_object()
+            && body["payments"].is_object()
+        {
             return Ok(body);
         }
         let body = show(&body);

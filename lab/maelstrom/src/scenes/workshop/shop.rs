@@ -97,15 +97,15 @@ const OUTAGE_MS: u64 = 30_000;
 
 fn orders(stage: &mut Stage<'_>) -> Result<(), Stop> {
     let mut world = World::new(stage);
-    world.order("o1", "eve", &["cat", "dog", "owl"]).expect("open", BANK_DECIDES)?;
+    world.order("o1", "eve", &["cat", "dog", "owl"]).expect_status("open", BANK_DECIDES)?;
     world.answer("o1", "declined")?;
-    world.status("o1").expect("unpaid", BANK_DECIDES)?;
-    world.order("o2", "ada", &["cat", "dog"]).expect("open", ONE_OWNER)?;
-    world.order("o3", "bob", &["dog"]).expect("unpaid", ONE_OWNER)?;
+    world.status("o1").expect_status("unpaid", BANK_DECIDES)?;
+    world.order("o2", "ada", &["cat", "dog"]).expect_status("open", ONE_OWNER)?;
+    world.order("o3", "bob", &["dog"]).expect_status("unpaid", ONE_OWNER)?;
     world.answer("o2", "paid")?;
-    world.status("o2").expect("paid", BANK_DECIDES)?;
-    world.order("o2", "ada", &["cat", "dog"]).expect("paid", BANK_DECIDES)?;
-    world.order("o4", "bob", &["cat"]).expect("unpaid", ONE_OWNER)
+    world.status("o2").expect_status("paid", BANK_DECIDES)?;
+    world.order("o2", "ada", &["cat", "dog"]).expect_status("paid", BANK_DECIDES)?;
+    world.order("o4", "bob", &["cat"]).expect_status("unpaid", ONE_OWNER)
 }
 
 fn lost_replies(stage: &mut Stage<'_>) -> Result<(), Stop> {
@@ -117,29 +117,29 @@ fn lost_replies(stage: &mut Stage<'_>) -> Result<(), Stop> {
         "Pendant 30 secondes, aucun message de la banque ne vous est parvenu."
     );
     world.wait(OUTAGE_MS)?;
-    world.status("o1").expect("open", BANK_DECIDES)?;
+    world.status("o1").expect_status("open", BANK_DECIDES)?;
     world.requests.clear();
     world.answer("o1", "paid")?;
-    world.status("o1").expect("paid", BANK_DECIDES)?;
+    world.status("o1").expect_status("paid", BANK_DECIDES)?;
     world.cut_power()?;
-    world.status("o1").expect("paid", DURABLE_ORDER)
+    world.status("o1").expect_status("paid", DURABLE_ORDER)
 }
 
 fn crash_after_order(stage: &mut Stage<'_>) -> Result<(), Stop> {
     let mut world = World::with_order(stage)?;
     world.cut_power()?;
-    world.status("o1").expect("open", DURABLE_ORDER)?;
+    world.status("o1").expect_status("open", DURABLE_ORDER)?;
     let status = world.answer("o1", "paid")?;
-    world.status("o1").expect(if status == "paid" { "paid" } else { "unpaid" }, BANK_DECIDES)
+    world.status("o1").expect_status(if status == "paid" { "paid" } else { "unpaid" }, BANK_DECIDES)
 }
 
 fn crash_after_payment(stage: &mut Stage<'_>) -> Result<(), Stop> {
     let mut world = World::new(stage);
     world.order("o1", "ada", &["cat"]).charge_silently()?;
     world.cut_power()?;
-    world.status("o1").expect("open", DURABLE_ORDER)?;
+    world.status("o1").expect_status("open", DURABLE_ORDER)?;
     world.answer("o1", "paid")?;
-    world.status("o1").expect("paid", BANK_DECIDES)
+    world.status("o1").expect_status("paid", BANK_DECIDES)
 }
 
 fn cancel_in_time(stage: &mut Stage<'_>) -> Result<(), Stop> {
@@ -149,20 +149,20 @@ fn cancel_in_time(stage: &mut Stage<'_>) -> Result<(), Stop> {
         "The network held back all your `pay` requests.",
         "Le réseau a retenu toutes vos requêtes `pay`."
     );
-    world.cancel("o1").expect("open", BANK_DECIDES)?;
+    world.cancel("o1").expect_status("open", BANK_DECIDES)?;
     world.cut_power()?;
     let request = world.take_request("o1", &["cancel"])?;
     world.reply(&request, "cancelled")?;
-    world.status("o1").expect("unpaid", BANK_DECIDES)
+    world.status("o1").expect_status("unpaid", BANK_DECIDES)
 }
 
 fn cancel_too_late(stage: &mut Stage<'_>) -> Result<(), Stop> {
     let mut world = World::with_order(stage)?;
     world.charge_silently()?;
-    world.cancel("o1").expect("open", BANK_DECIDES)?;
+    world.cancel("o1").expect_status("open", BANK_DECIDES)?;
     let request = world.take_request("o1", &["cancel"])?;
     world.reply(&request, "paid")?;
-    world.status("o1").expect("paid", BANK_DECIDES)
+    world.status("o1").expect_status("paid", BANK_DECIDES)
 }
 
 /// The customers and the bank, as the lab plays them.
@@ -180,14 +180,15 @@ struct World<'s, 'a> {
 
 impl<'s, 'a> World<'s, 'a> {
     const fn new(stage: &'s mut Stage<'a>) -> Self {
-        let (prices, waiting) = (BTreeMap::new(), (String::new(), ""));
+        let prices = BTreeMap::new();
+        let waiting = (String::new(), "");
         Self { stage, prices, charged: Vec::new(), requests: Vec::new(), waiting }
     }
 
     /// Begins with the open order `o1`.
     fn with_order(stage: &'s mut Stage<'a>) -> Result<Self, Stop> {
         let mut world = Self::new(stage);
-        world.order("o1", "ada", &["cat"]).expect("open", BANK_DECIDES)?;
+        world.order("o1", "ada", &["cat"]).expect_status("open", BANK_DECIDES)?;
         Ok(world)
     }
 
@@ -227,7 +228,7 @@ impl<'s, 'a> World<'s, 'a> {
     }
 
     /// Waits for the reply to the latest customer.
-    fn expect(&mut self, expected: &str, rule: Rule) -> Result<(), Stop> {
+    fn expect_status(&mut self, expected: &str, rule: Rule) -> Result<(), Stop> {
         let (deadline_ns, kind) = (self.stage.after_ms(REPLY_MS), self.waiting.1);
         let reply = loop {
             match self.receive(deadline_ns)? {
@@ -260,11 +261,14 @@ impl<'s, 'a> World<'s, 'a> {
     /// The next message of the shop. A request to the bank is also checked and kept.
     fn receive(&mut self, deadline_ns: u64) -> Result<Option<Message>, Stop> {
         let message = self.stage.receive(deadline_ns)?;
-        if let Some(request) = message.as_ref().filter(|it| it.dest == PEER && it.kind() != "audit") {
+        if let Some(request) = message.as_ref().filter(|it| it.dest == PEER && it.kind() != "audit")
+        {
             let body = &request.body;
             let price = body["order"].as_str().and_then(|order| self.prices.get(order));
             let is_right = price.is_some_and(|(card, amount)| match request.kind() {
-                "pay" => body["card"] == *card && body["amount"].as_f64() == Some(f64::from(*amount)),
+                "pay" => {
+                    body["card"] == *card && body["amount"].as_f64() == Some(f64::from(*amount))
+                }
                 kind => kind == "cancel",
             });
             if !is_right {
