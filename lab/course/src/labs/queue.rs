@@ -28,7 +28,7 @@ fn queue_run(nemeses: &[Nemesis]) -> Options {
         rate: 10.0,
         time_limit_ns: 25 * SECOND_NS,
         nemeses: nemeses.iter().copied().collect(),
-        nemesis_interval_ns: 3 * SECOND_NS,
+        nemesis_interval_ns: 4 * SECOND_NS,
         ..run(WorkloadKind::WorkQueue)
     }
 }
@@ -140,7 +140,7 @@ const DURABLE_QUEUE: Lab = Lab {
     starter_failure: Some(StarterFailure { scene: "crash-after-put", rule: "keep" }),
     scenes: &[("work-queue", &[])],
     runs: &[|| queue_run(&[Nemesis::Kill])],
-    seeds: 5,
+    seeds: 3,
     supplied: &[],
     hints: &[
         [

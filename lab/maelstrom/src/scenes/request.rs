@@ -38,7 +38,8 @@ pub(super) fn describe_loss(stage: &Stage<'_>, lost_records: usize) -> &'static 
     stage.language().choose(if lost_records == 0 {
         [
             "The power cut lost no record, so this was not on your disk, or you did not load it correctly.",
-            "La coupure n'a perdu aucun enregistrement : cela n'était donc pas sur votre disque, ou a été mal rechargé.",
+            "La coupure n'a perdu aucun enregistrement : cela n'était donc pas sur votre disque, ou a \
+             été mal rechargé.",
         ]
     } else {
         [
@@ -122,7 +123,8 @@ impl Request {
         fail!(
             stage,
             REPLY,
-            "You sent {body}. {client} ignored that: the reply to its `{kind}` request needs \"in_reply_to\": {msg_id}.",
+            "You sent {body}. {client} ignored that: the reply to its `{kind}` request needs \
+             \"in_reply_to\": {msg_id}.",
             "Vous avez envoyé {body}. {client} l'a ignoré : la réponse à sa requête `{kind}` doit contenir \
              \"in_reply_to\": {msg_id}."
         )

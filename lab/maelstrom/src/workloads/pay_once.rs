@@ -29,7 +29,8 @@ shared_rules! {
          redemander.";
     SAME_ANSWER = "same-answer":
         "Every copy of a payment gets the answer of the first one, because the client may see any of them.",
-        "Chaque copie d'un paiement reçoit la même réponse que la première, car le client peut voir n'importe laquelle.";
+        "Chaque copie d'un paiement reçoit la même réponse que la première, car le client peut voir \
+         n'importe laquelle.";
 }
 
 pub(super) struct PayOnce {
@@ -77,7 +78,8 @@ impl PayOnce {
                 let summary = translate!(
                     language,
                     "The balance was {before}, so the payment {payment} must leave {expected}. You answered {balance}.",
-                    "Le solde était de {before} : le paiement {payment} doit donc laisser {expected}. Vous avez répondu \
+                    "Le solde était de {before} : le paiement {payment} doit donc laisser {expected}. \
+                     Vous avez répondu \
                      {balance}."
                 );
                 let evidence: Vec<usize> = previous.into_iter().chain([index]).collect();

@@ -45,7 +45,8 @@ shared_rules! {
         "Each delivery of a task has a token that no earlier delivery of that task had.",
         "Chaque livraison d'une tâche a un jeton qu'aucune livraison précédente de cette tâche n'a eu.";
     TOKEN = "token":
-        "`complete` succeeds with the token of the last delivery while its lease lasts. An earlier token gets error 22.",
+        "`complete` succeeds with the token of the last delivery while its lease lasts. An earlier token \
+         gets error 22.",
         "`complete` réussit avec le jeton de la dernière livraison tant que le bail dure. Un jeton plus ancien reçoit \
          l'erreur 22.";
     DONE = "done":
@@ -327,7 +328,8 @@ impl<'a> Checker<'a> {
             let summary = translate!(
                 language,
                 "Nobody completed {name}. In the end, you neither deliver it nor list it as a dead letter.",
-                "Personne n'a terminé {name}. À la fin, vous ne la livrez pas, et elle n'est pas dans les lettres mortes."
+                "Personne n'a terminé {name}. À la fin, vous ne la livrez pas, et elle n'est pas dans \
+                 les lettres mortes."
             );
             (KEEP, summary)
         } else {

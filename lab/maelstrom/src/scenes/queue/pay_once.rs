@@ -216,14 +216,16 @@ impl<'s, 'n> Account<'s, 'n> {
                 self.stage,
                 CHARGE_ONCE,
                 "You answered with the balance {answer}: you did not recognise {payment}, and charged it twice.",
-                "Vous avez répondu avec le solde {answer} : vous n'avez pas reconnu {payment}, et l'avez débité deux fois."
+                "Vous avez répondu avec le solde {answer} : vous n'avez pas reconnu {payment}, et l'avez \
+                 débité deux fois."
             ))
         } else if answer == self.balance {
             Err(fail!(
                 self.stage,
                 SAME_ANSWER,
                 "You answered {answer}, which is the current balance. The first answer to {payment} was {first}.",
-                "Vous avez répondu {answer}, c'est-à-dire le solde actuel. La première réponse à {payment} était {first}."
+                "Vous avez répondu {answer}, c'est-à-dire le solde actuel. La première réponse à \
+                 {payment} était {first}."
             ))
         } else {
             Err(fail!(

@@ -187,7 +187,8 @@ impl<'s, 'n> Workers<'s, 'n> {
         tell!(
             self.stage,
             "But nobody had completed \"{name}\", and the lease of attempt {count} of {ATTEMPTS_MAX} had ended.",
-            "Or personne n'avait terminé \"{name}\", et le bail de la tentative {count} sur {ATTEMPTS_MAX} avait expiré."
+            "Or personne n'avait terminé \"{name}\", et le bail de la tentative {count} sur \
+             {ATTEMPTS_MAX} avait expiré."
         );
         Err(self.broken(EXPIRY))
     }
