@@ -5,14 +5,14 @@ use book::{Task, exercises, site_files};
 use crate::play::{PlayServer, browser::Browser, click};
 
 /// A running `archipel learn`.
-struct Course(PlayServer);
+pub(super) struct Course(PlayServer);
 
 impl Course {
-    fn start() -> Self {
+    pub(super) fn start() -> Self {
         Self(PlayServer::run(&["learn", "--lang", "en"], "The course is at "))
     }
 
-    fn open(&self, browser: &mut Browser, page: &str) {
+    pub(super) fn open(&self, browser: &mut Browser, page: &str) {
         browser.open(&format!("{}../{page}", self.0.address));
         browser.wait_for(
             "document.readyState === 'complete' && document.querySelector('article') !== null",

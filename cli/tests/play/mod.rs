@@ -12,6 +12,7 @@ mod cluster_recording;
 mod cluster_views;
 mod lab;
 mod learn;
+mod learn_labs;
 mod mutants;
 mod origins;
 mod rebinding;

@@ -19,6 +19,7 @@ mod irc;
 mod joining;
 mod keys;
 mod lab;
+mod lab_course;
 mod lab_scenes;
 mod lab_serve;
 mod listings;
@@ -27,7 +28,6 @@ mod names;
 mod night;
 mod node;
 mod origins;
-
 mod probes;
 mod queue;
 mod quota;
