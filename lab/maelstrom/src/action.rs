@@ -8,7 +8,7 @@
 
 use std::{fmt, str::FromStr};
 
-use crate::{MILLISECOND_NS, options::named_enum};
+use crate::{MILLISECOND_NS, fault::Fault, language::Language, options::named_enum, translate};
 
 /// An action with its time.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -94,7 +94,51 @@ impl ActionKind {
         }
     }
 
-    /// What happens, as a sentence.
+    /// What happens, in the words of a fault. A lab may have planned the action, so the sentence blames nobody.
+    #[must_use]
+    pub fn describe_as_fault(self, language: Language) -> String {
+        match self {
+            Self::Node(NodeAction::Kill, node) => Fault::Kill(vec![node]).describe_start(language),
+            Self::Node(NodeAction::Start, node) => Fault::Kill(vec![node]).describe_end(language),
+            Self::Node(NodeAction::Pause, node) => Fault::Pause(node).describe_start(language),
+            Self::Node(NodeAction::Resume, node) => Fault::Pause(node).describe_end(language),
+            Self::Links(action, links) => {
+                let links = match links {
+                    Links::Of(node) => {
+                        translate!(language, "Every link of n{node}", "Chaque lien de n{node}")
+                    }
+                    Links::Between(one, other) => translate!(
+                        language,
+                        "The link between n{one} and n{other}",
+                        "Le lien entre n{one} et n{other}"
+                    ),
+                    Links::From(one, other) => translate!(
+                        language,
+                        "The link from n{one} to n{other}",
+                        "Le lien de n{one} vers n{other}"
+                    ),
+                };
+                let change = language.choose(match action {
+                    LinkAction::Cut => ["is cut", "est coupé"],
+                    LinkAction::Slow => ["becomes slow", "devient lent"],
+                    LinkAction::Lossy => {
+                        ["begins to lose messages", "se met à perdre des messages"]
+                    }
+                    LinkAction::Heal => ["works again", "fonctionne de nouveau"],
+                });
+                format!("{links} {change}.")
+            }
+            Self::Drop(message) => {
+                translate!(
+                    language,
+                    "Message {message} is lost.",
+                    "Le message {message} est perdu."
+                )
+            }
+        }
+    }
+
+    /// What happens, as a sentence for the reader who has done it in the player.
     #[must_use]
     pub fn describe(self) -> String {
         match self {
@@ -169,7 +213,15 @@ impl fmt::Display for Action {
 
 #[cfg(test)]
 mod tests {
-    use super::Action;
+    use super::{Action, Language};
+
+    #[test]
+    fn a_story_tells_an_action_as_a_fault_and_the_player_as_the_readers_doing() {
+        let kind = "1:kill:n2".parse::<Action>().unwrap().kind;
+        assert_eq!(kind.describe_as_fault(Language::English), "The power of n2 fails.");
+        assert_eq!(kind.describe_as_fault(Language::French), "Le courant de n2 est coupé.");
+        assert_eq!(kind.describe(), "You cut the power of n2.");
+    }
 
     #[test]
     fn an_action_is_printed_as_it_is_written() {

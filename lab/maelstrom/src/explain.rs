@@ -144,7 +144,7 @@ impl Event {
         match self {
             Self::FaultStart(fault) => Some(fault.describe_start(language)),
             Self::FaultEnd(fault) => Some(fault.describe_end(language)),
-            Self::Action(action) => Some(action.describe()),
+            Self::Action(action) => Some(action.describe_as_fault(language)),
             Self::Crash(node, 1) => Some(translate!(
                 language,
                 "n{node} loses a record that it had not flushed.",

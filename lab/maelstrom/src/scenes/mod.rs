@@ -32,6 +32,7 @@ macro_rules! rules {
     };
 }
 
+mod agree;
 mod queue;
 pub(crate) mod raft;
 mod report;
@@ -53,6 +54,7 @@ pub const SUITES: &[Suite] = &[
     Suite { name: "echo", groups: queue::ECHO },
     Suite { name: "pay-once", groups: queue::PAY_ONCE },
     Suite { name: "work-queue", groups: queue::WORK_QUEUE },
+    Suite { name: "agree", groups: agree::GROUPS },
     Suite { name: "raft", groups: raft::GROUPS },
     Suite { name: "store", groups: store::GROUPS },
     Suite { name: "workshop", groups: workshop::GROUPS },

@@ -3,6 +3,7 @@
 //! Each workload has a module with its requests and its checker. `replies` says what a well-formed reply is, and
 //! `general` adds the rules and figures that all workloads share.
 
+mod agree;
 mod counter;
 mod echo;
 mod final_reads;
@@ -54,6 +55,8 @@ named_enum! {
         LinKv = "lin-kv",
         /// The same store, whose nodes speak the messages of the Raft labs.
         Raft = "raft",
+        /// One decision for each topic, by a protocol of the learner's invention.
+        Agree = "agree",
         /// Logs to which clients append, and which they poll.
         Kafka = "kafka",
         /// Transactions that read and write registers.
@@ -158,6 +161,7 @@ pub fn create(options: &Options) -> Result<Box<dyn Workload>, String> {
         WorkloadKind::Basket => Box::new(store::Basket::new(options)),
         WorkloadKind::Shop => Box::new(shop::Shop::new(options)?),
         WorkloadKind::Raft => Box::new(raft::Raft::new(options)),
+        WorkloadKind::Agree => Box::new(agree::Agree::new(options)),
         WorkloadKind::Kafka => Box::new(kafka::Kafka::new(options)),
         WorkloadKind::TxnRwRegister | WorkloadKind::TxnListAppend => {
             Box::new(txn::Txn::new(options))

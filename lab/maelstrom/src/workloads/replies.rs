@@ -97,6 +97,7 @@ pub(super) fn malformation(
 fn field_of(workload: WorkloadKind, kind: &str) -> Option<(&'static str, Shape)> {
     Some(match (workload, kind) {
         (_, "echo") => ("echo", Shape::Any),
+        (WorkloadKind::Agree, "propose") => ("decided", Shape::Any),
         (_, "generate") => ("id", Shape::Any),
         (WorkloadKind::Broadcast, "read") => ("messages", Shape::List),
         (WorkloadKind::GSet, "read") => ("value", Shape::List),
