@@ -31,7 +31,11 @@ const MISTAKES: &[Mistake] = &[
     },
     Mistake {
         name: "deciding alone after a timeout",
-        patch: &[(RETRY, "node.after(1, lambda: decide(topic, decisions.get(topic, wish)))")],
+        patch: &[(
+            RETRY,
+            "node.after(0.3, lambda: start_round(topic, wish))\n    \
+             node.after(1, lambda: decide(topic, decisions.get(topic, wish)))",
+        )],
         rule: "not-alone",
         told: "without having heard from anybody",
     },

@@ -120,13 +120,18 @@ impl Agree {
         let rivals = proposals_for(history, failed)
             .filter(|(other, rival)| *other != index && rival.start < failed.end);
         let rivals: Vec<usize> = rivals.map(|(other, _)| other).collect();
-        let is_split = !rivals.is_empty() && decides_new_topic_during(history, failed);
+        let decides_others = if failed.is_final {
+            decisions(history).next().is_some()
+        } else {
+            decides_new_topic_during(history, failed)
+        };
+        let is_split = decides_others && !rivals.is_empty();
         let cause = if is_split {
             translate!(
                 language,
-                "Other topics were decided meanwhile, but this one had rival proposals. If votes split or get lost, \
+                "Other topics were decided, but this one had rival proposals. If votes split or get lost, \
                  nodes must be able to vote again. Raft calls these rounds terms.",
-                "D'autres sujets ont été décidés entre-temps, mais celui-ci avait des propositions rivales. Si les \
+                "D'autres sujets ont été décidés, mais celui-ci avait des propositions rivales. Si les \
                  voix se partagent ou se perdent, il faut pouvoir revoter. Raft appelle ces tours des mandats."
             )
         } else {
