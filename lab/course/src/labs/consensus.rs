@@ -47,11 +47,11 @@ const AGREE: Lab = Lab {
     runs: &[
         || run(3, &[Nemesis::Kill, Nemesis::Loss, Nemesis::Duplicate]),
         || Options { rate: 50.0, ..run_without(3, &[stop(0)]) },
-        || Options { rate: 40.0, ..run(3, &[Nemesis::Partition, Nemesis::Reorder]) },
+        || run(3, &[Nemesis::Partition, Nemesis::Reorder]),
         || run_without(5, &[stop(4), ActionKind::Links(LinkAction::Cut, Links::Of(1))]),
         || run(5, &[Nemesis::Partition, Nemesis::Reorder]),
     ],
-    seeds: 7,
+    seeds: 9,
     supplied: &[],
     hints: &[
         [

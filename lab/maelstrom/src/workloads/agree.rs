@@ -123,7 +123,7 @@ impl Agree {
         let decides_others = if failed.is_final {
             decisions(history).next().is_some()
         } else {
-            decides_new_topic_during(history, failed)
+            decides_new_topic(history, failed.start.ns.max(faults_ns), failed.end.ns)
         };
         let is_split = decides_others && !rivals.is_empty();
         let cause = if is_split {
@@ -229,10 +229,10 @@ fn proposals_for<'a>(
     history.iter().enumerate().filter(move |(_, other)| topic(other) == topic(operation))
 }
 
-/// True if some topic was first proposed, and decided, while this operation waited.
-fn decides_new_topic_during(history: &[Operation], waiting: &Operation) -> bool {
+/// True if some topic was first proposed, and decided, between these times.
+fn decides_new_topic(history: &[Operation], from_ns: u64, until_ns: u64) -> bool {
     decisions(history).map(|(index, _)| &history[index]).any(|decided| {
-        decided.end < waiting.end
-            && proposals_for(history, decided).all(|(_, other)| other.start > waiting.start)
+        decided.end.ns < until_ns
+            && proposals_for(history, decided).all(|(_, other)| other.start.ns > from_ns)
     })
 }
