@@ -59,11 +59,7 @@ pub(super) fn malformation(
         ));
     }
     // These workloads allow further fields, and their checkers examine the ones that they need.
-    if matches!(workload, WorkloadKind::PayOnce | WorkloadKind::WorkQueue) {
-        return None;
-    }
-    if workload == WorkloadKind::Shop {
-        // Its checker reads the fields, and ignores those that it does not know.
+    if matches!(workload, WorkloadKind::PayOnce | WorkloadKind::WorkQueue | WorkloadKind::Shop) {
         return None;
     }
     let field = field_of(workload, kind);
