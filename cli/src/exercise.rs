@@ -116,7 +116,10 @@ fn list(language: Language, wants_json: bool) {
     });
     let all: Vec<_> = of_exercises.chain(of_labs).collect();
     if wants_json {
-        let to_json = |(name, chapter, [kind, _], title): (&str, &str, [&str; 2], &str)| json!({ "name": name, "chapter": chapter, "kind": kind, "title": title, "solved": progress.is_solved(name) });
+        let to_json = |(name, chapter, [kind, _], title): (&str, &str, [&str; 2], &str)| {
+            let solved = progress.is_solved(name);
+            json!({ "name": name, "chapter": chapter, "kind": kind, "title": title, "solved": solved })
+        };
         return print_json(&all.into_iter().map(to_json).collect());
     }
     let head = [["name", "nom"], ["kind", "type"], ["solved", "réussi"], ["title", "titre"]];

@@ -104,7 +104,11 @@ impl Stream {
         }
         (!self.allowance.spend(bytes))
             .then(|| {
-translate!(language, "floods {name}: it writes far more than its input explains. Does it print in a loop?", "inonde {name} : il écrit bien plus que ses entrées ne l'expliquent. Affiche-t-il en boucle ?")})
+translate!(
+                language,
+                "floods {name}: it writes far more than its input explains. Does it print in a loop?",
+                "inonde {name} : il écrit bien plus que ses entrées ne l'expliquent. Affiche-t-il en boucle ?"
+            )})
     }
 }
 

@@ -172,9 +172,10 @@ impl Check {
         let Turn { node, clock, line } = self.turn.insert(turn);
         let start =
             |(node, seed): &(usize, u64)| json!({ "node": node, "seed": seed & 0xffff_ffff });
+        let wall_ms = clock.wall_ns / MILLISECOND_NS;
         json!({
             "start": starts.iter().map(start).collect::<Vec<_>>(),
-            "turn": { "node": node, "nowNs": clock.monotonic_ns, "wallMs": clock.wall_ns / MILLISECOND_NS, "line": line },
+            "turn": { "node": node, "nowNs": clock.monotonic_ns, "wallMs": wall_ms, "line": line },
         })
     }
 

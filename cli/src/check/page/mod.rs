@@ -180,7 +180,7 @@ mod tests {
     fn a_page_needs_no_other_file_and_names_the_operation_that_cannot_be_explained() {
         let page = page(None).unwrap();
         assert!(page.contains("process 2: read &lt;k&gt; found nothing (lines 3 and 4)"), "{page}");
-        assert!(page.contains("prefers-color-scheme: dark"));
+        assert!(page.contains("color-scheme: light dark"));
         for external in ["http://", "https://", "<script", "<link", "<img", "<k>"] {
             assert!(
                 !page.replace("http://www.w3.org/2000/svg", "").contains(external),

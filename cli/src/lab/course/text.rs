@@ -91,10 +91,16 @@ pub(super) fn conclusion(check: &Check, grade: &Grade, command: &str) -> String 
     let (page, name) = (check.lab.page_about(rule), check.lab.name);
     translate!(
         language,
-        "{counts}\n\n{story}\n\nRead why:          archipel learn {page}\nWatch the run:     {command} {option} --play\n\
-         See each message:  {command} {option} --verbose\nGet a hint:        archipel lab hint {name}",
-        "{counts}\n\n{story}\n\nComprendre :          archipel learn {page}\nVoir l'exécution :    {command} {option} --play\n\
-         Voir chaque message : {command} {option} --verbose\nObtenir un indice :   archipel lab hint {name}"
+        "{counts}\n\n{story}\n\n\
+         Read why:          archipel learn {page}\n\
+         Watch the run:     {command} {option} --play\n\
+         See each message:  {command} {option} --verbose\n\
+         Get a hint:        archipel lab hint {name}",
+        "{counts}\n\n{story}\n\n\
+         Comprendre :          archipel learn {page}\n\
+         Voir l'exécution :    {command} {option} --play\n\
+         Voir chaque message : {command} {option} --verbose\n\
+         Obtenir un indice :   archipel lab hint {name}"
     )
 }
 
@@ -122,6 +128,7 @@ pub(super) fn to_json(check: &Check, grade: &Grade) -> Value {
         .iter()
         .filter(|(_, outcome)| outcome.stop.is_some())
         .map(|(scene, _)| scene.name);
+    let failed: Vec<&str> = failed.collect();
     let failure = first_failure(grade, check.language).map(|Failure { rule, story, .. }| {
         json!({
             "rule": rule,
@@ -134,7 +141,7 @@ pub(super) fn to_json(check: &Check, grade: &Grade) -> Value {
     json!({
         "lab": check.lab.name,
         "passed": grade.exit() == Exit::Success,
-        "scenes": { "passed": grade.scenes_passed(), "total": check.scenes.len(), "failed": failed.collect::<Vec<_>>() },
+        "scenes": { "passed": grade.scenes_passed(), "total": check.scenes.len(), "failed": failed },
         "runs": { "passed": grade.seeds_passed, "total": check.seed_count() },
         "undecided": grade.report().and_then(|report| report.undecided.as_ref()),
         "failure": failure,

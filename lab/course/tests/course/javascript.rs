@@ -1,29 +1,14 @@
 //! The JavaScript of the book's page is the TypeScript without its types. `UPDATE_GOLDENFILES=1` writes it again.
 
-use std::{
-    env, fs,
-    io::Write,
-    path::Path,
-    process::{Command, Stdio},
-};
+use std::{env, fs, path::Path};
 
 use archipel_course::{CodeLanguage, Version, labs};
 use maelstrom::language::Language;
 
 fn remove_types(typescript: &str) -> String {
     let script = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/course/remove_types.mjs");
-    let mut node = Command::new(crate::judge::node());
-    let mut node = node
-        .arg("--no-warnings")
-        .arg(script)
-        .stdin(Stdio::piped())
-        .stdout(Stdio::piped())
-        .spawn()
-        .unwrap();
-    node.stdin.take().unwrap().write_all(typescript.as_bytes()).unwrap();
-    let output = node.wait_with_output().unwrap();
-    assert!(output.status.success());
-    String::from_utf8(output.stdout).unwrap()
+    let mut node = harness::command(crate::judge::node());
+    harness::run_with_input(node.arg("--no-warnings").arg(script), typescript).success()
 }
 
 #[test]
