@@ -72,8 +72,21 @@ fn assert_solution_passes(workload: WorkloadKind, seed_count: u64) {
 #[test]
 fn each_solution_passes_under_all_faults() {
     // The solutions of the course's own workloads are tested with their labs.
-    use WorkloadKind::{Agree, Basket, PayOnce, PrimaryBackup, Quorums, Shards, Shop, WorkQueue};
-    let of_course = [PayOnce, WorkQueue, Shards, PrimaryBackup, Quorums, Basket, Agree, Shop];
+    use WorkloadKind::{
+        Agree, Basket, CausalOrder, PayOnce, PrimaryBackup, Quorums, Room, Shards, Shop, WorkQueue,
+    };
+    let of_course = [
+        PayOnce,
+        WorkQueue,
+        Shards,
+        PrimaryBackup,
+        Quorums,
+        Basket,
+        CausalOrder,
+        Room,
+        Agree,
+        Shop,
+    ];
     for workload in WorkloadKind::ALL.iter().filter(|kind| !of_course.contains(kind)) {
         assert_solution_passes(*workload, 1);
     }

@@ -33,6 +33,7 @@ macro_rules! rules {
 }
 
 mod agree;
+mod chat;
 mod queue;
 pub(crate) mod raft;
 mod report;
@@ -51,6 +52,7 @@ use crate::{
 
 /// The scenes of all labs.
 pub const SUITES: &[Suite] = &[
+    Suite { name: "chat", groups: chat::GROUPS },
     Suite { name: "echo", groups: queue::ECHO },
     Suite { name: "pay-once", groups: queue::PAY_ONCE },
     Suite { name: "work-queue", groups: queue::WORK_QUEUE },

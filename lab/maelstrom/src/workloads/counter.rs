@@ -30,7 +30,7 @@ pub(super) struct Counter {
 
 impl Counter {
     pub(super) const fn new(options: &Options) -> Self {
-        Self { workload: options.workload, final_reads: FinalReads::new(options.workload) }
+        Self { workload: options.workload, final_reads: FinalReads::new(options) }
     }
 
     /// Compares the final reads, given by index and value, with the additions.

@@ -5,7 +5,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde_json::{Value, json};
 
 use super::{WorkloadKind, replies::reply};
-use crate::{history::Operation, message::node_name, verdict::Violation};
+use crate::{
+    history::Operation, language::Language, message::node_name, options::Options, translate,
+    verdict::Violation,
+};
 
 /// How often a client tries its final read.
 const ATTEMPTS: usize = 3;
@@ -13,12 +16,17 @@ const ATTEMPTS: usize = 3;
 /// The progress of the final reads.
 pub(super) struct FinalReads {
     workload: WorkloadKind,
+    language: Language,
     attempts_left: BTreeMap<usize, usize>,
 }
 
 impl FinalReads {
-    pub(super) const fn new(workload: WorkloadKind) -> Self {
-        Self { workload, attempts_left: BTreeMap::new() }
+    pub(super) const fn new(options: &Options) -> Self {
+        Self {
+            workload: options.workload,
+            language: options.language,
+            attempts_left: BTreeMap::new(),
+        }
     }
 
     /// The next final request of a client, unless it has succeeded or given up.
@@ -41,14 +49,29 @@ impl FinalReads {
         let answered = reads().filter(|(_, read)| reply(self.workload, read).is_some());
         let answering: BTreeSet<usize> = answered.map(|(_, read)| read.node).collect();
         let (index, read) = reads().find(|(_, read)| !answering.contains(&read.node))?;
+        let (language, node) = (self.language, node_name(read.node));
         Some(Violation {
             rule: "no-final-read",
-            guarantee: "Ten seconds after the last fault, every node must answer a read."
-                .to_owned(),
-            summary: format!("No final read of {} succeeded.", node_name(read.node)),
-            evidence: vec![(index, "this is a final read".to_owned())],
+            guarantee: translate!(
+                language,
+                "Ten seconds after the last fault, every node must answer a read.",
+                "Dix secondes après la dernière panne, chaque nœud doit répondre à une lecture."
+            ),
+            summary: translate!(
+                language,
+                "No final read of {node} succeeded.",
+                "Aucune lecture finale de {node} n'a réussi."
+            ),
+            evidence: vec![(
+                index,
+                translate!(language, "this is a final read", "c'est une lecture finale"),
+            )],
             traced: None,
-            stricter: Some("Maelstrom ignores final reads that fail.".to_owned()),
+            stricter: Some(translate!(
+                language,
+                "Maelstrom ignores final reads that fail.",
+                "Maelstrom ignore les lectures finales qui échouent."
+            )),
         })
     }
 }

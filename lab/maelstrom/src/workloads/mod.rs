@@ -4,6 +4,7 @@
 //! `general` adds the rules and figures that all workloads share.
 
 mod agree;
+mod chat;
 mod counter;
 mod echo;
 mod final_reads;
@@ -75,6 +76,10 @@ named_enum! {
         Quorums = "quorums",
         /// The course's set that merges after a partition.
         Basket = "basket",
+        /// The course's chat in which answers follow their questions.
+        CausalOrder = "causal-order",
+        /// The course's chat room with numbered messages, a history, and presence.
+        Room = "room",
         /// The course's shop and bank, which are two programs.
         Shop = "shop",
     }
@@ -159,6 +164,8 @@ pub fn create(options: &Options) -> Result<Box<dyn Workload>, String> {
         WorkloadKind::PrimaryBackup => Box::new(store::PrimaryBackup::new(options)),
         WorkloadKind::Quorums => Box::new(store::Quorums::new(options)),
         WorkloadKind::Basket => Box::new(store::Basket::new(options)),
+        WorkloadKind::CausalOrder => Box::new(chat::CausalOrder::new(options)),
+        WorkloadKind::Room => Box::new(chat::Room::new(options)),
         WorkloadKind::Shop => Box::new(shop::Shop::new(options)?),
         WorkloadKind::Raft => Box::new(raft::Raft::new(options)),
         WorkloadKind::Agree => Box::new(agree::Agree::new(options)),

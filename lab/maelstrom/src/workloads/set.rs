@@ -10,13 +10,15 @@ use super::{
     Workload, WorkloadKind,
     final_reads::FinalReads,
     general::{percentile, targets},
-    replies::{counted, integer, items, reply, show},
+    replies::{integer, items, reply, show},
 };
 use crate::{
     MILLISECOND_NS,
     history::Operation,
+    language::Language,
     message::node_name,
     options::{Options, Topology},
+    translate,
     verdict::{Figure, Verdict, Violation},
 };
 
@@ -48,7 +50,7 @@ impl Set {
             WorkloadKind::Broadcast => ("broadcast", "message", "messages"),
             _ => ("add", "element", "value"),
         };
-        let final_reads = FinalReads::new(options.workload);
+        let final_reads = FinalReads::new(options);
         Self { options: options.clone(), add_kind, add_field, read_field, final_reads }
     }
 
@@ -70,7 +72,7 @@ impl Set {
         let mut elements = self.elements(history);
         let mut always_present: Vec<usize> =
             elements.iter().flatten().map(|element| element.value).collect();
-        let mut repeated = None;
+        let (language, mut repeated) = (self.options.language, None);
         for (index, values) in self.reads(history).rev() {
             let end = history[index].end.order;
             for value in values {
@@ -78,7 +80,7 @@ impl Set {
                 let Some(element) =
                     element.filter(|element| history[element.added_by].start.order < end)
                 else {
-                    verdict.violation = Some(invented_value(history, index, value));
+                    verdict.violation = Some(invented_value(language, history, index, value));
                     continue;
                 };
                 if element.visited_in.replace(index) == Some(index) {
@@ -94,9 +96,13 @@ impl Set {
                 absent.map(|element| element.last_absent = Some(index)).is_none()
             });
         }
-        verdict.notes.extend(
-            repeated.map(|value| format!("A read contains the value {value} more than once.")),
-        );
+        verdict.notes.extend(repeated.map(|value| {
+            translate!(
+                language,
+                "A read contains the value {value} more than once.",
+                "Une lecture contient plusieurs fois la valeur {value}."
+            )
+        }));
         elements.into_iter().flatten().collect()
     }
 
@@ -121,29 +127,56 @@ impl Set {
         // A value that the very last read lacks is preferred, because Maelstrom rejects that too.
         let (element, known, read) = lost.clone().rev().max_by_key(|(_, _, read)| *read)?;
         let (value, node) = (element.value, node_name(history[read].node));
-        let origin = node_name(history[known].node);
+        let (language, origin) = (self.options.language, node_name(history[known].node));
         let mut evidence = vec![(element.added_by, String::new())];
-        let mut summary = format!("{origin} acknowledged the value {value}");
+        let mut summary = translate!(
+            language,
+            "{origin} acknowledged the value {value}",
+            "{origin} a confirmé la valeur {value}"
+        );
         if known != element.added_by {
-            evidence.push((known, format!("it contains {value}")));
-            summary = format!("{origin} returned the value {value} in a read");
+            evidence.push((
+                known,
+                translate!(language, "it contains {value}", "elle contient {value}"),
+            ));
+            summary = translate!(
+                language,
+                "{origin} returned the value {value} in a read",
+                "{origin} a renvoyé la valeur {value} dans une lecture"
+            );
         }
-        evidence.push((read, format!("it lacks {value}")));
-        summary +=
-            &format!(", but the final read of {node} lacks it, after ten seconds without faults.");
+        evidence.push((read, translate!(language, "it lacks {value}", "il y manque {value}")));
+        summary += &translate!(
+            language,
+            ", but the final read of {node} lacks it, after ten seconds without faults.",
+            ", mais elle manque dans la lecture finale de {node}, après dix secondes sans panne."
+        );
         let others = lost.count() - 1;
         if others > 0 {
-            summary += &format!(" Final reads also lack {}.", counted(others, "other value"));
+            let s = if others == 1 { "" } else { "s" };
+            summary += &translate!(
+                language,
+                " Final reads also lack {others} other value{s}.",
+                " Il manque aussi {others} autre{s} valeur{s} dans les lectures finales."
+            );
         }
         let is_last = self.reads(history).next_back().is_some_and(|(last, _)| last == read);
         Some(Violation {
             rule: "lost-value",
-            guarantee: "In the end, every node must have every value that was acknowledged or read.".to_owned(),
+            guarantee: translate!(
+                language,
+                "In the end, every node must have every value that was acknowledged or read.",
+                "À la fin, chaque nœud doit avoir toutes les valeurs confirmées ou lues."
+            ),
             summary,
             evidence,
             traced: Some(json!(value)),
             stricter: (!is_last).then(|| {
-                "Maelstrom looks only at the final read that began last, which has all values here.".to_owned()
+                translate!(
+                    language,
+                    "Maelstrom looks only at the final read that began last, which has all values here.",
+                    "Maelstrom ne regarde que la dernière lecture finale, qui contient ici toutes les valeurs."
+                )
             }),
         })
     }
@@ -238,16 +271,37 @@ fn position(value: &Value) -> Option<usize> {
     usize::try_from(integer(value)?).ok()
 }
 
-fn invented_value(history: &[Operation], read: usize, value: &Value) -> Violation {
-    let hint = if value.is_number() { "" } else { " Clients send only integers." };
+fn invented_value(
+    language: Language,
+    history: &[Operation],
+    read: usize,
+    value: &Value,
+) -> Violation {
+    let hint = [" Clients send only integers.", " Les clients n'envoient que des entiers."];
+    let hint = if value.is_number() { "" } else { language.choose(hint) };
     let (node, value) = (node_name(history[read].node), show(value));
     Violation {
         rule: "invented-value",
-        guarantee: "A read may contain only values that a client has sent.".to_owned(),
-        summary: format!("A read of {node} contains {value}, which no client had sent.{hint}"),
-        evidence: vec![(read, format!("it contains {value}"))],
+        guarantee: translate!(
+            language,
+            "A read may contain only values that a client has sent.",
+            "Une lecture ne peut contenir que des valeurs envoyées par un client."
+        ),
+        summary: translate!(
+            language,
+            "A read of {node} contains {value}, which no client had sent.{hint}",
+            "Une lecture de {node} contient {value}, qu'aucun client n'avait envoyé.{hint}"
+        ),
+        evidence: vec![(
+            read,
+            translate!(language, "it contains {value}", "elle contient {value}"),
+        )],
         traced: None,
-        stricter: Some("Maelstrom ignores values that no client has sent.".to_owned()),
+        stricter: Some(translate!(
+            language,
+            "Maelstrom ignores values that no client has sent.",
+            "Maelstrom ignore les valeurs qu'aucun client n'a envoyées."
+        )),
     }
 }
 

@@ -46,7 +46,7 @@ fn stopped_nodes(options: &Options) -> Option<BTreeSet<usize>> {
 }
 
 /// Finds a final request that has failed.
-fn check_final_requests(options: &Options, history: &[Operation]) -> Option<Violation> {
+pub(super) fn check_final_requests(options: &Options, history: &[Operation]) -> Option<Violation> {
     let has_failed = |operation: &Operation| operation.is_final && !is_answered(options, operation);
     let index = history.iter().position(has_failed)?;
     let (language, node, kind) = (options.language, history[index].node, history[index].kind());
