@@ -8,6 +8,7 @@
 
 pub(crate) mod addresses_file;
 pub(crate) mod config_file;
+mod config_values;
 pub(crate) mod import;
 mod join;
 mod leaderless;

@@ -4,6 +4,18 @@
 #[allow(dead_code)]
 mod config_file;
 
+/// None of the options here has an old form.
+#[expect(clippy::unnecessary_wraps, reason = "these stand for functions of the program")]
+mod config_values {
+    pub(super) const fn check_unit(_: &clap::Arg, _: &str) -> Result<(), String> {
+        Ok(())
+    }
+
+    pub(super) const fn current_form(_: &clap::ArgMatches, _: &str) -> Option<String> {
+        None
+    }
+}
+
 use std::{ffi::OsString, path::Path};
 
 use clap::{Arg, ArgAction, ArgMatches, Command};
