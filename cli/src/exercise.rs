@@ -30,7 +30,7 @@ pub(crate) struct ExerciseOptions {
     /// The number of your answer.
     #[arg(conflicts_with = "actions")]
     answer: Option<usize>,
-    /// Your faults and requests, as in `archipel sim --actions`. The page lists them in its address.
+    /// Your faults and requests, as in `archipel sim --actions`. The exercise's web page has them in its URL.
     #[arg(long, alias = "deeds", value_name = "MS:ACTION:TARGET,...")]
     actions: Option<String>,
     /// The language: en or fr. Without it, that of this terminal.

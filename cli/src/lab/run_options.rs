@@ -67,7 +67,7 @@ pub(crate) struct RunOptions {
     #[arg(long, value_name = "DURATION", default_value = "10", help_heading = FAULTS)]
     #[arg(value_parser = parse_duration::<SECOND_NS>)]
     nemesis_interval: u64,
-    /// The mean latency between nodes, and to services; a plain number is milliseconds.
+    /// The mean latency between nodes, and to the lab's services such as lin-kv; a plain number is milliseconds.
     #[arg(long, value_name = "DURATION", default_value = "0", help_heading = FAULTS)]
     #[arg(value_parser = parse_duration::<MILLISECOND_NS>)]
     latency: u64,
@@ -104,7 +104,7 @@ pub(crate) struct RunOptions {
     /// The same for faults; `none` leaves out all of them.
     #[arg(long, value_name = "LIST", default_value = "all", help_heading = REPEAT)]
     only_faults: Selection,
-    /// Faults at chosen milliseconds, as the player adds them: 500:kill:n1,900:start:n1,1000:cut:n0-n2.
+    /// Faults at chosen milliseconds, as `archipel lab play` adds them: 500:kill:n1,900:start:n1,1000:cut:n0-n2.
     #[arg(long, value_name = "LIST", value_delimiter = ',', help_heading = REPEAT)]
     actions: Vec<Action>,
 }

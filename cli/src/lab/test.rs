@@ -39,7 +39,7 @@ pub(crate) struct TestOptions {
     /// Run this many seeds, beginning with --seed, until one fails.
     #[arg(long, visible_alias = "test-count", value_name = "N", default_value = "1")]
     seeds: NonZero<u64>,
-    /// The number of seeds that run at a time. The default is one for each processor, and one in real time.
+    /// The number of seeds that run at a time. The default is one for each CPU, and one in real time.
     #[arg(long, value_name = "N")]
     jobs: Option<NonZero<u64>>,
     /// Do not look for a smaller run with the same failure.

@@ -34,7 +34,7 @@ pub(crate) struct SimOptions {
     search_time: Option<Duration>,
     #[arg(long, hide = true, value_name = "MINUTES", conflicts_with = "seed")]
     minutes: Option<u64>,
-    /// The number of threads. Default: one for each processor.
+    /// The number of threads. Default: one for each CPU.
     #[arg(long, value_name = "COUNT", value_parser = clap::value_parser!(u64).range(1..=1024))]
     pub(super) jobs: Option<u64>,
     /// Continue until there are this many different failures.

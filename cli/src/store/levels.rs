@@ -34,7 +34,8 @@ Examples:
   archipel bench redis levels --reads strong,eventual --duration 10s
   archipel bench redis levels --delay 100ms    starts its own three nodes")]
 pub(crate) struct LevelsOptions {
-    /// The consistency levels of the reads.
+    /// The consistency levels of the reads: strong (linearizable), session (sees what this client has written or read),
+    /// bounded=DURATION (at most so stale) or eventual (the node's own copy).
     #[arg(
         long,
         value_name = "LEVEL,...",

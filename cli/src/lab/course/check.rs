@@ -70,7 +70,7 @@ pub(crate) struct CheckOptions {
     /// Check again whenever a file in the folder is saved.
     #[arg(long, conflicts_with_all = ["play", "json"])]
     watch: bool,
-    /// Open the failure in the player, or else the last scene or run.
+    /// Open the failure in the browser, or else the last scene or run.
     #[arg(long, conflicts_with = "json")]
     play: bool,
     /// Print every message of the failure, and what your program wrote to standard error.

@@ -40,7 +40,7 @@ impl CodeLanguageOption {
     }
 }
 
-/// Begin a lab of the course: write its starter into a new folder.
+/// Begin a lab of the course: write its starter code into a new folder.
 ///
 /// The starter runs, and contains our solution of the step before. It needs no package and no network. `archipel
 /// exercise` lists the labs.
