@@ -19,7 +19,7 @@ use crate::{
 #[derive(Args, Debug)]
 #[command(after_help = "\
 Examples:
-  archipel exercise                      lists all labs and exercises, and which you have solved
+  archipel exercise                      lists labs and exercises
   archipel exercise frozen-leader        shows one
   archipel exercise frozen-leader 2      checks your answer
   archipel exercise someone-elses-task --actions 1000:write:0@1,1700:pause:1

@@ -62,7 +62,13 @@ pub(crate) fn parse(
         }
         let source = matches.value_source(setting.get_id().as_str());
         if !matches!(source, Some(ValueSource::CommandLine | ValueSource::EnvVariable)) {
-            let own = flags_of(setting, &key, &value);
+            // A start accepts such a path, as it always has.
+            let is_checking = matches!(matches.try_get_one::<bool>("check"), Ok(Some(true)));
+            let suspicious = value
+                .as_str()
+                .filter(|_| is_checking)
+                .and_then(|text| suspicious_path(setting, text));
+            let own = suspicious.map_or_else(|| flags_of(setting, &key, &value), Err);
             flags.extend(
                 own.map_err(|why| error(format!("The value of {key:?} is invalid: {why}.")))?,
             );
@@ -186,18 +192,20 @@ fn flags_of(setting: &Arg, key: &str, value: &Value) -> Result<Vec<OsString>, St
     Ok(texts.iter().map(|text| format!("--{key}={text}").into()).collect())
 }
 
+/// Why a path that does not exist is probably not the one that was meant.
+fn suspicious_path(setting: &Arg, text: &str) -> Option<String> {
+    if setting.get_value_parser().type_id() != TypeId::of::<PathBuf>() || Path::new(text).exists() {
+        None
+    } else if text.starts_with('~') {
+        Some(format!("only a shell replaces the ~ in {text:?}; write the full path"))
+    } else {
+        (text.trim() != text).then(|| format!("{text:?} begins or ends with a space"))
+    }
+}
+
 /// Runs the option's own parser on one value, so that an error can name the line.
 fn check_value(setting: &Arg, text: &str) -> Result<(), String> {
     let parser = setting.get_value_parser();
-    // Nothing expands `~` here. A path that exists as it is written stays valid, because a node may have data there.
-    if parser.type_id() == TypeId::of::<PathBuf>() && !Path::new(text).exists() {
-        if text.starts_with('~') {
-            return Err(format!("only a shell replaces the ~ in {text:?}; write the full path"));
-        }
-        if text.trim() != text {
-            return Err(format!("{text:?} begins or ends with a space"));
-        }
-    }
     let alone = Arg::new("value")
         .value_parser(parser.clone())
         .value_delimiter(setting.get_value_delimiter());

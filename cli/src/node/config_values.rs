@@ -27,7 +27,7 @@ mod tests {
     use crate::arguments::node_command;
 
     fn flags(text: &str) -> Result<Vec<String>, String> {
-        let matches = node_command().get_matches_from(["node"]);
+        let matches = node_command().get_matches_from(["node", "--check"]);
         let flags = parse(Path::new("a.toml"), text.into(), &node_command(), &matches);
         let flags = flags.map_err(|error| error.message)?;
         Ok(flags.into_iter().map(|flag| flag.into_string().unwrap()).collect())

@@ -67,7 +67,7 @@ pub(crate) fn run(options: &NodeOptions, matches: &ArgMatches) -> CommandResult 
     }
     let folder = plan::folder(options);
     let identity = host::read_identity(&folder).map_err(|error| start_error(&error))?;
-    if identity.is_none() {
+    if options.check && identity.is_none() {
         check_spaces(options)?;
     }
     if options.check {
@@ -93,7 +93,7 @@ pub(crate) fn run(options: &NodeOptions, matches: &ArgMatches) -> CommandResult 
     result
 }
 
-/// Refuses a name or a host with spaces around it, which nobody sees. A node that has data keeps the name that it has.
+/// `--check` refuses a name or a host with spaces around it, which nobody sees. A node with data keeps its name.
 fn check_spaces(options: &NodeOptions) -> CommandResult<()> {
     for (key, value) in [("name", Some(&options.name)), ("host", options.host.as_ref())] {
         let Some(value) = value.filter(|value| value.trim() != value.as_str()) else { continue };

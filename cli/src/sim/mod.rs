@@ -68,7 +68,13 @@ fn print_mutant(scenario: &worlds::Scenario) {
     }
 }
 
-/// Prints a line. Errors are ignored, since the reader may have closed the pipe, as `| head` does.
+/// Prints a line. A closed pipe is ignored, as after `| head`, so that the exit code still tells the result.
 fn print_line(line: impl std::fmt::Display) {
-    let _ = std::io::Write::write_fmt(&mut std::io::stdout(), format_args!("{line}\n"));
+    let written = std::io::Write::write_fmt(&mut std::io::stdout(), format_args!("{line}\n"));
+    if let Some(error) =
+        written.err().filter(|error| error.kind() != std::io::ErrorKind::BrokenPipe)
+    {
+        eprintln!("archipel: The output could not be written: {error}.");
+        std::process::exit(Exit::OutputError as i32);
+    }
 }

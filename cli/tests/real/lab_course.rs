@@ -88,13 +88,15 @@ fn hints_come_one_at_a_time() {
 #[test]
 fn a_missing_interpreter_is_named_with_what_to_install() {
     let learner = Learner::new();
+    // The harness starts every program with `env`.
+    std::os::unix::fs::symlink("/usr/bin/env", learner.0.join("env")).unwrap();
     for (flag, advice) in [("python", "Install Python 3.9"), ("typescript", "Install Node.js 22.6")]
     {
         let new = run(learner
             .command(".", &format!("lab new echo --{flag} --dir {flag}"))
-            .env("PATH", ""));
+            .env("PATH", learner.0.path()));
         assert!(new.code == Some(0) && new.stderr.contains(advice), "{}", new.stderr);
-        run(learner.command(flag, "lab check").env("PATH", "")).expect(2, advice);
+        run(learner.command(flag, "lab check").env("PATH", learner.0.path())).expect(2, advice);
     }
 }
 

@@ -145,7 +145,10 @@ fn shape(value: &Value) -> String {
         Value::Array(items) => format!("{:?}", items.iter().map(shape).collect::<BTreeSet<_>>()),
         Value::Object(fields) => {
             let field = |(name, value): (&String, &Value)| {
-                let is_stable = STABLE_FIELDS.contains(&name.as_str()) && value.is_string();
+                // The presence of a chat's user depends on the moment.
+                let is_presence = matches!(value.as_str(), Some("online" | "away" | "offline"));
+                let is_stable =
+                    STABLE_FIELDS.contains(&name.as_str()) && value.is_string() && !is_presence;
                 format!("{name}: {}", if is_stable { value.to_string() } else { shape(value) })
             };
             format!("({})", fields.iter().map(field).collect::<Vec<_>>().join(", "))
