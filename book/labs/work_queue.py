@@ -26,7 +26,7 @@ class Task:
 
 
 node = Node()
-disk = Disk(node)  # For the lab `durable-queue`.
+disk = Disk(node)  # It is needed from lab 4 on.
 tasks: dict[str, Task] = {}
 
 

@@ -17,7 +17,7 @@ type Task = {
 };
 
 const node = new Node();
-const disk = new Disk<Task>(node); // For the lab `durable-queue`.
+const disk = new Disk<Task>(node); // It is needed from lab 4 on.
 const tasks = new Map<string, Task>();
 
 // <work-queue>

@@ -7,7 +7,7 @@ const LEASE_MS = 5000;
 const ATTEMPTS_MAX = 3;
 
 const node = new Node();
-const disk = new Disk(node); // For the lab `durable-queue`.
+const disk = new Disk(node); // It is needed from lab 4 on.
 const tasks = new Map();
 
 // <work-queue>

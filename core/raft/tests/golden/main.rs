@@ -95,9 +95,7 @@ fn names_its_source(opening: &str) -> bool {
     let names_source = opening.split([' ', '(', ')', ',', ';', '.', ':']).any(|text| {
         let is_number = |rest: &str| rest.starts_with(|character: char| character.is_ascii_digit());
         text.starts_with('§')
-            || ["B", "O", "E-", "L-", "K-"]
-                .iter()
-                .any(|start| text.strip_prefix(start).is_some_and(is_number))
+            || ["B", "O"].iter().any(|start| text.strip_prefix(start).is_some_and(is_number))
             || ["figure", "thesis"].contains(&text)
     });
     names_source && opening.contains('.')
