@@ -285,7 +285,7 @@ class Raft:
         # </raft-disk>
         # </raft-vote>
 
-    # Replication (§5.3). The lab raft-log fills this in.
+    # Replication (§5.3).
 
     def propose(self, op: Body | None) -> None:
         """In a leader: adds an operation to the log."""

@@ -320,7 +320,7 @@ class Raft {
     // </raft-vote>
   }
 
-  // Replication (§5.3). The lab raft-log fills this in.
+  // Replication (§5.3).
 
   /** In a leader: adds an operation to the log. */
   propose(op: Op | null): void {

@@ -99,7 +99,7 @@ pub(super) struct Logged {
 pub(super) fn print_log(report: &Report, logged: Logged, write: fn(&str)) {
     for step in &report.trace.steps {
         let print = |line: String| {
-            write(&format!("{:>10}  {}", format_time(step.at_ns), escape_line(&line)))
+            write(&format!("{:>10}  {}", format_time(step.at_ns), escape_line(&line)));
         };
         if let Event::Turn(node, input) = step.event {
             if let Some(message) =

@@ -173,7 +173,7 @@ fn render(
         if let Some(name) = mark.strip_prefix(" <").and_then(|rest| rest.strip_suffix('>')) {
             match name.strip_prefix('/') {
                 Some(name) => {
-                    assert_eq!(open.pop().map(|(open, _)| open), Some(name), "marks are paired")
+                    assert_eq!(open.pop().map(|(open, _)| open), Some(name), "marks are paired");
                 }
                 None => open.push((name, state(name))),
             }

@@ -338,8 +338,8 @@ fn print_messages(grade: &Grade) {
     match (grade.report(), grade.shown_scene()) {
         (Some(report), _) => {
             print_log(report, Logged { stderr: true, sent: false, received: true }, |line| {
-                println!("{line}")
-            })
+                println!("{line}");
+            });
         }
         (None, Some((_, outcome))) => print_transcript(outcome),
         (None, None) => {}

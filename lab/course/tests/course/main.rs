@@ -2,6 +2,8 @@
 //!
 //! `ARCHIPEL_SEEDS=200` runs more seeds of each correct program. `--nocapture` shows the stories.
 
+#![expect(clippy::unwrap_used, reason = "a failed unwrap fails the test")]
+
 #[macro_use]
 mod judge;
 

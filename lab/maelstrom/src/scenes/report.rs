@@ -61,10 +61,10 @@ impl Recorder {
     fn record(&mut self, at_ns: u64, event: &Event) {
         match event {
             Event::Told(sentence) => {
-                self.trace.add_step(at_ns, trace::Event::Story(sentence.clone()))
+                self.trace.add_step(at_ns, trace::Event::Story(sentence.clone()));
             }
             Event::PowerCut(lost) => {
-                self.trace.add_step(at_ns, trace::Event::Crash(self.node, *lost))
+                self.trace.add_step(at_ns, trace::Event::Crash(self.node, *lost));
             }
             Event::Started(node) => {
                 self.node = *node;
@@ -77,14 +77,14 @@ impl Recorder {
                 let number = self.trace.messages.len();
                 match from {
                     Party::Node(peer) => {
-                        self.trace.add_step(sent_ns, trace::Event::Turn(peer, None))
+                        self.trace.add_step(sent_ns, trace::Event::Turn(peer, None));
                     }
                     _ => self.trace.add_step(at_ns, trace::Event::Turn(self.node, Some(number))),
                 }
                 self.add_message(from, message, sent_ns, at_ns);
                 match (from, self.trace.steps.last_mut()) {
                     (Party::Node(_), _) => {
-                        self.trace.add_step(at_ns, trace::Event::Turn(self.node, Some(number)))
+                        self.trace.add_step(at_ns, trace::Event::Turn(self.node, Some(number)));
                     }
                     (_, step) => step.expect("it was just added").sent.start = number + 1,
                 }
