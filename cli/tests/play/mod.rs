@@ -90,7 +90,7 @@ fn make_a_run_by_keys(server: &PlayServer) {
     browser.wait_for("document.querySelector('dialog[open] button') === document.activeElement");
     browser.save_screenshot("actions");
     browser.press("Enter");
-    browser.wait_for("location.hash.includes('stop:1') && !document.querySelector('dialog[open]')");
+    browser.wait_for("location.hash.includes('kill:1') && !document.querySelector('dialog[open]')");
     browser.wait_for("document.querySelector('#now').innerText.includes('You crash node 1.')");
     for _ in 0..12 {
         browser.press("ArrowRight");

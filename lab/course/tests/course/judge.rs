@@ -65,6 +65,8 @@ pub(crate) struct Variant {
 struct Failure {
     /// `None` in a random run.
     scene: Option<&'static str>,
+    /// `None` in a scene.
+    seed: Option<u64>,
     rule: &'static str,
     story: String,
 }
@@ -91,26 +93,30 @@ pub(crate) fn program(
     Program::new(vec![interpreter.into(), file.into()]).unwrap()
 }
 
-/// The first failure of a program in the scenes of a lab, and then in its first seeds.
+/// The first failure of a program in the scenes of a lab, and then in its first seeds. With `again`, only the scene
+/// or the seed of that failure runs.
 fn judge(
     lab: &Lab,
     code_language: CodeLanguage,
     text: &str,
     seeds: u64,
     language: Language,
+    again: Option<&Failure>,
 ) -> Option<Failure> {
     let folder = Folder::new("course");
     let mut own = program(&folder, "main", code_language, text);
     own.explains_in = language;
     let mut node = Lockstep::new(vec![own.clone()]).unwrap();
-    for scene in lab.all_scenes() {
+    let is_wanted =
+        |scene, seed| again.is_none_or(|again| (again.scene, again.seed) == (scene, seed));
+    for scene in lab.all_scenes().into_iter().filter(|scene| is_wanted(Some(scene.name), None)) {
         let outcome = scene.play(&mut node, 1, language);
         if let Some(stop) = &outcome.stop {
             let story = outcome.explain(language);
-            return Some(Failure { scene: Some(scene.name), rule: stop.name(), story });
+            return Some(Failure { scene: Some(scene.name), seed: None, rule: stop.name(), story });
         }
     }
-    (1..=seeds).find_map(|seed| {
+    (1..=seeds).filter(|seed| is_wanted(None, Some(*seed))).find_map(|seed| {
         let options = lab.options(seed, language)?;
         let mut programs = vec![own.clone(); options.node_count];
         for (node, name) in lab.supplied.iter().filter(|(node, _)| *node < options.node_count) {
@@ -122,15 +128,20 @@ fn judge(
             Run::new(&options, seed).unwrap().finish_with(&mut Lockstep::new(programs).unwrap());
         assert_eq!(report.undecided, None, "{}, seed {seed}", lab.name);
         let rule = report.failure.as_ref()?.rule();
-        Some(Failure { scene: None, rule, story: format!("Seed {seed}: {}", report.explain()) })
+        Some(Failure {
+            scene: None,
+            seed: Some(seed),
+            rule,
+            story: format!("Seed {seed}: {}", report.explain()),
+        })
     })
 }
 
 fn assert_passes(lab: &Lab, code_language: CodeLanguage, text: &str, what: &str) {
     let seeds =
         env::var("ARCHIPEL_SEEDS").map_or(lab.runs.len() as u64, |count| count.parse().unwrap());
-    if let Some(Failure { scene, rule, story }) =
-        judge(lab, code_language, text, seeds, Language::English)
+    if let Some(Failure { scene, rule, story, .. }) =
+        judge(lab, code_language, text, seeds, Language::English, None)
     {
         panic!("{}: {what} breaks `{rule}` in {scene:?}:\n{story}", lab.name);
     }
@@ -138,15 +149,17 @@ fn assert_passes(lab: &Lab, code_language: CodeLanguage, text: &str, what: &str)
 
 /// Returns the failure in English. The French one must be the same, with other words in every line.
 fn assert_fails(lab: &Lab, code_language: CodeLanguage, text: &str, what: &str) -> Failure {
-    let [english, french] = Language::ALL.map(|language| {
-        let failure = judge(lab, code_language, text, lab.seeds, language);
+    let fail = |language, again: Option<&Failure>| {
+        let failure = judge(lab, code_language, text, lab.seeds, language, again);
         let failure = failure.unwrap_or_else(|| panic!("{}: {what} passes", lab.name));
         println!(
             "{}, {what}, {:?}, {}:\n{}\n",
             lab.name, failure.scene, failure.rule, failure.story
         );
         failure
-    });
+    };
+    let english = fail(Language::English, None);
+    let french = fail(Language::French, Some(&english));
     assert_eq!((english.scene, english.rule), (french.scene, french.rule));
     let is_prose = |line: &&str| line.ends_with('.') && line.split_whitespace().count() > 3;
     let untranslated =
@@ -160,7 +173,7 @@ pub(crate) fn assert_only_the_solution_passes(name: &str, code_language: CodeLan
     let text = |version| lab.program(code_language, version, Language::English);
     assert_passes(lab, code_language, &text(Version::Solution), "the solution");
     if let Some(expected) = lab.starter_failure {
-        let Failure { scene, rule, story } =
+        let Failure { scene, rule, story, .. } =
             assert_fails(lab, code_language, &text(Version::Starter), "the starter");
         assert_eq!((scene, rule), (Some(expected.scene), expected.rule), "{story}");
     }
@@ -168,7 +181,7 @@ pub(crate) fn assert_only_the_solution_passes(name: &str, code_language: CodeLan
         CodeLanguage::Python => "from node import Node\nNode().run()\n",
         CodeLanguage::TypeScript => "import { Node } from \"./node.ts\";\nnew Node().run();\n",
     };
-    let failure = judge(lab, code_language, refuses_everything, lab.seeds, Language::English);
+    let failure = judge(lab, code_language, refuses_everything, lab.seeds, Language::English, None);
     assert!(
         failure.is_some_and(|failure| failure.rule != "exit"),
         "{name}: refusing everything passes"
@@ -193,7 +206,7 @@ pub(crate) fn assert_mistakes_are_explained(name: &str, mistakes: &[Mistake]) ->
     let lab = Lab::named(name).unwrap();
     let mut scenes = Vec::new();
     for mistake in mistakes {
-        let Failure { scene, rule, story } =
+        let Failure { scene, rule, story, .. } =
             assert_fails(lab, CodeLanguage::Python, &patched(lab, mistake.patch), mistake.name);
         let story = story.split_whitespace().collect::<Vec<_>>().join(" ");
         assert!(
