@@ -4,6 +4,7 @@ use std::time::Instant;
 
 use bytes::Bytes;
 use front::{Front, api_request::ApiRequest, error::ApiError, other_nodes, response::ApiResponse};
+use queue::NAME_BYTES_MAX;
 use serde_json::{Value, json};
 
 use super::{fields, permissions, service};
@@ -11,6 +12,11 @@ use super::{fields, permissions, service};
 /// Lists the consumers of queues that the caller may read.
 pub(super) async fn list(front: &Front, request: &ApiRequest) -> Result<ApiResponse, ApiError> {
     let may_read = permissions::may_read(front, request).await?;
+    let wanted = request.query.get("queue");
+    if wanted.is_some_and(|name| !(1..=NAME_BYTES_MAX).contains(&name.chars().count())) {
+        let message = format!("The name of a queue has 1 to {NAME_BYTES_MAX} characters.");
+        return Err(ApiError::bad_request("bad_query", message));
+    }
     let (mut consumers, mut unreachable) = (local_consumers(front), Vec::new());
     if !request.query.flag("local")? {
         for (name, body) in other_nodes::get(front, request, "/consumers?local=true").await? {
@@ -20,7 +26,6 @@ pub(super) async fn list(front: &Front, request: &ApiRequest) -> Result<ApiRespo
             }
         }
     }
-    let wanted = request.query.get("queue");
     consumers.retain_mut(|consumer| {
         let Some(queues) = consumer["queues"].as_array_mut() else {
             return false;
