@@ -3,9 +3,9 @@
 #   docker compose -f deploy/compose-shop.yaml up --build --detach --wait
 #   docker kill shop && docker start shop          # the whole shop crashes: all orders are kept
 #
-# SHOP_MODE chooses how shop and bank communicate: rpc, actors, saga or single-log. Each has its own data.
+# SHOP_BY chooses how shop and bank communicate: rpc, actors, saga or single-log. Each has its own data.
 #
-#   SHOP_MODE=rpc docker compose -f deploy/compose-shop.yaml up --detach
+#   SHOP_BY=rpc docker compose -f deploy/compose-shop.yaml up --detach
 #
 # The older docker-compose has no option --wait: leave it out.
 
@@ -17,7 +17,7 @@ services:
       dockerfile: deploy/Dockerfile
     container_name: shop
     # All nodes run in this container, so that the page can kill them.
-    command: [shop, --dir, /data/shop, --listen, 0.0.0.0, --mode, "${SHOP_MODE:-${SHOP_BY:-saga}}"]
+    command: [shop, --dir, /data/shop, --listen, 0.0.0.0, --mode, "${SHOP_BY:-saga}"]
     environment:
       # Every client that reaches the published port may use the page.
       ARCHIPEL_TRUST_NETWORK: "true"
