@@ -68,7 +68,7 @@ const READS_ONLY: &str = "a read-only command must not write";
 pub(crate) struct StoreTables<'t> {
     source: Source<'t>,
     /// The format version that the group writes. Unused if the tables are read-only.
-    format: FormatVersion,
+    pub(crate) format: FormatVersion,
     dirty_nodes: DirtyNodes,
     pub(crate) metadata: StoreMetadata,
     pub(crate) garbage_cursor: GarbageCursor,

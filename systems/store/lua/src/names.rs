@@ -171,7 +171,7 @@ impl compile::Names for Names {
 }
 
 /// A hash table of interned strings.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub(crate) struct Index {
     /// Hashes and ids, found by linear probing. The length is a power of two, and at most half of the slots are in use.
     slots: Vec<Option<(u32, StringId)>>,

@@ -13,6 +13,7 @@ use crate::{
     script::{
         self, CachedScript,
         library::{FunctionEntry, Library, LibraryFunction, LibraryHost, program_digest},
+        prepared::{Environment, ProgramKind},
         shebang::{self, ScriptFlags},
         values,
     },
@@ -40,14 +41,13 @@ pub(super) fn fcall(context: &mut CommandContext<'_, '_>) -> CommandResult {
     let program = find_program(context, &entry)?;
     let label = String::from_utf8_lossy(&name).into_owned();
     let origin = Origin {
+        digest: entry.digest,
+        kind: ProgramKind::Library,
         chunk: CHUNK_NAME,
         label: &label,
         is_read_only: entry.flags.has(ScriptFlags::NO_WRITES),
     };
-    scripts::run(context, &program, &origin, |lua, host| {
-        let mut library = LibraryHost::default();
-        let redis = script::prepare_library(lua, host.redis_version())?;
-        lua.run(&mut library)?;
+    scripts::run(context, &program, &origin, |lua, host, Environment { redis, library, .. }| {
         let index = library.functions.iter().position(|function| function.name == name);
         let index = index.or_else(|| {
             library.functions.iter().position(|it| it.name.eq_ignore_ascii_case(&name))
@@ -55,7 +55,7 @@ pub(super) fn fcall(context: &mut CommandContext<'_, '_>) -> CommandResult {
         let callback =
             library.callbacks[index.expect("it was registered when the library was loaded")];
         let arguments =
-            script::prepare_function(lua, (redis, host.redis_version()), keys, arguments)?;
+            script::prepare_function(lua, (*redis, host.redis_version()), keys, arguments)?;
         lua.call_function(host, callback, &arguments)
     })
 }
@@ -65,7 +65,7 @@ fn find_program(
     context: &mut CommandContext<'_, '_>,
     entry: &FunctionEntry,
 ) -> Result<Program, CommandError> {
-    if let Some(library) = context.keyspace.script_cache.get(&entry.digest) {
+    if let Some(library) = context.keyspace.script_cache.get(ProgramKind::Library, &entry.digest) {
         return Ok(library.program);
     }
     // Replicas with a warm cache skip this, so it does not count as work.
@@ -76,14 +76,14 @@ fn find_program(
 
 fn compile(context: &mut CommandContext<'_, '_>, source: &[u8]) -> Result<Program, CommandError> {
     let digest = program_digest(source);
-    if let Some(library) = context.keyspace.script_cache.get(&digest) {
+    if let Some(library) = context.keyspace.script_cache.get(ProgramKind::Library, &digest) {
         return Ok(library.program);
     }
     scripts::reserve_compiling(context, source)?;
     match lua::compile(CHUNK_NAME, &script::without_shebang(source)) {
         Ok(program) => {
             let library = CachedScript { program: program.clone(), flags: Ok(None) };
-            context.keyspace.script_cache.insert(digest, library);
+            context.keyspace.script_cache.insert(ProgramKind::Library, digest, library);
             Ok(program)
         }
         Err(text) => {

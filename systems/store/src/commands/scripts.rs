@@ -1,7 +1,7 @@
 //! Scripts: `EVAL`, `EVALSHA`, `SCRIPT`. A script is atomic. If it exceeds a limit, all that it has done is rolled
 //! back.
 
-use alloc::{format, string::String, vec::Vec};
+use alloc::{format, string::String, sync::Arc, vec::Vec};
 
 use bytes::Bytes;
 use kernel::{Budget, FatalError};
@@ -14,6 +14,7 @@ use crate::{
     script::{
         self, CachedScript, Digest, FOLLOWS_REDIS_7, ScriptHost,
         library::FunctionEntry,
+        prepared::{Environment, Prepared, ProgramKind},
         shebang::{self, ScriptFlags},
         values::{self, UnsupportedValue},
     },
@@ -43,6 +44,9 @@ pub(super) const MAY_WRITE: &str =
 
 /// What runs: for error messages, and what it may do.
 pub(super) struct Origin<'o> {
+    /// The name of the program in the script cache.
+    pub(super) digest: Digest,
+    pub(super) kind: ProgramKind,
     /// The name in front of line numbers.
     pub(super) chunk: &'static str,
     /// The digest of a script, or the name of a function.
@@ -52,14 +56,39 @@ pub(super) struct Origin<'o> {
 
 /// An interpreter and its steps. It has lower limits than [`LIMITS`] if the budget does not pay for those.
 pub(super) fn start(program: &Program, budget: &Budget) -> Result<(Lua, u64), FatalError> {
+    with_limits(Lua::new(program, LIMITS), budget)
+}
+
+fn with_limits(mut lua: Lua, budget: &Budget) -> Result<(Lua, u64), FatalError> {
     budget.reserve(START_COST)?;
-    let Some(left) = budget.left() else {
-        return Ok((Lua::new(program, LIMITS), LIMITS.steps));
-    };
-    let steps = left.saturating_mul(STEPS_PER_WORK).min(LIMITS.steps);
-    let mut lua = Lua::new(program, Limits { steps, ..LIMITS });
-    lua.limit_new_strings(SHORT_STRING_BYTES_MAX);
+    let steps = budget.left().unwrap_or(u64::MAX).saturating_mul(STEPS_PER_WORK).min(LIMITS.steps);
+    lua.set_steps_left(steps);
+    lua.limit_new_strings(budget.left().map_or(u64::MAX, |_| SHORT_STRING_BYTES_MAX));
     Ok((lua, steps))
+}
+
+/// The outcome of preparing an interpreter.
+type Preparation = Result<Arc<Environment>, lua::Error>;
+
+/// As [`start`], and prepares the interpreter or clones a prepared one.
+fn start_prepared(
+    keyspace: &mut Keyspace<'_>,
+    program: &Program,
+    origin: &Origin<'_>,
+) -> Result<(Lua, u64, Preparation), FatalError> {
+    let (budget, format) = (keyspace.tables.budget(), keyspace.tables.format);
+    let key = (origin.digest, origin.kind, format);
+    if let Some(Prepared { lua, environment }) = keyspace.script_cache.prepared(key) {
+        let (mut lua, steps) = with_limits(lua, budget)?;
+        let environment = lua.charge(environment.steps).map(|()| environment);
+        return Ok((lua, steps, environment));
+    }
+    let (mut lua, steps) = start(program, budget)?;
+    let environment = Environment::create(&mut lua, origin.kind, format);
+    if let Some(prepared) = environment.as_ref().ok().and_then(|it| Prepared::copy(&lua, it)) {
+        keyspace.script_cache.insert_prepared(key, prepared);
+    }
+    Ok((lua, steps, environment))
 }
 
 /// Exhausts the budget if a run may have reached a limit that [`start`] has lowered. Its outcome is not that of other
@@ -108,9 +137,15 @@ pub(super) fn eval(context: &mut CommandContext<'_, '_>) -> CommandResult {
         check_memory(context)?;
     }
     let label = script::hex(&digest);
-    let origin = Origin { chunk: CHUNK_NAME, label: &label, is_read_only };
-    run(context, &script.program, &origin, |lua, host| {
-        script::prepare(lua, host.redis_version(), keys, arguments)?;
+    let origin = Origin {
+        digest,
+        kind: ProgramKind::Script,
+        chunk: CHUNK_NAME,
+        label: &label,
+        is_read_only,
+    };
+    run(context, &script.program, &origin, |lua, host, _| {
+        script::set_arguments(lua, keys, arguments)?;
         lua.run(host)
     })
 }
@@ -146,7 +181,7 @@ fn find_script(
     context: &mut CommandContext<'_, '_>,
     digest: &Digest,
 ) -> Result<CachedScript, CommandError> {
-    if let Some(script) = context.keyspace.script_cache.get(digest) {
+    if let Some(script) = context.keyspace.script_cache.get(ProgramKind::Script, digest) {
         return Ok(script);
     }
     match context.keyspace.tables.uncounted(|tables| tables.get(SCRIPTS, digest))? {
@@ -167,7 +202,7 @@ fn load_script(
     {
         return refuse_with(text);
     }
-    if let Some(script) = context.keyspace.script_cache.get(digest) {
+    if let Some(script) = context.keyspace.script_cache.get(ProgramKind::Script, digest) {
         return Ok(script);
     }
     let script = compile(context, digest, text)?;
@@ -184,7 +219,7 @@ fn compile(
     match lua::compile(CHUNK_NAME, &script::without_shebang(text)) {
         Ok(program) => {
             let script = CachedScript { program, flags: shebang::script_flags(text) };
-            context.keyspace.script_cache.insert(*digest, script.clone());
+            context.keyspace.script_cache.insert(ProgramKind::Script, *digest, script.clone());
             Ok(script)
         }
         Err(text) => {
@@ -200,21 +235,24 @@ pub(super) fn run(
     context: &mut CommandContext<'_, '_>,
     program: &Program,
     origin: &Origin<'_>,
-    execute: impl FnOnce(&mut Lua, &mut ScriptHost<'_, '_>) -> Result<Vec<Value>, lua::Error>,
+    execute: impl FnOnce(
+        &mut Lua,
+        &mut ScriptHost<'_, '_>,
+        &Environment,
+    ) -> Result<Vec<Value>, lua::Error>,
 ) -> CommandResult {
     let (savepoint, database) = (context.keyspace.tables.savepoint()?, context.keyspace.database);
     let budget = context.keyspace.tables.budget().clone();
-    let (mut lua, steps) = start(program, &budget)?;
-    let mut prepared = Ok(());
+    let (mut lua, steps, environment) = start_prepared(context.keyspace, program, origin)?;
     if context.keyspace.tables.writes_format(FOLLOWS_REDIS_7) {
         let seed = context.rng.below(1 << 31);
         lua.seed(i32::try_from(seed).expect("it has 31 bits"));
-        prepared = lua.add_coroutines();
     }
     let mut host = ScriptHost::new(context.keyspace, context.rng, origin.is_read_only);
-    let result = prepared
-        .and_then(|()| host.start_clock(&mut lua))
-        .and_then(|()| execute(&mut lua, &mut host));
+    let result = environment.and_then(|environment| {
+        host.start_clock(&lua, &environment);
+        execute(&mut lua, &mut host, &environment)
+    });
     let (fatal_error, version) = (host.fatal_error.take(), host.version);
     context.keyspace.tables.add_steps(steps - lua.steps_left())?;
     context.keyspace.database = database;

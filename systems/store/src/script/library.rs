@@ -5,8 +5,8 @@
 //!            'f' | function    digest of the library's program, 20 bytes | flags u8 | library
 //! function   name | 1 u8 and description, or 0 u8 | flags u8
 //! ```
-//! A library is loaded anew for each call of a function. So its variables begin with the same values every time, on
-//! every replica.
+//! Each call of a function gets its library as it was just after loading (`prepared.rs`). So its variables begin with
+//! the same values every time, on every replica.
 
 use alloc::{collections::BTreeSet, string::String, vec::Vec};
 

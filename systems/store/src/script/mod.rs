@@ -5,6 +5,7 @@
 //! ```
 
 pub(crate) mod library;
+pub(crate) mod prepared;
 pub(crate) mod shebang;
 #[cfg(test)]
 mod tests;
@@ -21,6 +22,7 @@ use alloc::{
 use bytes::Bytes;
 use kernel::{FatalError, FormatVersion, Rng, tables::coding_cost};
 use lua::{Error, Host, Lua, Program, TableId, Value};
+use prepared::{Environment, Prepared, ProgramKind};
 use sha1::{Digest as _, Sha1};
 use shebang::ScriptFlags;
 
@@ -39,6 +41,9 @@ pub(crate) type Digest = [u8; 20];
 /// How many compiled scripts are cached.
 const CACHED_SCRIPTS_MAX: usize = 512;
 
+/// How many prepared interpreters are cached.
+const PREPARED_MAX: usize = 64;
+
 /// A compiled script or library.
 #[derive(Clone, Debug)]
 pub(crate) struct CachedScript {
@@ -49,22 +54,40 @@ pub(crate) struct CachedScript {
 
 /// Compiled scripts. Their source is in the tables.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct ScriptCache(BTreeMap<Digest, CachedScript>);
+pub(crate) struct ScriptCache {
+    scripts: BTreeMap<(Digest, ProgramKind), CachedScript>,
+    prepared: BTreeMap<(Digest, ProgramKind, FormatVersion), Prepared>,
+}
 
 impl ScriptCache {
-    pub(crate) fn get(&self, digest: &Digest) -> Option<CachedScript> {
-        self.0.get(digest).cloned()
+    pub(crate) fn get(&self, kind: ProgramKind, digest: &Digest) -> Option<CachedScript> {
+        self.scripts.get(&(*digest, kind)).cloned()
     }
 
-    pub(crate) fn insert(&mut self, digest: Digest, script: CachedScript) {
-        if self.0.len() >= CACHED_SCRIPTS_MAX {
-            self.0.clear();
+    pub(crate) fn insert(&mut self, kind: ProgramKind, digest: Digest, script: CachedScript) {
+        if self.scripts.len() >= CACHED_SCRIPTS_MAX {
+            self.clear();
         }
-        self.0.insert(digest, script);
+        self.scripts.insert((digest, kind), script);
+    }
+
+    pub(crate) fn prepared(&self, key: (Digest, ProgramKind, FormatVersion)) -> Option<Prepared> {
+        self.prepared.get(&key).cloned()
+    }
+
+    pub(crate) fn insert_prepared(
+        &mut self,
+        key: (Digest, ProgramKind, FormatVersion),
+        prepared: Prepared,
+    ) {
+        if self.prepared.len() >= PREPARED_MAX {
+            self.prepared.pop_first();
+        }
+        self.prepared.insert(key, prepared);
     }
 
     pub(crate) fn clear(&mut self) {
-        self.0.clear();
+        *self = Self::default();
     }
 }
 
@@ -195,14 +218,12 @@ fn list(lua: &mut Lua, args: &[Bytes]) -> Result<Value, Error> {
     lua.list(&args).map(Value::Table)
 }
 
-/// Sets the globals of a script.
-pub(crate) fn prepare(
+/// Sets `KEYS` and `ARGV` for a script.
+pub(crate) fn set_arguments(
     lua: &mut Lua,
-    version: RedisVersion,
     keys: &[Bytes],
     arguments: &[Bytes],
 ) -> Result<(), Error> {
-    set_redis(lua, version, |name| name != "register_function")?;
     for (name, args) in [("KEYS", keys), ("ARGV", arguments)] {
         let list = list(lua, args)?;
         lua.set_global(name, list)?;
@@ -324,16 +345,9 @@ impl<'h, 't> ScriptHost<'h, 't> {
         RedisVersion::of(&self.keyspace.tables)
     }
 
-    /// Adds `os.clock`, since format 11.
-    pub(crate) fn start_clock(&mut self, lua: &mut Lua) -> Result<(), Error> {
-        if !self.keyspace.tables.follows_redis_7_4() {
-            return Ok(());
-        }
-        self.steps_at_start = lua.steps_left();
-        let os = lua.table()?;
-        lua.set_field(os, "clock", Value::host(CLOCK))?;
-        lua.protect(os);
-        lua.set_global("os", Value::Table(os))
+    /// Starts `os.clock` for an interpreter that has just been prepared.
+    pub(crate) const fn start_clock(&mut self, lua: &Lua, environment: &Environment) {
+        self.steps_at_start = lua.steps_left() + environment.clock_steps;
     }
 
     /// True if the user who runs the script may run this command.

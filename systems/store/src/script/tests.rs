@@ -125,3 +125,27 @@ fn a_user_reads_what_they_may_not_write() {
         assert!(store.run(Some(&app), &[&["eval", script, "0"]]).contains(NO_KEY), "{script}");
     }
 }
+
+#[test]
+fn a_warm_cache_changes_neither_replies_nor_work() {
+    let library = "#!lua name=counter\nlocal calls, seen = 0, {}\n\
+        redis.register_function('count', function(keys)\n\
+          calls = calls + 1 seen[#seen + 1] = keys[1]\n\
+          return {calls, seen, math.random(1000000), tostring(os.clock()), tostring({})} end)";
+    let script = "local before = cjson.encode(1 / 3) cjson.encode_number_precision(2)\n\
+        return {before, math.random(1000000), tostring(os.clock()), KEYS, ARGV}";
+    let library_digest = super::hex(&super::library::program_digest(library.as_bytes()));
+    let calls: [(&[&str], &str); 4] = [
+        (&["function", "load", "replace", library], "$7"),
+        (&["fcall", "count", "1", "a"], "*5\r\n:1\r\n*1"),
+        (&["eval", script, "1", "a", "b"], "*5\r\n$16"),
+        (&["evalsha", &library_digest, "0"], "-NOSCRIPT"),
+    ];
+    let (mut warm, mut cold) = (store().0, store().0);
+    for (call, start) in calls.iter().cycle().take(12) {
+        cold.machine.rebuild(&cold.tables.read_view()).unwrap();
+        let reply = warm.run(None, &[call]);
+        assert!(reply.starts_with(start), "{reply}");
+        assert_eq!((reply, warm.tables.work()), (cold.run(None, &[call]), cold.tables.work()));
+    }
+}

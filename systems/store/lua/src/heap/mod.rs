@@ -19,7 +19,7 @@ use crate::{
 };
 
 /// A closure: a function with its captured variables.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(crate) struct Closure {
     /// The id of the function's chunk.
     pub(crate) chunk: u32,
@@ -42,7 +42,7 @@ pub(crate) enum Upvalue {
 }
 
 /// The heap of a run.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(crate) struct Heap {
     pub(crate) script: Arc<Script>,
     /// Chunks that `loadstring` has compiled. Their ids begin at 1, since 0 is the script.

@@ -8,7 +8,7 @@ use crate::value::StringId;
 const SHORT_BYTES_MAX: usize = 22;
 
 /// A string that was created by the run.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(crate) struct StringBytes {
     body: Body,
     /// The interned string with the same bytes, once it was looked up.
@@ -17,7 +17,7 @@ pub(crate) struct StringBytes {
     pub(crate) is_marked: bool,
 }
 
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 enum Body {
     Short(u8, [u8; SHORT_BYTES_MAX]),
     Long(Box<[u8]>),

@@ -29,7 +29,7 @@ pub(crate) struct Field {
 }
 
 /// A Lua table. Its string keys are interned, and no key is `nil` or NaN.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub(crate) struct Table {
     pub(crate) items: Vec<Value>,
     pub(crate) fields: Vec<Field>,

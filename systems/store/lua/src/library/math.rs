@@ -83,7 +83,7 @@ fn modf(call: &mut Call<'_>) -> Result<ReturnValues, Error> {
 }
 
 /// The generator of Redis, which is derived from `drand48`: the same seed yields the same numbers on every machine.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(crate) struct Random {
     state: u64,
 }

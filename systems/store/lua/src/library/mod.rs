@@ -174,7 +174,7 @@ const TO_STRING: StringId = static_name("__tostring");
 const META_TABLE: StringId = static_name("__metatable");
 
 /// The state of library functions between calls.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub(crate) struct Settings {
     json: json::Json,
     pub(crate) random: math::Random,

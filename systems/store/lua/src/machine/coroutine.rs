@@ -18,7 +18,7 @@ use crate::{
 };
 
 /// A coroutine. Positions on the stack are relative to its first value.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub(crate) struct Coroutine {
     pub(crate) status: Status,
     /// Its values while it is paused. Before it begins, only its function.

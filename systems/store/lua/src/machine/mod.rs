@@ -67,8 +67,8 @@ struct Frame {
     is_tail: bool,
 }
 
-/// One run of a [`Program`]. All of the script's values are freed with it.
-#[derive(Debug)]
+/// One run of a [`Program`]. All of the script's values are freed with it. A clone continues independently.
+#[derive(Clone, Debug)]
 pub struct Lua {
     pub(crate) heap: Heap,
     stack: Vec<Value>,
@@ -181,6 +181,17 @@ impl Lua {
     /// a string are counted after it is built, so a few steps can otherwise take long.
     pub const fn limit_new_strings(&mut self, bytes_max: u64) {
         self.heap.string_bytes_max = bytes_max;
+    }
+
+    /// Replaces the remaining steps, for example in a clone.
+    pub const fn set_steps_left(&mut self, steps: u64) {
+        self.heap.steps_left = steps;
+    }
+
+    /// The bytes that count towards [`Limits::memory_bytes`].
+    #[must_use]
+    pub const fn used_bytes(&self) -> u64 {
+        self.heap.used_bytes
     }
 
     /// Seeds `math.random`. Without a seed, each run draws the same numbers as a Redis server that has just started.
