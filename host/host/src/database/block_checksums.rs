@@ -23,17 +23,19 @@ pub(super) struct BlockChecksums {
 }
 
 impl BlockChecksums {
-    /// Records data that is written at `offset`.
-    pub(super) fn record(&self, offset: u64, data: &[u8]) {
+    /// Records data that is written at `offset`. Returns true if its blocks had the same checksums before.
+    pub(super) fn record(&self, offset: u64, data: &[u8]) -> bool {
         let end = offset + data.len() as u64;
         self.grow(end);
         let blocks = self.blocks.read().unwrap_or_else(PoisonError::into_inner);
+        let mut is_same = true;
         for block in offset / BLOCK_BYTES..end.div_ceil(BLOCK_BYTES) {
             let checksum = block_in(offset, data, block).map_or(UNKNOWN, checksum);
-            if let Some(stored_checksum) = blocks.get(to_index(block)) {
-                stored_checksum.store(checksum, Ordering::Relaxed);
-            }
+            let before =
+                blocks.get(to_index(block)).map(|stored| stored.swap(checksum, Ordering::Relaxed));
+            is_same &= checksum != UNKNOWN && before == Some(checksum);
         }
+        is_same
     }
 
     /// True if data that was read at `offset` has the expected checksums.
@@ -102,7 +104,8 @@ mod tests {
         assert!(checksums.matches(0, &[1; 8192]), "it had no checksum yet");
         assert!(checksums.matches(4096, &[1; 4096]));
         assert!(!checksums.matches(4096, &[2; 4096]));
-        checksums.record(4096, &[2; 4096]);
+        assert!(!checksums.record(4096, &[2; 4096]));
+        assert!(checksums.record(4096, &[2; 4096]));
         assert!(checksums.matches(4096, &[2; 4096]));
         assert!(!checksums.matches(0, &[2; 8192]), "the first block is still the old one");
     }

@@ -45,6 +45,12 @@ impl PacedFile {
         self.owner.get().is_none_or(|owner| owner.is_flush_behind())
     }
 
+    /// True if the file has these bytes. They are then durable, or among the unflushed writes.
+    fn contains(&self, offset: u64, data: &[u8]) -> bool {
+        let mut stored = vec![0; data.len()];
+        self.file.read(offset, &mut stored).is_ok() && stored == data
+    }
+
     /// Repeats an operation until there is disk space, or the node stops.
     fn retry_when_full(&self, mut operation: impl FnMut() -> io::Result<()>) -> io::Result<()> {
         loop {
@@ -102,7 +108,10 @@ impl StorageBackend for PacedFile {
     }
 
     fn write(&self, offset: u64, data: &[u8]) -> io::Result<()> {
-        self.checksums.record(offset, data);
+        // A commit writes all pages again that the cache had evicted, although most of them are unchanged.
+        if self.checksums.record(offset, data) && self.contains(offset, data) {
+            return Ok(());
+        }
         self.retry_when_full(|| self.file.write(offset, data))?;
         let mut unflushed = lock(&self.unflushed);
         unflushed.writes.push((offset, data.to_vec()));
