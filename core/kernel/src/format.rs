@@ -49,7 +49,8 @@ impl FormatVersion {
     /// 9. The epoch of a new chat room depends on the time of day.
     /// 10. The store without a leader has pings, checkpoints, objects in parts, and exact and timed deletions.
     /// 11. The store has the commands of Redis 7.4 and some of Redis 8, among them hash fields that expire.
-    pub const LATEST: Self = Self(11);
+    /// 12. The store keeps new keys in sorted runs on disk.
+    pub const LATEST: Self = Self(12);
 
     /// The format that the group writes, according to its tables.
     ///

@@ -21,6 +21,10 @@ pub trait StateMachine: Send + 'static {
     /// Small tables that almost every entry reads. Their durable part is also kept in memory.
     const HELD: &'static [TableId] = &[];
 
+    /// A large table whose keys are ordered by a hash, and which is seldom scanned. Its writes may be stored in sorted
+    /// runs, which makes flushes faster and short scans slower.
+    const HASHED: Option<TableId> = None;
+
     /// Applies a committed entry: a command, a no-op at the start of a term, or a tick. A command that is refused gets
     /// a normal response.
     ///

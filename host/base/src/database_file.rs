@@ -30,6 +30,11 @@ pub trait DatabaseFile: Debug + Send + Sync + 'static {
     /// A [`FatalError`] if that fails.
     fn after_commit(&self) -> Result<(), FatalError>;
 
+    /// The free space on its disk, in bytes.
+    fn free_bytes(&self) -> u64 {
+        u64::MAX
+    }
+
     /// Called before each write of a flush, so that other threads can get the processor.
     fn yield_if_due(&self) {}
 

@@ -18,7 +18,7 @@ const LEVELS: u32 = 4;
 const GROWTH: usize = 4;
 
 /// A level is full with this many keys for each word. About 1 % of its answers are false positives then.
-const KEYS_PER_WORD: usize = 5;
+pub(crate) const KEYS_PER_WORD: usize = 5;
 
 const BITS_PER_KEY: u32 = 5;
 
@@ -33,8 +33,14 @@ pub(crate) struct KeyFilter {
 
 #[derive(Debug)]
 struct Level {
-    words: Box<[AtomicU64]>,
+    filter: BloomFilter,
     keys: AtomicUsize,
+}
+
+/// A Bloom filter of fixed size, for the hashes of keys.
+#[derive(Debug)]
+pub(crate) struct BloomFilter {
+    words: Box<[AtomicU64]>,
 }
 
 impl KeyFilter {
@@ -63,14 +69,13 @@ impl KeyFilter {
         let hash = xxh3_64(key);
         if !self.contains(hash) {
             let level = self.level_with_room();
-            level.word(hash).fetch_or(mask(hash), Ordering::Relaxed);
+            level.filter.add(hash);
             level.keys.fetch_add(1, Ordering::Relaxed);
         }
     }
 
     fn contains(&self, hash: u64) -> bool {
-        let (mut levels, mask) = (self.levels.iter().map_while(OnceLock::get), mask(hash));
-        levels.any(|level| level.word(hash).load(Ordering::Relaxed) & mask == mask)
+        self.levels.iter().map_while(OnceLock::get).any(|level| level.filter.contains(hash))
     }
 
     /// The first level that is not full, or the last one.
@@ -85,11 +90,25 @@ impl KeyFilter {
 
 impl Level {
     fn new(words: usize) -> Self {
-        Self { words: (0..words).map(|_| AtomicU64::new(0)).collect(), keys: AtomicUsize::new(0) }
+        Self { filter: BloomFilter::new(words), keys: AtomicUsize::new(0) }
     }
 
     fn has_room(&self) -> bool {
-        self.keys.load(Ordering::Relaxed) < KEYS_PER_WORD * self.words.len()
+        self.keys.load(Ordering::Relaxed) < KEYS_PER_WORD * self.filter.words.len()
+    }
+}
+
+impl BloomFilter {
+    pub(crate) fn new(words: usize) -> Self {
+        Self { words: (0..words).map(|_| AtomicU64::new(0)).collect() }
+    }
+
+    pub(crate) fn add(&self, hash: u64) {
+        self.word(hash).fetch_or(mask(hash), Ordering::Relaxed);
+    }
+
+    pub(crate) fn contains(&self, hash: u64) -> bool {
+        self.word(hash).load(Ordering::Relaxed) & mask(hash) == mask(hash)
     }
 
     /// The upper half of a hash chooses the word.
@@ -134,7 +153,7 @@ mod tests {
         (0..400_000_u32).for_each(|key| filter.add(&key.to_be_bytes()));
         assert_eq!(count_excluded(&filter, 0..400_000), 0);
         let levels = filter.levels.iter().filter_map(OnceLock::get);
-        let bytes: usize = levels.map(|level| size_of_val(&*level.words)).sum();
+        let bytes: usize = levels.map(|level| size_of_val(&*level.filter.words)).sum();
         assert!((BYTES_MAX / 2..=BYTES_MAX).contains(&bytes), "{bytes}");
     }
 }

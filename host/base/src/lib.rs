@@ -1,13 +1,15 @@
 //! The tables on disk: one redb database for each generation.
 //!
 //! ```text
-//! a generation     pairs: full key -> value           all pairs of the tables, sorted
-//!                  meta:  0 -> TablesMeta             written in the same transaction as the pairs
+//! a generation     pairs: full key -> value           the main tree: the pairs of all tables, sorted
+//!                  run N: full key -> value           newer pairs of one table, since format 12: runs/
+//!                  meta:  0 -> TablesMeta             with the digest of the main tree
 //!                         1 -> index u64, bytes u64   total size of keys and values at this entry; versions that
 //!                                                     do not know this row leave an outdated index in it
+//!                         2 -> Manifest               the list of the runs, if there are any
 //! ```
-//! redb saves its allocator state with each commit ("quick repair"), so it need not scan the file when it is opened
-//! after a crash.
+//! A flush changes all of them in one transaction. redb saves its allocator state with each commit ("quick repair"), so
+//! it need not scan the file when it is opened after a crash.
 //!
 //! A [`DatabaseFile`] provides the storage: a file on a host, a simulated file in the simulator. Both run the same
 //! code.
@@ -17,6 +19,7 @@ mod data_size;
 mod database_file;
 mod key_filter;
 mod read_transaction;
+mod runs;
 mod tables_database;
 mod verify;
 
@@ -31,10 +34,14 @@ mod tests;
 use kernel::FatalError;
 use redb::TableDefinition;
 
-const PAIRS: TableDefinition<'_, &[u8], &[u8]> = TableDefinition::new("pairs");
+/// The type of keys and values, as redb names it.
+type Slice = &'static [u8];
+
+const PAIRS: TableDefinition<'_, Slice, Slice> = TableDefinition::new("pairs");
 const META: TableDefinition<'_, u8, &[u8]> = TableDefinition::new("meta");
 const META_KEY: u8 = 0;
 const SIZE_KEY: u8 = 1;
+const MANIFEST_KEY: u8 = 2;
 
 /// True if the file was read but its content is invalid.
 fn is_content_error(error: &std::io::Error) -> bool {
@@ -55,6 +62,9 @@ pub fn fatal_error(error: impl Into<redb::Error>) -> FatalError {
         | redb::Error::TableDoesNotExist(_)
         | redb::Error::TypeDefinitionChanged { .. }) => {
             FatalError::Corrupt(format!("the tables: {error}"))
+        }
+        redb::Error::UnorderedKey => {
+            FatalError::Corrupt("the tables: the keys of a run are out of order".to_owned())
         }
         redb::Error::Io(error) if is_content_error(&error) => {
             FatalError::Corrupt(format!("the tables: {error}"))

@@ -1,35 +1,104 @@
 //! Read transactions of redb: consistent, read-only views of a generation.
 
-use std::{fmt, sync::Arc};
+use std::{
+    fmt,
+    ops::{Bound, ControlFlow},
+    sync::Arc,
+};
 
 use bytes::Bytes;
-use kernel::{DurableView, FatalError};
-use redb::{ReadOnlyTable, ReadableDatabase};
+use kernel::{DurableView, FatalError, TableId, TablesMeta};
+use redb::{Range, ReadOnlyTable, ReadableDatabase, TableDefinition};
+use xxhash_rust::xxh3::xxh3_64;
 
 use crate::{
-    DatabaseFile, PAIRS, TablesDatabase,
+    DatabaseFile, PAIRS, Slice, TablesDatabase,
     catch_panics::{Guarded, catch_panics},
     fatal_error,
+    runs::{RunFilter, for_each_version},
+    tables_database::read_meta,
 };
+
+/// The B-trees of a generation at one commit.
+pub(crate) struct Trees {
+    pub(crate) meta: TablesMeta,
+    main: ReadOnlyTable<Slice, Slice>,
+    /// The newest first.
+    pub(crate) runs: Vec<(Arc<RunFilter>, ReadOnlyTable<Slice, Slice>)>,
+    /// The table whose pairs are in the runs.
+    hashed_table: Option<TableId>,
+}
+
+impl Trees {
+    fn get(&self, key: &[u8]) -> Result<Option<Bytes>, FatalError> {
+        let hash = xxh3_64(key);
+        let runs = self.runs_between(key, key).iter().filter(|(filter, _)| !filter.excludes(hash));
+        for tree in runs.map(|(_, tree)| tree).chain([&self.main]) {
+            if let Some(value) = tree.get(key).map_err(fatal_error)? {
+                return Ok(Some(Bytes::copy_from_slice(value.value())));
+            }
+        }
+        Ok(None)
+    }
+
+    /// The pairs with `from <= key < to` of each B-tree that may have some, the newest first.
+    pub(crate) fn ranges(
+        &self,
+        from: &[u8],
+        to: Option<&[u8]>,
+    ) -> Result<Vec<Range<'_, Slice, Slice>>, FatalError> {
+        let runs = self.runs_between(from, to.unwrap_or(&[u8::MAX]));
+        let bounds = (Bound::Included(from), to.map_or(Bound::Unbounded, Bound::Excluded));
+        let trees = runs.iter().map(|(_, tree)| tree).chain([&self.main]);
+        trees.map(|tree| tree.range::<&[u8]>(bounds).map_err(fatal_error)).collect()
+    }
+
+    /// All runs if their table has keys between these two, otherwise none.
+    fn runs_between(
+        &self,
+        first: &[u8],
+        last: &[u8],
+    ) -> &[(Arc<RunFilter>, ReadOnlyTable<Slice, Slice>)] {
+        let is_between = |table: TableId| (first.first()..=last.first()).contains(&Some(&table.0));
+        if self.hashed_table.is_some_and(is_between) { &self.runs } else { &[] }
+    }
+}
 
 /// A read transaction. It keeps its generation open.
 struct ReadTransaction<P: DatabaseFile> {
-    pairs: Guarded<ReadOnlyTable<&'static [u8], &'static [u8]>, P>,
-    /// Dropped after the table, because the table belongs to it.
+    trees: Guarded<Trees, P>,
+    /// Dropped after the trees, because they belong to it.
     database: Arc<TablesDatabase<P>>,
 }
 
 impl<P: DatabaseFile> TablesDatabase<P> {
-    /// Begins a read transaction: a consistent view of everything committed so far.
+    /// Begins a read transaction: a consistent view of everything committed so far. Waits for a flush in progress.
     ///
     /// # Errors
     /// A [`FatalError`] if the database cannot be read.
     pub fn begin_read(self: &Arc<Self>) -> Result<Arc<dyn DurableView>, FatalError> {
-        let pairs = catch_panics(self.file(), || {
-            let transaction = self.database.begin_read().map_err(fatal_error)?;
-            transaction.open_table(PAIRS).map_err(fatal_error)
-        })?;
-        Ok(Arc::new(ReadTransaction { pairs: self.guard(pairs), database: Arc::clone(self) }))
+        let trees = catch_panics(self.file(), || self.open_trees())?;
+        Ok(Arc::new(ReadTransaction { trees: self.guard(trees), database: Arc::clone(self) }))
+    }
+
+    pub(crate) fn open_trees(&self) -> Result<Trees, FatalError> {
+        let manifest = self.manifest();
+        let transaction = self.database.begin_read().map_err(fatal_error)?;
+        let (mut meta, mut runs) = (read_meta(&transaction, self.file())?, Vec::new());
+        if let Some(manifest) = &*manifest {
+            meta.digest = manifest.digest;
+            for run in &manifest.runs {
+                let tree = transaction.open_table(TableDefinition::new(&run.name()));
+                runs.push((Arc::clone(&run.filter), tree.map_err(fatal_error)?));
+            }
+        }
+        let main = transaction.open_table(PAIRS).map_err(fatal_error)?;
+        Ok(Trees {
+            meta,
+            main,
+            runs,
+            hashed_table: manifest.as_ref().map(|manifest| manifest.table),
+        })
     }
 }
 
@@ -44,10 +113,7 @@ impl<P: DatabaseFile> DurableView for ReadTransaction<P> {
         if self.database.filter.excludes(key) {
             return Ok(None);
         }
-        catch_panics(self.database.file(), || {
-            let value = self.pairs.get(key).map_err(fatal_error)?;
-            Ok(value.map(|value| Bytes::copy_from_slice(value.value())))
-        })
+        catch_panics(self.database.file(), || self.trees.get(key))
     }
 
     fn scan(
@@ -65,21 +131,22 @@ impl<P: DatabaseFile> DurableView for ReadTransaction<P> {
         limit: usize,
         bytes_max: usize,
     ) -> Result<Vec<(Bytes, Bytes)>, FatalError> {
-        if from >= to {
+        if from >= to || limit == 0 {
             return Ok(Vec::new());
         }
         catch_panics(self.database.file(), || {
-            let range = self.pairs.range::<&[u8]>(from..to).map_err(fatal_error)?;
             let (mut pairs, mut bytes) = (Vec::new(), 0);
-            for pair in range.take(limit) {
-                let (key, value) = pair.map_err(fatal_error)?;
-                let key = Bytes::copy_from_slice(key.value());
-                bytes += key.len() + value.value().len();
-                pairs.push((key, Bytes::copy_from_slice(value.value())));
-                if bytes > bytes_max {
-                    break;
+            for_each_version(self.trees.ranges(from, Some(to))?, |pair| {
+                if pair.is_newest {
+                    bytes += pair.key.len() + pair.value.len();
+                    pairs.push((
+                        Bytes::copy_from_slice(pair.key),
+                        Bytes::copy_from_slice(pair.value),
+                    ));
                 }
-            }
+                let is_full = pairs.len() == limit || bytes > bytes_max;
+                Ok(if is_full { ControlFlow::Break(()) } else { ControlFlow::Continue(()) })
+            })?;
             Ok(pairs)
         })
     }

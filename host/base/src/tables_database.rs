@@ -2,8 +2,9 @@
 
 use std::{
     fmt,
+    ops::ControlFlow,
     sync::{
-        Arc,
+        Arc, Mutex, MutexGuard, PoisonError,
         atomic::{AtomicU64, Ordering},
     },
 };
@@ -14,16 +15,17 @@ use kernel::{
     tables::{Flush, pair_bytes, pair_hash},
 };
 use redb::{
-    Database, DatabaseError, Durability, ReadTransaction, ReadableDatabase, ReadableTable,
-    StorageBackend, WriteTransaction,
+    Database, DatabaseError, Durability, ReadTransaction, ReadableDatabase, StorageBackend,
+    WriteTransaction,
 };
 
 use crate::{
-    DatabaseFile, META, META_KEY, PAIRS, SIZE_KEY,
+    DatabaseFile, MANIFEST_KEY, META, META_KEY, PAIRS, SIZE_KEY,
     catch_panics::{Guarded, catch_panics},
     data_size::{self, DataSize},
     fatal_error,
     key_filter::KeyFilter,
+    runs::{FlushWriter, Manifest, Space, for_each_version},
 };
 
 /// One open generation of the tables. It is closed when its last reader is dropped.
@@ -32,6 +34,9 @@ pub struct TablesDatabase<P: DatabaseFile> {
     file: Arc<P>,
     pub(crate) size: Arc<DataSize>,
     pub(crate) filter: Arc<KeyFilter>,
+    /// The runs as of the last commit. Locked while a flush is written.
+    manifest: Mutex<Option<Manifest>>,
+    cache_bytes: usize,
     pub(crate) database: Guarded<Database, P>,
 }
 
@@ -53,7 +58,14 @@ impl<P: DatabaseFile> TablesDatabase<P> {
         let database = Guarded::new(database, &file);
         let filter = new_filter(cache_bytes);
         filter.set_complete();
-        Ok(Self { file, size: Arc::default(), filter, database })
+        Ok(Self {
+            file,
+            size: Arc::default(),
+            filter,
+            manifest: Mutex::default(),
+            cache_bytes,
+            database,
+        })
     }
 
     /// Opens an existing generation.
@@ -62,7 +74,7 @@ impl<P: DatabaseFile> TablesDatabase<P> {
     /// [`FatalError::Corrupt`] if it is damaged or not a database, [`FatalError::Storage`] if it cannot be read.
     pub fn open(file: P, cache_bytes: usize) -> Result<Arc<Self>, FatalError> {
         let file = Arc::new(file);
-        let (database, size) = catch_panics(&*file, || {
+        let (database, size, manifest) = catch_panics(&*file, || {
             let backend = file.open()?;
             // redb would create a new database in an empty file.
             if backend.len().map_err(DatabaseError::from).map_err(fatal_error)? == 0 {
@@ -71,15 +83,16 @@ impl<P: DatabaseFile> TablesDatabase<P> {
             let database = Guarded::new(open_database(backend, cache_bytes)?, &file);
             let transaction = database.begin_read().map_err(fatal_error)?;
             let size = DataSize::read(&transaction, &read_meta(&transaction, &*file)?)?;
+            let manifest = read_manifest(&transaction, &*file, cache_bytes)?;
             drop(transaction);
-            Ok((database, size))
+            Ok((database, size, Mutex::new(manifest)))
         })?;
         let filter = new_filter(cache_bytes);
-        Ok(Arc::new(Self { file, size: Arc::new(size), filter, database }))
+        Ok(Arc::new(Self { file, size: Arc::new(size), filter, manifest, cache_bytes, database }))
     }
 
-    /// Copies this generation into a new file without unused space. Once the copy is durable, `move_into_place` moves
-    /// it to its final path.
+    /// Copies this generation into a new file without runs and unused space. Once the copy is durable,
+    /// `move_into_place` moves it to its final path.
     ///
     /// # Errors
     /// A [`FatalError`] if the data cannot be read or written. A partial copy may remain; it only takes up space.
@@ -102,25 +115,24 @@ impl<P: DatabaseFile> TablesDatabase<P> {
         *copy.size.grown() = grown;
         let file = Arc::new(move_into_place()?);
         let database = Guarded::new(copy.database.into_inner(), &file);
-        Ok(Arc::new(Self { file, size: copy.size, filter: copy.filter, database }))
+        Ok(Arc::new(Self { file, database, ..copy }))
     }
 
     fn copy_pairs(&self, copy: &Self) -> Result<(), FatalError> {
         let bulk_load = copy.begin_bulk_load()?;
         let (meta, digest) = catch_panics(&*self.file, || {
-            let transaction = self.database.begin_read().map_err(fatal_error)?;
-            let meta = read_meta(&transaction, self.file())?;
-            let pairs = transaction.open_table(PAIRS).map_err(fatal_error)?;
+            let trees = self.open_trees()?;
             let mut table = bulk_load.transaction.open_table(PAIRS).map_err(fatal_error)?;
             let mut digest = 0_u128;
-            for pair in pairs.iter().map_err(fatal_error)? {
-                let (key, value) = pair.map_err(fatal_error)?;
-                let (key, value) = (key.value(), value.value());
-                digest = digest.wrapping_add(pair_hash(key, value));
-                bulk_load.record_pair(key, value);
-                table.insert(key, value).map_err(fatal_error)?;
-            }
-            Ok((meta, digest))
+            for_each_version(trees.ranges(&[], None)?, |pair| {
+                if pair.is_newest {
+                    digest = digest.wrapping_add(pair_hash(pair.key, pair.value));
+                    bulk_load.record_pair(pair.key, pair.value);
+                    table.insert(pair.key, pair.value).map_err(fatal_error)?;
+                }
+                Ok(ControlFlow::Continue(()))
+            })?;
+            Ok((trees.meta, digest))
         })?;
         if digest != meta.digest {
             return Err(self.digest_mismatch());
@@ -138,6 +150,10 @@ impl<P: DatabaseFile> TablesDatabase<P> {
         Guarded::new(part, &self.file)
     }
 
+    pub(crate) fn manifest(&self) -> MutexGuard<'_, Option<Manifest>> {
+        self.manifest.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
     /// The file of this generation.
     pub fn file(&self) -> &P {
         &self.file
@@ -148,9 +164,7 @@ impl<P: DatabaseFile> TablesDatabase<P> {
     /// # Errors
     /// A [`FatalError`] if it is missing or cannot be read.
     pub fn meta(&self) -> Result<TablesMeta, FatalError> {
-        catch_panics(&*self.file, || {
-            read_meta(&self.database.begin_read().map_err(fatal_error)?, self.file())
-        })
+        catch_panics(&*self.file, || Ok(self.open_trees()?.meta))
     }
 
     /// Writes a flush in one transaction. It is durable when this returns.
@@ -159,27 +173,23 @@ impl<P: DatabaseFile> TablesDatabase<P> {
     /// A [`FatalError`] if it cannot be written. The generation must then be opened again before it is used.
     pub fn commit(&self, flush: &Flush) -> Result<(), FatalError> {
         let bulk_load = self.begin_bulk_load()?;
-        let mut grown = self.size.grown();
-        catch_panics(&*self.file, || {
-            let mut pairs = bulk_load.transaction.open_table(PAIRS).map_err(fatal_error)?;
-            for write in flush.changes.iter() {
-                self.file.yield_if_due();
-                let key = write.key();
-                let old = match write.value() {
-                    Some(value) => pairs.insert(key, value).map_err(fatal_error)?,
-                    None if self.filter.excludes(key) => None,
-                    None => pairs.remove(key).map_err(fatal_error)?,
-                };
-                // Earlier read transactions still have a deleted key, and a verification will not find it.
-                if write.value().is_some() || old.is_some() {
-                    self.filter.add(key);
-                }
-            }
-            Ok(())
-        })?;
-        bulk_load.finish(&flush.meta, self.size.with_growth(flush.growth_bytes))?;
-        *grown = flush.growth_bytes;
-        Ok(())
+        let digest = self.meta()?.digest;
+        let (mut grown, mut manifest) = (self.size.grown(), self.manifest());
+        let bytes = self.size.with_growth(flush.growth_bytes);
+        let writer = FlushWriter {
+            transaction: &bulk_load.transaction,
+            file: self.file(),
+            filter: &self.filter,
+            space: Space {
+                live: self.size.with_growth(*grown).zip(bytes),
+                cache: self.cache_bytes,
+            },
+        };
+        let new_manifest =
+            catch_panics(self.file(), || writer.write(flush, (manifest.clone(), digest)))?;
+        bulk_load.finish(&flush.meta, bytes, new_manifest.as_ref())?;
+        (*grown, *manifest) = (flush.growth_bytes, new_manifest);
+        catch_panics(self.file(), || self.file.after_commit())
     }
 
     /// Begins to load the pairs of a snapshot.
@@ -244,24 +254,36 @@ impl<P: DatabaseFile> BulkLoad<P> {
     /// A [`FatalError`] if the commit fails.
     pub fn commit(self, meta: &TablesMeta) -> Result<(), FatalError> {
         let (size, bytes) = (Arc::clone(&self.size), self.bytes.load(Ordering::Relaxed));
-        self.finish(meta, Some(bytes))?;
+        let file = Arc::clone(&self.file);
+        self.finish(meta, Some(bytes), None)?;
         size.set(bytes);
-        Ok(())
+        catch_panics(&*file, || file.after_commit())
     }
 
-    fn finish(self, meta: &TablesMeta, bytes: Option<u64>) -> Result<(), FatalError> {
+    fn finish(
+        self,
+        meta: &TablesMeta,
+        bytes: Option<u64>,
+        manifest: Option<&Manifest>,
+    ) -> Result<(), FatalError> {
+        let digest = manifest.map_or(meta.digest, |manifest| manifest.tree_digest);
+        let meta = TablesMeta { digest, ..meta.clone() };
         let Self { transaction, file, .. } = self;
         catch_panics(&*file, || {
             {
                 let mut table = transaction.open_table(META).map_err(fatal_error)?;
                 table.insert(META_KEY, meta.to_bytes().as_ref()).map_err(fatal_error)?;
+                match manifest {
+                    Some(manifest) => table.insert(MANIFEST_KEY, &manifest.encode()[..]),
+                    None => table.remove(MANIFEST_KEY),
+                }
+                .map_err(fatal_error)?;
                 if let Some(bytes) = bytes {
                     let row = data_size::encode(meta.applied.index, bytes);
                     table.insert(SIZE_KEY, &row[..]).map_err(fatal_error)?;
                 }
             }
-            transaction.into_inner().commit().map_err(fatal_error)?;
-            file.after_commit()
+            transaction.into_inner().commit().map_err(fatal_error)
         })
     }
 }
@@ -284,7 +306,25 @@ fn open_database(backend: impl StorageBackend, cache_bytes: usize) -> Result<Dat
         .map_err(fatal_error)
 }
 
-/// Reads the metadata within a transaction.
+fn read_manifest(
+    transaction: &ReadTransaction,
+    file: &impl DatabaseFile,
+    filter_bytes: usize,
+) -> Result<Option<Manifest>, FatalError> {
+    let table = transaction.open_table(META).map_err(fatal_error)?;
+    let row = table.get(MANIFEST_KEY).map_err(fatal_error)?;
+    let manifest = row.map(|row| Manifest::decode(row.value(), filter_bytes)).transpose();
+    let manifest =
+        manifest.map_err(|malformed| FatalError::Corrupt(format!("{file:?}: {malformed}")))?;
+    // The main tree matches its digest, so a verification would not notice that the manifest is lost.
+    let runs = transaction.list_tables().map_err(fatal_error)?.count().saturating_sub(2);
+    if runs != manifest.as_ref().map_or(0, |manifest| manifest.runs.len()) {
+        return Err(FatalError::Corrupt(format!("{file:?} does not have the runs that it lists")));
+    }
+    Ok(manifest)
+}
+
+/// Reads the metadata of the main tree.
 pub(crate) fn read_meta(
     transaction: &ReadTransaction,
     file: &impl DatabaseFile,

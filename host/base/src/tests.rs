@@ -3,11 +3,16 @@
 use std::{
     collections::BTreeMap,
     io::{Error, ErrorKind},
-    sync::{Arc, Mutex},
+    sync::{
+        Arc, Mutex,
+        atomic::{AtomicBool, AtomicU64, Ordering},
+    },
 };
 
 use bytes::Bytes;
-use kernel::{EntryId, FatalError, Index, ReadView, Rng, TableId, Tables, TablesMeta, Term};
+use kernel::{
+    EntryId, FatalError, Index, ReadView, Rng, TableId, Tables, TablesMeta, Term, tables::Flush,
+};
 
 use crate::{DatabaseFile, StorageBackend, TablesDatabase, fatal_error};
 
@@ -16,7 +21,21 @@ const TABLE: TableId = TableId(16);
 
 /// A file in memory that outlives its database.
 #[derive(Clone, Debug, Default)]
-struct Memory(Arc<Mutex<Vec<u8>>>);
+pub(crate) struct Memory {
+    bytes: Arc<Mutex<Vec<u8>>>,
+    pub(crate) written_bytes: Arc<AtomicU64>,
+    pub(crate) is_nearly_full: Arc<AtomicBool>,
+}
+
+impl Memory {
+    fn of(bytes: Vec<u8>) -> Self {
+        Self { bytes: Arc::new(Mutex::new(bytes)), ..Self::default() }
+    }
+
+    pub(crate) fn copy(&self) -> Self {
+        Self::of(self.bytes.lock().unwrap().clone())
+    }
+}
 
 fn to_usize(number: u64) -> usize {
     usize::try_from(number).unwrap()
@@ -24,18 +43,18 @@ fn to_usize(number: u64) -> usize {
 
 impl StorageBackend for Memory {
     fn len(&self) -> Result<u64, Error> {
-        Ok(self.0.lock().unwrap().len() as u64)
+        Ok(self.bytes.lock().unwrap().len() as u64)
     }
 
     fn read(&self, offset: u64, out: &mut [u8]) -> Result<(), Error> {
-        let bytes = self.0.lock().unwrap();
+        let bytes = self.bytes.lock().unwrap();
         let range = to_usize(offset)..to_usize(offset) + out.len();
         out.copy_from_slice(bytes.get(range).ok_or(ErrorKind::UnexpectedEof)?);
         Ok(())
     }
 
     fn set_len(&self, len: u64) -> Result<(), Error> {
-        self.0.lock().unwrap().resize(to_usize(len), 0);
+        self.bytes.lock().unwrap().resize(to_usize(len), 0);
         Ok(())
     }
 
@@ -44,7 +63,8 @@ impl StorageBackend for Memory {
     }
 
     fn write(&self, offset: u64, data: &[u8]) -> Result<(), Error> {
-        self.0.lock().unwrap()[to_usize(offset)..to_usize(offset) + data.len()]
+        self.written_bytes.fetch_add(data.len() as u64, Ordering::Relaxed);
+        self.bytes.lock().unwrap()[to_usize(offset)..to_usize(offset) + data.len()]
             .copy_from_slice(data);
         Ok(())
     }
@@ -59,6 +79,10 @@ impl DatabaseFile for Memory {
 
     fn open(&self) -> Result<Self, FatalError> {
         Ok(self.clone())
+    }
+
+    fn free_bytes(&self) -> u64 {
+        if self.is_nearly_full.load(Ordering::Relaxed) { 100_000 } else { u64::MAX }
     }
 
     fn after_commit(&self) -> Result<(), FatalError> {
@@ -135,13 +159,13 @@ fn all_pairs(database: &Arc<TablesDatabase<Memory>>) -> Result<Vec<(Bytes, Bytes
 fn verification_finds_every_flipped_bit_that_would_change_a_read() {
     let intact = filled_storage();
     let expected = all_pairs(&TablesDatabase::open(intact.clone(), CACHE_BYTES).unwrap()).unwrap();
-    let bits = intact.0.lock().unwrap().len() * 8;
+    let bits = intact.bytes.lock().unwrap().len() * 8;
     let mut detected = 0;
     for number in 0..1_500 {
         let bit = number * 7_919 * 13 % bits;
-        let mut bytes = intact.0.lock().unwrap().clone();
+        let mut bytes = intact.bytes.lock().unwrap().clone();
         bytes[bit / 8] ^= 1 << (bit % 8);
-        let flipped = Memory(Arc::new(Mutex::new(bytes)));
+        let flipped = Memory::of(bytes);
         match read_verified(flipped) {
             Ok(pairs) => assert_eq!(pairs, expected, "damage of bit {bit} was not detected"),
             Err(FatalError::Corrupt(_)) => detected += 1,
@@ -173,7 +197,7 @@ fn flush_random_changes(
         let key = rng.below(2_000).to_be_bytes();
         // Some values are larger than a page.
         let length = if rng.ratio(1, 20) { 20_000 } else { rng.below(300) };
-        if rng.ratio(1, 4) {
+        if rng.ratio(1, 6) {
             tables.delete(TABLE, &key)?;
         } else {
             tables.put(TABLE, &key, &vec![7; to_usize(length)])?;
@@ -181,7 +205,8 @@ fn flush_random_changes(
     }
     let index = tables.meta().applied.index.next();
     tables.advance(EntryId::new(Term(1), index), kernel::ClusterTime(index.0));
-    let flush = tables.start_flush();
+    let growth_bytes = *database.size.grown() + tables.growth_bytes();
+    let flush = Flush { hashed_table: Some(TABLE), growth_bytes, ..tables.start_flush() };
     for write in flush.changes.iter() {
         let key = Bytes::copy_from_slice(write.key());
         match write.value() {
@@ -211,19 +236,21 @@ fn overwrite_page(bytes: &mut [u8], rng: &mut Rng) {
 #[test]
 fn an_overwritten_page_is_reported_as_corrupt_or_has_no_effect() {
     let intact = Memory::default();
+    // With so small a cache, the file gets runs.
     let database =
-        TablesDatabase::create(intact.clone(), CACHE_BYTES, &TablesMeta::default()).unwrap();
+        TablesDatabase::create(intact.clone(), CACHE_BYTES / 32, &TablesMeta::default()).unwrap();
     let (mut rng, mut expected) = (Rng::new(1), Pairs::new());
     for _ in 0..8 {
         flush_random_changes(&database, &mut rng, &mut expected).unwrap();
     }
+    assert!(database.manifest().is_some());
     drop(database);
     let mut detected = 0;
     for seed in 0..150 {
         let mut rng = Rng::new(seed);
-        let mut bytes = intact.0.lock().unwrap().clone();
+        let mut bytes = intact.bytes.lock().unwrap().clone();
         (0..=rng.below(3)).for_each(|_| overwrite_page(&mut bytes, &mut rng));
-        let memory = Memory(Arc::new(Mutex::new(bytes)));
+        let memory = Memory::of(bytes);
         let mut pairs = expected.clone();
         let mut exercise = || {
             let read = read_verified(memory.clone())?;
@@ -273,7 +300,7 @@ fn an_uncommitted_bulk_load_leaves_nothing() {
 fn an_empty_or_foreign_file_is_corrupt() {
     let empty = TablesDatabase::open(Memory::default(), CACHE_BYTES);
     assert!(matches!(empty, Err(FatalError::Corrupt(_))), "{empty:?}");
-    let foreign = Memory(Arc::new(Mutex::new(vec![1; 100_000])));
+    let foreign = Memory::of(vec![1; 100_000]);
     let foreign = TablesDatabase::open(foreign, CACHE_BYTES);
     assert!(matches!(foreign, Err(FatalError::Corrupt(_))), "{foreign:?}");
 }

@@ -1,23 +1,22 @@
 //! Verifies a generation by reading all of it. redb checks its own checksums only when it opens a file that was not
 //! closed cleanly, so a bit that flips later would go unnoticed.
 
+use std::ops::ControlFlow;
+
 use kernel::{
     FatalError,
     tables::{pair_bytes, pair_hash},
 };
-use redb::{ReadableDatabase, ReadableTable};
+use xxhash_rust::xxh3::xxh3_64;
 
-use crate::{
-    DatabaseFile, PAIRS, TablesDatabase, catch_panics::catch_panics, fatal_error,
-    tables_database::read_meta,
-};
+use crate::{DatabaseFile, TablesDatabase, catch_panics::catch_panics, runs::for_each_version};
 
 /// After how many pairs the caller is asked again whether to continue.
 const PAIRS_PER_CHECK: usize = 1024;
 
 impl<P: DatabaseFile> TablesDatabase<P> {
     /// Reads all pairs in one transaction and compares their digest with the stored one. Calls `should_continue`
-    /// regularly, and returns false if that ended the check early. A complete check also fills the filter of the keys.
+    /// regularly, and returns false if that ended the check early. A complete check also fills the Bloom filters.
     ///
     /// # Errors
     /// [`FatalError::Corrupt`] if the digest differs or a page is invalid, [`FatalError::Storage`] if a page cannot be
@@ -27,28 +26,36 @@ impl<P: DatabaseFile> TablesDatabase<P> {
     }
 
     fn verify_digest(&self, mut should_continue: impl FnMut() -> bool) -> Result<bool, FatalError> {
-        let (transaction, grown) = {
+        let (trees, grown) = {
             let grown = self.size.grown();
-            (self.database.begin_read().map_err(fatal_error)?, *grown)
+            (self.open_trees()?, *grown)
         };
-        let meta = read_meta(&transaction, self.file())?;
-        let pairs = transaction.open_table(PAIRS).map_err(fatal_error)?;
-        let (mut digest, mut bytes) = (0_u128, 0);
-        for (number, pair) in pairs.iter().map_err(fatal_error)?.enumerate() {
-            if number % PAIRS_PER_CHECK == 0 && !should_continue() {
-                return Ok(false);
+        let (mut digest, mut bytes, mut count) = (0_u128, 0, 0);
+        let is_complete = for_each_version(trees.ranges(&[], None)?, |pair| {
+            if count % PAIRS_PER_CHECK == 0 && !should_continue() {
+                return Ok(ControlFlow::Break(()));
             }
-            let (key, value) = pair.map_err(fatal_error)?;
-            digest = digest.wrapping_add(pair_hash(key.value(), value.value()));
-            self.filter.add(key.value());
-            bytes += pair_bytes(key.value(), value.value());
+            count += 1;
+            if let Some((filter, _)) = trees.runs.get(pair.source) {
+                filter.keys.add(xxh3_64(pair.key));
+            }
+            if pair.is_newest {
+                digest = digest.wrapping_add(pair_hash(pair.key, pair.value));
+                self.filter.add(pair.key);
+                bytes += pair_bytes(pair.key, pair.value);
+            }
+            Ok(ControlFlow::Continue(()))
+        })?;
+        if !is_complete {
+            return Ok(false);
         }
-        if digest == meta.digest {
-            self.size.set(bytes.saturating_add_signed(-grown));
-            self.filter.set_complete();
-            return Ok(true);
+        if digest != trees.meta.digest {
+            return Err(self.digest_mismatch());
         }
-        Err(self.digest_mismatch())
+        self.size.set(bytes.saturating_add_signed(-grown));
+        self.filter.set_complete();
+        trees.runs.iter().for_each(|(filter, _)| filter.set_complete());
+        Ok(true)
     }
 
     pub(crate) fn digest_mismatch(&self) -> FatalError {

@@ -7,6 +7,7 @@ use std::{
     time::{Duration, Instant, SystemTime},
 };
 
+use ::base::DatabaseFile;
 use kernel::{
     Budget, Bytes, ClusterTime, Entry, FatalError, Generation, Index, Node, NodeId, QueryId,
     ReadView, SnapshotMeta, StateMachine, Ticket,

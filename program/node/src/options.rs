@@ -238,7 +238,7 @@ pub struct NodeOptions {
     )]
     pub(crate) memory_mib: Option<u64>,
 
-    /// Memory for caching pages of the tables, in MiB. A Bloom filter of their keys can take half as much again.
+    /// Memory for caching pages of the tables, in MiB. Bloom filters of their keys can add about 1.5 times as much.
     #[arg(
         long,
         value_name = "MIB",

@@ -78,6 +78,7 @@ pub struct StoreMachine {
 
 impl StateMachine for StoreMachine {
     const HELD: &'static [TableId] = &[METADATA, FORMATS];
+    const HASHED: Option<TableId> = Some(crate::tables::KEYS);
 
     fn apply(
         &mut self,

@@ -113,7 +113,9 @@ fn create(format: u16, kind: &Kind) {
     let folder = Folder::new(&format!("{}-{format}-made", kind.system));
     let data = folder.join("data");
     let (port, nodes) = (kind.port.to_string(), kind.nodes.to_string());
-    let args = ["--system", kind.system, "--port", &port, "--nodes", &nodes];
+    // With so small a cache, the keys of the store are in a sorted run.
+    let args =
+        ["--system", kind.system, "--port", &port, "--nodes", &nodes, "--", "--cache-mib", "1"];
     let up = Up::start(&data, kind.port, kind.nodes, &args);
     let requests = (kind.fill)(&up.addresses[0]);
     let stored: StoredResponses = requests

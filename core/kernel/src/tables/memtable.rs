@@ -2,7 +2,7 @@
 
 use alloc::{sync::Arc, vec::Vec};
 
-use super::{TablesMeta, tree::Tree, write::Write};
+use super::{TableId, TablesMeta, tree::Tree, write::Write};
 
 /// The memory of a write besides its bytes.
 const OVERHEAD_BYTES: u64 = 112;
@@ -25,12 +25,30 @@ pub struct Flush {
     pub meta: TablesMeta,
     /// The value of [`Tables::growth_bytes`](crate::Tables::growth_bytes) after the flush.
     pub growth_bytes: i64,
+    /// The table that the base may store in sorted runs: [`StateMachine::HASHED`](crate::StateMachine::HASHED).
+    pub hashed_table: Option<TableId>,
 }
 
 impl MemTable {
     /// All writes, in the order of their full keys.
     pub fn iter(&self) -> impl Iterator<Item = &Write> {
         self.trees.iter().flat_map(|(_, tree)| tree.iter())
+    }
+
+    /// The tables that have writes, in order.
+    pub fn tables(&self) -> impl Iterator<Item = TableId> {
+        self.trees.iter().map(|(number, _)| TableId(*number))
+    }
+
+    /// The writes of one table, in the order of their keys.
+    pub fn writes_of(&self, table: TableId) -> impl Iterator<Item = &Write> {
+        self.tree(&[table.0]).into_iter().flat_map(Tree::iter)
+    }
+
+    /// The size of the keys and values.
+    #[must_use]
+    pub const fn pair_bytes(&self) -> u64 {
+        self.bytes - OVERHEAD_BYTES * self.writes as u64
     }
 
     /// The number of writes.

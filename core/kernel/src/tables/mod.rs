@@ -475,7 +475,8 @@ impl Tables {
         self.last_read.clear();
         let changes = core::mem::take(&mut self.active);
         self.frozen = Some(changes.clone());
-        Flush { changes, meta: TablesMeta::clone(&self.meta), growth_bytes: self.growth_bytes }
+        let meta = TablesMeta::clone(&self.meta);
+        Flush { changes, meta, growth_bytes: self.growth_bytes, hashed_table: None }
     }
 
     /// Ends a flush. `base` is the durable base that contains it.

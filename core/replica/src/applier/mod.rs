@@ -39,6 +39,9 @@ use crate::{
 pub use short::{SHORT_WORK_MAX, ShortLimits, ShortProgress};
 use work_limit::WorkLimit;
 
+/// Since this format the base may have sorted runs. Until then, a node can go back to a version without them.
+const HAS_SORTED_RUNS: FormatVersion = FormatVersion(12);
+
 /// The default of [`Applier::set_flush_bytes`].
 pub const FLUSH_BYTES: u64 = 16 << 20;
 
@@ -261,7 +264,8 @@ impl<S: StateMachine> Applier<S> {
             || self.tables.active_bytes() >= self.flush_bytes
             || self.entry_bytes / LOG_TO_TABLES >= self.flush_bytes;
         if self.waiting_flush.is_none() && enough && self.applied().index > self.durable {
-            self.waiting_flush = Some(self.tables.start_flush());
+            let hashed_table = S::HASHED.filter(|_| self.format >= HAS_SORTED_RUNS);
+            self.waiting_flush = Some(Flush { hashed_table, ..self.tables.start_flush() });
             self.entry_bytes = 0;
             self.view = None;
         }

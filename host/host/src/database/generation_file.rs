@@ -123,11 +123,6 @@ impl TablesFile {
         fs::metadata(&self.path).map_or(0, |metadata| metadata.len())
     }
 
-    /// Free space on its disk in bytes.
-    pub(crate) fn free_bytes(&self) -> u64 {
-        free_bytes(self.folder()).unwrap_or(u64::MAX)
-    }
-
     /// The folder that contains the file.
     pub(crate) fn folder(&self) -> &Path {
         self.path.parent().expect("a generation's file is in a folder")
@@ -180,6 +175,10 @@ impl DatabaseFile for TablesFile {
         let folder = self.folder();
         flush_folder(folder)
             .map_err(|error| FatalError::Storage(format!("{}: {error}", folder.display())))
+    }
+
+    fn free_bytes(&self) -> u64 {
+        free_bytes(self.folder()).unwrap_or(u64::MAX)
     }
 
     fn yield_if_due(&self) {

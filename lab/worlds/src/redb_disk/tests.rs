@@ -20,7 +20,7 @@ fn draw_flush(disk: &dyn TablesDisk, meta: kernel::TablesMeta, rng: &mut Rng) ->
     let mut tables = Tables::new(view, meta);
     for _ in 0..rng.between(1, 60) {
         let key = rng.below(100).to_be_bytes();
-        if rng.ratio(1, 4) {
+        if rng.ratio(1, 6) {
             tables.delete(TABLE, &key).unwrap();
         } else {
             let value =
@@ -30,7 +30,8 @@ fn draw_flush(disk: &dyn TablesDisk, meta: kernel::TablesMeta, rng: &mut Rng) ->
     }
     let index = tables.meta().applied.index.next();
     tables.advance(EntryId::new(Term(1), index), ClusterTime(index.0));
-    tables.start_flush()
+    // The tables are new, so their growth is not that of the file. This one makes it large enough for runs.
+    Flush { hashed_table: Some(TABLE), growth_bytes: 200_000, ..tables.start_flush() }
 }
 
 fn read_pairs(disk: &dyn TablesDisk, generation: Generation) -> Pairs {

@@ -1,0 +1,236 @@
+//! [`Manifest`]: the list of the runs, and the rules that start merges.
+//!
+//! ```text
+//! manifest   table u8 | digest u128 | digest of the main tree u128 | stored bytes u64 | count u32 | run * | XXH3 u64
+//! run        number u64 | level u8 | keys u64 | target u64: 0 for none, 2^64 - 1 for the main tree, or a run
+//! ```
+
+use std::sync::{
+    Arc,
+    atomic::{AtomicBool, Ordering},
+};
+
+use bytes::Bytes;
+use kernel::{DecodeError, Reader, TableId, Writer};
+use xxhash_rust::xxh3::xxh3_64;
+
+use crate::key_filter::{BloomFilter, KEYS_PER_WORD};
+
+/// So many runs of one level are merged into one of the next. A pair is written once for each level.
+pub(super) const FANOUT: usize = 16;
+
+/// The runs of a generation. A generation without runs has no manifest.
+///
+/// Invariant: the inputs of a merge are adjacent. They follow their target, or are the oldest runs if that is the main
+/// tree. So moving a key never changes which of its values is the newest.
+#[derive(Clone, Debug)]
+pub(crate) struct Manifest {
+    /// The table whose pairs are in the runs.
+    pub(crate) table: TableId,
+    /// The digest of the tables.
+    pub(crate) digest: u128,
+    /// The digest of the main tree alone. Versions without runs verify it before they read the format of the group.
+    pub(crate) tree_digest: u128,
+    /// The size of all pairs in the main tree and the runs, with those that newer ones hide.
+    pub(super) stored_bytes: u64,
+    /// The newest first.
+    pub(crate) runs: Vec<Run>,
+}
+
+#[derive(Clone, Debug)]
+pub(crate) struct Run {
+    pub(super) number: u64,
+    pub(super) level: u8,
+    /// The most keys that it will ever have.
+    pub(super) keys_max: u64,
+    /// What it is being merged into.
+    pub(super) target: Option<Target>,
+    pub(crate) filter: Arc<RunFilter>,
+}
+
+/// The output of a merge.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Target {
+    Run(u64),
+    MainTree,
+}
+
+/// Has every key that was in a run since the generation was opened, so it is valid for all read transactions.
+#[derive(Debug)]
+pub(crate) struct RunFilter {
+    pub(crate) keys: BloomFilter,
+    /// False until the keys that the run had at the start are added.
+    is_complete: AtomicBool,
+}
+
+impl Manifest {
+    /// Adds an empty run before the one at `position`. The filters of all runs share about `filter_bytes`.
+    pub(super) fn insert_run(
+        &mut self,
+        position: usize,
+        level: u8,
+        keys_max: u64,
+        filter_bytes: usize,
+    ) -> &Run {
+        let number = 1 + self.runs.iter().map(|run| run.number).max().unwrap_or(0);
+        let all_keys = keys_max + self.keys_max();
+        let filter = RunFilter::new(keys_max, all_keys, filter_bytes);
+        filter.set_complete();
+        self.runs.insert(position, Run { number, level, keys_max, target: None, filter });
+        &self.runs[position]
+    }
+
+    /// The most keys that all runs together may have.
+    pub(super) fn keys_max(&self) -> u64 {
+        self.runs.iter().map(|run| run.keys_max).sum()
+    }
+
+    /// True if hidden pairs take more than a third of the space.
+    pub(super) const fn has_much_garbage(&self, live_bytes: u64) -> bool {
+        self.stored_bytes > live_bytes + live_bytes / 2
+    }
+
+    /// Starts to merge all runs into the main tree, unless some are on their way there.
+    pub(super) fn start_full_merge(&mut self) {
+        if self.inputs(Target::MainTree).next().is_none() {
+            self.runs.iter_mut().for_each(|run| run.target = Some(Target::MainTree));
+        }
+    }
+
+    /// Starts a merge wherever a level has enough runs that are not part of one.
+    pub(super) fn start_level_merges(&mut self, filter_bytes: usize) {
+        while let Some(first) = self.runs.windows(FANOUT).rposition(|runs| self.can_merge(runs)) {
+            let keys_max = self.runs[first..][..FANOUT].iter().map(|run| run.keys_max).sum();
+            let level = self.runs[first].level + 1;
+            let target = Target::Run(self.insert_run(first, level, keys_max, filter_bytes).number);
+            self.runs[first + 1..][..FANOUT].iter_mut().for_each(|run| run.target = Some(target));
+        }
+    }
+
+    fn can_merge(&self, runs: &[Run]) -> bool {
+        runs.iter()
+            .all(|run| run.level == runs[0].level && run.target.is_none() && !self.is_target(run))
+    }
+
+    /// True while a merge fills this run.
+    pub(super) fn is_target(&self, run: &Run) -> bool {
+        self.inputs(Target::Run(run.number)).next().is_some()
+    }
+
+    /// The targets of all merges in progress.
+    pub(super) fn targets(&self) -> Vec<Target> {
+        let mut targets: Vec<_> = self.runs.iter().filter_map(|run| run.target).collect();
+        targets.dedup();
+        targets
+    }
+
+    pub(super) fn inputs(&self, target: Target) -> impl Iterator<Item = &Run> {
+        self.runs.iter().filter(move |run| run.target == Some(target))
+    }
+
+    /// Asserts the invariant.
+    pub(super) fn check(&self) {
+        for (newer, older) in self.runs.iter().zip(self.runs.iter().skip(1)) {
+            let is_in_order = match (newer.target, older.target) {
+                (newer, older) if newer == older => true,
+                (Some(Target::MainTree), _) => false,
+                (_, Some(Target::Run(number))) => number == newer.number,
+                _ => true,
+            };
+            assert!(is_in_order, "the inputs of a merge are adjacent to its target");
+        }
+    }
+
+    pub(crate) fn encode(&self) -> Vec<u8> {
+        let mut writer = Writer::default();
+        writer.put_u8(self.table.0);
+        writer.put_u128(self.digest);
+        writer.put_u128(self.tree_digest);
+        writer.put_u64(self.stored_bytes);
+        writer.put_count(self.runs.len());
+        for run in &self.runs {
+            writer.put_u64(run.number);
+            writer.put_u8(run.level);
+            writer.put_u64(run.keys_max);
+            writer.put_u64(match run.target {
+                None => 0,
+                Some(Target::Run(number)) => number,
+                Some(Target::MainTree) => u64::MAX,
+            });
+        }
+        writer.put_u64(xxh3_64(writer.as_slice()));
+        writer.into_vec()
+    }
+
+    /// Decodes a manifest. Its filters are incomplete, and share `filter_bytes`.
+    pub(crate) fn decode(row: &[u8], filter_bytes: usize) -> Result<Self, DecodeError> {
+        let (content, _) = row
+            .split_last_chunk()
+            .filter(|(content, checksum)| xxh3_64(content).to_le_bytes() == **checksum)
+            .ok_or(DecodeError("a list of runs with its checksum"))?;
+        let mut reader = Reader::new(Bytes::copy_from_slice(content));
+        let (table, digest) = (TableId(reader.take_u8()?), reader.take_u128()?);
+        let (tree_digest, stored_bytes) = (reader.take_u128()?, reader.take_u64()?);
+        let mut fields = Vec::new();
+        for _ in 0..reader.take_u32()? {
+            fields.push((
+                reader.take_u64()?,
+                reader.take_u8()?,
+                reader.take_u64()?,
+                reader.take_u64()?,
+            ));
+        }
+        reader.finish()?;
+        let all_keys = fields.iter().map(|(_, _, keys_max, _)| keys_max).sum();
+        let runs = fields.into_iter().map(|(number, level, keys_max, target)| {
+            let target = match target {
+                0 => None,
+                u64::MAX => Some(Target::MainTree),
+                number => Some(Target::Run(number)),
+            };
+            Run {
+                number,
+                level,
+                keys_max,
+                target,
+                filter: RunFilter::new(keys_max, all_keys, filter_bytes),
+            }
+        });
+        Ok(Self { table, digest, tree_digest, stored_bytes, runs: runs.collect() })
+    }
+}
+
+impl Run {
+    /// The name of its B-tree in the file.
+    pub(crate) fn name(&self) -> String {
+        format!("run {}", self.number)
+    }
+}
+
+impl RunFilter {
+    /// An incomplete filter for `keys`, with at most their share of the memory for `all_keys`.
+    fn new(keys: u64, all_keys: u64, all_bytes: usize) -> Arc<Self> {
+        let share =
+            (all_bytes / size_of::<u64>()) as u128 * u128::from(keys) / u128::from(all_keys.max(1));
+        let words = share.min(u128::from(keys) / KEYS_PER_WORD as u128);
+        let keys =
+            BloomFilter::new(1 + usize::try_from(words).expect("a share is at most the whole"));
+        Arc::new(Self { keys, is_complete: AtomicBool::new(false) })
+    }
+
+    pub(crate) fn set_complete(&self) {
+        self.is_complete.store(true, Ordering::Release);
+    }
+
+    /// True only if the run has no key with this hash.
+    pub(crate) fn excludes(&self, hash: u64) -> bool {
+        self.is_complete.load(Ordering::Acquire) && !self.keys.contains(hash)
+    }
+
+    /// Notes that a key leaves the run. Earlier read transactions still have it, and a verification will not find it.
+    pub(super) fn keep_removed(&self, key: &[u8]) {
+        if !self.is_complete.load(Ordering::Acquire) {
+            self.keys.add(xxh3_64(key));
+        }
+    }
+}

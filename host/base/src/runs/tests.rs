@@ -1,0 +1,212 @@
+//! Runs are compared with a map.
+
+use std::{
+    collections::BTreeMap,
+    sync::{Arc, atomic::Ordering},
+};
+
+use bytes::Bytes;
+use kernel::{
+    ClusterTime, DurableView, EntryId, Rng, TableId, Tables, TablesMeta, Term,
+    tables::{Flush, full_key, pair_bytes, pair_hash},
+};
+use redb::{ReadableDatabase, ReadableTable};
+
+use super::manifest::{FANOUT, Target};
+use crate::{PAIRS, TablesDatabase, tables_database::read_meta, tests::Memory};
+
+const HASHED: TableId = TableId(17);
+const CACHE_BYTES: usize = 32 << 10;
+
+type Pairs = BTreeMap<Bytes, Bytes>;
+
+struct Store {
+    memory: Memory,
+    database: Arc<TablesDatabase<Memory>>,
+    tables: Tables,
+    model: Pairs,
+    rng: Rng,
+    /// The number of keys that were ever written.
+    keys: u64,
+}
+
+fn key(number: u64) -> (TableId, [u8; 8]) {
+    let table =
+        [(0, TableId(16)), (1, TableId(18))].into_iter().find(|(rest, _)| number % 64 == *rest);
+    (table.map_or(HASHED, |(_, table)| table), Rng::new(number).next().to_be_bytes())
+}
+
+impl Store {
+    fn new(seed: u64) -> Self {
+        let memory = Memory::default();
+        let database =
+            TablesDatabase::create(memory.clone(), CACHE_BYTES, &TablesMeta::default()).unwrap();
+        let tables = Tables::new(database.begin_read().unwrap(), TablesMeta::default());
+        Self { memory, database, tables, model: Pairs::new(), rng: Rng::new(seed), keys: 0 }
+    }
+
+    /// Opens a copy of the file, as a crash would leave it.
+    fn restart(&mut self) {
+        self.memory = self.memory.copy();
+        self.database = TablesDatabase::open(self.memory.clone(), CACHE_BYTES).unwrap();
+        assert_eq!(&self.database.meta().unwrap(), self.tables.meta());
+        self.tables = Tables::new(self.database.begin_read().unwrap(), self.tables.meta().clone());
+    }
+
+    fn flush(&mut self, [added, changed, deleted]: [u64; 3]) {
+        for step in 0..added + changed + deleted {
+            self.keys += u64::from(step < added);
+            let (table, key) =
+                key(if step < added { self.keys } else { self.rng.between(0, self.keys) });
+            if step < added + changed {
+                let words = if self.rng.ratio(1, 1000) { 700 } else { self.rng.below(40) };
+                let value = self.rng.next().to_be_bytes().repeat(usize::try_from(words).unwrap());
+                self.tables.put(table, &key, &value).unwrap();
+                self.model.insert(full_key(table, &key), value.into());
+            } else {
+                let existed = self.model.remove(&full_key(table, &key)).is_some();
+                assert_eq!(self.tables.delete(table, &key).unwrap(), existed);
+            }
+        }
+        let index = self.tables.meta().applied.index.next();
+        self.tables.advance(EntryId::new(Term(1), index), ClusterTime(index.0));
+        self.database
+            .commit(&Flush { hashed_table: Some(HASHED), ..self.tables.start_flush() })
+            .unwrap();
+        self.tables.finish_flush(self.database.begin_read().unwrap());
+    }
+
+    fn live_bytes(&self) -> u64 {
+        self.model.iter().map(|(key, value)| pair_bytes(key, value)).sum()
+    }
+
+    fn hidden_bytes(&self) -> u64 {
+        self.database
+            .manifest()
+            .as_ref()
+            .map_or(0, |manifest| manifest.stored_bytes - self.live_bytes())
+    }
+
+    fn runs(&self) -> Vec<(u8, Option<Target>)> {
+        self.database
+            .manifest()
+            .iter()
+            .flat_map(|it| &it.runs)
+            .map(|run| (run.level, run.target))
+            .collect()
+    }
+
+    fn assert_reads(&mut self, view: &dyn DurableView, model: &Pairs) {
+        assert!(view.scan(&[], &[255], usize::MAX).unwrap().into_iter().eq(model.clone()));
+        for step in 0..200 {
+            let (table, key) = key(self.rng.below(self.keys + 10));
+            let key = full_key(table, &key);
+            assert_eq!(view.get(&key).unwrap().as_ref(), model.get(&key));
+            if step < 10 {
+                let end = full_key(TableId(table.0 + 1), &[]);
+                let page = view.scan(&key, &end, step).unwrap();
+                assert!(
+                    page.iter()
+                        .map(|(key, value)| (key, value))
+                        .eq(model.range(key..end).take(step))
+                );
+            }
+        }
+    }
+
+    /// Checks the totals in the file, and with them that a version without runs finds the main tree intact.
+    fn assert_totals(&self) {
+        let transaction = self.database.database.begin_read().unwrap();
+        let main = transaction.open_table(PAIRS).unwrap();
+        let hashes = main
+            .iter()
+            .unwrap()
+            .flatten()
+            .map(|(key, value)| pair_hash(key.value(), value.value()));
+        assert_eq!(
+            hashes.fold(0, u128::wrapping_add),
+            read_meta(&transaction, &self.memory).unwrap().digest
+        );
+        assert_eq!(transaction.list_tables().unwrap().count(), 2 + self.runs().len());
+        let trees = self.database.open_trees().unwrap();
+        let pairs = trees.ranges(&[], None).unwrap().into_iter().flatten().flatten();
+        let stored: u64 = pairs.map(|(key, value)| pair_bytes(key.value(), value.value())).sum();
+        assert_eq!(stored, self.live_bytes() + self.hidden_bytes());
+    }
+}
+
+#[test]
+fn new_and_old_views_equal_a_map_through_merges_and_restarts() {
+    let mut store = Store::new(1);
+    let (mut level_max, mut full_merges) = (0, 0);
+    let phases = [(110, [12, 3, 1]), (15, [0, 300, 5]), (12, [20, 5, 1]), (10, [100, 100, 200])];
+    for (rounds, load) in phases {
+        for _ in 0..rounds {
+            if store.rng.ratio(1, 3) {
+                store.restart();
+            }
+            let (old_view, old_model) = (store.database.begin_read().unwrap(), store.model.clone());
+            (0..3).for_each(|_| store.flush(load));
+            // This completes the filters after keys have left their runs.
+            assert!(store.database.verify(|| true).unwrap());
+            store.assert_reads(&*old_view, &old_model);
+            store.assert_totals();
+            let runs = store.runs();
+            assert!(runs.len() < 4 * FANOUT, "{runs:?}");
+            assert!(store.hidden_bytes() < store.live_bytes());
+            level_max = runs.iter().fold(level_max, |max, (level, _)| max.max(*level));
+            full_merges +=
+                u32::from(runs.iter().any(|(_, target)| *target == Some(Target::MainTree)));
+        }
+    }
+    assert!(level_max == 2 && full_merges > 2, "level {level_max}, {full_merges} full merges");
+    assert_eq!(store.runs(), [], "many deletions end all runs");
+}
+
+#[test]
+fn a_copy_has_the_newest_pairs_and_no_runs() {
+    let mut store = Store::new(2);
+    (0..20).for_each(|_| store.flush([100, 20, 5]));
+    assert!(store.runs().iter().any(|(_, target)| target.is_some()));
+    let file = Memory::default();
+    store.database = store.database.copy(file.clone(), CACHE_BYTES, || Ok(file)).unwrap();
+    assert_eq!(store.runs(), []);
+    for _ in 0..2 {
+        store.assert_reads(&*store.database.begin_read().unwrap(), &store.model.clone());
+        store.assert_totals();
+        store.flush([100, 20, 5]);
+    }
+}
+
+#[test]
+fn a_nearly_full_disk_gets_no_more_hidden_pairs() {
+    let mut store = Store::new(3);
+    (0..20).for_each(|_| store.flush([100, 20, 0]));
+    assert!(store.hidden_bytes() > 0);
+    store.memory.is_nearly_full.store(true, Ordering::Relaxed);
+    for _ in 0..10 {
+        let before = store.hidden_bytes();
+        store.flush([10, 100, 0]);
+        assert!(store.hidden_bytes() <= before);
+    }
+    store.memory.is_nearly_full.store(false, Ordering::Relaxed);
+    (0..10).for_each(|_| store.flush([100, 20, 0]));
+    store.assert_reads(&*store.database.begin_read().unwrap(), &store.model.clone());
+}
+
+#[test]
+fn new_keys_are_written_about_once_for_each_level() {
+    let mut store = Store::new(4);
+    // redb writes pages twice if a flush does not fit into half of its cache.
+    store.memory = Memory::default();
+    store.database =
+        TablesDatabase::create(store.memory.clone(), 4 << 20, &TablesMeta::default()).unwrap();
+    store.flush([14_000, 0, 0]);
+    store.memory.written_bytes.store(0, Ordering::Relaxed);
+    let live_before = store.live_bytes();
+    (0..FANOUT + 14).for_each(|_| store.flush([2000, 0, 0]));
+    assert!(store.runs().contains(&(1, None)));
+    let (written, live) =
+        (store.memory.written_bytes.load(Ordering::Relaxed), store.live_bytes() - live_before);
+    assert!(written < 3 * live, "{written} bytes for {live}");
+}
