@@ -461,7 +461,7 @@ impl Client {
         Ok(NextStep::Continue)
     }
 
-    fn record_request(&mut self, spec: Option<&'static CommandSpec>, args: &[Bytes]) {
+    pub(super) fn record_request(&mut self, spec: Option<&'static CommandSpec>, args: &[Bytes]) {
         if let Some(invalidations) = self.invalidations() {
             invalidations.set_idle(false);
         }

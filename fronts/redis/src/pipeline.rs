@@ -103,20 +103,24 @@ impl Client {
         if has_writes {
             let (calls, begin, started) =
                 (commands.clone(), self.reply.bytes.len(), Instant::now());
-            let batch = Batch {
-                version: self.reply.version,
-                database: self.database,
-                permissions: self.script_permissions(&commands),
-                commands,
-                writer: self.writer(),
-                ..Batch::default()
-            };
-            self.propose(batch, calls.len()).await?;
+            self.propose(self.batch_of(commands), calls.len()).await?;
             let replies = &self.reply.bytes[begin..];
             self.record_commands((&calls, &indexes), started.elapsed(), replies);
             Ok(())
         } else {
             self.read((commands, indexes), is_long_running).await
+        }
+    }
+
+    /// The client's commands as the store executes them. `StoreService::submit_batches` puts them into the log.
+    pub(super) fn batch_of(&self, commands: Vec<CommandArgs>) -> Batch {
+        Batch {
+            version: self.reply.version,
+            database: self.database,
+            permissions: self.script_permissions(&commands),
+            commands,
+            writer: self.writer(),
+            ..Batch::default()
         }
     }
 

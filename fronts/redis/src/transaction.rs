@@ -111,16 +111,8 @@ impl Client {
         let (in_front, in_store): (Vec<_>, Vec<_>) =
             commands.iter().partition(|it| runs_in_front(it));
         let has_front_commands = !in_front.is_empty();
-        let batch = Batch {
-            version: self.reply.version,
-            database: self.database,
-            is_transaction: true,
-            watched,
-            permissions: self.script_permissions(&commands),
-            commands: in_store.into_iter().cloned().collect(),
-            writer: self.writer(),
-            ..Batch::default()
-        };
+        let batch = self.batch_of(in_store.into_iter().cloned().collect());
+        let batch = Batch { is_transaction: true, watched, ..batch };
         let (begin, started) = (self.reply.bytes.len(), Instant::now());
         if batch.commands.is_empty() && batch.watched.is_empty() {
             self.reply.list(0);

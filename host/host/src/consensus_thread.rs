@@ -22,12 +22,12 @@ use crate::{
     blocking_tasks::BlockingTasks,
     busy_poll::BusyPoll,
     clock::wall_ms,
-    event_handler::ScheduledHandler,
     inbox::{Arrivals, Event},
     last_inputs::FlightRecorder,
     log_thread::{LogWork, records_bytes},
     mailbox::lock,
     metrics::RoleInfo,
+    reactor::ReactorTask,
     shared::Shared,
     snapshot_thread::SnapshotWork,
     start::Hosted,
@@ -61,7 +61,7 @@ pub(crate) struct ConsensusThread<N: Node> {
     /// Messages that are still being delayed, in order of arrival.
     pub(crate) delayed: VecDeque<(Instant, Received)>,
     /// Serves clients on this thread.
-    pub(crate) event_handler: Option<ScheduledHandler>,
+    pub(crate) task: Option<ReactorTask>,
     pub(crate) state: LoopState<N>,
 }
 
@@ -133,7 +133,7 @@ impl<N: Hosted> ConsensusThread<N> {
             let turn = Turn::begin(self.shared.clock);
             let now = turn.start;
             // Its requests are among the arrivals.
-            self.run_event_handler(&turn, &events);
+            self.poll_task(&turn, Some(&events));
             self.shared.inbox.take(&mut arrivals);
             for event in events.iter().filter(|event| event.token() != WAKER) {
                 self.transport.ready(event, now);
@@ -156,30 +156,19 @@ impl<N: Hosted> ConsensusThread<N> {
             if let Some(end) = self.finish_iteration(&turn) {
                 return end;
             }
-            if self.event_handler.is_some() && self.shared.inbox.awake() {
-                self.call_event_handler(|handler| handler.serve_ended(&turn));
-            }
+            self.poll_task(&turn, None);
             turn.end(self.shared.clock, &self.shared.metrics);
         }
     }
 
-    fn run_event_handler(&mut self, turn: &Turn, events: &Events) {
-        if self.event_handler.is_some() {
-            let is_notified = self.shared.inbox.awake();
-            self.call_event_handler(|handler| handler.serve(turn, events, is_notified));
-        }
-    }
-
-    /// Calls the event handler, and drops it once it has no more clients.
-    fn call_event_handler(
-        &mut self,
-        call: impl FnOnce(&mut ScheduledHandler) -> Result<bool, FatalError>,
-    ) {
-        match self.event_handler.as_mut().map(call) {
-            Some(Ok(false)) => self.event_handler = None,
+    /// Lets the task continue if it can, and drops it once it has ended.
+    fn poll_task(&mut self, turn: &Turn, events: Option<&Events>) {
+        match self.task.as_mut().map(|task| task.poll(turn, events, self.shared.inbox.awake())) {
+            Some(Ok(true)) | None => return,
+            Some(Ok(false)) => {}
             Some(Err(error)) => self.state.end = Some(End::Failed(error)),
-            Some(Ok(true)) | None => {}
         }
+        self.task = None;
     }
 
     /// Drops everything except the recorded inputs.
@@ -204,7 +193,7 @@ impl<N: Hosted> ConsensusThread<N> {
             self.state.publish_at,
             delayed_stop,
             self.delayed.front().map(|(at, _)| *at),
-            self.event_handler.as_ref().and_then(ScheduledHandler::deadline),
+            self.task.as_ref().and_then(|task| task.deadline),
         ];
         deadlines.into_iter().flatten().min().map(|deadline| deadline.since(now))
     }
@@ -241,13 +230,7 @@ impl<N: Hosted> ConsensusThread<N> {
             Event::SendSnapshot { to, message } => {
                 self.transport.send(to, &Envelope::<N::Message>::Snapshot(message));
             }
-            Event::AddEventHandler(handler) => match ScheduledHandler::begin(handler, &self.poll) {
-                Ok(handler) => self.event_handler = Some(handler),
-                Err(error) => {
-                    let text = format!("serving clients: {error}");
-                    self.state.end = Some(End::Failed(FatalError::Storage(text)));
-                }
-            },
+            Event::Spawn(task) => self.task = Some(task),
             Event::Resolved { node, addresses } => self.transport.resolved(node, addresses, now),
             Event::Fail(error) => self.state.end = Some(End::Failed(error)),
             Event::Stop => self.state.end = Some(End::Stopped),

@@ -1,6 +1,9 @@
 //! [`Handle`]: sends requests to a node from any thread or task.
 
-use std::{sync::Arc, task::Waker};
+use std::{
+    sync::Arc,
+    task::{Wake, Waker},
+};
 
 use bytes::Bytes;
 use kernel::{FatalError, Index, Node, Origin, PeerId, ReadView, Refusal};
@@ -13,9 +16,9 @@ use tokio::{
 use crate::{
     RequestError,
     applier_thread::ApplierWork,
-    event_handler::{EventHandler, HandlerWaker},
     inbox::Event,
     metrics::HostMetrics,
+    reactor::{Reactor, ReactorTask},
     shared::Shared,
     start::Hosted,
     tickets::Waiter,
@@ -42,6 +45,13 @@ impl<N: Node> WakeOnDrop<N> {
 impl<N: Node> Drop for WakeOnDrop<N> {
     fn drop(&mut self) {
         self.0.inbox.wake();
+    }
+}
+
+/// Wakes the task on the consensus thread.
+impl<N: Node> Wake for Shared<N> {
+    fn wake(self: Arc<Self>) {
+        self.inbox.wake_task();
     }
 }
 
@@ -150,15 +160,15 @@ impl<N: Hosted> Handle<N> {
         receiver.await.unwrap_or(Err(RequestError::Stopped))
     }
 
-    /// Lets the consensus thread call this handler, as long as the node runs. A node has at most one.
-    pub fn add_event_handler(&self, handler: Box<dyn EventHandler>) {
-        self.shared.inbox.push(Event::AddEventHandler(handler));
-    }
-
-    /// Calls the event handler when one of its requests can continue.
-    #[must_use]
-    pub fn event_handler_waker(&self) -> Waker {
-        Waker::from(Arc::new(HandlerWaker(Arc::clone(&self.shared))))
+    /// Runs a task on the consensus thread, at most as long as the node, and returns its waker. A node has at most one.
+    pub fn spawn<F: Future<Output = ()> + Send + 'static>(
+        &self,
+        task: impl FnOnce(Reactor) -> F,
+    ) -> Waker {
+        let waker = Waker::from(Arc::clone(&self.shared));
+        let task = ReactorTask::new(Arc::clone(&self.shared.registry), waker.clone(), task);
+        self.shared.inbox.push(Event::Spawn(task));
+        waker
     }
 
     /// The last entry that this node has applied. Callers can wait for changes.

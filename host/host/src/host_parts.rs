@@ -100,6 +100,7 @@ impl HostParts {
             limits: config.limits,
             notices: config.notices,
             inbox: Inbox::new(waker),
+            registry: poll.registry().try_clone()?.into(),
             queues: ThreadQueues::default(),
             tickets: Tickets::new(Arc::clone(&metrics), config.traces.clone()),
             traces: config.traces,
@@ -123,7 +124,7 @@ impl HostParts {
             blocking_tasks,
             added_latency: config.added_latency,
             delayed: VecDeque::new(),
-            event_handler: None,
+            task: None,
             state: LoopState::default(),
         };
         let mut threads = HostThreads::new(Arc::clone(&shared), folder);

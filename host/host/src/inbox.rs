@@ -9,7 +9,7 @@ use kernel::{
 use replica::SnapshotMessage;
 use tokio::sync::oneshot;
 
-use crate::{event_handler::EventHandler, last_inputs::RecordingCopy, mailbox::lock};
+use crate::{last_inputs::RecordingCopy, mailbox::lock, reactor::ReactorTask};
 
 /// An event that another thread reports to the consensus thread.
 #[derive(Debug)]
@@ -32,8 +32,8 @@ pub(crate) enum Event {
     SnapshotInstalled { index: Index },
     /// Send a message of a snapshot to a node.
     SendSnapshot { to: NodeId, message: SnapshotMessage },
-    /// Let this handler serve clients on the consensus thread.
-    AddEventHandler(Box<dyn EventHandler>),
+    /// Run this task on the consensus thread.
+    Spawn(ReactorTask),
     /// A DNS lookup has finished.
     Resolved { node: NodeId, addresses: Vec<SocketAddr> },
     /// The node must stop because of an error.
@@ -98,8 +98,8 @@ pub(crate) struct Inbox<N: Node> {
 #[derive(Debug)]
 struct State<N: Node> {
     arrivals: Arrivals<N>,
-    /// True if a request of the event handler has ended.
-    is_handler_notified: bool,
+    /// True if the thread's task was woken.
+    is_task_woken: bool,
     /// The most severe error reported so far, even after the consensus thread has ended.
     error: Option<FatalError>,
     is_sleeping: bool,
@@ -110,7 +110,7 @@ impl<N: Node> Inbox<N> {
     pub(crate) const fn new(waker: mio::Waker) -> Self {
         let state = State {
             arrivals: Arrivals::new(),
-            is_handler_notified: false,
+            is_task_woken: false,
             error: None,
             is_sleeping: false,
             is_closed: false,
@@ -133,10 +133,10 @@ impl<N: Node> Inbox<N> {
         self.update(false, |arrivals| arrivals.quiet_progress = Some(progress));
     }
 
-    /// Wakes the consensus thread if it sleeps, because a request of its event handler has ended.
-    pub(crate) fn notify_handler(&self) {
+    /// Wakes the consensus thread if it sleeps, and gives its task a turn.
+    pub(crate) fn wake_task(&self) {
         let mut state = lock(&self.state);
-        state.is_handler_notified = true;
+        state.is_task_woken = true;
         let wake = std::mem::take(&mut state.is_sleeping);
         drop(state);
         if wake {
@@ -144,12 +144,12 @@ impl<N: Node> Inbox<N> {
         }
     }
 
-    /// Records that the consensus thread is awake, so that nothing it does itself wakes it. True if a request of its
-    /// event handler has ended since the last call.
+    /// Records that the consensus thread is awake, so that nothing it does itself wakes it. True if its task was
+    /// woken since the last call.
     pub(crate) fn awake(&self) -> bool {
         let mut state = lock(&self.state);
         state.is_sleeping = false;
-        std::mem::take(&mut state.is_handler_notified)
+        std::mem::take(&mut state.is_task_woken)
     }
 
     fn wake_thread(&self) {
@@ -207,7 +207,7 @@ impl<N: Node> Inbox<N> {
     /// not.
     pub(crate) fn try_sleep(&self) -> bool {
         let mut state = lock(&self.state);
-        state.is_sleeping = state.arrivals.is_empty() && !state.is_handler_notified;
+        state.is_sleeping = state.arrivals.is_empty() && !state.is_task_woken;
         state.is_sleeping
     }
 

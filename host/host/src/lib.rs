@@ -12,7 +12,7 @@
 //!                                         verify thread (checks the database in the background)
 //! ```
 //! Threads pass whole queues to each other, with one wake-up per batch. The consensus thread never writes to a disk. It
-//! applies short entries itself (`short_work.rs`), and serves clients that need nothing else (`event_handler.rs`),
+//! applies short entries itself (`short_work.rs`), and serves clients that need nothing else (`reactor.rs`),
 //! within one budget for each turn (`turn.rs`).
 //!
 //! This crate contains no consensus rules: the node's effects say which writes must be durable before a message may be
@@ -33,7 +33,6 @@ mod database;
 mod datagram;
 mod disk;
 mod entropy;
-mod event_handler;
 mod fatal_entry;
 mod folder;
 mod generations;
@@ -50,6 +49,7 @@ mod metrics;
 mod orphaned_files;
 mod paced_sync;
 mod private_files;
+mod reactor;
 mod recover;
 mod running;
 #[cfg(test)]
@@ -73,7 +73,6 @@ pub use clock::wall_ms;
 pub use config::{HostConfig, Limits, NoticeSink, StartMode};
 pub use datagram::{DatagramHost, DatagramResponse, DatagramSocket};
 pub use entropy::{random_client_id, random_cluster_id, random_secret, random_u64};
-pub use event_handler::{EventHandler, HandlerSockets, NextServe, ReadySocket, ready_socket};
 pub use fatal_entry::{FatalEntry, fatal_entry, refuse_fatal_entry};
 pub use folder::read_identity;
 pub use handle::Handle;
@@ -86,6 +85,7 @@ pub use orphaned_files::{OrphanedFiles, find_orphaned_files};
 pub use private_files::{
     create_private_file, create_private_folder, make_private, private_options,
 };
+pub use reactor::{Reactor, ReactorThread, ReadySocket};
 pub use recover::InitialTables;
 pub use replica::{
     Freshness, RequestError, formats,
@@ -98,7 +98,6 @@ pub use stopped_node::{StoppedNode, check_folder, read_stopped_nodes};
 pub use timing::{Times, Timing};
 pub use traces::{Span, TraceContext, TracedWork, Traces, with_trace_context};
 pub use transport::{ANOTHER_DISK, LinkState, LinkStatus, PeerCounts};
-pub use turn::turn_budget;
 
 /// The only consensus group that a host runs so far.
 pub(crate) const GROUP: kernel::GroupId = kernel::GroupId(1);

@@ -35,6 +35,8 @@ pub(crate) struct Shared<N: Node> {
     pub(crate) notices: NoticeSink,
     pub(crate) traces: Option<Traces>,
     pub(crate) inbox: Inbox<N>,
+    /// Registers the sockets of the task on the consensus thread.
+    pub(crate) registry: Arc<mio::Registry>,
     pub(crate) queues: ThreadQueues,
     pub(crate) tickets: Tickets,
     pub(crate) metrics: Arc<Metrics>,

@@ -26,13 +26,6 @@ const REQUESTS_WORK_MAX: u64 = TURN_WORK_MAX / 4;
 /// The cost of a request besides its bytes.
 const REQUEST_COST: u64 = 4;
 
-/// The budget of a turn that begins now, for a thread that serves many clients.
-#[must_use]
-pub fn turn_budget() -> Budget {
-    let start = std::time::Instant::now();
-    Budget::with_deadline(TURN_WORK_MAX, move || start.elapsed() >= TURN_TIME_MAX)
-}
-
 /// A turn of the consensus thread.
 #[derive(Debug)]
 pub(crate) struct Turn {
@@ -42,7 +35,9 @@ pub(crate) struct Turn {
 
 impl Turn {
     pub(crate) fn begin(clock: Clock) -> Self {
-        Self { start: clock.now(), budget: turn_budget() }
+        let start = std::time::Instant::now();
+        let budget = Budget::with_deadline(TURN_WORK_MAX, move || start.elapsed() >= TURN_TIME_MAX);
+        Self { start: clock.now(), budget }
     }
 
     /// Counts the first requests, as many as belong into this turn, and returns their number. It is at least one if

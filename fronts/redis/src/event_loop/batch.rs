@@ -4,14 +4,13 @@ use std::{
     collections::{HashMap, VecDeque},
     future::ready,
     panic::{AssertUnwindSafe, catch_unwind},
-    pin::Pin,
     task::{Context, Poll, Waker},
 };
 
 use bytes::Bytes;
 use host::RequestError;
 use kernel::{Budget, ReadView, Refusal};
-use service::Freshness;
+use service::{BoxFuture, Freshness};
 use store::{Batch, CommandArgs, Reply};
 use store_service::{StoreService, count_fitting};
 
@@ -39,10 +38,8 @@ pub(super) struct BatchQueue<T> {
     /// The clients of the next batch.
     pub(super) waiting: Vec<usize>,
     /// Oldest first.
-    in_flight: VecDeque<(Vec<usize>, BoxedFuture<T>)>,
+    in_flight: VecDeque<(Vec<usize>, BoxFuture<'static, T>)>,
 }
-
-type BoxedFuture<T> = Pin<Box<dyn Future<Output = T> + Send>>;
 
 /// Reads, which share a read view.
 pub(super) type Reads = BatchQueue<Result<ReadView, RequestError>>;
@@ -80,7 +77,7 @@ impl<T: Send + 'static> BatchQueue<T> {
         future: impl Future<Output = T> + Send + 'static,
         waker: &Waker,
     ) {
-        let mut future: BoxedFuture<T> = Box::pin(future);
+        let mut future: BoxFuture<'static, T> = Box::pin(future);
         // The first poll submits a read, and the second one lets the node be woken.
         if let Some(result) =
             poll_once(&mut future, waker).or_else(|| poll_once(&mut future, waker))
@@ -102,7 +99,7 @@ impl<T: Send + 'static> BatchQueue<T> {
 }
 
 /// Polls the future once. Its waker wakes the event loop when the future can continue.
-fn poll_once<T>(future: &mut BoxedFuture<T>, waker: &Waker) -> Option<T> {
+fn poll_once<T>(future: &mut BoxFuture<'static, T>, waker: &Waker) -> Option<T> {
     match future.as_mut().poll(&mut Context::from_waker(waker)) {
         Poll::Ready(result) => Some(result),
         Poll::Pending => None,
@@ -126,13 +123,8 @@ pub(super) fn start_writes(
             .expect("a waiting client stays in the loop")
             .connection
             .client;
-        Batch {
-            version: client.reply.version,
-            database: client.database,
-            permissions: client.script_permissions(&client.pipeline.calls),
-            commands: std::mem::take(&mut client.pipeline.calls),
-            ..Batch::default()
-        }
+        let commands = std::mem::take(&mut client.pipeline.calls);
+        client.batch_of(commands)
     };
     let batches: Vec<Batch> = numbers.iter().map(batch).collect();
     let result = service.submit_batches(&batches);
@@ -199,27 +191,28 @@ pub(super) fn execute_reads(
 
 #[cfg(test)]
 mod tests {
-    use std::{future::ready, sync::Arc, task::Waker, time::Duration};
-
-    use mio::Events;
+    use std::{
+        future::ready,
+        sync::{Arc, OnceLock},
+        task::{Wake, Waker},
+    };
 
     use super::BatchQueue;
-    use crate::event_loop::waker::LoopWaker;
+
+    struct Woken(OnceLock<()>);
+
+    impl Wake for Woken {
+        fn wake(self: Arc<Self>) {
+            self.0.get_or_init(|| ());
+        }
+    }
 
     #[test]
     fn a_request_that_ends_at_once_wakes_the_loop() {
-        let mut poll = mio::Poll::new().unwrap();
-        let waker = Arc::new(LoopWaker::new(&poll).unwrap());
-        let mut batch = BatchQueue::default();
-        batch.start(vec![1, 2], ready("refused"), &Waker::from(Arc::clone(&waker)));
-        // If the loop were not woken, the clients would wait forever.
-        let (woken, wait) = std::sync::mpsc::channel();
-        std::thread::spawn(move || {
-            waker.wait(&mut poll, &mut Events::with_capacity(1), None).unwrap();
-            woken.send(waker).unwrap();
-        });
-        let waker = Waker::from(wait.recv_timeout(Duration::from_secs(90)).unwrap());
-        assert_eq!(batch.try_finish(&waker), Some((vec![1, 2], "refused")));
+        let (mut batch, woken) = (BatchQueue::default(), Arc::new(Woken(OnceLock::new())));
+        batch.start(vec![1, 2], ready("refused"), &Waker::from(Arc::clone(&woken)));
+        assert!(woken.0.get().is_some(), "the clients would wait forever");
+        assert_eq!(batch.try_finish(Waker::noop()), Some((vec![1, 2], "refused")));
         assert_eq!(batch.count(), 0);
     }
 }

@@ -16,9 +16,7 @@ use store::commands::lookup_command;
 use tokio::{sync::oneshot, time::Instant};
 
 use super::{READ_BYTES, batch::Outcome};
-use crate::{
-    client::Client, decoder::Decoder, limits::SMALL_BYTES_MAX, pipeline::Pipeline, stats::index_of,
-};
+use crate::{client::Client, decoder::Decoder, limits::SMALL_BYTES_MAX, pipeline::Pipeline};
 
 /// What a call of the system costs of the budget.
 const SYSTEM_CALL_COST: u64 = 16;
@@ -174,8 +172,7 @@ impl LoopClient {
             if client.usage.is_over_rate() {
                 return ReadOutcome::NotForLoop(Some(Ok(args)));
             }
-            client.server.count_request(&args);
-            client.control.record_command(index_of(spec));
+            client.record_request(Some(spec), &args);
             client.pipeline.add(spec, args);
         }
         if client.pipeline.calls.is_empty() {

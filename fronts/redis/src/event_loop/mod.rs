@@ -7,7 +7,7 @@
 //!        └── any other request, a long one, or a slow client ───────────┘ batch, writes all replies
 //! ```
 //! A task for each client would cost as much as the requests themselves. Here a request costs a read, some decoding and
-//! a write.
+//! a write. The steps of a request are the same as in a task (`pipeline.rs`); the loop only decides when they run.
 //!
 //! All of this spends the [`Budget`] of the thread's turn. When that has no room for another client, the others wait
 //! for the next turn, in the order of their arrival. A client whose own reads or replies exhaust it returns to its
@@ -15,11 +15,10 @@
 
 mod batch;
 mod loop_client;
-mod waker;
 
 use std::{
     collections::{HashMap, VecDeque},
-    fmt, io, iter, mem,
+    fmt, io, mem,
     num::NonZero,
     sync::{Arc, Mutex, MutexGuard, PoisonError, atomic::Ordering},
     task::Waker,
@@ -28,9 +27,8 @@ use std::{
 };
 
 use front::{NodeHandle, server::wait_for_stop, supervise_thread};
-use host::{EventHandler, HandlerSockets, NextServe, ReadySocket, ready_socket, turn_budget};
-use kernel::{Budget, FatalError, ReadView};
-use mio::{Events, Poll};
+use host::{Reactor, ReactorThread, ReadySocket};
+use kernel::{Budget, ReadView};
 use store_service::StoreService;
 use tokio::{
     runtime,
@@ -40,12 +38,9 @@ use tokio::{
 use batch::{Outcome, Reads, Writes, execute_reads, finish_writes, start_reads, start_writes};
 use loop_client::{LoopClient, ReadOutcome, ReturnSender, ReturnedClient, WriteOutcome};
 pub(super) use loop_client::{NextRequest, TransferredClient};
-use waker::LoopWaker;
 
 /// How many bytes are read from a client at a time. A client that sends more returns to its task.
 const READ_BYTES: usize = 64 << 10;
-
-const EVENTS_MAX: usize = 1024;
 
 /// A client returns to its task if a request is incomplete for this long, because only the task has a timeout. It also
 /// does if too many clients have incomplete requests; each of them may use `READ_BYTES` of memory.
@@ -90,38 +85,29 @@ impl EventLoop {
         stop: &watch::Receiver<bool>,
     ) -> io::Result<Vec<Self>> {
         let processors = thread::available_parallelism().map_or(1, NonZero::get);
-        let on_node = Self::start_on_node(node, service);
-        let others = (1..(processors / 2).min(EVENT_LOOPS_MAX)).map(|_| Self::start(node, service));
-        let event_loops: Vec<Self> =
-            iter::once(Ok(on_node)).chain(others).collect::<Result<_, _>>()?;
-        for event_loop in event_loops.iter().cloned() {
-            let mut stop = stop.clone();
-            tokio::spawn(async move {
-                wait_for_stop(&mut stop).await;
-                event_loop.arrivals().is_stopping = true;
-                event_loop.waker.wake_by_ref();
-            });
-        }
-        Ok(event_loops)
+        let start = |number| {
+            let arrivals = Arc::default();
+            let task = |reactor| LoopState::new(service, &arrivals, reactor).run();
+            let waker = if number == 0 {
+                node.spawn(task)
+            } else {
+                let (thread, waker) = ReactorThread::new(task)?;
+                supervise_thread(node, "the event loop for Redis clients", "clients", || {
+                    thread.run()
+                })?;
+                waker
+            };
+            let event_loop = Self { arrivals, waker };
+            tokio::spawn(event_loop.clone().stop_after(stop.clone()));
+            Ok(event_loop)
+        };
+        (0..(processors / 2).clamp(1, EVENT_LOOPS_MAX)).map(start).collect()
     }
 
-    /// Starts a loop on the node's own thread: a request of its clients wakes no other one.
-    fn start_on_node(node: &NodeHandle, service: &Arc<StoreService>) -> Self {
-        let event_loop = Self { arrivals: Arc::default(), waker: node.event_handler_waker() };
-        node.add_event_handler(Box::new(LoopState::new(service, &event_loop)));
-        event_loop
-    }
-
-    /// Starts a loop on a thread of its own.
-    fn start(node: &NodeHandle, service: &Arc<StoreService>) -> io::Result<Self> {
-        let poll = Poll::new()?;
-        let waker = Arc::new(LoopWaker::new(&poll)?);
-        let event_loop = Self { arrivals: Arc::default(), waker: Waker::from(Arc::clone(&waker)) };
-        let mut state = LoopState::new(service, &event_loop);
-        state.begin(HandlerSockets::of(&poll)?);
-        let what = "the event loop for Redis clients";
-        supervise_thread(node, what, "clients", move || run(&mut state, poll, &waker))?;
-        Ok(event_loop)
+    async fn stop_after(self, mut stop: watch::Receiver<bool>) {
+        wait_for_stop(&mut stop).await;
+        self.arrivals().is_stopping = true;
+        self.waker.wake();
     }
 
     /// Serves a client until it needs its task again. Returns the client and its next request, or nothing if it has
@@ -157,34 +143,11 @@ impl EventLoop {
     }
 }
 
-/// Runs a loop until all clients must leave.
-fn run(state: &mut LoopState, mut poll: Poll, waker: &LoopWaker) -> Result<(), FatalError> {
-    let mut events = Events::with_capacity(EVENTS_MAX);
-    let mut next = NextServe::WhenReady;
-    loop {
-        let limit = match next {
-            NextServe::AfterPoll => Some(Duration::ZERO),
-            NextServe::Within(time) => Some(time),
-            NextServe::WhenReady => None,
-            NextServe::Never => return Ok(()),
-        };
-        match waker.wait(&mut poll, &mut events, limit) {
-            Err(error) if error.kind() != io::ErrorKind::Interrupted => {
-                return Err(FatalError::StateMachine(format!("cannot wait for clients: {error}")));
-            }
-            _ => {}
-        }
-        let ready: Vec<ReadySocket> = events.iter().filter_map(ready_socket).collect();
-        next = state.serve(&ready, &turn_budget());
-    }
-}
-
 /// The clients of a loop and their requests.
 struct LoopState {
     service: Arc<StoreService>,
     event_loop: EventLoop,
-    /// Where the clients' sockets are registered, once the loop runs.
-    sockets: Option<HandlerSockets>,
+    reactor: Reactor,
     clients: HashMap<usize, LoopClient>,
     /// The number of the next client.
     next_number: usize,
@@ -205,18 +168,54 @@ struct LoopState {
     is_stopping: bool,
 }
 
-impl fmt::Debug for LoopState {
-    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        formatter.debug_struct("LoopState").finish_non_exhaustive()
+impl Drop for LoopState {
+    /// Returns the clients to their tasks if the node has ended before the server. Requests without a response have an
+    /// unknown outcome, and their clients are disconnected.
+    fn drop(&mut self) {
+        let arrived = {
+            let mut arrivals = self.event_loop.arrivals();
+            arrivals.is_stopping = true;
+            mem::take(&mut arrivals.arrived)
+        };
+        for (connection, return_sender) in arrived {
+            LoopClient::new(connection, return_sender).return_to_task(None);
+        }
+        self.release_idle();
     }
 }
 
-impl EventHandler for LoopState {
-    fn begin(&mut self, sockets: HandlerSockets) {
-        self.sockets = Some(sockets);
+impl LoopState {
+    fn new(service: &Arc<StoreService>, arrivals: &Arc<Mutex<Arrivals>>, reactor: Reactor) -> Self {
+        Self {
+            service: Arc::clone(service),
+            event_loop: EventLoop { arrivals: Arc::clone(arrivals), waker: reactor.waker.clone() },
+            reactor,
+            clients: HashMap::new(),
+            next_number: 0,
+            scratch: vec![0; READ_BYTES],
+            unread: VecDeque::new(),
+            written: VecDeque::new(),
+            runtime: runtime::Handle::current(),
+            reads: Reads::default(),
+            readable: None,
+            writes: Writes::default(),
+            partial_requests: HashMap::new(),
+            is_stopping: false,
+        }
     }
 
-    fn serve(&mut self, ready: &[ReadySocket], budget: &Budget) -> NextServe {
+    /// Serves clients until all of them must leave.
+    async fn run(mut self) {
+        let (mut ready, mut timeout) = (Vec::new(), None);
+        while !(self.is_stopping && self.release_idle()) {
+            ready.clear();
+            let budget = self.reactor.next_turn(timeout, &mut ready).await;
+            timeout = self.serve(&ready, &budget);
+        }
+    }
+
+    /// Serves the clients whose sockets are ready or whose requests have ended. Returns how long the loop may sleep.
+    fn serve(&mut self, ready: &[ReadySocket], budget: &Budget) -> Option<Duration> {
         let mut is_quiet = ready.is_empty() && self.unread.is_empty();
         for socket in ready {
             if let Some(client) = self.clients.get_mut(&socket.number) {
@@ -240,57 +239,10 @@ impl EventHandler for LoopState {
         self.release_partial_requests();
         // Under a load that fills every turn, no poll is ever quiet.
         let must_poll = self.start_batches(is_quiet || !budget.has_room());
-        if self.is_stopping && self.release_idle() {
-            return NextServe::Never;
+        if must_poll || !self.unread.is_empty() || !self.written.is_empty() {
+            return Some(Duration::ZERO);
         }
-        if must_poll
-            || self.readable.is_some()
-            || !self.unread.is_empty()
-            || !self.written.is_empty()
-        {
-            NextServe::AfterPoll
-        } else if self.partial_requests.is_empty() {
-            NextServe::WhenReady
-        } else {
-            NextServe::Within(PARTIAL_REQUEST_AGE_MAX)
-        }
-    }
-}
-
-impl Drop for LoopState {
-    /// Returns the clients to their tasks if the node has ended before the server. Requests without a response have an
-    /// unknown outcome, and their clients are disconnected.
-    fn drop(&mut self) {
-        let arrived = {
-            let mut arrivals = self.event_loop.arrivals();
-            arrivals.is_stopping = true;
-            mem::take(&mut arrivals.arrived)
-        };
-        for (connection, return_sender) in arrived {
-            LoopClient::new(connection, return_sender).return_to_task(None);
-        }
-        self.release_idle();
-    }
-}
-
-impl LoopState {
-    fn new(service: &Arc<StoreService>, event_loop: &EventLoop) -> Self {
-        Self {
-            service: Arc::clone(service),
-            event_loop: event_loop.clone(),
-            sockets: None,
-            clients: HashMap::new(),
-            next_number: 0,
-            scratch: vec![0; READ_BYTES],
-            unread: VecDeque::new(),
-            written: VecDeque::new(),
-            runtime: runtime::Handle::current(),
-            reads: Reads::default(),
-            readable: None,
-            writes: Writes::default(),
-            partial_requests: HashMap::new(),
-            is_stopping: false,
-        }
+        (!self.partial_requests.is_empty()).then_some(PARTIAL_REQUEST_AGE_MAX)
     }
 
     /// Accepts the clients that were transferred.
@@ -303,8 +255,7 @@ impl LoopState {
         for (connection, return_sender) in arrived {
             let (number, client) = (self.next_number, LoopClient::new(connection, return_sender));
             self.next_number += 1;
-            let sockets = self.sockets.as_ref().expect("the loop has begun");
-            match sockets.register(client.descriptor(), number) {
+            match self.reactor.register(client.descriptor(), number) {
                 Ok(()) => {
                     self.clients.insert(number, client);
                     self.track_partial_request(number);
@@ -460,9 +411,7 @@ impl LoopState {
     /// Returns a client to its task.
     fn release(&mut self, number: usize, next: Option<NextRequest>) {
         if let Some(client) = self.clients.remove(&number) {
-            if let Some(sockets) = &self.sockets {
-                sockets.deregister(client.descriptor());
-            }
+            self.reactor.deregister(client.descriptor());
             client.return_to_task(next);
         }
     }
