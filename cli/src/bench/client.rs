@@ -1,18 +1,13 @@
 //! A client of the benchmark. It is a closed loop: each request is sent when the previous one has its response.
 
-use std::{
-    cell::RefCell,
-    io,
-    rc::Rc,
-    time::{Duration, Instant},
-};
+use std::{io, sync::Arc, time::Duration};
 
 use client::{ConnectOptions, Connection, Request, Response};
-use hdrhistogram::Histogram;
+use closed_loop::ClosedLoop;
 use kernel::Rng;
 use tokio::time::{sleep, timeout};
 
-use super::{disk::empty_histogram, kv::Operation};
+use super::kv::Operation;
 
 /// The longest wait for a response, after which the client reconnects.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
@@ -29,44 +24,22 @@ pub(super) struct Workload {
     pub(super) entry: ConnectOptions,
 }
 
-/// The results of one step.
-#[derive(Clone, Debug)]
-pub(super) struct StepResult {
-    /// Microseconds for each successful request.
-    pub(super) latencies: Histogram<u32>,
-    /// Requests without a successful response.
-    pub(super) failed: u64,
-    /// How long the step was measured.
-    pub(super) elapsed: Duration,
-}
-
-/// The result that all clients of a step share. They run on one thread.
-pub(super) type SharedResult = Rc<RefCell<StepResult>>;
-
-impl StepResult {
-    pub(super) fn new() -> Self {
-        Self { latencies: empty_histogram(), failed: 0, elapsed: Duration::ZERO }
-    }
-}
-
 /// One client.
 pub(super) struct Client {
     pub(super) address: String,
     pub(super) operation: Operation,
     pub(super) rng: Rng,
-    pub(super) workload: Rc<Workload>,
-    pub(super) result: SharedResult,
-    /// Requests before this time only warm up.
-    pub(super) measure_from: Instant,
-    pub(super) end: Instant,
+    pub(super) workload: Arc<Workload>,
+    pub(super) load: ClosedLoop,
 }
 
 impl Client {
     /// Sends requests until the end of the step.
     pub(super) async fn run(mut self) {
-        while Instant::now() < self.end {
-            if self.send_requests().await.is_err() && Instant::now() < self.end {
-                self.result.borrow_mut().failed += 1;
+        while self.load.next_request().is_some() {
+            if self.send_requests().await.is_err() && self.load.next_request().is_some() {
+                // A broken connection counts during the warm-up too.
+                self.load.record(self.load.measure_from, false);
                 sleep(RECONNECT_PAUSE).await;
             }
         }
@@ -79,22 +52,10 @@ impl Client {
         let (mut request, mut response) = (Vec::new(), Response::default());
         loop {
             self.next_request(&mut request);
-            let sent_at = Instant::now();
-            if sent_at >= self.end {
-                return Ok(());
-            }
+            let Some(sent_at) = self.load.next_request() else { return Ok(()) };
             let exchange = connection.exchange(&request, &mut response);
             timeout(REQUEST_TIMEOUT, exchange).await.map_err(|_| io::ErrorKind::TimedOut)??;
-            if sent_at < self.measure_from {
-                continue;
-            }
-            let mut result = self.result.borrow_mut();
-            if response.status == 200 {
-                let time = u64::try_from(sent_at.elapsed().as_micros()).unwrap_or(u64::MAX);
-                result.latencies.saturating_record(time);
-            } else {
-                result.failed += 1;
-            }
+            self.load.record(sent_at, response.status == 200);
         }
     }
 

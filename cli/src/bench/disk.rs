@@ -8,6 +8,7 @@ use std::{
     time::{Duration, Instant},
 };
 
+use closed_loop::empty_histogram;
 use command::exit::{CommandError, CommandResult};
 use hdrhistogram::Histogram;
 
@@ -17,8 +18,6 @@ const WRITE_BYTES: usize = 512;
 const WRITES_MAX: u64 = 4000;
 /// The longest duration of a measurement, for slow disks.
 const DURATION_MAX: Duration = Duration::from_secs(3);
-/// The upper bound of the histogram, in microseconds.
-const MICROSECONDS_MAX: u64 = 60_000_000;
 
 /// Measures the disk for a benchmark.
 pub(crate) fn measure(folder: &Path) -> CommandResult<Histogram<u32>> {
@@ -61,11 +60,6 @@ fn measure_in(path: &Path, writes: u64) -> io::Result<Histogram<u32>> {
         }
     }
     Ok(times)
-}
-
-/// A histogram without values.
-pub(crate) fn empty_histogram() -> Histogram<u32> {
-    Histogram::new_with_bounds(1, MICROSECONDS_MAX, 3).expect("the bounds are valid")
 }
 
 const fn offset(number: u64) -> u64 {

@@ -35,7 +35,7 @@ fn draw(steps: &[StepRow]) -> String {
 fn panel(title: &str, steps: &[&StepRow]) -> Panel {
     let line = |(name, quantile)| {
         let point = |step: &&StepRow| Point {
-            x: step.per_second(),
+            x: step.measured.per_second(),
             y: step.measured.latencies.value_at_quantile(quantile) as f64,
             // One label is enough for the three points of a step, below the lowest one.
             note: if name == "p50" { step.clients.to_string() } else { String::new() },
@@ -44,7 +44,7 @@ fn panel(title: &str, steps: &[&StepRow]) -> Panel {
     };
     let lines = QUANTILES.map(line);
     let times = || lines.iter().flat_map(|line| &line.points).map(|point| point.y);
-    let rates = steps.iter().map(|step| step.per_second());
+    let rates = steps.iter().map(|step| step.measured.per_second());
     Panel {
         title: title.to_owned(),
         x_axis: Axis::linear(0.0, rates.fold(1.0, f64::max)),
@@ -71,10 +71,10 @@ mod tests {
     use std::time::Duration;
 
     use super::{StepRow, draw};
-    use crate::bench::{client::StepResult, kv::Operation};
+    use crate::bench::kv::Operation;
 
     fn step(operation: Operation, clients: u32, microseconds: u64) -> StepRow {
-        let mut measured = StepResult { elapsed: Duration::from_secs(1), ..StepResult::new() };
+        let mut measured = closed_loop::Measurement::new(Duration::from_secs(1));
         measured.latencies.record_n(microseconds, 100).unwrap();
         StepRow { operation, clients, measured, processor_times: Vec::new() }
     }

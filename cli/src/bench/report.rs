@@ -2,11 +2,12 @@
 
 use std::thread;
 
+use closed_loop::{Measurement, empty_histogram};
 use command::table::Table;
 use hdrhistogram::Histogram;
 use serde_json::{Value, json};
 
-use super::{client::StepResult, disk, kv::Operation, processor::ProcessorTimes};
+use super::{kv::Operation, processor::ProcessorTimes};
 
 /// The results of all steps.
 #[derive(Debug)]
@@ -24,13 +25,13 @@ pub(super) struct Report {
 pub(super) struct StepRow {
     pub(super) operation: Operation,
     pub(super) clients: u32,
-    pub(super) measured: StepResult,
+    pub(super) measured: Measurement,
     pub(super) processor_times: ProcessorTimes,
 }
 
 impl Report {
     pub(super) fn new(value_bytes: u32, keys: u32) -> Self {
-        let (disk, disk_medians, rows) = (disk::empty_histogram(), Vec::new(), Vec::new());
+        let (disk, disk_medians, rows) = (empty_histogram(), Vec::new(), Vec::new());
         Self { disk, disk_medians, value_bytes, keys, rows }
     }
 
@@ -49,7 +50,7 @@ impl Report {
         &mut self,
         operation: Operation,
         clients: u32,
-        measured: StepResult,
+        measured: Measurement,
         processor_times: ProcessorTimes,
     ) {
         self.rows.push(StepRow { operation, clients, measured, processor_times });
@@ -127,10 +128,6 @@ impl Report {
 }
 
 impl StepRow {
-    pub(super) fn per_second(&self) -> f64 {
-        self.measured.latencies.len() as f64 / self.measured.elapsed.as_secs_f64()
-    }
-
     /// Processor time of each node per successful request, in microseconds. It includes the warm-up, so it may be up to
     /// a tenth too high.
     fn processor_us_per_request(&self) -> Vec<(&str, f64)> {
@@ -152,7 +149,7 @@ impl StepRow {
         vec![
             self.operation.name().to_owned(),
             self.clients.to_string(),
-            format!("{:.0}", self.per_second()),
+            format!("{:.0}", self.measured.per_second()),
             at(0.5),
             at(0.99),
             at(0.999),
@@ -171,7 +168,7 @@ impl StepRow {
         json!({
             "operation": self.operation.name(),
             "clients": self.clients,
-            "perSecond": self.per_second(),
+            "perSecond": self.measured.per_second(),
             "microseconds": quantiles(&self.measured.latencies),
             "failed": self.measured.failed,
             "processorMicrosecondsPerRequest": processor,

@@ -1,18 +1,15 @@
 //! One step of the benchmark: a number of clients that run one operation for some time.
 
-use std::{
-    cell::RefCell,
-    rc::Rc,
-    time::{Duration, Instant},
-};
+use std::{sync::Arc, time::Duration};
 
 use client::{Connection, Response};
+use closed_loop::{ClosedLoop, Measurement};
 use command::exit::{CommandError, CommandResult, Exit};
 use kernel::Rng;
 use tokio::task::LocalSet;
 
 use super::{
-    client::{Client, StepResult, Workload, encode_put},
+    client::{Client, Workload, encode_put},
     kv::Operation,
 };
 
@@ -31,11 +28,9 @@ pub(super) struct Step {
 }
 
 /// Runs one step.
-pub(super) async fn run(step: &Step, workload: &Workload) -> StepResult {
-    let start = Instant::now();
-    let measure_from = start + step.length / WARM_UP;
-    let result = Rc::new(RefCell::new(StepResult::new()));
-    let workload = Rc::new(workload.clone());
+pub(super) async fn run(step: &Step, workload: &Workload) -> Measurement {
+    let load = ClosedLoop::start(step.length / WARM_UP, step.length);
+    let workload = Arc::new(workload.clone());
     let all = LocalSet::new();
     let mut rng = Rng::new(u64::from(step.clients));
     for number in 0..step.clients as usize {
@@ -43,17 +38,13 @@ pub(super) async fn run(step: &Step, workload: &Workload) -> StepResult {
             address: step.addresses[number % step.addresses.len()].clone(),
             operation: step.operation,
             rng: rng.fork(),
-            workload: Rc::clone(&workload),
-            result: Rc::clone(&result),
-            measure_from,
-            end: measure_from + step.length,
+            workload: Arc::clone(&workload),
+            load: load.clone(),
         };
         all.spawn_local(client.run());
     }
     all.await;
-    let mut measured = result.borrow().clone();
-    measured.elapsed = step.length;
-    measured
+    load.measurement()
 }
 
 /// Writes every key once, so that reads find a value.

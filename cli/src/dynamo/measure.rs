@@ -11,6 +11,7 @@ use std::{
 
 use clap::Args;
 use client::{Cluster, Request};
+use closed_loop::{ClosedLoop, Measurement};
 use command::{
     duration::{self, MINUTE, SECOND},
     exit::{CommandError, CommandResult, Exit},
@@ -63,17 +64,10 @@ pub(crate) struct MeasureOptions {
     json: bool,
 }
 
-/// The speed of some requests.
-struct Speed {
-    per_second: f64,
-    p99_ms: f64,
-    failed: usize,
-}
-
 /// The results of one system.
 struct SystemResult {
     /// Writes and reads, then the same at the four other nodes while one is slow, and writes at these before it is.
-    speeds: [Speed; 5],
+    speeds: [Measurement; 5],
     repair: Repair,
 }
 
@@ -133,7 +127,7 @@ async fn measure_all(options: &MeasureOptions, folder: &Path) -> CommandResult<V
 }
 
 /// Measures writes of new keys, and then reads of these.
-async fn measure(cluster: &Cluster, duration: Duration) -> [Speed; 2] {
+async fn measure(cluster: &Cluster, duration: Duration) -> [Measurement; 2] {
     let written = Arc::new(AtomicU32::new(0));
     let writes = load(cluster, ("PUT", "key"), &written, (u32::MAX, duration)).await;
     let count = written.load(Ordering::Relaxed);
@@ -149,42 +143,29 @@ async fn load(
     (method, name): (&'static str, &'static str),
     next: &Arc<AtomicU32>,
     (keys, duration): (u32, Duration),
-) -> Speed {
-    let started = Instant::now();
+) -> Measurement {
+    let load = ClosedLoop::start(Duration::ZERO, duration);
     let mut clients = JoinSet::new();
     for client in 0..CLIENTS {
         let addresses = cluster.addresses();
         let address = addresses[client % addresses.len()].clone();
-        let (cluster, next) = (cluster.clone(), Arc::clone(next));
+        let (cluster, load, next) = (cluster.clone(), load.clone(), Arc::clone(next));
         clients.spawn(async move {
-            let (mut times, mut failed) = (Vec::new(), 0);
-            while started.elapsed() < duration {
+            while let Some(sent_at) = load.next_request() {
                 let key = next.fetch_add(1, Ordering::Relaxed);
                 if key >= keys {
                     break;
                 }
                 let path = format!("/key/{name}-{key}");
                 let body = if method == "PUT" { r#"{"value":"a short value"}"# } else { "" };
-                let sent = Instant::now();
                 let request = Request { method, path: &path, body };
                 let reply = cluster.send_to(&address, &request, RESPONSE_TIMEOUT).await;
-                times.push(sent.elapsed());
-                failed += usize::from(!reply.is_ok_and(|reply| reply.status == 200));
+                load.record(sent_at, reply.is_ok_and(|reply| reply.status == 200));
             }
-            (times, failed)
         });
     }
-    let results = clients.join_all().await;
-    let elapsed = started.elapsed().as_secs_f64();
-    let failed: usize = results.iter().map(|(_, failed)| failed).sum();
-    let mut times: Vec<Duration> = results.into_iter().flat_map(|(times, _)| times).collect();
-    times.sort_unstable();
-    let p99 = times.get(times.len() * 99 / 100).copied().unwrap_or_default();
-    Speed {
-        per_second: (times.len() - failed) as f64 / elapsed,
-        p99_ms: p99.as_secs_f64() * 1000.0,
-        failed,
-    }
+    clients.join_all().await;
+    Measurement { duration: load.measure_from.elapsed(), ..load.measurement() }
 }
 
 /// Kills a node, and writes new keys until the others have acknowledged so many writes.
@@ -213,13 +194,13 @@ impl SystemResult {
     /// The rate of writes at the other nodes while one is slow, divided by their rate before.
     fn slow_write_ratio(&self) -> f64 {
         let [_, _, slow, _, before] = &self.speeds;
-        slow.per_second / before.per_second.max(1.0)
+        slow.per_second() / before.per_second().max(1.0)
     }
 
     fn json(&self) -> Value {
         let speeds = SPEED_NAMES.iter().zip(&self.speeds).map(|(name, speed)| {
             json!({
-                "requests": name, "perSecond": speed.per_second.round(), "p99Ms": speed.p99_ms,
+                "requests": name, "perSecond": speed.per_second().round(), "p99Ms": speed.latency_ms(0.99),
                 "failed": speed.failed,
             })
         });
@@ -237,8 +218,8 @@ fn print(writes: u32, results: &[SystemResult]) {
         table.add_row([name].into_iter().chain(results.iter().map(cell)).collect());
     };
     for (index, name) in SPEED_NAMES.iter().enumerate() {
-        add(format!("{name}: per second"), &|it| format!("{:.0}", it.speeds[index].per_second));
-        add(format!("{name}: p99"), &|it| format!("{:.1} ms", it.speeds[index].p99_ms));
+        add(format!("{name}: per second"), &|it| format!("{:.0}", it.speeds[index].per_second()));
+        add(format!("{name}: p99"), &|it| format!("{:.1} ms", it.speeds[index].latency_ms(0.99)));
     }
     add("writes: slow node / before".to_owned(), &|it| format!("{:.2}", it.slow_write_ratio()));
     add("repair: time".to_owned(), &|it| format!("{:.1} s", it.repair.time.as_secs_f64()));
@@ -250,7 +231,7 @@ fn print(writes: u32, results: &[SystemResult]) {
          The repaired node was away for {writes} writes.",
         DELAY.as_millis()
     );
-    let failed: usize = results.iter().flat_map(|it| &it.speeds).map(|speed| speed.failed).sum();
+    let failed: u64 = results.iter().flat_map(|it| &it.speeds).map(|speed| speed.failed).sum();
     if failed > 0 {
         println!("{failed} requests failed.");
     }

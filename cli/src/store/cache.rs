@@ -1,6 +1,6 @@
 //! `archipel bench redis cache`.
 
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use clap::Args;
 use client::Store;
@@ -56,26 +56,17 @@ pub(super) async fn run(options: &CacheOptions) -> CommandResult {
     });
     let store =
         Store::at(&address)?.with_connect_options(cluster.connect_options().clone()).with_cache();
-    let duration = options.duration;
-    let read_loop = async {
-        let (started, mut statistics) = (Instant::now(), ReadStatistics::default());
-        while started.elapsed() < duration {
-            let sent_at = Instant::now();
-            let value = store.get(probe.key.as_bytes()).await?;
-            let latency = sent_at.elapsed();
-            let number = value.and_then(|value| serde_json::from_slice(&value).ok());
-            statistics.add(latency, probe.age(&number.unwrap_or_default(), sent_at));
-            tokio::task::yield_now().await;
-        }
-        Ok(statistics)
-    };
+    let read_loop = probe.measure(options.duration, async || {
+        let value = store.get(probe.key.as_bytes()).await?;
+        Ok(value.and_then(|value| serde_json::from_slice(&value).ok()).unwrap_or_default())
+    });
     let statistics: CommandResult<ReadStatistics> = tokio::select! {
         statistics = read_loop => statistics,
         ended = probe.write_continuously(&cluster, &pair.leader) => Err(ended.expect_err("it loops")),
     };
     probe.remove(&cluster).await;
     let (statistics, counts) = (statistics?, store.cache_counts().await);
-    let quantile = |part| Duration::from_micros(statistics.latency_us.value_at_quantile(part));
+    let quantile = |part| statistics.quantile(part);
     if options.cluster.json {
         print_json(&json!({
             "hits": counts.hits, "misses": counts.misses, "forgotten": counts.forgotten,

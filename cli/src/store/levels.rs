@@ -187,18 +187,15 @@ async fn measure_reads(
 ) -> CommandResult<ReadStatistics> {
     let mut reader = connect(cluster, &pair.follower).await?;
     let path = format!("/key/{}?consistency={}", encode(&probe.key), encode(&read.to_string()));
-    let (started, mut statistics, mut last) = (Instant::now(), ReadStatistics::default(), 0);
-    while started.elapsed() < duration {
-        let sent_at = Instant::now();
+    let mut last = 0;
+    let request = async || {
         let headers = if last > 0 { format!("x-seen: {last}\r\n") } else { String::new() };
         let node = (cluster, &pair.follower);
         let response = exchange(&mut reader, node, &Request::get(&path), &headers).await?;
         last = response.revision.unwrap_or(last);
-        statistics.add(sent_at.elapsed(), probe.age(&value_of(&response.body), sent_at));
-        // The writer runs on the same thread, and needs its turn.
-        tokio::task::yield_now().await;
-    }
-    Ok(statistics)
+        Ok(value_of(&response.body))
+    };
+    probe.measure(duration, request).await
 }
 
 async fn measure_writes(
@@ -210,27 +207,21 @@ async fn measure_writes(
 ) -> CommandResult<ReadStatistics> {
     let mut writer = connect(cluster, &pair.leader).await?;
     let path = format!("/key/{}?ack={ack}", encode(&probe.key));
-    let (started, mut statistics) = (Instant::now(), ReadStatistics::default());
-    while started.elapsed() < duration {
-        let sent_at = Instant::now();
+    let write = async || {
         let request = Request { method: "PUT", path: &path, body: "0" };
         exchange(&mut writer, (cluster, &pair.leader), &request, "").await?;
-        statistics.add(sent_at.elapsed(), None);
-    }
-    Ok(statistics)
+        Ok(Value::Null)
+    };
+    probe.measure(duration, write).await
 }
 
 impl LevelResult {
-    fn quantile(&self, part: f64) -> Duration {
-        Duration::from_micros(self.statistics.latency_us.value_at_quantile(part))
-    }
-
     fn cells(&self) -> Vec<String> {
         let mut cells = vec![self.kind.to_owned(), self.level.clone()];
-        cells.extend([0.5, 0.99].map(|part| format_duration(self.quantile(part))));
+        cells.extend([0.5, 0.99].map(|part| format_duration(self.statistics.quantile(part))));
         if self.kind == "read" {
             let share = self.statistics.stale as f64 * 100.0
-                / self.statistics.latency_us.len().max(1) as f64;
+                / self.statistics.measured.latencies.len().max(1) as f64;
             let oldest = if self.statistics.stale == 0 {
                 "-".to_owned()
             } else {
@@ -245,8 +236,8 @@ impl LevelResult {
 
     fn json(&self) -> Value {
         json!({
-            "kind": self.kind, "level": self.level, "count": self.statistics.latency_us.len(),
-            "p50Us": self.quantile(0.5).as_micros(), "p99Us": self.quantile(0.99).as_micros(),
+            "kind": self.kind, "level": self.level, "count": self.statistics.measured.latencies.len(),
+            "p50Us": self.statistics.quantile(0.5).as_micros(), "p99Us": self.statistics.quantile(0.99).as_micros(),
             "old": self.statistics.stale, "oldestMs": self.statistics.age_max.as_secs_f64() * 1000.0,
         })
     }

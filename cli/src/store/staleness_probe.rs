@@ -6,11 +6,11 @@ use std::{
 };
 
 use client::{Cluster, Connection, Request, Response, encode};
+use closed_loop::{ClosedLoop, Measurement};
 use command::{
     exit::{CommandError, CommandResult, Exit},
     status,
 };
-use hdrhistogram::Histogram;
 use serde_json::Value;
 use tokio::time::sleep;
 
@@ -42,19 +42,11 @@ pub(super) struct StalenessProbe {
 /// The latency of reads or writes, and the staleness of reads.
 #[derive(Clone, Debug)]
 pub(super) struct ReadStatistics {
-    /// The latency of each request, in microseconds.
-    pub(super) latency_us: Histogram<u64>,
+    pub(super) measured: Measurement,
     /// How many reads returned a value that had been replaced.
     pub(super) stale: u64,
     /// The longest time for which a returned value had been replaced.
     pub(super) age_max: Duration,
-}
-
-impl Default for ReadStatistics {
-    fn default() -> Self {
-        let latency_us = Histogram::new(3).expect("three digits are a valid precision");
-        Self { latency_us, stale: 0, age_max: Duration::ZERO }
-    }
 }
 
 impl NodePair {
@@ -155,8 +147,28 @@ impl StalenessProbe {
         Ok(())
     }
 
+    /// Measures the requests of one client. A read returns the number that it has found, and a write returns null.
+    pub(super) async fn measure(
+        &self,
+        duration: Duration,
+        mut request: impl AsyncFnMut() -> CommandResult<Value>,
+    ) -> CommandResult<ReadStatistics> {
+        let load = ClosedLoop::start(Duration::ZERO, duration);
+        let (mut stale, mut age_max) = (0, Duration::ZERO);
+        while let Some(sent_at) = load.next_request() {
+            let number = request().await?;
+            load.record(sent_at, true);
+            if let Some(age) = self.age(&number, sent_at) {
+                (stale, age_max) = (stale + 1, age_max.max(age));
+            }
+            // The writer runs on the same thread, and needs its turn.
+            tokio::task::yield_now().await;
+        }
+        Ok(ReadStatistics { measured: load.measurement(), stale, age_max })
+    }
+
     /// Returns for how long a number had been replaced when it was requested; `None` if it had not.
-    pub(super) fn age(&self, number: &Value, sent_at: Instant) -> Option<Duration> {
+    fn age(&self, number: &Value, sent_at: Instant) -> Option<Duration> {
         let number = usize::try_from(number.as_u64()?).ok()?;
         let replaced = *self.written_at.borrow().get(number + 1)?;
         (replaced < sent_at).then(|| sent_at - replaced)
@@ -171,13 +183,8 @@ impl StalenessProbe {
 }
 
 impl ReadStatistics {
-    pub(super) fn add(&mut self, latency: Duration, age: Option<Duration>) {
-        let latency = u64::try_from(latency.as_micros()).unwrap_or(u64::MAX);
-        self.latency_us.record(latency).expect("the histogram grows as needed");
-        if let Some(age) = age {
-            self.stale += 1;
-            self.age_max = self.age_max.max(age);
-        }
+    pub(super) fn quantile(&self, part: f64) -> Duration {
+        Duration::from_micros(self.measured.latencies.value_at_quantile(part))
     }
 }
 

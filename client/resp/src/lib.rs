@@ -1,8 +1,12 @@
-//! Redis' protocol for clients (RESP2 and RESP3): encodes commands and decodes replies, without I/O.
+//! Redis' protocol for clients (RESP2 and RESP3): commands, replies, and a [`Connection`] over any stream.
+
+mod connection;
 
 use std::{io, iter, str};
 
 use bytes::Bytes;
+
+pub use connection::Connection;
 
 /// The deepest nesting of a reply.
 const DEPTH_MAX: u32 = 32;
@@ -184,5 +188,15 @@ mod tests {
         ];
         assert_eq!(reply.items(), items);
         assert!(take_reply(&mut &b"HTTP/1.1 400\r\n"[..]).is_err());
+    }
+
+    #[test]
+    fn a_map_is_incomplete_while_one_of_its_names_is() {
+        let text = b"%1\r\n$4\r\na\r\nb\r\n:1\r\n";
+        for end in 0..text.len() {
+            assert!(take_reply(&mut &text[..end]).unwrap().is_err(), "{end}");
+        }
+        let pair = (Reply::Bytes("a\r\nb".into()), Reply::Integer(1));
+        assert_eq!(take_reply(&mut &text[..]).unwrap(), Ok(Reply::Pairs(vec![pair])));
     }
 }

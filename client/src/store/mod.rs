@@ -5,8 +5,8 @@ mod reply;
 
 use std::{io, sync::Arc, time::Duration};
 
+use resp::{Connection, Reply};
 use tokio::{
-    io::{AsyncReadExt, AsyncWriteExt},
     sync::Mutex,
     time::{Instant, sleep, timeout},
 };
@@ -19,7 +19,7 @@ use crate::{
 use cache::Cache;
 pub use cache::CacheCounts;
 pub use reply::StoreReply;
-use reply::{Frame, decode};
+use reply::{convert, convert_all};
 
 /// Redis' port.
 const PORT: u16 = 6379;
@@ -60,17 +60,10 @@ pub struct Store {
 
 #[derive(Debug, Default)]
 struct State {
-    connection: Option<RedisConnection>,
+    connection: Option<Connection<Stream>>,
     /// The index of the node in the list of addresses.
     node_index: usize,
     cache: Cache,
-}
-
-/// A connection and the bytes received from it that are not decoded yet.
-#[derive(Debug)]
-struct RedisConnection {
-    stream: Stream,
-    received: Vec<u8>,
 }
 
 /// Why there is no reply.
@@ -219,7 +212,7 @@ impl Store {
         let stream = timeout(CONNECT_TIMEOUT, self.connect_options.connect(address, None)).await;
         let stream = stream.unwrap_or_else(|_| Err(io::ErrorKind::TimedOut.into()));
         let stream = stream.map_err(|error| not_executed(&error))?;
-        state.connection = Some(RedisConnection { stream, received: Vec::new() });
+        state.connection = Some(Connection::new(stream, None));
         let mut setup_commands: Vec<Vec<&[u8]>> = vec![vec![b"hello", b"3"]];
         if let Some(login) = self.connect_options.login() {
             setup_commands[0].extend([b"auth", login.user.as_bytes(), login.password.as_bytes()]);
@@ -247,19 +240,14 @@ impl State {
         reply_timeout: Duration,
     ) -> io::Result<Result<StoreReply, String>> {
         let connection = self.connection.as_mut().expect("a connection is open");
-        let request = resp::encode(args);
         let exchange = async {
-            connection.stream.write_all(&request).await?;
-            connection.stream.flush().await?;
+            connection.add(args);
+            connection.send().await?;
             loop {
-                match decode(&mut connection.received)? {
-                    Some(Frame::Reply(reply)) => return Ok(Ok(reply)),
-                    Some(Frame::Refusal(text)) => return Ok(Err(text)),
-                    Some(Frame::Push(push)) => self.cache.handle_push(&push),
-                    None if connection.stream.read_buf(&mut connection.received).await? == 0 => {
-                        return Err(io::ErrorKind::UnexpectedEof.into());
-                    }
-                    None => {}
+                match connection.reply().await? {
+                    Reply::Push(push) => self.cache.handle_push(&convert_all(push)?),
+                    Reply::Error(text) => return Ok(Err(text)),
+                    reply => return convert(reply).map(Ok),
                 }
             }
         };
@@ -271,24 +259,21 @@ impl State {
     /// Handles the push messages that have arrived, without waiting for more.
     async fn receive_pushes(&mut self) {
         while let Some(connection) = &mut self.connection {
-            let read = tokio::select! {
+            let reply = tokio::select! {
                 biased;
-                read = connection.stream.read_buf(&mut connection.received) => read,
-                () = std::future::ready(()) => break,
+                reply = connection.reply() => reply,
+                () = std::future::ready(()) => return,
             };
-            if !matches!(read, Ok(1..)) {
-                self.connection = None;
+            match reply {
+                Ok(Reply::Push(push)) => {
+                    self.cache.handle_push(&convert_all(push).unwrap_or_default())
+                }
+                Ok(_) => {}
+                Err(_) => self.connection = None,
             }
         }
-        let Some(connection) = &mut self.connection else {
-            // Without a connection no invalidations arrive.
-            return self.cache.invalidate_all();
-        };
-        while let Ok(Some(frame)) = decode(&mut connection.received) {
-            if let Frame::Push(push) = frame {
-                self.cache.handle_push(&push);
-            }
-        }
+        // Without a connection no invalidations arrive.
+        self.cache.invalidate_all();
     }
 }
 

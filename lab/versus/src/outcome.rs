@@ -2,11 +2,12 @@
 
 use std::time::Duration;
 
+use closed_loop::Measurement;
 use serde_json::{Value, json};
 
 use crate::{
     contestant::ContestantKind,
-    load::{Load, Measurement, WatchResult},
+    load::{Load, WatchResult},
 };
 
 /// The result of one load on one contestant, over all rounds.
@@ -23,12 +24,12 @@ pub(crate) struct LoadResult {
 impl LoadResult {
     /// Requests per second.
     pub(crate) fn rate(&self) -> f64 {
-        self.measured.requests as f64 / self.measured.duration.as_secs_f64()
+        self.measured.per_second()
     }
 
     /// A quantile of the latency, in milliseconds.
     pub(crate) fn latency_ms(&self, quantile: f64) -> f64 {
-        self.measured.latency_us.value_at_quantile(quantile) as f64 / 1000.0
+        self.measured.latency_ms(quantile)
     }
 
     /// The CPU time of all members per request, in microseconds.
@@ -48,7 +49,6 @@ impl LoadResult {
 
     fn add(&mut self, other: &Self) {
         self.measured.add(&other.measured);
-        self.measured.duration += other.measured.duration;
         self.client_cpu_time += other.client_cpu_time;
         for (sum, more) in self.member_cpu_times.iter_mut().zip(&other.member_cpu_times) {
             *sum += *more;
@@ -60,7 +60,7 @@ impl LoadResult {
             "kind": format!("{:?}", self.load.kind).to_lowercase(),
             "clients": self.load.clients,
             "rate": self.rate(),
-            "errors": self.measured.errors,
+            "errors": self.measured.failed,
             "p50_ms": self.latency_ms(0.5),
             "p99_ms": self.latency_ms(0.99),
             "processor_us": self.cpu_us_per_request(),
@@ -151,8 +151,8 @@ impl Outcome {
         let mut problems = Vec::new();
         for (kind, result) in self.kinds.iter().zip(&self.results) {
             problems.extend(result.elections.iter().cloned());
-            for load in result.loads.iter().filter(|load| load.measured.errors > 0) {
-                let errors = load.measured.errors;
+            for load in result.loads.iter().filter(|load| load.measured.failed > 0) {
+                let errors = load.measured.failed;
                 problems.push(format!("{}: {errors} errors under {:?}", kind.name(), load.load));
             }
         }

@@ -1,22 +1,23 @@
-//! [`Connection`]: a client of Redis' protocol that can send many commands before it reads their replies.
+//! [`Connection`]: logs in to a server of Redis' protocol, and receives its snapshots.
 
-use std::{fmt::Write as _, io, str, time::Duration};
-
-use bytes::{Buf, BytesMut};
-use client::Stream;
-use resp::{Reply, take_reply};
-use tokio::{
-    io::{AsyncReadExt, AsyncWriteExt},
-    time::timeout,
+use std::{
+    fmt::Write as _,
+    io,
+    ops::{Deref, DerefMut},
+    str,
+    time::Duration,
 };
+
+use bytes::BytesMut;
+use client::Stream;
+use resp::Reply;
+use tokio::time::timeout;
 
 use crate::server::Server;
 
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
 /// The longest time without a byte of a reply.
 const REPLY_TIMEOUT: Duration = Duration::from_secs(60);
-/// How many bytes are read at least, if there are so many.
-const READ_BYTES: usize = 256 << 10;
 /// Redis announces the end of a snapshot of unknown length by a mark of this length.
 pub(crate) const MARK_BYTES: usize = 40;
 
@@ -30,10 +31,20 @@ pub enum SnapshotEnd {
 
 /// A connection to a server, logged in.
 #[derive(Debug)]
-pub struct Connection {
-    pub(crate) stream: Stream,
-    pub(crate) received: BytesMut,
-    request: Vec<u8>,
+pub struct Connection(resp::Connection<Stream>);
+
+impl Deref for Connection {
+    type Target = resp::Connection<Stream>;
+
+    fn deref(&self) -> &Self::Target {
+        &self.0
+    }
+}
+
+impl DerefMut for Connection {
+    fn deref_mut(&mut self) -> &mut Self::Target {
+        &mut self.0
+    }
 }
 
 impl Connection {
@@ -42,7 +53,7 @@ impl Connection {
         let connecting = server.entry.connect(&server.address, None);
         let stream = timeout(CONNECT_TIMEOUT, connecting).await;
         let stream = stream.unwrap_or_else(|_| Err(io::ErrorKind::TimedOut.into()))?;
-        let mut connection = Self { stream, received: BytesMut::new(), request: Vec::new() };
+        let mut connection = Self(resp::Connection::new(stream, Some(REPLY_TIMEOUT)));
         if let Some((user, password)) = &server.login {
             let mut args = vec!["auth", user, password];
             if user.is_empty() {
@@ -53,57 +64,6 @@ impl Connection {
             }
         }
         Ok(Ok(connection))
-    }
-
-    /// Adds a command to those that [`Connection::send`] sends.
-    pub(crate) fn add<A: AsRef<[u8]>>(&mut self, args: &[A]) {
-        resp::encode_into(args, &mut self.request);
-    }
-
-    /// Sends all commands that were added.
-    pub(crate) async fn send(&mut self) -> io::Result<()> {
-        let sent = self.stream.write_all(&self.request).await;
-        self.request.clear();
-        self.request.shrink_to(READ_BYTES);
-        sent?;
-        self.stream.flush().await
-    }
-
-    /// Sends a command and reads its reply.
-    pub(crate) async fn call<A: AsRef<[u8]>>(&mut self, args: &[A]) -> io::Result<Reply> {
-        self.add(args);
-        self.send().await?;
-        self.reply().await
-    }
-
-    /// Reads the next reply.
-    pub(crate) async fn reply(&mut self) -> io::Result<Reply> {
-        loop {
-            let mut rest = &self.received[..];
-            match take_reply(&mut rest)? {
-                Ok(reply) => {
-                    let length = self.received.len() - rest.len();
-                    self.received.advance(length);
-                    return Ok(reply);
-                }
-                Err(missing) => self.receive(missing).await?,
-            }
-        }
-    }
-
-    /// Reads a line without its end. Skips the empty ones that keep the connection open while a snapshot is prepared.
-    pub(crate) async fn line(&mut self) -> io::Result<String> {
-        loop {
-            if let Some(end) = self.received.iter().position(|byte| *byte == b'\n') {
-                let line = String::from_utf8_lossy(&self.received[..end]).trim_end().to_owned();
-                self.received.advance(end + 1);
-                if !line.is_empty() {
-                    return Ok(line);
-                }
-            } else {
-                self.receive(1).await?;
-            }
-        }
     }
 
     /// Requests an RDB file without the changes after it. The inner error is the server's refusal.
@@ -161,16 +121,6 @@ impl Connection {
                 return Ok(Some(self.received.split_to(length)));
             }
             self.receive(1).await?;
-        }
-    }
-
-    /// Receives more bytes, of which this many are missing.
-    pub(crate) async fn receive(&mut self, missing: usize) -> io::Result<()> {
-        self.received.reserve(missing.clamp(READ_BYTES, 64 << 20));
-        let reading = timeout(REPLY_TIMEOUT, self.stream.read_buf(&mut self.received)).await;
-        match reading.unwrap_or_else(|_| Err(io::ErrorKind::TimedOut.into()))? {
-            0 => Err(io::ErrorKind::UnexpectedEof.into()),
-            _ => Ok(()),
         }
     }
 }

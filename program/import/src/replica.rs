@@ -17,7 +17,6 @@ use std::{
 
 use command::exit::{CommandError, CommandResult, Exit};
 use tokio::{
-    io::AsyncReadExt,
     sync::Notify,
     time::{Instant, interval, sleep},
 };
@@ -206,12 +205,8 @@ impl<'f> Replica<'f> {
                 self.received.borrow_mut().offset += connection.received.len() as u64;
                 connection.received.clear();
             }
-            connection.received.reserve(64 << 10);
             let result = tokio::select! {
-                read = connection.stream.read_buf(&mut connection.received) => match read {
-                    Ok(0) => Err(io::ErrorKind::UnexpectedEof.into()),
-                    read => read.map(drop),
-                },
+                received = connection.receive(1) => received,
                 _ = ticks.tick() => {
                     if last_arrival.elapsed() > SILENCE_TIMEOUT {
                         return Ok(io::ErrorKind::TimedOut.into());

@@ -5,10 +5,9 @@ use std::{
     rc::Rc,
 };
 
+use closed_loop::empty_histogram;
 use hdrhistogram::Histogram;
 use tokio::{sync::Notify, time::Instant};
-
-use crate::bench::disk::empty_histogram;
 
 /// A message starts with this; its number follows.
 const PREFIX: &str = "line@";

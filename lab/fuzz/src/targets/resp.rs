@@ -1,9 +1,6 @@
 //! The protocol of Redis (RESP) in chunks of any size: the requests that a node reads, and the replies that the Rust
 //! client and `archipel import` read.
 
-#[path = "../../../../client/src/store/reply.rs"]
-#[allow(dead_code, unreachable_pub)]
-mod client_reply;
 #[path = "../../../../fronts/redis/src/decoder.rs"]
 #[allow(dead_code)]
 mod decoder;
@@ -46,36 +43,22 @@ fn check_requests(data: &[u8], chunk_bytes: usize, is_unauthenticated: bool) {
     assert_eq!(again, (whole.0, None), "encoded requests are decoded to the same ones");
 }
 
-/// The replies before the first malformed one, and whether there was one. `take` removes a reply if it is complete.
-fn replies(
-    data: &[u8],
-    chunk_bytes: usize,
-    take: fn(&mut Vec<u8>) -> std::io::Result<Option<String>>,
-) -> (Vec<String>, bool) {
+/// The replies before the first malformed one, and whether there was one.
+fn replies(data: &[u8], chunk_bytes: usize) -> (Vec<resp::Reply>, bool) {
     let (mut received, mut replies) = (Vec::new(), Vec::new());
     for chunk in data.chunks(chunk_bytes) {
         received.extend_from_slice(chunk);
         loop {
-            match take(&mut received) {
-                Ok(Some(reply)) => replies.push(reply),
-                Ok(None) => break,
+            let mut rest = &received[..];
+            match resp::take_reply(&mut rest) {
+                Ok(Ok(reply)) => replies.push(reply),
+                Ok(Err(_)) => break,
                 Err(_) => return (replies, true),
             }
+            received.drain(..received.len() - rest.len());
         }
     }
     (replies, false)
-}
-
-/// Replies are compared as texts, because a float that is not a number differs from itself.
-fn take_as_client(received: &mut Vec<u8>) -> std::io::Result<Option<String>> {
-    Ok(client_reply::decode(received)?.map(|frame| format!("{frame:?}")))
-}
-
-fn take_as_import(received: &mut Vec<u8>) -> std::io::Result<Option<String>> {
-    let mut rest = &received[..];
-    let Ok(reply) = resp::take_reply(&mut rest)? else { return Ok(None) };
-    received.drain(..received.len() - rest.len());
-    Ok(Some(format!("{reply:?}")))
 }
 
 pub(super) fn run(data: &[u8]) {
@@ -83,8 +66,6 @@ pub(super) fn run(data: &[u8]) {
     let Some((first, data)) = data.split_first() else { return };
     let chunk_bytes = usize::from(first & 0x7f).max(1);
     check_requests(data, chunk_bytes, first & 0x80 != 0);
-    for take in [take_as_client, take_as_import] {
-        let (whole, chunked) = (replies(data, usize::MAX, take), replies(data, chunk_bytes, take));
-        assert_eq!(whole, chunked, "the replies do not depend on the chunks");
-    }
+    let (whole, chunked) = (replies(data, usize::MAX), replies(data, chunk_bytes));
+    assert_eq!(whole, chunked, "the replies do not depend on the chunks");
 }

@@ -7,7 +7,7 @@ mod status;
 mod watchers;
 
 pub(crate) use keys::{fill, wait_until_serving};
-pub(crate) use rates::{Load, LoadKind, Measurement, run};
+pub(crate) use rates::{Load, LoadKind, run};
 pub(crate) use status::terms;
 pub(crate) use watchers::{WatchResult, measure_watchers};
 

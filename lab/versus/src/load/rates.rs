@@ -1,10 +1,10 @@
 //! Measures the rate and the latency of puts, reads and renewals.
 
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use bytes::Bytes;
+use closed_loop::{ClosedLoop, Measurement};
 use etcd::etcdserverpb::{PutRequest, RangeRequest, kv_client::KvClient};
-use hdrhistogram::Histogram;
 use tokio::task::JoinSet;
 use tonic::{Status, transport::Channel};
 
@@ -46,40 +46,6 @@ pub(crate) struct Load {
     pub(crate) clients: usize,
 }
 
-/// The result of a measurement.
-#[derive(Clone, Debug)]
-pub(crate) struct Measurement {
-    pub(crate) requests: u64,
-    /// The requests including those of the warm-up, which use CPU time too.
-    pub(crate) all_requests: u64,
-    pub(crate) errors: u64,
-    pub(crate) duration: Duration,
-    /// Microseconds from request to response.
-    pub(crate) latency_us: Histogram<u64>,
-}
-
-impl Measurement {
-    fn new() -> Self {
-        let latency_us = Histogram::new(3).expect("three digits are allowed");
-        Self { requests: 0, all_requests: 0, errors: 0, duration: Duration::ZERO, latency_us }
-    }
-
-    fn record(&mut self, latency: Duration) {
-        self.requests += 1;
-        let latency_us =
-            u64::try_from(latency.as_micros()).expect("no request takes thousands of years");
-        self.latency_us.record(latency_us).expect("a histogram that grows takes every value");
-    }
-
-    /// Adds the results of another client or round.
-    pub(crate) fn add(&mut self, other: &Self) {
-        self.requests += other.requests;
-        self.all_requests += other.all_requests;
-        self.errors += other.errors;
-        self.latency_us.add(&other.latency_us).expect("a histogram that grows takes every value");
-    }
-}
-
 /// Puts a cluster under load.
 ///
 /// # Errors
@@ -92,7 +58,7 @@ pub(crate) async fn run(
     let members = addresses.len();
     let groups = load.clients.div_ceil(plan.clients_per_connection * members);
     let channels = connect(addresses, groups * members).await?;
-    let start = Instant::now() + WARM_UP;
+    let running = ClosedLoop::start(WARM_UP, plan.duration);
     let mut clients = JoinSet::new();
     for number in 0..load.clients {
         let first = number / plan.clients_per_connection % groups * members;
@@ -105,17 +71,14 @@ pub(crate) async fn run(
             next: number * 7919,
             value: Bytes::from(vec![b'v'; VALUE_BYTES]),
         };
-        clients.spawn(client.run_requests(start, start + plan.duration));
+        clients.spawn(client.run_requests(running.clone()));
     }
-    let mut total = Measurement::new();
-    while let Some(result) = clients.join_next().await {
-        total.add(&result.map_err(|error| format!("a client ended: {error}"))?);
-    }
-    total.duration = plan.duration;
-    if total.requests == 0 {
+    clients.join_all().await;
+    let total = running.measurement();
+    if total.latencies.is_empty() {
         return Err(format!(
             "no request of {load:?} succeeded, {} ended with errors",
-            total.errors
+            total.failed
         ));
     }
     Ok(total)
@@ -133,23 +96,9 @@ struct LoadClient {
 }
 
 impl LoadClient {
-    /// Sends requests until `until`, and counts those that are sent after `from`.
-    async fn run_requests(mut self, from: Instant, until: Instant) -> Measurement {
-        let mut measured = Measurement::new();
-        loop {
-            let sent_at = Instant::now();
-            if sent_at >= until {
-                return measured;
-            }
-            let result = self.send_request().await;
-            measured.all_requests += 1;
-            if sent_at < from {
-                continue;
-            }
-            match result {
-                Ok(()) => measured.record(sent_at.elapsed()),
-                Err(_) => measured.errors += 1,
-            }
+    async fn run_requests(mut self, load: ClosedLoop) {
+        while let Some(sent_at) = load.next_request() {
+            load.record(sent_at, self.send_request().await.is_ok());
         }
     }
 

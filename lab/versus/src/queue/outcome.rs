@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use hdrhistogram::Histogram;
+use closed_loop::Measurement;
 use serde_json::{Value, json};
 
 use super::{engine::EngineKind, plan::Plan};
@@ -43,11 +43,10 @@ impl Load {
 /// The work that was done under a load.
 #[derive(Clone, Debug)]
 pub(crate) struct Work {
-    /// The time that each task took, in microseconds.
-    pub(crate) latencies_us: Histogram<u64>,
+    /// Each task counts as one request.
+    pub(crate) tasks: Measurement,
     /// How often the disk was flushed, by any process.
     pub(crate) flushes: u64,
-    pub(crate) duration: Duration,
     /// The CPU time of the queue's processes.
     pub(crate) cpu_time: Duration,
 }
@@ -61,15 +60,15 @@ struct Measured {
 
 impl Measured {
     fn rate(&self) -> f64 {
-        self.work.latencies_us.len() as f64 / self.work.duration.as_secs_f64()
+        self.work.tasks.per_second()
     }
 
     fn latency_ms(&self, quantile: f64) -> f64 {
-        self.work.latencies_us.value_at_quantile(quantile) as f64 / 1000.0
+        self.work.tasks.latency_ms(quantile)
     }
 
     fn flushes_per_task(&self) -> f64 {
-        self.work.flushes as f64 / self.work.latencies_us.len().max(1) as f64
+        self.work.flushes as f64 / self.work.tasks.latencies.len().max(1) as f64
     }
 }
 
@@ -91,12 +90,8 @@ impl Outcome {
         let loads = &mut self.measured[index];
         match loads.iter_mut().find(|previous| previous.load == load) {
             Some(Measured { work: previous, .. }) => {
-                previous
-                    .latencies_us
-                    .add(&work.latencies_us)
-                    .expect("a histogram that grows takes every value");
+                previous.tasks.add(&work.tasks);
                 previous.flushes += work.flushes;
-                previous.duration += work.duration;
                 previous.cpu_time += work.cpu_time;
             }
             None => loads.push(Measured { load, work: work.clone() }),
@@ -113,7 +108,7 @@ impl Outcome {
             per_second: measured.rate(),
             p99_ms: measured.latency_ms(0.99),
             cpu_us: measured.work.cpu_time.as_secs_f64() * 1e6
-                / measured.work.latencies_us.len().max(1) as f64,
+                / measured.work.tasks.latencies.len().max(1) as f64,
         };
         let row = |(ours, theirs): (&Measured, &Measured)| Row {
             system: "queue",

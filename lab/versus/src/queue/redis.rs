@@ -1,31 +1,36 @@
 //! A client for Redis. Tasks are in a stream and use `XADD` and `XREADGROUP`. `XACK` and `XDEL` complete and delete
 //! them.
 
-use super::worker::{Connection, TASK_BYTES};
+use resp::{Connection, Reply};
+use tokio::net::TcpStream;
+
+use super::worker::TASK_BYTES;
 
 #[derive(Debug)]
 pub(crate) struct Client {
-    connection: Connection,
+    connection: Connection<TcpStream>,
     name: String,
 }
 
 impl Client {
-    pub(crate) async fn new(connection: Connection, number: usize) -> Result<Self, String> {
+    pub(crate) async fn new(
+        connection: Connection<TcpStream>,
+        number: usize,
+    ) -> Result<Self, String> {
         let mut client = Self { connection, name: format!("worker{number}") };
-        client
-            .connection
-            .send(&resp::encode(&["XGROUP", "CREATE", "tasks", "workers", "0", "MKSTREAM"]))
-            .await?;
-        // The group may exist already.
-        let reply = client.connection.line().await?;
-        if reply == "+OK" || reply.starts_with("-BUSYGROUP") { Ok(client) } else { Err(reply) }
+        client.connection.add(&["XGROUP", "CREATE", "tasks", "workers", "0", "MKSTREAM"]);
+        match client.reply().await {
+            // The group may exist already.
+            Err(error) if !error.starts_with("BUSYGROUP") => Err(error),
+            _ => Ok(client),
+        }
     }
 
     pub(crate) async fn put_many(&mut self, tasks: usize) -> Result<(), String> {
-        let put = resp::encode(&["XADD", "tasks", "*", "task", &"t".repeat(TASK_BYTES)]);
-        self.connection.send(&put.repeat(tasks)).await?;
+        let put = ["XADD", "tasks", "*", "task", &"t".repeat(TASK_BYTES)];
+        (0..tasks).for_each(|_| self.connection.add(&put));
         for _ in 0..tasks {
-            self.read_bulk_string().await?;
+            self.reply().await?;
         }
         Ok(())
     }
@@ -34,43 +39,28 @@ impl Client {
     pub(crate) async fn take(&mut self) -> Result<String, String> {
         let group = ["XREADGROUP", "GROUP", "workers", &self.name];
         let rest = ["COUNT", "1", "BLOCK", "0", "STREAMS", "tasks", ">"];
-        let take = resp::encode(&[&group[..], &rest[..]].concat());
-        self.connection.send(&take).await?;
-        // The reply has one stream: its name, then one task: its id, then its only field and value.
-        for _ in 0..2 {
-            self.connection.line().await?;
-        }
-        self.read_bulk_string().await?;
-        for _ in 0..2 {
-            self.connection.line().await?;
-        }
-        let number = self.read_bulk_string().await?;
-        self.connection.line().await?;
-        self.read_bulk_string().await?;
-        self.read_bulk_string().await?;
-        Ok(number)
+        self.connection.add(&[&group[..], &rest[..]].concat());
+        // The reply is `[[stream, [[id, fields]]]]`.
+        let item = |reply: Reply, index| reply.items().into_iter().nth(index);
+        let id = [0, 1, 0, 0].into_iter().try_fold(self.reply().await?, item);
+        Ok(id.ok_or("the reply has no task")?.text())
     }
 
     pub(crate) async fn complete(&mut self, number: &str) -> Result<(), String> {
-        let both = [
-            resp::encode(&["XACK", "tasks", "workers", number]),
-            resp::encode(&["XDEL", "tasks", number]),
-        ];
-        self.connection.send(&both.concat()).await?;
-        for _ in 0..2 {
-            let reply = self.connection.line().await?;
-            if reply != ":1" {
-                return Err(format!("a task could not be completed: {reply}"));
-            }
+        self.connection.add(&["XACK", "tasks", "workers", number]);
+        self.connection.add(&["XDEL", "tasks", number]);
+        match [self.reply().await?, self.reply().await?] {
+            [Reply::Integer(1), Reply::Integer(1)] => Ok(()),
+            replies => Err(format!("a task could not be completed: {replies:?}")),
         }
-        Ok(())
     }
 
-    /// Reads a bulk string.
-    async fn read_bulk_string(&mut self) -> Result<String, String> {
-        let line = self.connection.line().await?;
-        let bytes = line.strip_prefix('$').and_then(|bytes| bytes.parse().ok());
-        let body = self.connection.body(bytes.ok_or(line)?).await?;
-        String::from_utf8(body).map_err(|error| error.to_string())
+    /// Sends the commands that were added, and reads the next reply.
+    async fn reply(&mut self) -> Result<Reply, String> {
+        self.connection.send().await.map_err(|error| error.to_string())?;
+        match self.connection.reply().await.map_err(|error| error.to_string())? {
+            Reply::Error(text) => Err(text),
+            reply => Ok(reply),
+        }
     }
 }

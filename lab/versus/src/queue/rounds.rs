@@ -1,8 +1,8 @@
 //! Measures the queues in turn, A B A B, so that other processes on the machine affect all of them.
 
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
-use hdrhistogram::Histogram;
+use closed_loop::ClosedLoop;
 use tokio::{
     runtime::Runtime,
     task::JoinSet,
@@ -72,24 +72,17 @@ fn describe_failure(engine: &Engine, error: &str) -> String {
 /// Measures a queue under a load.
 async fn measure(engine: &Engine, load: Load, plan: &Plan) -> Result<Work, String> {
     let clients = connect(engine, load.connections).await?;
-    let from = Instant::now() + WARM_UP;
-    let until = from + plan.duration;
-    let mut workers = JoinSet::new();
-    for client in clients {
-        workers.spawn(client.work(from, until));
-    }
-    sleep_until(from.into()).await;
+    let running = ClosedLoop::start(WARM_UP, plan.duration);
+    let workers: JoinSet<_> =
+        clients.into_iter().map(|client| client.work(running.clone())).collect();
+    sleep_until(running.measure_from.into()).await;
     let (before, cpu_before) = (process::flushes(&plan.folder), engine.cpu_time());
-    sleep_until(until.into()).await;
+    sleep_until((running.measure_from + plan.duration).into()).await;
     let (after, cpu_after) = (process::flushes(&plan.folder), engine.cpu_time());
-    let mut latencies_us = Histogram::new(3).expect("three digits are allowed");
-    while let Some(latencies) = workers.join_next().await {
-        let latencies = latencies.map_err(|error| format!("a connection ended: {error}"))??;
-        latencies_us.add(&latencies).expect("a histogram that grows takes every value");
-    }
+    workers.join_all().await.into_iter().collect::<Result<(), _>>()?;
     let flushes = after.zip(before).map_or(0, |(after, before)| after - before);
     let cpu_time = cpu_after.saturating_sub(cpu_before);
-    Ok(Work { latencies_us, flushes, duration: plan.duration, cpu_time })
+    Ok(Work { tasks: running.measurement(), flushes, cpu_time })
 }
 
 async fn connect(engine: &Engine, connections: usize) -> Result<Vec<Client>, String> {

@@ -1,8 +1,8 @@
 //! A connection that puts a task, takes one, completes it, and repeats this.
 
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
-use hdrhistogram::Histogram;
+use closed_loop::ClosedLoop;
 use tokio::{
     io::{AsyncBufReadExt, AsyncReadExt, AsyncWriteExt, BufReader},
     net::TcpStream,
@@ -79,7 +79,11 @@ impl Client {
     ) -> Result<Self, String> {
         let connection = Connection::connect(address).await?;
         Ok(match kind {
-            EngineKind::Redis => Self::Redis(redis::Client::new(connection, number).await?),
+            EngineKind::Redis => {
+                let connection =
+                    resp::Connection::new(connection.stream.into_inner(), Some(RESPONSE_TIMEOUT));
+                Self::Redis(redis::Client::new(connection, number).await?)
+            }
             EngineKind::Nats => Self::Nats(nats::Client::new(connection, number).await?),
             EngineKind::Beanstalkd | EngineKind::One | EngineKind::Three => {
                 Self::Beanstalk(beanstalk::Client::new(connection))
@@ -118,27 +122,15 @@ impl Client {
         }
     }
 
-    /// Works until `until`, and counts tasks that begin after `from`. Returns how long each task took, in microseconds.
+    /// Works until the load ends.
     ///
     /// # Errors
     /// If an operation fails.
-    pub(crate) async fn work(
-        mut self,
-        from: Instant,
-        until: Instant,
-    ) -> Result<Histogram<u64>, String> {
-        let mut latencies_us = Histogram::new(3).expect("three digits are allowed");
-        loop {
-            let started = Instant::now();
-            if started >= until {
-                return Ok(latencies_us);
-            }
+    pub(crate) async fn work(mut self, load: ClosedLoop) -> Result<(), String> {
+        while let Some(started) = load.next_request() {
             self.run_task().await?;
-            if started >= from {
-                let latency_us =
-                    u64::try_from(started.elapsed().as_micros()).expect("no task takes years");
-                latencies_us.record(latency_us).expect("a histogram that grows takes every value");
-            }
+            load.record(started, true);
         }
+        Ok(())
     }
 }

@@ -1,12 +1,8 @@
 //! Runs `redis-benchmark`, and measures what it cannot: writes with a `WAIT` after each.
 
-use std::{
-    process::Command,
-    thread,
-    time::{Duration, Instant},
-};
+use std::{process::Command, thread, time::Duration};
 
-use hdrhistogram::Histogram;
+use closed_loop::ClosedLoop;
 
 use super::server::Server;
 use crate::line_connection::LineConnection;
@@ -151,40 +147,34 @@ fn redis_benchmark(server: &Server, load: &Load) -> Result<Speed, String> {
 
 /// Each client writes a key, waits until a replica has it, and repeats this.
 fn write_and_wait(port: u16, clients: usize) -> Result<Speed, String> {
+    let load = ClosedLoop::start(Duration::ZERO, WAIT_DURATION);
     let client = |number: usize| {
-        move || -> Result<Histogram<u64>, String> {
-            let mut client_latencies = Histogram::new(3).map_err(|error| error.to_string())?;
-            let mut connection = LineConnection::open(port)?;
-            let (started, value) = (Instant::now(), "x".repeat(VALUE_BYTES));
+        let load = load.clone();
+        move || {
+            let (mut connection, value) = (LineConnection::open(port)?, "x".repeat(VALUE_BYTES));
             for count in 0u64.. {
-                if started.elapsed() > WAIT_DURATION {
-                    break;
-                }
-                let sent_at = Instant::now();
+                let Some(sent_at) = load.next_request() else { break };
                 let key = format!("key:{}", (count * 256 + number as u64) % KEYS);
                 connection.send(&format!("set {key} {value}\r\nwait 1 0\r\n"))?;
                 let replies = (connection.read()?, connection.read()?);
                 if replies.0 != "+OK" || !replies.1.starts_with(':') || replies.1 == ":0" {
                     return Err(format!("a write that waits ended with {replies:?}"));
                 }
-                let us = u64::try_from(sent_at.elapsed().as_micros()).unwrap_or(u64::MAX);
-                client_latencies.record(us).map_err(|error| error.to_string())?;
+                load.record(sent_at, true);
             }
-            Ok(client_latencies)
+            Ok(())
         }
     };
     let threads: Vec<_> = (0..clients).map(|number| thread::spawn(client(number))).collect();
-    let mut latencies = Histogram::<u64>::new(3).map_err(|error| error.to_string())?;
     for thread in threads {
-        let client_latencies = thread.join().map_err(|_| "a client panicked".to_owned())??;
-        latencies.add(client_latencies).map_err(|error| error.to_string())?;
+        thread.join().map_err(|_| "a client panicked".to_owned())??;
     }
-    let ms = |quantile| latencies.value_at_quantile(quantile) as f64 / 1000.0;
+    let measured = load.measurement();
     Ok(Speed {
-        per_second: latencies.len() as f64 / WAIT_DURATION.as_secs_f64(),
-        p50_ms: ms(0.5),
-        p99_ms: ms(0.99),
-        requests: latencies.len() as f64,
+        per_second: measured.per_second(),
+        p50_ms: measured.latency_ms(0.5),
+        p99_ms: measured.latency_ms(0.99),
+        requests: measured.latencies.len() as f64,
         cpu_us: 0.0,
     })
 }
