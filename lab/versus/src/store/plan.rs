@@ -39,7 +39,7 @@ pub(super) struct Plan {
 /// If an argument is wrong, or the help text if it was requested.
 pub(super) fn read(args: &[String]) -> Result<Plan, String> {
     let (mut clients, mut pipelines) = (vec![1, 16, 64, 256], vec![1, 16]);
-    let mut tests = Load::TESTS.map(str::to_owned).to_vec();
+    let mut tests: Option<Vec<String>> = None;
     let mut is_pipelined = false;
     let mut plan = Plan {
         contestants: ServerKind::ALL.to_vec(),
@@ -57,7 +57,7 @@ pub(super) fn read(args: &[String]) -> Result<Plan, String> {
             "--contestants" => plan.contestants = parse_contestants(value()?)?,
             "--clients" => clients = parse_numbers(value()?)?,
             "--pipelines" => pipelines = parse_numbers(value()?)?,
-            "--tests" => tests = value()?.split(',').map(str::to_owned).collect(),
+            "--tests" => tests = Some(value()?.split(',').map(str::to_owned).collect()),
             "--pipelined" => is_pipelined = true,
             "--rounds" => plan.rounds = parse_number(value()?)?,
             "--keys" => plan.keys = parse_number(value()?)?,
@@ -68,8 +68,13 @@ pub(super) fn read(args: &[String]) -> Result<Plan, String> {
             _ => return Err(format!("`{arg}` is not an option of versus store.\n\n{HELP}")),
         }
     }
-    if let Some(test) = tests.iter().find(|test| !Load::TESTS.contains(&test.as_str())) {
-        return Err(format!("There is no test `{test}`.\n\n{HELP}"));
+    let (known, mode) = match is_pipelined {
+        true => (Load::pipelined().map(|load| load.test).to_vec(), " with --pipelined"),
+        false => (Load::TESTS.map(str::to_owned).to_vec(), ""),
+    };
+    let tests = tests.as_ref().unwrap_or(&known);
+    if let Some(test) = tests.iter().find(|test| !known.contains(test)) {
+        return Err(format!("There is no test `{test}`{mode}.\n\n{HELP}"));
     }
     if is_pipelined {
         plan.loads.extend(Load::pipelined().into_iter().filter(|load| tests.contains(&load.test)));
@@ -108,6 +113,8 @@ mod tests {
         assert!(plan.loads.len() == 6 && plan.keys == 7 && plan.json);
         let pipelined = read(&["--pipelined", "--tests", "get,mset"].map(String::from)).unwrap();
         assert!(pipelined.loads.iter().map(|load| load.pipeline).eq([32, 16]));
+        let refused = read(&["--tests", "get,incr", "--pipelined"].map(String::from));
+        assert!(refused.is_err_and(|text| text.contains("`incr` with --pipelined")));
         assert!(read(&["--fast".to_owned()]).is_err_and(|text| text.contains("`--fast`")));
     }
 }
