@@ -2,7 +2,7 @@
 //! the new version must include all earlier ones of the same actor; a node that cannot reach any replica does it in
 //! their place.
 
-use alloc::{collections::BTreeMap, vec, vec::Vec};
+use alloc::{boxed::Box, collections::BTreeMap, vec, vec::Vec};
 
 use kernel::{Effect, Effects, Instant, NodeId, PersistNumber, Refusal, Ticket, Wire};
 
@@ -137,6 +137,7 @@ impl Dynamo {
             deadline: now.after(TIMEOUT),
             is_late: false,
             has_responded: false,
+            deletion: None,
         };
         self.operations.insert(id, operation);
         id
@@ -222,8 +223,14 @@ impl Dynamo {
         if includes(own.as_ref().map(|(_, object)| object), change.seen.as_ref()) {
             let change = self.changes.remove(&id).expect("the change waits");
             self.make_change(now, change, effects);
-            return;
+        } else {
+            self.fetch_seen(now, id, effects);
         }
+    }
+
+    /// Asks the replicas for what the client of a change has seen.
+    fn fetch_seen(&mut self, now: Instant, id: OperationId, effects: &mut Effects<Message>) {
+        let change = &self.changes[&id];
         let nodes = u8::try_from(self.replicas).unwrap_or(u8::MAX);
         let (key, quorum) = (change.key.clone(), Quorum { nodes, is_strict: false });
         self.start_read(now, Requester::Change(id), key, quorum, effects);
@@ -289,6 +296,9 @@ impl Dynamo {
         pending: PendingChange,
         effects: &mut Effects<Message>,
     ) {
+        let may_lack_values = pending.key.kind == Kind::Register && !pending.asks_all;
+        let deletion = (may_lack_values && pending.change == Change::Delete)
+            .then(|| Box::new(pending.clone()));
         let PendingChange { requester, key, change, seen, quorum, wall_ms, .. } = pending;
         let actor = self.next_actor();
         let rules = Rules {
@@ -301,11 +311,13 @@ impl Dynamo {
         let number = self.log.append(&command, wall_ms, effects);
         let purpose = Purpose::Store(number);
         let id = self.start_operation(now, requester, purpose, (key, quorum));
-        self.operations.get_mut(&id).expect("it has begun").asked.insert(self.me.node, None);
+        let operation = self.operations.get_mut(&id).expect("it has begun");
+        operation.deletion = deletion;
+        operation.asked.insert(self.me.node, None);
         self.ask(&Query::Changed(changed, actor.row), Question::Part(id), effects);
     }
 
-    /// Ends a change that was not made, because its object would be too large.
+    /// Ends a change that was not made, because its object would be too large. A deletion gets a second attempt.
     pub(super) fn refuse_large(
         &mut self,
         now: Instant,
@@ -314,7 +326,14 @@ impl Dynamo {
     ) {
         let Some(operation) = self.operations.remove(&id) else { return };
         self.timers.remove(&(operation.next_at, id));
-        if !operation.has_responded {
+        if operation.has_responded {
+            return;
+        }
+        if let Some(deletion) = operation.deletion {
+            // A deletion of values that have not arrived here only adds to the version vector.
+            self.changes.insert(id, *deletion);
+            self.fetch_seen(now, id, effects);
+        } else {
             let response = Response::TooLarge(OBJECT_BYTES_MAX);
             self.respond(now, operation.requester, response, None, effects);
         }

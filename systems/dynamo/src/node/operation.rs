@@ -6,11 +6,12 @@
 //!                                              after WIDEN_AFTER, others stand in for those that are silent
 //! ```
 
-use alloc::{collections::BTreeMap, vec::Vec};
+use alloc::{boxed::Box, collections::BTreeMap, vec::Vec};
 use core::time::Duration;
 
 use kernel::{Instant, NodeId, PeerId, PersistNumber, Ticket};
 
+use super::coordinate::PendingChange;
 use crate::{
     key::Key,
     message::OperationId,
@@ -69,6 +70,8 @@ pub(super) struct Operation {
     /// True once [`WIDEN_AFTER`] has passed.
     pub(super) is_late: bool,
     pub(super) has_responded: bool,
+    /// The deletion of a register, as long as it may be attempted again.
+    pub(super) deletion: Option<Box<PendingChange>>,
 }
 
 impl Operation {
