@@ -1,6 +1,6 @@
 //! The service Lease: granting, renewing and revoking leases.
 
-use std::pin::Pin;
+use std::{future::ready, pin::Pin};
 
 use ::etcd::etcdserverpb::{
     LeaseGrantRequest, LeaseGrantResponse, LeaseKeepAliveRequest, LeaseKeepAliveResponse,
@@ -174,6 +174,8 @@ impl EtcdService {
             let request = tokio::select! {
                 biased;
                 request = requests.message() => request?,
+                // Even a timer that is due now would delay the renewal until the next millisecond.
+                () = ready(()), if !is_batching && !leases.is_empty() => return Ok(false),
                 () = sleep_until_deadline(deadline) => return Ok(false),
             };
             let Some(request) = request else {
@@ -183,9 +185,7 @@ impl EtcdService {
             if !std::mem::take(is_first) && self.client.throttle().await {
                 return Ok(false);
             }
-            deadline.get_or_insert_with(|| {
-                Instant::now() + if is_batching { BATCH_WINDOW } else { Duration::ZERO }
-            });
+            deadline.get_or_insert_with(|| Instant::now() + BATCH_WINDOW);
         }
         Ok(false)
     }
