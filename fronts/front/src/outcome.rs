@@ -3,6 +3,7 @@
 use host::RequestError;
 use hyper::StatusCode;
 use kernel::{FatalError, Refusal};
+use service::RequestFailure;
 
 use crate::{Exclusion, error::ApiError};
 
@@ -33,6 +34,14 @@ pub fn read_error(error: RequestError) -> ApiError {
         RequestError::KeyReused => key_reused_error(),
         RequestError::Stopped => stopping(),
         other => ApiError::unavailable("busy", format!("The node cannot do this now: {other}.")),
+    }
+}
+
+/// The error for a read of a service.
+pub fn read_failure(failure: RequestFailure) -> ApiError {
+    match failure {
+        RequestFailure::Request(error) => read_error(error),
+        RequestFailure::Fatal(error) => storage_error(&error),
     }
 }
 

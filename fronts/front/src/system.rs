@@ -1,11 +1,10 @@
 //! [`SystemService`] and [`HttpApi`]: what a system adds to the server.
 
-use std::{any::Any, fmt::Debug, pin::Pin};
+use std::{any::Any, fmt::Debug};
+
+pub use service::BoxFuture;
 
 use crate::{access::UserStore, error::ApiError, front::Front, observe::MetricsPage, route::Route};
-
-/// A boxed future.
-pub type BoxFuture<'a, T> = Pin<Box<dyn Future<Output = T> + Send + 'a>>;
 
 /// The routes and metrics of a system, in addition to those of every node.
 #[derive(Debug)]

@@ -3,17 +3,14 @@
 //! A client that passes the `after` of the last response misses nothing, whichever node it asks: it keeps its own
 //! position in the history.
 
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use bytes::Bytes;
 use hyper::StatusCode;
 use kernel::ReadView;
-use kv::{
-    Event, KeyRange, Query, WatchFilter,
-    events::{compact_revision, events_since, revision},
-};
+use kv::{Event, KeyRange, Query, WatchFilter};
+use kv_service::{LongPoll, PollStep};
 use serde_json::{Value, json};
-use tokio::time::{Instant, timeout_at};
 
 use super::{AUTH_RETRIES_MAX, caller, is_auth_outdated, json, response_error, run_query};
 use front::{
@@ -26,9 +23,6 @@ pub(super) const WAIT_S_MAX: u64 = 300;
 
 /// The highest revision that a client may pass. No store reaches it.
 pub(super) const REVISION_MAX: u64 = i64::MAX as u64;
-
-/// About how many changes are read before some are returned.
-const EVENTS_PER_READ: usize = 1000;
 
 /// The changes of one response.
 struct Page {
@@ -45,21 +39,17 @@ pub(super) async fn watch(front: &Front, request: &ApiRequest) -> Result<ApiResp
     let view = front.read().await.map_err(outcome::read_error)?;
     let mut permitted_at = auth_status(&view)?;
     let (mut view, revision) = check_permission(front, request, &keys, view).await?;
-    let mut through = request.query.number("after", REVISION_MAX)?.unwrap_or(revision);
-    let mut applied = front.node.applied();
+    let through = request.query.number("after", REVISION_MAX)?.unwrap_or(revision);
+    let (node, mut poll) = (front::local_node(&front.node), LongPoll { filter, through, deadline });
     loop {
-        applied.borrow_and_update();
-        let page = page(view, filter.clone(), through).await?;
-        let has_more = page.through > through;
-        through = page.through;
-        if !page.events.is_empty() || Instant::now() >= deadline {
-            return Ok(ApiResponse::ok(&page_json(&page)));
-        }
-        if !has_more {
-            // If the node stops meanwhile, the next read returns that error.
-            let _ = timeout_at(deadline, applied.changed()).await;
-        }
-        view = local_view(&front.node).await.map_err(outcome::read_error)?;
+        view = match poll.step(&node, view).await.map_err(outcome::read_failure)? {
+            PollStep::Changes(events) => {
+                let page = Page { events, through: poll.through };
+                return Ok(ApiResponse::ok(&page_json(&page)));
+            }
+            PollStep::Compacted(oldest_revision) => return Err(compacted_error(oldest_revision)),
+            PollStep::Continue(view) => view,
+        };
         // The client may have lost its permission while it waited.
         let status = auth_status(&view)?;
         if status != permitted_at {
@@ -92,24 +82,6 @@ pub(super) async fn check_permission(
 
 fn auth_status(view: &ReadView) -> Result<AuthStatus, ApiError> {
     super::auth_status(view).map_err(|error| outcome::storage_error(&error))
-}
-
-/// Reads the first changes after `through`, on a blocking thread, since there may be many.
-async fn page(view: ReadView, filter: WatchFilter, through: u64) -> Result<Page, ApiError> {
-    let read = move || {
-        let oldest_revision = compact_revision(&view)?.unwrap_or(0);
-        if through + 1 < oldest_revision {
-            return Ok(Err(oldest_revision));
-        }
-        if through >= revision(&view)? {
-            return Ok(Ok(Page { events: Vec::new(), through }));
-        }
-        let mut found = events_since(&view, through + 1, EVENTS_PER_READ)?;
-        found.events.retain(|event| filter.includes(event));
-        Ok(Ok(Page { events: found.events, through: found.next_revision - 1 }))
-    };
-    let read = tokio::task::spawn_blocking(read).await.expect("reading does not panic");
-    read.map_err(|error| outcome::storage_error(&error))?.map_err(compacted_error)
 }
 
 fn compacted_error(oldest_revision: u64) -> ApiError {

@@ -118,7 +118,7 @@ impl Client {
         }
         // Clients that support `CHATHISTORY` request the history themselves.
         let requests_history = self.capabilities.has("draft/chathistory");
-        let resume_from = if self.session.has_password && !requests_history {
+        let resume_from = if self.session.subscription.has_password() && !requests_history {
             ResumeFrom::LastRead
         } else {
             ResumeFrom::Now
@@ -151,7 +151,7 @@ impl Client {
     pub(crate) fn leave_channel(&mut self, room: &Bytes) {
         self.channels.remove(room);
         self.record_as_read(room);
-        self.session.leave_room(room);
+        self.session.subscription.leave_room(room);
     }
 
     /// Loads the users of a channel and its operators.
@@ -162,7 +162,7 @@ impl Client {
         if let Some(channel) = self.channels.get_mut(room) {
             (channel.people, channel.voices) = (people, voices);
             if !channel.people.has(&user) {
-                channel.people.insert(&user, self.session.status);
+                channel.people.insert(&user, self.session.subscription.status);
             }
             channel.operators = operators;
         }

@@ -115,18 +115,18 @@ impl Client {
         if disconnect == Disconnect::Closed {
             let rooms: Vec<Bytes> = self.sent_rooms();
             rooms.iter().for_each(|room| self.record_as_read(room));
-        } else if !self.session.has_password && !self.registration.has_password() {
+        } else if !self.session.subscription.has_password() && !self.registration.has_password() {
             // Nothing would prove that a later client is the same user, so the nickname is free at once.
             self.session.give_reason(None, "Connection lost");
             disconnect = Disconnect::Closed;
         }
         if disconnect == Disconnect::Lost {
             self.connection.close().await;
-            self.session.disconnect(disconnect).await;
+            self.session.subscription.disconnect(disconnect).await;
         } else {
             // When the connection is closed, the client can connect again with the same nickname.
             let service = Arc::clone(&self.session.service);
-            self.session.disconnect(disconnect).await;
+            self.session.subscription.disconnect(disconnect).await;
             service.wait_until_reported().await;
             self.connection.close().await;
         }
@@ -202,7 +202,9 @@ impl Client {
     }
 
     fn record_last_read(&self, unread_positions: BTreeMap<Bytes, u64>) {
-        for (room, number) in unread_positions.into_iter().filter(|_| self.session.has_password) {
+        for (room, number) in
+            unread_positions.into_iter().filter(|_| self.session.subscription.has_password())
+        {
             self.session.service.record_last_read(&room, &self.session.user, number);
         }
     }

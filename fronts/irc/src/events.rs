@@ -115,7 +115,7 @@ impl Client {
     /// Notes that a message is sent to the client. Returns false if the client already displays it.
     fn mark_sent(&mut self, room: &Bytes, number: u64, message: &ChatMessage) -> bool {
         // Only for nicknames with a password it is stored what they have read.
-        if self.session.has_password {
+        if self.session.subscription.has_password() {
             match self.unread_positions.get_mut(room) {
                 Some(position) => *position = number,
                 None => drop(self.unread_positions.insert(room.clone(), number)),

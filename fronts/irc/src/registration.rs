@@ -210,7 +210,7 @@ impl Client {
 
     /// Sends the direct messages that arrived while the user was offline.
     async fn send_missed_direct_messages(&mut self) -> Result<(), ApiError> {
-        if !self.session.has_password || self.capabilities.has("draft/chathistory") {
+        if !self.session.subscription.has_password() || self.capabilities.has("draft/chathistory") {
             return Ok(());
         }
         let query = Query::DirectPartners { user: self.session.user.clone() };
@@ -227,7 +227,7 @@ impl Client {
 
     async fn change_nick(&mut self, nick: &str) -> Result<(), ApiError> {
         let previous_source = source(&self.session.user);
-        let had_password = self.session.has_password;
+        let had_password = self.session.subscription.has_password();
         let inaccessible_rooms = self
             .session
             .claim_nick(nick_request(nick, self.registration.password.as_deref()))
@@ -238,7 +238,7 @@ impl Client {
         for room in inaccessible_rooms {
             self.remove_from_channel(&room, "This nickname may not be in the channel");
         }
-        if had_password && !self.session.has_password {
+        if had_password && !self.session.subscription.has_password() {
             self.reply("901", &[&source(nick.as_bytes())[1..], "You are now logged out"]);
         }
         Ok(())
@@ -282,7 +282,7 @@ impl Client {
         let fields: Vec<&str> = sasl_response.as_deref().unwrap_or_default().split('\0').collect();
         if let [_, name, password] = fields[..]
             && self.session.claim_nick(nick_request(name, Some(password))).await.is_ok()
-            && self.session.has_password
+            && self.session.subscription.has_password()
         {
             self.registration.is_authenticated = true;
             let (mask, name) = (source(name.as_bytes()), middle_parameter(name));

@@ -79,7 +79,7 @@ impl Client {
         self.session.set_profile(self.profile.clone());
         let is_away = !away_message.is_empty();
         let status = if is_away { PresenceStatus::Away } else { PresenceStatus::Online };
-        self.session.set_status(status);
+        self.session.subscription.set_status(status);
         let (numeric, text) = if is_away {
             ("306", "You have been marked as being away")
         } else {

@@ -127,9 +127,7 @@ impl Client {
         if matches!(&subcommand[..], b"numsub" | b"shardnumsub") {
             return self.count_subscribers(kind, &args[2..]).await;
         }
-        // The reply includes the subscriptions that other nodes have confirmed to their clients.
-        self.server.service.node.wait_until_current().await;
-        let subscriptions = match self.server.service.subscriptions(kind).await {
+        let subscriptions = match self.server.service.confirmed_subscriptions(kind).await {
             Ok(subscriptions) => subscriptions,
             Err(error) => return self.reply_error(&error, 1),
         };

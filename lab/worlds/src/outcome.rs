@@ -225,7 +225,7 @@ impl Scenario {
     fn run_world<S: System>(
         &self,
         world: &mut World<RaftCluster<S>>,
-        tally: &mut Option<Tally>,
+        tally: &mut Option<(Counters, Tally)>,
     ) -> Result<bool, Finding> {
         #[cfg(not(target_family = "wasm"))]
         if self.uses_services()
@@ -233,7 +233,7 @@ impl Scenario {
                 crate::services::Services::new(self.system, &self.settings())
         {
             let result = services.run(world).inspect_err(|finding| world.report_finding(finding));
-            *tally = Some(services.tally());
+            *tally = Some(services.counters(world.counters()));
             return result.map(|()| false);
         }
         world.run().map(|report| report.undecided)
@@ -258,14 +258,16 @@ impl Scenario {
             };
         let client_history =
             if bug.is_some() { world.history().clone().into() } else { ClientHistory::default() };
+        let (counters, system_counters) =
+            tally.unwrap_or_else(|| (world.counters(), world.tally()));
         RunOutcome {
             bug,
             hash: world.hash(),
-            counters: world.counters(),
+            counters,
             ended_ns: world.now_ns(),
             drawn_faults: world.drawn_faults(),
             is_undecided,
-            system_counters: tally.unwrap_or_else(|| world.tally()),
+            system_counters,
             history: client_history,
         }
     }

@@ -10,8 +10,11 @@
 
 mod cursors;
 mod events;
+mod joining;
+mod login;
 mod presence;
 mod presence_report;
+mod requests;
 mod subscribers;
 
 use std::{
@@ -33,8 +36,10 @@ use service::{BARRIER_TIMEOUT, LocalNode, RequestFailure, RetryBudget, Thread};
 use tokio::sync::{Notify, Semaphore, SemaphorePermit, watch};
 
 pub use events::{EncodedMessage, RoomEvent};
+pub use joining::{JoinedRoom, ROOMS_MAX, ResumeFrom};
 pub use presence::Disconnect;
 use presence::PresenceTable;
+pub use requests::ChatError;
 use subscribers::Subscribers;
 pub use subscribers::{Subscription, SubscriptionEvent};
 

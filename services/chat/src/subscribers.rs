@@ -10,7 +10,7 @@ use std::{
 
 use bytes::Bytes;
 use chat::{
-    ReadCursor,
+    PresenceStatus, ReadCursor,
     names::{casefold, direct_room_users},
 };
 use tokio::sync::{Notify, mpsc};
@@ -24,10 +24,16 @@ const EVENT_QUEUE_MAX: usize = 256;
 /// The receiving end of a connection's events. Dropping it ends the subscription.
 #[derive(Debug)]
 pub struct Subscription {
-    service: Arc<ChatService>,
+    pub(crate) service: Arc<ChatService>,
     number: u64,
     /// The connection's nickname.
     pub(crate) user: Bytes,
+    /// False until the cluster has recorded that the nickname belongs to this client.
+    pub is_nick_claimed: bool,
+    /// The hash of the password that the client has proven; empty if the nickname has none.
+    pub password_hash: Bytes,
+    /// Online or away.
+    pub status: PresenceStatus,
     /// The rooms that the client has joined, each with the position up to which it has read.
     pub cursors: BTreeMap<Bytes, ReadCursor>,
     events: mpsc::Receiver<Arc<[RoomEvent]>>,
@@ -233,6 +239,9 @@ impl ChatService {
             service: Arc::clone(self),
             number,
             user: user.clone(),
+            is_nick_claimed: false,
+            password_hash: Bytes::new(),
+            status: PresenceStatus::Online,
             cursors: BTreeMap::new(),
             events,
             lagged,
@@ -291,7 +300,7 @@ impl Subscription {
     }
 
     /// Unsubscribes from a room.
-    pub fn remove_room(&self, room: &Bytes) {
+    pub(crate) fn remove_room(&self, room: &Bytes) {
         let mut subscribers = self.service.subscribers();
         if let Some(subscriber) = subscribers.all.get_mut(&self.number) {
             subscriber.rooms.remove(room);
@@ -302,7 +311,7 @@ impl Subscription {
     /// Changes the connection's nickname. `password` is the hash of the password that was proven; empty if there was
     /// none.
     pub fn set_user(&mut self, user: &Bytes, password: &Bytes) {
-        self.user = user.clone();
+        (self.user, self.password_hash) = (user.clone(), password.clone());
         let (mut subscribers, name) = (self.service.subscribers(), casefold(user));
         if let Some(subscriber) = subscribers.all.get_mut(&self.number) {
             subscriber.password.clone_from(password);

@@ -11,10 +11,12 @@
 
 mod client;
 mod hub;
+mod long_poll;
 mod memory_budget;
 mod stream;
 
 pub use client::{StreamEnd, WatchClient, WatchResponse, WatchSpec};
 pub use hub::{Change, WatchHub};
+pub use long_poll::{LongPoll, PollStep};
 pub use memory_budget::Permit;
 pub use stream::{StreamWork, WatchStream};

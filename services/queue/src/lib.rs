@@ -345,9 +345,7 @@ impl QueueService {
 
     /// Retries a command until it succeeds, or until the node stops. The command must be safe to repeat.
     pub async fn retry_until_done(self: &Arc<Self>, command: &Command) {
-        while !self.node.is_stopped() && self.submit(command, None).await.is_err() {
-            self.node.sleep(RETRY_PAUSE).await;
-        }
+        self.node.retry_until_stopped(|| self.submit(command, None)).await;
     }
 
     fn wait_queues(&self) -> MutexGuard<'_, WaitQueues> {

@@ -51,9 +51,18 @@ impl LocalNode {
     /// Waits for a local view, however often it is refused; `None` once the node has stopped. A task that wakes clients
     /// must not wait for the next entry instead, because there may be none.
     pub async fn wait_for_local_view(&self) -> Option<ReadView> {
+        self.retry_until_stopped(|| self.local_view()).await
+    }
+
+    /// Makes attempts until one succeeds; `None` once the node has stopped. It is for work that no client waits for,
+    /// and that is safe to repeat.
+    pub async fn retry_until_stopped<T, E, F: Future<Output = Result<T, E>>>(
+        &self,
+        attempt: impl Fn() -> F,
+    ) -> Option<T> {
         while !self.is_stopped() {
-            match self.local_view().await {
-                Ok(view) => return Some(view),
+            match attempt().await {
+                Ok(result) => return Some(result),
                 Err(_) => self.sleep(RETRY_PAUSE).await,
             }
         }

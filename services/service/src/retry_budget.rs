@@ -20,6 +20,10 @@ use crate::{Clock, RequestFailure};
 /// The pause before a refused request is tried again.
 pub const RETRY_PAUSE: Duration = Duration::from_millis(20);
 
+/// Exponential backoff: the pause for a busy node doubles from the first value up to the second.
+const BUSY_PAUSE_MIN: Duration = Duration::from_millis(5);
+const BUSY_PAUSE_MAX: Duration = Duration::from_millis(160);
+
 /// The node itself ends a request after the time limit, and then knows the outcome. So its response is awaited a little
 /// longer.
 const GRACE: Duration = Duration::from_millis(250);
@@ -65,6 +69,8 @@ pub struct RetryBudget {
     /// When the request arrived; by default at its first attempt.
     started_at: Option<Instant>,
     time_limit: Duration,
+    /// For how long the request backs off from a busy node. `time_limit` begins again after each such pause.
+    backoff_limit: Duration,
     /// Becomes true when the client disconnects; nothing for requests without a client.
     has_disconnected: Option<Arc<AtomicBool>>,
 }
@@ -76,6 +82,7 @@ impl From<Duration> for RetryBudget {
             retry_on: RetryOn::TemporaryRefusal,
             started_at: None,
             time_limit,
+            backoff_limit: Duration::ZERO,
             has_disconnected: None,
         }
     }
@@ -87,6 +94,7 @@ impl RetryBudget {
         retry_on: RetryOn::LeadershipChange,
         started_at: None,
         time_limit: Duration::from_millis(1500),
+        backoff_limit: Duration::ZERO,
         has_disconnected: None,
     };
 
@@ -114,6 +122,12 @@ impl RetryBudget {
     #[must_use]
     pub fn idempotent(self, is_idempotent: bool) -> Self {
         if is_idempotent { Self { retry_on: RetryOn::UnknownOutcome, ..self } } else { self }
+    }
+
+    /// Also waits while the node's queues are full, for up to `backoff_limit` and with growing pauses.
+    #[must_use]
+    pub fn with_backoff(self, backoff_limit: Duration) -> Self {
+        Self { backoff_limit, ..self }
     }
 
     /// The same budget once more, for the next step of a request.
@@ -150,7 +164,9 @@ impl RetryBudget {
         clock: &dyn Clock,
         attempt: impl Fn() -> F,
     ) -> Result<T, E> {
-        let (deadline, mut is_uncertain) = (self.deadline(clock), false);
+        let started_at = self.started_at.unwrap_or_else(|| clock.now());
+        let (mut deadline, mut busy_pause) = (started_at + self.time_limit, BUSY_PAUSE_MIN);
+        let mut is_uncertain = false;
         loop {
             let result = match self.has_disconnected {
                 Some(_) => clock.timeout_at(deadline + GRACE, attempt()).await,
@@ -164,10 +180,17 @@ impl RetryBudget {
             is_uncertain |= error.is_unknown();
             let has_disconnected =
                 self.has_disconnected.as_ref().is_some_and(|flag| flag.load(Ordering::Relaxed));
-            if !self.covers(&error) || has_disconnected || clock.now() >= deadline {
+            let (now, mut pause) = (clock.now(), RETRY_PAUSE);
+            let backs_off = error.request_error() == Some(&RequestError::Refused(Refusal::Busy))
+                && now + busy_pause < started_at + self.backoff_limit;
+            if has_disconnected || !(backs_off || self.covers(&error) && now < deadline) {
                 return Err(if is_uncertain { RequestError::Unknown.into() } else { error });
             }
-            clock.sleep_until(clock.now() + RETRY_PAUSE).await;
+            if backs_off {
+                (pause, busy_pause) = (busy_pause, (2 * busy_pause).min(BUSY_PAUSE_MAX));
+                deadline = now + pause + self.time_limit;
+            }
+            clock.sleep_until(now + pause).await;
         }
     }
 }
@@ -181,7 +204,7 @@ mod tests {
         time::{Duration, Instant},
     };
 
-    use kernel::Refusal::{DiskFull, LeadershipLost, NoLeader, Transferring};
+    use kernel::Refusal::{Busy, DiskFull, LeadershipLost, NoLeader, Transferring};
     use replica::RequestError::{self, Refused, Unknown};
 
     use super::{Clock, RetryBudget};
@@ -225,6 +248,14 @@ mod tests {
             run(&budget, &vec![Refused(Transferring); 1000]).await,
             (76, Err(Refused(Transferring)))
         );
+    }
+
+    #[tokio::test]
+    async fn a_request_backs_off_from_a_busy_node_until_its_limit() {
+        let (budget, errors) = (RetryBudget::LEADERSHIP_CHANGE, vec![Refused(Busy); 100]);
+        assert_eq!(run(&budget, &errors).await.0, 1);
+        // The pauses are 5, 10, 20, 40 and 80 ms, and then five of 160 ms.
+        assert_eq!(run(&budget.with_backoff(Duration::from_secs(1)), &errors).await.0, 11);
     }
 
     #[tokio::test]

@@ -437,6 +437,15 @@ impl StoreService {
         Ok(found)
     }
 
+    /// As [`StoreService::subscriptions`], with all that other nodes have confirmed to their clients.
+    pub async fn confirmed_subscriptions(
+        &self,
+        kind: SubscriptionKind,
+    ) -> Result<BTreeMap<Bytes, u64>, RequestError> {
+        self.node.wait_until_current().await;
+        self.subscriptions(kind).await
+    }
+
     /// The number of subscribers of each of these channels, as in [`StoreService::subscriptions`]. It includes the
     /// subscriptions that other nodes have confirmed to their clients.
     ///

@@ -1,10 +1,11 @@
 //! HTTP errors for what the chat refuses.
 
 use chat::{Failure, Invalid, Response};
+use chat_service::{ChatError, ROOMS_MAX};
 use front::{error::ApiError, outcome};
-use host::RequestError;
 use http::StatusCode;
 use kernel::FatalError;
+use service::{RequestError, RequestFailure};
 
 /// Turns a refusal by the state machine into an error.
 pub fn into_result(response: Response) -> Result<Response, ApiError> {
@@ -27,11 +28,20 @@ pub fn unexpected_response(response: &Response) -> ApiError {
     }
 }
 
-/// The error for a command that got no response from the state machine.
-pub fn request_error(error: RequestError) -> ApiError {
+/// The error for a request that has failed in the service.
+pub fn chat_error(error: ChatError) -> ApiError {
     match error {
-        RequestError::KeyReused => serial_used(),
-        error => outcome::write_error(error),
+        ChatError::Response(response) => {
+            into_result(*response).map_or_else(|error| error, |it| unexpected_response(&it))
+        }
+        ChatError::TooManyRooms => {
+            let message = format!("You are in {ROOMS_MAX} rooms already. Leave one of them first.");
+            ApiError::bad_request("too_many", message)
+        }
+        ChatError::Read(error) => outcome::read_error(error),
+        ChatError::Node(RequestFailure::Request(RequestError::KeyReused)) => serial_used(),
+        ChatError::Node(RequestFailure::Request(error)) => outcome::write_error(error),
+        ChatError::Node(RequestFailure::Fatal(error)) => storage_error(error),
     }
 }
 

@@ -6,9 +6,9 @@ use chat::{Command, Query, Response};
 use chat_service::ChatService;
 use front::{error::ApiError, outcome};
 use kernel::{ReadView, Session};
-use service::{RequestFailure, RetryBudget};
+use service::RetryBudget;
 
-use super::errors::{into_result, invalid_error, request_error, storage_error};
+use super::errors::{chat_error, into_result, storage_error};
 
 /// A node's [`ChatService`], as the fronts use it. It is cheap to clone.
 #[derive(Clone, Debug)]
@@ -32,12 +32,7 @@ impl ChatHandle {
         command: &Command,
         session: Option<Session>,
     ) -> Result<Response, ApiError> {
-        command.check().map_err(invalid_error)?;
-        match self.write(command, session).await {
-            Ok(response) => into_result(response),
-            Err(RequestFailure::Request(error)) => Err(request_error(error)),
-            Err(RequestFailure::Fatal(error)) => Err(storage_error(error)),
-        }
+        into_result(self.check_and_write(command, session).await.map_err(chat_error)?)
     }
 
     /// Runs a linearizable query.

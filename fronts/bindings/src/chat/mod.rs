@@ -9,8 +9,9 @@ pub mod secret_rooms;
 mod session;
 mod system;
 
+pub use chat_service::{JoinedRoom, ResumeFrom};
 pub use handle::{ChatHandle, run_query};
 pub use names::{epoch_id, message_id, room_name_for, text};
 pub use packed_fields::{pack_fields, unpack_fields};
-pub use session::{ChatSession, JoinedRoom, NickRequest, ResumeFrom, earlier_version};
+pub use session::{ChatSession, NickRequest, earlier_version};
 pub use system::Chat;

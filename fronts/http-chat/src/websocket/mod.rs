@@ -122,7 +122,7 @@ pub(crate) async fn serve(
     };
     let disconnect = client.run(stop).await;
     let Client { session, mut socket, close_frame, .. } = client;
-    tokio::join!(session.disconnect(disconnect), close(&mut socket, close_frame));
+    tokio::join!(session.subscription.disconnect(disconnect), close(&mut socket, close_frame));
 }
 
 impl Client {
@@ -193,7 +193,7 @@ impl Client {
         let mut data = json!({
             "clientId": self.client_secret,
             "user": text(&self.session.user),
-            "account": self.session.has_password,
+            "account": self.session.subscription.has_password(),
             "node": self.session.front.name,
             "nodes": addresses,
         });

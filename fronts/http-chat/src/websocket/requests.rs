@@ -189,7 +189,7 @@ impl Client {
             "join" | "subscribe" => self.join(message).await,
             "leave" | "unsubscribe" => {
                 let room = self.room_field(message)?;
-                self.session.leave_room(&room);
+                self.session.subscription.leave_room(&room);
                 self.filters.remove(&room);
                 Ok(Some(("left", json!({ "room": room_name_for(&room, &self.session.user) }))))
             }
@@ -212,7 +212,9 @@ impl Client {
                 let sequence = optional_number(message, "sequence")?
                     .ok_or_else(|| field_error("sequence", "a whole number"))?;
                 let room = self.room_field(message)?;
-                if self.session.subscription.has_joined(&room) && self.session.has_password {
+                if self.session.subscription.has_joined(&room)
+                    && self.session.subscription.has_password()
+                {
                     self.session.service.record_last_read(&room, &self.session.user, sequence);
                 }
                 Ok(None)
@@ -324,7 +326,11 @@ impl Client {
         // The client's own presence is reported a moment later.
         let own_nick = &self.session.user;
         if !people.iter().any(|presence| presence.user.eq_ignore_ascii_case(own_nick)) {
-            users.push(user_json(own_nick, Some(self.session.status), host::wall_ms()));
+            users.push(user_json(
+                own_nick,
+                Some(self.session.subscription.status),
+                host::wall_ms(),
+            ));
         }
         self.send_json("presence", json!({ "room": text(room), "users": users, "whole": true }))
             .await
@@ -442,8 +448,8 @@ impl Client {
 
     async fn presence(&mut self, message: &Value) -> RequestResult {
         match optional_text(message, "status")? {
-            Some("online") => self.session.set_status(PresenceStatus::Online),
-            Some("away") => self.session.set_status(PresenceStatus::Away),
+            Some("online") => self.session.subscription.set_status(PresenceStatus::Online),
+            Some("away") => self.session.subscription.set_status(PresenceStatus::Away),
             Some(_) => return Err(field_error("status", "online or away")),
             None => {
                 let room = self.room_field(message)?;

@@ -10,7 +10,9 @@ use chat::{
     ChatMessage, ClaimNick, Command, MessageKind, MessageStep, PostMessage, PresenceStatus, Query,
     ReadCursor, Response, Role, RoomChange, RoomDetails, channel::nodes_of_user, names::LOBBY,
 };
-use chat_service::{ChatService, Disconnect, RoomEvent, Subscription, SubscriptionEvent};
+use chat_service::{
+    ChatService, Disconnect, ResumeFrom, RoomEvent, Subscription, SubscriptionEvent,
+};
 use kernel::{Bytes, ClientId, FatalError, NodeId, PeerId, ReadView, Session};
 
 use super::{
@@ -21,6 +23,9 @@ use super::{
 
 #[derive(Default)]
 pub(super) struct Clients {
+    /// True if readers only subscribe. The entries of a login and a join wake the service, which hides the races of a
+    /// node's first subscriber.
+    skips_logins: bool,
     services: Mutex<BTreeMap<NodeId, Arc<ChatService>>>,
     /// The room of each owner.
     owners: Connections<Bytes>,
@@ -42,6 +47,12 @@ struct AtNode {
     client: Client,
     service: Arc<ChatService>,
     all: Arc<Clients>,
+}
+
+impl Clients {
+    pub(super) fn new(seed: u64) -> Self {
+        Self { skips_logins: seed.is_multiple_of(2), ..Self::default() }
+    }
 }
 
 impl ServiceClients for Clients {
@@ -87,23 +98,23 @@ impl AtNode {
         Some(response).filter(|it| !matches!(it, Response::Failed(_) | Response::Invalid(_)))
     }
 
-    async fn claim_nick(&self) -> Option<(Bytes, ClientId)> {
+    fn new_claim(&self) -> ClaimNick {
         let number = self.client.next_number();
-        let (name, client) = (Bytes::from(format!("user{number}")), ClientId(number.into()));
-        let claim = ClaimNick {
-            name: name.clone(),
-            client,
+        ClaimNick {
+            name: format!("user{number}").into(),
+            client: ClientId(number.into()),
             password_hash: Bytes::new(),
             allow_multiple: true,
             reserve_ms: 60_000,
             address: None,
-        };
-        self.call(Command::ClaimNick(claim)).await.map(|_| (name, client))
+        }
     }
 
     /// Opens a room, and posts messages whose text is the user who was banned last.
     async fn own_room(self: Arc<Self>) -> Option<()> {
-        let (user, client) = self.claim_nick().await?;
+        let claim = self.new_claim();
+        let (user, client) = (claim.name.clone(), claim.client);
+        self.call(Command::ClaimNick(claim)).await?;
         let (password_hash, secret) = (Bytes::from("hash"), Bytes::from(vec![7; 32]));
         self.call(Command::Register {
             name: user.clone(),
@@ -167,23 +178,55 @@ impl AtNode {
 
     async fn visit_room(self: Arc<Self>) -> Option<()> {
         let (_, room) = self.client.pick(self.all.owners.all())?;
-        let (user, _) = self.claim_nick().await?;
-        self.service.add_presence(&LOBBY, &user, PresenceStatus::Online);
-        self.read_room(room, user.clone()).await;
-        self.service.remove_presence(&LOBBY, &user, PresenceStatus::Online, Disconnect::Closed);
+        let claim = self.new_claim();
+        let user = claim.name.clone();
+        if self.all.skips_logins {
+            self.call(Command::ClaimNick(claim)).await?;
+            self.service.add_presence(&LOBBY, &user, PresenceStatus::Online);
+            self.subscribe_and_read(room, user.clone()).await;
+            self.service.remove_presence(&LOBBY, &user, PresenceStatus::Online, Disconnect::Closed);
+        } else {
+            self.log_in_and_read(room, claim).await?;
+        }
         self.client.record("visits", format_args!("{} leaves", user.escape_ascii()));
         lock(&self.all.departed).insert((self.client.node.me(), user));
         Some(())
     }
 
-    async fn read_room(&self, room: Bytes, user: Bytes) -> Option<()> {
-        let client = &self.client;
+    async fn subscribe_and_read(&self, room: Bytes, user: Bytes) -> Option<()> {
         let mut subscription = self.service.subscribe(&user);
         subscription.add_room(&room);
-        let view = client.node.read_view(REQUEST_TIMEOUT.into()).await.ok()?;
+        let view = self.client.node.read_view(REQUEST_TIMEOUT.into()).await.ok()?;
         let details = room_details(&view, &room, &user)?;
-        let last = details.last.saturating_sub(client.below(4));
+        let last = details.last.saturating_sub(self.client.below(4));
         subscription.cursors.insert(room.clone(), ReadCursor::after(details.epoch, last));
+        self.read_room(&mut subscription, room, user).await
+    }
+
+    /// Visits a room as a front does, and sometimes changes the nickname before it disconnects.
+    async fn log_in_and_read(&self, room: Bytes, claim: ClaimNick) -> Option<()> {
+        let (user, mut subscription) =
+            (claim.name.clone(), self.service.subscribe(&"guest".into()));
+        subscription.claim_nick(claim, true).await.ok()?;
+        let since = if self.client.one_in(4) { ResumeFrom::Recent } else { ResumeFrom::Now };
+        if subscription.join_room(&room, since, None, true, |epoch| epoch.to_string()).await.is_ok()
+        {
+            self.read_room(&mut subscription, room, user).await;
+        }
+        if self.client.one_in(4) {
+            let _ = subscription.claim_nick(self.new_claim(), true).await;
+        }
+        subscription.disconnect(Disconnect::Closed).await;
+        Some(())
+    }
+
+    async fn read_room(
+        &self,
+        subscription: &mut Subscription,
+        room: Bytes,
+        user: Bytes,
+    ) -> Option<()> {
+        let (client, last) = (&self.client, subscription.cursors[&room].next - 1);
         let position = self.all.readers.add(client, Position { user, room: room.clone(), last });
         let mut reader = Reader { client, subscription, position };
         reader.read_missed(&room).await?;
@@ -200,7 +243,7 @@ impl AtNode {
 /// A connection that handles events as those of WebSocket and IRC do. It ends when it may not read its room.
 struct Reader<'a> {
     client: &'a Client,
-    subscription: Subscription,
+    subscription: &'a mut Subscription,
     position: Connection<'a, Position>,
 }
 

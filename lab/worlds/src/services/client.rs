@@ -10,6 +10,7 @@ use std::{
 
 use kernel::{PeerId, Rng};
 use service::{BARRIER_TIMEOUT, LocalNode};
+use sim::Counters;
 use tokio::sync::watch;
 
 use super::{
@@ -34,14 +35,21 @@ pub(super) struct SharedState {
     /// As in [`super::IdleCluster`].
     pub(super) is_undisturbed: bool,
     pub(super) counters: BTreeMap<&'static str, u64>,
+    /// How the requests of all processes have ended.
+    pub(super) operations: Counters,
     last_number: u64,
     rng: Rng,
 }
 
 impl Shared {
     pub(super) fn new(rng: Rng, think_ns: u64) -> Self {
-        let state =
-            SharedState { is_undisturbed: false, counters: BTreeMap::new(), last_number: 0, rng };
+        let state = SharedState {
+            is_undisturbed: false,
+            counters: BTreeMap::new(),
+            operations: Counters::default(),
+            last_number: 0,
+            rng,
+        };
         Self {
             is_busy: watch::Sender::new(true),
             is_stable: watch::Sender::new(false),

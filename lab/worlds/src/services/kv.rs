@@ -1,10 +1,12 @@
 //! Clients of the key/value store's service. They write and compact, and watch from the past or from now on.
 
-use std::{collections::BTreeMap, sync::Arc};
+use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
 use kernel::{Bytes, FatalError, ReadView, Wire};
 use kv::{Command, Expect, KeyRange, WatchFilter, events::revision};
-use kv_service::{StreamEnd, WatchClient, WatchHub, WatchResponse, WatchSpec, WatchStream};
+use kv_service::{
+    LongPoll, PollStep, StreamEnd, WatchClient, WatchHub, WatchResponse, WatchSpec, WatchStream,
+};
 use raft::Request;
 
 use super::{
@@ -32,6 +34,7 @@ impl ServiceClients for Clients {
         let hub = WatchHub::start(client.node.clone(), 0);
         let at_node = Arc::new(AtNode { client: client.clone(), hub, all: self });
         client.repeat(&at_node, AtNode::write);
+        client.repeat(&at_node, AtNode::poll);
         (0..=client.below(2)).for_each(|_| client.repeat(&at_node, AtNode::watch));
     }
 
@@ -64,6 +67,36 @@ impl AtNode {
             .await
             .ok()
             .map(drop)
+    }
+
+    /// Sends long polls, each after the revision of the last response.
+    async fn poll(self: Arc<Self>) -> Option<()> {
+        let (client, node) = (&self.client, &self.client.node);
+        let mut next = self.recent_revision().await?;
+        while !client.one_in(8) {
+            let _waiting = self.all.streams.add(client, [(0, next)].into());
+            let deadline = node.now() + Duration::from_secs(client.below(30));
+            let mut poll =
+                LongPoll { filter: watch_all(0, next).filter, through: next - 1, deadline };
+            let mut view = node.local_view().await.ok()?;
+            let events = loop {
+                // A front checks permissions between two steps.
+                client.read_slowly().await;
+                match poll.step(node, view).await.ok()? {
+                    PollStep::Changes(events) => break events,
+                    PollStep::Compacted(_) => return None,
+                    PollStep::Continue(later) => view = later,
+                }
+            };
+            client.record("long_polls", format_args!("polls through revision {}", poll.through));
+            let revisions = events.iter().map(|event| event.item.mod_revision);
+            client.require(
+                revisions.eq(next..=poll.through),
+                "a long poll skips or repeats a revision",
+            );
+            next = poll.through + 1;
+        }
+        Some(())
     }
 
     async fn watch(self: Arc<Self>) -> Option<()> {

@@ -24,7 +24,7 @@ use std::{
 };
 
 use kernel::{FatalError, NodeId, PeerId, ReadView, Rng};
-use sim::{Finding, Settings, Tally, World};
+use sim::{Counters, Finding, Settings, Tally, World};
 
 use crate::{RaftCluster, System, SystemKind};
 use client::{Client, Shared};
@@ -77,7 +77,7 @@ impl Services {
             SystemKind::Kv => Arc::new(kv::Clients::default()),
             SystemKind::Queue => Arc::new(queue::Clients::default()),
             SystemKind::Store => Arc::new(store::Clients::default()),
-            SystemKind::Chat => Arc::new(chat::Clients::default()),
+            SystemKind::Chat => Arc::new(chat::Clients::new(settings.seed)),
             SystemKind::Market | SystemKind::Dht | SystemKind::Dynamo => return None,
         };
         let mut rng = Rng::new(settings.seed ^ 0x7365_7276_6963_6573);
@@ -91,9 +91,14 @@ impl Services {
         })
     }
 
-    /// What the clients did how often.
-    pub(crate) fn tally(&self) -> Tally {
-        lock(&self.shared.state).counters.clone().into_iter().collect()
+    /// The world's counters with the requests of the services as operations, and what the clients did how often.
+    pub(crate) fn counters(&self, of_world: Counters) -> (Counters, Tally) {
+        let state = lock(&self.shared.state);
+        let Counters { reads, writes, refused, unknown, .. } = state.operations;
+        (
+            Counters { reads, writes, refused, unknown, ..of_world },
+            state.counters.clone().into_iter().collect(),
+        )
     }
 
     /// Runs the world to its end, or to the first finding.

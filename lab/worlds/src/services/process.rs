@@ -95,6 +95,7 @@ impl Process {
             }
             for (id, result) in world.take_external_results(node) {
                 let sender = self.in_flight.remove(&id).expect("a request ends once");
+                self.count_operation(&result);
                 self.respond(sender, result);
             }
             if let Ok(effect) = self.effects.try_recv() {
@@ -147,6 +148,16 @@ impl Process {
             TaskEffect::Violation(what) => return Err(Finding::Safety(format!("at {me}, {what}"))),
         }
         Ok(())
+    }
+
+    fn count_operation(&self, result: &ExternalResult) {
+        let operations = &mut lock(&self.shared.state).operations;
+        match result {
+            ExternalResult::View(_) => operations.reads += 1,
+            ExternalResult::Response(_) => operations.writes += 1,
+            ExternalResult::Failed(RequestError::Unknown) => operations.unknown += 1,
+            ExternalResult::Failed(_) => operations.refused += 1,
+        }
     }
 
     fn is_overloaded(&mut self) -> bool {

@@ -1,7 +1,6 @@
 //! [`ChatSession`]: a connected client, whatever protocol it speaks. It has a nickname, the rooms that it has joined,
 //! and a read cursor in each of them.
 
-mod entering;
 mod messages;
 mod profile;
 
@@ -9,12 +8,12 @@ use std::{collections::BTreeSet, sync::Arc};
 
 use bytes::Bytes;
 use chat::{
-    ClaimNick, Command, Failure, Flag, MODES_SINCE, Page, PresenceStatus, Query, Response,
-    RoomChange, RoomDetails, channel,
-    names::{LOBBY, casefold, direct_room, direct_room_users},
+    ClaimNick, Command, Failure, Flag, MODES_SINCE, Page, Query, Response, RoomChange, RoomDetails,
+    channel,
+    names::{casefold, direct_room},
     query::HistoryRange,
 };
-use chat_service::{COMMAND_TIMEOUT, Disconnect, Subscription};
+use chat_service::{COMMAND_TIMEOUT, JoinedRoom, ResumeFrom, Subscription};
 use front::{
     ClientInfo, Front,
     access::{Login, Token, TokenOwner, hash_password, random_key},
@@ -30,8 +29,9 @@ use xxhash_rust::xxh3::xxh3_128;
 pub use messages::earlier_version;
 
 use crate::chat::{
-    errors::{failure_error, into_result, storage_error, unexpected_response},
+    errors::{chat_error, failure_error, into_result, storage_error, unexpected_response},
     handle::{ChatHandle, run_query},
+    names::epoch_id,
     secret_rooms,
     system::Chat,
 };
@@ -56,36 +56,6 @@ pub struct NickRequest {
     pub hold_ms: u64,
 }
 
-/// Where a client that joins a room begins to read it.
-#[derive(Debug)]
-pub enum ResumeFrom {
-    /// At the most recent messages.
-    Recent,
-    /// After a message that the client knows.
-    Message {
-        /// The epoch of the room to which the number belongs; the present one if it is missing.
-        epoch: Option<String>,
-        /// The message's number.
-        number: u64,
-        /// The message's time, in milliseconds since 1970, if the client has it.
-        time_ms: Option<u64>,
-    },
-    /// After the last message that the user has read; at the end if that is unknown.
-    LastRead,
-    /// At the end: only new messages.
-    Now,
-}
-
-/// A room that was joined.
-#[derive(Debug)]
-pub struct JoinedRoom {
-    /// The room's data.
-    pub details: RoomDetails,
-    /// False if messages are missing between those that the client knows and those that follow, or if it did not say
-    /// what it knows.
-    pub is_complete: bool,
-}
-
 /// A connected client.
 #[derive(Debug)]
 pub struct ChatSession {
@@ -99,20 +69,12 @@ pub struct ChatSession {
     pub subscription: Subscription,
     /// The nickname, in the client's spelling.
     pub user: Bytes,
-    /// True if the nickname has a password and the client has proven it.
-    pub has_password: bool,
     /// True if the password was entered on this connection. A token is not enough to set another password, because it
     /// may be stolen.
     has_entered_password: bool,
-    /// Online or away.
-    pub status: PresenceStatus,
-    /// The hash of the password that the client has proven; empty if the nickname has none.
-    password_hash: Bytes,
     client_id: ClientId,
     /// The owner of this connection's serials. No other connection uses them.
     connection_id: ClientId,
-    /// False until the cluster has recorded that the nickname belongs to this client.
-    is_nick_claimed: bool,
     serial: u64,
     /// The rooms from which the client was removed. It must join them again before it can write there.
     removed_from: BTreeSet<Bytes>,
@@ -133,13 +95,9 @@ impl ChatSession {
             client_info: Arc::clone(client_info),
             subscription,
             user,
-            has_password: false,
             has_entered_password: false,
-            status: PresenceStatus::Online,
-            password_hash: Bytes::new(),
             client_id: random_client_id(),
             connection_id: random_client_id(),
-            is_nick_claimed: false,
             serial: 0,
             removed_from: BTreeSet::new(),
             next_message_at: Instant::now(),
@@ -178,58 +136,19 @@ impl ChatSession {
         if casefold(&name) != casefold(&self.user) {
             self.check_confusable(&name, Some(client)).await?;
         }
-        // The client may change the case of its nickname while it uses it.
-        let is_own_nick = self.is_nick_claimed && casefold(&name) == casefold(&self.user);
         let claim = ClaimNick {
             name: name.clone(),
             client,
-            password_hash: password_hash.clone(),
-            allow_multiple: allow_multiple || is_own_nick,
+            password_hash,
+            allow_multiple,
             reserve_ms,
             address: self.client_info.address.filter(|_| self.has_edits()),
         };
-        let has_password = match self.service.execute(&Command::ClaimNick(claim), None).await? {
-            Response::Claimed { has_password } => has_password,
-            response => return Err(unexpected_response(&response)),
-        };
-        let previous_nick = std::mem::replace(&mut self.user, name);
-        self.password_hash = if has_password { password_hash } else { Bytes::new() };
-        self.subscription.set_user(&self.user, &self.password_hash);
-        let mut inaccessible = Vec::new();
-        if casefold(&previous_nick) != casefold(&self.user) {
-            // Direct messages to the former nickname are not for the new one.
-            self.subscription.cursors.retain(|room, _| direct_room_users(room).is_none());
-            inaccessible = self.inaccessible_rooms().await;
-        }
-        if self.is_nick_claimed
-            && previous_nick != self.user
-            && self.front.written_format() >= MODES_SINCE
-        {
-            let rooms = self.visible_rooms().into_iter();
-            for room in rooms.filter(|room| !inaccessible.contains(room)) {
-                self.service.rename(&room, &previous_nick, &self.user);
-            }
-        }
-        // The new nickname appears before the former one disappears.
-        for room in self.visible_rooms() {
-            if !inaccessible.contains(&room) {
-                self.service.add_presence(&room, &self.user, self.status);
-            }
-            if self.is_nick_claimed {
-                self.service.remove_presence(
-                    &room,
-                    &previous_nick,
-                    self.status,
-                    Disconnect::Closed,
-                );
-            }
-        }
-        for room in &inaccessible {
-            self.subscription.cursors.remove(room);
-            self.subscription.remove_room(room);
-        }
-        (self.client_id, self.has_password, self.is_nick_claimed) = (client, has_password, true);
-        self.has_entered_password = has_password && enters_password;
+        let has_modes = self.front.written_format() >= MODES_SINCE;
+        let inaccessible =
+            self.subscription.claim_nick(claim, has_modes).await.map_err(chat_error)?;
+        (self.user, self.client_id) = (name, client);
+        self.has_entered_password = self.subscription.has_password() && enters_password;
         Ok(inaccessible)
     }
 
@@ -258,37 +177,6 @@ impl ChatSession {
             links.iter().any(|it| it.node == *node && it.state == LinkState::Connected)
         };
         Ok(!nodes.is_empty() && !nodes.iter().any(may_be_connected))
-    }
-
-    /// The joined rooms that the client could not enter any more. A guest keeps what they may do there, but not a user
-    /// who gives up a nickname with a password.
-    async fn inaccessible_rooms(&self) -> Vec<Bytes> {
-        let keeps_rights = !self.has_password && self.front.written_format() >= MODES_SINCE;
-        let mut inaccessible = Vec::new();
-        for room in self.subscription.cursors.keys() {
-            // The local view is fresh enough: this node has already applied the claim of the nickname.
-            let details = self.local_room_details(room).await;
-            let is_lost = details.is_err_and(|error| match error.code() {
-                "banned" => true,
-                "private" | "key" => !keeps_rights,
-                _ => false,
-            });
-            if is_lost {
-                inaccessible.push(room.clone());
-            }
-        }
-        inaccessible
-    }
-
-    /// The rooms in which others see the client's presence. Direct conversations are not among them.
-    fn visible_rooms(&self) -> Vec<Bytes> {
-        let channels = self
-            .subscription
-            .cursors
-            .keys()
-            .filter(|room| direct_room_users(room).is_none())
-            .cloned();
-        [LOBBY].into_iter().chain(channels).collect()
     }
 
     /// Returns the hash of the nickname's password if the client has proven it by the password or by a token; otherwise
@@ -362,12 +250,12 @@ impl ChatSession {
     /// no longer belongs to it.
     pub async fn register(&mut self, password: String) -> Result<(), ApiError> {
         self.ensure_nick_claimed().await?;
-        if self.has_password && !self.has_entered_password {
+        if self.subscription.has_password() && !self.has_entered_password {
             return Err(ApiError::unauthorized(
                 "A token is not enough to set another password. Log in with the password first.",
             ));
         }
-        if !self.has_password {
+        if !self.subscription.has_password() {
             self.check_confusable(&self.user, None).await?;
         }
         if password.len() < 4 {
@@ -382,7 +270,9 @@ impl ChatSession {
         })?;
         let previous_hash =
             match self.service.query(&Query::NickOwner { name: self.user.clone() }).await? {
-                Response::NickOwner { password_hash, .. } if self.has_password => password_hash,
+                Response::NickOwner { password_hash, .. } if self.subscription.has_password() => {
+                    password_hash
+                }
                 _ => Bytes::new(),
             };
         let (name, client, secret) = (self.user.clone(), self.client_id, random_key());
@@ -394,8 +284,8 @@ impl ChatSession {
             secret,
         };
         self.service.execute(&command, None).await?;
-        (self.has_password, self.has_entered_password, self.password_hash) = (true, true, hash);
-        self.subscription.set_user(&self.user, &self.password_hash);
+        self.has_entered_password = true;
+        self.subscription.set_user(&self.user, &hash);
         Ok(())
     }
 
@@ -405,7 +295,9 @@ impl ChatSession {
     /// The message for the client, which must then be disconnected.
     pub async fn recheck_password(&self) -> Result<(), ApiError> {
         match self.service.query_local(&Query::NickOwner { name: self.user.clone() }).await? {
-            Response::NickOwner { password_hash, .. } if password_hash == self.password_hash => {
+            Response::NickOwner { password_hash, .. }
+                if password_hash == self.subscription.password_hash =>
+            {
                 Ok(())
             }
             _ => {
@@ -417,7 +309,7 @@ impl ChatSession {
 
     /// Records that the nickname, which the node assigned, belongs to this client.
     async fn ensure_nick_claimed(&mut self) -> Result<(), ApiError> {
-        if self.is_nick_claimed {
+        if self.subscription.is_nick_claimed {
             return Ok(());
         }
         let name = self.user.clone();
@@ -472,17 +364,42 @@ impl ChatSession {
         secret_rooms::check_outsider(&self.service.local_view().await?, room, &self.user)
     }
 
-    /// Leaves a room.
-    pub fn leave_room(&mut self, room: &Bytes) {
-        if self.subscription.cursors.remove(room).is_some() && direct_room_users(room).is_none() {
-            self.service.remove_presence(room, &self.user, self.status, Disconnect::Closed);
-        }
-        self.subscription.remove_room(room);
+    /// Joins a room, and creates it if it does not exist.
+    ///
+    /// # Errors
+    /// If the client may not enter it.
+    pub async fn join_room(
+        &mut self,
+        room: &Bytes,
+        since: ResumeFrom,
+    ) -> Result<JoinedRoom, ApiError> {
+        self.enter_room(room, since, None).await
+    }
+
+    /// Joins a room like [`Self::join_room`]. A client that gives a `key` becomes the operator of a room that has
+    /// nobody else. IRC clients always give one, which can be empty.
+    ///
+    /// # Errors
+    /// If the client may not enter it.
+    pub async fn enter_room(
+        &mut self,
+        room: &Bytes,
+        since: ResumeFrom,
+        key: Option<&str>,
+    ) -> Result<JoinedRoom, ApiError> {
+        self.ensure_nick_claimed().await?;
+        let (cluster, has_modes) = (self.front.cluster, self.front.written_format() >= MODES_SINCE);
+        let joining = self
+            .subscription
+            .join_room(room, since, key, has_modes, |epoch| epoch_id(cluster, epoch));
+        let joined = joining.await.map_err(chat_error)?;
+        self.removed_from.remove(room);
+        Ok(joined)
     }
 
     /// Leaves a room from which the client was removed.
     pub fn leave_as_removed(&mut self, room: &Bytes) {
-        self.leave_room(room);
+        self.subscription.leave_room(room);
         self.removed_from.insert(room.clone());
     }
 
@@ -532,28 +449,6 @@ impl ChatSession {
         match self.service.execute(&command, Some(session)).await? {
             Response::Done => Ok(()),
             response => Err(unexpected_response(&response)),
-        }
-    }
-
-    /// Sets the client's status to online or away.
-    pub fn set_status(&mut self, status: PresenceStatus) {
-        let previous = std::mem::replace(&mut self.status, status);
-        if previous != status && self.is_nick_claimed {
-            for room in self.visible_rooms() {
-                self.service.add_presence(&room, &self.user, status);
-                self.service.remove_presence(&room, &self.user, previous, Disconnect::Closed);
-            }
-        }
-    }
-
-    /// Ends the session, and with it the client's presence.
-    pub async fn disconnect(self, disconnect: Disconnect) {
-        let service = self.service.clone();
-        let _permit = service.admit().await;
-        if self.is_nick_claimed {
-            for room in self.visible_rooms() {
-                self.service.remove_presence(&room, &self.user, self.status, disconnect);
-            }
         }
     }
 }

@@ -43,7 +43,8 @@ impl ChatSession {
             return;
         }
         let reason = Bytes::copy_from_slice(reason.as_bytes());
-        let rooms = room.map_or_else(|| self.visible_rooms(), |room| vec![room.clone()]);
+        let rooms =
+            room.map_or_else(|| self.subscription.visible_rooms(), |room| vec![room.clone()]);
         rooms.iter().for_each(|room| self.service.give_reason(room, &self.user, reason.clone()));
     }
 
@@ -61,7 +62,7 @@ impl ChatSession {
 
     /// Notes what the user says about themselves.
     pub fn set_profile(&self, profile: Profile) {
-        if self.is_nick_claimed && self.front.written_format() >= MODES_SINCE {
+        if self.subscription.is_nick_claimed && self.front.written_format() >= MODES_SINCE {
             self.service.set_profile(&self.user, profile);
         }
     }

@@ -2,22 +2,17 @@
 
 use bytes::Bytes;
 use chat::{
-    Command, Failure, MODES_SINCE, Query, ReadCursor, Response, RoomDetails,
+    Command, Failure, Query, ReadCursor, Response, RoomDetails,
     channel::{self, Entrance},
     names::{direct_room_users, is_group_room},
     query::HistoryRange,
 };
-use front::error::ApiError;
+use service::RetryBudget;
 
-use super::{ChatSession, JoinedRoom, ResumeFrom};
-use crate::chat::{
-    errors::{failure_error, storage_error, unexpected_response},
-    handle::run_query,
-    names::epoch_id,
-};
+use crate::{ChatError, Disconnect, Subscription};
 
 /// The most rooms that a connection can join.
-const ROOMS_MAX: usize = 100;
+pub const ROOMS_MAX: usize = 100;
 
 /// How many earlier messages a client gets when it joins a room.
 const RECENT_MESSAGES: u64 = 50;
@@ -25,8 +20,40 @@ const RECENT_MESSAGES: u64 = 50;
 /// The most missed messages that a client gets when it reconnects.
 const MISSED_MESSAGES_MAX: u64 = 1000;
 
-impl ChatSession {
-    /// Joins a room, and creates it if it does not exist.
+/// Where a client that joins a room begins to read it.
+#[derive(Debug)]
+pub enum ResumeFrom {
+    /// At the most recent messages.
+    Recent,
+    /// After a message that the client knows.
+    Message {
+        /// The epoch of the room to which the number belongs; the present one if it is missing.
+        epoch: Option<String>,
+        /// The message's number.
+        number: u64,
+        /// The message's time, in milliseconds since 1970, if the client has it.
+        time_ms: Option<u64>,
+    },
+    /// After the last message that the user has read; at the end if that is unknown.
+    LastRead,
+    /// At the end: only new messages.
+    Now,
+}
+
+/// A room that was joined.
+#[derive(Debug)]
+pub struct JoinedRoom {
+    /// The room's data.
+    pub details: RoomDetails,
+    /// False if messages are missing between those that the client knows and those that follow, or if it did not say
+    /// what it knows.
+    pub is_complete: bool,
+}
+
+impl Subscription {
+    /// Joins a room, and creates it if it does not exist. A client that gives a `key` becomes the operator of a room
+    /// that has nobody else. `has_modes` is true once the cluster writes [`chat::MODES_SINCE`], and `epoch_id` names an
+    /// epoch as clients do.
     ///
     /// # Errors
     /// If the client may not enter it.
@@ -34,47 +61,41 @@ impl ChatSession {
         &mut self,
         room: &Bytes,
         since: ResumeFrom,
-    ) -> Result<JoinedRoom, ApiError> {
-        self.enter_room(room, since, None).await
-    }
-
-    /// Joins a room like [`Self::join_room`]. A client that gives a `key` becomes the operator of a room that has
-    /// nobody else. IRC clients always give one, which can be empty.
-    ///
-    /// # Errors
-    /// If the client may not enter it.
-    pub async fn enter_room(
-        &mut self,
-        room: &Bytes,
-        since: ResumeFrom,
         key: Option<&str>,
-    ) -> Result<JoinedRoom, ApiError> {
-        self.ensure_nick_claimed().await?;
-        let is_new = !self.subscription.cursors.contains_key(room);
-        if is_new && self.subscription.cursors.len() >= ROOMS_MAX {
-            let message = format!("You are in {ROOMS_MAX} rooms already. Leave one of them first.");
-            return Err(ApiError::bad_request("too_many", message));
+        has_modes: bool,
+        epoch_id: impl Fn(u64) -> String,
+    ) -> Result<JoinedRoom, ChatError> {
+        let is_new = !self.cursors.contains_key(room);
+        if is_new && self.cursors.len() >= ROOMS_MAX {
+            return Err(ChatError::TooManyRooms);
         }
         // Subscribe first, then read: messages that are posted from now on arrive as events, and earlier ones are read.
-        self.subscription.add_room(room);
-        let opened = self.open_room(room, key).await;
+        self.add_room(room);
+        let opened = self.open_room(room, key.filter(|_| has_modes)).await;
         let details = opened.inspect_err(|_| {
             if is_new {
-                self.subscription.remove_room(room);
+                self.remove_room(room);
             }
         })?;
-        let read_position = self.read_position(&details).await?;
+        let read_position = self.read_position(&details, has_modes).await?;
         let (cursor, is_complete) = if self.is_foreign_message(room, &since).await {
-            (self.start_cursor(&details, ResumeFrom::Recent, None).0, false)
+            (Self::start_cursor(&details, ResumeFrom::Recent, None, epoch_id).0, false)
         } else {
-            self.start_cursor(&details, since, read_position)
+            Self::start_cursor(&details, since, read_position, epoch_id)
         };
         if is_new && direct_room_users(room).is_none() {
             self.service.add_presence(room, &self.user, self.status);
         }
-        self.subscription.cursors.insert(room.clone(), cursor);
-        self.removed_from.remove(room);
+        self.cursors.insert(room.clone(), cursor);
         Ok(JoinedRoom { details, is_complete })
+    }
+
+    /// Leaves a room.
+    pub fn leave_room(&mut self, room: &Bytes) {
+        if self.cursors.remove(room).is_some() && direct_room_users(room).is_none() {
+            self.service.remove_presence(room, &self.user, self.status, Disconnect::Closed);
+        }
+        self.remove_room(room);
     }
 
     /// True if the room's message with the client's number has another time than the one that the client knows. A
@@ -86,7 +107,7 @@ impl ChatSession {
         let range = HistoryRange::After(number.saturating_sub(1));
         let query = Query::History { room: room.clone(), user: self.user.clone(), range, limit: 1 };
         // A direct conversation may not exist yet. Other errors recur when the messages are read.
-        let Ok(Response::Page(page)) = self.service.query_local(&query).await else {
+        let Ok(Response::Page(page)) = self.service.read_local(&query).await else {
             return false;
         };
         page.messages
@@ -96,14 +117,17 @@ impl ChatSession {
 
     /// After which message the user has stopped reading a room. If that is not stored, it is from now on. Otherwise the
     /// user would miss what is said after they leave a quiet room.
-    async fn read_position(&self, details: &RoomDetails) -> Result<Option<u64>, ApiError> {
-        let is_stored = self.has_password && details.epoch > 0;
-        if !is_stored || self.front.written_format() < MODES_SINCE {
+    async fn read_position(
+        &self,
+        details: &RoomDetails,
+        has_modes: bool,
+    ) -> Result<Option<u64>, ChatError> {
+        let is_stored = self.has_password() && details.epoch > 0;
+        if !is_stored || !has_modes {
             return Ok((details.last_read > 0).then_some(details.last_read));
         }
-        let view = self.service.local_view().await?;
-        let position = channel::read_position(&view, details, &self.user);
-        let position = position.map_err(storage_error)?;
+        let view = self.service.node.local_view().await.map_err(ChatError::Read)?;
+        let position = channel::read_position(&view, details, &self.user)?;
         if position.is_none() {
             self.service.record_first_read(&details.room, &self.user, details.last);
         }
@@ -112,10 +136,10 @@ impl ChatSession {
 
     /// Returns where the client begins to read a room, and whether no message is missing before that.
     fn start_cursor(
-        &self,
         details: &RoomDetails,
         since: ResumeFrom,
         read_position: Option<u64>,
+        epoch_id: impl Fn(u64) -> String,
     ) -> (ReadCursor, bool) {
         let RoomDetails { epoch, first, last, .. } = *details;
         let last_read = read_position.unwrap_or(0);
@@ -126,8 +150,7 @@ impl ChatSession {
                 (last_messages(RECENT_MESSAGES), last <= RECENT_MESSAGES && first == 1)
             }
             ResumeFrom::Message { epoch: requested, number, .. } => {
-                let is_same_epoch = requested
-                    .is_none_or(|requested| requested == epoch_id(self.front.cluster, epoch));
+                let is_same_epoch = requested.is_none_or(|requested| requested == epoch_id(epoch));
                 // No room has the epoch 0.
                 let epoch_or_none = if is_same_epoch { epoch } else { 0 };
                 let (cursor, is_complete) =
@@ -151,28 +174,26 @@ impl ChatSession {
     }
 
     /// Reads the data of a room, and creates a public room that does not exist.
-    async fn open_room(&self, room: &Bytes, key: Option<&str>) -> Result<RoomDetails, ApiError> {
+    async fn open_room(&self, room: &Bytes, key: Option<&str>) -> Result<RoomDetails, ChatError> {
         let (room, user) = (room.clone(), self.user.clone());
-        let view = self.service.current_view().await?;
+        let view = self.service.node.read_view(RetryBudget::LEADERSHIP_CHANGE).await;
+        let view = view.map_err(ChatError::Read)?;
         let is_group = is_group_room(&room);
-        let can_ask = is_group && key.is_some() && self.front.written_format() >= MODES_SINCE;
-        match run_query(&view, &Query::Room { room: room.clone(), user: user.clone() }) {
-            Ok(Response::Room(details)) if is_group => {
-                let entrance = channel::entrance(&view, &details, &user);
-                match entrance.map_err(storage_error)? {
-                    Entrance::Full => return Err(failure_error(Failure::RoomFull)),
-                    Entrance::Abandoned if can_ask => {}
-                    Entrance::Abandoned | Entrance::Open => return Ok(*details),
-                }
-            }
-            Ok(Response::Room(details)) => return Ok(*details),
-            Ok(Response::Missing) if is_group => {}
-            Ok(Response::Missing) if direct_room_users(&room).is_some() => {
+        let can_ask = is_group && key.is_some();
+        match (Query::Room { room: room.clone(), user: user.clone() }).respond(&view)? {
+            Response::Room(details) if is_group => match channel::entrance(&view, &details, &user)?
+            {
+                Entrance::Full => return Err(Response::Failed(Failure::RoomFull).into()),
+                Entrance::Abandoned if can_ask => {}
+                Entrance::Abandoned | Entrance::Open => return Ok(*details),
+            },
+            Response::Room(details) => return Ok(*details),
+            Response::Missing if is_group => {}
+            Response::Missing if direct_room_users(&room).is_some() => {
                 return Ok(empty_direct_room(room));
             }
-            Ok(response) => return Err(unexpected_response(&response)),
-            Err(error) if can_ask && error.code() == "key" => {}
-            Err(error) => return Err(error),
+            Response::Failed(Failure::Key) if can_ask => {}
+            response => return Err(response.into()),
         }
         let command = match key.filter(|_| can_ask) {
             Some(key) => {
@@ -181,9 +202,9 @@ impl ChatSession {
             }
             None => Command::OpenRoom { room, user },
         };
-        match self.service.execute(&command, None).await? {
+        match self.service.check_and_write(&command, None).await? {
             Response::Room(details) => Ok(*details),
-            response => Err(unexpected_response(&response)),
+            response => Err(response.into()),
         }
     }
 }
