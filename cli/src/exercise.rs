@@ -119,7 +119,7 @@ fn list(language: Language, wants_json: bool) {
             let solved = progress.is_solved(name);
             json!({ "name": name, "chapter": chapter, "kind": kind, "title": title, "solved": solved })
         };
-        return print_json(&all.into_iter().map(to_json).collect());
+        return print_json(&all.into_iter().map(to_json).collect::<Vec<_>>());
     }
     let head = [["name", "nom"], ["kind", "type"], ["solved", "réussi"], ["title", "titre"]];
     let mut table = Table::new(&head.map(|name| language.choose(name)));

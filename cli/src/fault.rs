@@ -2,6 +2,7 @@
 
 use std::{io, path::PathBuf, time::Duration};
 
+use api::controls::{ControlledCluster, CutLink};
 use clap::{Args, Subcommand};
 use client::{ConnectOptions, Connection, Request, Response};
 use command::{
@@ -153,7 +154,8 @@ pub(crate) async fn run(command: &FaultCommand) -> CommandResult {
     if target.json {
         print_json(&state);
     } else {
-        println!("{}", escape_line(state["done"].as_str().unwrap_or("Done.")));
+        let ControlledCluster { done, .. } = api::read(&state);
+        println!("{}", escape_line(done.as_deref().unwrap_or("Done.")));
     }
     Ok(Exit::Success)
 }
@@ -164,16 +166,14 @@ async fn list(target: &Target) -> CommandResult {
         print_json(&state);
         return Ok(Exit::Success);
     }
-    let text = |value: &Value| value.as_str().unwrap_or("-").to_owned();
-    let each = |list: &Value| list.as_array().cloned().unwrap_or_default();
+    let state: ControlledCluster = api::read(&state);
     let mut table = Table::new(&["node", "state", "role", "address"]);
-    for node in each(&state["nodes"]) {
-        let columns = ["name", "state", "role", "address"];
-        table.add_row(columns.iter().map(|column| text(&node[column])).collect());
+    for node in state.nodes {
+        let role = node.role.unwrap_or_else(|| "-".to_owned());
+        table.add_row(vec![node.name, node.state, role, node.address]);
     }
     table.print();
-    for link in each(&state["cutLinks"]) {
-        let (from, to) = (text(&link["from"]), text(&link["to"]));
+    for CutLink { from, to } in state.cut_links {
         println!("{}", escape_line(&format!("Cut: {from} → {to}")));
     }
     Ok(Exit::Success)

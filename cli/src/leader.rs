@@ -1,5 +1,6 @@
 //! `archipel leader`: transfers leadership.
 
+use api::node::{NewLeader, Transfer};
 use clap::{Args, Subcommand};
 use client::Request;
 use command::{
@@ -7,7 +8,6 @@ use command::{
     exit::{CommandResult, Exit},
     table::{escape_line, print_json},
 };
-use serde_json::json;
 
 /// Transfer leadership to another node.
 #[derive(Debug, Subcommand)]
@@ -32,14 +32,14 @@ pub(crate) struct TransferOptions {
 /// Runs `archipel leader`.
 pub(crate) async fn run(command: &LeaderCommand) -> CommandResult {
     let LeaderCommand::Transfer(options) = command;
-    let body = json!({ "to": options.to }).to_string();
+    let body = api::to_json(&Transfer { to: options.to.clone() });
     let request = Request::post("/leader/transfer", &body);
     let reply = options.cluster.cluster()?.send(&request).await?.error_for_status()?;
     if options.cluster.json {
         print_json(&reply.body);
     } else {
-        let leader = reply.body["leader"].as_str().unwrap_or("another node");
-        println!("{} leads now, in term {}.", escape_line(leader), reply.body["term"]);
+        let NewLeader { leader, term } = api::read(&reply.body);
+        println!("{} leads now, in term {term}.", escape_line(&leader));
     }
     Ok(Exit::Success)
 }

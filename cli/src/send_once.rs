@@ -13,7 +13,7 @@ pub(crate) async fn send(cluster: &Cluster, request: &Request<'_>) -> CommandRes
     for address in cluster.addresses() {
         match cluster.send_to(address, request, cluster.timeout()).await {
             // A node that stops or has left has done nothing, so the next one can be asked.
-            Ok(reply) if reply.body["code"] == "stopping" => {
+            Ok(reply) if reply.code() == "stopping" => {
                 reasons.push(format!("{address}: {}", escape_line(reply.error())));
             }
             Ok(reply) => return Ok(reply),

@@ -6,16 +6,17 @@ use std::{
     time::Duration,
 };
 
+use api::node::Ready;
 use clap::Args;
 use client::{Cluster, Reply, Request};
 use command::{
     cluster::ClusterOptions,
     exit::{CommandError, CommandResult, Exit},
     live_lines::LiveLines,
-    status::{name, request_all, role},
+    status::{request_all, role},
     table::{Table, escape_line, print_json, terminal_width},
 };
-use front::doctor::LEADERLESS_ROLE;
+use front::doctor::{LEADERLESS_ROLE, NodeReport};
 use serde_json::{Value, json};
 use tokio::time::interval;
 
@@ -97,25 +98,25 @@ async fn watch(cluster: &Cluster, json: bool) -> CommandResult {
 }
 
 /// Why there is no leader, as far as the nodes show it, and what to do.
-fn why_no_leader(nodes: &[(String, Value)]) -> &'static str {
-    match nodes.iter().find(|(_, status)| !status.is_null()) {
+fn why_no_leader(nodes: &[NodeReport]) -> &'static str {
+    match nodes.iter().find(|node| node.responded()) {
         None => NO_RESPONSE,
-        Some((_, status)) if status["system"] == "dynamo" => NO_REPLICA,
+        Some(node) if node.status.system == "dynamo" => NO_REPLICA,
         Some(_) => NO_LEADER,
     }
 }
 
 /// True if there is a leader, or a node of a system that has none.
-fn is_serving(nodes: &[(String, Value)]) -> bool {
-    nodes.iter().any(|(_, status)| status["role"] == "leader" || status["role"] == LEADERLESS_ROLE)
+fn is_serving(nodes: &[NodeReport]) -> bool {
+    nodes.iter().any(|node| matches!(&*node.status.role, "leader" | LEADERLESS_ROLE))
 }
 
-fn show(nodes: Vec<(String, Value)>, json: bool) -> CommandResult {
+fn show(nodes: Vec<NodeReport>, json: bool) -> CommandResult {
     let is_serving = is_serving(&nodes);
     if json {
         let nodes: Vec<Value> = nodes
             .into_iter()
-            .map(|(address, status)| json!({ "address": address, "status": status }))
+            .map(|node| json!({ "address": node.address, "status": node.json }))
             .collect();
         print_json(&json!({ "nodes": nodes }));
     } else {
@@ -157,7 +158,7 @@ async fn ready(cluster: &Cluster, json: bool) -> CommandResult {
     if json {
         print_json(&reply.body);
     } else {
-        match reply.body["leader"].as_str() {
+        match &api::read::<Ready>(&reply.body).leader {
             Some(leader) => {
                 println!("{address} is ready; the leader is {}.", escape_line(leader));
             }
@@ -167,17 +168,14 @@ async fn ready(cluster: &Cluster, json: bool) -> CommandResult {
     Ok(Exit::Success)
 }
 
-fn table(nodes: &[(String, Value)]) -> Table {
+fn table(nodes: &[NodeReport]) -> Table {
     let mut table =
         Table::new(&["node", "role", "term", "commit", "applied", "log", "address", "process"]);
-    let number = |value: &Value| if value.is_null() { "-".to_owned() } else { value.to_string() };
     // The others know the name of a node that does not respond.
-    let members = nodes.iter().flat_map(|(_, status)| status["members"].as_array()).flatten();
-    let names: BTreeMap<&str, &str> = members
-        .filter_map(|member| Some((member["clientAddress"].as_str()?, member["name"].as_str()?)))
-        .collect();
-    for (address, status) in nodes {
-        if status.is_null() {
+    let members = nodes.iter().flat_map(NodeReport::members);
+    let names = BTreeMap::from_iter(members.map(|member| (&*member.client_address, &*member.name)));
+    for NodeReport { address, json, status, .. } in nodes {
+        if json.is_null() {
             let mut row = vec!["-".to_owned(); 8];
             row[0] = (*names.get(&**address).unwrap_or(&"-")).to_owned();
             row[1] = "no response".to_owned();
@@ -185,15 +183,17 @@ fn table(nodes: &[(String, Value)]) -> Table {
             table.add_row(row);
             continue;
         }
+        let has_log = node::system::by_name(&status.system).ok().is_none_or(|it| it.has_leader());
+        let number = |number: u64| if has_log { number.to_string() } else { "-".to_owned() };
         table.add_row(vec![
-            name(status).to_owned(),
+            status.node.name.clone(),
             role(status),
-            number(&status["term"]),
-            number(&status["commit"]),
-            number(&status["applied"]),
-            number(&status["log"]["last"]),
+            number(status.term),
+            number(status.commit),
+            number(status.applied),
+            number(status.log.last),
             address.clone(),
-            status["node"]["processId"].to_string(),
+            status.node.process_id.to_string(),
         ]);
     }
     table

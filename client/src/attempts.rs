@@ -193,7 +193,7 @@ impl<'a> Attempts<'a> {
         let address = &self.cluster.addresses()[node];
         let failure = match response {
             // The cluster has executed the request, and the response is on its way from another node.
-            Ok((reply, _)) if reply.body["code"] == FORGOTTEN && !self.running.is_empty() => {
+            Ok((reply, _)) if reply.code() == FORGOTTEN && !self.running.is_empty() => {
                 self.may_have_happened = true;
                 Failure::Refused(format!("{address} responded: {}", reply.error()))
             }

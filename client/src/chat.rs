@@ -2,6 +2,7 @@
 
 use std::{collections::VecDeque, time::Duration};
 
+use api::chat::{Ack, Frame, FrameError, Left, Messages, RoomMessage, RoomState};
 use futures_util::{SinkExt, StreamExt};
 use serde_json::{Value, json};
 use tokio::time::{Instant, sleep, timeout, timeout_at};
@@ -61,10 +62,10 @@ pub struct Chat {
     /// The index of the node in the list of addresses.
     node_index: usize,
     /// The epoch of the room that `last_sequence` belongs to.
-    epoch: Value,
+    epoch: Option<String>,
     last_sequence: Option<u64>,
     /// The time of that message. It tells the room from one of a new cluster that has the same epoch.
-    last_timestamp: Value,
+    last_timestamp: u64,
     serial: u64,
     received: VecDeque<ChatLine>,
     has_gap: bool,
@@ -113,9 +114,9 @@ impl Chat {
             client_id: format!("{:016x}{:016x}", random_u64(), random_u64()),
             socket: None,
             node_index: 0,
-            epoch: Value::Null,
+            epoch: None,
             last_sequence: None,
-            last_timestamp: Value::Null,
+            last_timestamp: 0,
             serial: 0,
             received: VecDeque::new(),
             has_gap: false,
@@ -217,58 +218,58 @@ impl Chat {
         self.node_index += 1;
     }
 
-    fn handle_frame(&mut self, message: &Value) -> Result<Option<SendResult>, Error> {
-        let data = &message["data"];
-        match message["type"].as_str().unwrap_or_default() {
-            "message" => self.add_line(data),
-            "history" => {
-                for line in data["messages"].as_array().into_iter().flatten() {
-                    self.add_line(line);
+    fn handle_frame(
+        &mut self,
+        Frame { r#type, data }: &Frame<Value>,
+    ) -> Result<Option<SendResult>, Error> {
+        match r#type.as_str() {
+            "message" => self.add_line(api::read(data)),
+            "history" => api::read::<Messages>(data)
+                .messages
+                .into_iter()
+                .for_each(|line| self.add_line(line)),
+            "ack" => {
+                let Ack { serial, sequence, .. } = api::read(data);
+                return Ok((serial == Some(self.serial)).then_some(SendResult::Accepted(sequence)));
+            }
+            "error" => {
+                let error: FrameError = api::read(data);
+                if error.serial == Some(self.serial.into()) {
+                    return check_transient(&error).map(|()| Some(SendResult::Retry));
                 }
             }
-            "ack" if data["serial"] == self.serial => {
-                return Ok(data["sequence"].as_u64().map(SendResult::Accepted));
-            }
-            "error" if data["serial"] == self.serial => {
-                let is_transient =
-                    data["code"].as_str().is_some_and(|code| TRANSIENT_ERRORS.contains(&code));
-                return if is_transient {
-                    Ok(Some(SendResult::Retry))
-                } else {
-                    Err(to_error(data))
-                };
-            }
-            "left" if data["room"] == self.room => {
-                let reason = data["reason"].as_str().unwrap_or("left");
-                let message = format!("You are no longer in {}: {reason}.", self.room);
-                return Err(Error::Refused { status: 403, code: reason.to_owned(), message });
+            "left" => {
+                let Left { room, reason } = api::read(data);
+                if room == self.room {
+                    let code = reason.unwrap_or_else(|| "left".to_owned());
+                    let message = format!("You are no longer in {room}: {code}.");
+                    return Err(Error::Refused { status: 403, code, message });
+                }
             }
             _ => {}
         }
         Ok(None)
     }
 
-    fn add_line(&mut self, line: &Value) {
-        let text = |name: &str| line[name].as_str().unwrap_or_default().to_owned();
-        let sequence = line["sequence"].as_u64().unwrap_or_default();
-        if !text("room").eq_ignore_ascii_case(&self.room) {
+    fn add_line(&mut self, line: RoomMessage) {
+        let sequence = line.sequence;
+        if !line.room.eq_ignore_ascii_case(&self.room) {
             return;
         }
         // The id of a message begins with the room's epoch. A room that was created again numbers its messages from 1.
-        if let Some((epoch, _)) = line["id"].as_str().and_then(|id| id.split_once('-'))
-            && self.epoch != epoch
+        if let Some((epoch, _)) = line.id.split_once('-')
+            && self.epoch.as_deref() != Some(epoch)
         {
-            (self.epoch, self.last_sequence) = (epoch.into(), None);
+            (self.epoch, self.last_sequence) = (Some(epoch.into()), None);
         }
         if self.last_sequence.is_none_or(|last| sequence > last) {
-            (self.last_sequence, self.last_timestamp) = (Some(sequence), line["timestamp"].clone());
-            let kind = line["kind"].as_str().unwrap_or("message").to_owned();
+            (self.last_sequence, self.last_timestamp) = (Some(sequence), line.timestamp);
             self.received.push_back(ChatLine {
                 sequence,
-                user: text("user"),
-                content: text("content"),
-                kind,
-                time_ms: line["timestamp"].as_u64().unwrap_or_default(),
+                user: line.user,
+                content: line.content,
+                kind: line.kind.unwrap_or_else(|| "message".to_owned()),
+                time_ms: line.timestamp,
                 is_after_gap: std::mem::take(&mut self.has_gap),
             });
         }
@@ -346,34 +347,33 @@ impl Chat {
         let mut join = json!({ "type": "join", "room": self.room, "epoch": self.epoch });
         if let Some(last) = self.last_sequence {
             join["since"] = last.into();
-            join["sinceTimestamp"] = self.last_timestamp.clone();
+            join["sinceTimestamp"] = self.last_timestamp.into();
         }
         for message in [login, join] {
             let sent = socket.send(Message::text(message.to_string())).await;
             sent.map_err(|error| unavailable(error.to_string()))?;
         }
         while let Some(Ok(message)) = socket.next().await {
-            let message: Value = match message {
+            let frame: Frame<Value> = match message {
                 Message::Text(text) => serde_json::from_str(&text).unwrap_or_default(),
                 _ => continue,
             };
-            let data = &message["data"];
-            let is_transient =
-                data["code"].as_str().is_some_and(|code| TRANSIENT_ERRORS.contains(&code));
-            match message["type"].as_str().unwrap_or_default() {
+            match frame.r#type.as_str() {
                 "joined" => {
-                    self.has_gap |= self.last_sequence.is_some() && data["recovered"] == false;
-                    if self.epoch != data["epoch"] || data["recovered"] == false {
+                    let RoomState { epoch, recovered, .. } = api::read(&frame.data);
+                    self.has_gap |= self.last_sequence.is_some() && recovered == Some(false);
+                    if self.epoch.as_ref() != Some(&epoch) || recovered == Some(false) {
                         // All messages that follow are new. In another room of the same name, the numbers start again.
                         self.last_sequence = None;
                     }
-                    self.epoch = data["epoch"].clone();
+                    self.epoch = Some(epoch);
                     (self.socket, self.is_pinged) = (Some(socket), false);
                     return Ok(());
                 }
-                "error" if !is_transient => return Err(to_error(data)),
                 "error" => {
-                    let message = data["message"].as_str().unwrap_or_default();
+                    let error = api::read(&frame.data);
+                    check_transient(&error)?;
+                    let message = error.message;
                     return Err(Error::Unavailable(format!("{address} responded: {message}")));
                 }
                 "elsewhere" => break,
@@ -384,10 +384,12 @@ impl Chat {
     }
 }
 
-fn to_error(data: &Value) -> Error {
-    let text = |name: &str| data[name].as_str().unwrap_or_default();
-    let status = data["status"].as_u64().and_then(|status| status.try_into().ok());
-    Error::refused(status.unwrap_or(400), text("code"), text("message").to_owned())
+/// Returns an error unless another attempt may succeed.
+fn check_transient(error: &FrameError) -> Result<(), Error> {
+    if TRANSIENT_ERRORS.contains(&error.code.as_str()) {
+        return Ok(());
+    }
+    Err(Error::refused(error.status.max(400), &error.code, error.message.clone()))
 }
 
 #[cfg(test)]

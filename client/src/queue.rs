@@ -2,7 +2,9 @@
 
 use std::{collections::BTreeMap, time::Duration};
 
-use serde_json::{Value, json, value::RawValue};
+use api::queue::{Enqueued, ExtendLease, FailTask, ReleaseTask, Stats};
+use api::to_json;
+use serde_json::{Value, value::RawValue};
 use tokio::time::sleep;
 
 use crate::{
@@ -91,8 +93,8 @@ impl Queue {
     pub async fn put_once(&self, task: &NewTask) -> Result<PutOutcome, Error> {
         let body = task.to_json();
         let reply = self.cluster.send(&Request::post("/task", &body)).await?.error_for_status()?;
-        let id = reply.body["taskId"].as_str().unwrap_or_default().to_owned();
-        Ok(PutOutcome { id, is_new: reply.body["duplicate"] != true })
+        let Enqueued { task_id, duplicate, .. } = api::read(&reply.body);
+        Ok(PutOutcome { id: task_id, is_new: !duplicate })
     }
 
     /// Takes a task; returns `None` if none was ready in time.
@@ -158,8 +160,8 @@ impl Queue {
     /// # Errors
     /// As [`Queue::complete`].
     pub async fn fail(&self, task: &Task, error: &str) -> Result<Value, Error> {
-        self.update_lease("fail", task, json!({ "lease": task.token, "error": error }).to_string())
-            .await
+        let body = FailTask { lease: task.sent_lease(), error: Some(error.into()) };
+        self.update_lease("fail", task, to_json(&body)).await
     }
 
     /// Gives a task back without counting a failed attempt.
@@ -167,7 +169,8 @@ impl Queue {
     /// # Errors
     /// As [`Queue::complete`].
     pub async fn release(&self, task: &Task) -> Result<Value, Error> {
-        self.update_lease("release", task, json!({ "lease": task.token }).to_string()).await
+        let body = ReleaseTask { lease: task.sent_lease(), delay_ms: None, priority: None };
+        self.update_lease("release", task, to_json(&body)).await
     }
 
     /// Extends the lease by its full duration from now.
@@ -175,7 +178,7 @@ impl Queue {
     /// # Errors
     /// As [`Queue::complete`].
     pub async fn extend(&self, task: &Task) -> Result<(), Error> {
-        let body = json!({ "lease": task.token }).to_string();
+        let body = to_json(&ExtendLease { lease: task.sent_lease(), lease_ms: None });
         self.update_lease("extend", task, body).await.map(drop)
     }
 
@@ -210,8 +213,8 @@ impl Queue {
     pub async fn count_unfinished(&self, queue: &str) -> Result<u64, Error> {
         let path = format!("/stats?queue={}", encode(queue));
         let stats = self.cluster.send(&Request::get(&path)).await?.error_for_status()?.body;
-        let count = |name: &str| stats[name].as_u64().unwrap_or_default();
-        Ok(count("pending") + count("processing"))
+        let Stats { pending, processing, .. } = api::read(&stats);
+        Ok(pending + processing)
     }
 
     /// Returns all data of a task, as `GET /task/{id}` does: its status, attempts and result.

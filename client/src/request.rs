@@ -74,6 +74,12 @@ impl Reply {
         self.body["error"].as_str().unwrap_or("The node gave no reason.")
     }
 
+    /// The code of the node's error; empty if there is none.
+    #[must_use]
+    pub fn code(&self) -> &str {
+        self.body["code"].as_str().unwrap_or_default()
+    }
+
     /// Returns the reply if its status means success.
     ///
     /// # Errors
@@ -82,8 +88,7 @@ impl Reply {
         if (200..300).contains(&self.status) {
             return Ok(self);
         }
-        let code = self.body["code"].as_str().unwrap_or_default();
-        Err(Error::refused(self.status, code, self.error().to_owned()))
+        Err(Error::refused(self.status, self.code(), self.error().to_owned()))
     }
 }
 

@@ -1,88 +1,95 @@
 //! Tasks of the work queue: [`NewTask`] for producers, [`Task`] for workers.
 
 use std::{
-    collections::BTreeMap,
     sync::Arc,
     time::{Duration, SystemTime, UNIX_EPOCH},
 };
 
-use base64::{Engine, prelude::BASE64_STANDARD};
-use serde_json::{Map, Value, value::RawValue};
+use api::Integer;
+use api::queue::{Moment, Priority, PutTask, SentLease, TakenTask};
+use serde_json::Value;
 
 /// A task to put. Settings that are left out come from its queue.
 #[derive(Clone, Debug)]
 pub struct NewTask {
-    fields: Map<String, Value>,
+    body: PutTask,
 }
 
 impl NewTask {
     /// A task of a type, by which workers can choose, and any JSON as its payload.
     #[must_use]
     pub fn new(kind: &str, payload: impl Into<Value>) -> Self {
-        Self { fields: Map::new() }.with_field("type", kind).with_field("payload", payload)
+        Self {
+            body: PutTask { r#type: kind.into(), payload: payload.into(), ..PutTask::default() },
+        }
     }
 
     /// Puts it into this queue instead of `default`.
     #[must_use]
     pub fn queue(self, name: &str) -> Self {
-        self.with_field("queue", name)
+        self.with(|body| body.queue = Some(name.into()))
     }
 
     /// Sets the priority: `high`, `normal`, `low` or a number. Tasks with lower numbers are served first.
     #[must_use]
     pub fn priority(self, priority: impl Into<Value>) -> Self {
-        self.with_field("priority", priority)
+        let value = priority.into();
+        // The node refuses any other value, and says which ones are valid.
+        let other = Priority::Name(value.to_string());
+        self.with(|body| body.priority = serde_json::from_value(value).unwrap_or(Some(other)))
     }
 
     /// Delays the task by this time.
     #[must_use]
     pub fn delay(self, delay: Duration) -> Self {
-        self.with_field("delayMs", ms(delay))
+        self.with(|body| body.delay_ms = Some(Integer(ms(delay))))
     }
 
     /// Delays the task until this time.
     #[must_use]
     pub fn execute_at(self, moment: SystemTime) -> Self {
-        self.with_field("executeAt", ms(moment.duration_since(UNIX_EPOCH).unwrap_or_default()))
+        let wall_ms = ms(moment.duration_since(UNIX_EPOCH).unwrap_or_default());
+        self.with(|body| body.execute_at = Some(Moment::Number(wall_ms)))
     }
 
     /// Sets how long the lease lasts if the worker does not choose.
     #[must_use]
     pub fn lease(self, lease: Duration) -> Self {
-        self.with_field("leaseMs", ms(lease))
+        self.with(|body| body.lease_ms = Some(Integer(ms(lease))))
     }
 
     /// Sets the time after which the task expires.
     #[must_use]
     pub fn time_to_live(self, ttl: Duration) -> Self {
-        self.with_field("ttlMs", ms(ttl))
+        self.with(|body| body.ttl_ms = Some(Integer(ms(ttl))))
     }
 
     /// Sets the most attempts; `None` for no limit.
     #[must_use]
     pub fn attempts(self, count: Option<u32>) -> Self {
-        self.with_field("maxRetries", count)
+        self.with(|body| body.max_retries = Some(count))
     }
 
     /// Sets the backoff: the wait after the first failure, which doubles with each further one, up to `longest`.
     #[must_use]
     pub fn backoff(self, first: Duration, longest: Duration) -> Self {
-        self.with_field("backoffMs", ms(first)).with_field("backoffLimitMs", ms(longest))
+        self.with(|body| body.backoff_ms = Some(Integer(ms(first))))
+            .with(|body| body.backoff_limit_ms = Some(Integer(ms(longest))))
     }
 
     /// Sets the deduplication key: while the queue has a task with this key, no other one is added.
     #[must_use]
     pub fn key(self, key: &str) -> Self {
-        self.with_field("key", key)
+        self.with(|body| body.key = Some(key.into()))
     }
 
-    fn with_field(mut self, name: &str, value: impl Into<Value>) -> Self {
-        self.fields.insert(name.to_owned(), value.into());
+    fn with(mut self, set: impl FnOnce(&mut PutTask)) -> Self {
+        set(&mut self.body);
         self
     }
 
     pub(crate) fn to_json(&self) -> String {
-        serde_json::to_string(&self.fields).expect("a map of JSON values can be encoded")
+        api::to_json(&self.body)
     }
 }
 
@@ -111,34 +118,24 @@ pub struct Task {
 impl Task {
     /// Parses a task from the response of `GET /dequeue`.
     pub(crate) fn from_json(mut body: Value, json: impl AsRef<[u8]>) -> Self {
-        let text = |name: &str| body[name].as_str().map(str::to_owned);
-        let number = |name: &str| body[name].as_u64().unwrap_or_default();
-        Self {
-            id: text("id").unwrap_or_default(),
-            kind: text("type"),
-            queue: text("queue").unwrap_or_default(),
-            retries: number("retries"),
-            lease: Duration::from_millis(number("leaseMs")),
-            token: text("lease").unwrap_or_default(),
-            payload: body["payload"].take(),
-            json: json.as_ref().into(),
-        }
+        let payload = body["payload"].take();
+        let TakenTask { id, r#type: kind, queue, retries, lease_ms, lease: token, .. } =
+            api::read(&body);
+        let lease = Duration::from_millis(lease_ms);
+        Self { id, kind, payload, queue, retries, lease, token, json: json.as_ref().into() }
+    }
+
+    pub(crate) fn sent_lease(&self) -> SentLease {
+        SentLease::Token(self.token.clone())
     }
 
     /// Returns the payload as bytes, without loss: the text of a JSON string, other JSON exactly as it was put, and
     /// binary payloads of beanstalkd's clients.
     #[must_use]
     pub fn payload_bytes(&self) -> Vec<u8> {
-        let fields: BTreeMap<String, &RawValue> =
-            serde_json::from_slice(&self.json).unwrap_or_default();
-        let field = |name: &str| fields.get(name).map(|value| value.get());
-        let encoded = field("payloadBase64").and_then(|text| serde_json::from_str(text).ok());
-        let decoded = encoded.and_then(|text: String| BASE64_STANDARD.decode(text).ok());
-        decoded.unwrap_or_else(|| match (&self.payload, field("payload")) {
-            (Value::String(text), _) => text.as_bytes().to_vec(),
-            (_, Some(text)) => text.as_bytes().to_vec(),
-            (payload, None) => payload.to_string().into_bytes(),
-        })
+        let task: TakenTask = serde_json::from_slice(&self.json).unwrap_or_default();
+        let text = self.payload.as_str().unwrap_or_else(|| task.payload.0.get());
+        api::exact_bytes(text, task.payload_base64.as_deref())
     }
 }
 

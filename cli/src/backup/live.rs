@@ -5,6 +5,7 @@ use std::{
     time::{Duration, Instant},
 };
 
+use api::node::{BegunBackup, Members};
 use client::{Cluster, Reply, Request, SendError};
 use command::{
     exit::{CommandError, CommandResult, Exit},
@@ -89,7 +90,7 @@ impl Node<'_> {
     pub(super) async fn probe(self, wait: Duration) -> Option<String> {
         let reply =
             self.cluster.send_to(self.address, &Request::get("/members"), wait).await.ok()?;
-        Some(reply.body["system"].as_str().unwrap_or_default().to_owned())
+        Some(api::read::<Members>(&reply.body).system)
     }
 
     async fn system(self) -> CommandResult<System> {
@@ -115,7 +116,7 @@ impl Node<'_> {
         let path = format!("/backups/{:016x}", host::random_u64());
         let begin = format!("{path}?stale={}", options.stale);
         let (begun, _) = self.send(&Request { method: "PUT", path: &begin, body: "" }).await?;
-        output.meter.total_bytes = begun.body["estimatedBytes"].as_u64().unwrap_or(0);
+        output.meter.total_bytes = api::read::<BegunBackup>(&begun.body).estimated_bytes;
         *may_start_again = !options.is_piped();
         let received = self.receive(&path, &mut output).await;
         let end = Request { method: "DELETE", path: &path, body: "" };
@@ -158,7 +159,7 @@ impl Node<'_> {
     fn reply_error(self, reply: &Reply) -> CommandError {
         match reply.status {
             401 | 403 => self.refused(reply.error()),
-            404 if reply.body["code"] != "not_found" => CommandError::usage(format!(
+            404 if reply.code() != "not_found" => CommandError::usage(format!(
                 "{} runs a version without such backups. Upgrade it, or stop it and read its data folder with --dir.",
                 self.address
             )),

@@ -38,8 +38,7 @@ fn stopped_at_entry(dir: &str, fatal: &FatalEntry) -> Finding {
 /// would have different data.
 pub(super) fn refuse(dir: &Path, index: u64, reports: &[NodeReport]) -> CommandResult {
     let path = dir.display();
-    let has_applied =
-        |report: &&NodeReport| report.responded() && report.number("/applied") >= index;
+    let has_applied = |report: &&NodeReport| report.responded() && report.status.applied >= index;
     if let Some(report) = reports.iter().find(has_applied) {
         return Err(CommandError::new(
             Exit::Refused,
@@ -85,7 +84,7 @@ mod tests {
     #[test]
     fn an_entry_that_another_member_has_applied_is_not_refused() {
         let status = json!({ "node": { "name": "b" }, "applied": 12 });
-        let report = NodeReport { address: "b:3000".into(), status, ahead_ms: 0 };
+        let report = NodeReport::of(status);
         let result =
             |index| refuse(Path::new("/nothing/there"), index, std::slice::from_ref(&report));
         assert_eq!(result(12).unwrap_err().exit, Exit::Refused);

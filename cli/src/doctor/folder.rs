@@ -127,7 +127,7 @@ fn unknown_cluster(dir: &Path) -> Finding {
 /// The finding for a folder that belongs to another cluster than the nodes that were queried.
 fn other_cluster(path: &str, own: &FolderIdentity, reports: &[NodeReport]) -> Option<Finding> {
     let own_cluster = format!("{:032x}", own.cluster.0);
-    let other = reports.iter().find(|it| it.responded() && it.status["cluster"] != own_cluster)?;
+    let other = reports.iter().find(|it| it.responded() && it.status.cluster != own_cluster)?;
     Some(Finding::problem(
         "another-cluster",
         format!(
@@ -144,11 +144,10 @@ fn other_cluster(path: &str, own: &FolderIdentity, reports: &[NodeReport]) -> Op
 fn removed_node(path: &str, own: &FolderIdentity, reports: &[NodeReport]) -> Option<Finding> {
     let id = own.node.to_string();
     let cluster = format!("{:032x}", own.cluster.0);
-    let leader = reports
-        .iter()
-        .find(|it| it.status["role"] == "leader" && it.status["cluster"] == cluster)?;
-    let is_known = leader.members().iter().any(|member| member["id"] == *id)
-        || reports.iter().any(|report| report.status["node"]["id"] == *id);
+    let leader =
+        reports.iter().find(|it| it.status.role == "leader" && it.status.cluster == cluster)?;
+    let is_known = leader.members().iter().any(|member| member.id == *id)
+        || reports.iter().any(|report| report.status.node.id == *id);
     (!is_known).then(|| {
         Finding::problem(
             "not-a-member",

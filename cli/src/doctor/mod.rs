@@ -18,7 +18,7 @@ use command::{
     exit::{CommandResult, Exit},
     table::{escape_lines, print_json},
 };
-use front::doctor::{Finding, NodeReport, Severity, check};
+use front::doctor::{Finding, NodeReport, Severity, check, check_replicated, reference};
 use node::addresses_file;
 use serde_json::json;
 use tokio::time::sleep;
@@ -116,7 +116,9 @@ async fn check_until_stable(cluster: &Cluster) -> (Vec<NodeReport>, Vec<Finding>
 
 async fn check_once(cluster: &Cluster) -> (Vec<NodeReport>, Vec<Finding>) {
     let reports = node_report::request_all(cluster).await;
-    let findings = check(&reports);
+    let system = reference(&reports).and_then(|it| node::system::by_name(&it.status.system).ok());
+    let findings =
+        check(&reports, system.map_or(check_replicated, |it| it.spec().api.check_cluster));
     (reports, findings)
 }
 

@@ -2,6 +2,7 @@
 
 use std::{path::Path, time::Duration};
 
+use api::dynamo::RingState;
 use clap::Args;
 use client::{Cluster, Request};
 use command::{
@@ -153,8 +154,8 @@ async fn has_handoff_ended(nodes: &OwnNodes) -> Option<bool> {
     let mut hashes = Vec::new();
     for node in 0..NODES {
         // A node does not ask the replicas that it suspects.
-        let ring = repair::get(nodes, node, "/ring").await?;
-        if ring["members"].as_array()?.iter().any(|member| member["suspected"] == true) {
+        let ring: RingState = api::read(&repair::get(nodes, node, "/ring").await?);
+        if ring.members.iter().any(|member| member.suspected) {
             return Some(false);
         }
         hashes.push(repair::get(nodes, node, "/hashes").await?["hashes"].take());

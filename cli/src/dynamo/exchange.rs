@@ -1,5 +1,6 @@
 //! The options of one request, and the output of which nodes took part.
 
+use api::dynamo::RegisterReply;
 use clap::{Args, ValueEnum};
 use client::{Reply, encode};
 use command::{
@@ -83,7 +84,7 @@ fn query(parameter: &str, count: Option<u8>, is_strict: bool) -> String {
 /// Prints the result of a change: the whole reply with `--json`, otherwise who has it.
 pub(super) fn print_change(reply: Reply, json: bool) -> CommandResult {
     // Elsewhere this status means that nothing was done. Here some nodes may have made the change.
-    if reply.body["code"] == "too_few_nodes" {
+    if reply.code() == "too_few_nodes" {
         return Err(CommandError::new(Exit::Unknown, escape_line(reply.error())));
     }
     let reply = reply.error_for_status()?;
@@ -91,9 +92,8 @@ pub(super) fn print_change(reply: Reply, json: bool) -> CommandResult {
         print_json(&reply.body);
         return Ok(Exit::Success);
     }
-    let names = reply.body["nodes"].as_array().into_iter().flatten();
-    let names: Vec<String> =
-        names.filter_map(|node| node["name"].as_str()).map(escape_line).collect();
+    let RegisterReply { nodes, .. } = api::read(&reply.body);
+    let names: Vec<String> = nodes.iter().map(|node| escape_line(&node.name)).collect();
     println!("Stored on the disks of {}.", names.join(", "));
     Ok(Exit::Success)
 }
@@ -101,14 +101,13 @@ pub(super) fn print_change(reply: Reply, json: bool) -> CommandResult {
 /// The nodes that took part, and how old their versions were.
 pub(super) fn nodes_table(body: &Value) -> Table {
     let mut table = Table::new(&["node", "role", "version"]);
-    for node in body["nodes"].as_array().into_iter().flatten() {
-        let role = if node["replica"] == true { "replica" } else { "fallback" };
-        let version = match node["versionAgeMs"].as_u64() {
+    for node in api::read::<RegisterReply>(body).nodes {
+        let role = if node.replica { "replica" } else { "fallback" };
+        let version = match node.version_age_ms {
             None => "none".to_owned(),
             Some(ms) => format!("{}.{:03} s old", ms / 1000, ms % 1000),
         };
-        let name = node["name"].as_str().unwrap_or("?").to_owned();
-        table.add_row(vec![name, role.to_owned(), version]);
+        table.add_row(vec![node.name, role.to_owned(), version]);
     }
     table
 }

@@ -1,5 +1,6 @@
 //! `archipel dynamo get`.
 
+use api::dynamo::Content;
 use clap::Args;
 use client::Request;
 use command::{
@@ -44,7 +45,7 @@ pub(super) async fn run(options: &GetOptions) -> CommandResult {
         return Ok(if reply.status == 200 { Exit::Success } else { Exit::Missing });
     }
     let body = reply.error_for_status()?.body;
-    for line in lines(&body) {
+    for line in lines(api::read(&body)) {
         println!("{}", escape_line(&line));
     }
     if options.sources {
@@ -55,13 +56,12 @@ pub(super) async fn run(options: &GetOptions) -> CommandResult {
 }
 
 /// The value as text: siblings and elements have a line each, and a map is JSON.
-fn lines(body: &Value) -> Vec<String> {
-    let text = |value: &Value| value.as_str().map_or_else(|| value.to_string(), str::to_owned);
-    if let Some(siblings) = body["siblings"].as_array() {
-        return siblings.iter().map(|sibling| text(&sibling["value"])).collect();
+fn lines(content: Content) -> Vec<String> {
+    match content {
+        Content { siblings: Some(all), .. } => all.into_iter().map(|it| it.value).collect(),
+        Content { elements: Some(elements), .. } => elements,
+        Content { fields: Some(fields), .. } => vec![api::to_json(&fields)],
+        Content { value: Some(Value::String(text)), .. } => vec![text],
+        Content { value, .. } => vec![value.unwrap_or_default().to_string()],
     }
-    if let Some(elements) = body["elements"].as_array() {
-        return elements.iter().map(text).collect();
-    }
-    vec![text(if body["fields"].is_object() { &body["fields"] } else { &body["value"] })]
 }

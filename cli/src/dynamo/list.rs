@@ -1,5 +1,6 @@
 //! `archipel dynamo list`.
 
+use api::dynamo::{Listing, ListingItem};
 use clap::Args;
 use client::{Request, encode};
 use command::{
@@ -7,7 +8,6 @@ use command::{
     exit::{CommandResult, Exit},
     table::{escape_line, print_json},
 };
-use serde_json::Value;
 
 use crate::send_once::send;
 
@@ -43,19 +43,19 @@ pub(super) async fn run(options: &ListOptions) -> CommandResult {
     while let Some(cursor) = next {
         let path = format!("{path}&cursor={}", encode(&cursor));
         let page = send(&cluster, &Request::get(&path)).await?.error_for_status()?.body;
-        for key in page["keys"].as_array().into_iter().flatten() {
+        let page: Listing = api::read(&page);
+        for key in &page.keys {
             print_key(key, options.values || options.cluster.json);
         }
-        next = page["cursor"].as_str().map(str::to_owned);
+        next = page.cursor;
     }
     Ok(Exit::Success)
 }
 
-fn print_key(key: &Value, is_json: bool) {
+fn print_key(key: &ListingItem, is_json: bool) {
     if is_json {
         print_json(key);
         return;
     }
-    let text = |field: &str| escape_line(key[field].as_str().unwrap_or_default());
-    println!("{:8}  {}", text("kind"), text("key"));
+    println!("{:8}  {}", escape_line(&key.kind), escape_line(&key.key));
 }

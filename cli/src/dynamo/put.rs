@@ -1,9 +1,9 @@
 //! `archipel dynamo put`.
 
+use api::dynamo::{RegisterChange, RegisterReply};
 use clap::Args;
 use client::Request;
 use command::{cluster::ClusterOptions, exit::CommandResult};
-use serde_json::json;
 
 use super::exchange::{Kind, WriteQuorum, print_change};
 use crate::send_once::send;
@@ -38,18 +38,19 @@ pub(crate) struct PutOptions {
 pub(super) async fn run(options: &PutOptions) -> CommandResult {
     let cluster = options.cluster.cluster()?;
     let path = Kind::Register.path(&options.key);
-    let mut context = options.context.as_deref().into();
+    let mut context = options.context.clone();
     if options.context.is_none() && !options.blind {
         let mut reply = send(&cluster, &Request::get(&path)).await?;
         // If fewer nodes than a majority are enough for the write, they are enough for this read too.
-        if reply.body["code"] == "too_few_nodes" && options.quorum.write_quorum == Some(1) {
+        if reply.code() == "too_few_nodes" && options.quorum.write_quorum == Some(1) {
             reply = send(&cluster, &Request::get(&format!("{path}?r=1"))).await?;
         }
         // A key that does not exist has a context too, if it was deleted.
         let reply = if reply.status == 404 { reply } else { reply.error_for_status()? };
-        context = reply.body["context"].clone();
+        context = api::read::<RegisterReply>(&reply.body).context;
     }
-    let body = json!({ "value": options.value, "context": context }).to_string();
+    let value = Some(options.value.clone());
+    let body = api::to_json(&RegisterChange { value, value_base64: None, context });
     let path = path + &options.quorum.query();
     let reply = send(&cluster, &Request { method: "PUT", path: &path, body: &body }).await?;
     print_change(reply, options.cluster.json)

@@ -1,5 +1,6 @@
 //! `archipel dynamo ring`.
 
+use api::dynamo::{RingMember, RingMovement, RingState};
 use clap::Args;
 use client::{Request, encode};
 use command::{
@@ -7,7 +8,6 @@ use command::{
     exit::{CommandResult, Exit},
     table::{Table, escape_line, print_json},
 };
-use serde_json::Value;
 
 use super::exchange::Kind;
 use crate::send_once::send;
@@ -73,43 +73,44 @@ pub(super) async fn run(options: &RingOptions) -> CommandResult {
         print_json(&body);
         return Ok(Exit::Success);
     }
-    let members = body["members"].as_array().map_or(&[][..], Vec::as_slice);
-    let partitions = partitions_of(&body);
-    print_ring(members, &partitions);
-    println!("\nEach key is stored on {} of {} nodes.", body["replicas"], members.len());
+    let body: RingState = api::read(&body);
+    let RingState { members, partitions, .. } = &body;
+    print_ring(members, partitions);
+    println!("\nEach key is stored on {} of {} nodes.", body.replicas, members.len());
     for line in describe_state(&body) {
         println!("{line}");
     }
-    if let (Some(key), Some(partition)) = (&options.key, body["partition"].as_u64()) {
+    if let (Some(key), Some(partition)) = (&options.key, body.partition) {
         let nodes = partitions.get(usize::try_from(partition).unwrap_or(usize::MAX));
         let nodes = nodes.into_iter().flatten().filter_map(|position| members.get(*position));
-        let names: Vec<String> = nodes.map(|member| escape_line(&name(member))).collect();
+        let names: Vec<String> = nodes.map(|member| escape_line(&member.name)).collect();
         let key = escape_line(key);
         println!("{key} is in partition {partition}, on {}.", names.join(", "));
     }
-    if let Some(movement) = body.get("movement") {
+    if let Some(movement) = &body.movement {
         println!("\n{} The next ring:\n", describe_movement(movement));
-        print_ring(members, &partitions_of(movement));
+        print_ring(members, &movement.partitions);
     }
-    if let Some(plan) = body.get("plan") {
+    if let Some(plan) = &body.plan {
         let about = if options.add.is_some() { "about " } else { "" };
-        println!("\nWith this change, {about}{} % of the data would move:\n", moved_percent(plan));
-        print_ring(members, &partitions_of(plan));
+        let moved = moved_percent(plan.new_replicas, &plan.partitions);
+        println!("\nWith this change, {about}{moved} % of the data would move:\n");
+        print_ring(members, &plan.partitions);
     }
     Ok(Exit::Success)
 }
 
 /// Prints a line for each member, and for each new node of a plan.
-fn print_ring(members: &[Value], partitions: &[Vec<usize>]) {
+fn print_ring(members: &[RingMember], partitions: &[Vec<usize>]) {
     let count = partitions.iter().flatten().map(|position| position + 1).max().unwrap_or_default();
     let mut table = Table::new(&["node", "stores", "partitions 0 to 255", ""]);
     for position in 0..count.max(members.len()) {
         let member = members.get(position);
         let stored = partitions.iter().filter(|nodes| nodes.contains(&position)).count();
         let share = 100 * stored / partitions.len().max(1);
-        let is_suspected = member.is_some_and(|member| member["suspected"] == true);
+        let is_suspected = member.is_some_and(|member| member.suspected);
         table.add_row(vec![
-            member.map_or_else(|| "(new)".to_owned(), name),
+            member.map_or_else(|| "(new)".to_owned(), |member| member.name.clone()),
             format!("{share} %"),
             draw(partitions, position),
             if is_suspected { "does not respond" } else { "" }.to_owned(),
@@ -119,32 +120,27 @@ fn print_ring(members: &[Value], partitions: &[Vec<usize>]) {
 }
 
 /// Who comes and goes, how much moves, and how much of that has arrived.
-fn describe_movement(movement: &Value) -> String {
+fn describe_movement(movement: &RingMovement) -> String {
     let mut who = Vec::new();
-    for (list, verb) in [("joining", "joins"), ("leaving", "leaves")] {
-        let names = items(&movement[list]).filter_map(Value::as_str);
-        who.extend(names.map(|name| format!("{} {verb}", escape_line(name))));
+    for (names, verb) in [(&movement.joining, "joins"), (&movement.leaving, "leaves")] {
+        who.extend(names.iter().map(|name| format!("{} {verb}", escape_line(name))));
     }
-    let count = |name: &str| movement[name].as_u64().unwrap_or_default();
-    let arrived = (100 * count("copied")).checked_div(count("needed")).unwrap_or(100);
-    let (who, moved) = (who.join(", "), moved_percent(movement));
+    let arrived = (100 * movement.copied).checked_div(movement.needed).unwrap_or(100);
+    let (who, moved) = (who.join(", "), moved_percent(movement.new_replicas, &movement.partitions));
     format!("{who}: {moved} % of the data moves, and {arrived} % of that has arrived.")
 }
 
 /// The part of all replicas of all partitions that are new after a change.
-fn moved_percent(change: &Value) -> u64 {
-    let all = items(&change["partitions"]).flat_map(items).count() as u64;
-    let new = change["newReplicas"].as_u64().unwrap_or_default();
+fn moved_percent(new: u64, partitions: &[Vec<usize>]) -> u64 {
+    let all = partitions.iter().flatten().count() as u64;
     (100 * new + all / 2).checked_div(all).unwrap_or_default()
 }
 
 /// The nodes that hold up the ring, and the buckets with settings, a sentence each.
-fn describe_state(body: &Value) -> Vec<String> {
+fn describe_state(body: &RingState) -> Vec<String> {
     let mut lines = Vec::new();
-    let is_silent = |name: &&str| {
-        items(&body["members"]).any(|it| it["name"] == *name && it["suspected"] == true)
-    };
-    let waits_for = items(&body["waitsFor"]).filter_map(Value::as_str);
+    let is_silent = |name: &&str| body.members.iter().any(|it| it.name == *name && it.suspected);
+    let waits_for = body.waits_for.iter().map(String::as_str);
     let (silent, late): (Vec<&str>, Vec<&str>) = waits_for.partition(is_silent);
     if !silent.is_empty() {
         lines.push(format!(
@@ -158,7 +154,7 @@ fn describe_state(body: &Value) -> Vec<String> {
         "" => "keys without a slash".to_owned(),
         name => escape_line(name),
     };
-    let buckets = items(&body["lastWriteWins"]).filter_map(Value::as_str).map(bucket);
+    let buckets = body.last_write_wins.iter().map(String::as_str).map(bucket);
     let buckets = buckets.collect::<Vec<String>>().join(", ");
     if !buckets.is_empty() {
         lines.push(format!("The last write wins in {buckets}."));
@@ -171,23 +167,6 @@ fn draw(partitions: &[Vec<usize>], node: usize) -> String {
     let mark =
         |group: &[Vec<usize>]| MARKS[group.iter().filter(|nodes| nodes.contains(&node)).count()];
     partitions.chunks(PARTITIONS_PER_MARK).map(mark).collect()
-}
-
-fn name(member: &Value) -> String {
-    member["name"].as_str().unwrap_or("?").to_owned()
-}
-
-fn items(value: &Value) -> impl Iterator<Item = &Value> {
-    value.as_array().into_iter().flatten()
-}
-
-/// For each partition the positions of its replicas among the members.
-fn partitions_of(ring: &Value) -> Vec<Vec<usize>> {
-    items(&ring["partitions"]).map(positions).collect()
-}
-
-fn positions(nodes: &Value) -> Vec<usize> {
-    items(nodes).filter_map(Value::as_u64).filter_map(|it| usize::try_from(it).ok()).collect()
 }
 
 #[cfg(test)]
@@ -203,14 +182,15 @@ mod tests {
             "partitions": [[0, 1, 5], [2, 3, 4]],
         });
         let expected = "node6 joins: 17 % of the data moves, and 33 % of that has arrived.";
-        assert_eq!(describe_movement(&movement), expected);
+        assert_eq!(describe_movement(&api::read(&movement)), expected);
     }
 
     #[test]
     fn only_a_node_that_does_not_respond_may_have_to_be_removed() {
         let members =
             json!([{ "name": "a", "suspected": false }, { "name": "b", "suspected": true }]);
-        let lines = |names| describe_state(&json!({ "members": members, "waitsFor": names }));
+        let lines =
+            |names| describe_state(&api::read(&json!({ "members": members, "waitsFor": names })));
         assert_eq!(lines(json!(["a"])), ["The last change is on its way to a."]);
         assert!(lines(json!(["a", "b"]))[0].contains("without b. A node that will never return"));
     }

@@ -1,5 +1,6 @@
 //! `archipel dynamo bucket`.
 
+use api::dynamo::BucketChange;
 use clap::Args;
 use client::{Request, encode};
 use command::{
@@ -7,7 +8,6 @@ use command::{
     exit::{CommandResult, Exit},
     table::{escape_line, print_json},
 };
-use serde_json::json;
 
 use crate::send_once::send;
 
@@ -31,7 +31,7 @@ pub(crate) struct BucketOptions {
 
 pub(super) async fn change_bucket(options: &BucketOptions) -> CommandResult {
     let path = format!("/bucket/{}", encode(&options.bucket));
-    let body = json!({ "lastWriteWins": options.last_write_wins }).to_string();
+    let body = api::to_json(&BucketChange { last_write_wins: options.last_write_wins });
     let request = Request { method: "PUT", path: &path, body: &body };
     let body = send(&options.cluster.cluster()?, &request).await?.error_for_status()?.body;
     if options.cluster.json {

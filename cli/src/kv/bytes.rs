@@ -3,21 +3,11 @@
 use base64::{Engine, prelude::BASE64_STANDARD};
 use client::Value;
 use command::table::escape_line;
-use serde_json::{Map, json};
+use serde_json::json;
 
-/// Reads the bytes of the field `name`, or of its base64 variant.
-pub(super) fn field_bytes(object: &Value, name: &str) -> Vec<u8> {
-    let base64 = object[format!("{name}Base64")].as_str();
-    let bytes = base64.and_then(|text| BASE64_STANDARD.decode(text).ok());
-    bytes.unwrap_or_else(|| object[name].as_str().unwrap_or_default().into())
-}
-
-/// Writes bytes into the field `name`, or into its base64 variant.
-pub(super) fn insert_bytes(object: &mut Map<String, Value>, name: &str, bytes: &[u8]) {
-    match str::from_utf8(bytes) {
-        Ok(text) => object.insert(name.to_owned(), text.into()),
-        Err(_) => object.insert(format!("{name}Base64"), BASE64_STANDARD.encode(bytes).into()),
-    };
+/// A field and its base64 variant, for display in one line.
+pub(super) fn escape_field(text: &str, base64: Option<&str>) -> String {
+    escape(&api::exact_bytes(text, base64))
 }
 
 /// Bytes for display in one line. Those that are not UTF-8 are escaped.
@@ -41,15 +31,13 @@ pub(super) fn from_base64(value: &Value) -> Vec<u8> {
 
 #[cfg(test)]
 mod tests {
-    use super::{escape, field_bytes, insert_bytes};
-    use serde_json::{Map, Value};
+    use super::escape;
 
     #[test]
     fn bytes_are_kept_exactly_in_json_and_escaped_for_people() {
         for bytes in [&b"a \xff\n"[..], "é".as_bytes()] {
-            let mut object = Map::new();
-            insert_bytes(&mut object, "value", bytes);
-            assert_eq!(field_bytes(&Value::from(object), "value"), bytes);
+            let base64 = api::base64_if_binary(bytes);
+            assert_eq!(api::exact_bytes(&api::text(bytes), base64.as_deref()), bytes);
         }
         assert_eq!(escape(b"a\xff\xfeb\n"), "a\\xff\\xfeb\\n");
     }

@@ -1,12 +1,12 @@
 //! `archipel kv delete`.
 
+use api::kv::{DeletePair, DeletedPair, DeletedPairs};
 use clap::Args;
 use client::Request;
 use command::{
     cluster::ClusterOptions,
     exit::{CommandResult, Exit},
 };
-use serde_json::json;
 
 use super::{expectation, is_result, print_reply};
 
@@ -44,11 +44,12 @@ pub(super) async fn run(options: &DeleteOptions) -> CommandResult {
         }
     };
     let expect = expectation(false, options.if_value.as_ref(), options.if_revision);
-    let body = expect.map_or_else(String::new, |expect| json!({ "expect": expect }).to_string());
+    let body = if expect.is_some() { api::to_json(&DeletePair { expect }) } else { String::new() };
     let request = Request { method: "DELETE", path: &path, body: &body };
     let reply = options.cluster.cluster()?.send(&request).await?;
-    let count = reply.body["deleted"].as_u64();
-    let existed = reply.body["deleted"] == true || count.is_some_and(|count| count > 0);
+    let count = options.key.is_none().then(|| api::read::<DeletedPairs>(&reply.body).deleted);
+    let existed =
+        count.map_or_else(|| api::read::<DeletedPair>(&reply.body).deleted, |count| count > 0);
     let exit = if existed { Exit::Success } else { Exit::Missing };
     if options.cluster.json && is_result(&reply) {
         print_reply(&reply);

@@ -2,6 +2,7 @@
 
 use std::io::{ErrorKind, IsTerminal, Write, stdout};
 
+use api::kv::Pair;
 use clap::Args;
 use client::Request;
 use command::{
@@ -39,7 +40,8 @@ pub(super) async fn run(options: &GetOptions) -> CommandResult {
         return Ok(print_reply(&reply));
     }
     let reply = reply.error_for_status()?;
-    let mut value = bytes::field_bytes(&reply.body, "value");
+    let pair: Pair = api::read(&reply.body);
+    let mut value = api::exact_bytes(&pair.value, pair.value_base64.as_deref());
     if !options.raw {
         if stdout().is_terminal() {
             value = bytes::escape(&value).into_bytes();

@@ -1,5 +1,6 @@
 //! `archipel kv list`.
 
+use api::kv::{PairItem, PairPage};
 use clap::Args;
 use client::{Cluster, Request};
 use command::{
@@ -46,33 +47,32 @@ pub(super) async fn run(options: &ListOptions) -> CommandResult {
     let mut items = Vec::new();
     let mut after =
         options.after.as_deref().map(|after| format!("&after={}", client::encode(after)));
-    let mut last_key = Value::Null;
+    let mut last_key = None;
     let mut has_more = true;
     while has_more && items.len() < options.limit as usize {
         let remaining = options.limit - u32::try_from(items.len()).expect("below the limit");
         let mut page = page(&cluster, options, after.as_deref(), remaining.min(PAGE)).await?;
-        last_key = page["after"].take();
-        after = next_page(&last_key, &page["afterBase64"]);
+        // With --json, the items are printed as the node has sent them.
+        items.extend(page["items"].as_array_mut().map(std::mem::take).unwrap_or_default());
+        let page: PairPage = api::read(&page);
+        (after, last_key) = (next_page(&page), page.after);
         has_more = after.is_some();
-        if let Some(found) = page["items"].as_array_mut() {
-            items.append(found);
-        }
     }
     if options.cluster.json {
         print_json(&json!({ "items": items, "after": last_key }));
         return Ok(Exit::Success);
     }
+    let items = items.iter().map(api::read::<PairItem>);
+    let key = |item: &PairItem| bytes::escape_field(&item.key, item.key_base64.as_deref());
     if options.keys_only {
-        items
-            .iter()
-            .for_each(|item| println!("{}", bytes::escape(&bytes::field_bytes(item, "key"))));
+        items.for_each(|item| println!("{}", key(&item)));
         print_hint(has_more);
         return Ok(Exit::Success);
     }
     let mut table = Table::new(&["key", "revision", "value"]);
-    for item in &items {
-        let text = |name: &str| bytes::escape(&bytes::field_bytes(item, name));
-        table.add_row(vec![text("key"), item["revision"].to_string(), text("value")]);
+    for item in items {
+        let value = bytes::escape_field(&item.value, item.value_base64.as_deref());
+        table.add_row(vec![key(&item), item.revision.to_string(), value]);
     }
     table.print();
     print_hint(has_more);
@@ -86,9 +86,10 @@ fn print_hint(has_more: bool) {
 }
 
 /// The query parameter with which the next page begins, if there is one.
-fn next_page(after: &Value, base64: &Value) -> Option<String> {
-    let base64 = base64.as_str().map(|key| format!("&afterBase64={}", client::encode(key)));
-    base64.or_else(|| Some(format!("&after={}", client::encode(after.as_str()?))))
+fn next_page(page: &PairPage) -> Option<String> {
+    let base64 =
+        page.after_base64.as_ref().map(|key| format!("&afterBase64={}", client::encode(key)));
+    base64.or_else(|| Some(format!("&after={}", client::encode(page.after.as_ref()?))))
 }
 
 /// Reads one page. Each page is consistent in itself, but a later page may show later changes.

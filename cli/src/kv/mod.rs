@@ -11,6 +11,7 @@ mod txn;
 mod txn_format;
 mod watch;
 
+use api::kv::Expected;
 use clap::Subcommand;
 use client::Reply;
 use command::{
@@ -48,14 +49,16 @@ pub(crate) async fn run(command: &KvCommand) -> CommandResult {
 }
 
 /// The `expect` field for the options of a conditional write.
-fn expectation(absent: bool, value: Option<&String>, revision: Option<u64>) -> Option<Value> {
+fn expectation(
+    absent: bool,
+    value: Option<&String>,
+    revision: Option<u64>,
+) -> Option<Option<Expected>> {
     if absent {
-        return Some(Value::Null);
+        return Some(None);
     }
-    if let Some(value) = value {
-        return Some(Value::from(value.as_str()));
-    }
-    revision.map(|revision| serde_json::json!({ "revision": revision }))
+    let unchanged = revision.map(|revision| Expected::Unchanged { revision });
+    value.cloned().map(Expected::Equal).or(unchanged).map(Some)
 }
 
 /// Prints the reply's body with its revision as JSON.
@@ -73,5 +76,5 @@ fn print_reply(reply: &Reply) -> Exit {
 
 /// True if the reply is a result to print: that includes a missing key and a condition that does not hold.
 fn is_result(reply: &Reply) -> bool {
-    reply.status == 200 || reply.status == 404 || reply.body["code"] == "mismatch"
+    reply.status == 200 || reply.status == 404 || reply.code() == "mismatch"
 }

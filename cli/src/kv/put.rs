@@ -2,6 +2,8 @@
 
 use std::{io::Read, time::Duration};
 
+use api::Integer;
+use api::kv::PutPair;
 use clap::Args;
 use client::Request;
 use command::{
@@ -9,9 +11,8 @@ use command::{
     duration::{self, SECOND},
     exit::{CommandError, CommandResult, Exit},
 };
-use serde_json::{Map, Value};
 
-use super::{bytes, expectation, is_result, print_reply};
+use super::{expectation, is_result, print_reply};
 
 /// Write a key, and print its new revision.
 #[derive(Args, Debug)]
@@ -49,14 +50,14 @@ pub(crate) struct PutOptions {
 
 pub(super) async fn run(options: &PutOptions) -> CommandResult {
     let value = if options.value == "-" { from_stdin()? } else { options.value.clone().into() };
-    let mut body = Map::new();
-    body.insert("key".to_owned(), options.key.as_str().into());
-    bytes::insert_bytes(&mut body, "value", &value);
-    let expect = expectation(options.if_absent, options.if_value.as_ref(), options.if_revision);
-    body.extend(expect.map(|expect| ("expect".to_owned(), expect)));
-    let ttl_s = options.ttl.map(|ttl| duration::to_ms(ttl).div_ceil(SECOND));
-    body.extend(ttl_s.map(|seconds| ("ttlSeconds".to_owned(), seconds.into())));
-    let body = Value::from(body).to_string();
+    let body = api::to_json(&PutPair {
+        key: options.key.clone(),
+        value_base64: api::base64_if_binary(&value),
+        value: String::from_utf8(value).ok(),
+        expect: expectation(options.if_absent, options.if_value.as_ref(), options.if_revision),
+        ttl_seconds: options.ttl.map(|ttl| Integer(duration::to_ms(ttl).div_ceil(SECOND))),
+        keep_lease: None,
+    });
     let reply = options.cluster.cluster()?.send(&Request::post("/kv", &body)).await?;
     if options.cluster.json && is_result(&reply) {
         return Ok(print_reply(&reply));

@@ -2,8 +2,9 @@
 
 use std::time::Duration;
 
+use api::kv::{Events, WatchEvent};
 use clap::Args;
-use client::{Error, Request, Value, encode};
+use client::{Error, Request, encode};
 use command::{cluster::ClusterOptions, exit::CommandResult, table::print_json};
 use tokio::time::sleep;
 
@@ -58,24 +59,22 @@ pub(super) async fn run(options: &WatchOptions) -> CommandResult {
             }
             reply => reply?.error_for_status()?,
         };
-        for event in reply.body["events"].as_array().into_iter().flatten() {
+        let page: Events = api::read(&reply.body);
+        for event in page.events {
             if options.cluster.json {
-                print_json(event);
+                print_json(&event);
             } else {
                 println!("{}", format_event(event));
             }
         }
-        after = reply.body["after"].as_u64();
+        after = Some(page.after);
     }
 }
 
-fn format_event(event: &Value) -> String {
-    let (revision, kind) = (&event["revision"], event["type"].as_str().unwrap_or_default());
-    let key = bytes::escape(&bytes::field_bytes(event, "key"));
-    match kind {
-        "put" => {
-            format!("{revision} put {key} {}", bytes::escape(&bytes::field_bytes(event, "value")))
-        }
-        _ => format!("{revision} {kind} {key}"),
-    }
+fn format_event(event: WatchEvent) -> String {
+    let key = bytes::escape_field(&event.key, event.key_base64.as_deref());
+    let value = event
+        .value
+        .map(|value| format!(" {}", bytes::escape_field(&value, event.value_base64.as_deref())));
+    format!("{} {} {key}{}", event.revision, event.r#type, value.unwrap_or_default())
 }

@@ -1,5 +1,7 @@
 //! `archipel member add`, `promote` and `remove`.
 
+use api::node::{ListedMember, MemberId, NewMember, NodeStatus, Promotion};
+use api::to_json;
 use clap::Args;
 use client::{Reply, Request};
 use command::{
@@ -7,7 +9,6 @@ use command::{
     exit::{CommandError, CommandResult, Exit},
     table::{escape_line, print_json},
 };
-use serde_json::json;
 
 use crate::send_once;
 
@@ -74,22 +75,20 @@ pub(crate) struct RemoveOptions {
 }
 
 pub(super) async fn add(options: &AddOptions) -> CommandResult {
-    let mut body = json!({
-        "name": options.name,
-        "peerAddress": options.peer_address,
-        "clientAddress": options.client_address,
-    });
-    if let Some(id) = options.id {
-        body["id"] = id.to_string().into();
-    }
-    let reply = send(&options.cluster, "POST", "/members", &body.to_string()).await?;
+    let body = NewMember {
+        name: options.name.clone(),
+        peer_address: options.peer_address.clone(),
+        client_address: options.client_address.clone(),
+        id: options.id.map(|id| MemberId::Digits(id.to_string())),
+    };
+    let reply = send(&options.cluster, "POST", "/members", &to_json(&body)).await?;
     print_result(&options.cluster, &reply, "is a learner now; promote it once it has caught up");
     Ok(Exit::Success)
 }
 
 pub(super) async fn promote(options: &PromoteOptions) -> CommandResult {
     let path = format!("/members/{}/promote", client::encode(&options.member));
-    let body = json!({ "replacing": options.replacing }).to_string();
+    let body = to_json(&Promotion { replacing: options.replacing.clone() });
     let reply = send(&options.cluster, "POST", &path, &body).await?;
     print_result(&options.cluster, &reply, "is a voter now");
     Ok(Exit::Success)
@@ -97,7 +96,7 @@ pub(super) async fn promote(options: &PromoteOptions) -> CommandResult {
 
 pub(super) async fn remove(options: &RemoveOptions) -> CommandResult {
     let status = options.cluster.cluster()?.send(&Request::get("/status")).await?;
-    if status.body["system"] == "dynamo" {
+    if api::read::<NodeStatus>(&status.body).system == "dynamo" {
         return remove_leaderless(options).await;
     }
     let path = format!("/members/{}", client::encode(&options.member));
@@ -113,7 +112,7 @@ pub(crate) async fn remove_leaderless(options: &RemoveOptions) -> CommandResult 
     let request = Request { method: "DELETE", path: &path, body: "" };
     let reply = send_once::send(&options.cluster.cluster()?, &request).await?;
     // The node's own message names a parameter of HTTP.
-    if reply.body["code"] == "does_not_respond" {
+    if reply.code() == "does_not_respond" {
         let message = format!(
             "{} does not respond, so it cannot give others what only it has stored. Start it again. If it will never \
              return, remove it with --lost.",
@@ -126,7 +125,7 @@ pub(crate) async fn remove_leaderless(options: &RemoveOptions) -> CommandResult 
         print_json(&body);
         return Ok(Exit::Success);
     }
-    let name = escape_line(body["name"].as_str().unwrap_or(&options.member));
+    let name = escape_line(&api::read::<ListedMember>(&body).name);
     if options.lost {
         println!("{name} was removed. The other nodes copy what it had.");
     } else {
@@ -148,6 +147,6 @@ fn print_result(cluster: &ClusterOptions, reply: &Reply, result: &str) {
     if cluster.json {
         print_json(&reply.body);
     } else {
-        println!("{} {result}.", escape_line(reply.body["name"].as_str().unwrap_or("The node")));
+        println!("{} {result}.", escape_line(&api::read::<ListedMember>(&reply.body).name));
     }
 }

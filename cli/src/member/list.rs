@@ -1,5 +1,6 @@
 //! `archipel member list`.
 
+use api::node::{ListedMember, Members};
 use clap::Args;
 use client::Request;
 use command::{
@@ -24,17 +25,10 @@ pub(super) async fn run(options: &ListOptions) -> CommandResult {
     }
     let mut table =
         Table::new(&["member", "role", "leader", "client address", "peer address", "id"]);
-    for member in reply.body["members"].as_array().into_iter().flatten() {
-        let text = |name: &str| member[name].as_str().unwrap_or("-").to_owned();
-        let leads = if member["name"] == reply.body["leader"] { "leader" } else { "" };
-        table.add_row(vec![
-            text("name"),
-            text("part"),
-            leads.to_owned(),
-            text("clientAddress"),
-            text("peerAddress"),
-            text("id"),
-        ]);
+    let Members { leader, members, .. } = api::read(&reply.body);
+    for ListedMember { id, name, part, peer_address, client_address } in members {
+        let leads = if leader.as_ref() == Some(&name) { "leader" } else { "" };
+        table.add_row(vec![name, part, leads.to_owned(), client_address, peer_address, id]);
     }
     table.print();
     Ok(Exit::Success)

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use api::queue::{DeadLetters, Purged};
 use clap::Args;
 use client::{Cluster, Request, encode};
 use command::{
@@ -73,7 +74,7 @@ async fn list_dead(cluster: &Cluster, queue: &str) -> CommandResult<Vec<Box<RawV
         let fields: BTreeMap<String, &RawValue> = serde_json::from_slice(&text).unwrap_or_default();
         let listed = fields.get("tasks").map(|tasks| serde_json::from_str::<Vec<_>>(tasks.get()));
         tasks.extend(listed.and_then(Result::ok).unwrap_or_default());
-        let Some(last) = page["after"].as_str() else {
+        let Some(last) = api::read::<DeadLetters>(&page).after else {
             return Ok(tasks);
         };
         after = format!("&after={last}");
@@ -87,7 +88,7 @@ async fn purge(options: &DeadOptions, cluster: &Cluster) -> CommandResult {
     if options.cluster.json {
         print_json(&body);
     } else {
-        println!("Deleted tasks: {}.", body["purged"]);
+        println!("Deleted tasks: {}.", api::read::<Purged>(&body).purged);
     }
     Ok(Exit::Success)
 }

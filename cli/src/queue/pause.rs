@@ -2,6 +2,8 @@
 
 use std::time::Duration;
 
+use api::Integer;
+use api::queue::PauseQueue;
 use clap::Args;
 use client::{Request, encode};
 use command::{
@@ -10,7 +12,6 @@ use command::{
     exit::{CommandResult, Exit},
     table::print_json,
 };
-use serde_json::json;
 
 /// Pause a queue: workers get no tasks from it.
 ///
@@ -51,9 +52,10 @@ pub(crate) struct ResumeOptions {
 }
 
 pub(super) async fn pause(options: &PauseOptions) -> CommandResult {
-    let body = options.length.map(|length| json!({ "forMs": duration::to_ms(length) }).to_string());
+    let for_ms = options.length.map(|length| Integer(duration::to_ms(length)));
+    let body = api::to_json(&PauseQueue { for_ms });
     let message = format!("The queue {} is paused.", options.queue);
-    change(&options.cluster, &options.queue, ("pause", &body.unwrap_or_default()), &message).await
+    change(&options.cluster, &options.queue, ("pause", &body), &message).await
 }
 
 pub(super) async fn resume(options: &ResumeOptions) -> CommandResult {

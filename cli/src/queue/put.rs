@@ -7,6 +7,7 @@ use std::{
     time::{Duration, Instant, SystemTime},
 };
 
+use api::queue::Enqueued;
 use clap::Args;
 use client::{Cluster, Request};
 use command::{
@@ -217,8 +218,8 @@ async fn put(options: &PutOptions, cluster: &Cluster, payload: &str) -> CommandR
         .await?
         .error_for_status()?
         .body;
-    let id = body["taskId"].as_str().unwrap_or_default().to_owned();
-    Ok(PutTask { id, is_new: body["duplicate"] != true, body })
+    let Enqueued { task_id: id, duplicate, .. } = api::read(&body);
+    Ok(PutTask { id, is_new: !duplicate, body })
 }
 
 /// The tasks of a file.

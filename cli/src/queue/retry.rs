@@ -1,5 +1,6 @@
 //! `archipel queue retry`.
 
+use api::queue::{Retried, RetriedTask};
 use clap::Args;
 use client::{Request, encode};
 use command::{
@@ -36,10 +37,12 @@ pub(super) async fn run(options: &RetryOptions) -> CommandResult {
     };
     for path in &paths {
         let body = cluster.send(&Request::post(path, "")).await?.error_for_status()?.body;
-        match body["taskId"].as_str() {
+        match options.all {
             _ if options.cluster.json => print_json(&body),
-            Some(task) => println!("Task {task} will be retried."),
-            None => println!("Tasks that will be retried: {}.", body["retried"]),
+            false => println!("Task {} will be retried.", api::read::<RetriedTask>(&body).task_id),
+            true => {
+                println!("Tasks that will be retried: {}.", api::read::<Retried>(&body).retried)
+            }
         }
     }
     Ok(Exit::Success)

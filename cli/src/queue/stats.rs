@@ -1,5 +1,6 @@
 //! `archipel queue stats`.
 
+use api::queue::{QueuePage, QueueState, Stats};
 use clap::Args;
 use client::{Cluster, Request, encode};
 use command::{
@@ -26,9 +27,6 @@ pub(crate) struct StatsOptions {
     cluster: ClusterOptions,
 }
 
-/// The columns with numbers, by their names in JSON.
-const NUMBERS: [&str; 5] = ["ready", "delayed", "processing", "failed", "completed"];
-
 pub(super) async fn run(options: &StatsOptions) -> CommandResult {
     let cluster = options.cluster.cluster()?;
     let queues = queues(&cluster).await?;
@@ -40,6 +38,7 @@ pub(super) async fn run(options: &StatsOptions) -> CommandResult {
         println!("There are no queues yet. A queue is created with its first task.");
         return Ok(Exit::Success);
     }
+    let queues: Vec<QueueState> = queues.iter().map(api::read).collect();
     table(&queues).print();
     if let Some(waiting) = longest_wait(&queues) {
         println!("\n{waiting}");
@@ -48,8 +47,8 @@ pub(super) async fn run(options: &StatsOptions) -> CommandResult {
 }
 
 /// Tells how long the oldest ready task of all queues has waited, if that is a minute or more.
-fn longest_wait(queues: &[Value]) -> Option<String> {
-    let waits = queues.iter().filter_map(|queue| Some((queue["oldestReadyMs"].as_u64()?, queue)));
+fn longest_wait(queues: &[QueueState]) -> Option<String> {
+    let waits = queues.iter().filter_map(|queue| Some((queue.oldest_ready_ms?, queue)));
     let (wait_ms, queue) = waits.max_by_key(|(wait_ms, _)| *wait_ms)?;
     let minutes = wait_ms / 60_000;
     let wait = match minutes {
@@ -59,7 +58,7 @@ fn longest_wait(queues: &[Value]) -> Option<String> {
         120..2880 => format!("{} hours", minutes / 60),
         _ => format!("{} days", minutes / 1440),
     };
-    let name = escape_line(queue["queue"].as_str().unwrap_or_default());
+    let name = escape_line(&queue.queue);
     Some(format!("The oldest ready task has waited for {wait}, in the queue {name}."))
 }
 
@@ -69,7 +68,8 @@ async fn queues(cluster: &Cluster) -> CommandResult<Vec<Value>> {
     loop {
         let page =
             cluster.send(&Request::get(&format!("/queues{after}"))).await?.error_for_status()?.body;
-        for name in page["queues"].as_array().into_iter().flatten().filter_map(Value::as_str) {
+        let page: QueuePage = api::read(&page);
+        for name in &page.queues {
             let path = format!("/queues/{}", encode(name));
             let reply = cluster.send(&Request::get(&path)).await?;
             // The queue may have been deleted in the meantime.
@@ -77,21 +77,21 @@ async fn queues(cluster: &Cluster) -> CommandResult<Vec<Value>> {
                 queues.push(reply.error_for_status()?.body);
             }
         }
-        let Some(last) = page["after"].as_str() else {
+        let Some(last) = &page.after else {
             return Ok(queues);
         };
         after = format!("?after={}", encode(last));
     }
 }
 
-fn table(queues: &[Value]) -> Table {
+fn table(queues: &[QueueState]) -> Table {
     let mut table =
         Table::new(&["queue", "ready", "delayed", "reserved", "dead", "completed", "state"]);
     for queue in queues {
-        let mut row = vec![escape_line(queue["queue"].as_str().unwrap_or_default())];
-        row.extend(NUMBERS.iter().map(|name| queue["stats"][*name].to_string()));
-        let is_paused = queue["paused"].as_bool().unwrap_or_default();
-        row.push(if is_paused { "paused" } else { "open" }.to_owned());
+        let mut row = vec![escape_line(&queue.queue)];
+        let Stats { ready, delayed, processing, failed, completed, .. } = queue.stats;
+        row.extend([ready, delayed, processing, failed, completed].map(|count| count.to_string()));
+        row.push(if queue.paused { "paused" } else { "open" }.to_owned());
         table.add_row(row);
     }
     table
@@ -105,7 +105,9 @@ mod tests {
 
     #[test]
     fn the_longest_wait_of_all_queues_is_shown() {
-        let queue = |name: &str, wait_ms: Value| json!({ "queue": name, "oldestReadyMs": wait_ms });
+        let queue = |name: &str, wait_ms: Value| {
+            api::read(&json!({ "queue": name, "oldestReadyMs": wait_ms }))
+        };
         let shown = |wait_ms: u64| {
             longest_wait(&[
                 queue("a", json!(null)),

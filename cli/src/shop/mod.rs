@@ -22,11 +22,13 @@ use std::{
     time::Duration,
 };
 
+use api::bank::NewCard;
+use api::shop::{BankAddress, NewAnimal};
+use api::{Integer, Text, to_json};
 use clap::{Args, ValueEnum};
 use command::exit::{CommandError, CommandResult, Exit};
 use front::origin::Origins;
 use node::{OriginOptions, system};
-use serde_json::json;
 use supervisor::UpOptions;
 use tokio::time::sleep;
 
@@ -212,8 +214,8 @@ async fn set_up(demo: Arc<ShopDemo>, port: u16) {
         format!("127.0.0.1:{}", port + 1)
     };
     let uses_outbox = matches!(demo.mode, Mode::Actors | Mode::Saga);
-    let body = json!({ "at": bank_address, "posts": uses_outbox });
-    let request = ForwardedRequest::new("PUT", "/bank", body.to_string());
+    let body = BankAddress { at: Text(bank_address), posts: uses_outbox };
+    let request = ForwardedRequest::new("PUT", "/bank", to_json(&body));
     loop {
         match demo.shop.send(&request).await.map(|response| response.status) {
             Some(200) => break,
@@ -245,7 +247,7 @@ async fn set_up(demo: Arc<ShopDemo>, port: u16) {
 
 /// Adds some animals and a card, if the bank has no card yet.
 async fn add_samples(demo: &ShopDemo) {
-    const ANIMALS: [(&str, &str, u32); 6] = [
+    const ANIMALS: [(&str, &str, u64); 6] = [
         ("cat", "Minou", 12_000),
         ("dog", "Rex", 30_000),
         ("parrot", "Coco", 25_000),
@@ -259,9 +261,10 @@ async fn add_samples(demo: &ShopDemo) {
         return;
     }
     for (species, name, price) in ANIMALS {
-        let body = json!({ "species": species, "name": name, "price": price });
-        demo.shop.send(&ForwardedRequest::new("POST", "/animals", body.to_string())).await;
+        let (species, name) = (Text(species.into()), Text(name.into()));
+        let body = NewAnimal { species, name, price: Integer(price.into()), picture: None };
+        demo.shop.send(&ForwardedRequest::new("POST", "/animals", to_json(&body))).await;
     }
-    let body = json!({ "cardNumber": "4242 4242 4242 4242", "balance": 100_000 });
-    demo.bank.send(&ForwardedRequest::new("POST", "/cards", body.to_string())).await;
+    let body = NewCard { card_number: "4242 4242 4242 4242".into(), balance: Integer(100_000) };
+    demo.bank.send(&ForwardedRequest::new("POST", "/cards", to_json(&body))).await;
 }

@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use api::node::NodeStatus;
 use client::{ConnectOptions, Connection, Request, Response};
 use rustix::process::{Pid, Signal, kill_process};
 use serde_json::Value;
@@ -89,13 +90,13 @@ impl Service {
     pub(super) async fn kill(&self, all: bool) -> String {
         let mut killed = Vec::new();
         for status in self.statuses().await.into_iter().flatten() {
-            let process =
-                status["node"]["processId"].as_i64().and_then(|id| i32::try_from(id).ok());
-            let is_target = all || status["role"] == "leader";
+            let NodeStatus { node, role, .. } = api::read(&status);
+            let process = i32::try_from(node.process_id).ok();
+            let is_target = all || role == "leader";
             if let Some(process) = process.and_then(Pid::from_raw).filter(|_| is_target)
                 && kill_process(process, Signal::KILL).is_ok()
             {
-                killed.push(status["node"]["name"].as_str().unwrap_or_default().to_owned());
+                killed.push(node.name);
             }
         }
         let killed = if killed.is_empty() { "no node".to_owned() } else { killed.join(", ") };

@@ -2,6 +2,8 @@
 
 use std::{borrow::Cow, collections::BTreeMap, sync::Arc};
 
+use api::node::CLIENT_BYTES_MAX;
+use api::{Field, Input};
 use base64::{Engine, prelude::BASE64_STANDARD};
 use bytes::Bytes;
 use hyper::HeaderMap;
@@ -9,15 +11,7 @@ use kernel::{ClientId, Session};
 use serde_json::{Map, Value, value::RawValue};
 use xxhash_rust::xxh3::xxh3_128;
 
-use crate::{
-    client_info::ClientInfo,
-    error::ApiError,
-    percent,
-    route::{Field, Route},
-};
-
-/// Size limit of `X-Client-Id` in bytes.
-pub const CLIENT_BYTES_MAX: usize = 64;
+use crate::{client_info::ClientInfo, error::ApiError, fields, percent, route::Route};
 
 /// A request with its complete body.
 #[derive(Debug)]
@@ -53,12 +47,22 @@ impl ApiRequest {
         }
     }
 
+    /// Parses the body.
+    pub fn parse<T: Input>(&self) -> Result<T, ApiError> {
+        self.parse_or(fields::invalid)
+    }
+
+    /// Parses the body, with the caller's error for an invalid field.
+    pub fn parse_or<T: Input>(&self, error: fn(&Field) -> ApiError) -> Result<T, ApiError> {
+        T::from_object(self.object()?).map_err(error)
+    }
+
     /// Parses the body as a JSON object and refuses unknown fields: a misspelt `expect` must not turn a conditional
     /// write into an unconditional one. An empty body counts as an empty object if no field is required.
     pub fn object(&self) -> Result<Map<String, Value>, ApiError> {
-        let known_names: Vec<&str> = self.route.body.iter().map(|field| field.name).collect();
+        let known_names: Vec<&str> = (self.route.body)().iter().map(|field| &*field.name).collect();
         if self.body.is_empty() {
-            if !self.route.body.iter().any(|field| field.is_required) {
+            if !(self.route.body)().iter().any(|field| field.is_required) {
                 return Ok(Map::new());
             }
             let fields = known_names.join(", ");
@@ -141,6 +145,11 @@ fn session(client: &str, serial: &str) -> Result<Session, ApiError> {
     Ok(Session::new(ClientId(xxh3_128(client.as_bytes())), serial))
 }
 
+fn invalid_parameter(field: &Field) -> ApiError {
+    let message = format!("The parameter {:?} must be {}.", field.name, field.expected());
+    ApiError::bad_request("bad_query", message)
+}
+
 /// The decoded query parameters.
 #[derive(Debug, Default)]
 pub struct Query {
@@ -180,16 +189,24 @@ impl Query {
         })
     }
 
-    /// The value of a boolean parameter; false if it was not sent.
-    pub fn flag(&self, name: &str) -> Result<bool, ApiError> {
-        match self.get(name) {
-            Some("true") => Ok(true),
-            None | Some("false") => Ok(false),
-            Some(_) => {
-                let message = format!("The parameter {name:?} is true or false.");
-                Err(ApiError::bad_request("bad_query", message))
-            }
-        }
+    /// Reads all parameters.
+    pub fn read<T: Input>(&self) -> Result<T, ApiError> {
+        T::from_object(self.to_object(T::fields())).map_err(invalid_parameter)
+    }
+
+    /// The parameters as the JSON that their schemas describe. One that cannot be converted stays a text.
+    fn to_object(&self, fields: &[Field]) -> Map<String, Value> {
+        let entry = |field: &Field| {
+            let text = self.get(&field.name)?;
+            let value = match field.schema["type"].as_str() {
+                Some("integer") => text.parse::<u64>().ok().map(Value::from),
+                Some("boolean") => text.parse().ok().map(Value::Bool),
+                Some("array") => Some(self.all(&field.name).collect()),
+                _ => None,
+            };
+            Some((field.name.clone(), value.unwrap_or_else(|| text.into())))
+        };
+        fields.iter().filter_map(entry).collect()
     }
 
     /// All values of a parameter in their order.
@@ -204,7 +221,7 @@ impl Query {
 
     /// Refuses parameters that are not in `known_names`.
     pub fn check_names(&self, known_names: &[Field]) -> Result<(), ApiError> {
-        let known_names: Vec<&str> = known_names.iter().map(|field| field.name).collect();
+        let known_names: Vec<&str> = known_names.iter().map(|field| &*field.name).collect();
         let unknown = self.pairs.iter().find(|(name, _)| !known_names.contains(&name.as_str()));
         unknown.map_or(Ok(()), |(name, _)| {
             let message = match known_names.as_slice() {
@@ -222,9 +239,11 @@ impl Query {
 #[cfg(test)]
 mod tests {
     use super::{ApiRequest, Arc, Query};
-    use crate::{
-        route::{Field, Schema, find},
-        system::tests::SHOP,
+    use crate::{route::find, system::tests::SHOP};
+    use api::{
+        Input,
+        kv::{PairsQuery, PrefixQuery},
+        shop::NewAnimal,
     };
     use bytes::Bytes;
     use hyper::{HeaderMap, Method};
@@ -246,10 +265,16 @@ mod tests {
         let query = Query::parse("prefix=a%2Fb+c&limit=5").unwrap();
         assert_eq!(query.get("prefix"), Some("a/b c"));
         assert_eq!(query.get("after"), None);
-        let [prefix, limit] =
-            ["prefix", "limit"].map(|name| Field::optional(name, Schema::Text, ""));
-        assert!(query.check_names(&[prefix, limit]).is_ok());
-        assert!(query.check_names(&[prefix]).is_err());
+        assert!(query.check_names(PairsQuery::fields()).is_ok());
+        assert!(query.check_names(PrefixQuery::fields()).is_err());
+        assert_eq!(query.read::<PairsQuery>().unwrap().limit.unwrap().0, 5);
+        for wrong in ["limit=0", "limit=1001", "limit=x", "limit="] {
+            let error = Query::parse(wrong).unwrap().read::<PairsQuery>().unwrap_err();
+            assert_eq!(
+                error.message(),
+                "The parameter \"limit\" must be a whole number from 1 to 1000."
+            );
+        }
         assert!(Query::parse("prefix=%ff").is_err());
     }
 
@@ -264,6 +289,22 @@ mod tests {
             request(&Method::DELETE, "/shelf/a", "").object().is_ok(),
             "nothing is required there"
         );
+    }
+
+    #[test]
+    fn an_error_names_the_field_and_its_valid_values_but_not_the_value() {
+        let (price, text) = ("a whole number from 1 to 70368744177664", "a text of 1 to 200 bytes");
+        for (body, name, expected) in [
+            (r#"{"species":"a","name":"b"}"#, "price", price),
+            (r#"{"species":"a","name":"b","price":0}"#, "price", price),
+            (r#"{"species":"a","name":"b","price":1.5}"#, "price", price),
+            (r#"{"price":"4242","species":"a","name":"b"}"#, "price", price),
+            (r#"{"species":"","name":"b","price":1}"#, "species", text),
+            (r#"{"species":"a","name":"b","price":1,"picture":null}"#, "picture", text),
+        ] {
+            let error = request(&Method::POST, "/goods", body).parse::<NewAnimal>().unwrap_err();
+            assert_eq!(error.message(), format!("The field {name:?} must be {expected}."));
+        }
     }
 
     #[test]

@@ -113,9 +113,7 @@ fn too_large() -> ApiError {
         "The body has more than {BODY_BYTES_MAX} bytes. A value, a payload or a result may have {} bytes.",
         VALUE_BYTES_MAX
     );
-    ApiError::too_large("body_too_large", message)
-        .with_field("limitBytes", BODY_BYTES_MAX)
-        .closing_connection()
+    ApiError::too_large("body_too_large", message).with_limit(BODY_BYTES_MAX).closing_connection()
 }
 
 fn too_slow() -> ApiError {

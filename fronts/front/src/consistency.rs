@@ -1,24 +1,13 @@
 //! Linearizable or stale reads: the query parameter `consistency`.
 
+use api::node::{Consistency, ReadQuery};
 use host::RequestError;
 use kernel::{ReadView, Refusal};
 use raft::Request;
 
 use crate::{
-    api_request::ApiRequest,
-    error::ApiError,
-    front::Front,
-    node_handle::NodeHandle,
-    outcome,
-    route::{Field, Schema},
+    api_request::ApiRequest, error::ApiError, front::Front, node_handle::NodeHandle, outcome,
 };
-
-/// The query parameter that selects one.
-pub const CONSISTENCY: Field = Field::optional(
-    "consistency",
-    Schema::Enum(&["linearizable", "stale"]),
-    "\"linearizable\" (default) sees all committed writes; \"stale\" reads this node's own copy without waiting.",
-);
 
 /// A view of this node's own data, without asking the leader. Only the first read after a start is linearizable: after
 /// a crash the tables may be outdated, and with them the permissions of users.
@@ -34,12 +23,8 @@ pub async fn local_view(node: &NodeHandle) -> Result<ReadView, RequestError> {
 
 /// A read view with the consistency that the client has selected.
 pub async fn read_view(front: &Front, request: &ApiRequest) -> Result<ReadView, ApiError> {
-    match request.query.get(CONSISTENCY.name) {
-        None | Some("linearizable") => front.read().await.map_err(outcome::read_error),
-        Some("stale") => local_view(&front.node).await.map_err(outcome::read_error),
-        Some(_) => Err(ApiError::bad_request(
-            "bad_query",
-            "The parameter consistency must be \"linearizable\" (default) or \"stale\".",
-        )),
+    match request.query.read::<ReadQuery>()?.consistency {
+        None | Some(Consistency::Linearizable) => front.read().await.map_err(outcome::read_error),
+        Some(Consistency::Stale) => local_view(&front.node).await.map_err(outcome::read_error),
     }
 }

@@ -8,11 +8,11 @@
 
 use std::borrow::Cow;
 
+use api::node::ErrorBody;
 use hyper::{
     StatusCode,
     header::{ALLOW, CONNECTION, HeaderValue, RETRY_AFTER, WWW_AUTHENTICATE},
 };
-use serde_json::{Map, Value};
 
 use crate::response::ApiResponse;
 
@@ -27,7 +27,7 @@ pub struct ApiError {
     message: Cow<'static, str>,
     retry_after_s: Option<u32>,
     allow: Option<String>,
-    fields: Vec<(&'static str, Value)>,
+    details: Option<Box<ErrorBody>>,
     revision: Option<u64>,
     closes_connection: bool,
     /// The client may try again with a credential.
@@ -47,7 +47,7 @@ impl ApiError {
             message: message.into(),
             retry_after_s: None,
             allow: None,
-            fields: Vec::new(),
+            details: None,
             revision: None,
             closes_connection: false,
             asks_for_credentials: false,
@@ -93,10 +93,15 @@ impl ApiError {
         self
     }
 
-    /// Adds a field for programs.
-    pub fn with_field(mut self, name: &'static str, value: impl Into<Value>) -> Self {
-        self.fields.push((name, value.into()));
+    /// Sets further fields for programs.
+    pub fn with(mut self, set: impl FnOnce(&mut ErrorBody)) -> Self {
+        set(self.details.get_or_insert_default());
         self
+    }
+
+    /// Adds the size limit that was exceeded.
+    pub fn with_limit(self, bytes_max: usize) -> Self {
+        self.with(|body| body.limit_bytes = Some(bytes_max))
     }
 
     /// Adds the revision that caused a conflict.
@@ -128,13 +133,9 @@ impl ApiError {
 
     /// Converts the error to an HTTP response.
     pub fn into_api_response(self) -> ApiResponse {
-        let mut body = Map::new();
-        body.insert("error".to_owned(), Value::from(self.message));
-        body.insert("code".to_owned(), Value::from(self.code));
-        for (name, value) in self.fields {
-            body.insert(name.to_owned(), value);
-        }
-        let mut response = ApiResponse::json(self.status, &Value::Object(body));
+        let mut body = self.details.unwrap_or_default();
+        (body.error, body.code) = (self.message.into(), self.code.into());
+        let mut response = ApiResponse::json(self.status, &body);
         if let Some(seconds) = self.retry_after_s {
             response = response.header(RETRY_AFTER, HeaderValue::from(seconds));
         }

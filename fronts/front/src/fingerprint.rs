@@ -36,7 +36,7 @@ pub fn of_call(request: &ApiRequest) -> u64 {
     let after = rest.split_once('}').map_or("", |(_, after)| after);
     let mut parts = vec![request.route.method.method().to_string(), before.to_owned()];
     parts.extend([request.path_parameter.clone(), after.to_owned()]);
-    let mut names: Vec<&str> = request.route.query.iter().map(|field| field.name).collect();
+    let mut names: Vec<&str> = (request.route.query)().iter().map(|field| &*field.name).collect();
     names.retain(|name| !RESPONSE_PARAMETERS.contains(name));
     names.sort_unstable();
     for name in names {

@@ -354,7 +354,7 @@ impl CommonFront {
             body: body.bytes.clone(),
             client,
         };
-        request.query.check_names(route.query)?;
+        request.query.check_names((route.query)())?;
         request.session()?;
         let time_limit = self.limits.response_timeout + route.action.wait_time(&request)?;
         self.execute(&request, Instant::now() + time_limit).await

@@ -62,7 +62,7 @@ pub use front::{CommonFront, Front};
 pub use host_runtime::local_node;
 pub use limits::{Limits, raise_open_files};
 pub use node_handle::{LeaderlessNode, NodeHandle, NodeKind};
-pub use observe::{MetricsPage, add_link, machine_json, node_json};
+pub use observe::{MetricsPage, link_json, machine_json, node_json};
 pub use pages::{PageFile, PageFolder};
 pub use recording::ReplayService;
 pub use shared_port::{ProtocolUpgrade, SharedPortProtocol, StreamedBody};

@@ -104,12 +104,13 @@ fn refusal_error(refusal: &Refusal) -> ApiError {
             "disk_full",
             explain("Reads still work. Writes will work again once there is free space."),
         ),
-        Refusal::TooLarge { limit } => ApiError::too_large("body_too_large", explain("Send less."))
-            .with_field("limitBytes", *limit),
+        Refusal::TooLarge { limit } => {
+            ApiError::too_large("body_too_large", explain("Send less.")).with_limit(*limit as usize)
+        }
         Refusal::ChangeInProgress => conflict("change_under_way", "Try again when it is finished."),
         Refusal::NotCaughtUp { behind } => {
             conflict("not_caught_up", "See GET /status of the leader.")
-                .with_field("behind", *behind)
+                .with(|body| body.behind = Some(*behind))
         }
         Refusal::TooFewVoters => conflict(
             "too_few_voters",

@@ -2,8 +2,8 @@
 
 use std::{fmt::Debug, time::Duration};
 
+use api::node::Empty;
 use hyper::StatusCode;
-use serde_json::json;
 
 use crate::{
     access::require_existing_root, api_request::ApiRequest, error::ApiError, front::Front, outcome,
@@ -47,7 +47,7 @@ pub(crate) async fn replay(front: &Front, request: &ApiRequest) -> Result<ApiRes
 pub(crate) async fn close(front: &Front, request: &ApiRequest) -> Result<ApiResponse, ApiError> {
     require_existing_root(front, "recording").await?;
     service(front)?.close(&request.path_parameter);
-    Ok(ApiResponse::ok(&json!({})))
+    Ok(ApiResponse::ok(&Empty {}))
 }
 
 fn service(front: &Front) -> Result<&dyn ReplayService, ApiError> {

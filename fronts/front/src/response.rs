@@ -1,5 +1,6 @@
 //! [`ApiResponse`]: an HTTP response before it is sent.
 
+use api::Serialize;
 use bytes::Bytes;
 use http_body_util::Full;
 use hyper::{
@@ -7,7 +8,6 @@ use hyper::{
     body::Body,
     header::{CONTENT_TYPE, HeaderName, HeaderValue, X_CONTENT_TYPE_OPTIONS},
 };
-use serde_json::Value;
 
 use crate::{memory::MemoryPermit, shared_port::ProtocolUpgrade};
 
@@ -29,10 +29,8 @@ pub struct ApiResponse {
 
 impl ApiResponse {
     /// A JSON response.
-    pub fn json(status: StatusCode, body: &Value) -> Self {
-        let mut text = body.to_string();
-        text.push('\n');
-        Self::new(status, JSON, text)
+    pub fn json(status: StatusCode, body: &impl Serialize) -> Self {
+        Self::json_text(api::to_json(body)).with_status(status)
     }
 
     /// A JSON response from text that is already encoded.
@@ -47,7 +45,7 @@ impl ApiResponse {
     }
 
     /// A JSON response with status 200.
-    pub fn ok(body: &Value) -> Self {
+    pub fn ok(body: &impl Serialize) -> Self {
         Self::json(StatusCode::OK, body)
     }
 

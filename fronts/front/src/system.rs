@@ -2,7 +2,10 @@
 
 use std::{any::Any, fmt::Debug, pin::Pin};
 
-use crate::{access::UserStore, error::ApiError, front::Front, observe::MetricsPage, route::Route};
+use crate::{
+    access::UserStore, doctor::ClusterRules, error::ApiError, front::Front, observe::MetricsPage,
+    route::Route,
+};
 
 /// A boxed future.
 pub type BoxFuture<'a, T> = Pin<Box<dyn Future<Output = T> + Send + 'a>>;
@@ -22,6 +25,8 @@ pub struct HttpApi {
     /// True if clients may close their sending side and still receive responses. Not for systems whose clients wait for
     /// a delivery: a client that has disconnected must not get one.
     pub may_half_close: bool,
+    /// The doctor's rules for the cluster as a whole.
+    pub check_cluster: ClusterRules,
 }
 
 /// Writes some metrics of a node.
@@ -48,11 +53,14 @@ pub(crate) mod tests {
     use super::{BoxFuture, HttpApi};
     use crate::{
         api_request::ApiRequest,
-        consistency::CONSISTENCY,
         error::ApiError,
         front::Front,
         response,
-        route::{Action, Field, ResponseSpec, Route, RouteMethod, Schema},
+        route::{Action, ResponseSpec, Route, RouteMethod},
+    };
+    use api::{
+        node::ReadQuery,
+        shop::{ListedAnimal, NewAnimal},
     };
 
     /// A placeholder: the tests only find and describe these routes.
@@ -75,22 +83,18 @@ pub(crate) mod tests {
         has_leader: true,
         routes: &[&[
             Route::new(RouteMethod::Post, "/goods", &UnusedAction, "Add goods")
-                .body(&[
-                    Field::new("name", Schema::Text, ""),
-                    Field::optional("price", Schema::Text, ""),
-                ])
-                .responses(&[ResponseSpec::ok_with_revision(GOODS)]),
+                .body::<NewAnimal>()
+                .responses(&[ResponseSpec::with_revision::<ListedAnimal>()]),
             Route::get("/goods/{+name}", &UnusedAction, "Show a price")
-                .query(&[CONSISTENCY])
-                .responses(&[ResponseSpec::ok_with_revision(GOODS)]),
-            Route::get("/goods", &UnusedAction, "List goods").responses(&[ResponseSpec::ok(GOODS)]),
+                .query::<ReadQuery>()
+                .responses(&[ResponseSpec::with_revision::<ListedAnimal>()]),
+            Route::get("/goods", &UnusedAction, "List goods").returns::<ListedAnimal>(),
             Route::new(RouteMethod::Delete, "/shelf/{name}", &UnusedAction, "Remove a shelf"),
             Route::get("/shelf/{name}", &UnusedAction, "Show a shelf"),
             Route::new(RouteMethod::Put, "/shelf/{name}", &UnusedAction, "Add a shelf"),
         ]],
         metrics: &[],
         may_half_close: true,
+        check_cluster: crate::doctor::check_replicated,
     };
-
-    const GOODS: Schema = Schema::Named("Goods", &Schema::Text);
 }

@@ -1,10 +1,11 @@
 //! Card numbers. They become tokens here, and appear in no log, response or error.
 
+use api::Input;
+use api::bank::{Card, NewCard, TokenRequest, TokenizedCard};
 use bank::{CardToken, Command, Response};
 use bytes::Bytes;
 use hyper::StatusCode;
 use kernel::FatalError;
-use serde_json::{Map, Value, json};
 
 use super::{execute, unexpected_response};
 use front::{
@@ -23,9 +24,9 @@ pub(super) async fn open(
     front: &Front,
     request: &ApiRequest,
 ) -> Result<response::ApiResponse, ApiError> {
-    let object = card_body(request)?;
-    let number = CardNumber::from_body(&object)?;
-    let balance = fields::integer(&object, "balance", 0..=bank::CENTS_MAX)?;
+    let body: NewCard = card_body(request)?;
+    let (number, balance) =
+        (CardNumber::parse(&body.card_number).ok_or_else(bad_card)?, body.balance.0);
     let (card, last_four) = (number.token(front).await?, number.last_four());
     match execute(front, &Command::OpenCard { card, last_four, balance }).await? {
         Response::Card(stored_card) if stored_card.initial_balance == balance => {
@@ -45,43 +46,45 @@ pub(super) async fn token(
     front: &Front,
     request: &ApiRequest,
 ) -> Result<response::ApiResponse, ApiError> {
-    let number = CardNumber::from_body(&card_body(request)?)?;
+    let TokenRequest { card_number } = card_body(request)?;
+    let number = CardNumber::parse(&card_number).ok_or_else(bad_card)?;
     let (card, last_four) = (number.token(front).await?, number.last_four());
-    let body = json!({ "card": format!("{:032x}", card.0), "lastFour": format!("{last_four:04}") });
+    let body =
+        TokenizedCard { card: format!("{:032x}", card.0), last_four: format!("{last_four:04}") };
     Ok(response::ApiResponse::ok(&body))
 }
 
 /// A card as JSON.
-pub(super) fn card_json(token: CardToken, card: &bank::Card) -> Value {
-    json!({
-        "card": format!("{:032x}", token.0),
-        "lastFour": format!("{:04}", card.last_four),
-        "opened": card.initial_balance,
-        "balance": card.balance,
-    })
+pub(super) fn card_json(token: CardToken, card: &bank::Card) -> Card {
+    Card {
+        card: format!("{:032x}", token.0),
+        last_four: format!("{:04}", card.last_four),
+        opened: card.initial_balance,
+        balance: card.balance,
+    }
 }
 
 /// Parses a body that contains a card number. The error names the expected fields and quotes nothing of the body.
-fn card_body(request: &ApiRequest) -> Result<Map<String, Value>, ApiError> {
-    request.object().map_err(|_| {
-        let names: Vec<&str> = request.route.body.iter().map(|field| field.name).collect();
+fn card_body<T: Input>(request: &ApiRequest) -> Result<T, ApiError> {
+    let object = request.object().map_err(|_| {
+        let names: Vec<&str> = T::fields().iter().map(|field| &*field.name).collect();
         let fields = names.join(", ");
         let message =
             format!("The body must be a JSON object with exactly these fields: {fields}.");
         ApiError::bad_request("bad_field", message)
+    })?;
+    T::from_object(object).map_err(|field| {
+        if field.name == "cardNumber" { bad_card() } else { fields::invalid(field) }
     })
 }
 
-impl CardNumber {
-    fn from_body(object: &Map<String, Value>) -> Result<Self, ApiError> {
-        let number = object.get("cardNumber").and_then(Value::as_str).and_then(Self::parse);
-        number.ok_or_else(|| {
-            let message = "This is not a card number: a digit is wrong, missing or too many. Send it as a text, like \
-                           \"4242 4242 4242 4242\".";
-            ApiError::bad_request("bad_card", message)
-        })
-    }
+fn bad_card() -> ApiError {
+    let message = "This is not a card number: a digit is wrong, missing or too many. Send it as a text, like \
+                   \"4242 4242 4242 4242\".";
+    ApiError::bad_request("bad_card", message)
+}
 
+impl CardNumber {
     /// Parses a card number. Spaces and dashes are ignored, and the last digit must match the others by the Luhn
     /// algorithm (ISO/IEC 7812-1).
     fn parse(text: &str) -> Option<Self> {

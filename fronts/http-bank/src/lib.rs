@@ -14,12 +14,13 @@ mod card;
 mod listings;
 mod table;
 
+use api::Integer;
+use api::bank::{NewPayment, PaymentState};
 use bank::{CardToken, Command, IDEMPOTENCY_KEY_BYTES_MAX, Response};
 use bytes::Bytes;
 use hyper::StatusCode;
 use kernel::{FatalError, Wire};
 use raft::Request;
-use serde_json::json;
 
 pub use table::ROUTES;
 
@@ -31,6 +32,10 @@ use front::{
     fields, outcome, response,
 };
 use table::Action;
+
+// The API has the limits of the system.
+const _: () = assert!(api::bank::CENTS_MAX == bank::CENTS_MAX);
+const _: () = assert!(api::bank::IDEMPOTENCY_KEY_BYTES_MAX == IDEMPOTENCY_KEY_BYTES_MAX);
 
 /// The bank's part in the server. It has no users.
 #[derive(Debug)]
@@ -61,11 +66,9 @@ async fn respond(
 }
 
 async fn pay(front: &Front, request: &ApiRequest) -> Result<response::ApiResponse, ApiError> {
-    let object = request.object()?;
-    let card = fields::text(&object, "card", 32..=32)?;
-    let card = str::from_utf8(&card).ok().and_then(|card| u128::from_str_radix(card, 16).ok());
+    let NewPayment { card, amount: Integer(amount) } = request.parse()?;
+    let card = u128::from_str_radix(&card, 16).ok().filter(|_| card.len() == 32);
     let card = card.ok_or_else(|| fields::bad_field("card", "a token from POST /tokens"))?;
-    let amount = fields::integer(&object, "amount", 1..=bank::CENTS_MAX)?;
     let command =
         Command::Pay { idempotency_key: payment_number(request)?, card: CardToken(card), amount };
     payment_response(request, &execute(front, &command).await?)
@@ -87,7 +90,10 @@ fn payment_response(
 ) -> Result<response::ApiResponse, ApiError> {
     match response {
         Response::Payment(verdict) => {
-            let body = json!({ "number": request.path_parameter, "state": verdict.name() });
+            let body = PaymentState {
+                number: request.path_parameter.clone(),
+                state: verdict.name().into(),
+            };
             Ok(response::ApiResponse::ok(&body))
         }
         Response::KeyReused => Err(ApiError::new(

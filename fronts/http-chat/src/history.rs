@@ -1,5 +1,6 @@
 //! `GET /rooms`, and the members and the history of a room. Clients who say who they are also see their private rooms.
 
+use api::chat::{Messages, MessagesQuery, RoomMembers, RoomMembersQuery, Rooms, RoomsQuery};
 use bindings::chat::errors::unexpected_response;
 use bindings::chat::{epoch_id, secret_rooms, text};
 use bytes::Bytes;
@@ -7,14 +8,11 @@ use chat::{Query, Response, names::casefold, query::HistoryRange};
 use front::{
     Front, access, api_request::ApiRequest, consistency::read_view, error::ApiError, response,
 };
-use serde_json::{Value, json};
 
 use crate::json::{message_json, room_summary};
 
 use crate::websocket::user_json;
 
-/// The most items on a page.
-const LIMIT_MAX: u64 = 1000;
 /// The most members, unless the client sets a limit.
 const MEMBERS: usize = 100;
 
@@ -40,22 +38,18 @@ async fn run_query(
     tokio::task::spawn_blocking(read).await.expect("a read does not panic")
 }
 
-fn limit(request: &ApiRequest) -> Result<u32, ApiError> {
-    let limit = request.query.number("limit", LIMIT_MAX)?.unwrap_or_default();
-    Ok(u32::try_from(limit).expect("a page's limit is small"))
-}
-
 pub(crate) async fn rooms(
     front: &Front,
     request: &ApiRequest,
 ) -> Result<response::ApiResponse, ApiError> {
-    let after = casefold(request.query.get("after").unwrap_or_default().as_bytes());
+    let RoomsQuery { after, limit, .. } = request.query.read()?;
+    let after = casefold(after.unwrap_or_default().as_bytes());
     let user = nickname(front, request).await?;
-    let query = Query::Rooms { user, after, limit: limit(request)? };
+    let query = Query::Rooms { user, after, limit: limit.unwrap_or_default().0 as u32 };
     match run_query(front, request, query).await? {
         Response::Rooms { rooms, more } => {
-            let rooms: Vec<Value> = rooms.iter().map(room_summary).collect();
-            Ok(response::ApiResponse::ok(&json!({ "rooms": rooms, "more": more })))
+            let rooms = rooms.iter().map(room_summary).collect();
+            Ok(response::ApiResponse::ok(&Rooms { rooms, more }))
         }
         response => Err(unexpected_response(&response)),
     }
@@ -66,8 +60,8 @@ pub(crate) async fn messages(
     request: &ApiRequest,
 ) -> Result<response::ApiResponse, ApiError> {
     let room = casefold(request.path_parameter.as_bytes());
-    let number = |name| request.query.number(name, u64::MAX);
-    let range = match (number("after")?, number("before")?) {
+    let MessagesQuery { after, before, limit, .. } = request.query.read()?;
+    let range = match (after, before) {
         (Some(_), Some(_)) => {
             return Err(ApiError::bad_request(
                 "bad_query",
@@ -78,23 +72,27 @@ pub(crate) async fn messages(
         (None, before) => HistoryRange::Before(before.unwrap_or(u64::MAX)),
     };
     let user = nickname(front, request).await?;
-    let query =
-        Query::History { room: room.clone(), user: user.clone(), range, limit: limit(request)? };
+    let query = Query::History {
+        room: room.clone(),
+        user: user.clone(),
+        range,
+        limit: limit.unwrap_or_default().0 as u32,
+    };
     match run_query(front, request, query).await? {
         Response::Page(page) => {
             let lines = page.messages.iter();
-            let messages: Vec<Value> = lines
+            let messages = lines
                 .map(|(number, line)| {
                     message_json(front.cluster, &room, (page.epoch, *number), line, &user)
                 })
                 .collect();
-            Ok(response::ApiResponse::ok(&json!({
-                "room": text(&room),
-                "epoch": epoch_id(front.cluster, page.epoch),
-                "first": page.first,
-                "last": page.last,
-                "messages": messages,
-            })))
+            Ok(response::ApiResponse::ok(&Messages {
+                room: text(&room),
+                epoch: epoch_id(front.cluster, page.epoch),
+                first: page.first,
+                last: page.last,
+                messages,
+            }))
         }
         response => Err(unexpected_response(&response)),
     }
@@ -107,16 +105,18 @@ pub(crate) async fn members(
 ) -> Result<response::ApiResponse, ApiError> {
     let room = casefold(request.path_parameter.as_bytes());
     let user = nickname(front, request).await?;
-    let limit = usize::try_from(limit(request)?).expect("a page's limit is small");
+    let limit = request.query.read::<RoomMembersQuery>()?.limit.unwrap_or_default().0 as usize;
     let limit = if limit == 0 { MEMBERS } else { limit };
     match run_query(front, request, Query::Users { room: room.clone(), user }).await? {
         Response::Users(users) => {
             let members = users.iter().take(limit);
-            let members: Vec<Value> =
+            let members =
                 members.map(|it| user_json(&it.user, Some(it.status), it.since_ms)).collect();
-            Ok(response::ApiResponse::ok(
-                &json!({ "room": text(&room), "members": members, "total": users.len() }),
-            ))
+            Ok(response::ApiResponse::ok(&RoomMembers {
+                room: text(&room),
+                members,
+                total: users.len() as u64,
+            }))
         }
         response => Err(unexpected_response(&response)),
     }

@@ -1,14 +1,14 @@
 //! The JSON form of rooms and messages.
 
+use api::chat::{RoomMessage, RoomSummary};
 use bindings::chat::{message_id, room_name_for, text, unpack_fields};
 use bytes::Bytes;
 use chat::{ChatMessage, MessageKind};
 use kernel::ClusterId;
-use serde_json::{Map, Value, json};
 
 /// A room in a list: its name, its topic and the number of users in it.
-pub(crate) fn room_summary((room, topic, users): &(Bytes, Bytes, u32)) -> Value {
-    json!({ "room": text(room), "topic": text(topic), "people": users })
+pub(crate) fn room_summary((room, topic, users): &(Bytes, Bytes, u32)) -> RoomSummary {
+    RoomSummary { room: text(room), topic: text(topic), people: (*users).into() }
 }
 
 /// A message as JSON, as `user` sees it.
@@ -18,37 +18,26 @@ pub(crate) fn message_json(
     (epoch, number): (u64, u64),
     message: &ChatMessage,
     user: &[u8],
-) -> Value {
-    let mut json = json!({
-        "id": message_id(cluster, epoch, number),
-        "room": room_name_for(room, user),
-        "user": text(&message.user),
-        "content": text(&message.text),
-        "sequence": number,
-        "timestamp": message.time_ms,
-    });
-    let mut set_field = |name: &str, value: Value| json[name] = value;
-    if message.kind != MessageKind::Message {
-        set_field("kind", kind_name(message.kind).into());
+) -> RoomMessage {
+    let is_edit = matches!(message.kind, MessageKind::Edit | MessageKind::Deletion);
+    let target = Some(message.reply_to).filter(|number| *number > 0);
+    let fields = unpack_fields(&message.fields);
+    let fields = fields.iter().map(|(name, value)| (text(name), text(value).into()));
+    RoomMessage {
+        id: message_id(cluster, epoch, number),
+        room: room_name_for(room, user),
+        user: text(&message.user),
+        content: text(&message.text),
+        sequence: number,
+        timestamp: message.time_ms,
+        kind: (message.kind != MessageKind::Message).then(|| kind_name(message.kind).into()),
+        subject: (!message.subject.is_empty()).then(|| text(&message.subject)),
+        reply_to: target.filter(|_| !is_edit),
+        edits: target.filter(|_| is_edit),
+        edited: Some(message.edited_ms).filter(|ms| *ms > 0 && !message.is_deleted()),
+        deleted: message.is_deleted().then_some(true),
+        fields: (!message.fields.is_empty()).then(|| fields.collect()),
     }
-    if !message.subject.is_empty() {
-        set_field("subject", text(&message.subject).into());
-    }
-    if message.reply_to > 0 {
-        let is_edit = matches!(message.kind, MessageKind::Edit | MessageKind::Deletion);
-        set_field(if is_edit { "edits" } else { "replyTo" }, message.reply_to.into());
-    }
-    if message.is_deleted() {
-        set_field("deleted", true.into());
-    } else if message.edited_ms > 0 {
-        set_field("edited", message.edited_ms.into());
-    }
-    if !message.fields.is_empty() {
-        let fields = unpack_fields(&message.fields);
-        let fields = fields.iter().map(|(name, value)| (text(name), text(value).into()));
-        set_field("fields", Value::Object(fields.collect::<Map<_, _>>()));
-    }
-    json
 }
 
 pub(crate) const fn kind_name(kind: MessageKind) -> &'static str {

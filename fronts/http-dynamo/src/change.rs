@@ -7,6 +7,8 @@
 //! map       {"fields": {"apples": {"counter": {"add": 2}}, "note": {"register": {"delete": true}}}}
 //! ```
 
+use api::Input;
+use api::dynamo::{CounterChange, MapChange, RegisterChange, SetChange};
 use base64::{Engine, prelude::BASE64_STANDARD};
 use bytes::Bytes;
 use dynamo::{Change, Field, Kind};
@@ -26,59 +28,68 @@ pub(super) fn kind_of(name: &str) -> Option<Kind> {
     KINDS.iter().find(|(_, known)| *known == name).map(|(kind, _)| *kind)
 }
 
-/// Reads the change of a value of this kind.
-pub(super) fn parse(kind: Kind, object: &Map<String, Value>) -> Result<Change, ApiError> {
-    let change = match kind {
-        Kind::Register => parse_write(object),
-        Kind::Counter => object.get("add").and_then(Value::as_i64).map(Change::Add),
-        Kind::Set => match (object.get("insert"), object.get("remove")) {
-            (Some(elements), None) => parse_elements(elements).map(Change::Insert),
-            (None, Some(elements)) => parse_elements(elements).map(Change::Remove),
-            _ => None,
-        },
-        Kind::Map => match object.get("fields") {
-            Some(Value::Object(fields)) => Some(Change::Fields(parse_fields(fields)?)),
-            _ => None,
-        },
+/// Reads the change of a value of this kind, and the context that comes with it.
+pub(super) fn parse(
+    kind: Kind,
+    object: Map<String, Value>,
+) -> Result<(Change, Option<String>), ApiError> {
+    let error = |field: &api::Field| {
+        if field.name == "context" { super::context::invalid_context() } else { invalid(kind) }
+    };
+    let (change, context) = match kind {
+        Kind::Register => {
+            let body = RegisterChange::from_object(object).map_err(error)?;
+            let bytes = match (body.value, body.value_base64) {
+                (Some(text), None) => Some(text.into_bytes()),
+                (None, Some(text)) => BASE64_STANDARD.decode(text).ok(),
+                _ => None,
+            };
+            (bytes.map(|bytes| Change::Write(bytes.into())), body.context)
+        }
+        Kind::Counter => {
+            let body = CounterChange::from_object(object).map_err(error)?;
+            (Some(Change::Add(body.add)), body.context)
+        }
+        Kind::Set => {
+            let body = SetChange::from_object(object).map_err(error)?;
+            let bytes = |elements: Vec<String>| elements.into_iter().map(Bytes::from).collect();
+            let change = match (body.insert, body.remove) {
+                (Some(elements), None) if !elements.is_empty() => {
+                    Some(Change::Insert(bytes(elements)))
+                }
+                (None, Some(elements)) if !elements.is_empty() => {
+                    Some(Change::Remove(bytes(elements)))
+                }
+                _ => None,
+            };
+            (change, body.context)
+        }
+        Kind::Map => {
+            let body = MapChange::from_object(object).map_err(error)?;
+            (Some(Change::Fields(parse_fields(body.fields)?)), body.context)
+        }
     };
     let change = change.ok_or_else(|| invalid(kind))?;
     change
         .check(kind)
         .map_err(|error| ApiError::bad_request("bad_change", format!("Not done: {error}.")))?;
-    Ok(change)
+    Ok((change, context))
 }
 
-fn parse_write(object: &Map<String, Value>) -> Option<Change> {
-    match (object.get("value"), object.get("valueBase64")) {
-        (Some(Value::String(text)), None) => {
-            Some(Change::Write(Bytes::copy_from_slice(text.as_bytes())))
-        }
-        (None, Some(Value::String(text))) => {
-            BASE64_STANDARD.decode(text).ok().map(|bytes| Change::Write(bytes.into()))
-        }
-        _ => None,
-    }
-}
-
-fn parse_elements(elements: &Value) -> Option<Vec<Bytes>> {
-    let elements = elements.as_array().filter(|elements| !elements.is_empty())?;
-    let bytes = |element: &Value| Some(Bytes::copy_from_slice(element.as_str()?.as_bytes()));
-    elements.iter().map(bytes).collect()
-}
-
-fn parse_fields(fields: &Map<String, Value>) -> Result<Vec<(Field, Change)>, ApiError> {
+fn parse_fields(fields: Map<String, Value>) -> Result<Vec<(Field, Change)>, ApiError> {
     let mut changes = Vec::new();
     for (name, kinds) in fields {
-        let kinds = kinds.as_object().ok_or_else(|| invalid(Kind::Map))?;
+        let Value::Object(kinds) = kinds else { return Err(invalid(Kind::Map)) };
         for (kind, change) in kinds {
-            let kind = kind_of(kind).ok_or_else(|| invalid(Kind::Map))?;
-            let change = change.as_object().ok_or_else(|| invalid(kind))?;
+            let kind = kind_of(&kind).ok_or_else(|| invalid(Kind::Map))?;
+            let Value::Object(change) = change else { return Err(invalid(kind)) };
             let field = Field { name: Bytes::copy_from_slice(name.as_bytes()), kind };
             let is_deletion = change.len() == 1 && change.get("delete") == Some(&Value::Bool(true));
             if !is_deletion && change.len() != 1 {
                 return Err(invalid(kind));
             }
-            changes.push((field, if is_deletion { Change::Delete } else { parse(kind, change)? }));
+            changes
+                .push((field, if is_deletion { Change::Delete } else { parse(kind, change)?.0 }));
         }
     }
     if changes.is_empty() { Err(invalid(Kind::Map)) } else { Ok(changes) }
@@ -110,7 +121,8 @@ mod tests {
             "apples": { "counter": { "add": 2 } },
             "note": { "register": { "delete": true }, "set": { "insert": ["ring twice"] } },
         } });
-        let Ok(Change::Fields(fields)) = parse(Kind::Map, cart.as_object().unwrap()) else {
+        let Ok((Change::Fields(fields), _)) = parse(Kind::Map, cart.as_object().unwrap().clone())
+        else {
             panic!("a map has fields");
         };
         let changes: Vec<_> = fields.into_iter().map(|(_, change)| change).collect();
@@ -118,8 +130,9 @@ mod tests {
             changes,
             [Change::Add(2), Change::Delete, Change::Insert(vec!["ring twice".into()])]
         );
-        let bytes = parse(Kind::Register, json!({ "valueBase64": "AP8=" }).as_object().unwrap());
-        assert_eq!(bytes.unwrap(), Change::Write(vec![0, 255].into()));
+        let bytes =
+            parse(Kind::Register, json!({ "valueBase64": "AP8=" }).as_object().unwrap().clone());
+        assert_eq!(bytes.unwrap().0, Change::Write(vec![0, 255].into()));
     }
 
     #[test]
@@ -140,7 +153,10 @@ mod tests {
             json!({ "fields": { "a": { "counter": { "insert": ["a"] } } } }),
         ] {
             for (kind, _) in KINDS {
-                assert!(parse(kind, wrong.as_object().unwrap()).is_err(), "{kind}: {wrong}");
+                assert!(
+                    parse(kind, wrong.as_object().unwrap().clone()).is_err(),
+                    "{kind}: {wrong}"
+                );
             }
         }
     }
@@ -151,6 +167,6 @@ mod tests {
         for _ in 0..100 {
             change = json!({ "fields": { "a": { "map": change } } });
         }
-        assert!(parse(Kind::Map, change.as_object().unwrap()).is_err());
+        assert!(parse(Kind::Map, change.as_object().unwrap().clone()).is_err());
     }
 }

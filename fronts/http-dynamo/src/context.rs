@@ -12,7 +12,6 @@ use dynamo::{Context, Key};
 use front::{api_request::ApiRequest, error::ApiError};
 use hyper::header::HeaderName;
 use kernel::{Wire, checksum::crc32c_of};
-use serde_json::{Map, Value};
 
 /// The header with the context.
 pub(super) const CONTEXT_HEADER: HeaderName = HeaderName::from_static("x-context");
@@ -32,14 +31,11 @@ pub(super) fn encode(key: &Key, seen: &Context) -> String {
 /// The context that a request passes back, in its body or in a header.
 pub(super) fn of_request(
     request: &ApiRequest,
-    body: &Map<String, Value>,
+    in_body: Option<&str>,
     key: &Key,
 ) -> Result<Option<Context>, ApiError> {
-    let text = match body.get("context") {
-        None | Some(Value::Null) => request.text_header(CONTEXT_HEADER.as_str())?,
-        Some(Value::String(text)) => Some(text.as_str()),
-        Some(_) => return Err(invalid_context()),
-    };
+    let text =
+        if in_body.is_some() { in_body } else { request.text_header(CONTEXT_HEADER.as_str())? };
     text.map(|text| decode(key, text).ok_or_else(invalid_context)).transpose()
 }
 
@@ -50,7 +46,7 @@ fn decode(key: &Key, text: &str) -> Option<Context> {
     is_valid.then(|| Context::from_bytes(bytes.slice(CHECKSUM_BYTES..)).ok())?
 }
 
-fn invalid_context() -> ApiError {
+pub(super) fn invalid_context() -> ApiError {
     let message = "This is not a context of this key. Read the key, and send the field \"context\" or the header \
                    X-Context as they were received.";
     ApiError::bad_request("bad_context", message)

@@ -23,6 +23,7 @@
 pub mod backup;
 mod change;
 mod context;
+mod doctor;
 mod exclusion;
 mod histogram;
 mod listing;
@@ -38,11 +39,17 @@ mod status;
 mod table;
 mod value;
 
+pub use doctor::check_cluster;
 pub use dynamo::DynamoMachine;
 pub use node::{StoreNode, start};
 pub use replicas::{REPLICAS_DEFAULT, REPLICAS_MAX, replicas_of, with_replicas};
 pub use service::LeaderlessStore;
 pub use table::ROUTES;
+
+const _: () = assert!(
+    api::dynamo::REPLICAS_MAX == REPLICAS_MAX as u64,
+    "the API has the limits of the system"
+);
 
 /// The longest key in bytes.
 const KEY_BYTES_MAX: usize = 4 << 10;

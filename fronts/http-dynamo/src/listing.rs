@@ -2,13 +2,13 @@
 
 use std::time::{Duration, Instant};
 
+use api::dynamo::{Listing, ListingItem, ListingQuery};
 use base64::{Engine, prelude::BASE64_URL_SAFE_NO_PAD};
 use bytes::Bytes;
 use dynamo::{Cursor, Key, Object, Page, Request, Response, Scan};
 use front::{CommonFront, api_request::ApiRequest, error::ApiError, response::ApiResponse};
 use hyper::StatusCode;
 use kernel::Wire;
-use serde_json::{Map, Value, json};
 
 use super::{
     KEY_BYTES_MAX,
@@ -17,8 +17,7 @@ use super::{
     value,
 };
 
-/// The most keys in a page, and their number if the client chooses none.
-pub(super) const LIMIT_MAX: u64 = 10_000;
+/// The number of keys in a page if the client chooses none.
 const LIMIT_DEFAULT: u64 = 1_000;
 
 /// A page ends once its names and values have this many bytes.
@@ -35,25 +34,22 @@ pub(super) async fn list(
     front: &CommonFront,
     request: &ApiRequest,
 ) -> Result<ApiResponse, ApiError> {
-    let query = &request.query;
-    let prefix = query.get("prefix").unwrap_or_default();
+    let query = request.query.read::<ListingQuery>()?;
+    let prefix = query.prefix.as_deref().unwrap_or_default();
     if prefix.len() > KEY_BYTES_MAX {
         return Err(ApiError::too_large("key_too_large", "A prefix may have 4 KiB.")
-            .with_field("limitBytes", KEY_BYTES_MAX));
+            .with_limit(KEY_BYTES_MAX));
     }
     check_prefix_access(front, request, prefix).await?;
     let store = front.system::<LeaderlessStore>();
-    let needed = Quorums::of(query, &store.node.status())?.read.nodes;
-    let limit = query.number("limit", LIMIT_MAX)?.unwrap_or(LIMIT_DEFAULT);
-    if limit == 0 {
-        let message = format!("The parameter \"limit\" is a number from 1 to {LIMIT_MAX}.");
-        return Err(ApiError::bad_request("bad_query", message));
-    }
-    let has_values = query.flag("values")?;
+    let needed = Quorums::of(&request.query, &store.node.status())?.read.nodes;
+    let limit = query.limit.map_or(LIMIT_DEFAULT, u64::from);
+    let has_values = query.values.unwrap_or_default();
     let prefix = Bytes::copy_from_slice(prefix.as_bytes());
-    let mut next = Some(decode_cursor(query.get("cursor").unwrap_or_default())?);
+    let mut next = Some(decode_cursor(&query.cursor.unwrap_or_default())?);
     let (started, mut keys, mut bytes) = (Instant::now(), Vec::new(), 0);
-    let is_full = |keys: &[Value], bytes| keys.len() as u64 >= limit || bytes >= PAGE_BYTES_MAX;
+    let is_full =
+        |keys: &[ListingItem], bytes| keys.len() as u64 >= limit || bytes >= PAGE_BYTES_MAX;
     while let Some(from) = next {
         let page = read_page(store, Scan { prefix: prefix.clone(), from }, needed).await?;
         next = page.next;
@@ -70,7 +66,7 @@ pub(super) async fn list(
         }
     }
     let cursor = next.map(|next| BASE64_URL_SAFE_NO_PAD.encode(next.0));
-    Ok(ApiResponse::ok(&json!({ "keys": keys, "cursor": cursor })))
+    Ok(ApiResponse::ok(&Listing { keys, cursor }))
 }
 
 async fn read_page(store: &LeaderlessStore, scan: Scan, needed: u8) -> Result<Page, ApiError> {
@@ -84,8 +80,7 @@ async fn read_page(store: &LeaderlessStore, scan: Scan, needed: u8) -> Result<Pa
                  again, or read from fewer nodes with a smaller r. Nodes of a release without listings do not respond."
             );
             Err(ApiError::new(StatusCode::SERVICE_UNAVAILABLE, "too_few_nodes", message)
-                .with_field("answered", answered)
-                .with_field("needed", needed))
+                .with(|body| (body.answered, body.needed) = (Some(answered), Some(needed))))
         }
         other => panic!("a listing ends with a page or with too few nodes, not with {other:?}"),
     }
@@ -100,10 +95,7 @@ fn decode_cursor(text: &str) -> Result<Cursor, ApiError> {
     })
 }
 
-fn describe(key: &Key, object: Option<&Object>) -> Value {
-    let mut described = Map::new();
-    described.insert("key".to_owned(), String::from_utf8_lossy(&key.name).into());
-    described.insert("kind".to_owned(), key.kind.to_string().into());
-    described.extend(object.map(|object| value::describe(&object.value)).unwrap_or_default());
-    described.into()
+fn describe(key: &Key, object: Option<&Object>) -> ListingItem {
+    let content = object.map(|object| value::describe(&object.value)).unwrap_or_default();
+    ListingItem { key: api::text(&key.name), kind: key.kind.to_string(), content }
 }

@@ -2,18 +2,18 @@
 //!
 //! Any node decides, and gossip spreads the decision. Keys move after the response: `GET /ring` shows how far they are.
 
+use api::dynamo::{Bucket, BucketChange, JoiningMember, LeaveQuery, StoreMember, StoreMembers};
 use bytes::Bytes;
 use dynamo::{AdminRequest, MemberState, MemberStatus, Request};
 use front::{
     CommonFront,
     api_request::ApiRequest,
     error::ApiError,
-    members::{find, json_with_part, new_member},
+    members::{find, invalid_field, new_member},
     response::ApiResponse,
 };
 use hyper::StatusCode;
-use kernel::{Member, Membership};
-use serde_json::{Value, json};
+use kernel::{Member, Membership, NodeId};
 
 use super::service::LeaderlessStore;
 
@@ -36,15 +36,20 @@ pub(super) const fn part(state: MemberState) -> &'static str {
     }
 }
 
+fn json_with_part(node: NodeId, member: &Member, part: &str) -> StoreMember {
+    let Member { name, peer_address, client_address, .. } = member.clone();
+    StoreMember { id: node.to_string(), name, part: part.into(), peer_address, client_address }
+}
+
 /// `GET /members`.
 pub(super) fn list(front: &CommonFront) -> ApiResponse {
     let status = front.system::<LeaderlessStore>().node.status();
     let member = |it: &MemberStatus| json_with_part(it.node, &described(it), part(it.state));
-    ApiResponse::ok(&json!({
-        "system": "dynamo",
-        "cluster": format!("{:032x}", front.cluster.0),
-        "members": status.members.iter().map(member).collect::<Vec<Value>>(),
-    }))
+    ApiResponse::ok(&StoreMembers {
+        system: "dynamo".into(),
+        cluster: format!("{:032x}", front.cluster.0),
+        members: status.members.iter().map(member).collect(),
+    })
 }
 
 /// `POST /members {name, peerAddress, clientAddress, id?, replacing?}`.
@@ -53,10 +58,8 @@ pub(super) async fn add(
     request: &ApiRequest,
 ) -> Result<ApiResponse, ApiError> {
     let (node, member) = new_member(front, request)?;
-    let replaced = match request.object()?.get("replacing") {
-        None | Some(Value::Null) => None,
-        Some(name) => Some(find(&front.node.membership(), name.as_str().unwrap_or_default())?),
-    };
+    let JoiningMember { replacing, .. } = request.parse_or(invalid_field)?;
+    let replaced = replacing.map(|name| find(&front.node.membership(), &name)).transpose()?;
     let new = member.clone();
     decide(
         front,
@@ -79,7 +82,7 @@ pub(super) async fn remove(
     let node = find(&Membership::of_voters(members.collect()), &request.path_parameter)?;
     let member = status.members.iter().find(|member| member.node == node);
     let member = member.expect("it was found among them");
-    let is_lost = request.query.flag("lost")?;
+    let is_lost = request.query.read::<LeaveQuery>()?.lost.unwrap_or_default();
     if member.is_suspected && !is_lost {
         let message = format!(
             "{} does not respond, so it cannot give others what only it has stored. Start it again. If it will never \
@@ -103,14 +106,12 @@ pub(super) async fn set_bucket(
     request: &ApiRequest,
 ) -> Result<ApiResponse, ApiError> {
     let name = &request.path_parameter;
-    let Some(is_last_write_wins) = request.object()?.get("lastWriteWins").and_then(Value::as_bool)
-    else {
-        let message = "The field \"lastWriteWins\" must be true or false.";
-        return Err(ApiError::bad_request("bad_bucket", message));
-    };
+    let body: BucketChange =
+        request.parse_or(|field| front::fields::invalid_as(field, "bad_bucket"))?;
+    let is_last_write_wins = body.last_write_wins;
     let bucket = Bytes::copy_from_slice(name.as_bytes());
     decide(front, AdminRequest::SetBucket { bucket, is_last_write_wins }).await?;
-    Ok(ApiResponse::ok(&json!({ "bucket": name, "lastWriteWins": is_last_write_wins })))
+    Ok(ApiResponse::ok(&Bucket { bucket: name.clone(), last_write_wins: is_last_write_wins }))
 }
 
 async fn decide(front: &CommonFront, request: AdminRequest) -> Result<(), ApiError> {

@@ -1,12 +1,15 @@
 //! Reads, changes and deletions.
 
+use api::dynamo::{
+    Content, CounterReply, Deletion, DeletionReply, MapReply, RegisterReply, RespondingNode,
+    SetReply,
+};
 use bytes::Bytes;
 use dynamo::{Change, Context, Key, Kind, Object, Participant, Quorum, Request, Response, Status};
 use front::{
     CommonFront, access::Access, api_request::ApiRequest, error::ApiError, response::ApiResponse,
 };
 use hyper::{StatusCode, header::HeaderValue};
-use serde_json::{Map, Value, json};
 
 use super::{
     KEY_BYTES_MAX, VALUE_BYTES_MAX, change, context,
@@ -18,7 +21,7 @@ use super::{
 /// The nodes that took part in a request, and what they have.
 struct Outcome {
     object: Option<Object>,
-    nodes: Value,
+    nodes: Vec<RespondingNode>,
 }
 
 /// `GET /key/{key}` and the same for the other kinds.
@@ -36,13 +39,13 @@ pub(super) async fn get(
     let found = outcome.object.as_ref().filter(|object| !object.is_tombstone());
     let Some(found) = found else {
         let message = format!("There is no {kind} {:?}.", request.path_parameter);
-        let error = ApiError::new(StatusCode::NOT_FOUND, "not_found", message)
-            .with_field("key", request.path_parameter.as_str())
-            .with_field("context", context.clone())
-            .with_field("nodes", outcome.nodes);
+        let error = ApiError::new(StatusCode::NOT_FOUND, "not_found", message).with(|body| {
+            body.key = Some(request.path_parameter.clone());
+            (body.context, body.nodes) = (Some(context.clone()), Some(outcome.nodes));
+        });
         return Ok(with_context(error.into_api_response(), context));
     };
-    Ok(respond(request, value::describe(&found.value), context, &outcome))
+    Ok(respond(&key, value::describe(&found.value), context, outcome.nodes))
 }
 
 /// `PUT /key/{key}`, and `POST` for the other kinds.
@@ -56,15 +59,14 @@ pub(super) async fn change(
     let context = body.as_ref().ok().and_then(|body| body.get("context")?.as_str());
     if request.body.len() > VALUE_BYTES_MAX + context.map_or(0, str::len) {
         let message = "A change may have 256 KiB. Divide the value among several keys.";
-        return Err(ApiError::too_large("value_too_large", message)
-            .with_field("limitBytes", VALUE_BYTES_MAX));
+        return Err(ApiError::too_large("value_too_large", message).with_limit(VALUE_BYTES_MAX));
     }
-    let body = body?;
-    let (key, _, outcome) = make(front, request, &body, kind, change::parse(kind, &body)?).await?;
+    let (change, context) = change::parse(kind, body?)?;
+    let (key, _, outcome) = make(front, request, context, kind, change).await?;
     let object = if may_read(front, request, &key).await { outcome.object.as_ref() } else { None };
     let value = object.map(|object| value::describe(&object.value));
     let context = object.map(|object| context::encode(&key, &object.context()));
-    Ok(respond(request, value.unwrap_or_default(), context, &outcome))
+    Ok(respond(&key, value.unwrap_or_default(), context, outcome.nodes))
 }
 
 /// `DELETE /key/{key}` and the same for the other kinds.
@@ -73,17 +75,21 @@ pub(super) async fn delete(
     request: &ApiRequest,
     kind: Kind,
 ) -> Result<ApiResponse, ApiError> {
-    let body = request.object()?;
-    let (key, seen, outcome) = make(front, request, &body, kind, Change::Delete).await?;
+    let Deletion { context } = request.parse_or(|_| context::invalid_context())?;
+    let (key, seen, outcome) = make(front, request, context, kind, Change::Delete).await?;
     // What the client has not seen remains.
     let is_deleted = outcome.object.as_ref().is_none_or(Object::is_tombstone);
-    let mut value = Map::new();
-    value.insert("deleted".to_owned(), is_deleted.into());
     // The response does not show what remains, so its context must not cover that: the next write would replace it.
     let seen = if is_deleted { outcome.object.as_ref().map(Object::context) } else { seen };
     let may_read = may_read(front, request, &key).await;
     let context = seen.filter(|_| may_read).map(|seen| context::encode(&key, &seen));
-    Ok(respond(request, value, context, &outcome))
+    let reply = DeletionReply {
+        key: api::text(&key.name),
+        deleted: is_deleted,
+        context,
+        nodes: outcome.nodes,
+    };
+    Ok(with_context(ApiResponse::ok(&reply), reply.context))
 }
 
 /// True if the response to a change may show the key. Its context counts as a part of it, because it has sums.
@@ -94,14 +100,14 @@ async fn may_read(front: &CommonFront, request: &ApiRequest, key: &Key) -> bool 
 async fn make(
     front: &CommonFront,
     request: &ApiRequest,
-    body: &Map<String, Value>,
+    context: Option<String>,
     kind: Kind,
     change: Change,
 ) -> Result<(Key, Option<Context>, Outcome), ApiError> {
     let key = key_of(request, kind)?;
     check_access(front, request, (&key, Access::Write)).await?;
     let store = front.system::<LeaderlessStore>();
-    let seen = context::of_request(request, body, &key)?;
+    let seen = context::of_request(request, context.as_deref(), &key)?;
     let quorum = Quorums::of(&request.query, &store.node.status())?.write;
     let request = Request::Change { key: key.clone(), change, seen: seen.clone(), quorum };
     let outcome = execute(store, request, quorum).await?;
@@ -113,8 +119,10 @@ fn key_of(request: &ApiRequest, kind: Kind) -> Result<Key, ApiError> {
     match name.len() {
         0 => Err(ApiError::bad_request("bad_key", "The key is empty. Add it to the path.")),
         1..=KEY_BYTES_MAX => Ok(Key { kind, name: Bytes::copy_from_slice(name) }),
-        _ => Err(ApiError::too_large("key_too_large", "A key may have 4 KiB.")
-            .with_field("limitBytes", KEY_BYTES_MAX)),
+        _ => {
+            Err(ApiError::too_large("key_too_large", "A key may have 4 KiB.")
+                .with_limit(KEY_BYTES_MAX))
+        }
     }
 }
 
@@ -139,10 +147,12 @@ async fn execute(
                 format!("{MAY_APPEAR_LATER} With a smaller w, fewer nodes are enough.")
             };
             let message = format!("{answered} of the {needed} needed nodes responded. {advice}");
-            Err(ApiError::new(StatusCode::SERVICE_UNAVAILABLE, "too_few_nodes", message)
-                .with_field("answered", answered)
-                .with_field("needed", needed)
-                .with_field("nodes", describe_nodes(&status, &nodes)))
+            Err(ApiError::new(StatusCode::SERVICE_UNAVAILABLE, "too_few_nodes", message).with(
+                |body| {
+                    (body.answered, body.needed) = (Some(answered), Some(needed));
+                    body.nodes = Some(describe_nodes(&status, &nodes));
+                },
+            ))
         }
         Response::Listed(_) => panic!("only a listing ends with a page"),
         Response::TooLarge(bytes_max) => {
@@ -151,41 +161,42 @@ async fn execute(
                  that replaces them with the context. Otherwise remove something, or use several keys.",
                 bytes_max / 1024
             );
-            Err(ApiError::too_large("object_too_large", message)
-                .with_field("limitBytes", bytes_max))
+            Err(ApiError::too_large("object_too_large", message).with_limit(bytes_max as usize))
         }
     }
 }
 
 /// The nodes that took part, and how old the version of each one was.
-fn describe_nodes(status: &Status, nodes: &[Participant]) -> Value {
+fn describe_nodes(status: &Status, nodes: &[Participant]) -> Vec<RespondingNode> {
     let now_ms = host::wall_ms();
     let describe = |participant: &Participant| {
         let member = status.members.iter().find(|member| member.node == participant.node);
         let name = member.map_or_else(|| participant.node.to_string(), |it| it.name.clone());
         // 0 stands for a node without a version.
         let changed_ms = Some(participant.changed_ms).filter(|changed_ms| *changed_ms > 0);
-        json!({
-            "name": name,
-            "replica": participant.is_replica,
-            "versionAgeMs": changed_ms.map(|changed_ms| now_ms.saturating_sub(changed_ms)),
-        })
+        let version_age_ms = changed_ms.map(|changed_ms| now_ms.saturating_sub(changed_ms));
+        RespondingNode { name, replica: participant.is_replica, version_age_ms }
     };
     nodes.iter().map(describe).collect()
 }
 
 fn respond(
-    request: &ApiRequest,
-    value: Map<String, Value>,
+    key: &Key,
+    content: Content,
     context: Option<String>,
-    outcome: &Outcome,
+    nodes: Vec<RespondingNode>,
 ) -> ApiResponse {
-    let mut body = Map::new();
-    body.insert("key".to_owned(), request.path_parameter.as_str().into());
-    body.extend(value);
-    body.insert("context".to_owned(), context.clone().into());
-    body.insert("nodes".to_owned(), outcome.nodes.clone());
-    with_context(ApiResponse::ok(&body.into()), context)
+    let Content { value, value_base64, siblings, elements, fields } = content;
+    let (kind, key, header) = (key.kind, api::text(&key.name), context.clone());
+    let response = match kind {
+        Kind::Register => {
+            ApiResponse::ok(&RegisterReply { key, value, value_base64, siblings, context, nodes })
+        }
+        Kind::Counter => ApiResponse::ok(&CounterReply { key, value, context, nodes }),
+        Kind::Set => ApiResponse::ok(&SetReply { key, elements, context, nodes }),
+        Kind::Map => ApiResponse::ok(&MapReply { key, fields, context, nodes }),
+    };
+    with_context(response, header)
 }
 
 /// Adds the header with the context.

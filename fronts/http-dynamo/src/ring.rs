@@ -1,12 +1,11 @@
 //! `GET /ring` and `GET /hashes`: which nodes store what, what moves when nodes come and go, and what this node has.
 
-use bytes::Bytes;
+use api::dynamo::{PartitionHashes, RingMovement, RingPlan, RingQuery, RingState};
 use dynamo::{Key, Kind, MemberState, Movement, Partition, Query, QueryResult, Ring, Status};
 use front::{
     CommonFront, api_request::ApiRequest, error::ApiError, members::find, response::ApiResponse,
 };
 use kernel::NodeId;
-use serde_json::{Value, json};
 
 use super::{
     change::kind_of,
@@ -14,34 +13,27 @@ use super::{
     status::{members, sorted_members},
 };
 
-/// The most new nodes in a plan.
-pub(super) const PLANNED_NODES_MAX: u64 = 16;
-
 /// Which nodes store each partition, or a certain key.
 pub(super) fn ring(front: &CommonFront, request: &ApiRequest) -> Result<ApiResponse, ApiError> {
     let status = front.system::<LeaderlessStore>().node.status();
-    let buckets = status.last_write_wins.iter().map(|bucket| String::from_utf8_lossy(bucket));
-    let mut body = json!({
-        "replicas": status.replicas.min(status.members.len()),
-        "members": members(&status),
-        "partitions": partitions(&status, &status.ring, &[]),
-        "waitsFor": status.waits_for.iter().map(|node| name_of(&status, *node)).collect::<Vec<_>>(),
-        "lastWriteWins": buckets.collect::<Vec<_>>(),
-    });
-    if let Some(movement) = &status.movement {
-        body["movement"] = describe_movement(&status, movement);
-    }
-    if let Some(plan) = plan(front, request, &status)? {
-        body["plan"] = plan;
-    }
-    if let Some(name) = request.query.get("key") {
-        let kind = request.query.get("kind").map_or(Some(Kind::Register), kind_of);
+    let query: RingQuery = request.query.read()?;
+    let mut body = RingState {
+        replicas: status.replicas.min(status.members.len()) as u64,
+        members: members(&status),
+        partitions: partitions(&status, &status.ring, &[]),
+        waits_for: status.waits_for.iter().map(|node| name_of(&status, *node)).collect(),
+        last_write_wins: status.last_write_wins.iter().map(|bucket| api::text(bucket)).collect(),
+        movement: status.movement.as_ref().map(|movement| describe_movement(&status, movement)),
+        plan: plan(front, request, query.add.map(u64::from), &status)?,
+        partition: None,
+    };
+    if let Some(name) = query.key {
+        let kind = query.kind.as_deref().map_or(Some(Kind::Register), kind_of);
         let kind = kind.ok_or_else(|| {
             let message = "The parameter \"kind\" is register, counter, set or map.";
             ApiError::bad_request("bad_query", message)
         })?;
-        let name = Bytes::copy_from_slice(name.as_bytes());
-        body["partition"] = Key { kind, name }.partition().0.into();
+        body.partition = Some(Key { kind, name: name.into() }.partition().0.into());
     }
     Ok(ApiResponse::ok(&body))
 }
@@ -50,20 +42,20 @@ pub(super) fn ring(front: &CommonFront, request: &ApiRequest) -> Result<ApiRespo
 pub(super) async fn hashes(front: &CommonFront) -> Result<ApiResponse, ApiError> {
     let result = front.system::<LeaderlessStore>().query(Query::Partitions).await?;
     let QueryResult::Hashes(own) = result else { panic!("partitions have hashes, not {result:?}") };
-    let mut hashes = vec![Value::Null; Partition::COUNT];
+    let mut hashes = vec![None; Partition::COUNT];
     for (partition, hash) in own {
         hashes[usize::from(partition)] = format!("{hash:032x}").into();
     }
-    Ok(ApiResponse::ok(&json!({ "hashes": hashes })))
+    Ok(ApiResponse::ok(&PartitionHashes { hashes }))
 }
 
 /// What would move if nodes joined or left as the request says; nothing if it does not ask.
 fn plan(
     front: &CommonFront,
     request: &ApiRequest,
+    count: Option<u64>,
     status: &Status,
-) -> Result<Option<Value>, ApiError> {
-    let count = request.query.number("add", PLANNED_NODES_MAX)?;
+) -> Result<Option<RingPlan>, ApiError> {
     let membership = front.node.membership();
     let removed = request.query.all("remove").map(|name| find(&membership, name));
     let removed: Vec<NodeId> = removed.collect::<Result<_, _>>()?;
@@ -94,23 +86,22 @@ fn partitions(status: &Status, ring: &Ring, added: &[NodeId]) -> Vec<Vec<usize>>
 }
 
 /// What moves if one ring replaces another.
-fn describe_change(status: &Status, before: &Ring, after: &Ring, added: &[NodeId]) -> Value {
+fn describe_change(status: &Status, before: &Ring, after: &Ring, added: &[NodeId]) -> RingPlan {
     let moves = before.moves_to(after, status.replicas);
-    json!({
-        "moving": moves.len(),
-        "newReplicas": moves.iter().map(|it| it.to.len()).sum::<usize>(),
-        "partitions": partitions(status, after, added),
-    })
+    RingPlan {
+        moving: moves.len() as u64,
+        new_replicas: moves.iter().map(|it| it.to.len() as u64).sum(),
+        partitions: partitions(status, after, added),
+    }
 }
 
 /// How far the keys are while the ring changes.
-fn describe_movement(status: &Status, movement: &Movement) -> Value {
-    let mut described = describe_change(status, &movement.before, &movement.after, &[]);
-    described["joining"] = json!(movement.joining);
-    described["leaving"] = json!(movement.leaving);
-    described["copied"] = movement.copied.into();
-    described["needed"] = movement.needed.into();
-    described
+fn describe_movement(status: &Status, movement: &Movement) -> RingMovement {
+    let RingPlan { moving, new_replicas, partitions } =
+        describe_change(status, &movement.before, &movement.after, &[]);
+    let (joining, leaving) = (movement.joining.clone(), movement.leaving.clone());
+    let (copied, needed) = (movement.copied as u64, movement.needed as u64);
+    RingMovement { moving, new_replicas, partitions, joining, leaving, copied, needed }
 }
 
 fn name_of(status: &Status, node: NodeId) -> String {

@@ -1,20 +1,21 @@
 //! `GET /status`: the state of this node, and the members as it sees them.
 
+use api::dynamo::{RingMember, StoreStatus};
+use api::node::Formats;
 use dynamo::{Contact, MemberStatus, Status};
 use front::{
-    CommonFront, add_link,
-    doctor::{LEADERLESS_ROLE, STARTING_ROLE},
-    machine_json, node_json,
-    response::ApiResponse,
+    CommonFront, doctor::LEADERLESS_ROLE, link_json, machine_json, node_json, response::ApiResponse,
 };
 use kernel::FormatVersion;
-use serde_json::{Value, json};
 
 use super::{
     exclusion::{exclusion, is_refused_as_old},
     members::part,
     service::LeaderlessStore,
 };
+
+/// The role of a node before it serves clients.
+pub(super) const STARTING_ROLE: &str = "starting";
 
 /// The state of the node, and the members as it sees them.
 pub(super) fn status(front: &CommonFront) -> ApiResponse {
@@ -28,23 +29,22 @@ pub(super) fn status(front: &CommonFront) -> ApiResponse {
     let links = front.node.links();
     let mut members = members(&status);
     for (member, node) in members.iter_mut().zip(sorted_members(&status)) {
-        add_link(member, node.node, &links);
-        if node.is_suspected && is_refused_as_old(node.node, &links) {
-            member["oldCopy"] = true.into();
-        }
+        let link = link_json(node.node, &links);
+        (member.link, member.refusal, member.silent_ms) = (link.link, link.refusal, link.silent_ms);
+        member.old_copy |= node.is_suspected && is_refused_as_old(node.node, &links);
     }
-    ApiResponse::ok(&json!({
-        "node": node_json(front, status.me),
-        "system": "dynamo",
-        "cluster": format!("{:032x}", front.cluster.0),
-        "role": role,
-        "format": { "reads": FormatVersion::LATEST.0, "writes": status.format.0 },
-        "replicas": status.replicas,
-        "operations": status.operations,
-        "keptPartitions": status.kept_partitions,
-        "members": members,
-        "machine": machine_json(front),
-    }))
+    ApiResponse::ok(&StoreStatus {
+        node: node_json(front, status.me),
+        system: "dynamo".into(),
+        cluster: format!("{:032x}", front.cluster.0),
+        role: role.into(),
+        format: Formats { reads: FormatVersion::LATEST.0.into(), writes: status.format.0.into() },
+        replicas: status.replicas as u64,
+        operations: status.operations as u64,
+        kept_partitions: status.kept_partitions as u64,
+        members,
+        machine: machine_json(front),
+    })
 }
 
 /// The members by their names.
@@ -55,23 +55,23 @@ pub(super) fn sorted_members(status: &Status) -> Vec<&MemberStatus> {
 }
 
 /// The members in JSON, by their names.
-pub(super) fn members(status: &Status) -> Vec<Value> {
-    let member = |member: &MemberStatus| {
-        json!({
-            "id": member.node.to_string(),
-            "name": member.name,
-            "clientAddress": member.client_address,
-            "part": part(member.state),
-            "suspected": member.is_suspected,
-            "contact": match member.contact {
-                Contact::Direct => "direct",
-                Contact::Incoming => "incoming",
-                Contact::Relayed => "relayed",
-                Contact::Silent => "silent",
-            },
-            "oldCopy": member.is_old_copy,
-            "checkpoint": member.checkpoint,
-        })
+pub(super) fn members(status: &Status) -> Vec<RingMember> {
+    let member = |member: &MemberStatus| RingMember {
+        id: member.node.to_string(),
+        name: member.name.clone(),
+        client_address: member.client_address.clone(),
+        part: part(member.state).into(),
+        suspected: member.is_suspected,
+        contact: match member.contact {
+            Contact::Direct => "direct",
+            Contact::Incoming => "incoming",
+            Contact::Relayed => "relayed",
+            Contact::Silent => "silent",
+        }
+        .into(),
+        old_copy: member.is_old_copy,
+        checkpoint: member.checkpoint,
+        ..RingMember::default()
     };
     sorted_members(status).into_iter().map(member).collect()
 }

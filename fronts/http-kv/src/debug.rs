@@ -1,17 +1,19 @@
 //! `GET /debug`: exactly the fields of the course's chapter 15.
 
+use api::kv::DebugState;
+use api::text;
 use bytes::Bytes;
 use hyper::header::{HeaderName, HeaderValue};
 use kernel::Role;
 use kv::{PAGE_ITEMS_MAX, Query};
-use serde_json::{Map, Value, json};
+use serde_json::{Map, Value};
 
 use front::{
     Front, api_request::ApiRequest, consistency::local_view, error::ApiError, members::member_name,
     outcome, response::ApiResponse,
 };
 
-use super::{caller, list::read_page, lossy_text};
+use super::{caller, list::read_page};
 
 /// Set if not all pairs are shown. `GET /kv` lists the others.
 const TRUNCATED: HeaderName = HeaderName::from_static("x-truncated");
@@ -26,7 +28,7 @@ pub(super) async fn debug(front: &Front, request: &ApiRequest) -> Result<ApiResp
     let page = read_page(view, query).await?;
     let mut pairs = Map::new();
     for item in &page.items {
-        pairs.insert(lossy_text(&item.key), Value::from(lossy_text(&item.value)));
+        pairs.insert(text(&item.key), Value::from(text(&item.value)));
     }
     let status = front.node.status();
     let name = |node| member_name(&status.membership, node);
@@ -35,15 +37,15 @@ pub(super) async fn debug(front: &Front, request: &ApiRequest) -> Result<ApiResp
         Role::PreCandidate | Role::Candidate => "candidate",
         Role::Leader => "leader",
     };
-    let response = ApiResponse::ok(&json!({
-        "nodeId": front.name,
-        "state": state,
-        "term": status.term.max(applied.term).0,
-        "leaderId": status.leader.map(name),
-        "logLength": status.last.max(applied.index).0,
-        "commitIndex": status.commit.max(applied.index).0,
-        "stateMachine": pairs,
-    }));
+    let response = ApiResponse::ok(&DebugState {
+        node_id: front.name.clone(),
+        state: state.into(),
+        term: status.term.max(applied.term).0,
+        leader_id: status.leader.map(name),
+        log_length: status.last.max(applied.index).0,
+        commit_index: status.commit.max(applied.index).0,
+        state_machine: pairs,
+    });
     if page.more {
         return Ok(response.header(TRUNCATED, HeaderValue::from_static("true")));
     }

@@ -1,24 +1,19 @@
 //! The JSON field `expect`: the condition of a compare-and-set.
 
-use bytes::Bytes;
+use api::kv::Expected;
 use hyper::StatusCode;
 use kv::Expect;
-use serde_json::Value;
 
 use front::error::ApiError;
 
 /// Parses `expect`: null means that the key must not exist, a string that the value must be equal, and `{"revision":
 /// n}` that the pair was last written at that revision.
-pub(super) fn parse(value: Option<&Value>) -> Result<Expect, ApiError> {
-    match value {
-        None => Ok(Expect::Any),
-        Some(Value::Null) => Ok(Expect::Absent),
-        Some(Value::String(text)) => Ok(Expect::Value(Bytes::copy_from_slice(text.as_bytes()))),
-        Some(Value::Object(object)) if object.len() == 1 => {
-            let revision = object.get("revision").and_then(Value::as_u64);
-            revision.map(Expect::Revision).ok_or_else(invalid_expect)
-        }
-        Some(_) => Err(invalid_expect()),
+pub(super) fn parse(expected: Option<Option<Expected>>) -> Expect {
+    match expected {
+        None => Expect::Any,
+        Some(None) => Expect::Absent,
+        Some(Some(Expected::Equal(text))) => Expect::Value(text.into()),
+        Some(Some(Expected::Unchanged { revision })) => Expect::Revision(revision),
     }
 }
 
@@ -30,11 +25,11 @@ pub(super) fn mismatch(current: Option<u64>) -> ApiError {
         Some(_) => "The key exists, but not as expected; nothing was changed.",
     };
     let error = ApiError::new(StatusCode::CONFLICT, "mismatch", message);
-    let error = error.with_field("currentRevision", current);
+    let error = error.with(|body| body.current_revision = Some(current));
     current.into_iter().fold(error, ApiError::with_revision)
 }
 
-fn invalid_expect() -> ApiError {
+pub(super) fn invalid_expect() -> ApiError {
     ApiError::bad_request(
         "bad_expect",
         "The field \"expect\" must be null (the key must not exist), a string (the value must \
@@ -44,9 +39,14 @@ fn invalid_expect() -> ApiError {
 
 #[cfg(test)]
 mod tests {
-    use super::parse;
+    use api::{Field, Input, kv::DeletePair};
     use kv::Expect;
-    use serde_json::json;
+    use serde_json::{Value, json};
+
+    fn parse(value: Option<&Value>) -> Result<Expect, &'static Field> {
+        let object = value.into_iter().map(|value| ("expect".to_owned(), value.clone())).collect();
+        DeletePair::from_object(object).map(|body| super::parse(body.expect))
+    }
 
     #[test]
     fn expect_has_four_forms() {
@@ -58,7 +58,7 @@ mod tests {
 
     #[test]
     fn other_values_of_expect_are_refused() {
-        for wrong in [json!(1), json!([]), json!({}), json!({"revision": -1}), json!({"rev": 1})] {
+        for wrong in [json!(1), json!([1]), json!({}), json!({"revision": -1}), json!({"rev": 1})] {
             assert!(parse(Some(&wrong)).is_err(), "{wrong}");
         }
     }

@@ -3,7 +3,6 @@
 use bytes::Bytes;
 use hyper::StatusCode;
 use kv::Query;
-use serde_json::Value;
 
 use front::{
     Front, api_request::ApiRequest, consistency::read_view, error::ApiError, response::ApiResponse,
@@ -19,7 +18,7 @@ pub(super) async fn get(front: &Front, request: &ApiRequest) -> Result<ApiRespon
     let view = read_view(front, request).await?;
     match run_query(&view, &query)? {
         kv::Response::Found(item) => {
-            let pair = Value::from(json::pair(&item.key, &item.value));
+            let pair = json::pair(&item.key, &item.value);
             Ok(ApiResponse::ok(&pair).revision(item.mod_revision))
         }
         kv::Response::Missing => {

@@ -1,52 +1,46 @@
 //! Keys and values in JSON, whose strings must be valid UTF-8. Other bytes have a second field: `value` is then a
 //! readable approximation, and `valueBase64` has the exact bytes.
 
+use api::kv::Pair;
+use api::{Field, base64_if_binary, text};
 use base64::{Engine, prelude::BASE64_STANDARD};
 use bytes::Bytes;
-use serde_json::{Map, Value};
 
 use front::error::ApiError;
 
-/// Adds the field `name`, and its base64 field if the bytes are not UTF-8.
-pub(super) fn insert_bytes(object: &mut Map<String, Value>, name: &str, bytes: &[u8]) {
-    object.insert(name.to_owned(), String::from_utf8_lossy(bytes).into());
-    if str::from_utf8(bytes).is_err() {
-        object.insert(format!("{name}Base64"), BASE64_STANDARD.encode(bytes).into());
+/// A key and its value.
+pub(super) fn pair(key: &[u8], value: &[u8]) -> Pair {
+    let (key_base64, value_base64) = (base64_if_binary(key), base64_if_binary(value));
+    Pair { key: text(key), key_base64, value: text(value), value_base64 }
+}
+
+/// The error for a field of a body.
+pub(super) fn invalid_field(field: &Field) -> ApiError {
+    match &*field.name {
+        "key" => no_string("key", "bad_key"),
+        "value" | "valueBase64" => no_string(&field.name, "bad_value"),
+        "expect" => super::expect::invalid_expect(),
+        _ => front::fields::invalid(field),
     }
 }
 
-/// A key and its value.
-pub(super) fn pair(key: &[u8], value: &[u8]) -> Map<String, Value> {
-    let mut pair = Map::new();
-    insert_bytes(&mut pair, "key", key);
-    insert_bytes(&mut pair, "value", value);
-    pair
+fn no_string(name: &str, code: &'static str) -> ApiError {
+    let example = r#"{"key": "...", "value": "..."}"#;
+    let message = format!(
+        "The field {name:?} is missing or no string; send {example}, with numbers and objects as strings."
+    );
+    ApiError::bad_request(code, message)
 }
 
-/// The bytes of the field `name`, which a client sends as a string or in base64. `code` is the error code if it sends
-/// neither.
-pub(super) fn bytes_field(
-    object: &Map<String, Value>,
-    name: &str,
-    code: &'static str,
-) -> Result<Bytes, ApiError> {
-    let encoded = format!("{name}Base64");
-    match (object.get(name), object.get(&encoded)) {
-        (Some(Value::String(text)), None) => Ok(Bytes::copy_from_slice(text.as_bytes())),
-        (None, Some(Value::String(text))) => decode_base64(text, &encoded, code),
-        (Some(_), None) => Err(ApiError::bad_request(
-            code,
-            format!("The field {name:?} must be a string; send numbers and objects as strings."),
-        )),
-        (None, None) => Err(ApiError::bad_request(
-            code,
-            format!(
-                "The field {name:?} is missing; send {{\"key\": \"...\", \"value\": \"...\"}}."
-            ),
-        )),
-        (_, Some(_)) => Err(ApiError::bad_request(
-            code,
-            format!("Send either {name:?} as a string or {encoded:?} in base64, not both."),
+/// The bytes of a value, which a client sends as a string or in base64.
+pub(super) fn value_bytes(text: Option<String>, base64: Option<String>) -> Result<Bytes, ApiError> {
+    match (text, base64) {
+        (Some(text), None) => Ok(text.into()),
+        (None, Some(text)) => decode_base64(&text, "valueBase64", "bad_value"),
+        (None, None) => Err(no_string("value", "bad_value")),
+        (Some(_), Some(_)) => Err(ApiError::bad_request(
+            "bad_value",
+            "Send either \"value\" as a string or \"valueBase64\" in base64, not both.",
         )),
     }
 }
@@ -64,19 +58,21 @@ pub(super) fn decode_base64(text: &str, name: &str, code: &'static str) -> Resul
 
 #[cfg(test)]
 mod tests {
-    use super::{bytes_field, pair};
-    use serde_json::json;
+    use super::{Bytes, pair, value_bytes};
+    use api::{Input, kv::PutValue};
+    use serde_json::{Value, json};
+
+    fn read(body: &Value) -> Option<Bytes> {
+        let body = PutValue::from_object(body.as_object()?.clone()).ok()?;
+        value_bytes(body.value, body.value_base64).ok()
+    }
 
     #[test]
     fn bytes_survive_the_round_trip() {
         for bytes in [&b"a b"[..], &[0, 255, 254], &[]] {
             let pair = pair(b"k", bytes);
-            let field = if pair.contains_key("valueBase64") { "valueBase64" } else { "value" };
-            let sent = json!({ field: pair[field] });
-            assert_eq!(
-                bytes_field(sent.as_object().unwrap(), "value", "bad_value").unwrap(),
-                bytes
-            );
+            let text = pair.value_base64.is_none().then_some(pair.value);
+            assert_eq!(value_bytes(text, pair.value_base64).unwrap(), bytes);
         }
     }
 
@@ -89,10 +85,7 @@ mod tests {
             json!({ "valueBase64": null }),
             json!({ "value": "a", "valueBase64": "YQ==" }),
         ] {
-            assert!(
-                bytes_field(wrong.as_object().unwrap(), "value", "bad_value").is_err(),
-                "{wrong}"
-            );
+            assert!(read(&wrong).is_none(), "{wrong}");
         }
     }
 }

@@ -43,6 +43,13 @@ use raft::Request;
 
 use front::{Front, access, api_request::ApiRequest, error::ApiError, outcome, response};
 
+// The API has the limits of the system.
+const _: () = {
+    assert!(api::kv::KEY_BYTES_MAX == KEY_BYTES_MAX && api::kv::VALUE_BYTES_MAX == VALUE_BYTES_MAX);
+    assert!(api::kv::LEASE_SECONDS_MAX == kv::LEASE_SECONDS_MAX);
+    assert!(api::kv::PAGE_ITEMS_MAX == kv::PAGE_ITEMS_MAX as u64);
+};
+
 /// Responds to a request for the store.
 async fn respond(
     front: &Front,
@@ -180,15 +187,11 @@ fn invalid_error(invalid: Invalid) -> ApiError {
     match invalid {
         Invalid::KeyEmpty => ApiError::bad_request("bad_key", message),
         Invalid::KeyTooLong => {
-            ApiError::too_large("key_too_large", message).with_field("limitBytes", KEY_BYTES_MAX)
+            ApiError::too_large("key_too_large", message).with_limit(KEY_BYTES_MAX)
         }
-        Invalid::ValueTooLong => ApiError::too_large("value_too_large", message)
-            .with_field("limitBytes", VALUE_BYTES_MAX),
+        Invalid::ValueTooLong => {
+            ApiError::too_large("value_too_large", message).with_limit(VALUE_BYTES_MAX)
+        }
         Invalid::Malformed => outcome::storage_error(&FatalError::StateMachine(message)),
     }
-}
-
-/// Bytes as a JSON string. Clients of other protocols may have written bytes that are not UTF-8.
-fn lossy_text(bytes: &Bytes) -> String {
-    String::from_utf8_lossy(bytes).into_owned()
 }

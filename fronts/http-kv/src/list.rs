@@ -1,9 +1,10 @@
 //! `GET /kv?prefix=&limit=&after=`, and the same for `/keys`.
 
+use api::kv::{KeyItem, KeyPage, PairItem, PairPage, PairsQuery};
+use api::{base64_if_binary, text};
 use bytes::Bytes;
 use kernel::ReadView;
-use kv::{Item, PAGE_ITEMS_MAX, Query};
-use serde_json::{Map, Value};
+use kv::{Item, Query};
 
 use front::{
     Front, api_request::ApiRequest, consistency::read_view, error::ApiError, response::ApiResponse,
@@ -28,27 +29,23 @@ pub(super) async fn list(
     request: &ApiRequest,
     keys_only: bool,
 ) -> Result<ApiResponse, ApiError> {
-    let limit = parse_limit(request.query.get("limit"))?;
-    let prefix = request.query.get("prefix").unwrap_or_default().to_owned();
-    let after = parse_after(request)?;
-    let query = Query::List { prefix: prefix.into(), after, limit };
+    let query: PairsQuery = request.query.read()?;
+    let limit = query.limit.map_or(PAGE_ITEMS, |limit| limit.0 as u32);
+    let after = match query.after_base64 {
+        Some(encoded) => Some(json::decode_base64(&encoded, "afterBase64", "bad_query")?),
+        None => query.after.map(Bytes::from),
+    };
+    let query = Query::List { prefix: query.prefix.unwrap_or_default().into(), after, limit };
     let query = query.by(caller(front, request).await?);
     let page = read_page(read_view(front, request).await?, query).await?;
-    let items: Vec<Value> = page.items.iter().map(|item| item_json(item, keys_only)).collect();
-    let mut object = Map::new();
-    object.insert("items".to_owned(), items.into());
-    match page.items.last().filter(|_| page.more) {
-        Some(last) => json::insert_bytes(&mut object, "after", &last.key),
-        None => drop(object.insert("after".to_owned(), Value::Null)),
-    }
-    Ok(ApiResponse::ok(&object.into()))
-}
-
-fn parse_after(request: &ApiRequest) -> Result<Option<Bytes>, ApiError> {
-    if let Some(encoded) = request.query.get("afterBase64") {
-        return json::decode_base64(encoded, "afterBase64", "bad_query").map(Some);
-    }
-    Ok(request.query.get("after").map(|after| Bytes::copy_from_slice(after.as_bytes())))
+    let last = page.items.last().filter(|_| page.more).map(|item| &*item.key);
+    let (after, after_base64, items) =
+        (last.map(text), last.and_then(base64_if_binary), page.items.iter());
+    Ok(if keys_only {
+        ApiResponse::ok(&KeyPage { items: items.map(key_item).collect(), after, after_base64 })
+    } else {
+        ApiResponse::ok(&PairPage { items: items.map(pair_item).collect(), after, after_base64 })
+    })
 }
 
 /// Reads the page that a list query asks for.
@@ -61,24 +58,18 @@ pub(super) async fn read_page(view: ReadView, query: Query) -> Result<Page, ApiE
     }
 }
 
-fn item_json(item: &Item, key_only: bool) -> Value {
-    let mut object = json::pair(&item.key, &item.value);
-    if key_only {
-        object.retain(|name, _| !name.starts_with("value"));
+fn key_item(item: &Item) -> KeyItem {
+    KeyItem {
+        key: text(&item.key),
+        key_base64: base64_if_binary(&item.key),
+        version: item.version,
+        value_bytes: item.value.len() as u64,
+        revision: item.mod_revision,
     }
-    object.insert("version".to_owned(), item.version.into());
-    object.insert("valueBytes".to_owned(), item.value.len().into());
-    object.insert("revision".to_owned(), item.mod_revision.into());
-    object.into()
 }
 
-fn parse_limit(text: Option<&str>) -> Result<u32, ApiError> {
-    let Some(text) = text else {
-        return Ok(PAGE_ITEMS);
-    };
-    let limit = text.parse().ok().filter(|limit| (1..=PAGE_ITEMS_MAX).contains(limit));
-    limit.ok_or_else(|| {
-        let message = format!("The limit must be a whole number from 1 to {PAGE_ITEMS_MAX}.");
-        ApiError::bad_request("bad_query", message)
-    })
+fn pair_item(item: &Item) -> PairItem {
+    let KeyItem { key, key_base64, version, value_bytes, revision } = key_item(item);
+    let (value, value_base64) = (text(&item.value), base64_if_binary(&item.value));
+    PairItem { key, key_base64, value, value_base64, version, value_bytes, revision }
 }

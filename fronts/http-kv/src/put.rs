@@ -1,32 +1,37 @@
 //! `POST /kv`.
 
+use api::kv::PutPair;
 use bindings::kv::random_lease_id;
 use bytes::Bytes;
 use kv::{
-    Command, Comparison, Expect, Failure, KeyRange, LEASE_SECONDS_MAX, LeaseId, OpResultKind,
-    Operation, Put, Range, Relation, Target, Transaction,
+    Command, Comparison, Expect, Failure, KeyRange, LeaseId, OpResultKind, Operation, Put, Range,
+    Relation, Target, Transaction,
 };
-use serde_json::{Map, Value};
 
 use super::{execute, execute_without_session, expect, json, response_error};
 use front::{Front, api_request::ApiRequest, error::ApiError, response::ApiResponse};
 
 /// Writes a pair. Responds once this write is committed and applied.
 pub(super) async fn put(front: &Front, request: &ApiRequest) -> Result<ApiResponse, ApiError> {
-    let object = request.object()?;
-    let key = json::bytes_field(&object, "key", "bad_key")?;
-    let value = json::bytes_field(&object, "value", "bad_value")?;
-    let expect = expect::parse(object.get("expect"))?;
-    let command = match parse_lifetime(&object)? {
-        Lifetime::Unlimited => Command::Put { key: key.clone(), value: value.clone(), expect },
-        lifetime => {
+    let body: PutPair = request.parse_or(json::invalid_field)?;
+    let (key, value) = (Bytes::from(body.key), json::value_bytes(body.value, body.value_base64)?);
+    let expect = expect::parse(body.expect);
+    let command = match (body.keep_lease.unwrap_or_default(), body.ttl_seconds) {
+        (false, None) => Command::Put { key: key.clone(), value: value.clone(), expect },
+        (true, Some(_)) => {
+            return Err(front::fields::bad_field(
+                "keepLease",
+                "false together with \"ttlSeconds\"",
+            ));
+        }
+        (_, ttl_seconds) => {
             // A pair with a lease has the same limits as any other.
             let without_lease =
                 Command::Put { key: key.clone(), value: value.clone(), expect: Expect::Any };
             without_lease.check().map_err(super::invalid_error)?;
-            let lease = match lifetime {
-                Lifetime::Seconds(seconds) => Some(grant_lease(front, request, seconds).await?),
-                _ => None,
+            let lease = match ttl_seconds {
+                Some(seconds) => Some(grant_lease(front, request, seconds.0).await?),
+                None => None,
             };
             Command::Txn(put_with_lease(&key, &value, lease, expect))
         }
@@ -45,44 +50,7 @@ pub(super) async fn put(front: &Front, request: &ApiRequest) -> Result<ApiRespon
         }
         response => return Err(response_error(&response)),
     };
-    Ok(ApiResponse::ok(&Value::from(json::pair(&key, &value))).revision(revision))
-}
-
-/// How long a pair lasts.
-#[derive(Clone, Copy)]
-enum Lifetime {
-    Unlimited,
-    /// It gets a lease of its own.
-    Seconds(u64),
-    /// It must exist, and stays on its lease if it has one.
-    Unchanged,
-}
-
-fn parse_lifetime(object: &Map<String, Value>) -> Result<Lifetime, ApiError> {
-    match (object.get("keepLease"), parse_ttl(object)?) {
-        (None | Some(Value::Null | Value::Bool(false)), seconds) => {
-            Ok(seconds.map_or(Lifetime::Unlimited, Lifetime::Seconds))
-        }
-        (Some(Value::Bool(true)), None) => Ok(Lifetime::Unchanged),
-        _ => Err(ApiError::bad_request(
-            "bad_field",
-            "The field \"keepLease\" must be true or false, and cannot be true together with \"ttlSeconds\".",
-        )),
-    }
-}
-
-/// The lifetime of the pair in seconds, from `ttlSeconds`.
-fn parse_ttl(object: &Map<String, Value>) -> Result<Option<u64>, ApiError> {
-    let Some(seconds) = object.get("ttlSeconds").filter(|seconds| !seconds.is_null()) else {
-        return Ok(None);
-    };
-    let seconds = seconds.as_u64().filter(|seconds| (1..=LEASE_SECONDS_MAX).contains(seconds));
-    seconds.map(Some).ok_or_else(|| {
-        let message = format!(
-            "The field \"ttlSeconds\" must be a whole number from 1 to {LEASE_SECONDS_MAX}."
-        );
-        ApiError::bad_request("bad_field", message)
-    })
+    Ok(ApiResponse::ok(&json::pair(&key, &value)).revision(revision))
 }
 
 /// Grants a lease for this pair alone. If the pair is not written after all, the lease expires.

@@ -6,25 +6,26 @@
 
 use std::fmt::Write;
 
+use api::kv::{PutValue, ValueKey};
 use bytes::Bytes;
 use hyper::StatusCode;
 use kv::{Command, Expect, Query};
-use serde_json::json;
 use sha2::{Digest, Sha256};
 
-use super::{caller, execute, json::bytes_field, response_error, run_query};
+use super::{caller, execute, json, response_error, run_query};
 use front::{
     Front, api_request::ApiRequest, consistency::read_view, error::ApiError, response::ApiResponse,
 };
 
 /// Stores a value, and returns its key.
 pub(super) async fn put(front: &Front, request: &ApiRequest) -> Result<ApiResponse, ApiError> {
-    let value = bytes_field(&request.object()?, "value", "bad_value")?;
+    let body: PutValue = request.parse_or(json::invalid_field)?;
+    let value = json::value_bytes(body.value, body.value_base64)?;
     let digest = sha256_hex(&value);
     let command = Command::Put { key: storage_key(&digest), value, expect: Expect::Any };
     match execute(front, request, command).await? {
         kv::Response::Put { .. } => {
-            Ok(ApiResponse::json(StatusCode::CREATED, &json!({ "key": digest })))
+            Ok(ApiResponse::json(StatusCode::CREATED, &ValueKey { key: digest }))
         }
         response => Err(response_error(&response)),
     }

@@ -5,6 +5,8 @@
 
 use std::time::Duration;
 
+use api::kv::{Events, WatchEvent, WatchQuery};
+use api::{base64_if_binary, text};
 use bytes::Bytes;
 use hyper::StatusCode;
 use kernel::ReadView;
@@ -12,20 +14,13 @@ use kv::{
     Event, KeyRange, Query, WatchFilter,
     events::{compact_revision, events_since, revision},
 };
-use serde_json::{Value, json};
 use tokio::time::{Instant, timeout_at};
 
-use super::{AUTH_RETRIES_MAX, caller, is_auth_outdated, json, response_error, run_query};
+use super::{AUTH_RETRIES_MAX, caller, is_auth_outdated, response_error, run_query};
 use front::{
     Front, access::AuthStatus, api_request::ApiRequest, consistency::local_view, error::ApiError,
     outcome, response::ApiResponse,
 };
-
-/// The longest time that a request may wait, in seconds.
-pub(super) const WAIT_S_MAX: u64 = 300;
-
-/// The highest revision that a client may pass. No store reaches it.
-pub(super) const REVISION_MAX: u64 = i64::MAX as u64;
 
 /// About how many changes are read before some are returned.
 const EVENTS_PER_READ: usize = 1000;
@@ -40,12 +35,13 @@ struct Page {
 /// Returns changes, or waits for them as long as the client wants.
 pub(super) async fn watch(front: &Front, request: &ApiRequest) -> Result<ApiResponse, ApiError> {
     let deadline = Instant::now() + parse_wait(request)?;
-    let keys = parse_keys(request)?;
+    let query: WatchQuery = request.query.read()?;
+    let keys = parse_keys(&query)?;
     let filter = WatchFilter { keys: keys.clone(), puts: true, deletions: true };
     let view = front.read().await.map_err(outcome::read_error)?;
     let mut permitted_at = auth_status(&view)?;
     let (mut view, revision) = check_permission(front, request, &keys, view).await?;
-    let mut through = request.query.number("after", REVISION_MAX)?.unwrap_or(revision);
+    let mut through = query.after.map_or(revision, u64::from);
     let mut applied = front.node.applied();
     loop {
         applied.borrow_and_update();
@@ -116,33 +112,32 @@ fn compacted_error(oldest_revision: u64) -> ApiError {
     let message = "The changes after that revision were compacted. Read the pairs again, and watch after the \
                    revision of that response.";
     ApiError::new(StatusCode::GONE, "compacted", message)
-        .with_field("firstKnownRevision", oldest_revision)
+        .with(|body| body.first_known_revision = Some(oldest_revision))
 }
 
-fn page_json(page: &Page) -> Value {
+fn page_json(page: &Page) -> Events {
     let event = |event: &Event| {
-        let mut object = if event.is_deletion {
-            let mut key = serde_json::Map::new();
-            json::insert_bytes(&mut key, "key", &event.item.key);
-            key
-        } else {
-            json::pair(&event.item.key, &event.item.value)
-        };
-        object.insert("type".to_owned(), if event.is_deletion { "delete" } else { "put" }.into());
-        object.insert("revision".to_owned(), event.item.mod_revision.into());
-        Value::from(object)
+        let value = (!event.is_deletion).then_some(&*event.item.value);
+        WatchEvent {
+            key: text(&event.item.key),
+            key_base64: base64_if_binary(&event.item.key),
+            value: value.map(text),
+            value_base64: value.and_then(base64_if_binary),
+            r#type: if event.is_deletion { "delete" } else { "put" }.into(),
+            revision: event.item.mod_revision,
+        }
     };
-    json!({ "events": page.events.iter().map(event).collect::<Vec<_>>(), "after": page.through })
+    Events { events: page.events.iter().map(event).collect(), after: page.through }
 }
 
 /// The time that the client wants to wait.
 pub(super) fn parse_wait(request: &ApiRequest) -> Result<Duration, ApiError> {
-    Ok(Duration::from_secs(request.query.number("wait", WAIT_S_MAX)?.unwrap_or_default()))
+    Ok(Duration::from_secs(request.query.read::<WatchQuery>()?.wait.map_or(0, u64::from)))
 }
 
-fn parse_keys(request: &ApiRequest) -> Result<KeyRange, ApiError> {
+fn parse_keys(query: &WatchQuery) -> Result<KeyRange, ApiError> {
     let bytes = |text: &str| Bytes::copy_from_slice(text.as_bytes());
-    match (request.query.get("key"), request.query.get("prefix")) {
+    match (query.key.as_deref(), query.prefix.as_deref()) {
         (Some(key), None) => Ok(KeyRange::One(bytes(key))),
         (None, prefix) => Ok(KeyRange::with_prefix(bytes(prefix.unwrap_or_default()))),
         (Some(_), Some(_)) => {

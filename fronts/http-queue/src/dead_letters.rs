@@ -1,8 +1,8 @@
 //! `/dead`: dead letters, the tasks that failed too often or were buried. They stay until somebody retries or deletes
 //! them.
 
-use queue::{Command, KickSource, PAGE_TASKS_MAX, Query, Response, State, TASKS_PER_ENTRY_MAX};
-use serde_json::{Value, json};
+use api::queue::{DeadLetters, DeadQuery, Purged, Retried, RetriedTask};
+use queue::{Command, KickSource, Query, Response, State, TASKS_PER_ENTRY_MAX};
 
 use super::{execute, fields, json, run_query, service, task_id, unexpected_response};
 use front::{Front, api_request::ApiRequest, consistency::read_view, error::ApiError, response};
@@ -15,11 +15,11 @@ pub(super) async fn list(
     front: &Front,
     request: &ApiRequest,
 ) -> Result<response::ApiResponse, ApiError> {
-    let limit = request.query.number("limit", u64::from(PAGE_TASKS_MAX))?.unwrap_or(PAGE_TASKS);
-    let after = request.query.number("after", u64::MAX - 1)?;
+    let DeadQuery { limit, after, .. } = request.query.read()?;
+    let limit = limit.map_or(PAGE_TASKS, u64::from);
     let query = Query::DeadLetters {
         queue: fields::queue_parameter(request),
-        from: after.map_or(0, |after| after + 1),
+        from: after.map_or(0, |after| after.0 + 1),
         limit: u32::try_from(limit).expect("a page's limit is small"),
     };
     let view = read_view(front, request).await?;
@@ -33,9 +33,8 @@ pub(super) async fn list(
         State::Buried { position } => position.to_string(),
         _ => unreachable!("a dead letter is buried"),
     });
-    let tasks: Vec<String> = tasks.iter().map(|details| json::task(details, now)).collect();
-    let (tasks, after) = (json::list(&tasks), Value::from(next_after));
-    Ok(response::ApiResponse::json_text(format!("{{\"tasks\":{tasks},\"after\":{after}}}")))
+    let tasks = tasks.iter().map(|details| json::task(details, now)).collect();
+    Ok(response::ApiResponse::ok(&DeadLetters { tasks, after: next_after }))
 }
 
 /// `DELETE /dead`: deletes all dead letters of a queue, one batch after the other.
@@ -51,7 +50,7 @@ pub(super) async fn purge(
             Response::Count { count, more } => {
                 purged += u64::from(count);
                 if !more || count == 0 {
-                    return Ok(response::ApiResponse::ok(&json!({ "purged": purged })));
+                    return Ok(response::ApiResponse::ok(&Purged { purged }));
                 }
             }
             response => return Err(unexpected_response(&response)),
@@ -81,7 +80,7 @@ pub(super) async fn retry_all(
             response => return Err(unexpected_response(&response)),
         }
     }
-    Ok(response::ApiResponse::ok(&json!({ "retried": retried })))
+    Ok(response::ApiResponse::ok(&Retried { retried }))
 }
 
 /// `POST /dead/{id}/retry`: retries one dead letter.
@@ -92,7 +91,8 @@ pub(super) async fn retry(
     let task = task_id(request)?;
     match execute(front, request, &Command::KickTask { task }).await? {
         Response::NewState(state) => {
-            let body = json!({ "taskId": task.to_string(), "status": json::status(&state) });
+            let body =
+                RetriedTask { task_id: task.to_string(), status: json::status(&state).into() };
             Ok(response::ApiResponse::ok(&body))
         }
         response => Err(unexpected_response(&response)),

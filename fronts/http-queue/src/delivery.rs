@@ -1,8 +1,9 @@
 //! What a worker does with a delivery: `POST /complete/{id}`, `/fail/{id}`, `/extend/{id}` and `/release/{id}`.
 
+use api::queue::{CompleteTask, ExtendLease, FailTask, ReleaseTask, SettledTask};
 use bytes::Bytes;
-use queue::{Command, LeaseOwner, Response, State, TaskId};
-use serde_json::{Value, json};
+use queue::{Command, Response, State, TaskId};
+use serde_json::Value;
 
 use super::{execute, fields, json, lease::Lease, task_id, unexpected_response};
 use front::{Front, api_request::ApiRequest, error::ApiError, response};
@@ -12,8 +13,8 @@ pub(super) async fn complete(
     front: &Front,
     request: &ApiRequest,
 ) -> Result<response::ApiResponse, ApiError> {
-    let (task, object) = (task_id(request)?, request.object()?);
-    let claim = read_lease(front, task, &object).await?;
+    let (task, body) = (task_id(request)?, request.parse_or::<CompleteTask>(fields::invalid)?);
+    let claim = Lease::of(&body.lease)?.verify(front, task).await?;
     let result = request.raw_field("result").unwrap_or_default();
     settle(front, request, task, &Command::Complete { task, claim, result }).await
 }
@@ -23,9 +24,9 @@ pub(super) async fn fail(
     front: &Front,
     request: &ApiRequest,
 ) -> Result<response::ApiResponse, ApiError> {
-    let (task, object) = (task_id(request)?, request.object()?);
-    let claim = read_lease(front, task, &object).await?;
-    let error = error_bytes(request, object.get("error"));
+    let (task, body) = (task_id(request)?, request.parse_or::<FailTask>(fields::invalid)?);
+    let claim = Lease::of(&body.lease)?.verify(front, task).await?;
+    let error = error_bytes(request, body.error.as_ref());
     settle(front, request, task, &Command::Fail { task, claim, error }).await
 }
 
@@ -34,9 +35,9 @@ pub(super) async fn extend(
     front: &Front,
     request: &ApiRequest,
 ) -> Result<response::ApiResponse, ApiError> {
-    let (task, object) = (task_id(request)?, request.object()?);
-    let claim = read_lease(front, task, &object).await?;
-    let lease_ms = fields::time_ms(&object, "leaseMs")?;
+    let (task, body) = (task_id(request)?, request.parse_or::<ExtendLease>(fields::invalid)?);
+    let claim = Lease::of(&body.lease)?.verify(front, task).await?;
+    let lease_ms = body.lease_ms.map(u64::from);
     settle(front, request, task, &Command::Extend { task, claim, lease_ms }).await
 }
 
@@ -45,27 +46,11 @@ pub(super) async fn release(
     front: &Front,
     request: &ApiRequest,
 ) -> Result<response::ApiResponse, ApiError> {
-    let (task, object) = (task_id(request)?, request.object()?);
-    let claim = read_lease(front, task, &object).await?;
-    let delay_ms = fields::time_ms(&object, "delayMs")?.unwrap_or_default();
-    let priority = fields::priority(&object)?;
+    let (task, body) = (task_id(request)?, request.parse_or::<ReleaseTask>(fields::invalid)?);
+    let claim = Lease::of(&body.lease)?.verify(front, task).await?;
+    let delay_ms = body.delay_ms.map_or(0, u64::from);
+    let priority = fields::priority(body.priority)?;
     settle(front, request, task, &Command::Release { task, claim, priority, delay_ms }).await
-}
-
-/// Reads and verifies the worker's lease.
-async fn read_lease(
-    front: &Front,
-    task: TaskId,
-    object: &fields::Fields,
-) -> Result<LeaseOwner, ApiError> {
-    let lease = Lease::from_fields(object)?.ok_or_else(|| {
-        ApiError::bad_request(
-            "bad_lease",
-            "The field \"lease\" is missing. Send the value that GET /dequeue returned: it proves that the task is \
-             leased to you.",
-        )
-    })?;
-    lease.verify(front, task).await
 }
 
 /// Executes the command and returns the task's new state.
@@ -91,15 +76,15 @@ fn error_bytes(request: &ApiRequest, error: Option<&Value>) -> Bytes {
 }
 
 /// The task's new state as JSON.
-fn state_json(task: TaskId, state: &State) -> Value {
-    let mut body = json!({ "taskId": task.to_string(), "status": json::status(state) });
+fn state_json(task: TaskId, state: &State) -> SettledTask {
+    let (task_id, status) = (task.to_string(), json::status(state).into());
+    let mut body = SettledTask { task_id, status, ..SettledTask::default() };
     match state {
         State::Reserved { lease_ms, deadline, .. } => {
-            body["leaseMs"] = Value::from(*lease_ms);
-            body["dueNs"] = Value::from(deadline.0.to_string());
+            (body.lease_ms, body.due_ns) = (Some(*lease_ms), Some(deadline.0.to_string()));
         }
-        State::Delayed { until } => body["readyNs"] = Value::from(until.0.to_string()),
-        State::Completed { at, .. } => body["clusterTimeNs"] = Value::from(at.0.to_string()),
+        State::Delayed { until } => body.ready_ns = Some(until.0.to_string()),
+        State::Completed { at, .. } => body.cluster_time_ns = Some(at.0.to_string()),
         _ => {}
     }
     body

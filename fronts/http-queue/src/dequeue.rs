@@ -2,19 +2,15 @@
 
 use std::{sync::Arc, time::Duration};
 
+use api::queue::{DequeueQuery, Dequeued, TakenTask, TakenTasks};
 use bindings::queue::Consumer;
 use hyper::StatusCode;
-use queue::{Query, Response, TASKS_PER_ENTRY_MAX};
+use queue::{Query, Response};
 use queue_service::{LeaseOptions, TakeFilter, TimedDelivery};
 use tokio::time::timeout;
 
-use super::{
-    Action, DEFAULT_QUEUE, fields, invalid_error, json, lease, permissions, service, write_error,
-};
+use super::{Action, DEFAULT_QUEUE, invalid_error, json, lease, permissions, service, write_error};
 use front::{Front, access, api_request::ApiRequest, error::ApiError, response};
-
-/// The longest time that a request may wait for a task, in seconds.
-pub(super) const WAIT_S_MAX: u64 = 300;
 
 /// Takes a task, and waits for one up to `?wait=` seconds. The response is 204 if there is none. With `?count=` it is a
 /// list of up to that many tasks.
@@ -22,11 +18,11 @@ pub(super) async fn dequeue(
     front: &Front,
     request: &ApiRequest,
 ) -> Result<response::ApiResponse, ApiError> {
-    let filter = Arc::new(take_filter(request)?);
-    let lease_options =
-        LeaseOptions { lease_ms: fields::query_time_ms(request, "leaseMs")?, holder: None };
-    let count = task_limit(request)?;
-    let wait = wait_time(request)?;
+    let query: DequeueQuery = request.query.read()?;
+    let lease_options = LeaseOptions { lease_ms: query.lease_ms.map(u64::from), holder: None };
+    let count = query.count.map(|count| count.0 as u32);
+    let wait = Duration::from_secs(query.wait.map_or(0, u64::from));
+    let filter = Arc::new(take_filter(query)?);
     let consumer_request = front.system::<crate::WorkQueue>().consumers.begin_request(Consumer {
         protocol: "http",
         address: request.client.address,
@@ -48,9 +44,9 @@ pub(super) async fn dequeue(
         return Ok(response::ApiResponse::empty(StatusCode::NO_CONTENT));
     }
     let mut tasks = deliveries_json(front, &deliveries).await;
-    Ok(response::ApiResponse::json_text(match count {
-        Some(_) => format!("{{\"tasks\":{}}}", json::list(&tasks)),
-        None => tasks.pop().expect("a task was taken"),
+    Ok(response::ApiResponse::ok(&match count {
+        Some(_) => Dequeued::Several(TakenTasks { tasks }),
+        None => Dequeued::One(tasks.pop().expect("a task was taken").into()),
     }))
 }
 
@@ -81,30 +77,16 @@ async fn wait_for(
     Ok(deliveries)
 }
 
-/// The most tasks that the client takes; nothing if it expects a single task instead of a list.
-fn task_limit(request: &ApiRequest) -> Result<Option<u32>, ApiError> {
-    let count = request.query.number("count", TASKS_PER_ENTRY_MAX.into())?;
-    if count == Some(0) {
-        return Err(ApiError::bad_request(
-            "bad_query",
-            "The parameter \"count\" must be at least 1.",
-        ));
-    }
-    Ok(count.map(|count| u32::try_from(count).expect("checked to be small")))
-}
-
 /// How long the client wants to wait for a task.
 pub(super) fn wait_time(request: &ApiRequest) -> Result<Duration, ApiError> {
-    let seconds = request.query.number("wait", WAIT_S_MAX)?;
+    let seconds = request.query.number("wait", api::queue::WAIT_S_MAX)?;
     Ok(Duration::from_secs(seconds.unwrap_or_default()))
 }
 
-fn take_filter(request: &ApiRequest) -> Result<TakeFilter, ApiError> {
-    let mut queues: Vec<_> = request.query.all("queue").map(fields::bytes).collect();
-    if queues.is_empty() {
-        queues.push(fields::bytes(DEFAULT_QUEUE));
-    }
-    let kinds: Vec<_> = request.query.all("type").map(fields::bytes).collect();
+fn take_filter(query: DequeueQuery) -> Result<TakeFilter, ApiError> {
+    let bytes = |names: Vec<String>| Vec::from_iter(names.into_iter().map(bytes::Bytes::from));
+    let queues = query.queue.map_or_else(|| vec![DEFAULT_QUEUE.into()], bytes);
+    let kinds = bytes(query.r#type.unwrap_or_default());
     let take = queue::Take {
         queues: queues.clone(),
         kinds: kinds.clone(),
@@ -117,7 +99,7 @@ fn take_filter(request: &ApiRequest) -> Result<TakeFilter, ApiError> {
 }
 
 /// The deliveries as JSON. Details of the tasks come from this node's replica, which has applied at least the take.
-async fn deliveries_json(front: &Front, deliveries: &[TimedDelivery]) -> Vec<String> {
+async fn deliveries_json(front: &Front, deliveries: &[TimedDelivery]) -> Vec<TakenTask> {
     let view = service(front).local_view().await.ok();
     let to_json = |deliveries: &TimedDelivery| {
         let query = Query::Get { task: deliveries.task.task };

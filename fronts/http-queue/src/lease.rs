@@ -8,13 +8,13 @@
 //! number can be guessed. If the queue has users, the token therefore contains a proof, which every node can check with
 //! the key in the file of users.
 
+use api::queue::SentLease;
 use front::{
     Front,
     access::{is_proof, prove},
     error::ApiError,
 };
 use queue::{Failure, LeaseOwner, Query, Response, State, TaskId};
-use serde_json::{Map, Value};
 
 use super::{WorkQueue, failure_error, read_error, run_query, service};
 
@@ -28,20 +28,12 @@ pub(super) struct Lease<'a> {
 }
 
 impl<'a> Lease<'a> {
-    /// Reads the field `lease`, if it is present.
-    pub(super) fn from_fields(fields: &'a Map<String, Value>) -> Result<Option<Self>, ApiError> {
-        let Some(value) = fields.get("lease") else {
-            return Ok(None);
-        };
-        let lease = match value.as_str() {
-            Some(text) => Self::parse(text),
-            None => value.as_u64().map(|token| Self { token, proof: None }),
-        };
-        lease.map(Some).ok_or_else(|| {
-            let message =
-                "The field \"lease\" is not valid. Send the text that GET /dequeue returned.";
-            ApiError::bad_request("bad_lease", message)
-        })
+    /// Reads the field `lease`.
+    pub(super) fn of(sent: &'a SentLease) -> Result<Self, ApiError> {
+        match sent {
+            SentLease::Token(text) => Self::parse(text).ok_or_else(invalid_lease),
+            SentLease::Number(token) => Ok(Self { token: *token, proof: None }),
+        }
     }
 
     fn parse(text: &'a str) -> Option<Self> {
@@ -64,6 +56,12 @@ impl<'a> Lease<'a> {
         };
         if is_valid { Ok(owner) } else { Err(failure_error(Failure::NotLeaseOwner)) }
     }
+}
+
+pub(super) fn invalid_lease() -> ApiError {
+    let message = "The field \"lease\" is missing or not valid. Send the text that GET /dequeue returned: it proves \
+                   that the task is leased to you.";
+    ApiError::bad_request("bad_lease", message)
 }
 
 /// The text of a lease for the worker.
@@ -102,13 +100,15 @@ mod tests {
     use serde_json::{Value, json};
 
     use super::Lease;
+    use api::{Input, queue::DeleteTask};
 
     #[test]
     fn a_lease_is_read_from_a_text_or_a_number() {
         let parse = |value: Value| {
             let fields = value.as_object().unwrap().clone();
-            Lease::from_fields(&fields)
-                .map(|lease| lease.map(|it| (it.token, it.proof.map(str::to_owned))))
+            let sent = DeleteTask::from_object(fields).map_err(crate::fields::invalid)?.lease;
+            let lease = sent.as_ref().map(Lease::of).transpose();
+            lease.map(|lease| lease.map(|it| (it.token, it.proof.map(str::to_owned))))
         };
         assert_eq!(parse(json!({ "lease": "3" })).unwrap(), Some((3, None)));
         assert_eq!(parse(json!({ "lease": 3 })).unwrap(), Some((3, None)));

@@ -37,7 +37,6 @@ mod metrics;
 mod permissions;
 mod put;
 mod queues;
-mod schemas;
 mod stats;
 mod table;
 mod task;
@@ -58,6 +57,13 @@ use queue_service::{QueueService, unexpected_response_failure};
 use service::{RequestFailure, RetryBudget};
 
 use front::{Front, access, api_request::ApiRequest, error::ApiError, outcome, response};
+
+// The API has the limits of the system.
+const _: () = {
+    assert!(api::queue::NAME_BYTES_MAX == queue::NAME_BYTES_MAX);
+    assert!(api::queue::TASKS_PER_ENTRY_MAX == queue::TASKS_PER_ENTRY_MAX as u64);
+    assert!(api::queue::PAGE_TASKS_MAX == queue::PAGE_TASKS_MAX as u64);
+};
 
 /// The queue of requests that name none, and of beanstalkd clients that choose no tube.
 const DEFAULT_QUEUE: &str = "default";
@@ -217,5 +223,5 @@ fn invalid_error(reason: Invalid) -> ApiError {
 }
 
 fn size_error(code: &'static str, message: String, bytes_max: usize) -> ApiError {
-    ApiError::too_large(code, message).with_field("limitBytes", bytes_max)
+    ApiError::too_large(code, message).with_limit(bytes_max)
 }

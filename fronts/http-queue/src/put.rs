@@ -1,12 +1,13 @@
 //! `POST /task`.
 
+use api::Input;
+use api::queue::{ConfigureQueue, Enqueued, Moment, PutTask};
 use bytes::Bytes;
 use hyper::StatusCode;
 use queue::{
     Command, PRIORITY_NORMAL, Put, Query, Response, Retry, SET_CLOCK_FORMAT, Schedule,
     TaskAttributes,
 };
-use serde_json::{Value, json};
 
 use super::{
     DEFAULT_QUEUE, execute, fields, read_error, run_query, service, stats, unexpected_response,
@@ -31,50 +32,57 @@ pub(super) async fn put(
         if is_duplicate { "Task was enqueued before under this key" } else { "Task enqueued" };
     Ok(response::ApiResponse::json(
         StatusCode::ACCEPTED,
-        &json!({
-            "taskId": task.to_string(),
-            "message": message,
-            "duplicate": is_duplicate,
-            "stats": stats::queue_summary(front, queue).await,
-        }),
+        &Enqueued {
+            task_id: task.to_string(),
+            message: message.into(),
+            duplicate: is_duplicate,
+            stats: stats::queue_summary(front, queue).await,
+        },
     ))
 }
 
 /// Reads the task from the request's body.
 async fn read_task(front: &Front, request: &ApiRequest) -> Result<Put, ApiError> {
     let object = request.object()?;
-    let kind = fields::text(&object, "type")?.filter(|kind| !kind.is_empty());
+    let has_type = object.get("type").is_some_and(|kind| !kind.is_null() && kind != "");
     // The field must be present, but may have any value: 0, "", false and null are payloads too.
-    let (Some(kind), Some(payload)) = (kind, request.raw_field("payload")) else {
+    let Some(payload) = request.raw_field("payload").filter(|_| has_type) else {
         return Err(ApiError::bad_request(
             "bad_task",
             "The fields \"type\", a text, and \"payload\", any JSON, are required.",
         ));
     };
-    let queue = fields::bytes(fields::text(&object, "queue")?.unwrap_or(DEFAULT_QUEUE));
-    let retry = match fields::retry(&object, Retry::default())? {
-        None => None,
-        Some(_) => fields::retry(&object, queue_retry(front, queue.clone()).await?)?,
+    let body: PutTask = Input::from_object(object).map_err(fields::invalid)?;
+    let queue = fields::bytes(body.queue.as_deref().unwrap_or(DEFAULT_QUEUE));
+    let PutTask { max_retries, backoff_ms, backoff_limit_ms, jitter_percent, .. } = body;
+    let retry = match (max_retries, backoff_ms, backoff_limit_ms, jitter_percent) {
+        (None, None, None, None) => None,
+        _ => {
+            let own = ConfigureQueue {
+                max_retries,
+                backoff_ms,
+                backoff_limit_ms,
+                jitter_percent,
+                ..Default::default()
+            };
+            Some(fields::retry(&own, queue_retry(front, queue.clone()).await?))
+        }
     };
     Ok(Put {
-        attributes: TaskAttributes {
-            kind: fields::bytes(kind),
-            key: fields::text(&object, "key")?.map(fields::bytes),
-        },
+        schedule: schedule(&body)?,
+        attributes: TaskAttributes { kind: body.r#type.into(), key: body.key.map(Bytes::from) },
         payload,
-        priority: fields::priority(&object)?.unwrap_or(PRIORITY_NORMAL),
-        schedule: schedule(&object)?,
-        lease_ms: fields::time_ms(&object, "leaseMs")?,
+        priority: fields::priority(body.priority)?.unwrap_or(PRIORITY_NORMAL),
+        lease_ms: body.lease_ms.map(u64::from),
         retry,
-        ttl_ms: fields::time_ms(&object, "ttlMs")?,
+        ttl_ms: body.ttl_ms.map(u64::from),
         queue,
     })
 }
 
 /// When the task becomes ready.
-fn schedule(object: &fields::Fields) -> Result<Schedule, ApiError> {
-    let execute_at = object.get("executeAt").filter(|value| !value.is_null());
-    match (fields::time_ms(object, "delayMs")?, execute_at) {
+fn schedule(body: &PutTask) -> Result<Schedule, ApiError> {
+    match (body.delay_ms.map(u64::from), &body.execute_at) {
         (None, None) => Ok(Schedule::AtOnce),
         (Some(delay_ms), None) => Ok(Schedule::AfterMs(delay_ms)),
         // The wall clock is read only here. After that the task waits in cluster time.
@@ -89,11 +97,10 @@ fn schedule(object: &fields::Fields) -> Result<Schedule, ApiError> {
     }
 }
 
-fn wall_ms(value: &Value, now_ms: u64) -> Result<u64, ApiError> {
-    let time = match (value.as_u64(), value.as_str()) {
-        (Some(number), _) => parse_time::parse_number(number, now_ms),
-        (_, Some(text)) => parse_time::parse_time(text, now_ms),
-        _ => Err("it is neither a number nor a text".to_owned()),
+fn wall_ms(moment: &Moment, now_ms: u64) -> Result<u64, ApiError> {
+    let time = match moment {
+        Moment::Number(number) => parse_time::parse_number(*number, now_ms),
+        Moment::Date(text) => parse_time::parse_time(text, now_ms),
     };
     time.map_err(|problem| {
         let message = format!("The field \"executeAt\" must be a time: {problem}.");

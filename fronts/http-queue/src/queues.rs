@@ -1,10 +1,15 @@
 //! `/queues`: the queues, their settings, and pausing them.
 
+use api::queue::{
+    ConfigureQueue, Configured, PauseQueue, Paused, QueueCounts, QueuePage, QueueSettings,
+    QueueState, QueuesQuery,
+};
+use api::text;
 use bytes::Bytes;
 use hyper::StatusCode;
 use kernel::{FatalError, ReadView};
-use queue::{Command, NAME_BYTES_MAX, PAGE_TASKS_MAX, Query, QueueStats, Response, Settings};
-use serde_json::{Value, json};
+use queue::{Command, NAME_BYTES_MAX, Query, Response, Settings};
+use serde_json::Value;
 
 use super::{execute, fields, json, permissions, run_query, service, stats, unexpected_response};
 use front::{
@@ -18,9 +23,9 @@ pub(super) async fn list(
     front: &Front,
     request: &ApiRequest,
 ) -> Result<response::ApiResponse, ApiError> {
-    let limit = request.query.number("limit", u64::from(PAGE_TASKS_MAX))?.unwrap_or_default();
-    let prefix = request.query.get("prefix").unwrap_or_default();
-    let after = request.query.get("after").map(fields::bytes);
+    let wanted: QueuesQuery = request.query.read()?;
+    let (limit, prefix) = (wanted.limit.map_or(0, u64::from), wanted.prefix.unwrap_or_default());
+    let after = wanted.after.map(Bytes::from);
     let query = Query::Queues {
         after: after.or_else(|| last_before(prefix.as_bytes())),
         limit: u32::try_from(limit).expect("a page's limit is small"),
@@ -31,14 +36,14 @@ pub(super) async fn list(
             let end = names.iter().position(|name| !name.starts_with(prefix.as_bytes()));
             let more = more && end.is_none();
             names.truncate(end.unwrap_or(names.len()));
-            let texts: Vec<Value> = names.iter().map(json::text).collect();
+            let texts: Vec<String> = names.iter().map(|name| text(name)).collect();
             let after = texts.last().filter(|_| more).cloned();
-            let mut body = json!({ "queues": texts, "after": after });
+            let mut body = QueuePage { queues: texts, after, counts: None };
             // Any other value means no: programs send `False` and `0`.
-            if request.query.get("counts") == Some("true") {
+            if wanted.counts == Some(Value::Bool(true)) {
                 let may_read = permissions::may_read(front, request).await?;
                 let names = names.into_iter().filter(may_read).collect();
-                body["counts"] = counts(front, view, names).await?.into();
+                body.counts = counts(front, view, names).await?.into();
             }
             Ok(response::ApiResponse::ok(&body))
         }
@@ -59,17 +64,21 @@ fn last_before(prefix: &[u8]) -> Option<Bytes> {
 }
 
 /// The counts of these queues.
-async fn counts(front: &Front, view: ReadView, names: Vec<Bytes>) -> Result<Vec<Value>, ApiError> {
+async fn counts(
+    front: &Front,
+    view: ReadView,
+    names: Vec<Bytes>,
+) -> Result<Vec<QueueCounts>, ApiError> {
     let now = service(front).cluster_time(&view);
     let read = move || {
         let mut counts = Vec::new();
         for queue in names {
             if let Response::Queue(stats) = (Query::Queue { queue }).respond(&view)? {
-                counts.push(json!({
-                    "queue": json::text(&stats.queue),
-                    "paused": stats.paused_until.is_some_and(|until| until > now),
-                    "stats": stats::counts_json(&stats.counts),
-                }));
+                counts.push(QueueCounts {
+                    queue: text(&stats.queue),
+                    paused: stats.paused_until.is_some_and(|until| until > now),
+                    stats: stats::counts_json(&stats.counts),
+                });
             }
         }
         Ok(counts)
@@ -92,10 +101,13 @@ pub(super) async fn get(
         Response::Queue(stats) => {
             let pause_left_ms =
                 stats.paused_until.map(|until| until.0.saturating_sub(now.0) / NS_PER_MS);
-            let mut body = describe(&stats, pause_left_ms);
-            body["oldestReadyMs"] =
-                oldest.map(|since| now.0.saturating_sub(since.0) / NS_PER_MS).into();
-            Ok(response::ApiResponse::ok(&body))
+            Ok(response::ApiResponse::ok(&QueueState {
+                queue: text(&stats.queue),
+                paused: pause_left_ms.is_some_and(|left_ms| left_ms > 0),
+                stats: stats::counts_json(&stats.counts),
+                settings: settings_json(&stats.settings),
+                oldest_ready_ms: oldest.map(|since| now.0.saturating_sub(since.0) / NS_PER_MS),
+            }))
         }
         Response::Missing => {
             let message = format!(
@@ -108,25 +120,16 @@ pub(super) async fn get(
     }
 }
 
-fn describe(stats: &QueueStats, pause_left_ms: Option<u64>) -> Value {
-    json!({
-        "queue": json::text(&stats.queue),
-        "paused": pause_left_ms.is_some_and(|left_ms| left_ms > 0),
-        "stats": stats::counts_json(&stats.counts),
-        "settings": settings_json(&stats.settings),
-    })
-}
-
-fn settings_json(settings: &Settings) -> Value {
-    json!({
-        "maxLength": (settings.length_max > 0).then_some(settings.length_max),
-        "leaseMs": settings.lease_ms,
-        "maxRetries": json::max_retries(settings.retry),
-        "backoffMs": settings.retry.backoff_ms,
-        "backoffLimitMs": settings.retry.backoff_limit_ms,
-        "jitterPercent": settings.retry.jitter_percent,
-        "retentionMs": settings.retention_ms,
-    })
+fn settings_json(settings: &Settings) -> QueueSettings {
+    QueueSettings {
+        max_length: (settings.length_max > 0).then_some(settings.length_max),
+        lease_ms: settings.lease_ms,
+        max_retries: json::max_retries(settings.retry),
+        backoff_ms: settings.retry.backoff_ms,
+        backoff_limit_ms: settings.retry.backoff_limit_ms,
+        jitter_percent: settings.retry.jitter_percent.into(),
+        retention_ms: settings.retention_ms,
+    }
 }
 
 /// `PUT /queues/{name}`: changes the settings. Fields that are missing get their default.
@@ -134,19 +137,20 @@ pub(super) async fn configure(
     front: &Front,
     request: &ApiRequest,
 ) -> Result<response::ApiResponse, ApiError> {
-    let object = request.object()?;
+    let body: ConfigureQueue = request.parse()?;
     let defaults = Settings::default();
     let settings = Settings {
-        length_max: fields::number(&object, "maxLength", 1 << 52)?.unwrap_or_default(),
-        lease_ms: fields::time_ms(&object, "leaseMs")?.unwrap_or(defaults.lease_ms),
-        retry: fields::retry(&object, defaults.retry)?.unwrap_or(defaults.retry),
-        retention_ms: fields::time_ms(&object, "retentionMs")?.unwrap_or(defaults.retention_ms),
+        length_max: body.max_length.map_or(0, u64::from),
+        lease_ms: body.lease_ms.map_or(defaults.lease_ms, u64::from),
+        retry: fields::retry(&body, defaults.retry),
+        retention_ms: body.retention_ms.map_or(defaults.retention_ms, u64::from),
     };
     let queue = fields::bytes(&request.path_parameter);
     execute_done(front, request, Command::Configure { queue, settings: Some(settings) }).await?;
-    Ok(response::ApiResponse::ok(
-        &json!({ "queue": request.path_parameter, "settings": settings_json(&settings) }),
-    ))
+    Ok(response::ApiResponse::ok(&Configured {
+        queue: request.path_parameter.clone(),
+        settings: settings_json(&settings),
+    }))
 }
 
 /// `DELETE /queues/{name}`: resets the settings to their defaults. The tasks stay.
@@ -157,7 +161,10 @@ pub(super) async fn reset(
     let queue = fields::bytes(&request.path_parameter);
     execute_done(front, request, Command::Configure { queue, settings: None }).await?;
     let defaults = settings_json(&Settings::default());
-    Ok(response::ApiResponse::ok(&json!({ "queue": request.path_parameter, "settings": defaults })))
+    Ok(response::ApiResponse::ok(&Configured {
+        queue: request.path_parameter.clone(),
+        settings: defaults,
+    }))
 }
 
 /// `POST /queues/{name}/pause`.
@@ -165,12 +172,14 @@ pub(super) async fn pause(
     front: &Front,
     request: &ApiRequest,
 ) -> Result<response::ApiResponse, ApiError> {
-    let for_ms = fields::time_ms(&request.object()?, "forMs")?;
+    let for_ms = request.parse::<PauseQueue>()?.for_ms.map(u64::from);
     let queue: Bytes = fields::bytes(&request.path_parameter);
     execute_done(front, request, Command::Pause { queue, for_ms }).await?;
-    Ok(response::ApiResponse::ok(
-        &json!({ "queue": request.path_parameter, "paused": true, "forMs": for_ms }),
-    ))
+    Ok(response::ApiResponse::ok(&Paused {
+        queue: request.path_parameter.clone(),
+        paused: true,
+        for_ms: Some(for_ms),
+    }))
 }
 
 /// `POST /queues/{name}/resume`.
@@ -180,7 +189,11 @@ pub(super) async fn resume(
 ) -> Result<response::ApiResponse, ApiError> {
     execute_done(front, request, Command::Resume { queue: fields::bytes(&request.path_parameter) })
         .await?;
-    Ok(response::ApiResponse::ok(&json!({ "queue": request.path_parameter, "paused": false })))
+    Ok(response::ApiResponse::ok(&Paused {
+        queue: request.path_parameter.clone(),
+        paused: false,
+        for_ms: None,
+    }))
 }
 
 async fn execute_done(

@@ -1,8 +1,8 @@
 //! `GET /stats`: the number of tasks by state.
 
+use api::queue::{Stats, Summary};
 use bytes::Bytes;
 use queue::{Counts, Query, Response};
-use serde_json::{Value, json};
 
 use super::{fields, run_query, service, unexpected_response};
 use front::{Front, api_request::ApiRequest, consistency::read_view, error::ApiError, response};
@@ -28,37 +28,28 @@ pub(super) async fn stats(
 }
 
 /// The course's four numbers, then all others.
-pub(super) fn counts_json(counts: &Counts) -> Value {
-    json!({
-        "pending": counts.ready + counts.delayed,
-        "processing": counts.reserved,
-        "completed": counts.completions,
-        "failed": counts.buried,
-        "ready": counts.ready,
-        "delayed": counts.delayed,
-        "expired": counts.expirations,
-        "put": counts.puts,
-        "deliveries": counts.deliveries,
-        "failures": counts.failures,
-        "timeouts": counts.timeouts,
-        "deleted": counts.deletions,
-    })
+pub(super) fn counts_json(counts: &Counts) -> Stats {
+    Stats {
+        pending: counts.ready + counts.delayed,
+        processing: counts.reserved,
+        completed: counts.completions,
+        failed: counts.buried,
+        ready: counts.ready,
+        delayed: counts.delayed,
+        expired: counts.expirations,
+        put: counts.puts,
+        deliveries: counts.deliveries,
+        failures: counts.failures,
+        timeouts: counts.timeouts,
+        deleted: counts.deletions,
+    }
 }
 
 /// The course's four numbers of a queue, from this node's replica; null if it cannot be read now, which does not affect
 /// the request's success.
-pub(super) async fn queue_summary(front: &Front, queue: Bytes) -> Value {
-    let Ok(view) = service(front).local_view().await else {
-        return Value::Null;
-    };
-    let counts = match (Query::Queue { queue }).respond(&view) {
-        Ok(Response::Queue(stats)) => stats.counts,
-        _ => return Value::Null,
-    };
-    json!({
-        "pending": counts.ready + counts.delayed,
-        "processing": counts.reserved,
-        "completed": counts.completions,
-        "failed": counts.buried,
-    })
+pub(super) async fn queue_summary(front: &Front, queue: Bytes) -> Option<Summary> {
+    let view = service(front).local_view().await.ok()?;
+    let Ok(Response::Queue(stats)) = (Query::Queue { queue }).respond(&view) else { return None };
+    let Stats { pending, processing, completed, failed, .. } = counts_json(&stats.counts);
+    Some(Summary { pending, processing, completed, failed })
 }

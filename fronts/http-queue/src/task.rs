@@ -1,8 +1,8 @@
 //! `GET` and `DELETE /task/{id}`, and `GET /peek`.
 
+use api::queue::{DeleteTask, DeletedTask, PeekQuery};
 use hyper::StatusCode;
 use queue::{Command, Query, Response, WaitingState};
-use serde_json::json;
 
 use super::{
     execute, fields, json, lease::Lease, no_such_task, run_query, service, task_id,
@@ -19,7 +19,7 @@ pub(super) async fn get(
     let view = read_view(front, request).await?;
     let now = service(front).cluster_time(&view);
     match run_query(view, Query::Get { task }).await? {
-        Response::Found(details) => Ok(response::ApiResponse::json_text(json::task(&details, now))),
+        Response::Found(details) => Ok(response::ApiResponse::ok(&json::task(&details, now))),
         Response::Missing => Err(no_such_task(task)),
         response => Err(unexpected_response(&response)),
     }
@@ -30,7 +30,8 @@ pub(super) async fn peek(
     front: &Front,
     request: &ApiRequest,
 ) -> Result<response::ApiResponse, ApiError> {
-    let state = request.query.get("state").unwrap_or("ready");
+    let query: PeekQuery = request.query.read()?;
+    let state = query.state.as_deref().unwrap_or("ready");
     let waiting_state = match state {
         "ready" => WaitingState::Ready,
         "delayed" => WaitingState::Delayed,
@@ -44,7 +45,7 @@ pub(super) async fn peek(
     let now = service(front).cluster_time(&view);
     let query = Query::Peek { queue: fields::queue_parameter(request), state: waiting_state };
     match run_query(view, query).await? {
-        Response::Found(details) => Ok(response::ApiResponse::json_text(json::task(&details, now))),
+        Response::Found(details) => Ok(response::ApiResponse::ok(&json::task(&details, now))),
         Response::Missing => {
             let message = format!("No task of this queue is {state}.");
             Err(ApiError::new(StatusCode::NOT_FOUND, "not_found", message))
@@ -59,14 +60,13 @@ pub(super) async fn delete(
     request: &ApiRequest,
 ) -> Result<response::ApiResponse, ApiError> {
     let task = task_id(request)?;
-    let object = request.object()?;
-    let claim = match Lease::from_fields(&object)? {
-        Some(lease) => Some(lease.verify(front, task).await?),
+    let claim = match request.parse_or::<DeleteTask>(fields::invalid)?.lease {
+        Some(lease) => Some(Lease::of(&lease)?.verify(front, task).await?),
         None => None,
     };
     match execute(front, request, &Command::Delete { task, claim }).await? {
         Response::Done => {
-            let body = json!({ "taskId": task.to_string(), "deleted": true });
+            let body = DeletedTask { task_id: task.to_string(), deleted: true };
             Ok(response::ApiResponse::ok(&body))
         }
         response => Err(unexpected_response(&response)),

@@ -1,11 +1,11 @@
 //! `GET /tasks`: a page of the tasks of a queue that are in one state.
 
+use api::queue::{TaskPage, TasksQuery};
 use front::{
     Front, api_request::ApiRequest, consistency::read_view, error::ApiError, outcome,
     response::ApiResponse,
 };
-use queue::{ListPosition, ListedState, PAGE_TASKS_MAX, command::check_queue, list_tasks};
-use serde_json::Value;
+use queue::{ListPosition, ListedState, command::check_queue, list_tasks};
 
 use super::{fields, invalid_error, json, service};
 
@@ -13,10 +13,11 @@ use super::{fields, invalid_error, json, service};
 const PAGE_TASKS: u64 = 100;
 
 pub(super) async fn list(front: &Front, request: &ApiRequest) -> Result<ApiResponse, ApiError> {
-    let limit = request.query.number("limit", u64::from(PAGE_TASKS_MAX))?.unwrap_or(PAGE_TASKS);
+    let query: TasksQuery = request.query.read()?;
+    let limit = query.limit.map_or(PAGE_TASKS, u64::from);
     let limit = u32::try_from(limit).expect("a page's limit is small");
-    let state = parse_state(request.query.get("state").unwrap_or("ready"))?;
-    let from = request.query.get("after").map_or(Ok(ListPosition::default()), parse_position)?;
+    let state = parse_state(query.state.as_deref().unwrap_or("ready"))?;
+    let from = query.after.as_deref().map_or(Ok(ListPosition::default()), parse_position)?;
     let queue = fields::queue_parameter(request);
     check_queue(&queue).map_err(invalid_error)?;
     let view = read_view(front, request).await?;
@@ -24,10 +25,9 @@ pub(super) async fn list(front: &Front, request: &ApiRequest) -> Result<ApiRespo
     let read = move || list_tasks(&view, (&queue, state), from, limit);
     let page = tokio::task::spawn_blocking(read).await.expect("a read does not panic");
     let page = page.map_err(|fault| outcome::storage_error(&fault))?;
-    let tasks: Vec<String> = page.tasks.iter().map(|details| json::task(details, now)).collect();
+    let tasks = page.tasks.iter().map(|details| json::task(details, now)).collect();
     let after = page.next.map(|ListPosition(first, second)| format!("{first}-{second}"));
-    let (tasks, after) = (json::list(&tasks), Value::from(after));
-    Ok(ApiResponse::json_text(format!("{{\"tasks\":{tasks},\"after\":{after}}}")))
+    Ok(ApiResponse::ok(&TaskPage { tasks, after }))
 }
 
 fn parse_state(name: &str) -> Result<ListedState, ApiError> {

@@ -1,9 +1,13 @@
 //! The shop's messages to the bank, and the bank's results.
 
+use api::bank::{NewPayment, PaymentState, TokenRequest, TokenizedCard};
+use api::node::Empty;
+use api::shop::{BankAddress, NewOrder, Verdict};
+use api::{Input, Integer, to_json};
 use bytes::Bytes;
 use client::{Cluster, Reply, Request};
-use serde_json::{Map, Value, json};
-use shop::{BankEndpoint, Card, Command, OrderId, OutboxMessage, PaymentResult, TEXT_BYTES_MAX};
+use serde_json::Value;
+use shop::{BankEndpoint, Card, Command, OrderId, OutboxMessage, PaymentResult};
 
 use super::{api_result, execute, service::BANK_TIMEOUT};
 use front::{
@@ -20,18 +24,17 @@ const PAYMENT_PROOF: &str = "payment";
 
 /// `PUT /bank`.
 pub(super) async fn set(front: &Front, request: &ApiRequest) -> Result<ApiResponse, ApiError> {
-    let object = request.object()?;
-    let at = fields::text(&object, "at", 1..=TEXT_BYTES_MAX)?;
-    let is_address = str::from_utf8(&at).is_ok_and(|at| Cluster::at(at).is_ok());
-    let Some(uses_dispatcher) = object.get("posts").and_then(Value::as_bool).filter(|_| is_address)
-    else {
-        let message = "\"at\" must be one or more addresses, host:port, with commas between them, and \"posts\" must \
-                       be true or false.";
-        return Err(ApiError::bad_request("bad_field", message));
-    };
-    execute(front, &Command::SetBank(BankEndpoint { addresses: at, uses_dispatcher }), None)
-        .await?;
-    Ok(ApiResponse::ok(&Value::Object(object)))
+    let body: BankAddress = request.parse()?;
+    if Cluster::at(&body.at.0).is_err() {
+        return Err(fields::bad_field(
+            "at",
+            "one or more addresses, host:port, with commas between them",
+        ));
+    }
+    let endpoint =
+        BankEndpoint { addresses: body.at.0.clone().into(), uses_dispatcher: body.posts };
+    execute(front, &Command::SetBank(endpoint), None).await?;
+    Ok(ApiResponse::ok(&body))
 }
 
 /// `DELETE /bank`. An order and the bank's address are read from one view, so no later order reaches the bank. Backups
@@ -39,7 +42,7 @@ pub(super) async fn set(front: &Front, request: &ApiRequest) -> Result<ApiRespon
 pub(super) async fn remove(front: &Front) -> Result<ApiResponse, ApiError> {
     let no_bank = BankEndpoint { addresses: Bytes::new(), uses_dispatcher: false };
     execute(front, &Command::SetBank(no_bank), None).await?;
-    Ok(ApiResponse::ok(&json!({})))
+    Ok(ApiResponse::ok(&Empty {}))
 }
 
 /// `POST /verdicts`: the bank reports the result of a payment later than in its response. The proof in the payment's
@@ -48,39 +51,41 @@ pub(super) async fn payment_result(
     front: &Front,
     request: &ApiRequest,
 ) -> Result<ApiResponse, ApiError> {
-    let object = request.object()?;
-    let field = |name| object.get(name).and_then(Value::as_str).unwrap_or_default();
-    let result = parse_result(field("state"))
+    let body: Verdict = request.parse()?;
+    let result = parse_result(&body.state)
         .ok_or_else(|| fields::bad_field("state", "\"paid\", \"declined\" or \"cancelled\""))?;
     let view = front.read().await.map_err(outcome::read_error)?;
     let secret = api_result(shop::secret(&view))?.unwrap_or_default();
-    let order_id = verify_payment_number(&secret, field("number"))
+    let order_id = verify_payment_number(&secret, &body.number.0)
         .ok_or_else(|| fields::bad_field("number", "a payment number from this shop"))?;
     execute(front, &Command::RecordPaymentResult { order_id, result }, None).await?;
-    Ok(ApiResponse::ok(&Value::Object(object)))
+    Ok(ApiResponse::ok(&body))
 }
 
 /// Parses the body of an order. It contains a card number, so the error quotes nothing of it.
-pub(super) fn order_body(request: &ApiRequest) -> Result<Map<String, Value>, ApiError> {
+pub(super) fn order_body(request: &ApiRequest) -> Result<NewOrder, ApiError> {
+    let mut object =
     request.object().map_err(|_| {
         let message = "The body must be a JSON object with the field \"cardNumber\", and perhaps \"amount\", \
                        \"animals\" and \"patienceMs\".";
         ApiError::bad_request("bad_field", message)
-    })
+    })?;
+    // Only the bank judges the number, and a repeated order needs none.
+    if object.get("cardNumber").is_none_or(Value::is_null) {
+        object.insert("cardNumber".to_owned(), "".into());
+    }
+    Input::from_object(object).map_err(fields::invalid)
 }
 
 /// Asks the bank for the token of a card. The shop does not store the card number.
-pub(super) async fn card_token(
-    bank: &Cluster,
-    object: &Map<String, Value>,
-) -> Result<Card, ApiError> {
-    let number = object.get("cardNumber").unwrap_or(&Value::Null);
-    let body = json!({ "cardNumber": number }).to_string();
+pub(super) async fn card_token(bank: &Cluster, number: &Value) -> Result<Card, ApiError> {
+    let body =
+        to_json(&TokenRequest { card_number: number.as_str().unwrap_or_default().to_owned() });
     let reply = request_any_node(bank, &Request::post("/tokens", &body))
         .await
         .ok_or_else(bank_unavailable)?;
-    let text = |name: &str| reply.body[name].as_str().unwrap_or_default();
-    match (reply.status, u128::from_str_radix(text("card"), 16), text("lastFour").parse()) {
+    let TokenizedCard { card, last_four } = api::read(&reply.body);
+    match (reply.status, u128::from_str_radix(&card, 16), last_four.parse()) {
         (200, Ok(token), Ok(last_four)) => Ok(Card { token, last_four }),
         (400, ..) => {
             let message = "Nothing was ordered: the bank says that this is not a card number. Check its digits.";
@@ -105,7 +110,7 @@ pub(super) async fn send(
     let number = payment_number(secret, message.order);
     let path = format!("/payments/{number}");
     let body = message.payment.map_or_else(String::new, |(amount, card)| {
-        json!({ "card": format!("{:032x}", card.token), "amount": amount }).to_string()
+        to_json(&NewPayment { card: format!("{:032x}", card.token), amount: Integer(amount) })
     });
     let method = if message.payment.is_some() { "PUT" } else { "DELETE" };
     let reply = request_any_node(bank, &Request { method, path: &path, body: &body }).await?;
@@ -117,7 +122,8 @@ pub(super) async fn send(
             reply.status
         );
     }
-    if reply.body["number"].as_str().is_some_and(|other| other != number) {
+    let payment: PaymentState = api::read(&reply.body);
+    if !payment.number.is_empty() && payment.number != number {
         tracing::error!(
             "The bank's response to the payment of order {} is about another payment, so it is ignored.",
             message.order.0
@@ -125,7 +131,7 @@ pub(super) async fn send(
         return None;
     }
     // Status 202 means that the bank will report the result later.
-    reply.body["state"].as_str().filter(|_| reply.status == 200).and_then(parse_result)
+    parse_result(&payment.state).filter(|_| reply.status == 200)
 }
 
 /// Sends a request to each of the bank's nodes until one responds.

@@ -45,6 +45,13 @@ use front::{
 };
 use table::Action;
 
+// The API has the limits of the system.
+const _: () = {
+    assert!(api::shop::TEXT_BYTES_MAX == shop::TEXT_BYTES_MAX);
+    assert!(api::shop::PRICE_MAX == shop::PRICE_MAX);
+    assert!(api::shop::AMOUNT_MAX == shop::PRICE_MAX * shop::BASKET_MAX as u64);
+};
+
 /// The administrator's name. Until this customer exists, everybody may do everything.
 const ROOT: &str = "root";
 
@@ -163,7 +170,7 @@ fn refusal_error(refusal: Refusal) -> ApiError {
     match refusal {
         Refusal::AnimalUnavailable(animal) => {
             new(conflict, "gone", "Remove it from the basket. Nothing was ordered or charged.")
-                .with_field("animal", animal.0)
+                .with(|body| body.animal = Some(animal.0))
         }
         Refusal::NoSuchOrder => {
             new(StatusCode::NOT_FOUND, "not_found", "GET /basket returns the number to order.")
@@ -175,7 +182,7 @@ fn refusal_error(refusal: Refusal) -> ApiError {
         }
         Refusal::BasketChanged(amount) => {
             new(conflict, "changed", "Check the basket, and order it if that is what you want.")
-                .with_field("amount", amount)
+                .with(|body| body.amount = Some(amount))
         }
         Refusal::ResultConflict => new(conflict, "said_otherwise", "The first result stays."),
     }

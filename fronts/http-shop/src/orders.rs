@@ -2,13 +2,14 @@
 
 use std::time::Duration;
 
+use api::Text;
+use api::shop::{NewOrder, Orders};
 use bytes::Bytes;
 use hyper::StatusCode;
 use kernel::ReadView;
-use serde_json::{Map, Value, json};
 use shop::{
     AnimalId, BASKET_MAX, Checkout, Command, EXPECTED_BASKET_SINCE, ExpectedBasket, Order, OrderId,
-    OrderState, PRICE_MAX, Refusal, Response,
+    OrderState, Refusal, Response,
 };
 use tokio::time::{Instant, timeout_at};
 
@@ -23,11 +24,6 @@ pub(super) const WAIT: Duration = Duration::from_secs(4);
 
 /// How long the bank may take by default before the payment is cancelled.
 const BANK_TIMEOUT_MS: u64 = 300_000;
-/// The longest time that a customer may allow.
-pub(super) const BANK_TIMEOUT_MS_MAX: u64 = 86_400_000;
-
-/// The highest price of a basket, in cents.
-pub(super) const AMOUNT_MAX: u64 = PRICE_MAX * BASKET_MAX as u64;
 
 /// `GET /basket`.
 pub(super) async fn basket(
@@ -77,17 +73,14 @@ pub(super) async fn order(
     let started_at = Instant::now();
     let (name, order_id) = (customer(front, request).await?, OrderId(path_number(request)?));
     let view = front.read().await.map_err(outcome::read_error)?;
-    let object = bank::order_body(request)?;
-    let (order, expected) = (own_order(&view, &name, order_id)?, expected_basket(&object)?);
+    let body = bank::order_body(request)?;
+    let (order, expected) = (own_order(&view, &name, order_id)?, expected_basket(&body)?);
     if !expected.matches(&order) {
         return Err(super::refusal_error(Refusal::BasketChanged(order.amount)));
     }
     if order.state == OrderState::Basket {
-        let bank_timeout_ms = match object.get("patienceMs") {
-            None => BANK_TIMEOUT_MS,
-            Some(_) => fields::integer(&object, "patienceMs", 0..=BANK_TIMEOUT_MS_MAX)?,
-        };
-        let card = front.system::<Shop>().service.card_token(&view, &object).await?;
+        let bank_timeout_ms = body.patience_ms.map_or(BANK_TIMEOUT_MS, u64::from);
+        let card = front.system::<Shop>().service.card_token(&view, &body.card_number).await?;
         // Another device may still change the basket, so the command that orders it compares it again. While some
         // members do not support that, only the comparison above is made.
         let is_compared = front.written_format() >= EXPECTED_BASKET_SINCE;
@@ -107,19 +100,12 @@ pub(super) async fn order(
 }
 
 /// The amount and the animals that the customer has seen in the basket.
-fn expected_basket(object: &Map<String, Value>) -> Result<ExpectedBasket, ApiError> {
-    let amount = match object.get("amount") {
-        None => None,
-        Some(_) => Some(fields::integer(object, "amount", 0..=AMOUNT_MAX)?),
-    };
-    let parse = |animals: &Value| -> Option<Vec<AnimalId>> {
-        let animals = animals.as_array().filter(|animals| animals.len() <= BASKET_MAX)?;
-        animals.iter().map(|animal| animal.as_u64().map(AnimalId)).collect()
-    };
-    let not_a_list =
-        || fields::bad_field("animals", "a list of the ids of the animals in the basket");
-    let animals = object.get("animals").map(|animals| parse(animals).ok_or_else(not_a_list));
-    Ok(ExpectedBasket { amount, animals: animals.transpose()? })
+fn expected_basket(body: &NewOrder) -> Result<ExpectedBasket, ApiError> {
+    if body.animals.as_ref().is_some_and(|animals| animals.len() > BASKET_MAX) {
+        return Err(fields::bad_field("animals", "a list of the ids of the animals in the basket"));
+    }
+    let animals = body.animals.as_ref().map(|ids| ids.iter().copied().map(AnimalId).collect());
+    Ok(ExpectedBasket { amount: body.amount.map(u64::from), animals })
 }
 
 /// Waits until the payment has a result or the time is over, and returns the order.
@@ -164,12 +150,12 @@ pub(super) async fn list(
         let mut json = json::order_summary(*number, order);
         // Who knows the number can report a result of the payment, so customers do not get it.
         if is_shopkeeper {
-            json["payment"] = front.system::<Shop>().payment_number(&secret, *number).into();
+            json.payment = Some(Text(front.system::<Shop>().payment_number(&secret, *number)));
         }
         json
     };
-    let orders: Vec<Value> = orders.iter().map(to_json).collect();
-    Ok(response::ApiResponse::ok(&json!({ "orders": orders })))
+    let orders = orders.iter().map(to_json).collect();
+    Ok(response::ApiResponse::ok(&Orders { orders }))
 }
 
 /// Reads an order of this customer. Orders of others count as missing.

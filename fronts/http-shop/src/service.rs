@@ -17,7 +17,7 @@ use bytes::Bytes;
 use client::Cluster;
 use kernel::{FatalError, ReadView, Wire};
 use raft::Request;
-use serde_json::{Map, Value};
+use serde_json::Value;
 use shop::{Card, Command, OUTBOX_BATCH_MAX, OrderId, OutboxMessage};
 use tokio::time::{sleep, timeout};
 
@@ -128,9 +128,9 @@ impl OutboxDispatcher {
     pub(super) async fn card_token(
         &self,
         view: &ReadView,
-        object: &Map<String, Value>,
+        number: &Value,
     ) -> Result<Card, ApiError> {
-        bank::card_token(&self.bank(view).ok_or_else(bank::bank_unavailable)?, object).await
+        bank::card_token(&self.bank(view).ok_or_else(bank::bank_unavailable)?, number).await
     }
 
     /// The connection to the bank, if its address is known.

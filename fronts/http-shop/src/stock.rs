@@ -1,9 +1,9 @@
 //! Animals for sale, and new customers.
 
+use api::shop::{Animals, AnimalsQuery, NewAnimal, NewCustomer, PAGE_MAX};
 use bytes::Bytes;
 use hyper::StatusCode;
-use serde_json::json;
-use shop::{Animal, AnimalId, Command, PRICE_MAX, Response, TEXT_BYTES_MAX};
+use shop::{Animal, AnimalId, Command, Response};
 
 use super::{api_result, execute, json, unexpected_response};
 use front::{
@@ -15,23 +15,15 @@ use front::{
     fields, response,
 };
 
-/// The most items on a page.
-pub(super) const PAGE_MAX: u64 = 1000;
-
-/// The longest password, in bytes.
-pub(super) const PASSWORD_BYTES_MAX: usize = 72;
-
 /// `POST /animals`.
 pub(super) async fn add(
     front: &Front,
     request: &ApiRequest,
 ) -> Result<response::ApiResponse, ApiError> {
     access::require_root(front, request).await?;
-    let object = request.object()?;
-    let text = |name| fields::text(&object, name, 1..=TEXT_BYTES_MAX);
-    let picture = if object.contains_key("picture") { text("picture")? } else { Bytes::new() };
-    let price = fields::integer(&object, "price", 1..=PRICE_MAX)?;
-    let (species, name) = (text("species")?, text("name")?);
+    let body: NewAnimal = request.parse()?;
+    let (species, name) = (body.species.0.into(), body.name.0.into());
+    let (price, picture) = (body.price.0, body.picture.unwrap_or_default().0.into());
     let animal = Animal { species, name, price, picture, ..Animal::default() };
     let caller = access::authenticate(front, request).await?;
     let session = access::session_of_caller(front, request, caller.as_ref(), |_| true).await?;
@@ -52,14 +44,13 @@ pub(super) async fn list_animals(
     let (after, limit) = page(request)?;
     let animals = api_result(shop::available_animals(&view, AnimalId(after), limit))?;
     let animals = animals.iter().map(|(id, animal)| json::animal(*id, animal));
-    Ok(response::ApiResponse::ok(&json!({ "animals": animals.collect::<Vec<_>>() })))
+    Ok(response::ApiResponse::ok(&Animals { animals: animals.collect() }))
 }
 
 /// The position after which a page begins, and its length.
 pub(super) fn page(request: &ApiRequest) -> Result<(u64, usize), ApiError> {
-    let limit = request.query.number("limit", PAGE_MAX)?.unwrap_or(PAGE_MAX);
-    let after = request.query.number("after", u64::MAX)?.unwrap_or_default();
-    Ok((after, usize::try_from(limit).unwrap_or(usize::MAX)))
+    let AnimalsQuery { after, limit, .. } = request.query.read()?;
+    Ok((after.unwrap_or_default(), limit.map_or(PAGE_MAX, u64::from) as usize))
 }
 
 /// `POST /customers`.
@@ -67,15 +58,13 @@ pub(super) async fn join(
     front: &Front,
     request: &ApiRequest,
 ) -> Result<response::ApiResponse, ApiError> {
-    let object = request.object()?;
-    let customer = fields::text(&object, "name", 1..=TEXT_BYTES_MAX)?;
+    let NewCustomer { name, password } = request.parse()?;
+    let customer = Bytes::from(name.0);
     if customer.contains(&b':') {
         // In HTTP basic authentication the name ends at the first colon.
         return Err(fields::bad_field("name", "a text without a colon"));
     }
-    let password = fields::text(&object, "password", 1..=PASSWORD_BYTES_MAX)?;
-    let password = String::from_utf8(password.to_vec()).expect("the field is a text");
-    let password_hash = front.passwords.hash(password).await.map_err(|_| {
+    let password_hash = front.passwords.hash(password.0).await.map_err(|_| {
         ApiError::unavailable(
             "busy",
             "Too many passwords are waiting to be hashed. Try again soon.",

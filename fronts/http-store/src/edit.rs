@@ -3,30 +3,27 @@
 
 use std::time::{SystemTime, UNIX_EPOCH};
 
+use api::Input;
+use api::store::{Changed, Expiry, RemoveItem, WriteItem};
 use bytes::Bytes;
 use front::{
     Front,
     access::AuthenticatedUser,
     api_request::ApiRequest,
     error::ApiError,
-    fields::{bad_field, integer, text},
+    fields::{bad_field, invalid},
     response::ApiResponse,
 };
-use serde_json::{Map, Value, json};
+use serde_json::Value;
 use store::CommandArgs;
 
 use super::{
     entries::database,
     level::WriteConcern,
     read::command_args,
-    table::{Action, SECONDS_MAX},
+    table::Action,
     write::{WriteResult, execute},
 };
-
-/// The highest position in a list that JSON numbers hold exactly.
-pub(super) const POSITION_MAX: u64 = (1 << 53) - 1;
-
-type Body = Map<String, Value>;
 
 pub(super) async fn change(
     front: &Front,
@@ -46,66 +43,75 @@ pub(super) async fn change(
     )
     .await?;
     let WriteResult { revision, .. } = result.expect("a write that waits has a result");
-    Ok(ApiResponse::ok(&json!({ "revision": revision })))
+    Ok(ApiResponse::ok(&Changed { revision }))
 }
 
 /// The commands that a request stands for.
 pub(super) fn commands(request: &ApiRequest, action: Action) -> Result<Vec<CommandArgs>, ApiError> {
-    let (key, body) = (request.key()?, request.object()?);
+    let (key, mut body) = (request.key()?, request.object()?);
+    if action == Action::RemoveItem && body.is_empty() {
+        return Ok(vec![command_args(&[b"del", &key])]);
+    }
+    // Fields that the type does not use are ignored, whatever they contain.
+    let used: &[&str] = match (action, body.get("type").and_then(Value::as_str)) {
+        (_, Some("list")) => &["position"],
+        (Action::RemoveItem, Some("stream")) => &["id"],
+        (_, Some("hash" | "stream")) => &["field"],
+        (_, Some("zset")) => &["value", "score"],
+        _ => &["value"],
+    };
+    let is_required =
+        |name: &str| (request.route.body)().iter().any(|it| it.is_required && it.name == name);
+    body.retain(|name, _| name == "type" || used.contains(&name.as_str()) || is_required(name));
     match action {
-        Action::WriteItem => Ok(vec![write_command(&key, &body)?]),
-        Action::Expire if body.get("ttlSeconds") == Some(&Value::Null) => {
-            Ok(vec![command_args(&[b"persist", &key])])
+        Action::WriteItem => {
+            Ok(vec![write_command(&key, Input::from_object(body).map_err(invalid)?)?])
         }
-        Action::Expire => {
-            let seconds = integer(&body, "ttlSeconds", 1..=SECONDS_MAX)?.to_string();
-            Ok(vec![command_args(&[b"expire", &key, seconds.as_bytes()])])
-        }
-        _ if body.is_empty() => Ok(vec![command_args(&[b"del", &key])]),
-        _ => remove_commands(&key, &body),
+        Action::Expire => Ok(vec![match Expiry::from_object(body).map_err(invalid)?.ttl_seconds {
+            None => command_args(&[b"persist", &key]),
+            Some(seconds) => command_args(&[b"expire", &key, seconds.0.to_string().as_bytes()]),
+        }]),
+        _ => remove_commands(&key, Input::from_object(body).map_err(invalid)?),
     }
 }
 
-fn write_command(key: &[u8], body: &Body) -> Result<CommandArgs, ApiError> {
-    let value = any_text(body, "value")?;
-    Ok(match body.get("type").and_then(Value::as_str) {
-        Some("string") => command_args(&[b"set", key, &value, b"keepttl"]),
-        Some("list") if body.contains_key("position") => {
-            command_args(&[b"lset", key, position(body)?.as_bytes(), &value])
+fn write_command(key: &[u8], body: WriteItem) -> Result<CommandArgs, ApiError> {
+    let value = body.value.as_bytes();
+    Ok(match (&*body.r#type, body.position) {
+        ("string", _) => command_args(&[b"set", key, value, b"keepttl"]),
+        ("list", Some(at)) => command_args(&[b"lset", key, at.0.to_string().as_bytes(), value]),
+        ("list", None) => command_args(&[b"rpush", key, value]),
+        ("hash", _) => command_args(&[b"hset", key, &required(body.field, "field")?, value]),
+        ("set", _) => command_args(&[b"sadd", key, value]),
+        ("zset", _) => command_args(&[b"zadd", key, &required(body.score, "score")?, value]),
+        ("stream", _) => {
+            command_args(&[b"xadd", key, b"*", &required(body.field, "field")?, value])
         }
-        Some("list") => command_args(&[b"rpush", key, &value]),
-        Some("hash") => command_args(&[b"hset", key, &any_text(body, "field")?, &value]),
-        Some("set") => command_args(&[b"sadd", key, &value]),
-        Some("zset") => command_args(&[b"zadd", key, &any_text(body, "score")?, &value]),
-        Some("stream") => command_args(&[b"xadd", key, b"*", &any_text(body, "field")?, &value]),
         _ => return Err(bad_field("type", "string, list, hash, set, zset or stream")),
     })
 }
 
-fn remove_commands(key: &[u8], body: &Body) -> Result<Vec<CommandArgs>, ApiError> {
-    let (name, field): (&[u8], &str) = match body.get("type").and_then(Value::as_str) {
+fn remove_commands(key: &[u8], body: RemoveItem) -> Result<Vec<CommandArgs>, ApiError> {
+    let (name, item) = match body.r#type.as_deref() {
         Some("list") => {
+            let position = body.position.ok_or_else(|| bad_field("position", "a whole number"))?;
             // Redis removes items of a list only by value, so the item first gets a value that no other has.
             let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
             let marker = format!("\0removed at {}", now.as_nanos());
             return Ok(vec![
-                command_args(&[b"lset", key, position(body)?.as_bytes(), marker.as_bytes()]),
+                command_args(&[b"lset", key, position.0.to_string().as_bytes(), marker.as_bytes()]),
                 command_args(&[b"lrem", key, b"1", marker.as_bytes()]),
             ]);
         }
-        Some("hash") => (b"hdel", "field"),
-        Some("set") => (b"srem", "value"),
-        Some("zset") => (b"zrem", "value"),
-        Some("stream") => (b"xdel", "id"),
+        Some("hash") => (b"hdel", required(body.field, "field")?),
+        Some("set") => (b"srem", required(body.value, "value")?),
+        Some("zset") => (b"zrem", required(body.value, "value")?),
+        Some("stream") => (b"xdel", required(body.id, "id")?),
         _ => return Err(bad_field("type", "list, hash, set, zset or stream")),
     };
-    Ok(vec![command_args(&[name, key, &any_text(body, field)?])])
+    Ok(vec![command_args(&[name, key, &item])])
 }
 
-fn position(body: &Body) -> Result<String, ApiError> {
-    Ok(integer(body, "position", 0..=POSITION_MAX)?.to_string())
-}
-
-fn any_text(body: &Body, name: &str) -> Result<Bytes, ApiError> {
-    text(body, name, 0..=usize::MAX).map_err(|_| bad_field(name, "a text"))
+fn required(text: Option<String>, name: &str) -> Result<Bytes, ApiError> {
+    text.map(Bytes::from).ok_or_else(|| bad_field(name, "a text"))
 }

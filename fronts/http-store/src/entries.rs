@@ -1,6 +1,8 @@
 //! `GET /entries` and `GET /entry`: keys of all types with their sizes, and parts of their values, for people who look
 //! into the store.
 
+use api::store::{ChangeQuery, Entries, EntriesQuery, Entry, EntryQuery, ValuePart};
+use api::{base64_if_binary, text};
 use bytes::Bytes;
 use front::{
     Front,
@@ -10,8 +12,7 @@ use front::{
     response::ApiResponse,
 };
 use kernel::{ClusterTime, FatalError, ReadView};
-use serde_json::{Map, Value, json};
-use store::{DATABASES, ListedKey, ReadConditions, Reply, ReplyLimits, RespItem, glob};
+use store::{ListedKey, ReadConditions, Reply, ReplyLimits, RespItem, glob};
 
 use super::{
     ReplicatedStore, may_count_keys,
@@ -19,8 +20,7 @@ use super::{
     read::{consistency, missing_key, read_blocking, read_view, refusal_error},
 };
 
-/// The most keys or items on a page.
-pub(super) const PAGE_MAX: u64 = 1000;
+/// The number of keys or items on a page, unless the client sets a limit.
 const PAGE: u64 = 100;
 
 /// About how many keys are compared with the pattern for one page.
@@ -35,10 +35,11 @@ pub(super) async fn list(
     request: &ApiRequest,
     caller: Option<AuthenticatedUser>,
 ) -> Result<ApiResponse, ApiError> {
-    let pattern = Bytes::copy_from_slice(request.query.get("pattern").unwrap_or("*").as_bytes());
-    let kind = request.query.get("type").map(str::to_owned);
+    let query: EntriesQuery = request.query.read()?;
+    let (pattern, kind) = (Bytes::from(query.pattern.unwrap_or_else(|| "*".into())), query.r#type);
     let after = request.query.number("after", u64::MAX)?.unwrap_or(0);
-    let (limit, database) = (limit(request)?, database(request)?);
+    let (limit, database) =
+        (query.limit.map_or(PAGE, u64::from).max(1) as usize, database(request)?);
     let system = front.system::<ReplicatedStore>();
     let (users, now) = (system.users.clone(), system.service.cluster_time());
     let consistency = consistency(front, request, caller.as_ref())?;
@@ -66,15 +67,12 @@ pub(super) async fn list(
         page.next = Some(store::scan_position(&next.key));
         page.keys.truncate(limit);
     }
-    let keys: Vec<Value> = page.keys.iter().map(key_json).collect();
+    let keys: Vec<Entry> = page.keys.iter().map(key_json).collect();
     // Positions can be too large for exact JSON numbers, so they are texts.
     let after = page.next.map(|next| next.to_string());
     let total = if counts_all { page.total } else { keys.len() as u64 };
-    let mut body = json!({ "keys": keys, "after": after, "total": total, "countsAll": counts_all });
-    if counts_all {
-        body["databases"] = databases.into();
-    }
-    Ok(ApiResponse::ok(&body))
+    let databases = counts_all.then(|| databases.to_vec());
+    Ok(ApiResponse::ok(&Entries { keys, after, total, counts_all, databases }))
 }
 
 /// `GET /entry`: a part of the value of any type.
@@ -84,8 +82,10 @@ pub(super) async fn get(
     caller: Option<AuthenticatedUser>,
 ) -> Result<ApiResponse, ApiError> {
     let key = request.key()?;
-    let after = Cursor::parse(request.query.get("after"))?;
-    let (limit, database) = (limit(request)?, database(request)?);
+    let query: EntryQuery = request.query.read()?;
+    let after = Cursor::parse(query.after.as_deref())?;
+    let (limit, database) =
+        (query.limit.map_or(PAGE, u64::from).max(1) as usize, database(request)?);
     let now = front.system::<ReplicatedStore>().service.cluster_time();
     let consistency = consistency(front, request, caller.as_ref())?;
     let view = read_view(front, request, consistency).await?;
@@ -101,12 +101,10 @@ pub(super) async fn get(
     if let RespItem::Error(text) = RespItem::next(&mut &reply[..]) {
         return Err(refusal_error(text));
     }
-    let (items, next) = part::items(&listed, &after, &reply);
-    let mut body = key_json(&listed);
-    body["revision"] = revision.into();
-    body["items"] = items.into();
-    body["after"] = next.into();
-    Ok(ApiResponse::ok(&body))
+    let (items, after) = part::items(&listed, &after, &reply);
+    let Entry { key, key_base64, r#type, length, expires_in_ms } = key_json(&listed);
+    let part = ValuePart { key, key_base64, r#type, length, expires_in_ms, revision, items, after };
+    Ok(ApiResponse::ok(&part))
 }
 
 /// The key and the reply to the command that reads a part of its value; `None` if there is no such key.
@@ -139,20 +137,16 @@ fn read_part(
 
 /// The database that the request names.
 pub(super) fn database(request: &ApiRequest) -> Result<u8, ApiError> {
-    let number = request.query.number("database", u64::from(DATABASES) - 1)?.unwrap_or(0);
+    let number = request.query.read::<ChangeQuery>()?.database.map_or(0, u64::from);
     Ok(u8::try_from(number).expect("there are few databases"))
 }
 
-fn limit(request: &ApiRequest) -> Result<usize, ApiError> {
-    let limit = request.query.number("limit", PAGE_MAX)?.unwrap_or(PAGE).max(1);
-    Ok(usize::try_from(limit).expect("the limit of a page is small"))
-}
-
-fn key_json(listed: &ListedKey) -> Value {
-    let mut object = Map::new();
-    part::insert_bytes(&mut object, "key", &listed.key, usize::MAX);
-    object.insert("type".to_owned(), listed.kind.into());
-    object.insert("length".to_owned(), listed.length.into());
-    object.insert("expiresInMs".to_owned(), listed.expires_in_ms.into());
-    object.into()
+fn key_json(listed: &ListedKey) -> Entry {
+    Entry {
+        key: text(&listed.key),
+        key_base64: base64_if_binary(&listed.key),
+        r#type: listed.kind.into(),
+        length: listed.length,
+        expires_in_ms: listed.expires_in_ms,
+    }
 }

@@ -24,7 +24,9 @@ pub(super) fn check_forward(front: &Front, request: &ApiRequest) -> Result<(), A
     }
     let message = format!("This node is not the leader. Send the request to {address}.");
     let error = ApiError::new(StatusCode::SERVICE_UNAVAILABLE, "not_leader", message);
-    Err(error.with_field("currentRole", status.role.name()).with_field("leader", address))
+    Err(error.with(|body| {
+        (body.current_role, body.leader) = (Some(status.role.name().into()), Some(address))
+    }))
 }
 
 /// The leader's address; an error if this node knows no leader.

@@ -37,6 +37,11 @@ pub use table::ROUTES;
 
 use table::Action;
 
+const _: () = assert!(
+    api::store::DATABASES == store::DATABASES as u64,
+    "the API has the limits of the system"
+);
+
 /// How long a read may wait until this node has applied what the client has seen, and how long a write may wait for all
 /// disks.
 const CATCH_UP_TIMEOUT: Duration = Duration::from_millis(1500);

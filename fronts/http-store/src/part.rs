@@ -1,8 +1,8 @@
 //! Parts of values as JSON: the Redis command that reads a part, and its reply as a list of items.
 
-use base64::{Engine, prelude::BASE64_STANDARD};
+use api::store::{Item, StreamField};
+use api::{base64_if_binary, text};
 use front::error::ApiError;
-use serde_json::{Map, Value};
 use store::{CommandArgs, ListedKey, RespItem};
 
 use super::read::command_args;
@@ -18,9 +18,6 @@ const ITEM_BYTES: usize = 1 << 12;
 pub(super) struct Cursor(Option<String>);
 
 impl Cursor {
-    /// The pattern of its text.
-    pub(super) const PATTERN: &str = "^[0-9]{1,20}(-[0-9]{1,20})?$";
-
     pub(super) fn parse(text: Option<&str>) -> Result<Self, ApiError> {
         let is_number = |text: &str| text.parse::<u64>().is_ok();
         let is_cursor = |text: &str| match text.split_once('-') {
@@ -68,7 +65,7 @@ pub(super) fn items(
     listed: &ListedKey,
     after: &Cursor,
     mut reply: &[u8],
-) -> (Vec<Value>, Option<String>) {
+) -> (Vec<Item>, Option<String>) {
     let rest = &mut reply;
     let from = after.position();
     let next_position = |count: u64| {
@@ -79,15 +76,17 @@ pub(super) fn items(
         ("string", RespItem::Bytes(bytes)) => {
             let bytes = without_cut_character(bytes);
             let next = next_position(bytes.len() as u64);
-            (vec![item(&[("value", bytes)], usize::MAX)], next)
+            (vec![item(bytes, usize::MAX)], next)
         }
         ("list", RespItem::List(count)) => {
-            let items = (0..count).map(|_| item(&[("value", next_bytes(rest))], ITEM_BYTES));
+            let items = (0..count).map(|_| item(next_bytes(rest), ITEM_BYTES));
             (items.collect(), next_position(count as u64))
         }
         ("zset", RespItem::List(count)) => {
-            let pair = |_| [("value", next_bytes(rest)), ("score", next_bytes(rest))];
-            let items = (0..count / 2).map(pair).map(|fields| item(&fields, ITEM_BYTES));
+            let items = (0..count / 2).map(|_| {
+                let member = item(next_bytes(rest), ITEM_BYTES);
+                Item { score: Some(text(next_bytes(rest))), ..member }
+            });
             (items.collect(), next_position(count as u64 / 2))
         }
         ("hash" | "set", _) => {
@@ -96,9 +95,9 @@ pub(super) fn items(
                 return (Vec::new(), None);
             };
             let items = if listed.kind == "set" {
-                (0..count).map(|_| item(&[("value", next_bytes(rest))], ITEM_BYTES)).collect()
+                (0..count).map(|_| item(next_bytes(rest), ITEM_BYTES)).collect()
             } else {
-                pairs(rest, count)
+                (0..count / 2).map(|_| pair(rest)).collect()
             };
             (items, Some(cursor).filter(|cursor| cursor != "0"))
         }
@@ -108,14 +107,11 @@ pub(super) fn items(
                 RespItem::next(rest);
                 let id = String::from_utf8_lossy(next_bytes(rest)).into_owned();
                 let fields = match RespItem::next(rest) {
-                    RespItem::List(count) => pairs(rest, count),
+                    RespItem::List(count) => (0..count / 2).map(|_| stream_field(rest)).collect(),
                     _ => Vec::new(),
                 };
                 last = Some(id.clone());
-                Value::from(Map::from_iter([
-                    ("id".to_owned(), id.into()),
-                    ("fields".to_owned(), fields.into()),
-                ]))
+                Item { id: Some(id), fields: Some(fields), ..Item::default() }
             });
             (entries.collect(), last)
         }
@@ -123,9 +119,17 @@ pub(super) fn items(
     }
 }
 
-fn pairs(rest: &mut &[u8], count: usize) -> Vec<Value> {
-    let pair = |_| [("field", next_bytes(rest)), ("value", next_bytes(rest))];
-    (0..count / 2).map(pair).map(|fields| item(&fields, ITEM_BYTES)).collect()
+/// The next field and its value.
+fn pair(rest: &mut &[u8]) -> Item {
+    let Item { value_bytes: field_bytes, value: field, value_base64: field_base64, .. } =
+        item(next_bytes(rest), ITEM_BYTES);
+    Item { field_bytes, field, field_base64, ..item(next_bytes(rest), ITEM_BYTES) }
+}
+
+fn stream_field(rest: &mut &[u8]) -> StreamField {
+    let Item { field_bytes, field, field_base64, value_bytes, value, value_base64, .. } =
+        pair(rest);
+    StreamField { field_bytes, field, field_base64, value_bytes, value, value_base64 }
 }
 
 fn next_bytes<'r>(rest: &mut &'r [u8]) -> &'r [u8] {
@@ -135,32 +139,15 @@ fn next_bytes<'r>(rest: &mut &'r [u8]) -> &'r [u8] {
     }
 }
 
-fn item(fields: &[(&str, &[u8])], bytes_max: usize) -> Value {
-    let mut object = Map::new();
-    for (name, bytes) in fields {
-        insert_bytes(&mut object, name, bytes, bytes_max);
-    }
-    object.into()
-}
-
-/// Adds a field with text. Other bytes have a second field in base64. If there are more than `bytes_max`, the rest is
-/// missing, and a third field has the whole length.
-pub(super) fn insert_bytes(
-    object: &mut Map<String, Value>,
-    name: &str,
-    bytes: &[u8],
-    bytes_max: usize,
-) {
-    let shown = match bytes.get(..bytes_max) {
-        Some(start) if start.len() < bytes.len() => {
-            object.insert(format!("{name}Bytes"), bytes.len().into());
-            without_cut_character(start)
-        }
-        _ => bytes,
-    };
-    object.insert(name.to_owned(), String::from_utf8_lossy(shown).into());
-    if str::from_utf8(shown).is_err() {
-        object.insert(format!("{name}Base64"), BASE64_STANDARD.encode(shown).into());
+/// An item with this value. If it has more than `bytes_max`, the rest is missing, and a field has the whole length.
+fn item(bytes: &[u8], bytes_max: usize) -> Item {
+    let is_cut = bytes.len() > bytes_max;
+    let shown = if is_cut { without_cut_character(&bytes[..bytes_max]) } else { bytes };
+    Item {
+        value_bytes: is_cut.then_some(bytes.len() as u64),
+        value: Some(text(shown)),
+        value_base64: base64_if_binary(shown),
+        ..Item::default()
     }
 }
 
@@ -176,17 +163,13 @@ fn without_cut_character(bytes: &[u8]) -> &[u8] {
 
 #[cfg(test)]
 mod tests {
-    use serde_json::{Map, json};
+    use serde_json::json;
 
-    use super::{Cursor, insert_bytes};
+    use super::{Cursor, item};
 
     #[test]
     fn a_long_text_is_cut_between_characters_and_other_bytes_are_base64() {
-        let json_of = |bytes: &[u8]| {
-            let mut object = Map::new();
-            insert_bytes(&mut object, "value", bytes, 4);
-            serde_json::Value::from(object)
-        };
+        let json_of = |bytes: &[u8]| json!(item(bytes, 4));
         assert_eq!(json_of(b"abcd"), json!({"value": "abcd"}));
         assert_eq!(json_of("abc\u{e9}f".as_bytes()), json!({"value": "abc", "valueBytes": 6}));
         assert_eq!(json_of(&[255, 0]), json!({"value": "\u{fffd}\0", "valueBase64": "/wA="}));

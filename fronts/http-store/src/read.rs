@@ -1,5 +1,7 @@
 //! `GET /key/{key}` and `GET /keys`, with the consistency that the client chooses.
 
+use api::RawJson;
+use api::store::{KeyNames, StoredValue};
 use bytes::Bytes;
 use front::{
     Front,
@@ -15,7 +17,6 @@ use hyper::{
     header::{HeaderName, HeaderValue},
 };
 use kernel::{FatalError, Index, ReadView, Refusal};
-use serde_json::{Value, json, value::RawValue};
 use store::{CommandArgs, Reply, RespItem};
 
 use super::{CATCH_UP_TIMEOUT, ReplicatedStore, leader, level::ReadConsistency, permissions};
@@ -53,13 +54,15 @@ pub(super) async fn get(
         _ => return Err(missing_key(&request.path_parameter)),
     };
     let (revision, last) = (next_integer(&mut rest), next_integer(&mut rest));
-    let mut more = json!({});
-    if request.query.get("consistency").is_some() || consistency != ReadConsistency::Strong {
-        more["nodeRole"] = front.node.status().role.name().into();
-        more["consistency"] = consistency.to_string().into();
-    }
-    let body = with_value(&json!({"key": request.path_parameter}), &json_text(value), &more);
-    let response = ApiResponse::json_text(body).header(REVISION, HeaderValue::from(revision));
+    let is_chosen =
+        request.query.get("consistency").is_some() || consistency != ReadConsistency::Strong;
+    let body = StoredValue {
+        key: request.path_parameter.clone(),
+        value: RawJson::of_stored(value),
+        node_role: is_chosen.then(|| front.node.status().role.name().into()),
+        consistency: is_chosen.then(|| consistency.to_string()),
+    };
+    let response = ApiResponse::ok(&body).header(REVISION, HeaderValue::from(revision));
     Ok(with_seen(response, last))
 }
 
@@ -89,8 +92,8 @@ pub(super) async fn keys(
         Ok(revisions)
     })
     .await?;
-    let names: Vec<_> = names.iter().map(|key| String::from_utf8_lossy(&key.key)).collect();
-    Ok(with_seen(ApiResponse::ok(&json!({"totalKeys": names.len(), "keys": names})), last))
+    let keys = names.iter().map(|key| api::text(&key.key)).collect();
+    Ok(with_seen(ApiResponse::ok(&KeyNames { total_keys: names.len() as u64, keys }), last))
 }
 
 /// Reads on a blocking thread, because the tables may be on disk.
@@ -163,45 +166,21 @@ pub(super) fn refusal_error(text: &[u8]) -> ApiError {
 
 pub(super) fn missing_key(key: &str) -> ApiError {
     let message = format!("There is no key {key:?}.");
-    ApiError::new(StatusCode::NOT_FOUND, "not_found", message).with_field("key", key)
-}
-
-/// The value as it is stored if it is JSON, or as a string. A number keeps all its digits.
-fn json_text(bytes: &[u8]) -> String {
-    match serde_json::from_slice::<&RawValue>(bytes) {
-        Ok(json) => json.get().to_owned(),
-        Err(_) => Value::from(String::from_utf8_lossy(bytes)).to_string(),
-    }
-}
-
-/// A JSON object with the value of a key between other fields. The value is JSON text that stays as it is.
-pub(super) fn with_value(before: &Value, value: &str, behind: &Value) -> String {
-    let fields = |object: &Value| {
-        let text = object.to_string();
-        text[1..text.len() - 1].to_owned()
-    };
-    let (before, behind) = (fields(before), fields(behind));
-    let comma = if behind.is_empty() { "" } else { "," };
-    format!("{{{before},\"value\":{value}{comma}{behind}}}")
+    ApiError::new(StatusCode::NOT_FOUND, "not_found", message)
+        .with(|body| body.key = Some(key.into()))
 }
 
 #[cfg(test)]
 mod tests {
-    use serde_json::{Value, json};
 
-    use super::{json_text, with_value};
+    use api::{RawJson, to_json};
 
     #[test]
     fn a_value_is_returned_as_it_was_stored() {
+        let json_text = |bytes: &[u8]| to_json(&RawJson::of_stored(bytes));
         let number = "12345678901234567890123";
         assert_eq!(json_text(number.as_bytes()), number);
         assert_eq!(json_text(br#" {"b": 1.50, "a": 1} "#), r#"{"b": 1.50, "a": 1}"#);
         assert_eq!(json_text(b"no \"JSON\""), r#""no \"JSON\"""#);
-        let body = with_value(&json!({"key": "{k}"}), number, &json!({"nodeRole": "leader"}));
-        assert_eq!(body, r#"{"key":"{k}","value":12345678901234567890123,"nodeRole":"leader"}"#);
-        assert!(
-            serde_json::from_str::<Value>(&with_value(&json!({"key": "k"}), "1", &json!({})))
-                .is_ok()
-        );
     }
 }

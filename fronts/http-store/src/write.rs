@@ -1,6 +1,8 @@
 //! `PUT /key/{key}` and `DELETE /key/{key}`. The value is stored as the JSON text that was sent, and Redis clients read
 //! that text.
 
+use api::RawJson;
+use api::store::{Accepted, PutQuery, Removed, Written};
 use bytes::Bytes;
 use front::{
     Front,
@@ -12,7 +14,6 @@ use front::{
 };
 use hyper::{StatusCode, header::HeaderValue};
 use kernel::Session;
-use serde_json::{json, value::RawValue};
 use service::RetryBudget;
 use store::{Batch, CommandArgs, RespItem, WatchedKey};
 
@@ -20,8 +21,7 @@ use super::{
     CATCH_UP_TIMEOUT, ReplicatedStore, leader,
     level::WriteConcern,
     permissions,
-    read::{command_args, missing_key, next_integer, refusal_error, with_seen, with_value},
-    table::SECONDS_MAX,
+    read::{command_args, missing_key, next_integer, refusal_error, with_seen},
 };
 
 /// The longest value of a write that is sent to the leader without waiting for a response, in bytes.
@@ -33,34 +33,25 @@ pub(super) async fn put(
     caller: Option<AuthenticatedUser>,
 ) -> Result<ApiResponse, ApiError> {
     let (key, value) = (request.path_parameter.as_str(), request.body.trim_ascii());
-    let json: &RawValue = serde_json::from_slice(value).map_err(|error| {
+    let json: RawJson = serde_json::from_slice(value).map_err(|error| {
         ApiError::bad_request("bad_json", format!("The body is not valid JSON: {error}."))
     })?;
-    let seconds = request.query.number("ttlSeconds", SECONDS_MAX)?;
-    let seconds = seconds.map(|seconds| seconds.to_string());
+    let seconds = request.query.read::<PutQuery>()?.ttl_seconds;
+    let seconds = seconds.map(|seconds| seconds.0.to_string());
     let mut args: Vec<&[u8]> = vec![b"set", key.as_bytes(), value];
-    match seconds.as_deref() {
-        Some("0") => {
-            return Err(ApiError::bad_request(
-                "bad_query",
-                "The time to live must be at least one second.",
-            ));
-        }
-        Some(seconds) => args.extend([b"ex", seconds.as_bytes()]),
-        None => {}
+    if let Some(seconds) = &seconds {
+        args.extend([b"ex", seconds.as_bytes()]);
     }
-    let body = |success: bool, more| {
-        with_value(&json!({"success": success, "key": key}), json.get(), more)
-    };
     let ack = write_concern(front, request, caller.as_ref())?;
     match execute(front, request, caller, key_in_path(request), vec![command_args(&args)], ack)
         .await?
     {
         Some(WriteResult { revision, .. }) => {
-            let response = ApiResponse::json_text(body(true, &json!({})));
+            let response =
+                ApiResponse::ok(&Written { success: true, key: key.into(), value: json });
             Ok(with_seen(response.header(REVISION, HeaderValue::from(revision)), revision))
         }
-        None => Ok(accepted_response(body(false, &json!({"accepted": true})))),
+        None => Ok(accepted_response(key, Some(json))),
     }
 }
 
@@ -70,16 +61,13 @@ pub(super) async fn delete(
     caller: Option<AuthenticatedUser>,
 ) -> Result<ApiResponse, ApiError> {
     let key = request.path_parameter.as_str();
-    let body = json!({"success": true, "key": key});
+    let body = Removed { success: true, key: key.into() };
     let commands = vec![command_args(&[b"del", key.as_bytes()])];
     let ack = write_concern(front, request, caller.as_ref())?;
     match execute(front, request, caller, key_in_path(request), commands, ack).await? {
         Some(WriteResult { count: 0, .. }) => Err(missing_key(key)),
         Some(WriteResult { revision, .. }) => Ok(with_seen(ApiResponse::ok(&body), revision)),
-        None => {
-            let body = json!({"success": false, "key": key, "accepted": true});
-            Ok(accepted_response(body.to_string()))
-        }
+        None => Ok(accepted_response(key, None)),
     }
 }
 
@@ -89,8 +77,9 @@ fn key_in_path(request: &ApiRequest) -> (u8, Bytes) {
 }
 
 /// The response to a write that was sent to the leader and whose outcome is unknown.
-fn accepted_response(body: String) -> ApiResponse {
-    ApiResponse::json_text(body).with_status(StatusCode::ACCEPTED)
+fn accepted_response(key: &str, value: Option<RawJson>) -> ApiResponse {
+    let body = Accepted { success: false, key: key.into(), value, accepted: true };
+    ApiResponse::json(StatusCode::ACCEPTED, &body)
 }
 
 /// The result of a write.
@@ -174,7 +163,7 @@ pub(super) async fn execute(
         if on < of {
             let message = format!("The write succeeded, but only {on} of {of} disks have it yet.");
             let error = ApiError::new(StatusCode::GATEWAY_TIMEOUT, "not_on_all", message);
-            return Err(error.with_field("onDisks", on).with_field("disks", of));
+            return Err(error.with(|body| (body.on_disks, body.disks) = (Some(on), Some(of))));
         }
     }
     Ok(Some(result))

@@ -184,7 +184,7 @@ fn error_of(reply: &Value) -> ApiError {
         Some(text) => format!("{meaning}. The program says {}.", abbreviate(text, 500)),
         None => format!("{meaning}."),
     };
-    let error =
-        ApiError::new(status, code, message).with_field("programCode", reply["code"].as_i64());
+    let error = ApiError::new(status, code, message)
+        .with(|body| body.program_code = Some(reply["code"].as_i64().into()));
     if status == StatusCode::SERVICE_UNAVAILABLE { error.retry_after(1) } else { error }
 }

@@ -108,8 +108,8 @@ pub fn truncate(text: &str, width: usize) -> String {
 }
 
 /// Prints JSON as one line on standard output.
-pub fn print_json(value: &Value) {
-    println!("{}", escape_json(&value.to_string()));
+pub fn print_json(value: &impl api::Serialize) {
+    println!("{}", escape_json(&api::to_json(value)));
 }
 
 /// Like [`print_json`], but returns false if standard output is closed, instead of ending the process.

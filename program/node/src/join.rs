@@ -2,6 +2,9 @@
 
 use std::{path::PathBuf, sync::Arc, time::Duration};
 
+use api::dynamo::JoiningMember;
+use api::node::{ListedMember, MemberId, Members, NewMember, Promotion};
+use api::to_json;
 use client::{Cluster, Request};
 use command::{
     cluster::node_entry,
@@ -9,7 +12,6 @@ use command::{
 };
 use front::{NodeHandle, NodeKind};
 use kernel::{ClusterId, Index, NodeId};
-use serde_json::{Value, json};
 use tls::Credentials;
 use tokio::time::sleep;
 
@@ -79,7 +81,7 @@ impl Joiner {
             match self.members().await {
                 Ok(response) => {
                     self.check_system(&response)?;
-                    let text = response["cluster"].as_str().unwrap_or_default();
+                    let text = &response.cluster;
                     let cluster = u128::from_str_radix(text, 16).map(ClusterId).map_err(|_| {
                         CommandError::usage(
                             "The server at the address to join is not a node of archipel.",
@@ -101,8 +103,8 @@ impl Joiner {
     }
 
     /// Checks that the cluster runs the same system as this node.
-    fn check_system(&self, response: &Value) -> CommandResult<()> {
-        let name = response["system"].as_str().unwrap_or_default();
+    fn check_system(&self, response: &Members) -> CommandResult<()> {
+        let name = &response.system;
         if system::by_name(name) == Ok(self.system) {
             return Ok(());
         }
@@ -179,9 +181,9 @@ impl Joiner {
             }
         };
         let id = node.me().node.to_string();
-        let members = response["members"].as_array().map_or(&[][..], Vec::as_slice);
-        let listed = members.iter().find(|member| member["id"] == id.as_str());
-        let part = listed.and_then(|listed| listed["part"].as_str());
+        let members = &response.members;
+        let listed = members.iter().find(|member| member.id == id.as_str());
+        let part = listed.map(|listed| listed.part.as_str());
         if part.is_some() {
             self.record_joined();
         }
@@ -204,24 +206,24 @@ impl Joiner {
         &self,
         node: NodeId,
         addresses: &Addresses,
-        response: &Value,
+        response: &Members,
     ) -> CommandResult<JoinState> {
         let id = node.to_string();
-        let members = response["members"].as_array().map_or(&[][..], Vec::as_slice);
-        let listed = members.iter().find(|member| member["id"] == id.as_str());
-        match listed.and_then(|listed| listed["part"].as_str()) {
+        let members = &response.members;
+        let listed = members.iter().find(|member| member.id == id.as_str());
+        match listed.map(|listed| listed.part.as_str()) {
             Some("member") => return Ok(JoinState::Done),
             Some(_) => return Ok(JoinState::NotListed),
             None => {}
         }
-        let body = json!({
-            "id": id,
-            "name": self.name,
-            "peerAddress": addresses.peer,
-            "clientAddress": addresses.client,
-            "replacing": self.find_replaced(&id, members)?,
-        });
-        self.send("POST", "/members", &body.to_string()).await?;
+        let body = JoiningMember {
+            replacing: self.find_replaced(&id, members)?,
+            id: Some(MemberId::Digits(id)),
+            name: self.name.clone(),
+            peer_address: addresses.peer.clone(),
+            client_address: addresses.client.clone(),
+        };
+        self.send("POST", "/members", &to_json(&body)).await?;
         tracing::info!(
             "The cluster has added this node. `archipel dynamo ring` shows how much of its data has arrived."
         );
@@ -229,33 +231,33 @@ impl Joiner {
     }
 
     async fn add(&self, id: &str, addresses: &Addresses) -> CommandResult<()> {
-        let body = json!({
-            "id": id,
-            "name": self.name,
-            "peerAddress": addresses.peer,
-            "clientAddress": addresses.client,
-        });
-        self.send("POST", "/members", &body.to_string()).await?;
+        let body = NewMember {
+            id: Some(MemberId::Digits(id.into())),
+            name: self.name.clone(),
+            peer_address: addresses.peer.clone(),
+            client_address: addresses.client.clone(),
+        };
+        self.send("POST", "/members", &to_json(&body)).await?;
         tracing::info!(
             "The cluster has added this node as a learner. It is receiving the data now."
         );
         Ok(())
     }
 
-    async fn promote(&self, id: &str, members: &[Value]) -> CommandResult<()> {
-        let body = json!({ "replacing": self.find_replaced(id, members)? });
-        self.send("POST", &format!("/members/{id}/promote"), &body.to_string()).await?;
+    async fn promote(&self, id: &str, members: &[ListedMember]) -> CommandResult<()> {
+        let body = Promotion { replacing: self.find_replaced(id, members)? };
+        self.send("POST", &format!("/members/{id}/promote"), &to_json(&body)).await?;
         tracing::info!("This node has caught up and is a voter now.");
         Ok(())
     }
 
     /// The id of the member that this node replaces: the one given with `--replace`, or the one with the same name.
-    fn find_replaced(&self, id: &str, members: &[Value]) -> CommandResult<Option<String>> {
+    fn find_replaced(&self, id: &str, members: &[ListedMember]) -> CommandResult<Option<String>> {
         let name = self.replace.as_deref().unwrap_or(&self.name);
-        let mut others = members.iter().filter(|member| {
-            member["id"] != id && (member["name"] == name || member["id"] == name)
-        });
-        let member = others.next().and_then(|member| member["id"].as_str());
+        let mut others = members
+            .iter()
+            .filter(|member| member.id != id && (member.name == name || member.id == name));
+        let member = others.next().map(|member| member.id.as_str());
         if member.is_none() && self.replace.is_some() {
             return Err(CommandError::usage(format!(
                 "There is no member {name:?} to replace. `archipel member list` shows all members."
@@ -271,8 +273,10 @@ impl Joiner {
         cluster.with_connect_options(node_entry(config))
     }
 
-    async fn members(&self) -> CommandResult<Value> {
-        Ok(self.client().send(&Request::get("/members")).await?.error_for_status()?.body)
+    async fn members(&self) -> CommandResult<Members> {
+        Ok(api::read(
+            &self.client().send(&Request::get("/members")).await?.error_for_status()?.body,
+        ))
     }
 
     async fn send(&self, method: &'static str, path: &str, body: &str) -> CommandResult<()> {

@@ -3,9 +3,9 @@
 
 use std::collections::BTreeMap;
 
+use api::node::Members;
 use command::exit::{CommandError, CommandResult};
 use kernel::{ClusterId, Member, Membership, NodeId};
-use serde_json::Value;
 
 use crate::options::NodeOptions;
 
@@ -54,17 +54,15 @@ pub(crate) fn check_replicas(given: Option<u8>, cluster: ClusterId) -> CommandRe
 }
 
 /// The members in the response to `GET /members`.
-pub(crate) fn members_of(response: &Value) -> Membership {
-    let text = |member: &Value, name: &str| member[name].as_str().unwrap_or_default().to_owned();
-    let listed = response["members"].as_array().into_iter().flatten();
-    let members = listed.filter_map(|member| {
+pub(crate) fn members_of(response: &Members) -> Membership {
+    let members = response.members.iter().cloned().filter_map(|member| {
         let described = Member {
-            name: text(member, "name"),
-            peer_address: text(member, "peerAddress"),
-            client_address: text(member, "clientAddress"),
+            name: member.name,
+            peer_address: member.peer_address,
+            client_address: member.client_address,
             ..Member::default()
         };
-        Some((NodeId(text(member, "id").parse().ok()?), described))
+        Some((NodeId(member.id.parse().ok()?), described))
     });
     Membership::of_voters(members.collect::<BTreeMap<NodeId, Member>>())
 }

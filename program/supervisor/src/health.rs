@@ -2,9 +2,9 @@
 
 use std::time::Duration;
 
+use api::node::NodeStatus;
 use client::{Cluster, ConnectOptions};
 use command::status;
-use serde_json::Value;
 use tokio::{
     task::JoinSet,
     time::{Instant, timeout_at},
@@ -39,7 +39,7 @@ pub(crate) async fn query_all(addresses: &[String], entry: &ConnectOptions) -> V
     let mut healths = vec![None; addresses.len()];
     let mut deadline = Instant::now() + FIRST_TIMEOUT;
     while let Ok(Some(Ok((index, status)))) = timeout_at(deadline, requests.join_next()).await {
-        healths[index] = of(&status);
+        healths[index] = of(&api::read(&status));
         if healths[index].is_some() {
             deadline = deadline.min(Instant::now() + OTHERS_TIMEOUT);
         }
@@ -47,14 +47,14 @@ pub(crate) async fn query_all(addresses: &[String], entry: &ConnectOptions) -> V
     healths
 }
 
-fn of(status: &Value) -> Option<Health> {
-    Some(Health {
+fn of(status: &NodeStatus) -> Option<Health> {
+    (status.node.process_id > 0).then(|| Health {
         role: status::role(status),
         // A system without a leader has none of these.
-        term: status["term"].as_u64().unwrap_or_default(),
-        commit: status["commit"].as_u64().unwrap_or_default(),
-        applied: status["applied"].as_u64().unwrap_or_default(),
-        process_id: status["node"]["processId"].as_u64()?,
+        term: status.term,
+        commit: status.commit,
+        applied: status.applied,
+        process_id: status.node.process_id,
         // Systems without a leader have no voters.
         is_voter: matches!(status::part(status), Some("voter" | "member")),
     })

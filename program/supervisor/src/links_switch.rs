@@ -6,9 +6,9 @@ use std::{
     time::{Duration, Instant},
 };
 
+use api::node::Transfer;
 use client::{Cluster, Request};
 use front::{Exclusion, doctor::LEADERLESS_ROLE};
-use serde_json::json;
 
 use crate::{controls::ActionRequest, supervisor::Supervisor};
 
@@ -119,7 +119,7 @@ impl Supervisor {
         let entry = self.certificates.as_ref().map(|it| it.entry.clone()).unwrap_or_default();
         let cluster =
             Cluster::new(addresses).with_connect_options(entry).with_timeout(TRANSFER_TIMEOUT);
-        let body = json!({ "to": to }).to_string();
+        let body = api::to_json(&Transfer { to: Some(to.to_owned()) });
         let _ = cluster.send(&Request::post("/leader/transfer", &body)).await;
     }
 }

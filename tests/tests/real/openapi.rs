@@ -16,28 +16,36 @@ const SETTINGS: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/foreign/schemathesi
 /// Hundreds of examples for each operation take minutes.
 const RUN_TIMEOUT: Duration = Duration::from_secs(1800);
 
+/// The routes that all systems share. They are checked once with a leader, and once without.
+const COMMON_PATHS: &str = "^/($|openapi|status|health|livez|ready|metrics|cluster|token$|access|members|leader|\
+                            recording|backups|last-backup)";
+
 fn check_against_document(system: &str) {
     let mut schemathesis = command(foreign("python-schemathesis/bin/schemathesis"));
     let name = format!("interface-{system}");
     let cluster = Cluster::start_steady(&name, 1, &["--system", system]);
-    let examples = if is_long() { "300" } else { "3" };
+    let (examples, phases) =
+        if is_long() { ("300", "coverage,fuzzing,stateful") } else { ("3", "coverage,fuzzing") };
     schemathesis
         .args(["--config-file", SETTINGS, "run"])
         .arg(format!("http://{}/openapi.json", cluster.nodes[0].address()))
-        .args(["--max-examples", examples, "--seed", &seed().to_string()])
+        .args(["--phases", phases, "--max-examples", examples, "--seed", &seed().to_string()])
         .current_dir(cluster.folder.path());
+    if !matches!(system, "kv" | "dynamo") {
+        schemathesis.args(["--exclude-path-regex", COMMON_PATHS]);
+    }
     run_within(RUN_TIMEOUT, &mut schemathesis).success();
     assert!(cluster.status(0).is_some(), "the node is still there");
 }
 
 #[test]
 #[ignore = "needs schemathesis: `cargo xtask ci --only real` runs it"]
-fn the_store_answers_as_its_openapi_document_says() {
-    check_against_document("kv");
+fn the_stores_answer_as_their_openapi_documents_say() {
+    ["kv", "store", "dynamo"].into_iter().for_each(check_against_document);
 }
 
 #[test]
 #[ignore = "needs schemathesis: `cargo xtask ci --only real` runs it"]
-fn the_work_queue_answers_as_its_openapi_document_says() {
-    check_against_document("queue");
+fn the_other_systems_answer_as_their_openapi_documents_say() {
+    ["queue", "chat", "shop", "bank", "market"].into_iter().for_each(check_against_document);
 }

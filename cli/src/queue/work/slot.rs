@@ -7,6 +7,7 @@ use std::{
     time::{Duration, Instant},
 };
 
+use api::queue::SettledTask;
 use client::{Error, Queue, Task};
 use command::{exit::CommandResult, progress::Progress, table::try_print_json};
 use serde_json::{Value, json};
@@ -140,7 +141,7 @@ impl Slot {
             Some(TaskOutcome::Failed(error) | TaskOutcome::Stopped(error)) => {
                 let response = self.queue.fail(task, &error).await.ok();
                 response.map(|body| {
-                    let is_last_attempt = body["status"] == "failed";
+                    let is_last_attempt = api::read::<SettledTask>(&body).status == "failed";
                     let count =
                         if is_last_attempt { &self.counts.failed } else { &self.counts.retried };
                     (count, with_error(body, &error))

@@ -17,9 +17,9 @@ mod token;
 mod user_store;
 mod users_file;
 
+use api::node::{AccessQuery, IssuedToken, Permissions};
 use hyper::StatusCode;
 use kernel::ClusterTime;
-use serde_json::json;
 
 use crate::{
     api_request::ApiRequest, client_info::ClientInfo, error::ApiError, front::CommonFront,
@@ -195,7 +195,7 @@ pub async fn token(front: &CommonFront, request: &ApiRequest) -> Result<ApiRespo
         ApiError::forbidden(format!("There is no user {:?}, so there is no token.", caller.user))
     })?;
     let (token, expires_s) = front.make_token(&caller, &record, &user_store.auth_status()?);
-    let body = json!({ "token": token, "user": caller.user, "endsMs": expires_s * 1000 });
+    let body = IssuedToken { token, user: caller.user, ends_ms: expires_s * 1000 };
     Ok(ApiResponse::json(StatusCode::CREATED, &body))
 }
 
@@ -208,10 +208,10 @@ pub async fn describe(front: &CommonFront, request: &ApiRequest) -> Result<ApiRe
     if caller.is_none() && !is_root {
         return Err(unauthenticated());
     }
-    let NameAccess { reads, writes } =
-        user_store.name_access(caller.as_ref(), request.query.get("name"))?;
+    let NameAccess { reads, writes } = user_store
+        .name_access(caller.as_ref(), request.query.read::<AccessQuery>()?.name.as_deref())?;
     let user = caller.map(|caller| caller.user);
-    let body = json!({ "user": user, "root": is_root, "read": reads, "write": writes });
+    let body = Permissions { user, root: is_root, read: reads, write: writes };
     Ok(ApiResponse::ok(&body))
 }
 

@@ -17,8 +17,8 @@ use std::{
     sync::{Arc, Mutex, MutexGuard, PoisonError},
 };
 
+use api::node::{BackupPartQuery, BackupQuery, BegunBackup, Empty};
 use hyper::StatusCode;
-use serde_json::json;
 use tokio::time::Instant;
 
 use crate::{
@@ -44,12 +44,12 @@ impl Downloads {
 }
 
 async fn begin(front: &CommonFront, request: &ApiRequest) -> Result<ApiResponse, ApiError> {
-    let is_stale = request.query.flag("stale")?;
+    let is_stale = request.query.read::<BackupQuery>()?.stale.unwrap_or_default();
     let backup = match &front.node {
         NodeKind::Replica(node) => source::of_replica(front.api.system, node, is_stale).await?,
         NodeKind::Leaderless(node) => Arc::clone(node).begin_backup(is_stale).await?,
     };
-    let body = json!({ "estimatedBytes": backup.estimated_bytes });
+    let body = BegunBackup { estimated_bytes: backup.estimated_bytes };
     let mut downloads = front.downloads.lock();
     downloads.insert(request.path_parameter.clone(), (Instant::now(), Download::start(backup)));
     if downloads.len() > DOWNLOADS_MAX {
@@ -60,7 +60,7 @@ async fn begin(front: &CommonFront, request: &ApiRequest) -> Result<ApiResponse,
 }
 
 async fn read_part(front: &CommonFront, request: &ApiRequest) -> Result<ApiResponse, ApiError> {
-    let number = request.query.number("part", u32::MAX.into())?.unwrap_or(0);
+    let number = request.query.read::<BackupPartQuery>()?.part.map_or(0, u64::from);
     let download =
         front.downloads.lock().get_mut(&request.path_parameter).map(|(used, download)| {
             *used = Instant::now();
@@ -71,7 +71,7 @@ async fn read_part(front: &CommonFront, request: &ApiRequest) -> Result<ApiRespo
 
 fn end(front: &CommonFront, request: &ApiRequest) -> ApiResponse {
     front.downloads.lock().remove(&request.path_parameter);
-    ApiResponse::ok(&json!({}))
+    ApiResponse::ok(&Empty {})
 }
 
 fn no_such_backup() -> ApiError {

@@ -2,7 +2,7 @@
 
 use std::{sync::Arc, time::Duration};
 
-use serde_json::json;
+use api::node::{BackupPartQuery, BackupQuery, BegunBackup, Empty};
 
 use crate::{
     access,
@@ -10,10 +10,7 @@ use crate::{
     error::ApiError,
     front::CommonFront,
     response::ApiResponse,
-    route::{
-        self, BodySpec, COUNT, Field, ResponseSpec, Route, RouteMethod,
-        Schema::{Boolean, Object},
-    },
+    route::{self, BodySpec, ResponseSpec, Route, RouteMethod},
     system::BoxFuture,
 };
 
@@ -42,7 +39,7 @@ impl route::Action<Arc<CommonFront>> for Action {
                 Self::End => Ok(super::end(front, request)),
                 Self::Record => {
                     front.last_backup.record().await;
-                    Ok(ApiResponse::ok(&json!({})))
+                    Ok(ApiResponse::ok(&Empty {}))
                 }
             }
         })
@@ -73,31 +70,23 @@ pub(crate) const ROUTES: &[Route] = &[
         &Action::Begin,
         "Begin a backup, as `archipel backup` does",
     )
-    .query(&[Field::optional("stale", Boolean, "Ask no majority. The last writes may be missing.")])
-    .responses(&[ResponseSpec::ok(Object(&[Field::new(
-        "estimatedBytes",
-        COUNT,
-        "Roughly the size of the file.",
-    )]))]),
+    .query::<BackupQuery>()
+    .returns::<BegunBackup>(),
     Route::get(
         "/backups/{name}",
         &Action::ReadPart,
         "Read a part of a backup; an empty part follows the last one",
     )
-    .query(&[Field::optional(
-        "part",
-        COUNT,
-        "Counts from 0: the next part, or the last one again.",
-    )])
+    .query::<BackupPartQuery>()
     .responses(&[ResponseSpec::new(200, BodySpec::Bytes)])
     .refusals(&[404]),
     Route::new(RouteMethod::Delete, "/backups/{name}", &Action::End, "End a backup")
-        .responses(&[ResponseSpec::ok(Object(&[]))]),
+        .returns::<Empty>(),
     Route::new(
         RouteMethod::Post,
         "/last-backup",
         &Action::Record,
         "Record that a backup was stored, for the metric",
     )
-    .responses(&[ResponseSpec::ok(Object(&[]))]),
+    .returns::<Empty>(),
 ];

@@ -2,9 +2,10 @@
 
 use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
+use api::node::{ClusterMetrics, ClusterReport, Metrics, NodeMetrics, OwnMetrics, ReportedNode};
 use client::{Cluster, Entry, Request};
 use hyper::{HeaderMap, Method};
-use serde_json::{Value, json};
+use serde_json::Value;
 use tls::ClientConfig;
 use tokio::{
     task::JoinSet,
@@ -74,7 +75,7 @@ struct Response {
     id: String,
     received_at: Instant,
     /// The node's status and its new metrics; `None` if it does not respond.
-    content: Option<(NodeReport, Value)>,
+    content: Option<(NodeReport, Metrics)>,
 }
 
 impl Collector {
@@ -96,21 +97,24 @@ impl Collector {
     }
 
     /// Waits for the responses, and returns the report.
-    pub(super) async fn collect(&mut self, front: &Arc<CommonFront>) -> Result<Value, ApiError> {
+    pub(super) async fn collect(
+        &mut self,
+        front: &Arc<CommonFront>,
+    ) -> Result<ClusterReport, ApiError> {
         self.receive_responses().await;
         let own = own_report(front).await?;
         Ok(self.report(front, NodeReport { address: self.own.address.clone(), ..own }))
     }
 
     /// The metrics of all nodes.
-    pub(super) fn metrics(&self, front: &CommonFront) -> Value {
+    pub(super) fn metrics(&self, front: &CommonFront) -> ClusterMetrics {
         let node = |member: &Member, history: &History| {
             let metrics = history.json(0);
-            json!({ "id": member.id, "name": member.name, "metrics": metrics })
+            NodeMetrics { id: member.id.clone(), name: member.name.clone(), metrics }
         };
         let others = self.others.values().map(|other| node(&other.member, &other.history));
         let own = node(&self.own, &front.reports.history());
-        json!({ "nodes": std::iter::once(own).chain(others).collect::<Vec<Value>>() })
+        ClusterMetrics { nodes: std::iter::once(own).chain(others).collect() }
     }
 
     /// Uses the list of members of the node whose view counts: the leader's, if it responded.
@@ -118,15 +122,14 @@ impl Collector {
         let responding = self.others.values().filter(|other| other.responds());
         let reports = responding.map(|other| &other.report).chain([own]);
         let members = doctor::reference(reports).map_or(&[][..], NodeReport::members);
-        let text = |value: &Value| value.as_str().unwrap_or_default().to_owned();
         let members = members.iter().map(|member| Member {
-            id: text(&member["id"]),
-            name: text(&member["name"]),
-            address: text(&member["clientAddress"]),
+            id: member.id.clone(),
+            name: member.name.clone(),
+            address: member.client_address.clone(),
         });
         let mut members: BTreeMap<String, Member> =
             members.map(|member| (member.id.clone(), member)).collect();
-        let id = text(&own.status["node"]["id"]);
+        let id = own.status.node.id.clone();
         self.own = members.remove(&id).unwrap_or_default();
         (self.own.id, self.own.name) = (id, front.name.clone());
         self.others.retain(|id, _| members.contains_key(id));
@@ -178,43 +181,44 @@ impl Collector {
         if let Some((report, metrics)) = content {
             other.responded_at = Some(received_at);
             other.report = report;
-            other.history.extend(&metrics);
+            other.history.extend(metrics);
         }
     }
 
-    fn report(&mut self, front: &CommonFront, own: NodeReport) -> Value {
+    fn report(&mut self, front: &CommonFront, own: NodeReport) -> ClusterReport {
         let mut reports: Vec<NodeReport> = self.others.values().map(OtherNode::report).collect();
         reports.push(own);
-        let mut findings = doctor::check(&reports);
+        let mut findings = doctor::check(&reports, front.api.check_cluster);
         // An election or a node that is busy for a moment is no problem, so only the second report in a row counts.
         let codes = findings.iter().map(|finding| finding.code).collect();
         if let Some(previous) = self.codes.replace(codes) {
             findings.retain(|finding| previous.contains(&finding.code));
         }
-        let findings: Vec<Value> = findings.iter().map(doctor::Finding::json).collect();
+        let findings = findings.iter().map(doctor::Finding::json).collect();
         let own = reports.pop().expect("the own report was added");
         let recent = |history: &History| {
             history.json(history.last_s().unwrap_or_default().saturating_sub(RECENT_SECONDS))
         };
         let node = |member: &Member, status: &Value, silent_ms, metrics| {
-            json!({
-                "name": member.name, "id": member.id, "address": member.address, "status": status,
-                "silentMs": silent_ms, "metrics": metrics,
-            })
+            let Member { id, name, address } = member.clone();
+            ReportedNode { name, id, address, status: status.clone(), silent_ms, metrics }
         };
-        let mut nodes =
-            vec![node(&self.own, &own.status, Some(0), recent(&front.reports.history()))];
+        let mut nodes = vec![node(&self.own, &own.json, Some(0), recent(&front.reports.history()))];
         for (other, report) in self.others.values().zip(&reports) {
             let silent_ms = if report.responded() {
                 Some(0)
             } else {
                 other.silent_ms(reports.iter().chain([&own]))
             };
-            nodes.push(node(&other.member, &report.status, silent_ms, recent(&other.history)));
+            nodes.push(node(&other.member, &report.json, silent_ms, recent(&other.history)));
         }
-        nodes.sort_by(|a, b| a["name"].as_str().cmp(&b["name"].as_str()));
-        let system = front.api.system;
-        json!({ "node": self.own.name, "system": system, "nodes": nodes, "findings": findings })
+        nodes.sort_by(|a, b| a.name.cmp(&b.name));
+        ClusterReport {
+            node: self.own.name.clone(),
+            system: front.api.system.into(),
+            nodes,
+            findings,
+        }
     }
 }
 
@@ -264,8 +268,8 @@ impl OtherNode {
             self.responded_at.map(|at| u64::try_from(at.elapsed().as_millis()).unwrap_or(u64::MAX));
         let members = reports.flat_map(NodeReport::members);
         let elsewhere = members
-            .filter(|member| member["id"] == *self.member.id)
-            .filter_map(|member| member["silentMs"].as_u64());
+            .filter(|member| member.id == self.member.id)
+            .filter_map(|member| member.silent_ms);
         here.into_iter().chain(elsewhere).min()
     }
 }
@@ -283,11 +287,15 @@ async fn own_report(front: &Arc<CommonFront>) -> Result<NodeReport, ApiError> {
     };
     let response = found.route.action.respond(front, &request).await?;
     let status = serde_json::from_slice(&response.into_bytes()).expect("the status is JSON");
-    Ok(NodeReport { status, ..NodeReport::default() })
+    Ok(NodeReport::of(status))
 }
 
 /// Requests the status and the new metrics of a node; `None` if it does not respond.
-async fn request(cluster: &Cluster, address: String, after_s: u64) -> Option<(NodeReport, Value)> {
+async fn request(
+    cluster: &Cluster,
+    address: String,
+    after_s: u64,
+) -> Option<(NodeReport, Metrics)> {
     let sent_ms = host::wall_ms();
     let status = cluster.ask_one(&address, &Request::get("/status"), REQUEST_TIMEOUT).await;
     let status = status.ok().filter(|reply| reply.status == 200)?.body;
@@ -295,6 +303,7 @@ async fn request(cluster: &Cluster, address: String, after_s: u64) -> Option<(No
     let path = format!("/metrics/history?after={after_s}");
     // A node of an earlier version has no history.
     let metrics = cluster.ask_one(&report.address, &Request::get(&path), REQUEST_TIMEOUT).await;
-    let metrics = metrics.map(|mut reply| reply.body["metrics"].take()).unwrap_or_default();
+    let metrics =
+        metrics.map(|reply| api::read::<OwnMetrics>(&reply.body).metrics).unwrap_or_default();
     Some((report, metrics))
 }

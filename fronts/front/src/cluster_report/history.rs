@@ -2,41 +2,18 @@
 
 use std::collections::VecDeque;
 
-use serde_json::{Map, Value};
+use api::node::Metrics;
 
 /// The number of samples that are kept.
 const SAMPLES_MAX: usize = 15 * 60;
-
-/// The metrics of a sample, with their descriptions.
-pub(crate) const COLUMNS: [(&str, &str); 16] = [
-    (
-        "requests",
-        "Requests per second, of all protocols. Commands that the store combines count as one.",
-    ),
-    ("failed", "Requests per second that were refused or have an unknown outcome."),
-    ("p50Us", "Half of the requests took at most this long, in microseconds."),
-    ("p99Us", "99 % of the requests took at most this long, in microseconds."),
-    ("commit", "Index of the last committed entry that the node knows."),
-    ("applied", "Index of the last applied entry."),
-    ("flushUs", "Mean duration of a flush of the log, in microseconds."),
-    ("cpuPermille", "Processor time, in thousandths of one processor."),
-    ("memoryBytes", "Resident memory of the process."),
-    ("freeBytes", "Free space on the disk of the data folder."),
-    ("connections", "Open connections of clients."),
-    ("waiting", "Requests that wait for their response."),
-    ("term", "The current term."),
-    ("leads", "1 if the node is the leader."),
-    ("waitingConsumers", "Consumers that wait for a task at the node, if it runs a work queue."),
-    ("redisCommands", "Commands of Redis clients per second, once the node has received one."),
-];
 
 /// The metrics of one second. Those that the node does not have are `None`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Sample {
     /// The second, since 1970. All nodes take their samples when a second begins, so they can be compared.
     pub(super) at_s: u64,
-    /// The values in the order of [`COLUMNS`].
-    pub(super) values: [Option<u64>; COLUMNS.len()],
+    /// The values in the order of [`Metrics::columns`].
+    pub(super) values: [Option<u64>; Metrics::COLUMNS],
 }
 
 const _: () = assert!(size_of::<Sample>() * SAMPLES_MAX < 1 << 18, "a history needs little memory");
@@ -63,23 +40,21 @@ impl History {
     }
 
     /// The samples after this second: an array with the seconds, and one for each metric.
-    pub(super) fn json(&self, after_s: u64) -> Value {
+    pub(super) fn json(&self, after_s: u64) -> Metrics {
         let samples = || self.0.iter().filter(|sample| sample.at_s > after_s);
-        let mut columns = Map::new();
-        columns.insert("atS".to_owned(), samples().map(|sample| sample.at_s).collect());
-        for (index, (name, _)) in COLUMNS.iter().enumerate() {
-            let values = samples().map(|sample| sample.values[index]).collect();
-            columns.insert((*name).to_owned(), values);
+        let mut metrics =
+            Metrics { at_s: samples().map(|sample| sample.at_s).collect(), ..Metrics::default() };
+        for (index, column) in metrics.columns().into_iter().enumerate() {
+            column.extend(samples().map(|sample| sample.values[index]));
         }
-        Value::Object(columns)
+        metrics
     }
 
     /// Adds the samples of another node. It may run another version, which has fewer metrics or more.
-    pub(super) fn extend(&mut self, metrics: &Value) {
-        let seconds = metrics["atS"].as_array().map_or(&[][..], Vec::as_slice);
-        for (position, second) in seconds.iter().enumerate().take(SAMPLES_MAX) {
-            let Some(at_s) = second.as_u64() else { return };
-            let values = COLUMNS.map(|(name, _)| metrics[name][position].as_u64());
+    pub(super) fn extend(&mut self, mut metrics: Metrics) {
+        let seconds = std::mem::take(&mut metrics.at_s);
+        for (position, at_s) in seconds.into_iter().enumerate().take(SAMPLES_MAX) {
+            let values = metrics.columns().map(|column| *column.get(position)?);
             self.push(Sample { at_s, values });
         }
     }
@@ -89,10 +64,10 @@ impl History {
 mod tests {
     use serde_json::json;
 
-    use super::{COLUMNS, History, SAMPLES_MAX, Sample};
+    use super::{History, Metrics, SAMPLES_MAX, Sample};
 
     fn sample(at_s: u64) -> Sample {
-        Sample { at_s, values: [Some(at_s * 2); COLUMNS.len()] }
+        Sample { at_s, values: [Some(at_s * 2); Metrics::COLUMNS] }
     }
 
     #[test]
@@ -110,12 +85,12 @@ mod tests {
         let (mut original, mut copy) = (History::default(), History::default());
         for second in 1..=5 {
             original.push(sample(second));
-            copy.extend(&original.json(copy.last_s().unwrap_or_default()));
+            copy.extend(original.json(copy.last_s().unwrap_or_default()));
         }
         assert_eq!(copy.0, original.0);
-        copy.extend(&json!({ "atS": [9], "requests": [7], "new": [1] }));
+        copy.extend(api::read(&json!({ "atS": [9], "requests": [7], "new": [1] })));
         assert_eq!(copy.0[5].values[..2], [Some(7), None]);
-        copy.extend(&json!(null));
+        copy.extend(api::read(&json!(null)));
         assert_eq!(copy.0.len(), 6);
     }
 }

@@ -18,15 +18,14 @@ use std::{
     time::Duration,
 };
 
+use api::node::{OwnMetrics, SamplesQuery};
 use bytes::Bytes;
-use serde_json::json;
 use tokio::{sync, time::Instant};
 
 use crate::{api_request::ApiRequest, error::ApiError, front::CommonFront, response::ApiResponse};
 use collector::Collector;
 use history::History;
 
-pub(crate) use history::COLUMNS;
 pub(crate) use sampler::keep_history;
 
 /// The shortest time between two collections, however many people watch.
@@ -70,7 +69,7 @@ impl Collection {
             self.collector.ask_others(front, age.is_some_and(|age| age < PAUSE_MAX)).await?;
         }
         if self.report.is_empty() {
-            self.report = format!("{}\n", self.collector.collect(front).await?).into();
+            self.report = ApiResponse::ok(&self.collector.collect(front).await?).into_bytes();
             self.metrics = None;
         }
         Ok(())
@@ -89,7 +88,8 @@ pub(crate) async fn metrics(front: &Arc<CommonFront>) -> Result<ApiResponse, Api
     let mut collection = front.reports.collection.lock().await;
     collection.refresh(front).await?;
     let Collection { collector, metrics, .. } = &mut *collection;
-    let body = metrics.get_or_insert_with(|| format!("{}\n", collector.metrics(front)).into());
+    let body =
+        metrics.get_or_insert_with(|| ApiResponse::ok(&collector.metrics(front)).into_bytes());
     Ok(ApiResponse::json_bytes(body.clone()))
 }
 
@@ -98,7 +98,7 @@ pub(crate) fn own_metrics(
     front: &CommonFront,
     request: &ApiRequest,
 ) -> Result<ApiResponse, ApiError> {
-    let after_s = request.query.number("after", u64::MAX)?.unwrap_or_default();
+    let after_s = request.query.read::<SamplesQuery>()?.after.unwrap_or_default();
     let metrics = front.reports.history().json(after_s);
-    Ok(ApiResponse::ok(&json!({ "metrics": metrics })))
+    Ok(ApiResponse::ok(&OwnMetrics { metrics }))
 }

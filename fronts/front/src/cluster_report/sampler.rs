@@ -6,10 +6,11 @@ use std::{
     time::Duration,
 };
 
+use api::node::Metrics;
 use host::HostMetrics;
 use tokio::time::{Instant, sleep};
 
-use super::history::{COLUMNS, Sample};
+use super::history::Sample;
 use crate::{front::CommonFront, node_handle::NodeHandle, observe::resident_bytes};
 
 /// Keeps the history of `front`. Never returns.
@@ -43,12 +44,12 @@ impl Counters {
     }
 }
 
-/// The values in the order of [`COLUMNS`].
+/// The values in the order of [`Metrics::columns`].
 fn sample(
     front: &CommonFront,
     previous: &Counters,
     now: &Counters,
-) -> [Option<u64>; COLUMNS.len()] {
+) -> [Option<u64>; Metrics::COLUMNS] {
     let elapsed_ms =
         u64::try_from((now.read_at - previous.read_at).as_millis()).unwrap_or(u64::MAX);
     let per_second = |count: u64| (count * 1000).div_ceil(elapsed_ms.max(1));

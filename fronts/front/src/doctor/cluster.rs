@@ -2,28 +2,23 @@
 
 use std::collections::BTreeSet;
 
-use serde_json::Value;
+use api::node::KnownMember;
 
 use super::{
     LEADERLESS_ROLE,
     finding::{Finding, Severity},
-    leaderless,
     node_report::NodeReport,
 };
 
-/// Checks all reports together.
-pub(super) fn check(reports: &[NodeReport]) -> Vec<Finding> {
-    let Some(reference) = reference(reports) else {
-        return vec![no_response(reports)];
-    };
-    if leaderless::is_leaderless(reference) {
-        let mut findings = leaderless::check(reports, reference);
-        findings.extend(refused_nodes(reports, reference));
-        findings.extend(other_clusters(reports, reference));
-        return findings;
-    }
+/// The rules for a cluster that replicates a log.
+#[must_use]
+pub fn check_replicated(reports: &[NodeReport], reference: &NodeReport) -> Vec<Finding> {
     let mut findings = unreachable_members(reports, reference);
-    findings.extend(refused_nodes(reports, reference));
+    let members = reports.iter().flat_map(NodeReport::members);
+    findings.extend(refused_nodes(
+        &members.filter_map(|it| it.refusal.as_deref()).collect(),
+        reference,
+    ));
     findings.extend(check_leadership(reports, reference));
     findings.extend(other_clusters(reports, reference));
     findings.extend(non_members(reports, reference));
@@ -34,21 +29,19 @@ pub(super) fn check(reports: &[NodeReport]) -> Vec<Finding> {
 
 /// The report whose view of the cluster counts: the leader's with the latest term, or else the one with the longest
 /// log. In a system without a leader, it is that of a node that serves clients.
-pub(crate) fn reference<'a>(
-    reports: impl IntoIterator<Item = &'a NodeReport>,
-) -> Option<&'a NodeReport> {
+pub fn reference<'a>(reports: impl IntoIterator<Item = &'a NodeReport>) -> Option<&'a NodeReport> {
     let responding = reports.into_iter().filter(|report| report.responded());
     responding.max_by_key(|report| {
-        let serves = is_leader(report) || report.status["role"] == LEADERLESS_ROLE;
-        (serves, report.number("/term"), report.number("/commit"))
+        let serves = is_leader(report) || report.status.role == LEADERLESS_ROLE;
+        (serves, report.status.term, report.status.commit)
     })
 }
 
 fn is_leader(report: &NodeReport) -> bool {
-    report.status["role"] == "leader"
+    report.status.role == "leader"
 }
 
-fn no_response(reports: &[NodeReport]) -> Finding {
+pub(super) fn no_response(reports: &[NodeReport]) -> Finding {
     let addresses: Vec<&str> = reports.iter().map(|report| report.address.as_str()).collect();
     Finding::problem(
         "no-answer",
@@ -60,14 +53,12 @@ fn no_response(reports: &[NodeReport]) -> Finding {
 }
 
 /// Members that `reference` knows, but that did not respond.
-pub(super) fn unresponsive_members<'a>(
+pub fn unresponsive_members<'a>(
     reports: &[NodeReport],
     reference: &'a NodeReport,
-) -> Vec<&'a Value> {
-    let responding: BTreeSet<&str> =
-        reports.iter().filter_map(|report| report.status["node"]["id"].as_str()).collect();
+) -> Vec<&'a KnownMember> {
     let is_unresponsive =
-        |member: &&Value| member["id"].as_str().is_some_and(|id| !responding.contains(id));
+        |member: &&KnownMember| !reports.iter().any(|it| is_same_node(member, it));
     reference.members().iter().filter(is_unresponsive).collect()
 }
 
@@ -75,9 +66,9 @@ fn unreachable_members(reports: &[NodeReport], reference: &NodeReport) -> Vec<Fi
     unresponsive_members(reports, reference).into_iter().map(unreachable_member).collect()
 }
 
-fn unreachable_member(member: &Value) -> Finding {
-    let (name, address) = (member_text(member, "name"), member_text(member, "clientAddress"));
-    if member["active"] == true {
+fn unreachable_member(member: &KnownMember) -> Finding {
+    let (name, address) = (&member.name, &member.client_address);
+    if member.active == Some(true) {
         return Finding::problem(
             "unreachable-from-here",
             format!("{name} does not respond at {address}, but the leader is in contact with it."),
@@ -95,25 +86,14 @@ fn unreachable_member(member: &Value) -> Finding {
 }
 
 /// Nodes that refuse each other's connections, with the reason that is also in their logs. Both nodes report the same.
-fn refused_nodes(reports: &[NodeReport], reference: &NodeReport) -> Vec<Finding> {
-    // An old copy has a finding of its own.
-    let members = reports
-        .iter()
-        .filter(|it| leaderless::exclusion(it).is_none())
-        .flat_map(NodeReport::members);
-    let refusals = members.filter(|member| member["oldCopy"] != true).filter_map(refusal);
-    let reasons: BTreeSet<&str> = refusals.collect();
-    reasons.into_iter().map(|reason| refused_node(&with_names(reason, reference))).collect()
-}
-
-fn refusal(member: &Value) -> Option<&str> {
-    member["refusal"].as_str()
+pub fn refused_nodes(reasons: &BTreeSet<&str>, reference: &NodeReport) -> Vec<Finding> {
+    reasons.iter().map(|reason| refused_node(&with_names(reason, reference))).collect()
 }
 
 /// Replaces the ids of the members in a text with their names.
 fn with_names(text: &str, reference: &NodeReport) -> String {
     reference.members().iter().fold(text.to_owned(), |text, member| {
-        text.replace(&format!("node {}", member_text(member, "id")), &member_text(member, "name"))
+        text.replace(&format!("node {}", member.id), &member.name)
     })
 }
 
@@ -131,12 +111,12 @@ fn refused_node(reason: &str) -> Finding {
 fn non_members(reports: &[NodeReport], reference: &NodeReport) -> Vec<Finding> {
     let members = reference.members();
     let is_member = |report: &NodeReport| {
-        let id = &report.status["node"]["id"];
-        members.iter().any(|member| member["id"] == *id)
+        let id = &report.status.node.id;
+        members.iter().any(|member| member.id == *id)
     };
     let is_non_member = |report: &&NodeReport| {
         report.responded()
-            && report.status["cluster"] == reference.status["cluster"]
+            && report.status.cluster == reference.status.cluster
             && !is_member(report)
     };
     let finding = |report: &NodeReport| {
@@ -167,57 +147,53 @@ fn check_leadership(reports: &[NodeReport], reference: &NodeReport) -> Vec<Findi
             format!(
                 "{} still acts as the leader of term {}, but {} leads the later term {}.",
                 other.name(),
-                other.number("/term"),
+                other.status.term,
                 reference.name(),
-                reference.number("/term")
+                reference.status.term
             ),
             "It is cut off from the other nodes: check the network between their ports for other nodes. No \
              acknowledged write is lost: until it is back, it refuses requests or reports their outcome as unknown.",
         )
     };
     let is_cut_off =
-        |member: &&Value| member["active"] == false && !is_same_node(member, reference);
+        |member: &&KnownMember| member.active == Some(false) && !is_same_node(member, reference);
     // The reason of a refusal is known, and reported instead.
-    let is_refused = |member: &&Value| {
-        let from_leader = refusal(member).is_some();
+    let is_refused = |member: &&KnownMember| {
+        let from_leader = member.refusal.is_some();
         from_leader || reports.iter().any(|it| is_same_node(member, it) && has_refusal(it))
     };
     let cut_off = reference.members().iter().filter(is_cut_off).filter(|it| !is_refused(it));
     let cut_off = cut_off.filter_map(|member| {
-        let responded_here =
-            reports.iter().any(|report| report.status["node"]["id"] == member["id"]);
+        let responded_here = reports.iter().any(|report| report.status.node.id == member.id);
         responded_here.then(|| cut_off_member(member, reference.name()))
     });
     others.map(old_leader).chain(cut_off).collect()
 }
 
 fn has_refusal(report: &NodeReport) -> bool {
-    report.members().iter().any(|member| refusal(member).is_some())
+    report.members().iter().any(|member| member.refusal.is_some())
 }
 
-fn is_same_node(member: &Value, report: &NodeReport) -> bool {
-    member["id"] == report.status["node"]["id"]
+fn is_same_node(member: &KnownMember, report: &NodeReport) -> bool {
+    member.id == report.status.node.id
 }
 
-fn cut_off_member(member: &Value, leader: &str) -> Finding {
+fn cut_off_member(member: &KnownMember, leader: &str) -> Finding {
     Finding::problem(
         "cut-off",
-        format!(
-            "{} responds here, but {leader}, the leader, has no contact with it.",
-            member_text(member, "name")
-        ),
+        format!("{} responds here, but {leader}, the leader, has no contact with it.", member.name),
         format!(
             "Check the network between the two. Other nodes reach it at {}.",
-            member_text(member, "peerAddress")
+            member.peer_address
         ),
     )
 }
 
 fn no_leader(reports: &[NodeReport], reference: &NodeReport) -> Finding {
-    let voters = reference.members().iter().filter(|member| member["part"] == "voter").count();
+    let voters = reference.members().iter().filter(|member| member.part == "voter").count();
     let unresponsive = unresponsive_members(reports, reference)
         .into_iter()
-        .filter(|member| member["part"] == "voter")
+        .filter(|member| member.part == "voter")
         .count();
     let majority = voters / 2 + 1;
     if voters - unresponsive >= majority {
@@ -251,10 +227,10 @@ fn no_leader(reports: &[NodeReport], reference: &NodeReport) -> Finding {
 }
 
 /// Nodes of another cluster at the given addresses.
-fn other_clusters(reports: &[NodeReport], reference: &NodeReport) -> Vec<Finding> {
-    let cluster = &reference.status["cluster"];
+pub fn other_clusters(reports: &[NodeReport], reference: &NodeReport) -> Vec<Finding> {
+    let cluster = &reference.status.cluster;
     let others =
-        reports.iter().filter(|report| report.responded() && report.status["cluster"] != *cluster);
+        reports.iter().filter(|report| report.responded() && report.status.cluster != *cluster);
     others
         .map(|other| {
             Finding::problem(
@@ -276,8 +252,8 @@ fn other_clusters(reports: &[NodeReport], reference: &NodeReport) -> Vec<Finding
 fn check_membership(reference: &NodeReport) -> Vec<Finding> {
     let mut findings = Vec::new();
     let count =
-        |part: &str| reference.members().iter().filter(|member| member["part"] == part).count();
-    if reference.is_true("/joint") {
+        |part: &str| reference.members().iter().filter(|member| member.part == part).count();
+    if reference.status.joint {
         findings.push(Finding::problem(
             "members-change",
             "The voters are being changed.",
@@ -302,9 +278,8 @@ fn check_membership(reference: &NodeReport) -> Vec<Finding> {
 }
 
 fn check_versions(reports: &[NodeReport]) -> Vec<Finding> {
-    let version =
-        |report: &NodeReport| report.status["node"]["version"].as_str().map(str::to_owned);
-    let versions: BTreeSet<String> = reports.iter().filter_map(version).collect();
+    let versions = reports.iter().map(|report| report.status.node.version.clone());
+    let versions: BTreeSet<String> = versions.filter(|version| !version.is_empty()).collect();
     if versions.len() < 2 {
         return vec![];
     }
@@ -314,18 +289,18 @@ fn check_versions(reports: &[NodeReport]) -> Vec<Finding> {
     vec![Finding::problem("versions", problem, advice).with(Severity::Hint)]
 }
 
-pub(super) fn member_text(member: &Value, name: &str) -> String {
-    member[name].as_str().unwrap_or("a member").to_owned()
-}
-
 #[cfg(test)]
 mod tests {
-    use super::check;
+    use super::{Finding, check_replicated};
     use crate::doctor::{
         Severity::{self, Hint, Problem, Unavailable},
         node_report::NodeReport,
     };
     use serde_json::{Value, json};
+
+    fn check(reports: &[NodeReport]) -> Vec<Finding> {
+        crate::doctor::check(reports, check_replicated)
+    }
 
     fn member(id: &str, active: Option<bool>) -> Value {
         let mut member = json!({
@@ -350,7 +325,7 @@ mod tests {
             "node": { "id": id, "name": format!("node{id}"), "version": "1" }, "cluster": "c",
             "role": role, "term": 3, "commit": 9, "joint": false, "members": members,
         });
-        NodeReport { address: format!("host{id}:3000"), status, ahead_ms: 0 }
+        NodeReport { address: format!("host{id}:3000"), ..NodeReport::of(status) }
     }
 
     fn no_response(id: &str) -> NodeReport {
@@ -395,7 +370,7 @@ mod tests {
     #[test]
     fn a_member_that_is_cut_off_from_the_leader_is_reported() {
         let mut old_leader = node("3", "leader", Some([false; 3]));
-        old_leader.status["term"] = 2.into();
+        old_leader.status.term = 2;
         let all = [
             node("1", "leader", Some([true, true, false])),
             node("2", "follower", None),
@@ -408,11 +383,11 @@ mod tests {
     fn a_replaced_disk_is_not_blamed_on_the_network() {
         let reason = "node 3 has another disk than before, so it may have lost data.";
         let mut leader = node("1", "leader", Some([true, true, false]));
-        leader.status["members"][2]["refusal"] = reason.into();
+        leader.status.members[2].refusal = Some(reason.into());
         // The node with the new disk gets the same reason from each of the others.
         let mut wiped = node("3", "pre-candidate", None);
-        wiped.status["members"][0]["refusal"] = reason.into();
-        wiped.status["members"][1]["refusal"] = reason.into();
+        wiped.status.members[0].refusal = Some(reason.into());
+        wiped.status.members[1].refusal = Some(reason.into());
         let all = [leader, node("2", "follower", None), wiped.clone()];
         let findings = check(&all);
         assert_eq!(codes(&all), [("refused", Problem)]);
@@ -428,7 +403,7 @@ mod tests {
     #[test]
     fn a_removed_node_is_reported() {
         let mut leader = node("1", "leader", Some([true; 3]));
-        leader.status["members"].as_array_mut().unwrap().pop();
+        leader.status.members.pop();
         let all = [leader, node("2", "follower", None), node("3", "follower", None)];
         assert_eq!(codes(&all), [("not-a-member", Problem), ("even", Hint)]);
     }
@@ -436,9 +411,9 @@ mod tests {
     #[test]
     fn other_clusters_and_different_versions_are_reported() {
         let mut newer = node("3", "follower", None);
-        newer.status["node"]["version"] = "2".into();
+        newer.status.node.version = "2".into();
         let mut foreign = node("4", "follower", None);
-        foreign.status["cluster"] = "d".into();
+        foreign.status.cluster = "d".into();
         let all =
             [node("1", "leader", Some([true; 3])), node("2", "follower", None), newer, foreign];
         assert_eq!(codes(&all), [("another-cluster", Problem), ("versions", Hint)]);

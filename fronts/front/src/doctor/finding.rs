@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use serde_json::{Value, json};
+use api::node::ReportedFinding;
 
 /// How serious a finding is.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -50,13 +50,13 @@ impl Finding {
 
     /// The finding as JSON.
     #[must_use]
-    pub fn json(&self) -> Value {
-        json!({
-            "code": self.code,
-            "isWrong": self.severity != Severity::Hint,
-            "says": self.problem,
-            "advice": self.advice,
-        })
+    pub fn json(&self) -> ReportedFinding {
+        ReportedFinding {
+            code: self.code.into(),
+            is_wrong: self.severity != Severity::Hint,
+            says: self.problem.clone(),
+            advice: self.advice.clone(),
+        }
     }
 }
 

@@ -8,24 +8,29 @@
 
 mod cluster;
 mod finding;
-mod leaderless;
 mod node;
 mod node_report;
 
-pub(crate) use cluster::reference;
+pub use cluster::{
+    check_replicated, other_clusters, reference, refused_nodes, unresponsive_members,
+};
 pub use finding::{Finding, Severity};
 pub use node::{is_slow, slow_disk};
 pub use node_report::NodeReport;
 
 /// The role of each node in a system without a leader, once it serves clients.
 pub const LEADERLESS_ROLE: &str = "replica";
-/// Its role before that.
-pub const STARTING_ROLE: &str = "starting";
+
+/// Finds the problems of a cluster as a whole, from all reports and the one that is the [`reference()`].
+pub type ClusterRules = fn(&[NodeReport], &NodeReport) -> Vec<Finding>;
 
 /// Checks the nodes of a cluster, and the cluster as a whole.
 #[must_use]
-pub fn check(reports: &[NodeReport]) -> Vec<Finding> {
-    let mut findings = cluster::check(reports);
+pub fn check(reports: &[NodeReport], rules: ClusterRules) -> Vec<Finding> {
+    let mut findings = match reference(reports) {
+        Some(reference) => rules(reports, reference),
+        None => vec![cluster::no_response(reports)],
+    };
     findings.extend(node::check(reports));
     findings
 }

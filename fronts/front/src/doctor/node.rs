@@ -20,7 +20,7 @@ const CLOCK_DIFFERENCE_MS_MAX: i64 = 1000;
 /// Checks each node on its own, and then the clocks of all.
 pub(super) fn check(reports: &[NodeReport]) -> Vec<Finding> {
     let responding: Vec<&NodeReport> = reports.iter().filter(|report| report.responded()).collect();
-    let commit = responding.iter().map(|report| report.number("/commit")).max().unwrap_or_default();
+    let commit = responding.iter().map(|report| report.status.commit).max().unwrap_or_default();
     let mut findings = Vec::new();
     for report in &responding {
         findings.extend(check_lag(report, commit));
@@ -34,7 +34,7 @@ pub(super) fn check(reports: &[NodeReport]) -> Vec<Finding> {
 }
 
 fn check_lag(report: &NodeReport, commit: u64) -> Option<Finding> {
-    let behind = commit.saturating_sub(report.number("/applied"));
+    let behind = commit.saturating_sub(report.status.applied);
     (behind > LAG_ENTRIES_MAX).then(|| {
         Finding::problem(
             "lag",
@@ -46,7 +46,7 @@ fn check_lag(report: &NodeReport, commit: u64) -> Option<Finding> {
 }
 
 fn check_log(report: &NodeReport) -> Option<Finding> {
-    report.is_true("/uncertain").then(|| {
+    report.status.uncertain.then(|| {
         Finding::problem(
             "doubt",
             format!(
@@ -60,7 +60,7 @@ fn check_log(report: &NodeReport) -> Option<Finding> {
 
 fn check_disk_space(report: &NodeReport) -> Option<Finding> {
     let name = report.name();
-    if report.is_true("/diskFull") || report.is_true("/machine/tablesLackRoom") {
+    if report.status.disk_full || report.status.machine.tables_lack_room {
         return Some(Finding::problem(
             "full-disk",
             format!(
@@ -69,7 +69,7 @@ fn check_disk_space(report: &NodeReport) -> Option<Finding> {
             "Free some space on that disk. The node then continues by itself.",
         ));
     }
-    let free_bytes = report.status["machine"]["roomBytes"].as_u64()?;
+    let free_bytes = report.status.machine.room_bytes?;
     (free_bytes < FREE_BYTES_MIN).then(|| {
         Finding::problem(
             "little-room",
@@ -81,8 +81,8 @@ fn check_disk_space(report: &NodeReport) -> Option<Finding> {
 
 /// Uses the node's own clock, because the other nodes' clocks should agree with it.
 fn check_certificate(report: &NodeReport) -> Option<Finding> {
-    let expires_ms = report.status["machine"]["certificateEndsMs"].as_u64()?;
-    let left_ms = expires_ms.saturating_sub(report.number("/machine/wallMs"));
+    let expires_ms = report.status.machine.certificate_ends_ms?;
+    let left_ms = expires_ms.saturating_sub(report.status.machine.wall_ms);
     (left_ms < CERTIFICATE_LEFT_MS_MIN).then(|| {
         Finding::problem(
             "certificate",
@@ -94,8 +94,8 @@ fn check_certificate(report: &NodeReport) -> Option<Finding> {
 }
 
 fn check_flush_time(report: &NodeReport) -> Option<Finding> {
-    let p99 = report.number("/machine/flushMicrosecondsP99");
-    let is_slow = report.number("/machine/flushes") >= FLUSHES_MIN && p99 > FLUSH_MICROSECONDS_MAX;
+    let p99 = report.status.machine.flush_microseconds_p99;
+    let is_slow = report.status.machine.flushes >= FLUSHES_MIN && p99 > FLUSH_MICROSECONDS_MAX;
     is_slow.then(|| slow_disk(report.name(), p99))
 }
 
@@ -147,7 +147,7 @@ mod tests {
             },
         });
         change(&mut status);
-        NodeReport { address: format!("{name}:3000"), status, ahead_ms: 0 }
+        NodeReport::of(status)
     }
 
     fn codes(reports: &[NodeReport]) -> Vec<&'static str> {

@@ -1,11 +1,11 @@
 //! Adds, promotes and removes members.
 
+use api::node::{MemberId, NewMember, Promotion};
 use kernel::{Member, NodeId};
 use raft::{MembershipChange, Request};
-use serde_json::{Map, Value};
 use xxhash_rust::xxh3::xxh3_64;
 
-use super::{find, json_with_part};
+use super::{describe::json_with_part, find, invalid_field};
 use crate::{
     api_request::ApiRequest,
     error::ApiError,
@@ -27,30 +27,29 @@ pub(crate) async fn add(front: &Front, request: &ApiRequest) -> Result<ApiRespon
 /// # Errors
 /// If a field is missing or malformed.
 pub fn new_member(front: &CommonFront, request: &ApiRequest) -> Result<(NodeId, Member), ApiError> {
-    let object = request.object()?;
+    let body: NewMember = request.parse_or(invalid_field)?;
     let member = Member {
-        name: text(&object, "name")?,
-        peer_address: address(&object, "peerAddress")?,
-        client_address: address(&object, "clientAddress")?,
+        name: text(body.name, "name")?,
+        peer_address: address(body.peer_address, "peerAddress")?,
+        client_address: address(body.client_address, "clientAddress")?,
         ..Member::default()
     };
-    let node = match object.get("id") {
+    let node = match body.id {
         None => NodeId(xxh3_64(format!("{}/{}", front.cluster, member.name).as_bytes())),
-        Some(id) => parse_id(id)?,
+        Some(MemberId::Number(id)) => NodeId(id),
+        Some(MemberId::Digits(id)) => parse_id(&id)?,
     };
     Ok((node, member))
 }
 
 /// `POST /members/{member}/promote {replacing?}`: gives a vote to a learner that has caught up.
 pub(crate) async fn promote(front: &Front, request: &ApiRequest) -> Result<ApiResponse, ApiError> {
-    let object = request.object()?;
+    let Promotion { replacing } = request.parse_or(invalid_field)?;
     let status = front.node.status();
     let node = find(&status.membership, &request.path_parameter)?;
     let member = status.membership.members.get(&node).cloned().unwrap_or_default();
-    let replacing = match object.get("replacing") {
-        None | Some(Value::Null) => None,
-        Some(_) => Some(find(&status.membership, &text(&object, "replacing")?)?),
-    };
+    let replacing =
+        replacing.map(|name| find(&status.membership, &text(name, "replacing")?)).transpose()?;
     change(front, MembershipChange::Promote { node, replacing }).await?;
     Ok(ApiResponse::ok(&json_with_part(node, &member, "voter")))
 }
@@ -69,18 +68,18 @@ async fn change(front: &Front, change: MembershipChange) -> Result<(), ApiError>
     Ok(())
 }
 
-fn text(object: &Map<String, Value>, name: &str) -> Result<String, ApiError> {
-    let value = object.get(name).and_then(Value::as_str).filter(|text| !text.is_empty());
+fn text(value: String, name: &str) -> Result<String, ApiError> {
+    let value = Some(value).filter(|text| !text.is_empty());
     // Names and addresses are displayed on terminals and in logs, so control characters are not allowed.
     let value = value.filter(|text| !text.contains(char::is_control));
-    value.map(str::to_owned).ok_or_else(|| {
+    value.ok_or_else(|| {
         let what = "must be a text that is not empty and has no control characters";
         ApiError::bad_request("bad_member", format!("The field {name:?} {what}."))
     })
 }
 
-fn address(object: &Map<String, Value>, name: &str) -> Result<String, ApiError> {
-    let address = text(object, name)?;
+fn address(value: String, name: &str) -> Result<String, ApiError> {
+    let address = text(value, name)?;
     let port = address.rsplit_once(':').filter(|(host, _)| !host.is_empty());
     if port.is_some_and(|(_, port)| port.parse::<u16>().is_ok_and(|port| port > 0)) {
         return Ok(address);
@@ -91,9 +90,8 @@ fn address(object: &Map<String, Value>, name: &str) -> Result<String, ApiError> 
     ))
 }
 
-fn parse_id(value: &Value) -> Result<NodeId, ApiError> {
-    let id = value.as_u64().or_else(|| value.as_str().and_then(|text| text.parse().ok()));
-    id.map(NodeId).ok_or_else(|| {
+fn parse_id(digits: &str) -> Result<NodeId, ApiError> {
+    digits.parse().map(NodeId).map_err(|_| {
         ApiError::bad_request(
             "bad_member",
             "The field \"id\" must be an integer, preferably as a string.",

@@ -1,7 +1,7 @@
 //! Members as JSON.
 
+use api::node::{ListedMember, Members};
 use kernel::{Member, Membership, NodeId};
-use serde_json::{Value, json};
 
 use crate::{front::Front, response::ApiResponse};
 
@@ -12,36 +12,28 @@ pub fn member_name(membership: &Membership, node: NodeId) -> String {
 }
 
 /// A member as JSON.
-pub(crate) fn member_json(membership: &Membership, node: NodeId) -> Value {
+pub(crate) fn member_json(membership: &Membership, node: NodeId) -> ListedMember {
     let member = membership.members.get(&node).cloned().unwrap_or_default();
     json_with_part(node, &member, part_of(membership, node))
 }
 
 /// A member whose part in the configuration is already known.
-#[must_use]
-pub fn json_with_part(node: NodeId, member: &Member, part: &str) -> Value {
-    json!({
-        "id": node.to_string(),
-        "name": member.name,
-        "part": part,
-        "peerAddress": member.peer_address,
-        "clientAddress": member.client_address,
-    })
+pub(super) fn json_with_part(node: NodeId, member: &Member, part: &str) -> ListedMember {
+    let Member { name, peer_address, client_address, .. } = member.clone();
+    ListedMember { id: node.to_string(), name, part: part.into(), peer_address, client_address }
 }
 
 /// `GET /members`: the current configuration according to this node.
 pub(crate) fn list(front: &Front) -> ApiResponse {
     let status = front.node.status();
     let membership = &status.membership;
-    let members: Vec<Value> =
-        membership.members.keys().map(|node| member_json(membership, *node)).collect();
-    ApiResponse::ok(&json!({
-        "system": front.api.system,
-        "cluster": format!("{:032x}", front.cluster.0),
-        "joint": membership.is_joint(),
-        "leader": status.leader.map(|leader| member_name(membership, leader)),
-        "members": members,
-    }))
+    ApiResponse::ok(&Members {
+        system: front.api.system.into(),
+        cluster: format!("{:032x}", front.cluster.0),
+        joint: membership.is_joint(),
+        leader: status.leader.map(|leader| member_name(membership, leader)),
+        members: membership.members.keys().map(|node| member_json(membership, *node)).collect(),
+    })
 }
 
 fn part_of(membership: &Membership, node: NodeId) -> &'static str {

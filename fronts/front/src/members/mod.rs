@@ -6,7 +6,7 @@ mod transfer;
 
 pub use change::new_member;
 pub(crate) use change::{add, promote, remove};
-pub use describe::{json_with_part, member_name};
+pub use describe::member_name;
 pub(crate) use describe::{list, member_json};
 pub(crate) use transfer::transfer;
 
@@ -14,6 +14,12 @@ use hyper::StatusCode;
 use kernel::{Membership, NodeId};
 
 use crate::error::ApiError;
+
+/// The error for a field that should describe a member.
+#[must_use]
+pub fn invalid_field(field: &api::Field) -> ApiError {
+    crate::fields::invalid_as(field, "bad_member")
+}
 
 /// Finds a member by its id in decimal digits, or by its name.
 ///

@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
+use api::node::{NewLeader, Transfer};
 use raft::{Request, Status};
-use serde_json::{Value, json};
 use tokio::time::sleep;
 
 use super::{find, member_name};
@@ -19,21 +19,12 @@ const POLLS_MAX: u32 = 100;
 /// `POST /leader/transfer {to?}`: transfers leadership to this voter, or to the most up-to-date one. If this voter
 /// leads already, that is a success.
 pub(crate) async fn transfer(front: &Front, request: &ApiRequest) -> Result<ApiResponse, ApiError> {
-    let object = request.object()?;
+    let Transfer { to } = request.parse_or(super::invalid_field)?;
     let before = front.node.status();
-    let to = match object.get("to") {
-        None | Some(Value::Null) => None,
-        Some(Value::String(name_or_id)) => Some(find(&before.membership, name_or_id)?),
-        Some(_) => {
-            return Err(ApiError::bad_request(
-                "bad_member",
-                "The field \"to\" must be a name or an id.",
-            ));
-        }
-    };
+    let to = to.map(|name_or_id| find(&before.membership, &name_or_id)).transpose()?;
     let response = |now: &Status, leader| {
         let name = member_name(&now.membership, leader);
-        ApiResponse::ok(&json!({ "leader": name, "term": now.term.0 }))
+        ApiResponse::ok(&NewLeader { leader: name, term: now.term.0 })
     };
     // Nothing needs to be transferred to the current leader. The read confirms that it still leads.
     if to.is_some() && before.leader == to && front.read().await.is_ok() {

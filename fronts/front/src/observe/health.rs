@@ -2,9 +2,9 @@
 
 use std::time::Duration;
 
+use api::node::{Health, Ready};
 use kernel::FatalError;
 use raft::Request;
-use serde_json::{Value, json};
 use tokio::time::timeout;
 
 use crate::{
@@ -49,14 +49,14 @@ pub(super) fn unavailable_reason(front: &CommonFront) -> &'static str {
 }
 
 /// The body of `GET /health`: healthy unless there is a reason. `health` and `reason` are the fields of etcd.
-pub(super) fn body(front: &CommonFront, reason: &str) -> Value {
+pub(super) fn body(front: &CommonFront, reason: &str) -> Health {
     let is_healthy = reason.is_empty();
-    json!({
-        "healthy": is_healthy,
-        "health": is_healthy.to_string(),
-        "reason": reason,
-        "uptimeSeconds": front.started.elapsed().as_secs(),
-    })
+    Health {
+        healthy: is_healthy,
+        health: is_healthy.to_string(),
+        reason: Some(reason.to_owned()),
+        uptime_seconds: front.started.elapsed().as_secs(),
+    }
 }
 
 /// The node knows a leader and can perform a linearizable read. In a system without a leader, the node has started.
@@ -73,7 +73,7 @@ fn leaderless_ready(node: &dyn LeaderlessNode) -> Result<ApiResponse, ApiError> 
     }
     let starting = || ApiError::unavailable("starting", "The node is starting. Try again soon.");
     match node.is_ready() {
-        true => Ok(ApiResponse::ok(&json!({ "ready": true, "leader": null }))),
+        true => Ok(ApiResponse::ok(&Ready { ready: true, leader: None })),
         false => Err(starting()),
     }
 }
@@ -83,5 +83,5 @@ async fn replica_ready(node: &NodeHandle) -> Result<ApiResponse, ApiError> {
     read.map_err(|_| outcome::timeout_error(false))?.map_err(outcome::read_error)?;
     let status = node.status();
     let leader = status.leader.map(|leader| member_name(&status.membership, leader));
-    Ok(ApiResponse::ok(&json!({ "ready": true, "leader": leader })))
+    Ok(ApiResponse::ok(&Ready { ready: true, leader }))
 }

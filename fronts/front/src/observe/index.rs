@@ -1,25 +1,23 @@
 //! `GET /`: a list of all routes.
 
-use serde_json::json;
+use api::Field;
+use api::node::RouteIndex;
 
 use crate::{
     pages::PLAY_PATH,
     response::ApiResponse,
-    route::{Field, Route, all},
+    route::{Route, all},
     system::HttpApi,
 };
 
 /// Lists the routes of a node, one per line.
 pub(crate) fn index(api: &HttpApi, has_pages: bool) -> ApiResponse {
-    let mut index_body = json!({
-        "archipel": env!("CARGO_PKG_VERSION"),
-        "system": api.system,
-        "routes": all(api).map(route_line).collect::<Vec<String>>(),
-    });
-    if has_pages {
-        index_body["play"] = PLAY_PATH.into();
-    }
-    ApiResponse::ok(&index_body)
+    ApiResponse::ok(&RouteIndex {
+        archipel: env!("CARGO_PKG_VERSION").into(),
+        system: api.system.into(),
+        routes: all(api).map(route_line).collect(),
+        play: has_pages.then(|| PLAY_PATH.into()),
+    })
 }
 
 /// For example `POST /kv  {key, value, expect?}  Write a pair`.
@@ -29,11 +27,11 @@ fn route_line(route: &Route) -> String {
         fields.iter().map(|field| format!("{}{}", field.name, optional_mark(field))).collect()
     };
     let mut line = format!("{} {}", route.method.method(), route.path.replace("{+", "{"));
-    if !route.query.is_empty() {
-        line.push_str(&format!("?{}", names(route.query, "=").join("&")));
+    if !(route.query)().is_empty() {
+        line.push_str(&format!("?{}", names((route.query)(), "=").join("&")));
     }
-    if !route.body.is_empty() {
-        line.push_str(&format!("  {{{}}}", names(route.body, "?").join(", ")));
+    if !(route.body)().is_empty() {
+        line.push_str(&format!("  {{{}}}", names((route.body)(), "?").join(", ")));
     }
     format!("{line}  {}", route.summary)
 }
@@ -46,7 +44,7 @@ mod tests {
     #[test]
     fn a_line_describes_a_route() {
         let lines: Vec<String> = all(&SHOP).map(route_line).collect();
-        assert_eq!(lines[0], "POST /goods  {name, price?}  Add goods");
+        assert_eq!(lines[0], "POST /goods  {species, name, price, picture?}  Add goods");
         assert_eq!(lines[1], "GET /goods/{name}?consistency=  Show a price");
     }
 }

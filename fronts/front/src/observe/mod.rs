@@ -12,4 +12,4 @@ pub use metrics::MetricsPage;
 pub(crate) use metrics::{metrics, resident_bytes};
 pub(crate) use probe::{health_with_parameters, livez, readyz};
 pub(crate) use status::status;
-pub use status::{add_link, machine_json, node_json};
+pub use status::{link_json, machine_json, node_json};

@@ -8,6 +8,7 @@
 //! a linearizable read succeeds          x                                x
 //! ```
 
+use api::node::{HealthQuery, Truth};
 use hyper::StatusCode;
 use raft::Request;
 use tokio::time::timeout;
@@ -57,7 +58,7 @@ pub(crate) async fn health_with_parameters(
     front: &CommonFront,
     request: &ApiRequest,
 ) -> Result<ApiResponse, ApiError> {
-    let is_local = request.query.flag("serializable")?;
+    let is_local = request.query.read::<HealthQuery>()?.serializable == Some(Truth::True);
     let excluded: Vec<&str> = request.query.all("exclude").collect();
     let active_alarms = front.system.alarms().await?;
     let alarm = active_alarms.iter().find(|alarm| !excluded.contains(alarm));

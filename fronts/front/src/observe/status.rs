@@ -1,8 +1,10 @@
 //! `GET /status`: the state of a node and its cluster.
 
+use api::node::{
+    Formats, KnownLeader, KnownMember, ListedMember, LogRange, Machine, NodeStatus, Process,
+};
 use host::{LinkState, LinkStatus};
 use kernel::{FormatVersion, NodeId, PeerId};
-use serde_json::{Value, json};
 
 use crate::{
     front::{CommonFront, Front},
@@ -16,95 +18,92 @@ pub(crate) fn status(front: &Front) -> ApiResponse {
     let membership = &status.membership;
     let leader = status.leader.map(|leader| {
         let address = membership.members.get(&leader).map(|member| &member.client_address);
-        json!({
-            "id": leader.to_string(),
-            "name": member_name(membership, leader),
-            "clientAddress": address,
-        })
+        KnownLeader {
+            id: leader.to_string(),
+            name: member_name(membership, leader),
+            client_address: address.cloned(),
+        }
     });
     let links = front.node.links();
-    let members: Vec<Value> = membership
-        .members
-        .keys()
-        .map(|node| {
-            let mut member = member_json(membership, *node);
-            if let Some(peer) = status.peers.get(node) {
-                member["matched"] = Value::from(peer.matched.0);
-                member["replication"] = Value::from(peer.state);
-                member["active"] = Value::from(peer.recently_active);
-            }
-            add_link(&mut member, *node, &links);
-            member
-        })
-        .collect();
-    ApiResponse::ok(&json!({
-        "node": node_json(front, status.me),
-        "format": { "reads": FormatVersion::LATEST.0, "writes": front.written_format().0 },
-        "system": front.api.system,
-        "cluster": format!("{:032x}", front.cluster.0),
-        "role": status.role.name(),
-        "term": status.term.0,
-        "leader": leader,
-        "commit": status.commit.0,
-        "applied": status.applied.0,
-        "log": {
-            "base": status.base.0,
-            "last": status.last.0,
-            "durable": status.durable.0,
+    let member = |node: &NodeId| {
+        let ListedMember { id, name, part, peer_address, client_address } =
+            member_json(membership, *node);
+        let peer = status.peers.get(node);
+        KnownMember {
+            id,
+            name,
+            part,
+            peer_address,
+            client_address,
+            matched: peer.map(|peer| peer.matched.0),
+            replication: peer.map(|peer| peer.state.into()),
+            active: peer.map(|peer| peer.recently_active),
+            ..link_json(*node, &links)
+        }
+    };
+    ApiResponse::ok(&NodeStatus {
+        node: node_json(front, status.me),
+        format: Formats {
+            reads: FormatVersion::LATEST.0.into(),
+            writes: front.written_format().0.into(),
         },
-        "waiting": status.waiting,
-        "uncertain": status.uncertain,
-        "diskFull": status.disk_full,
-        "joint": membership.is_joint(),
-        "members": members,
-        "machine": machine_json(front),
-    }))
+        system: front.api.system.into(),
+        cluster: format!("{:032x}", front.cluster.0),
+        role: status.role.name().into(),
+        term: status.term.0,
+        leader,
+        commit: status.commit.0,
+        applied: status.applied.0,
+        log: LogRange { base: status.base.0, last: status.last.0, durable: status.durable.0 },
+        waiting: status.waiting as u64,
+        uncertain: status.uncertain,
+        disk_full: status.disk_full,
+        joint: membership.is_joint(),
+        members: membership.members.keys().map(member).collect(),
+        machine: machine_json(front),
+    })
 }
 
-/// Adds to a member how this node is connected to it.
-pub fn add_link(member: &mut Value, node: NodeId, links: &[LinkStatus]) {
+/// The fields of a member that say how this node is connected to it.
+#[must_use]
+pub fn link_json(node: NodeId, links: &[LinkStatus]) -> KnownMember {
     let Some(link) = links.iter().find(|link| link.node == node) else {
-        return;
+        return KnownMember::default();
     };
-    member["link"] = match &link.state {
-        LinkState::Connected => "connected",
-        LinkState::Connecting => "connecting",
-        LinkState::Down => "down",
-        LinkState::Refused(_) => "refused",
-    }
-    .into();
-    if let LinkState::Refused(reason) = &link.state {
-        member["refusal"] = Value::from(reason.as_str());
-    }
-    if let Some(silent_for) = link.silent_for {
-        member["silentMs"] = u64::try_from(silent_for.as_millis()).unwrap_or(u64::MAX).into();
-    }
+    let (state, refusal) = match &link.state {
+        LinkState::Connected => ("connected", None),
+        LinkState::Connecting => ("connecting", None),
+        LinkState::Down => ("down", None),
+        LinkState::Refused(reason) => ("refused", Some(reason.clone())),
+    };
+    let silent_ms = link.silent_for.map(|time| u64::try_from(time.as_millis()).unwrap_or(u64::MAX));
+    KnownMember { link: Some(state.into()), refusal, silent_ms, ..KnownMember::default() }
 }
 
 /// The process that responds.
 #[must_use]
-pub fn node_json(front: &CommonFront, me: PeerId) -> Value {
-    json!({
-        "id": me.node.to_string(),
-        "name": front.name,
-        "incarnation": me.incarnation.0,
-        "processId": std::process::id(),
-        "uptimeSeconds": front.started.elapsed().as_secs(),
-        "version": env!("CARGO_PKG_VERSION"),
-    })
+pub fn node_json(front: &CommonFront, me: PeerId) -> Process {
+    Process {
+        id: me.node.to_string(),
+        name: front.name.clone(),
+        incarnation: me.incarnation.0,
+        process_id: std::process::id().into(),
+        uptime_seconds: front.started.elapsed().as_secs(),
+        version: env!("CARGO_PKG_VERSION").into(),
+    }
 }
 
 /// The node's environment: clock, free disk space, expiry of its certificate and duration of log flushes.
 #[must_use]
-pub fn machine_json(front: &CommonFront) -> Value {
+pub fn machine_json(front: &CommonFront) -> Machine {
     let host = front.node.metrics();
     let certificate = front.credentials.as_ref().map(|credentials| credentials.own_certificate());
-    json!({
-        "wallMs": host::wall_ms(),
-        "roomBytes": front.node.free_disk_bytes(),
-        "tablesLackRoom": host.tables_lack_space,
-        "certificateEndsMs": certificate.map(|certificate| certificate.expires_s * 1000),
-        "flushes": host.fsync_us.count,
-        "flushMicrosecondsP99": host.fsync_us.p99,
-    })
+    Machine {
+        wall_ms: host::wall_ms(),
+        room_bytes: front.node.free_disk_bytes(),
+        tables_lack_room: host.tables_lack_space,
+        certificate_ends_ms: certificate.map(|certificate| certificate.expires_s * 1000),
+        flushes: host.fsync_us.count,
+        flush_microseconds_p99: host.fsync_us.p99,
+    }
 }

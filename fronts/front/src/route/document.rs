@@ -1,9 +1,12 @@
 //! Generates an OpenAPI document from the routes, for client generators, API explorers and tests.
 
+use api::node::{ErrorBody, SessionHeaders};
+use api::schema::{self, SchemaGenerator};
+use api::{Field, Input, Text};
 use serde_json::{Map, Value, json};
 
-use super::{BodySpec, COUNT, Field, ResponseSpec, Route, Schema, all, schema::NamedSchemas};
-use crate::{api_request::CLIENT_BYTES_MAX, response::REVISION, system::HttpApi};
+use super::{BodySpec, ResponseSpec, Route, all};
+use crate::{response::REVISION, system::HttpApi};
 
 const DESCRIPTION: &str = "Bodies are JSON. An error has a sentence for people, `error`, and a word for programs, \
                            `code`. If the outcome of a write is unknown, the status is 504.";
@@ -28,13 +31,13 @@ const KEY_REUSED_STATUS: u16 = 422;
 /// Generates the OpenAPI document of a node.
 #[must_use]
 pub fn document(api: &HttpApi) -> Value {
-    let mut schemas = NamedSchemas::new();
+    let mut schemas = schema::generator();
     let mut paths = Map::new();
     for route in all(api) {
         let path = paths.entry(route.path.replace("{+", "{")).or_insert_with(|| json!({}));
         path[route.method.method().as_str().to_lowercase()] = operation(route, &mut schemas);
     }
-    let refusal = ERROR_SCHEMA.as_json(&mut schemas);
+    let refusal = schema::of::<ErrorBody>(&mut schemas);
     let repetition = if api.has_leader { IDEMPOTENCY } else { NO_IDEMPOTENCY };
     json!({
         "openapi": "3.1.0",
@@ -49,7 +52,7 @@ pub fn document(api: &HttpApi) -> Value {
         "security": [{}, { "password": [] }, { "token": [] }],
         "paths": paths,
         "components": {
-            "schemas": schemas,
+            "schemas": schemas.take_definitions(true),
             "responses": { "Refusal": {
                 "description": "The request failed.",
                 "content": { "application/json": { "schema": refusal } },
@@ -62,54 +65,37 @@ pub fn document(api: &HttpApi) -> Value {
     })
 }
 
-const ERROR_SCHEMA: Schema = Schema::Named(
-    "Error",
-    &Schema::Object(&[
-        Field::new("error", Schema::Text, "What is wrong and what to do, for people."),
-        Field::new("code", Schema::Text, "The kind of error, for programs."),
-        Field::optional("limitBytes", COUNT, "The maximum size in bytes."),
-        Field::optional(
-            "currentRevision",
-            Schema::Nullable(&COUNT),
-            "Revision of the last write to the pair.",
-        ),
-        Field::optional("behind", COUNT, "Number of entries that the learner still lacks."),
-    ]),
-);
-
-/// The headers with the idempotency key, which makes it safe to repeat a write.
-const SESSION_HEADERS: [Field; 2] = [
-    Field::optional(
-        "X-Client-Id",
-        Schema::TextWithLength(1, CLIENT_BYTES_MAX as u32),
-        "A unique id of the client. Required together with `X-Serial`.",
-    ),
-    Field::optional(
-        "X-Serial",
-        COUNT,
-        "The client's number for this request. Use a new number for each request, and the same one to repeat it.",
-    ),
-];
-
-fn operation(route: &Route, schemas: &mut NamedSchemas) -> Value {
+fn operation(route: &Route, schemas: &mut SchemaGenerator) -> Value {
     let mut parameters = Vec::new();
     if let Some(name) = route.path_parameter() {
-        let schema = if name == "id" { COUNT } else { Schema::TextWithLength(1, u32::MAX) };
-        parameters.push(parameter(&Field::new(name, schema, ""), "path", schemas));
+        let describe = if name == "id" {
+            schema::of::<u64>
+        } else {
+            schema::of::<Text<{ u32::MAX as usize }>>
+        };
+        let field = Field { name: name.to_owned(), schema: describe(schemas), is_required: true };
+        parameters.push(parameter(&field, "path"));
     }
-    parameters.extend(route.query.iter().map(|field| parameter(field, "query", schemas)));
+    parameters.extend((route.query)().iter().map(|field| parameter(field, "query")));
     if route.has_session() {
-        parameters.extend(SESSION_HEADERS.iter().map(|field| parameter(field, "header", schemas)));
+        parameters.extend(SessionHeaders::fields().iter().map(|field| parameter(field, "header")));
     }
     let mut operation = json!({
         "operationId": operation_id(route),
         "summary": route.summary,
         "parameters": parameters,
     });
-    if !route.body.is_empty() {
-        let schema = Schema::Object(route.body).as_json(schemas);
+    let body = (route.body)();
+    if !body.is_empty() {
+        let properties =
+            Map::from_iter(body.iter().map(|field| (field.name.clone(), field.schema.clone())));
+        let required =
+            Vec::from_iter(body.iter().filter(|field| field.is_required).map(|field| &field.name));
+        let schema = json!({
+            "type": "object", "properties": properties, "required": required, "additionalProperties": false,
+        });
         operation["requestBody"] = json!({
-            "required": route.body.iter().any(|field| field.is_required),
+            "required": !required.is_empty(),
             "content": { "application/json": { "schema": schema } },
         });
     }
@@ -117,17 +103,19 @@ fn operation(route: &Route, schemas: &mut NamedSchemas) -> Value {
     operation
 }
 
-fn parameter(field: &Field, location: &str, schemas: &mut NamedSchemas) -> Value {
+fn parameter(field: &Field, location: &str) -> Value {
+    let mut schema = field.schema.clone();
+    let description = schema.as_object_mut().and_then(|schema| schema.shift_remove("description"));
     json!({
         "name": field.name,
         "in": location,
         "required": field.is_required,
-        "description": field.description,
-        "schema": field.schema.as_json(schemas),
+        "description": description.unwrap_or_else(|| "".into()),
+        "schema": schema,
     })
 }
 
-fn responses(route: &Route, schemas: &mut NamedSchemas) -> Value {
+fn responses(route: &Route, schemas: &mut SchemaGenerator) -> Value {
     let mut responses = Map::new();
     for spec in route.responses {
         responses.insert(spec.status.to_string(), response(spec, schemas));
@@ -146,7 +134,7 @@ fn responses(route: &Route, schemas: &mut NamedSchemas) -> Value {
     Value::Object(responses)
 }
 
-fn response(spec: &ResponseSpec, schemas: &mut NamedSchemas) -> Value {
+fn response(spec: &ResponseSpec, schemas: &mut SchemaGenerator) -> Value {
     let mut response = json!({ "description": "Success." });
     match spec.body {
         BodySpec::Nothing => response["description"] = "Success, without content.".into(),
@@ -156,15 +144,18 @@ fn response(spec: &ResponseSpec, schemas: &mut NamedSchemas) -> Value {
         BodySpec::Bytes => {
             response["content"] = json!({ "application/octet-stream": {} });
         }
-        BodySpec::Json(schema) => {
-            let schema = schema.as_json(schemas);
+        BodySpec::Constant(schema) => {
+            response["content"] = json!({ "application/json": { "schema": schema.as_json() } });
+        }
+        BodySpec::Json(describe) => {
+            let schema = describe(schemas);
             response["content"] = json!({ "application/json": { "schema": schema } });
         }
     }
     if spec.has_revision {
         let about = "Revision of the last write to the pair.";
         response["headers"][REVISION.as_str()] =
-            json!({ "description": about, "schema": COUNT.as_json(schemas) });
+            json!({ "description": about, "schema": schema::of::<u64>(schemas) });
     }
     response
 }

@@ -14,13 +14,14 @@ mod schema;
 
 use std::{fmt::Debug, sync::Arc, time::Duration};
 
+use api::Input;
+use api::schema::{Describe, JsonSchema};
 use hyper::Method;
 
 pub use document::document;
 pub use find::unreachable_route;
 pub(crate) use find::{RouteMatch, all, find};
-pub use node::{LINK, SILENT};
-pub use schema::{COUNT, Field, Schema};
+pub use schema::{Field, Schema};
 
 use crate::{
     api_request::ApiRequest,
@@ -42,9 +43,9 @@ pub struct Route {
     /// A short description.
     pub summary: &'static str,
     /// The allowed query parameters.
-    pub query: &'static [Field],
+    pub query: fn() -> &'static [api::Field],
     /// The allowed fields of a JSON body.
-    pub body: &'static [Field],
+    pub body: fn() -> &'static [api::Field],
     /// Successful responses.
     pub responses: &'static [ResponseSpec],
     /// Error statuses in addition to those that every request may get.
@@ -87,7 +88,9 @@ pub enum BodySpec {
     /// Binary data.
     Bytes,
     /// JSON that matches this schema.
-    Json(Schema),
+    Constant(Schema),
+    /// JSON of a type.
+    Json(Describe),
 }
 
 /// Handles the requests of a route. Each table of routes has its own implementation.
@@ -210,8 +213,8 @@ impl Route {
             path,
             action,
             summary,
-            query: &[],
-            body: &[],
+            query: || &[],
+            body: || &[],
             responses: &[],
             refusals: &[],
             is_read_only: false,
@@ -219,13 +222,18 @@ impl Route {
     }
 
     /// Sets the allowed query parameters.
-    pub const fn query(self, query: &'static [Field]) -> Self {
-        Self { query, ..self }
+    pub const fn query<T: Input>(self) -> Self {
+        Self { query: T::fields, ..self }
     }
 
     /// Sets the allowed fields of the body.
-    pub const fn body(self, body: &'static [Field]) -> Self {
-        Self { body, ..self }
+    pub const fn body<T: Input>(self) -> Self {
+        Self { body: T::fields, ..self }
+    }
+
+    /// Sets the only successful response: JSON with status 200.
+    pub const fn returns<T: JsonSchema>(self) -> Self {
+        self.responses(const { &[ResponseSpec::json::<T>(200)] })
     }
 
     /// Sets the successful responses.
@@ -256,13 +264,13 @@ impl ResponseSpec {
         Self { status, body, has_revision: false }
     }
 
-    /// JSON with status 200.
-    pub const fn ok(schema: Schema) -> Self {
-        Self::new(200, BodySpec::Json(schema))
+    /// A response with JSON of this type.
+    pub const fn json<T: JsonSchema>(status: u16) -> Self {
+        Self::new(status, BodySpec::Json(api::schema::of::<T>))
     }
 
-    /// Like [`Self::ok`], with the revision of a pair.
-    pub const fn ok_with_revision(schema: Schema) -> Self {
-        Self { has_revision: true, ..Self::ok(schema) }
+    /// JSON with status 200 and the revision of a pair.
+    pub const fn with_revision<T: JsonSchema>() -> Self {
+        Self { has_revision: true, ..Self::json::<T>(200) }
     }
 }

@@ -1,5 +1,6 @@
 //! Handles requests that read: the history of a room, its messages with a text, the rooms, and the conversations.
 
+use api::chat::{RoomMessage, Rooms};
 use bytes::Bytes;
 use chat::{ChatMessage, Query, Response, query::HistoryRange};
 use serde_json::{Value, json};
@@ -43,7 +44,7 @@ impl Client {
         room: &Bytes,
         epoch: u64,
         messages: &[(u64, ChatMessage)],
-    ) -> Vec<Value> {
+    ) -> Vec<RoomMessage> {
         let (cluster, user) = (self.session.front.cluster, &self.session.user);
         let to_json = |(number, message): &(u64, ChatMessage)| {
             message_json(cluster, room, (epoch, *number), message, user)
@@ -79,8 +80,8 @@ impl Client {
         let query = Query::Rooms { user: self.session.user.clone(), after, limit: 100 };
         match self.session.service.query(&query).await? {
             Response::Rooms { rooms, more } => {
-                let rooms: Vec<Value> = rooms.iter().map(room_summary).collect();
-                Ok(Some(("rooms", json!({ "rooms": rooms, "more": more }))))
+                let rooms = rooms.iter().map(room_summary).collect();
+                Ok(Some(("rooms", json!(Rooms { rooms, more }))))
             }
             response => Err(unexpected_response(&response)),
         }

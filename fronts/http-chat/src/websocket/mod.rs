@@ -7,6 +7,8 @@ mod settings;
 
 use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
+use api::chat::{Frame, FrameError, Left, Messages, RoomMember, RoomPresence};
+use api::{Serialize, to_json};
 use bindings::chat::{ChatSession, epoch_id, room_name_for, text, unpack_fields};
 use bytes::Bytes;
 use chat::{ChatMessage, MessageStep, Page, PresenceStatus, names::direct_room_users};
@@ -181,8 +183,8 @@ impl Client {
         self.socket.send(Message::Text(message)).await.map_err(|_| Disconnected)
     }
 
-    async fn send_json(&mut self, kind: &str, data: Value) -> Result<(), Disconnected> {
-        self.send(json!({ "type": kind, "data": data }).to_string().into()).await
+    async fn send_json(&mut self, kind: &str, data: impl Serialize) -> Result<(), Disconnected> {
+        self.send(to_json(&Frame { r#type: kind.into(), data }).into()).await
     }
 
     /// Tells the client its nickname, and the addresses of the other nodes.
@@ -221,14 +223,11 @@ impl Client {
     }
 
     async fn send_error(&mut self, error: &ApiError, request: &Value) -> Result<(), Disconnected> {
-        let mut data = json!({
-            "code": error.code(), "message": error.message(), "status": error.status().as_u16(),
-        });
-        for name in ["ref", "serial", "room"] {
-            if let Some(value) = requests::field(request, name) {
-                data[name] = value.clone();
-            }
-        }
+        let [r#ref, serial, room] =
+            ["ref", "serial", "room"].map(|name| requests::field(request, name).cloned());
+        let (code, message) = (error.code().into(), error.message().into());
+        let data =
+            FrameError { code, message, status: error.status().as_u16(), r#ref, serial, room };
         self.send_json("error", data).await
     }
 
@@ -267,16 +266,14 @@ impl Client {
                     MessageStep::Show => {
                         let cluster = self.session.front.cluster;
                         let encode = || {
-                            let message = message_json(
+                            let data = message_json(
                                 cluster,
                                 room,
                                 (*epoch, *number),
                                 message,
                                 &self.session.user,
                             );
-                            Utf8Bytes::from(
-                                json!({ "type": "message", "data": message }).to_string(),
-                            )
+                            Utf8Bytes::from(to_json(&Frame { r#type: "message".into(), data }))
                         };
                         // The users of a direct conversation see different room names.
                         let frame = if direct_room_users(room).is_some() {
@@ -300,15 +297,12 @@ impl Client {
             // The event was already queued when the client left the room.
             _ if !self.session.subscription.receives(room) => Ok(()),
             RoomEvent::Presence { users, .. } => {
-                let users: Vec<Value> = users
+                let users = users
                     .iter()
                     .map(|(user, status, since_ms)| user_json(user, *status, *since_ms))
                     .collect();
-                self.send_json(
-                    "presence",
-                    json!({ "room": text(room), "users": users, "whole": false }),
-                )
-                .await
+                self.send_json("presence", RoomPresence { room: text(room), users, whole: false })
+                    .await
             }
             RoomEvent::Typing { user, is_typing, .. }
                 if !user.eq_ignore_ascii_case(&self.session.user) =>
@@ -369,18 +363,13 @@ impl Client {
         let (cluster, user) = (self.session.front.cluster, &self.session.user);
         let selected =
             page.messages.iter().filter(|(_, message)| self.matches_filter(room, message));
-        let messages: Vec<Value> = selected
+        let messages = selected
             .map(|(number, message)| {
                 message_json(cluster, room, (page.epoch, *number), message, user)
             })
             .collect();
-        let data = json!({
-            "room": room_name_for(room, user),
-            "epoch": epoch_id(cluster, page.epoch),
-            "first": page.first,
-            "last": page.last,
-            "messages": messages,
-        });
+        let (room, epoch) = (room_name_for(room, user), epoch_id(cluster, page.epoch));
+        let data = Messages { room, epoch, first: page.first, last: page.last, messages };
         self.send_json("history", data).await
     }
 
@@ -422,16 +411,16 @@ impl Client {
 
     async fn remove_from_room(&mut self, room: &Bytes, why: &str) -> Result<(), Disconnected> {
         self.session.leave_as_removed(room);
-        self.send_json("left", json!({ "room": text(room), "reason": why })).await
+        self.send_json("left", Left { room: text(room), reason: Some(why.into()) }).await
     }
 }
 
 /// A user in a presence list.
-pub(crate) fn user_json(user: &Bytes, status: Option<PresenceStatus>, since_ms: u64) -> Value {
+pub(crate) fn user_json(user: &Bytes, status: Option<PresenceStatus>, since_ms: u64) -> RoomMember {
     let status = match status {
         Some(PresenceStatus::Online) => "online",
         Some(PresenceStatus::Away) => "away",
         None => "offline",
     };
-    json!({ "user": text(user), "status": status, "lastSeen": since_ms })
+    RoomMember { user: text(user), status: status.into(), last_seen: since_ms }
 }

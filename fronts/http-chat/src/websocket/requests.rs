@@ -1,5 +1,6 @@
 //! Handles the messages that a client sends.
 
+use api::chat::{Ack, RoomPresence, RoomState};
 use bytes::Bytes;
 use chat::{
     MessageKind, PresenceStatus, Query, Response, Role, RoomDetails,
@@ -111,20 +112,21 @@ fn session_field(message: &Value) -> Result<Option<&str>, ApiError> {
 }
 
 /// A room as JSON, as the session's user sees it.
-pub(super) fn room_json(session: &ChatSession, details: &RoomDetails) -> Value {
-    json!({
-        "room": room_name_for(&details.room, &session.user),
-        "epoch": epoch_id(session.front.cluster, details.epoch),
-        "sequence": details.last,
-        "first": details.first,
-        "topic": text(&details.topic),
-        "owner": if details.owner.is_empty() { Value::Null } else { text(&details.owner).into() },
-        "private": details.is_private,
-        "keepLines": details.keep_lines,
-        "keepMs": details.keep_ms,
-        "role": role_name(details.role),
-        "seen": details.last_read,
-    })
+pub(super) fn room_json(session: &ChatSession, details: &RoomDetails) -> RoomState {
+    RoomState {
+        room: room_name_for(&details.room, &session.user),
+        epoch: epoch_id(session.front.cluster, details.epoch),
+        sequence: details.last,
+        first: details.first,
+        topic: text(&details.topic),
+        owner: (!details.owner.is_empty()).then(|| text(&details.owner)),
+        private: details.is_private,
+        keep_lines: details.keep_lines.into(),
+        keep_ms: details.keep_ms,
+        role: role_name(details.role).into(),
+        seen: details.last_read,
+        ..RoomState::default()
+    }
 }
 
 const fn role_name(role: Role) -> &'static str {
@@ -300,10 +302,8 @@ impl Client {
             self.filters.insert(room.clone(), filter);
         }
         let mut data = room_json(&self.session, &joined.details);
-        data["recovered"] = (is_resuming && joined.is_complete).into();
-        if let Some(reference) = field(message, "ref") {
-            data["ref"] = reference.clone();
-        }
+        data.recovered = Some(is_resuming && joined.is_complete);
+        data.r#ref = field(message, "ref").cloned();
         self.send_json("joined", data).await?;
         if direct_room_users(&room).is_none() {
             self.send_presence(&room).await?;
@@ -317,7 +317,7 @@ impl Client {
         let Ok(Response::Users(people)) = self.session.service.query_local(&query).await else {
             return Ok(());
         };
-        let mut users: Vec<Value> = people
+        let mut users: Vec<_> = people
             .iter()
             .map(|presence| user_json(&presence.user, Some(presence.status), presence.since_ms))
             .collect();
@@ -326,8 +326,7 @@ impl Client {
         if !people.iter().any(|presence| presence.user.eq_ignore_ascii_case(own_nick)) {
             users.push(user_json(own_nick, Some(self.session.status), host::wall_ms()));
         }
-        self.send_json("presence", json!({ "room": text(room), "users": users, "whole": true }))
-            .await
+        self.send_json("presence", RoomPresence { room: text(room), users, whole: true }).await
     }
 
     async fn post_message(&mut self, message: &Value, room: &Bytes) -> RequestResult {
@@ -409,16 +408,9 @@ impl Client {
         if serial.is_none() && field(message, "ref").is_none() {
             return Ok(None);
         }
-        Ok(Some((
-            "ack",
-            json!({
-                "room": room_name_for(room, &self.session.user),
-                "serial": serial,
-                "id": message_id(self.session.front.cluster, epoch, sequence),
-                "sequence": sequence,
-                "timestamp": time_ms,
-            }),
-        )))
+        let room = room_name_for(room, &self.session.user);
+        let id = message_id(self.session.front.cluster, epoch, sequence);
+        Ok(Some(("ack", json!(Ack { room, serial, id, sequence, timestamp: time_ms }))))
     }
 
     /// Clients send typing notifications often; only some are passed on.
@@ -450,7 +442,8 @@ impl Client {
                 self.session.check_secrecy(&room).await?;
                 self.session.room_details(&room).await?;
                 if self.session.is_hidden(&room).await? {
-                    let data = json!({ "room": text(&room), "users": [], "whole": true });
+                    let data =
+                        json!(RoomPresence { room: text(&room), users: vec![], whole: true });
                     return Ok(Some(("presence", data)));
                 }
                 self.send_presence(&room).await?;

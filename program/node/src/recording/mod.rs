@@ -15,6 +15,7 @@ use std::{
     time::Duration,
 };
 
+use api::node::Members;
 use bytes::Bytes;
 use client::{Cluster, Request};
 use command::exit::{CommandError, CommandResult};
@@ -22,7 +23,6 @@ use host::LastInputs;
 use kernel::{Membership, NodeId};
 use play::{MissingRecording, NodeRecording, Recording};
 use raft::Raft;
-use serde_json::Value;
 use tokio::task::JoinSet;
 
 use crate::system;
@@ -69,17 +69,15 @@ pub fn members_of(membership: &Membership) -> Vec<MemberAddress> {
 /// Asks a cluster for its members.
 pub async fn request_members(cluster: &Cluster) -> CommandResult<Vec<MemberAddress>> {
     let response = cluster.send(&Request::get("/members")).await?.error_for_status()?.body;
-    let system = response["system"].as_str().unwrap_or_default();
-    if system::by_name(system).is_ok_and(|system| !system.has_leader()) {
+    let Members { system, members, .. } = api::read(&response);
+    if system::by_name(&system).is_ok_and(|system| !system.has_leader()) {
         return Err(CommandError::usage(format!(
             "The system {system} has no leader and no log, and its nodes record no inputs. There is nothing to replay."
         )));
     }
-    let text = |member: &Value, name: &str| member[name].as_str().unwrap_or_default().to_owned();
-    let members = response["members"].as_array().into_iter().flatten();
-    let members = members.filter_map(|member| {
-        let id = NodeId(text(member, "id").parse().ok()?);
-        let (name, address) = (text(member, "name"), text(member, "clientAddress"));
+    let members = members.into_iter().filter_map(|member| {
+        let id = NodeId(member.id.parse().ok()?);
+        let (name, address) = (member.name, member.client_address);
         Some(MemberAddress { id, name, address })
     });
     Ok(members.collect())

@@ -5,12 +5,13 @@ use std::{
     time::Duration,
 };
 
+use api::node::ReplayRequest;
 use client::{Cluster, ConnectOptions};
 use command::cluster::node_entry;
 use front::{BoxFuture, Front, ReplayService, api_request::ApiRequest, error::ApiError};
 use kernel::NodeId;
 use play::PlaySession;
-use serde_json::{Value, json};
+use serde_json::json;
 use tls::Credentials;
 use tokio::task::spawn_blocking;
 
@@ -121,12 +122,7 @@ impl ReplayService for ClusterReplay {
     ) -> BoxFuture<'a, Result<String, ApiError>> {
         Box::pin(async move {
             let text = String::from_utf8_lossy(&request.body).into_owned();
-            let asks: Value = serde_json::from_str(&text).unwrap_or_default();
-            if !asks["ask"].is_string() {
-                let message = "The body must be a JSON object with the text field \"ask\".";
-                return Err(ApiError::bad_request("bad_field", message));
-            }
-            if asks["ask"] == "recording"
+            if request.parse::<ReplayRequest>()?.ask == "recording"
                 && let Err(error) = self.open(front, viewer, request).await
             {
                 return Ok(json!({ "error": error }).to_string());

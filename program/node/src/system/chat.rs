@@ -16,6 +16,7 @@ static HTTP_API: HttpApi = HttpApi {
     routes: &[http_chat::ROUTES],
     metrics: &[http_chat::write_metrics],
     may_half_close: false,
+    check_cluster: front::doctor::check_replicated,
 };
 
 pub(super) static SPEC: SystemSpec = SystemSpec {

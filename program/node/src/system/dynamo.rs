@@ -14,6 +14,7 @@ static HTTP_API: HttpApi = HttpApi {
     routes: &[http_dynamo::ROUTES],
     metrics: &[],
     may_half_close: true,
+    check_cluster: http_dynamo::check_cluster,
 };
 
 pub(super) static SPEC: SystemSpec = SystemSpec {

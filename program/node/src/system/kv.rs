@@ -16,6 +16,7 @@ static HTTP_API: HttpApi = HttpApi {
     routes: &[http_kv::ROUTES, front_etcd::ROUTES],
     metrics: &[front_etcd::write_metrics],
     may_half_close: true,
+    check_cluster: front::doctor::check_replicated,
 };
 
 pub(super) static SPEC: SystemSpec = SystemSpec {

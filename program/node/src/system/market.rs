@@ -19,6 +19,7 @@ static SHOP_API: HttpApi = HttpApi {
     routes: &[http_shop::ROUTES],
     metrics: &[],
     may_half_close: true,
+    check_cluster: front::doctor::check_replicated,
 };
 
 static BANK_API: HttpApi = HttpApi { system: "bank", routes: &[http_bank::ROUTES], ..SHOP_API };

@@ -15,6 +15,7 @@ static HTTP_API: HttpApi = HttpApi {
     routes: &[http_queue::ROUTES],
     metrics: &[http_queue::write_metrics],
     may_half_close: false,
+    check_cluster: front::doctor::check_replicated,
 };
 
 pub(super) static SPEC: SystemSpec = SystemSpec {

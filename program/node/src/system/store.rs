@@ -15,6 +15,7 @@ static HTTP_API: HttpApi = HttpApi {
     routes: &[http_store::ROUTES],
     metrics: &[http_store::write_metrics],
     may_half_close: true,
+    check_cluster: front::doctor::check_replicated,
 };
 
 pub(super) static SPEC: SystemSpec = SystemSpec {

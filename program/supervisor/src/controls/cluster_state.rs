@@ -5,7 +5,8 @@ use std::{
     sync::{Arc, Mutex, MutexGuard, PoisonError},
 };
 
-use serde_json::{Value, json};
+use api::controls::{ClusterEvent, ControlledCluster, ControlledNode, CutLink};
+use serde_json::Value;
 
 use crate::{links::Links, view::NodeRow};
 
@@ -24,7 +25,7 @@ pub(crate) struct ClusterState {
 #[derive(Debug, Default)]
 struct Changing {
     rows: Vec<NodeRow>,
-    events: VecDeque<Value>,
+    events: VecDeque<ClusterEvent>,
     /// The number of events so far.
     count: u64,
 }
@@ -47,7 +48,7 @@ impl ClusterState {
         }
         changing.count += 1;
         let number = changing.count;
-        let event = json!({ "number": number, "atMs": host::wall_ms(), "text": sentence });
+        let event = ClusterEvent { number, at_ms: host::wall_ms(), text: sentence.into() };
         changing.events.push_back(event);
     }
 
@@ -58,27 +59,29 @@ impl ClusterState {
     }
 
     /// Everything as JSON.
-    pub(super) fn to_json(&self) -> Value {
-        let cut = self.cut_links().into_iter().map(|(from, to)| json!({ "from": from, "to": to }));
-        let cut: Vec<Value> = cut.collect();
+    pub(super) fn to_json(&self, done: Option<String>, clients: Value) -> ControlledCluster {
+        let cut = self
+            .cut_links()
+            .into_iter()
+            .map(|(from, to)| CutLink { from: from.into(), to: to.into() });
         let changing = self.changing();
-        let nodes = changing.rows.iter().map(|row| {
-            json!({
-                "name": row.name,
-                "address": row.address,
-                "state": row.state(),
-                "role": row.running().map(|health| &health.role),
-                "term": row.running().map(|health| health.term),
-                "processId": row.process_id,
-            })
+        let nodes = changing.rows.iter().map(|row| ControlledNode {
+            name: row.name.clone(),
+            address: row.address.clone(),
+            state: row.state().into(),
+            role: row.running().map(|health| health.role.clone()),
+            term: row.running().map(|health| health.term),
+            process_id: row.process_id,
         });
-        json!({
-            "system": self.system,
-            "nodes": nodes.collect::<Vec<_>>(),
-            "forwardsLinks": (0..self.names.len()).all(|node| self.links.is_forwarding(node)),
-            "cutLinks": cut,
-            "events": changing.events,
-        })
+        ControlledCluster {
+            system: self.system.clone(),
+            nodes: nodes.collect(),
+            forwards_links: (0..self.names.len()).all(|node| self.links.is_forwarding(node)),
+            cut_links: cut.collect(),
+            events: changing.events.clone().into(),
+            done,
+            clients,
+        }
     }
 
     fn changing(&self) -> MutexGuard<'_, Changing> {

@@ -186,10 +186,7 @@ impl Server {
         };
         match done {
             Ok(done) => {
-                let mut state = self.cluster_state.to_json();
-                state["done"] = done.into();
-                state["clients"] = self.clients.to_json();
-                (StatusCode::OK, state)
+                (StatusCode::OK, json!(self.cluster_state.to_json(done, self.clients.to_json())))
             }
             Err(message) => (StatusCode::CONFLICT, error(&message)),
         }

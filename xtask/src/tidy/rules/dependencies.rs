@@ -48,7 +48,7 @@ fn height(folder: &str) -> u8 {
     match folder {
         "core/kernel" | "lab/check" | "systems/store/lua" | "systems/store/rdb" => 0,
         "fronts/etcd/bbolt" | "fronts/etcd/messages" | "host/tls" | "program/links" => 0,
-        "client/resp" => 0,
+        "client/api" | "client/resp" => 0,
         "core/log" | "client" | "lab/single" | "lab/maelstrom" => 1,
         // The market puts shop and bank into one log.
         "core/replica" | "host/base" | "systems/shop" | "systems/bank" => 2,

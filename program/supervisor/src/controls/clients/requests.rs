@@ -1,7 +1,11 @@
 //! The requests of a steady client, for each system.
 
+use api::dynamo::CounterChange;
+use api::kv::PutPair;
+use api::queue::{Enqueued, PutTask, StoredTask};
+use api::to_json;
 use client::Request;
-use serde_json::{Value, json};
+use serde_json::Value;
 
 /// A request of a client.
 #[derive(Clone, Debug)]
@@ -18,14 +22,13 @@ impl ClientRequest {
         name: &'static str,
         method: &'static str,
         path: impl Into<String>,
-        body: &Value,
+        body: String,
     ) -> Self {
-        let body = if body.is_null() { String::new() } else { body.to_string() };
         Self { name, method, path: path.into(), body }
     }
 
     fn read(path: impl Into<String>) -> Self {
-        Self::new("read", "GET", path, &Value::Null)
+        Self::new("read", "GET", path, String::new())
     }
 
     pub(super) fn as_request(&self) -> Request<'_> {
@@ -94,19 +97,27 @@ impl Workload {
                 Style::ReadOnly(path) => path.to_owned(),
             });
         }
-        let write = |method, path: String, body| ClientRequest::new("write", method, path, &body);
-        let text = count.to_string();
-        let task = json!({ "queue": key, "type": "steady-client", "payload": count });
+        let write = |method, path: String, body| ClientRequest::new("write", method, path, body);
         match self.style {
             Style::KeyValueStore => {
-                write("POST", "/kv".into(), json!({ "key": key, "value": text }))
+                let (key, value) = (key.clone(), Some(count.to_string()));
+                write("POST", "/kv".into(), to_json(&PutPair { key, value, ..PutPair::default() }))
             }
-            Style::Store => write("PUT", format!("/key/{key}"), json!(count)),
-            Style::Dynamo => write("POST", format!("/counter/{key}"), json!({ "add": 1 })),
+            Style::Store => write("PUT", format!("/key/{key}"), count.to_string()),
+            Style::Dynamo => write(
+                "POST",
+                format!("/counter/{key}"),
+                to_json(&CounterChange { add: 1, context: None }),
+            ),
             // A queue must not grow, so each second write removes the task of the one before.
             Style::Queue => match self.tasks.last() {
-                Some(task) => write("DELETE", format!("/task/{task}"), Value::Null),
-                None => write("POST", "/task".into(), task),
+                Some(task) => write("DELETE", format!("/task/{task}"), String::new()),
+                None => {
+                    let (r#type, queue) = ("steady-client".into(), Some(key.clone()));
+                    let task =
+                        PutTask { r#type, queue, payload: count.into(), ..PutTask::default() };
+                    write("POST", "/task".into(), to_json(&task))
+                }
             },
             Style::ReadOnly(path) => ClientRequest::read(path),
         }
@@ -118,7 +129,7 @@ impl Workload {
             return;
         }
         match request.method {
-            "POST" => self.tasks.extend(body["id"].as_str().map(str::to_owned)),
+            "POST" => self.tasks.push(api::read::<Enqueued>(body).task_id),
             "DELETE" => drop(self.tasks.pop()),
             _ => {}
         }
@@ -126,7 +137,7 @@ impl Workload {
 
     /// The next request that removes what this client has written; `None` if nothing is left.
     pub(super) fn next_removal(&self) -> Option<ClientRequest> {
-        let remove = |path| Some(ClientRequest::new("remove", "DELETE", path, &Value::Null));
+        let remove = |path| Some(ClientRequest::new("remove", "DELETE", path, String::new()));
         let key = &self.key;
         match self.style {
             _ if self.is_removed => None,
@@ -144,7 +155,7 @@ impl Workload {
 
     /// Records what a removal has found or done.
     pub(super) fn record_removal(&mut self, request: &ClientRequest, body: &Value) {
-        let found = body["id"].as_str().filter(|_| request.method == "GET").map(str::to_owned);
+        let found = Some(api::read::<StoredTask>(body).id).filter(|id| !id.is_empty());
         let is_queue = self.style == Style::Queue;
         self.is_removed = found.is_none() && (!is_queue || request.method == "GET");
         self.tasks = found.into_iter().collect();
@@ -162,7 +173,7 @@ mod tests {
         let mut workload = Workload::new(system, "node1");
         let requests = (0..count).map(|_| {
             let request = workload.next();
-            workload.record(&request, &json!({ "id": "7" }));
+            workload.record(&request, &json!({ "taskId": "7" }));
             format!("{} {}", request.method, request.path)
         });
         let mut paths: Vec<String> = requests.collect();

@@ -3,15 +3,13 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use serde_json::Value;
-
-use super::{
-    LEADERLESS_ROLE, STARTING_ROLE,
-    cluster::{member_text, unresponsive_members},
-    finding::{Finding, Severity},
-    node_report::NodeReport,
+use api::dynamo::{RingMember, StoreStatus};
+use front::{
+    Exclusion,
+    doctor::{Finding, NodeReport, Severity, other_clusters, refused_nodes, unresponsive_members},
 };
-use crate::Exclusion;
+
+use super::status::STARTING_ROLE;
 
 /// The names of some nodes.
 type Names = BTreeSet<String>;
@@ -19,20 +17,16 @@ type Names = BTreeSet<String>;
 /// The sender and the receiver of messages, by their names.
 type Link = (String, String);
 
-/// True if the report is from a node of a system without a leader.
-pub(super) fn is_leaderless(report: &NodeReport) -> bool {
-    report.status["role"] == LEADERLESS_ROLE || is_starting(report) || exclusion(report).is_some()
-}
-
 /// Why the node itself says that it is excluded.
-pub(super) fn exclusion(report: &NodeReport) -> Option<Exclusion> {
-    Exclusion::of_role(report.status["role"].as_str()?)
+fn exclusion(report: &StoreStatus) -> Option<Exclusion> {
+    Exclusion::of_role(&report.role)
 }
 
 /// Checks all reports together.
-pub(super) fn check(reports: &[NodeReport], reference: &NodeReport) -> Vec<Finding> {
-    let is_of_cluster = |it: &&NodeReport| it.status["cluster"] == reference.status["cluster"];
-    let own: Vec<&NodeReport> = reports.iter().filter(is_of_cluster).collect();
+#[must_use]
+pub fn check_cluster(reports: &[NodeReport], reference: &NodeReport) -> Vec<Finding> {
+    let all: Vec<StoreStatus> = reports.iter().map(|report| api::read(&report.json)).collect();
+    let own = Vec::from_iter(all.iter().filter(|it| it.cluster == reference.status.cluster));
     let included = own.iter().copied().filter(|report| exclusion(report).is_none());
     let (starting, serving): (Vec<_>, Vec<_>) = included.partition(|report| is_starting(report));
     let mut findings = Vec::from_iter(missing_nodes(reports, reference));
@@ -41,16 +35,22 @@ pub(super) fn check(reports: &[NodeReport], reference: &NodeReport) -> Vec<Findi
     let cut = cut_links(&serving);
     findings.extend(partitions(&serving, &cut));
     findings.extend(cut.iter().filter_map(|link| cut_link(link, &cut)));
+    // An old copy has a finding of its own.
+    let members = all.iter().filter(|it| exclusion(it).is_none()).flat_map(|it| &it.members);
+    let reasons = members.filter(|it| !it.old_copy).filter_map(|it| it.refusal.as_deref());
+    findings.extend(refused_nodes(&reasons.collect(), reference));
+    findings.extend(other_clusters(reports, reference));
     findings
 }
 
-fn is_starting(report: &NodeReport) -> bool {
-    report.status["role"] == STARTING_ROLE
+fn is_starting(report: &StoreStatus) -> bool {
+    report.role == STARTING_ROLE
 }
 
 /// No majority is needed. Two nodes are enough for the default quorums.
 fn missing_nodes(reports: &[NodeReport], reference: &NodeReport) -> Option<Finding> {
-    let down: Names = unresponsive_members(reports, reference).into_iter().map(name_of).collect();
+    let down: Names =
+        unresponsive_members(reports, reference).into_iter().map(|it| it.name.clone()).collect();
     if down.is_empty() {
         return None;
     }
@@ -70,14 +70,13 @@ fn missing_nodes(reports: &[NodeReport], reference: &NodeReport) -> Option<Findi
 }
 
 /// Nodes that say that they are excluded, and those whose old copies others have noticed.
-fn excluded_nodes(reports: &[&NodeReport], is_unavailable: bool) -> Vec<Finding> {
-    let members = reports.iter().flat_map(|report| report.members());
-    let responds =
-        |member: &Value| reports.iter().any(|it| it.status["node"]["id"] == member["id"]);
-    let noticed = members.filter(|member| member["oldCopy"] == true && !responds(member));
+fn excluded_nodes(reports: &[&StoreStatus], is_unavailable: bool) -> Vec<Finding> {
+    let members = reports.iter().flat_map(|report| &report.members);
+    let responds = |member: &RingMember| reports.iter().any(|it| it.node.id == member.id);
+    let noticed = members.filter(|member| member.old_copy && !responds(member));
     let mut excluded: BTreeMap<String, Exclusion> =
-        noticed.map(|member| (name_of(member), Exclusion::OldCopy)).collect();
-    excluded.extend(reports.iter().filter_map(|it| Some((it.name().to_owned(), exclusion(it)?))));
+        noticed.map(|member| (member.name.clone(), Exclusion::OldCopy)).collect();
+    excluded.extend(reports.iter().filter_map(|it| Some((it.node.name.clone(), exclusion(it)?))));
     let severity = if is_unavailable { Severity::Unavailable } else { Severity::Problem };
     let finding = |(name, exclusion): (String, Exclusion)| {
         Finding::problem(exclusion.role(), exclusion.problem(&name), exclusion.advice())
@@ -86,10 +85,10 @@ fn excluded_nodes(reports: &[&NodeReport], is_unavailable: bool) -> Vec<Finding>
     excluded.into_iter().map(finding).collect()
 }
 
-fn starting_node(report: &NodeReport, reference: &NodeReport) -> Finding {
-    let is_listed = reference.members().iter().any(|it| it["id"] == report.status["node"]["id"]);
+fn starting_node(report: &StoreStatus, reference: &NodeReport) -> Finding {
+    let is_listed = reference.members().iter().any(|it| it.id == report.node.id);
     if !is_listed {
-        let name = report.name();
+        let name = &report.node.name;
         return Finding::problem(
             "not-a-member",
             format!(
@@ -100,24 +99,24 @@ fn starting_node(report: &NodeReport, reference: &NodeReport) -> Finding {
     }
     Finding::problem(
         "starting",
-        format!("{} has started, but does not serve requests yet.", report.name()),
+        format!("{} has started, but does not serve requests yet.", report.node.name),
         "It reads its tables, and then waits for a message from another member. If this lasts, start another member, \
          or check the network between their ports for other nodes.",
     )
 }
 
 /// The links that lose messages between two nodes that both still get signs of life of each other.
-fn cut_links(serving: &[&NodeReport]) -> BTreeSet<Link> {
-    let contact = |from: &NodeReport, to: &NodeReport| {
-        let member = from.members().iter().find(|member| member["id"] == to.status["node"]["id"]);
-        member.map(|member| member_text(member, "contact")).unwrap_or_default()
+fn cut_links(serving: &[&StoreStatus]) -> BTreeSet<Link> {
+    let contact = |from: &StoreStatus, to: &StoreStatus| {
+        let member = from.members.iter().find(|member| member.id == to.node.id);
+        member.map(|member| member.contact.clone()).unwrap_or_default()
     };
     let pairs = serving.iter().flat_map(|from| serving.iter().map(move |to| (*from, *to)));
     let cut = pairs.filter(|(from, to)| {
         let (there, back) = (contact(from, to), contact(to, from));
         there != "silent" && back != "silent" && (there == "incoming" || back == "relayed")
     });
-    cut.map(|(from, to)| (from.name().to_owned(), to.name().to_owned())).collect()
+    cut.map(|(from, to)| (from.node.name.clone(), to.node.name.clone())).collect()
 }
 
 /// A link that is cut in both directions is reported once.
@@ -136,20 +135,19 @@ fn cut_link((from, to): &Link, cut: &BTreeSet<Link>) -> Option<Finding> {
 }
 
 /// Nodes that respond here but suspect each other. Those that suspect the same nodes are one side of a partition.
-fn partitions(serving: &[&NodeReport], cut: &BTreeSet<Link>) -> Vec<Finding> {
-    let is_serving =
-        |member: &&Value| serving.iter().any(|it| it.status["node"]["id"] == member["id"]);
+fn partitions(serving: &[&StoreStatus], cut: &BTreeSet<Link>) -> Vec<Finding> {
+    let is_serving = |member: &&RingMember| serving.iter().any(|it| it.node.id == member.id);
     let mut sides: BTreeMap<Names, Names> = BTreeMap::new();
     for report in serving {
-        let suspected = report.members().iter().filter(|member| member["suspected"] == true);
+        let suspected = report.members.iter().filter(|member| member.suspected);
         let is_explained = |name: &String| {
-            let own = report.name().to_owned();
+            let own = report.node.name.clone();
             cut.contains(&(own.clone(), name.clone())) || cut.contains(&(name.clone(), own))
         };
-        let suspected = suspected.filter(is_serving).map(name_of);
+        let suspected = suspected.filter(is_serving).map(|it| it.name.clone());
         let suspected: Names = suspected.filter(|name| !is_explained(name)).collect();
         if !suspected.is_empty() {
-            sides.entry(suspected).or_default().insert(report.name().to_owned());
+            sides.entry(suspected).or_default().insert(report.node.name.clone());
         }
     }
     // Usually both sides report the same partition.
@@ -170,10 +168,6 @@ fn partition(one: &Names, other: &Names) -> Finding {
     )
 }
 
-fn name_of(member: &Value) -> String {
-    member_text(member, "name")
-}
-
 fn list(names: &Names) -> String {
     Vec::from_iter(names.iter().map(String::as_str)).join(", ")
 }
@@ -182,7 +176,9 @@ fn list(names: &Names) -> String {
 mod tests {
     use serde_json::json;
 
-    use crate::doctor::{LEADERLESS_ROLE, NodeReport, STARTING_ROLE, cluster::check};
+    use front::doctor::{LEADERLESS_ROLE, NodeReport, check};
+
+    use super::{STARTING_ROLE, check_cluster};
 
     /// The report of one of five nodes, which suspects these.
     fn node(id: u8, suspected: &[u8]) -> NodeReport {
@@ -192,11 +188,12 @@ mod tests {
         };
         let members = Vec::from_iter((1..=5).map(member));
         let status = json!({ "node": member(id), "cluster": "c", "role": LEADERLESS_ROLE, "members": members });
-        NodeReport { status, ..NodeReport::default() }
+        NodeReport::of(status)
     }
 
     fn problems(reports: &[NodeReport]) -> Vec<String> {
-        check(reports).into_iter().map(|finding| finding.problem).collect()
+        let reports = Vec::from_iter(reports.iter().map(|it| NodeReport::of(it.json.clone())));
+        check(&reports, check_cluster).into_iter().map(|finding| finding.problem).collect()
     }
 
     #[test]
@@ -237,7 +234,7 @@ mod tests {
         for (at, member, contact) in
             [(0, 1, "relayed"), (1, 0, "relayed"), (2, 3, "relayed"), (3, 2, "incoming")]
         {
-            reports[at].status["members"][member]["contact"] = contact.into();
+            reports[at].json["members"][member]["contact"] = contact.into();
         }
         let expected = [
             "The link between n1 and n2 is cut.",
@@ -250,11 +247,11 @@ mod tests {
     fn a_removed_node_that_still_runs_is_named_and_the_network_is_not_blamed() {
         let mut reports = [1, 2, 3, 4, 5].map(|id| node(id, &[]));
         for report in &mut reports {
-            report.status["members"].as_array_mut().unwrap().pop();
+            report.json["members"].as_array_mut().unwrap().pop();
         }
-        reports[4].status["role"] = "removed".into();
+        reports[4].json["role"] = "removed".into();
         assert_eq!(problems(&reports), ["n5 was removed from the cluster, but still runs."]);
-        reports[4].status["role"] = STARTING_ROLE.into();
+        reports[4].json["role"] = STARTING_ROLE.into();
         let expected = "n5 is not a member of the cluster: it was removed, or has not joined yet.";
         assert_eq!(problems(&reports), [expected]);
     }
@@ -262,9 +259,9 @@ mod tests {
     #[test]
     fn an_old_copy_is_named_once_even_if_only_the_others_report_it() {
         let mut reports = [1, 2, 3, 4, 5].map(|id| node(id, if id == 5 { &[] } else { &[5] }));
-        reports[0].status["members"][4]["oldCopy"] = true.into();
-        reports[4].status["role"] = "old-copy".into();
-        let expected = crate::Exclusion::OldCopy.problem("n5");
+        reports[0].json["members"][4]["oldCopy"] = true.into();
+        reports[4].json["role"] = "old-copy".into();
+        let expected = front::Exclusion::OldCopy.problem("n5");
         assert_eq!(problems(&reports), [expected.as_str()]);
         assert!(problems(&reports[..4]).contains(&expected));
     }
@@ -272,7 +269,7 @@ mod tests {
     #[test]
     fn a_starting_node_is_not_taken_for_one_that_needs_a_leader() {
         let mut reports = [1, 2, 3, 4, 5].map(|id| node(id, if id == 5 { &[] } else { &[5] }));
-        reports[4].status["role"] = STARTING_ROLE.into();
+        reports[4].json["role"] = STARTING_ROLE.into();
         assert_eq!(problems(&reports), ["n5 has started, but does not serve requests yet."]);
     }
 }

@@ -1,0 +1,146 @@
+//! Requests and responses of the chat.
+
+use std::collections::BTreeMap;
+
+use serde_json::{Map, Value};
+
+use crate::{Integer, node::Consistency};
+
+requests! {
+    /// The query of `GET /rooms`.
+    struct RoomsQuery {
+        /// The most items to return.
+        limit?: Integer<0, 1000>,
+        /// The last room of the previous page.
+        #[schemars(length(min = 0, max = 64))]
+        after?: String,
+        consistency?: Consistency,
+    }
+
+    /// The query of `GET /rooms/{room}/messages`.
+    struct MessagesQuery {
+        /// The most items to return.
+        limit?: Integer<0, 1000>,
+        /// Only messages after this number, the oldest first.
+        after?: u64,
+        /// Instead of `after`: only messages before this number, the newest ones.
+        before?: u64,
+        consistency?: Consistency,
+    }
+
+    /// The query of `GET /rooms/{room}/members`.
+    struct RoomMembersQuery {
+        /// The most items to return.
+        limit?: Integer<0, 1000>,
+        consistency?: Consistency,
+    }
+}
+
+components! {
+    /// A message in a room.
+    #[schemars(rename = "Message")]
+    struct RoomMessage {
+        /// Unique for each message.
+        id: String,
+        room: String,
+        user: String,
+        content: String,
+        /// The message's number in the room.
+        sequence: u64,
+        /// In milliseconds since 1970.
+        timestamp: u64,
+        /// The kind, if it is not an ordinary message.
+        #[schemars(extend("enum" = ["notice", "action", "topic", "kick", "edit", "delete"]))]
+        kind?: String,
+        /// The user who was kicked.
+        subject?: String,
+        /// The number of the message to which it replies.
+        reply_to?: u64,
+        /// The number of the message that it edits or deletes. The content is that message's new text.
+        edits?: u64,
+        /// When the message was last edited, in milliseconds since 1970.
+        edited?: u64,
+        /// True if the message was deleted.
+        deleted?: bool,
+        /// Custom fields.
+        #[schemars(with = "BTreeMap<String, String>")]
+        fields?: Map<String, Value>,
+    }
+}
+
+responses! {
+    /// The response to `GET /rooms`.
+    struct Rooms {
+        rooms: Vec<RoomSummary>,
+        /// Whether there are more.
+        more: bool,
+    }
+
+    /// A room in a list.
+    struct RoomSummary {
+        room: String,
+        topic: String,
+        /// How many users are in it.
+        people: u64,
+    }
+
+    /// The response to `GET /rooms/{room}/messages`.
+    struct Messages {
+        room: String,
+        /// The room's epoch, to which the numbers belong.
+        epoch: String,
+        /// The number of the oldest message that is still stored.
+        first: u64,
+        /// The number of the newest message.
+        last: u64,
+        messages: Vec<RoomMessage>,
+    }
+
+    /// The response to `GET /rooms/{room}/members`.
+    struct RoomMembers {
+        room: String,
+        members: Vec<RoomMember>,
+        /// How many there are.
+        total: u64,
+    }
+
+    /// A user in a presence list.
+    struct RoomMember {
+        user: String,
+        #[schemars(extend("enum" = ["online", "away", "offline"]))]
+        status: String,
+        /// Since when, in milliseconds since 1970.
+        last_seen: u64,
+    }
+}
+
+/// A frame that a node sends over a WebSocket.
+#[derive(Debug, Default, serde::Serialize, serde::Deserialize)]
+pub struct Frame<Data> {
+    /// What the data is.
+    pub r#type: String,
+    /// A heartbeat has none.
+    #[serde(default)]
+    pub data: Data,
+}
+
+// The data of frames. `docs/reference/websocket.md` describes their fields.
+responses! {
+    /// `joined` and `settings`.
+    struct RoomState {
+        room: String, epoch: String, sequence: u64, first: u64, topic: String, owner: Option<String>, private: bool,
+        keep_lines: u64, keep_ms: u64, role: String, seen: u64, recovered?: bool, r#ref?: Value,
+    }
+
+    /// `presence`.
+    struct RoomPresence { room: String, users: Vec<RoomMember>, whole: bool }
+
+    /// `ack`.
+    struct Ack { room: String, serial: Option<u64>, id: String, sequence: u64, timestamp: u64 }
+
+    /// `left`.
+    struct Left { room: String, reason?: String }
+
+    /// `error`. The last three fields repeat what the request had.
+    struct FrameError { code: String, message: String, status: u16, r#ref?: Value, serial?: Value, room?: Value }
+}

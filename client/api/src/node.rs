@@ -1,0 +1,502 @@
+//! Requests and responses of the routes that every node has.
+
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+use serde_json::{Map, Value};
+
+use crate::scalar::DIGITS;
+
+/// Size limit of `X-Client-Id` in bytes.
+pub const CLIENT_BYTES_MAX: usize = 64;
+
+requests! {
+    /// The headers with the idempotency key, which makes it safe to repeat a write.
+    struct SessionHeaders {
+        /// A unique id of the client. Required together with `X-Serial`.
+        #[serde(rename = "X-Client-Id")]
+        #[schemars(length(min = 1, max = CLIENT_BYTES_MAX))]
+        client_id?: String,
+        /// The client's number for this request. Use a new number for each request, and the same one to repeat it.
+        #[serde(rename = "X-Serial")]
+        serial?: u64,
+    }
+
+    /// The query of a read without other parameters.
+    struct ReadQuery { consistency?: Consistency }
+
+    /// The query of `GET /health`.
+    struct HealthQuery {
+        /// `true` checks only this node, `false` also a leader and a majority.
+        serializable?: Truth,
+        /// An alarm or check to ignore.
+        exclude?: String,
+    }
+
+    /// The query of `GET /livez` and `/readyz`.
+    struct ChecksQuery {
+        /// An alarm or check to ignore.
+        exclude?: String,
+        /// Only these checks are done.
+        allowlist?: String,
+        /// Return one line for each check.
+        verbose?: String,
+    }
+
+    /// The query of `GET /metrics/history`.
+    struct SamplesQuery {
+        /// Only samples after this second, since 1970.
+        after?: u64,
+    }
+
+    /// The query of `GET /access`.
+    struct AccessQuery {
+        /// A key or a queue. Without it, any of them.
+        name?: String,
+    }
+
+    /// The body of `POST /members`.
+    struct NewMember {
+        /// Name for people.
+        #[schemars(length(min = 1, max = 1000))]
+        name: String,
+        /// Address for other nodes, host:port.
+        #[schemars(length(min = 1, max = 1000))]
+        peer_address: String,
+        /// Address for clients, host:port.
+        #[schemars(length(min = 1, max = 1000))]
+        client_address: String,
+        /// The id in its data folder, if it already has one.
+        id?: MemberId,
+    }
+
+    /// The body of `POST /members/{member}/promote`.
+    struct Promotion {
+        /// Name or id of the voter that it replaces.
+        replacing?: String | null,
+    }
+
+    /// The body of `POST /leader/transfer`.
+    struct Transfer {
+        /// Name or id of the voter that should become leader.
+        to?: String | null,
+    }
+
+    /// The fields of all requests that `lab/play/src/session.rs` lists for recordings.
+    struct ReplayRequest {
+        /// `recording`, which is the first one, `moment`, `next`, `told` or `code`.
+        ask: String,
+        /// `en` or `fr`.
+        language?: Value,
+        /// The number of a step.
+        step?: Value,
+        /// A moment in microseconds.
+        us?: Value,
+        /// The number of a node.
+        node?: Value,
+        /// 1 for the next step, -1 for the previous one.
+        by?: Value,
+        /// The least importance of a step, from 0 to 2.
+        weight?: Value,
+        /// The number of steps.
+        count?: Value,
+        /// The name of a function.
+        item?: Value,
+    }
+
+    /// The query of `PUT /backups/{name}`.
+    struct BackupQuery {
+        /// Ask no majority. The last writes may be missing.
+        stale?: bool,
+    }
+
+    /// The query of `GET /backups/{name}`.
+    struct BackupPartQuery {
+        /// Counts from 0: the next part, or the last one again.
+        part?: u32,
+    }
+}
+
+components! {
+    /// An error. Which optional fields it has depends on its code.
+    #[schemars(rename = "Error")]
+    struct ErrorBody {
+        /// What is wrong and what to do, for people.
+        error: String,
+        /// The kind of error, for programs.
+        code: String,
+        /// The maximum size in bytes.
+        limit_bytes?: usize,
+        /// Revision of the last write to the pair.
+        current_revision?: Option<u64> | null,
+        /// Number of entries that the learner still lacks.
+        behind?: u64,
+        /// The oldest revision that is not compacted.
+        first_known_revision?: u64,
+        /// The key that does not exist.
+        key?: String,
+        /// The context for the next change of that key.
+        context?: Option<String> | null,
+        /// How many of the `needed` nodes responded.
+        answered?: usize,
+        needed?: u8,
+        nodes?: Vec<crate::dynamo::RespondingNode>,
+        /// The role of a node that is not the leader.
+        current_role?: String,
+        /// The leader's address.
+        leader?: String,
+        /// How many of the `disks` have the write.
+        on_disks?: usize,
+        disks?: usize,
+        /// The animal that is no longer for sale.
+        animal?: u64,
+        /// The present price of the basket, in cents.
+        amount?: u64,
+        /// The code from a learner's program, which has no OpenAPI document.
+        #[schemars(skip)]
+        program_code?: Value,
+    }
+
+    /// A member of the cluster.
+    #[schemars(rename = "Member")]
+    struct ListedMember {
+        #[schemars(pattern(DIGITS))]
+        id: String,
+        name: String,
+        /// Whether it has a vote.
+        #[schemars(extend("enum" = ["voter", "leaving", "learner", "none"]))]
+        part: String,
+        peer_address: String,
+        client_address: String,
+    }
+
+    /// One array for each metric, with a value for each second; null if the node does not have it.
+    struct Metrics {
+        /// The second of each sample, since 1970.
+        at_s: Vec<u64>,
+        /// Requests per second, of all protocols. Commands that the store combines count as one.
+        requests: Vec<Option<u64>>,
+        /// Requests per second that were refused or have an unknown outcome.
+        failed: Vec<Option<u64>>,
+        /// Half of the requests took at most this long, in microseconds.
+        p50_us: Vec<Option<u64>>,
+        /// 99 % of the requests took at most this long, in microseconds.
+        p99_us: Vec<Option<u64>>,
+        /// Index of the last committed entry that the node knows.
+        commit: Vec<Option<u64>>,
+        /// Index of the last applied entry.
+        applied: Vec<Option<u64>>,
+        /// Mean duration of a flush of the log, in microseconds.
+        flush_us: Vec<Option<u64>>,
+        /// Processor time, in thousandths of one processor.
+        cpu_permille: Vec<Option<u64>>,
+        /// Resident memory of the process.
+        memory_bytes: Vec<Option<u64>>,
+        /// Free space on the disk of the data folder.
+        free_bytes: Vec<Option<u64>>,
+        /// Open connections of clients.
+        connections: Vec<Option<u64>>,
+        /// Requests that wait for their response.
+        waiting: Vec<Option<u64>>,
+        /// The current term.
+        term: Vec<Option<u64>>,
+        /// 1 if the node is the leader.
+        leads: Vec<Option<u64>>,
+        /// Consumers that wait for a task at the node, if it runs a work queue.
+        waiting_consumers: Vec<Option<u64>>,
+        /// Commands of Redis clients per second, once the node has received one.
+        redis_commands: Vec<Option<u64>>,
+    }
+}
+
+responses! {
+    /// A response without fields.
+    struct Empty {}
+
+    /// The response to `GET /`.
+    struct RouteIndex {
+        /// Version of the program.
+        archipel: String,
+        /// The system that the node runs, such as `kv`.
+        system: String,
+        /// One line for each route.
+        routes: Vec<String>,
+        /// Path of a page with a simulated cluster, if the program contains it.
+        play?: String,
+    }
+
+    /// The response to `GET /health`.
+    struct Health {
+        /// False if there is no leader, or a check has failed.
+        healthy: bool,
+        /// The same as a string, as in etcd.
+        #[schemars(extend("enum" = ["true", "false"]))]
+        health: String,
+        /// What is wrong; empty if nothing is.
+        reason?: String,
+        uptime_seconds: u64,
+    }
+
+    /// The response to `GET /ready`.
+    struct Ready {
+        ready: bool,
+        /// Name of the leader.
+        leader: Option<String>,
+    }
+
+    /// The response to `POST /token`.
+    struct IssuedToken {
+        /// For the header `Authorization: Bearer`.
+        token: String,
+        user: String,
+        /// When it expires, in milliseconds since 1970.
+        ends_ms: u64,
+    }
+
+    /// The response to `GET /access`.
+    struct Permissions {
+        /// Null if the cluster has no users.
+        user: Option<String>,
+        /// Whether you may do everything, such as changing the members.
+        root: bool,
+        /// Whether you may read what `name` says.
+        read: bool,
+        /// Whether you may write it.
+        write: bool,
+    }
+
+    /// The response to `POST /leader/transfer`.
+    struct NewLeader {
+        /// Name of the new leader.
+        leader: String,
+        term: u64,
+    }
+
+    /// The response to `GET /members`.
+    struct Members {
+        system: String,
+        /// Id of the cluster.
+        cluster: String,
+        /// True during a change of voters (joint consensus).
+        joint: bool,
+        /// Name of the leader.
+        leader: Option<String>,
+        members: Vec<ListedMember>,
+    }
+
+    /// The response to `GET /status`.
+    struct NodeStatus {
+        /// The process that responds.
+        node: Process,
+        /// The newest format that it can read, and the one that the cluster writes.
+        format: Formats,
+        system: String,
+        /// Id of the cluster.
+        cluster: String,
+        #[schemars(extend("enum" = ["follower", "pre-candidate", "candidate", "leader"]))]
+        role: String,
+        term: u64,
+        leader: Option<KnownLeader>,
+        /// Index of the last entry that is known to be committed.
+        commit: u64,
+        /// Index of the last applied entry.
+        applied: u64,
+        /// Indexes at which the log begins, ends, and is durable.
+        log: LogRange,
+        /// Number of requests without a response yet.
+        waiting: u64,
+        /// True if it may have lost acknowledged entries and therefore does not vote.
+        uncertain: bool,
+        disk_full: bool,
+        /// True during a change of voters (joint consensus).
+        joint: bool,
+        members: Vec<KnownMember>,
+        /// Its disk, clock and certificate.
+        machine: Machine,
+    }
+
+    /// The process of a node.
+    struct Process {
+        #[schemars(pattern(DIGITS))]
+        id: String,
+        name: String,
+        /// Number of starts.
+        incarnation: u64,
+        process_id: u64,
+        uptime_seconds: u64,
+        version: String,
+    }
+
+    /// The formats of a node.
+    struct Formats { reads: u64, writes: u64 }
+
+    /// The leader, if the node knows one.
+    struct KnownLeader {
+        #[schemars(pattern(DIGITS))]
+        id: String,
+        name: String,
+        client_address: Option<String>,
+    }
+
+    /// The indexes of a log.
+    struct LogRange { base: u64, last: u64, durable: u64 }
+
+    /// A member in the status. Only a leader knows its progress.
+    struct KnownMember {
+        #[schemars(pattern(DIGITS))]
+        id: String,
+        name: String,
+        /// Whether it has a vote.
+        #[schemars(extend("enum" = ["voter", "leaving", "learner", "none"]))]
+        part: String,
+        peer_address: String,
+        client_address: String,
+        /// Index of the last entry on its disk, as far as the leader knows.
+        matched?: u64,
+        /// How the leader sends entries to it.
+        replication?: String,
+        /// True if the leader has received a message from it recently.
+        active?: bool,
+        /// The connection over which this node sends to it.
+        #[schemars(extend("enum" = ["connected", "connecting", "down", "refused"]))]
+        link?: String,
+        /// Why one of the two nodes refuses the other's connections.
+        refusal?: String,
+        /// Milliseconds since the last message from it.
+        silent_ms?: u64,
+    }
+
+    /// The environment of a node.
+    struct Machine {
+        /// Wall clock time in milliseconds since 1970.
+        wall_ms: u64,
+        /// Free disk space in bytes.
+        room_bytes: Option<u64>,
+        /// True if there is too little space to flush the tables.
+        tables_lack_room: bool,
+        certificate_ends_ms: Option<u64>,
+        /// Number of flushes of the log.
+        flushes: u64,
+        /// 99th percentile of their duration.
+        flush_microseconds_p99: u64,
+    }
+
+    /// The response to `GET /metrics/history`.
+    struct OwnMetrics { metrics: Metrics }
+
+    /// The response to `GET /cluster/metrics`.
+    struct ClusterMetrics { nodes: Vec<NodeMetrics> }
+
+    /// The metrics of a member.
+    struct NodeMetrics {
+        #[schemars(pattern(DIGITS))]
+        id: String,
+        name: String,
+        metrics: Metrics,
+    }
+
+    /// The response to `GET /cluster/report`.
+    struct ClusterReport {
+        /// Name of the node that has collected the report.
+        node: String,
+        system: String,
+        /// All members.
+        nodes: Vec<ReportedNode>,
+        /// What `archipel doctor` says.
+        findings: Vec<ReportedFinding>,
+    }
+
+    /// A member in the report.
+    struct ReportedNode {
+        name: String,
+        #[schemars(pattern(DIGITS))]
+        id: String,
+        /// Address for clients, host:port.
+        address: String,
+        /// Its status; null if it does not respond.
+        #[schemars(with = "Option<Map<String, Value>>")]
+        status: Value,
+        /// How long ago it last responded, if it does not; null if that is unknown.
+        silent_ms: Option<u64>,
+        /// Its metrics of the last seconds.
+        metrics: Metrics,
+    }
+
+    /// A finding of the doctor.
+    struct ReportedFinding {
+        /// A stable name for scripts.
+        code: String,
+        /// False for a hint.
+        is_wrong: bool,
+        /// What is wrong.
+        says: String,
+        /// What to do.
+        advice: String,
+    }
+
+    /// The response to `PUT /backups/{name}`.
+    struct BegunBackup {
+        /// Roughly the size of the file.
+        estimated_bytes: u64,
+    }
+}
+
+/// "linearizable" (default) sees all committed writes; "stale" reads this node's own copy without waiting.
+#[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "lowercase")]
+#[schemars(inline)]
+#[allow(
+    missing_docs,
+    reason = "comments would turn the schema's list of words into a list of schemas"
+)]
+pub enum Consistency {
+    Linearizable,
+    Stale,
+}
+
+/// A boolean as a word, as in etcd.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "lowercase")]
+#[schemars(inline)]
+#[allow(missing_docs, reason = "as above")]
+pub enum Truth {
+    True,
+    False,
+}
+
+/// The id of a new member.
+#[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
+#[serde(untagged, deny_unknown_fields)]
+#[schemars(inline, description = "")]
+pub enum MemberId {
+    /// In decimal digits.
+    Digits(#[schemars(pattern(DIGITS))] String),
+    /// As a number, which not all clients can represent exactly.
+    Number(u64),
+}
+
+impl Metrics {
+    /// The number of metrics.
+    pub const COLUMNS: usize = 16;
+
+    /// The arrays of all metrics, in the order of the fields.
+    pub const fn columns(&mut self) -> [&mut Vec<Option<u64>>; Self::COLUMNS] {
+        [
+            &mut self.requests,
+            &mut self.failed,
+            &mut self.p50_us,
+            &mut self.p99_us,
+            &mut self.commit,
+            &mut self.applied,
+            &mut self.flush_us,
+            &mut self.cpu_permille,
+            &mut self.memory_bytes,
+            &mut self.free_bytes,
+            &mut self.connections,
+            &mut self.waiting,
+            &mut self.term,
+            &mut self.leads,
+            &mut self.waiting_consumers,
+            &mut self.redis_commands,
+        ]
+    }
+}
