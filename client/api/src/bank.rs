@@ -38,7 +38,6 @@ requests! {
     /// The query of `GET /payments`.
     struct PaymentsQuery {
         /// The last number of the previous page.
-        #[schemars(length(min = 1, max = IDEMPOTENCY_KEY_BYTES_MAX))]
         after?: String,
         /// The most items to return.
         limit?: Integer<0, PAGE_MAX>,
@@ -48,7 +47,6 @@ requests! {
     /// The query of `GET /cards`.
     struct CardsQuery {
         /// The last card of the previous page.
-        #[schemars(pattern("^[0-9a-f]{32}$"))]
         after?: String,
         /// The most items to return.
         limit?: Integer<0, PAGE_MAX>,

@@ -12,7 +12,6 @@ requests! {
         /// The most items to return.
         limit?: Integer<0, 1000>,
         /// The last room of the previous page.
-        #[schemars(length(min = 0, max = 64))]
         after?: String,
         consistency?: Consistency,
     }

@@ -25,6 +25,9 @@ pub fn of<T: JsonSchema>(generator: &mut SchemaGenerator) -> Value {
 /// Closes objects, replaces the formats of Rust's numbers with limits, and writes null as a choice of `anyOf`, which
 /// more client generators support than a list of types.
 fn normalize(schema: &mut Schema) {
+    if schema.as_bool() == Some(false) {
+        return;
+    }
     transform_subschemas(&mut normalize, schema);
     let object = schema.ensure_object();
     if let Some(format) = object.remove("format") {

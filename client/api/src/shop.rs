@@ -67,7 +67,6 @@ requests! {
         /// The most items to return.
         limit?: Integer<0, PAGE_MAX>,
         /// Only the orders of this customer.
-        #[schemars(length(min = 1, max = TEXT_BYTES_MAX))]
         customer?: String,
         consistency?: Consistency,
     }

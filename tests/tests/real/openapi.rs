@@ -23,9 +23,12 @@ const COMMON_PATHS: &str = "^/($|openapi|status|health|livez|ready|metrics|clust
 fn check_against_document(system: &str) {
     let mut schemathesis = command(foreign("python-schemathesis/bin/schemathesis"));
     let name = format!("interface-{system}");
-    let cluster = Cluster::start_steady(&name, 1, &["--system", system]);
+    // The timings of the store without a leader are fixed.
+    let start = if system == "dynamo" { Cluster::start } else { Cluster::start_steady };
+    let cluster = start(&name, 1, &["--system", system]);
+    // The phase `coverage` tries the limits of every field, which takes most of the time.
     let (examples, phases) =
-        if is_long() { ("300", "coverage,fuzzing,stateful") } else { ("3", "coverage,fuzzing") };
+        if is_long() { ("300", "coverage,fuzzing,stateful") } else { ("2", "fuzzing") };
     schemathesis
         .args(["--config-file", SETTINGS, "run"])
         .arg(format!("http://{}/openapi.json", cluster.nodes[0].address()))
@@ -47,5 +50,9 @@ fn the_stores_answer_as_their_openapi_documents_say() {
 #[test]
 #[ignore = "needs schemathesis: `cargo xtask ci --only real` runs it"]
 fn the_other_systems_answer_as_their_openapi_documents_say() {
-    ["queue", "chat", "shop", "bank", "market"].into_iter().for_each(check_against_document);
+    ["queue", "chat", "market"].into_iter().for_each(check_against_document);
+    // The market has the routes of both.
+    if is_long() {
+        ["shop", "bank"].into_iter().for_each(check_against_document);
+    }
 }
