@@ -115,6 +115,9 @@ components! {
 }
 
 responses! {
+    /// The response to `GET /version`.
+    struct Versions { etcdserver: String, etcdcluster: String }
+
     /// The response to `DELETE /kv/{key}`.
     struct DeletedPair {
         key: String,

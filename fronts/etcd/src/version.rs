@@ -1,13 +1,13 @@
 //! `GET /version`: the version of etcd's API that is served. Clients choose their paths by it.
 
+use api::kv::Versions;
 use front::{
     BoxFuture, Front,
     api_request::ApiRequest,
     error::ApiError,
     response::ApiResponse,
-    route::{self, Field, Route, Schema},
+    route::{self, Route},
 };
-use serde_json::json;
 
 use super::{CLUSTER_VERSION, VERSION};
 
@@ -21,7 +21,7 @@ impl route::Action for Version {
         _: &'a Front,
         _: &'a ApiRequest,
     ) -> BoxFuture<'a, Result<ApiResponse, ApiError>> {
-        let versions = json!({ "etcdserver": VERSION, "etcdcluster": CLUSTER_VERSION });
+        let versions = Versions { etcdserver: VERSION.into(), etcdcluster: CLUSTER_VERSION.into() };
         Box::pin(async move { Ok(ApiResponse::ok(&versions)) })
     }
 }
@@ -32,9 +32,4 @@ pub const ROUTES: &[Route] = &[Route::get(
     &Version,
     "The version of etcd's API, which is served by gRPC on this port",
 )
-.responses(&[route::ResponseSpec::ok(VERSIONS)])];
-
-const VERSIONS: Schema = Schema::Object(&[
-    Field::new("etcdserver", Schema::Text, ""),
-    Field::new("etcdcluster", Schema::Text, ""),
-]);
+.returns::<Versions>()];

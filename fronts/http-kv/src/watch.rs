@@ -19,7 +19,6 @@ use front::{
     outcome, response::ApiResponse,
 };
 
-
 /// The changes of one response.
 struct Page {
     events: Vec<Event>,

@@ -144,9 +144,6 @@ fn response(spec: &ResponseSpec, schemas: &mut SchemaGenerator) -> Value {
         BodySpec::Bytes => {
             response["content"] = json!({ "application/octet-stream": {} });
         }
-        BodySpec::Constant(schema) => {
-            response["content"] = json!({ "application/json": { "schema": schema.as_json() } });
-        }
         BodySpec::Json(describe) => {
             let schema = describe(schemas);
             response["content"] = json!({ "application/json": { "schema": schema } });

@@ -10,7 +10,6 @@
 mod document;
 mod find;
 mod node;
-mod schema;
 
 use std::{fmt::Debug, sync::Arc, time::Duration};
 
@@ -21,7 +20,6 @@ use hyper::Method;
 pub use document::document;
 pub use find::unreachable_route;
 pub(crate) use find::{RouteMatch, all, find};
-pub use schema::{Field, Schema};
 
 use crate::{
     api_request::ApiRequest,
@@ -87,8 +85,6 @@ pub enum BodySpec {
     Text,
     /// Binary data.
     Bytes,
-    /// JSON that matches this schema.
-    Constant(Schema),
     /// JSON of a type.
     Json(Describe),
 }
