@@ -41,7 +41,7 @@ pub(super) async fn run(options: &RetryOptions) -> CommandResult {
             _ if options.cluster.json => print_json(&body),
             false => println!("Task {} will be retried.", api::read::<RetriedTask>(&body).task_id),
             true => {
-                println!("Tasks that will be retried: {}.", api::read::<Retried>(&body).retried)
+                println!("Tasks that will be retried: {}.", api::read::<Retried>(&body).retried);
             }
         }
     }

@@ -262,7 +262,7 @@ async fn add_samples(demo: &ShopDemo) {
     }
     for (species, name, price) in ANIMALS {
         let (species, name) = (Text(species.into()), Text(name.into()));
-        let body = NewAnimal { species, name, price: Integer(price.into()), picture: None };
+        let body = NewAnimal { species, name, price: Integer(price), picture: None };
         demo.shop.send(&ForwardedRequest::new("POST", "/animals", to_json(&body))).await;
     }
     let body = NewCard { card_number: "4242 4242 4242 4242".into(), balance: Integer(100_000) };

@@ -266,7 +266,7 @@ impl State {
             };
             match reply {
                 Ok(Reply::Push(push)) => {
-                    self.cache.handle_push(&convert_all(push).unwrap_or_default())
+                    self.cache.handle_push(&convert_all(push).unwrap_or_default());
                 }
                 Ok(_) => {}
                 Err(_) => self.connection = None,

@@ -22,14 +22,14 @@ pub(super) fn describe(value: &Value) -> Content {
             match <[Sibling; 1]>::try_from(Vec::from_iter(siblings)) {
                 Ok([only]) => {
                     (content.value, content.value_base64) =
-                        (Some(only.value.into()), only.value_base64)
+                        (Some(only.value.into()), only.value_base64);
                 }
                 Err(siblings) => content.siblings = Some(siblings),
             }
         }
         Value::Counter(_) => content.value = Some(value.sum().into()),
         Value::Set(elements) => {
-            content.elements = Some(elements.keys().map(|it| text(it)).collect())
+            content.elements = Some(elements.keys().map(|it| text(it)).collect());
         }
         Value::Map(fields) => {
             let names = content.fields.insert(Default::default());

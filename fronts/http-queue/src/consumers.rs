@@ -52,7 +52,7 @@ fn local_consumers(front: &Front) -> Vec<ListedConsumer> {
                 user: consumer.user,
                 queues: texts(&consumer.filter.queues),
                 types: texts(&consumer.filter.kinds),
-                waiting: activity.waiting as u64,
+                waiting: activity.waiting,
                 delivered: activity.delivered,
                 idle_ms,
             }

@@ -25,7 +25,7 @@ pub(super) fn check_forward(front: &Front, request: &ApiRequest) -> Result<(), A
     let message = format!("This node is not the leader. Send the request to {address}.");
     let error = ApiError::new(StatusCode::SERVICE_UNAVAILABLE, "not_leader", message);
     Err(error.with(|body| {
-        (body.current_role, body.leader) = (Some(status.role.name().into()), Some(address))
+        (body.current_role, body.leader) = (Some(status.role.name().into()), Some(address));
     }))
 }
 

@@ -55,7 +55,7 @@ pub(crate) fn status(front: &Front) -> ApiResponse {
         commit: status.commit.0,
         applied: status.applied.0,
         log: LogRange { base: status.base.0, last: status.last.0, durable: status.durable.0 },
-        waiting: status.waiting as u64,
+        waiting: status.waiting,
         uncertain: status.uncertain,
         disk_full: status.disk_full,
         joint: membership.is_joint(),
