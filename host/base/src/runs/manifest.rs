@@ -64,7 +64,7 @@ pub(crate) struct RunFilter {
 }
 
 impl Manifest {
-    /// Adds an empty run before the one at `position`. The filters of all runs share about `filter_bytes`.
+    /// Adds an empty run before the one at `position`. Its filter gets at most its share of `filter_bytes`.
     pub(super) fn insert_run(
         &mut self,
         position: usize,
@@ -73,7 +73,8 @@ impl Manifest {
         filter_bytes: usize,
     ) -> &Run {
         let number = 1 + self.runs.iter().map(|run| run.number).max().unwrap_or(0);
-        let all_keys = keys_max + self.keys_max();
+        // The keys of a merge are already counted in its inputs.
+        let all_keys = self.keys_max() + if level == 0 { keys_max } else { 0 };
         let filter = RunFilter::new(keys_max, all_keys, filter_bytes);
         filter.set_complete();
         self.runs.insert(position, Run { number, level, keys_max, target: None, filter });

@@ -9,7 +9,7 @@
 //!            pairs                            the main tree, which also has all other tables
 //! ```
 //! - A deletion removes its key from every run. There are no tombstones, so a scan never passes deleted keys.
-//! - Each flush continues all merges by a step in proportion to its own size, in its own transaction. A step moves the
+//! - Each flush continues all merges in its own transaction, by a step that writes twice its size. A step moves the
 //!   smallest keys out of the inputs. So a merge needs little extra space, and nothing to recover after a crash.
 //!
 //! `manifest.rs` decides what is merged, `writer.rs` does it, and `merged.rs` reads several runs as one.

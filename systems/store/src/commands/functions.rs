@@ -52,8 +52,11 @@ pub(super) fn fcall(context: &mut CommandContext<'_, '_>) -> CommandResult {
         let index = index.or_else(|| {
             library.functions.iter().position(|it| it.name.eq_ignore_ascii_case(&name))
         });
-        let callback =
-            library.callbacks[index.expect("it was registered when the library was loaded")];
+        // A library can register other functions after an upgrade, because it can read the version.
+        let Some(callback) = index.map(|index| library.callbacks[index]) else {
+            let text = "ERR The library no longer registers this function; load it again";
+            return Err(lua::Error::Raised(values::error(lua, text)?));
+        };
         let arguments =
             script::prepare_function(lua, (*redis, host.redis_version()), keys, arguments)?;
         lua.call_function(host, callback, &arguments)

@@ -13,7 +13,7 @@ use super::{
 };
 
 /// An interpreter that uses more memory is not cached.
-const CACHED_BYTES_MAX: u64 = 256 << 10;
+const CACHED_BYTES_MAX: u64 = 512 << 10;
 
 /// What a program is.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -77,7 +77,7 @@ impl Environment {
 impl Prepared {
     /// A copy for the cache; `None` if it is too large, or if its steps ran out and so were not all counted.
     pub(crate) fn copy(lua: &Lua, environment: &Arc<Environment>) -> Option<Self> {
-        (lua.used_bytes() <= CACHED_BYTES_MAX && lua.steps_left() > 0)
+        (lua.size_bytes() <= CACHED_BYTES_MAX && lua.steps_left() > 0)
             .then(|| Self { lua: lua.clone(), environment: Arc::clone(environment) })
     }
 }

@@ -158,3 +158,15 @@ fn scripts_follow_the_rules_of_redis_once_all_members_do() {
     let without_flag = "#!lua\nreturn redis.call('get', 'a')";
     assert!(text(new, &["eval_ro", without_flag, "0"]).starts_with("-ERR Can not execute"));
 }
+
+#[test]
+fn a_function_that_an_upgrade_has_removed_from_its_library_is_an_error() {
+    let replica = &mut Replica::new(FormatVersion(10));
+    let library = "#!lua name=versions\n\
+        redis.register_function(redis.REDIS_VERSION_NUM < 0x070400 and 'old' or 'new', function() return 1 end)";
+    text(replica, &["function", "load", library]);
+    assert_eq!(text(replica, &["fcall", "old", "0"]), ":1\r\n");
+    replica.upgrade(FormatVersion::LATEST);
+    let reply = text(replica, &["fcall", "old", "0"]);
+    assert!(reply.starts_with("-ERR The library no longer registers"), "{reply}");
+}

@@ -100,6 +100,15 @@ impl Heap {
         }
     }
 
+    /// The memory of all slots, free or not.
+    pub(crate) fn slot_bytes(&self) -> usize {
+        size_of_val(&*self.strings)
+            + size_of_val(&*self.tables)
+            + size_of_val(&*self.closures)
+            + size_of_val(&*self.upvalues)
+            + size_of_val(&*self.coroutines)
+    }
+
     /// A compiled chunk.
     pub(crate) fn chunk(&self, number: u32) -> &Arc<Chunk> {
         match number.checked_sub(1) {

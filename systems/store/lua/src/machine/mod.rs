@@ -188,10 +188,10 @@ impl Lua {
         self.heap.steps_left = steps;
     }
 
-    /// The bytes that count towards [`Limits::memory_bytes`].
+    /// About how much memory a clone takes. Unlike [`Limits::memory_bytes`], this includes the slots of freed values.
     #[must_use]
-    pub const fn used_bytes(&self) -> u64 {
-        self.heap.used_bytes
+    pub fn size_bytes(&self) -> u64 {
+        self.heap.used_bytes + (self.heap.slot_bytes() + size_of_val(&*self.stack)) as u64
     }
 
     /// Seeds `math.random`. Without a seed, each run draws the same numbers as a Redis server that has just started.
