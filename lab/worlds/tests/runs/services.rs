@@ -26,7 +26,13 @@ fn watches_have_no_gaps() {
     check(
         "kv",
         6,
-        &["compacted_watches", "created_watches", "progress_notifications", "watched_changes"],
+        &[
+            "compacted_watches",
+            "created_watches",
+            "long_polls",
+            "progress_notifications",
+            "watched_changes",
+        ],
     );
 }
 
