@@ -2,7 +2,7 @@
 
 const POLYNOMIAL: u32 = 0x82f6_3b78;
 
-const TABLES: [[u32; 256]; 8] = tables();
+static TABLES: [[u32; 256]; 8] = tables();
 
 const fn tables() -> [[u32; 256]; 8] {
     let mut tables = [[0u32; 256]; 8];
@@ -68,15 +68,20 @@ pub fn crc32c_of(pieces: &[&[u8]]) -> u32 {
     sum.end()
 }
 
+/// The remainder of four bytes that are followed by so many zeros.
+#[inline]
+fn look_up(bytes: [u8; 4], zeros: usize) -> u32 {
+    let of = |position: usize| TABLES[zeros + 3 - position][usize::from(bytes[position])];
+    of(0) ^ of(1) ^ of(2) ^ of(3)
+}
+
 fn extend(mut remainder: u32, data: &[u8]) -> u32 {
     let (chunks, rest) = data.as_chunks::<8>();
     for chunk in chunks {
-        let mixed_word = u64::from_le_bytes(*chunk) ^ u64::from(remainder);
-        let mixed_bytes = mixed_word.to_le_bytes();
-        remainder = 0;
-        for (position, byte) in mixed_bytes.iter().enumerate() {
-            remainder ^= TABLES[7 - position][usize::from(*byte)];
-        }
+        // Only four of the bytes wait for the previous remainder.
+        let [first, second, third, fourth, later @ ..] = *chunk;
+        let mixed = (u32::from_le_bytes([first, second, third, fourth]) ^ remainder).to_le_bytes();
+        remainder = look_up(later, 0) ^ look_up(mixed, 4);
     }
     for byte in rest {
         let low = remainder.to_le_bytes()[0] ^ byte;

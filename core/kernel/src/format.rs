@@ -50,7 +50,8 @@ impl FormatVersion {
     /// 10. The store without a leader has pings, checkpoints, objects in parts, and exact and timed deletions.
     /// 11. The store has the commands of Redis 7.4 and some of Redis 8, among them hash fields that expire.
     /// 12. The store keeps new keys in sorted runs on disk.
-    pub const LATEST: Self = Self(12);
+    /// 13. No new bytes, but the store changes a member of a collection with less counted work, and a score in place.
+    pub const LATEST: Self = Self(13);
 
     /// The format that the group writes, according to its tables.
     ///

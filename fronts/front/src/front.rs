@@ -128,8 +128,8 @@ pub struct Traffic {
     pub refused_connections: AtomicU64,
     /// Responses by class of status: 2xx and 3xx, 4xx, 5xx.
     pub responses: [AtomicU64; 3],
-    /// Commands of Redis clients. The node gets many of them as one request.
-    pub redis_commands: AtomicU64,
+    /// Commands of another protocol, of which the node gets many as one request.
+    pub batched_commands: AtomicU64,
     /// Calls by method, for protocols that have methods.
     pub calls: MethodMetrics,
     /// Bytes on the connections of that protocol.

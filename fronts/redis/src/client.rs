@@ -465,7 +465,7 @@ impl Client {
         if let Some(invalidations) = self.invalidations() {
             invalidations.set_idle(false);
         }
-        self.server.count_request(args);
+        self.server.count_requests([args].into_iter());
         if let Some(spec) = spec {
             self.control.record_command(index_of(spec));
         }

@@ -143,12 +143,13 @@ impl Server {
         }))
     }
 
-    /// Counts a request and its bytes.
-    fn count_request(&self, args: &[Bytes]) {
+    /// Counts requests and their bytes.
+    fn count_requests<'a>(&self, requests: impl ExactSizeIterator<Item = &'a [Bytes]>) {
+        let count = requests.len() as u64;
         // Each argument has a length and two line ends around it.
-        let bytes: usize = args.iter().map(|arg| arg.len() + 6).sum();
-        self.stats.command_count.fetch_add(1, Ordering::Relaxed);
-        self.front.traffic.redis_commands.fetch_add(1, Ordering::Relaxed);
+        let bytes: usize = requests.flatten().map(|arg| arg.len() + 6).sum();
+        self.stats.command_count.fetch_add(count, Ordering::Relaxed);
+        self.front.traffic.batched_commands.fetch_add(count, Ordering::Relaxed);
         self.stats.input_bytes.fetch_add(bytes as u64, Ordering::Relaxed);
     }
 

@@ -98,11 +98,11 @@ impl Stats {
         let count = u64::try_from(commands.len().max(1)).unwrap_or(u64::MAX);
         let ns = u64::try_from(took.as_nanos()).unwrap_or(u64::MAX) / count;
         let bucket = (u64::BITS - (ns / 1000).leading_zeros()) as usize;
-        for command in commands {
-            let stats = &self.commands[usize::from(*command)];
-            stats.calls.fetch_add(1, Ordering::Relaxed);
-            stats.ns.fetch_add(ns, Ordering::Relaxed);
-            stats.histogram[bucket.min(BUCKETS - 1)].fetch_add(1, Ordering::Relaxed);
+        for equal in commands.chunk_by(u16::eq) {
+            let (stats, calls) = (&self.commands[usize::from(equal[0])], equal.len() as u64);
+            stats.calls.fetch_add(calls, Ordering::Relaxed);
+            stats.ns.fetch_add(ns * calls, Ordering::Relaxed);
+            stats.histogram[bucket.min(BUCKETS - 1)].fetch_add(calls, Ordering::Relaxed);
         }
         if let [command] = commands {
             if replies.starts_with(b"-") {

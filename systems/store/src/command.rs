@@ -137,7 +137,10 @@ impl Command {
     pub fn encode_batches(batches: &[Batch]) -> Bytes {
         // Without the capacity, the arguments would be copied each time that the buffer grows.
         const HEAD_BYTES: usize = 24;
-        let bytes: usize = batches.iter().map(|batch| HEAD_BYTES + batch.args_bytes()).sum();
+        let bytes_of = |batch: &Batch| {
+            HEAD_BYTES + size_of::<u32>() * batch.commands.len() + batch.args_bytes()
+        };
+        let bytes = batches.iter().map(bytes_of).sum();
         let mut writer = Writer::with_capacity(bytes);
         match batches {
             [single] => {

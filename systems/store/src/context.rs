@@ -181,6 +181,7 @@ impl<'r> CommandContext<'r, '_> {
     pub(crate) fn string_bytes(&mut self, key: &[u8]) -> Result<Option<Bytes>, CommandError> {
         match self.string(key)? {
             None => Ok(None),
+            Some((StringValue::Whole(bytes), _)) => Ok(Some(bytes)),
             Some((string, _)) => Ok(Some(string.all(&self.keyspace.tables)?)),
         }
     }

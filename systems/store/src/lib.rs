@@ -53,6 +53,7 @@ mod namespaces;
 mod node_reports;
 mod payload;
 mod permissions;
+mod prefetch;
 mod pubsub;
 mod queries;
 mod repair;

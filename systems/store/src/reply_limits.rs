@@ -78,6 +78,7 @@ pub fn run_read_only_within(
             lookup_command(&args[0]).is_some_and(|spec| !spec.has(CommandSpec::WRITE)),
             "a read must not write"
         );
+        keyspace.prefetch(calls, result.executed);
         let start = reply.bytes.len();
         reply.bytes_max =
             bytes_max.min(start.saturating_add(budget.bytes_left(CODED_BYTES_PER_UNIT)));

@@ -19,24 +19,31 @@ pub fn slot(key: &[u8]) -> u16 {
     crc16(tag.unwrap_or(key)) % SLOTS
 }
 
-/// CRC-16/XMODEM.
+/// CRC-16/XMODEM, four bytes at a time.
 fn crc16(bytes: &[u8]) -> u16 {
-    bytes.iter().fold(0, |crc, byte| TABLE[usize::from((crc >> 8) ^ u16::from(*byte))] ^ (crc << 8))
+    let look_up = |zeros: usize, byte: u8| TABLES[zeros][usize::from(byte)];
+    let (words, rest) = bytes.as_chunks();
+    let crc = words.iter().fold(0_u16, |crc, &[first, second, third, fourth]| {
+        let [high, low] = crc.to_be_bytes();
+        look_up(0, fourth) ^ look_up(1, third) ^ look_up(2, second ^ low) ^ look_up(3, first ^ high)
+    });
+    rest.iter().fold(crc, |crc, byte| look_up(0, byte ^ crc.to_be_bytes()[0]) ^ (crc << 8))
 }
 
-static TABLE: [u16; 256] = {
-    let mut table = [0; 256];
+/// The CRC of each byte when it is followed by up to three zeros.
+static TABLES: [[u16; 256]; 4] = {
+    let mut tables = [[0; 256]; 4];
     let mut byte = 0;
     while byte < 256 {
         let (mut crc, mut bit) = ((byte as u16) << 8, 0);
-        while bit < 8 {
+        while bit < 32 {
             crc = if crc & 0x8000 == 0 { crc << 1 } else { (crc << 1) ^ 0x1021 };
+            tables[bit / 8][byte] = crc;
             bit += 1;
         }
-        table[byte] = crc;
         byte += 1;
     }
-    table
+    tables
 };
 
 /// The position of a key in the order of `SCAN`: its slot, then 48 bits of a hash.

@@ -12,7 +12,7 @@ use kernel::{FatalError, tables::pair_hash};
 use crate::{
     slots::{member, with_hash_prefix},
     tables::StoreTables,
-    tree::{Direction, NewItem, Tree, TreeError},
+    tree::{CHANGES_WITH_ONE_SEARCH, Direction, NewItem, Position, Tree, TreeError},
     value::SortedSet,
 };
 
@@ -43,7 +43,7 @@ pub(crate) fn decode_ordered(key: &[u8]) -> (f64, &[u8]) {
 pub(crate) struct MemberEntry {
     /// Its tree key.
     name: Vec<u8>,
-    index: u64,
+    position: Position,
     /// `None` if the set does not have this member.
     pub(crate) score: Option<f64>,
 }
@@ -64,8 +64,9 @@ impl SortedSet {
         member: &[u8],
     ) -> Result<MemberEntry, TreeError> {
         let name = with_hash_prefix(member);
-        let (index, score) = self.members.find(tables, &name)?;
-        Ok(MemberEntry { name, index, score: score.map(|score| decode_score(&score)) })
+        let (position, score) =
+            self.members.find_with(tables, &name, |_, score| decode_score(score))?;
+        Ok(MemberEntry { name, position, score })
     }
 
     /// Adds a member, or changes its score.
@@ -76,26 +77,36 @@ impl SortedSet {
         score: f64,
     ) -> Result<(), TreeError> {
         let entry = self.find(tables, member)?;
-        self.put_at(tables, &entry, member, score)
+        self.put_at(tables, entry, member, score)
     }
 
     /// As [`SortedSet::put`], after [`SortedSet::find`].
     pub(crate) fn put_at(
         &mut self,
         tables: &mut StoreTables<'_>,
-        entry: &MemberEntry,
+        entry: MemberEntry,
         member: &[u8],
         score: f64,
     ) -> Result<(), TreeError> {
         // `-0` becomes `0`.
         let score = if score == 0.0 { 0.0 } else { score };
-        self.remove_at(tables, entry, member)?;
-        let MemberEntry { name, index, .. } = entry;
-        self.members.splice(tables, *index..*index, &[(name, &score.to_bits().to_be_bytes())])?;
-        let name = [&encode_ordered(score), member].concat();
+        let (value, key) =
+            (score.to_bits().to_be_bytes(), [&encode_ordered(score), member].concat());
+        if !tables.writes_format(CHANGES_WITH_ONE_SEARCH) {
+            let (name, index) = (entry.name.clone(), entry.position.index);
+            self.remove_at(tables, entry, member)?;
+            self.members.splice(tables, index..index, &[(&name, &value)])?;
+            return self.change_order(tables, |order, tables| {
+                let (index, _) = order.seek(tables, &key)?;
+                order.splice(tables, index..index, &[(&key, &[])])
+            });
+        }
+        self.members.change_at(tables, entry.position, Some((&entry.name, &value)))?;
         self.change_order(tables, |order, tables| {
-            let (index, _) = order.seek(tables, &name)?;
-            order.splice(tables, index..index, &[(&name, &[])])
+            if let Some(old) = entry.score {
+                remove_from_order(order, tables, old, member)?;
+            }
+            if order.insert(tables, &key)? { Ok(()) } else { Err(TreeError::Damaged) }
         })
     }
 
@@ -106,27 +117,20 @@ impl SortedSet {
         member: &[u8],
     ) -> Result<bool, TreeError> {
         let entry = self.find(tables, member)?;
-        self.remove_at(tables, &entry, member)
+        self.remove_at(tables, entry, member)
     }
 
     fn remove_at(
         &mut self,
         tables: &mut StoreTables<'_>,
-        entry: &MemberEntry,
+        entry: MemberEntry,
         member: &[u8],
     ) -> Result<bool, TreeError> {
         let Some(score) = entry.score else {
             return Ok(false);
         };
-        self.members.splice(tables, entry.index..entry.index + 1, &[])?;
-        self.change_order(tables, |order, tables| {
-            let (index, is_there) =
-                order.seek(tables, &[&encode_ordered(score), member].concat())?;
-            if !is_there {
-                return Err(TreeError::Damaged);
-            }
-            order.splice(tables, index..index + 1, &[])
-        })?;
+        self.members.change_at(tables, entry.position, None)?;
+        self.change_order(tables, |order, tables| remove_from_order(order, tables, score, member))?;
         Ok(true)
     }
 
@@ -157,9 +161,8 @@ impl SortedSet {
             self.check_members(tables, &found)?;
         }
         for (member, _) in found {
-            let (index, is_there) = self.members.seek(tables, &with_hash_prefix(&member))?;
-            assert!(is_there, "both trees have the same members");
-            self.members.splice(tables, index..index + 1, &[])?;
+            let was_there = self.members.remove(tables, &with_hash_prefix(&member))?;
+            assert!(was_there, "both trees have the same members");
         }
         self.change_order(tables, |order, tables| order.splice(tables, range.clone(), &[]))?;
         Ok(range.end - range.start)
@@ -226,6 +229,16 @@ impl SortedSet {
             Err(TreeError::Tables(error)) => Err(error),
         }
     }
+}
+
+fn remove_from_order(
+    order: &mut Tree,
+    tables: &mut StoreTables<'_>,
+    score: f64,
+    member: &[u8],
+) -> Result<(), TreeError> {
+    let was_there = order.remove(tables, &[&encode_ordered(score), member].concat())?;
+    if was_there { Ok(()) } else { Err(TreeError::Damaged) }
 }
 
 /// Builds the second tree from the first.

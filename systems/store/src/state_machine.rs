@@ -344,7 +344,10 @@ fn execute_batch(
         keyspace.database = batch.database % DATABASES;
         reply.list(calls.len() as u64);
     }
-    calls.iter().try_for_each(|CommandArgs(args)| execute_one(keyspace, args, reply, rng))?;
+    for (index, CommandArgs(args)) in calls.iter().enumerate() {
+        keyspace.prefetch(calls, index);
+        execute_one(keyspace, args, reply, rng)?;
+    }
     evict_after_batch(keyspace, rng)
 }
 
@@ -514,6 +517,35 @@ mod tests {
         let left = run(machine, tables, &["dbsize"]);
         let left = crate::RespItem::next(&mut &left[..]);
         assert!(matches!(left, crate::RespItem::Integer(12..=17)), "{left:?}");
+    }
+
+    /// During an upgrade, replicas of both versions must store the same bytes and refuse the same entries.
+    #[test]
+    fn collections_of_format_12_have_the_bytes_and_the_work_of_that_version() {
+        let (machine, tables) = (&mut StoreMachine::default(), &mut tables());
+        tables.put(FORMATS, &[], &FormatVersion(12).to_bytes()).unwrap();
+        let mut rng = kernel::Rng::new(1);
+        for _ in 0..200 {
+            let command = |_| {
+                let (number, member) = (rng.below(500), format!("{:0100}", rng.below(2000)));
+                let text = match rng.below(14) {
+                    0..4 => format!("zadd z {number} {member}"),
+                    4 => format!("zrem z {member}"),
+                    5 => format!("zremrangebyrank z {number} {number}"),
+                    6..9 => format!("sadd s {member}"),
+                    9 => format!("srem s {member}"),
+                    10 => format!("smove s t {member}"),
+                    11 => format!("hdel h {member}"),
+                    _ => format!("hset h {member} {number}"),
+                };
+                CommandArgs(
+                    text.split(' ').map(|arg| Bytes::copy_from_slice(arg.as_bytes())).collect(),
+                )
+            };
+            let batch = Batch { commands: (0..100).map(command).collect(), ..Batch::default() };
+            apply(machine, tables, &Command::Batch(batch));
+        }
+        assert_eq!((tables.meta().digest % 1_000_000_000, tables.work()), (494_188_204, 2_104_363));
     }
 
     #[test]

@@ -20,7 +20,7 @@ use alloc::vec::Vec;
 use bytes::Bytes;
 use kernel::{
     Budget, FatalError, FormatVersion, ReadView, TableId, Tables,
-    tables::{Savepoint, coding_cost},
+    tables::{KeyStart, Savepoint, coding_cost},
 };
 
 use crate::{
@@ -151,6 +151,13 @@ impl<'t> StoreTables<'t> {
         match &self.source {
             Source::Read(view) => view.with_value(table, key, read),
             Source::Write(tables) => tables.with_value(table, key, read),
+        }
+    }
+
+    pub(crate) fn prefetch(&self, keys: &[KeyStart]) {
+        match &self.source {
+            Source::Read(view) => view.prefetch(keys),
+            Source::Write(tables) => tables.prefetch(keys),
         }
     }
 

@@ -2,7 +2,7 @@
 
 use alloc::{sync::Arc, vec::Vec};
 
-use super::{TableId, TablesMeta, tree::Tree, write::Write};
+use super::{KeyStart, TableId, TablesMeta, tree::Tree, write::Write};
 
 /// The memory of a write besides its bytes.
 const OVERHEAD_BYTES: u64 = 112;
@@ -98,6 +98,13 @@ impl MemTable {
     /// The write of a full key, if there is one.
     pub(super) fn get(&self, key: &[u8]) -> Option<&Write> {
         self.tree(key)?.get(key)
+    }
+
+    /// As [`Tree::prefetch`], in the table of the first key.
+    pub(super) fn prefetch(&self, keys: &[KeyStart]) {
+        if let Some(tree) = keys.first().and_then(|key| self.tree(key)) {
+            tree.prefetch(keys);
+        }
     }
 
     /// Stores a write and returns the one that it replaces.

@@ -6,8 +6,8 @@ use core::iter::Peekable;
 use bytes::{Buf, Bytes};
 
 use super::{
-    Budget, COPIED_BYTES_PER_UNIT, DurableView, MemTable, TableId, budget::SEARCH_COST, copy_cost,
-    full_key, memtable::table_of, successor, with_full_key, write::Write,
+    Budget, COPIED_BYTES_PER_UNIT, DurableView, KeyStart, MemTable, TableId, budget::SEARCH_COST,
+    copy_cost, full_key, memtable::table_of, successor, with_full_key, write::Write,
 };
 use crate::outcome::FatalError;
 
@@ -59,6 +59,10 @@ impl Layers<'_> {
             None if self.pinned.contains_table(table_of(key)) => with(None),
             None => with(self.base.get(key)?.as_deref()),
         })
+    }
+
+    pub(super) fn prefetch(self, keys: &[KeyStart]) {
+        self.frozen.into_iter().chain([self.active]).for_each(|layer| layer.prefetch(keys));
     }
 
     /// The write below the active ones, if it is in memory.

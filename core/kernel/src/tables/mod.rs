@@ -17,6 +17,7 @@
 //! thread is exhausted ([`Tables::set_budget`]).
 
 mod budget;
+mod digest;
 mod key;
 mod last_read;
 mod memtable;
@@ -32,7 +33,6 @@ use alloc::{sync::Arc, vec::Vec};
 use core::fmt::Debug;
 
 use bytes::Bytes;
-use xxhash_rust::xxh3::{Xxh3, xxh3_128};
 
 use crate::{
     codec::{DecodeError, Reader, Wire, Writer},
@@ -45,18 +45,18 @@ use crate::{
 pub use budget::{
     Budget, CODED_BYTES_PER_UNIT, COPIED_BYTES_PER_UNIT, TURN_WORK_MAX, coding_cost, copy_cost,
 };
+use digest::PairTotals;
+pub use digest::{pair_bytes, pair_hash};
 pub use key::{Key, KeyRef};
 use last_read::LastRead;
 pub use memtable::{Flush, MemTable};
 pub use read_tables::{ReadTables, each_row};
 pub use read_view::ReadView;
+pub use tree::{KeyStart, PREFETCHED_KEYS_MAX};
 use undo::{Step, UndoLog};
 pub use work::WORK_MAX;
 use work::{Meter, write_cost};
 pub use write::Write;
-
-/// Pairs of up to this size are hashed from a buffer on the stack, including the length of the key.
-const SHORT_BYTES: usize = 512;
 
 /// The number of a table. Numbers below 16 belong to the replica, the others to its system.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -128,13 +128,6 @@ pub struct Savepoint {
     position: usize,
     digest: u128,
     growth_bytes: i64,
-}
-
-/// What a pair contributes to the digest and the size of the tables.
-#[derive(Clone, Copy, Debug)]
-struct PairTotals {
-    hash: u128,
-    bytes: i64,
 }
 
 impl Tables {
@@ -209,6 +202,11 @@ impl Tables {
         Ok(result)
     }
 
+    /// Loads the recent writes of these keys into the processor's cache. All keys are of one table.
+    pub fn prefetch(&self, keys: &[KeyStart]) {
+        self.layers().prefetch(keys);
+    }
+
     fn count_read(&self, key: &[u8], value_bytes: usize) -> Result<(), FatalError> {
         let within_budget = self.budget.read(key.len() + value_bytes);
         self.work.read(value_bytes).and(within_budget)
@@ -222,18 +220,18 @@ impl Tables {
         self.work.write(value.len())?;
         self.budget.reserve(write_cost(key.len() + value.len()))?;
         with_full_key(table, key, |full_key| {
-            let new = pair_totals(full_key, value);
-            let before = self.active.set(full_key, Write::put(full_key, value));
+            let write = Write::put(full_key, value);
+            let (new, before) = (write.totals(), self.active.set(full_key, write));
             let old = match &before {
-                Some(before) => before.value().map(|value| pair_totals(full_key, value)),
+                Some(before) => before.totals(),
                 None => {
                     let old = self.last_read.get(self.layers(), full_key)?;
-                    old.map(|value| pair_totals(full_key, &value))
+                    old.map(|value| PairTotals::of(full_key, &value))
                 }
             };
             self.undo.record(full_key, before, &self.active);
             self.count_replaced(old);
-            self.replace_totals(Some(new), old);
+            self.replace_totals(new, old);
             Ok(())
         })
     }
@@ -247,11 +245,12 @@ impl Tables {
         let _ = self.work.write(value.len());
         self.budget.count(write_cost(key.len() + value.len()));
         with_full_key(table, key, |full_key| {
-            let before = self.active.set(full_key, Write::put(full_key, value));
+            let write = Write::put(full_key, value);
+            let (new, before) = (write.totals(), self.active.set(full_key, write));
             let is_new = before.as_ref().is_none_or(|before| before.value().is_none());
             assert!(is_new, "an inserted key is not in the table yet");
             self.undo.record(full_key, before, &self.active);
-            self.replace_totals(Some(pair_totals(full_key, value)), None);
+            self.replace_totals(new, None);
         });
     }
 
@@ -286,7 +285,7 @@ impl Tables {
         with_full_key(table, key, |full_key| {
             let old = self
                 .layers()
-                .with_value(full_key, |value| value.map(|value| pair_totals(full_key, value)))?;
+                .with_value(full_key, |value| value.map(|value| PairTotals::of(full_key, value)))?;
             if old.is_some() {
                 self.work.write(0)?;
                 self.count_replaced(old);
@@ -493,36 +492,6 @@ impl Tables {
         let Self { active, frozen, pinned, base, .. } = self;
         merge::Layers { active, frozen: frozen.as_ref(), pinned, base }
     }
-}
-
-fn pair_totals(key: &[u8], value: &[u8]) -> PairTotals {
-    PairTotals { hash: pair_hash(key, value), bytes: pair_bytes(key, value).cast_signed() }
-}
-
-/// The size of a pair for storage limits.
-#[must_use]
-pub const fn pair_bytes(key: &[u8], value: &[u8]) -> u64 {
-    key.len() as u64 + value.len() as u64
-}
-
-/// The hash of a pair in the digest: XXH3-128 of the key's length, the key and the value.
-#[must_use]
-pub fn pair_hash(key: &[u8], value: &[u8]) -> u128 {
-    let length = (key.len() as u64).to_le_bytes();
-    let parts = [&length[..], key, value];
-    // Most pairs are short and fit into a buffer on the stack.
-    let mut short = [0; SHORT_BYTES];
-    let mut end = 0;
-    for part in parts {
-        let Some(target) = short.get_mut(end..end + part.len()) else {
-            let mut hasher = Xxh3::new();
-            parts.into_iter().for_each(|part| hasher.update(part));
-            return hasher.digest128();
-        };
-        target.copy_from_slice(part);
-        end += part.len();
-    }
-    xxh3_128(&short[..end])
 }
 
 /// The smallest key after `key`.

@@ -4,7 +4,7 @@ use alloc::{sync::Arc, vec::Vec};
 
 use bytes::Bytes;
 
-use super::{Budget, DurableView, MemTable, TableId, TablesMeta, merge, with_full_key};
+use super::{Budget, DurableView, KeyStart, MemTable, TableId, TablesMeta, merge, with_full_key};
 use crate::outcome::FatalError;
 
 /// A read-only view of the tables at one moment, for any thread.
@@ -83,6 +83,11 @@ impl ReadView {
         limit: usize,
     ) -> Result<Vec<(Bytes, Bytes)>, FatalError> {
         merge::scan(self.layers(), table, (from, to), limit, &self.budget)
+    }
+
+    /// As [`Tables::prefetch`](super::Tables::prefetch).
+    pub fn prefetch(&self, keys: &[KeyStart]) {
+        self.layers().prefetch(keys);
     }
 
     const fn layers(&self) -> merge::Layers<'_> {

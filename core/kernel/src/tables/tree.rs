@@ -9,7 +9,7 @@
 //! itself. They start after the prefix that all keys of the node share.
 
 use alloc::{sync::Arc, vec::Vec};
-use core::{array, cmp::Ordering, mem};
+use core::{array, cmp::Ordering, hint::black_box, mem};
 
 use bytes::Bytes;
 
@@ -17,6 +17,17 @@ use super::write::Write;
 
 /// The slots of a node.
 const WIDTH: usize = 16;
+
+/// The most keys that are prefetched together. Their nodes and rows fit into the processor's first two caches.
+pub const PREFETCHED_KEYS_MAX: usize = 32;
+
+const CACHE_LINE_BYTES: usize = 64;
+
+/// The processor itself prefetches the rest of a longer row.
+const PREFETCHED_LINES_MAX: usize = 6;
+
+/// The first bytes of a full key, padded with zeros. They are enough to find a key that begins with a hash.
+pub type KeyStart = [u8; 16];
 
 const SLOT_IS_USED: &str = "all slots below the count are in use";
 
@@ -31,7 +42,7 @@ struct Node {
     /// The length of the prefix that all keys of this node share, now and later.
     prefix_len: usize,
     count: usize,
-    /// The eight bytes of each key after that prefix.
+    /// The eight bytes of each key after that prefix. Unused slots have the largest number.
     heads: [u64; WIDTH],
     slots: Slots,
 }
@@ -58,6 +69,42 @@ impl Tree {
             match &node.slots {
                 Slots::Writes(writes) => return writes[slot.ok()?].as_ref(),
                 Slots::Nodes(nodes) => node = &child(nodes, child_slot(slot)).node,
+            }
+        }
+    }
+
+    /// Group prefetching (Chen, Ailamaki, Gibbons and Mowry, 2004). A search waits for memory at each level. Here all
+    /// keys descend one level at a time, so their cache misses overlap, and the searches that follow have none. Safe
+    /// Rust has no prefetch instruction, so the bytes are read and discarded.
+    pub(super) fn prefetch(&self, keys: &[KeyStart]) {
+        let Some(root) = self.root.as_deref() else { return };
+        let mut places = [(root, 0); PREFETCHED_KEYS_MAX];
+        let places = &mut places[..keys.len().min(PREFETCHED_KEYS_MAX)];
+        let mut pairs = [&[][..]; PREFETCHED_KEYS_MAX];
+        let mut has_descended = true;
+        while mem::take(&mut has_descended) {
+            for (node, _) in &*places {
+                let is_leaf = matches!(node.slots, Slots::Writes(_));
+                black_box((is_leaf, node.count, node.heads[0], node.heads[WIDTH / 2]));
+            }
+            for ((node, slot), key) in places.iter_mut().zip(keys) {
+                let head = key_head(key, node.prefix_len);
+                *slot = node.count_below(head.saturating_add(1)).saturating_sub(1);
+            }
+            for ((node, slot), pair) in places.iter_mut().zip(&mut pairs) {
+                match &node.slots {
+                    Slots::Nodes(nodes) => {
+                        (*node, has_descended) = (&child(nodes, *slot).node, true);
+                    }
+                    Slots::Writes(writes) => {
+                        *pair = writes[*slot].as_ref().expect(SLOT_IS_USED).pair();
+                    }
+                }
+            }
+        }
+        for line in 0..PREFETCHED_LINES_MAX {
+            for pair in &pairs[..places.len()] {
+                black_box(pair.get(line * CACHE_LINE_BYTES).or_else(|| pair.last()).copied());
             }
         }
     }
@@ -109,7 +156,7 @@ impl Tree {
 impl Node {
     /// A node for any keys.
     fn new(slots: Slots, count: usize) -> Self {
-        let mut node = Self { prefix_len: 0, count, heads: [0; WIDTH], slots };
+        let mut node = Self { prefix_len: 0, count, heads: [u64::MAX; WIDTH], slots };
         node.set_prefix_len(0);
         node
     }
@@ -129,10 +176,15 @@ impl Node {
         }
     }
 
+    /// The number of smaller heads. Searching all slots needs no branch, which would often be mispredicted.
+    fn count_below(&self, head: u64) -> usize {
+        self.heads.partition_point(|slot_head| *slot_head < head)
+    }
+
     /// The slot of a key, or the slot at which it would be inserted.
     fn find(&self, key: &[u8]) -> Result<usize, usize> {
         let (head, heads) = (key_head(key, self.prefix_len), &self.heads[..self.count]);
-        let mut slot = heads.iter().filter(|slot_head| **slot_head < head).count();
+        let mut slot = self.count_below(head);
         let mut end =
             slot + heads[slot..].iter().take_while(|slot_head| **slot_head == head).count();
         while slot < end {
@@ -188,8 +240,8 @@ impl Node {
             Slots::Writes(writes) => Slots::Writes(move_tail(writes, left_count)),
             Slots::Nodes(nodes) => Slots::Nodes(move_tail(nodes, left_count)),
         };
-        let mut heads = [0; WIDTH];
-        heads[..WIDTH - left_count].copy_from_slice(&self.heads[left_count..]);
+        let mut heads = [u64::MAX; WIDTH];
+        heads[..WIDTH - left_count].swap_with_slice(&mut self.heads[left_count..]);
         let count = mem::replace(&mut self.count, left_count) - left_count;
         Self { prefix_len: self.prefix_len, count, heads, slots }
     }
@@ -220,9 +272,7 @@ fn key_head(key: &[u8], prefix_len: usize) -> u64 {
     if let Some(head) = rest.first_chunk() {
         return u64::from_be_bytes(*head);
     }
-    let mut head = [0; size_of::<u64>()];
-    head[..rest.len()].copy_from_slice(rest);
-    u64::from_be_bytes(head)
+    rest.iter().rev().fold(0, |head, byte| head >> 8 | u64::from(*byte) << 56)
 }
 
 /// The length of the common prefix of two keys. All keys between them have it too.
@@ -340,6 +390,7 @@ mod tests {
             Vec::new()
         };
         assert_eq!(pairs(tree.range(from, to)), expected);
+        tree.prefetch(&[[0; 16], [7; 16], [u8::MAX; 16]].repeat(20));
         let value = tree.get(from).and_then(Write::value);
         assert_eq!(value, model.get(from).map(Vec::as_slice));
     }

@@ -33,14 +33,14 @@ struct Counters {
     read_at: Instant,
     host: HostMetrics,
     processor_ms: Option<u64>,
-    redis_commands: u64,
+    batched_commands: u64,
 }
 
 impl Counters {
     fn read(front: &CommonFront) -> Self {
         let (host, processor_ms) = (front.node.metrics(), processor_ms());
-        let redis_commands = front.traffic.redis_commands.load(Ordering::Relaxed);
-        Self { read_at: Instant::now(), host, processor_ms, redis_commands }
+        let batched_commands = front.traffic.batched_commands.load(Ordering::Relaxed);
+        Self { read_at: Instant::now(), host, processor_ms, batched_commands }
     }
 }
 
@@ -76,7 +76,8 @@ fn sample(
         status.as_ref().map(|status| status.term.0),
         status.as_ref().map(|status| u64::from(status.leader == Some(status.me.node))),
         front.system.waiting_consumers().and_then(|count| u64::try_from(count).ok()),
-        (now.redis_commands > 0).then(|| per_second(now.redis_commands - previous.redis_commands)),
+        (now.batched_commands > 0)
+            .then(|| per_second(now.batched_commands - previous.batched_commands)),
     ]
 }
 

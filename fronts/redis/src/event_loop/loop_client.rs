@@ -146,10 +146,21 @@ impl LoopClient {
             return ReadOutcome::NotForLoop(None);
         }
         budget.count((decoder.received.len() / REQUEST_BYTES_PER_UNIT) as u64);
+        let outcome = self.decode_requests();
+        self.record_requests();
         // After the last bytes only the end of the stream is left, so read on.
-        match self.decode_requests() {
+        match outcome {
             ReadOutcome::Incomplete if self.is_read_closed => self.read(scratch, budget),
             outcome => outcome,
+        }
+    }
+
+    /// Counts the requests of the pipeline, which is empty before each read.
+    fn record_requests(&self) {
+        let Client { server, control, pipeline, .. } = &self.connection.client;
+        if let Some(last) = pipeline.commands.last() {
+            server.count_requests(pipeline.calls.iter().map(|call| &call.0[..]));
+            control.record_command(usize::from(*last));
         }
     }
 
@@ -172,7 +183,6 @@ impl LoopClient {
             if client.usage.is_over_rate() {
                 return ReadOutcome::NotForLoop(Some(Ok(args)));
             }
-            client.record_request(Some(spec), &args);
             client.pipeline.add(spec, args);
         }
         if client.pipeline.calls.is_empty() {

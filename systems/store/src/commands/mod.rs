@@ -40,13 +40,14 @@ pub use table::COMMAND_TABLE;
 /// Finds a command by its name, in upper or lower case.
 #[must_use]
 pub fn lookup_command(name: &[u8]) -> Option<&'static CommandSpec> {
-    let mut lowercase = [0; 24];
-    let lowercase = lowercase.get_mut(..name.len())?;
-    lowercase.copy_from_slice(name);
-    lowercase.make_ascii_lowercase();
-    let letter = lowercase.first()?.checked_sub(b'a').filter(|letter| *letter < 26)?;
-    let (start, end) = RANGES_BY_LETTER[usize::from(letter)];
-    COMMAND_TABLE[start..end].iter().find(|spec| spec.name.as_bytes() == lowercase)
+    let mut slot = first_slot(name.get(..NAME_BYTES_MAX).unwrap_or(name));
+    loop {
+        let spec = COMMAND_TABLE.get(usize::from(ROWS_BY_HASH[slot]))?;
+        if spec.name.as_bytes().eq_ignore_ascii_case(name) {
+            return Some(spec);
+        }
+        slot = (slot + 1) % SLOTS;
+    }
 }
 
 /// Finds a command if all members of the group know it. Before that it is unknown here too: an earlier build replies
@@ -67,19 +68,33 @@ fn is_enabled(tables: &StoreTables<'_>, format: FormatVersion) -> Result<bool, F
         || format <= FormatVersion::from_row(tables.get(FORMATS, &[])?)?)
 }
 
-/// The rows of the commands that begin with each letter.
-static RANGES_BY_LETTER: [(usize, usize); 26] = {
-    let (mut ranges, mut index) = ([(0, 0); 26], 0);
-    while index < COMMAND_TABLE.len() {
-        let letter = (COMMAND_TABLE[index].name.as_bytes()[0] - b'a') as usize;
-        if ranges[letter].1 == 0 {
-            ranges[letter].0 = index;
+/// No command has a longer name.
+const NAME_BYTES_MAX: usize = 24;
+
+/// Several times as many as there are commands.
+const SLOTS: usize = 1024;
+
+/// A hash table with linear probing: the row of each command, and `u16::MAX` in free slots.
+static ROWS_BY_HASH: [u16; SLOTS] = {
+    let (mut rows, mut row) = ([u16::MAX; SLOTS], 0);
+    while (row as usize) < COMMAND_TABLE.len() {
+        let mut slot = first_slot(COMMAND_TABLE[row as usize].name.as_bytes());
+        while rows[slot] != u16::MAX {
+            slot = (slot + 1) % SLOTS;
         }
-        index += 1;
-        ranges[letter].1 = index;
+        rows[slot] = row;
+        row += 1;
     }
-    ranges
+    rows
 };
+
+const fn first_slot(mut name: &[u8]) -> usize {
+    let mut slot = 0;
+    while let [byte, rest @ ..] = name {
+        (slot, name) = ((slot * 37 + byte.to_ascii_lowercase() as usize) % SLOTS, rest);
+    }
+    slot
+}
 
 #[cfg(test)]
 mod tests {

@@ -22,12 +22,7 @@ pub(super) fn sadd(context: &mut CommandContext<'_, '_>) -> CommandResult {
     let (mut set, previous) = context.set(key)?;
     let mut added = 0;
     for name in context.args_from(2) {
-        let name = with_hash_prefix(name);
-        let (index, is_there) = set.seek(&context.keyspace.tables, &name)?;
-        if !is_there {
-            set.splice(&mut context.keyspace.tables, index..index, &[(&name, &[])])?;
-            added += 1;
-        }
+        added += i64::from(set.insert(&mut context.keyspace.tables, &with_hash_prefix(name))?);
     }
     if added > 0 {
         context.keyspace.update(key, previous, Value::Set(set))?;
@@ -42,11 +37,7 @@ pub(super) fn srem(context: &mut CommandContext<'_, '_>) -> CommandResult {
     let (mut set, previous) = context.set(key)?;
     let mut removed = 0;
     for name in context.args_from(2) {
-        let (index, is_there) = set.seek(&context.keyspace.tables, &with_hash_prefix(name))?;
-        if is_there {
-            set.splice(&mut context.keyspace.tables, index..index + 1, &[])?;
-            removed += 1;
-        }
+        removed += i64::from(set.remove(&mut context.keyspace.tables, &with_hash_prefix(name))?);
     }
     if removed > 0 {
         context.keyspace.notify(PubSubMessage::SET, "srem", key)?;
@@ -137,9 +128,7 @@ pub(super) fn smove(context: &mut CommandContext<'_, '_>) -> CommandResult {
         context.keyspace.notify(PubSubMessage::SET, "srem", from)?;
         context.keyspace.update(from, previous, Value::Set(source))?;
         let (mut target, previous) = context.set(to)?;
-        let (index, is_old) = target.seek(&context.keyspace.tables, &name)?;
-        if !is_old {
-            target.splice(&mut context.keyspace.tables, index..index, &[(&name, &[])])?;
+        if target.insert(&mut context.keyspace.tables, &name)? {
             context.keyspace.update(to, previous, Value::Set(target))?;
             context.keyspace.notify(PubSubMessage::SET, "sadd", to)?;
         }

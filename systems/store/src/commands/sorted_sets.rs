@@ -86,7 +86,7 @@ pub(super) fn zadd(context: &mut CommandContext<'_, '_>) -> CommandResult {
         }
         last_score = Some(score);
         if old != Some(score) {
-            set.put_at(&mut context.keyspace.tables, &entry, &pair[1], score)?;
+            set.put_at(&mut context.keyspace.tables, entry, &pair[1], score)?;
             added += i64::from(old.is_none());
             changed += 1;
         }

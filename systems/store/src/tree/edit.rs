@@ -7,10 +7,12 @@ use alloc::vec::Vec;
 use core::ops::Range;
 
 use bytes::Bytes;
+use kernel::tables::copy_cost;
 
 use super::{
-    NODE_BYTES_MAX, NODE_BYTES_MIN, NewItem, Tree, TreeError, are_in_order,
-    node::{Cursor, encoded_length, is_leaf, overwrite_number, put_item},
+    CHANGES_WITH_ONE_SEARCH, NODE_BYTES_MAX, NODE_BYTES_MIN, NewItem, Position, Tree, TreeError,
+    are_in_order,
+    node::{Child, Cursor, encoded_length, is_leaf, overwrite_number, put_item},
     splice::is_underfull,
 };
 use crate::tables::StoreTables;
@@ -18,22 +20,72 @@ use crate::tables::StoreTables;
 /// The insertion, removal or replacement of one item.
 #[derive(Clone, Copy)]
 struct Change<'i> {
-    /// The index among the items below the current node.
+    /// The number of items between the cursor and this one.
     index: u64,
     removes: bool,
     new: Option<NewItem<'i>>,
 }
 
-/// A new count in an inner node.
-struct CountUpdate {
+/// A step from an inner node to one of its children.
+pub(super) struct Step {
     /// The number of the node; `None` for the root.
     node: Option<u32>,
-    /// The offset of the count in the node.
+    is_underfull: bool,
+    child: u32,
+    /// The number of items below the child, and the offset of that number in the node.
+    count: u64,
     offset: usize,
-    new_count: u64,
+}
+
+impl Step {
+    /// The step to the child at `offset` in the node to which `path` leads.
+    pub(super) fn after(path: &[Self], node: &[u8], offset: usize, child: Child<'_>) -> Self {
+        Self {
+            node: end_of(path),
+            is_underfull: !path.is_empty() && is_underfull(node),
+            child: child.node,
+            count: child.count,
+            offset: offset + size_of::<u32>(),
+        }
+    }
+}
+
+/// The node to which a path leads; `None` for the root.
+fn end_of(path: &[Step]) -> Option<u32> {
+    path.last().map(|step| step.child)
 }
 
 impl Tree {
+    /// Stores an item at the position of its key, or removes the one that is there.
+    pub(crate) fn change_at(
+        &mut self,
+        tables: &mut StoreTables<'_>,
+        position: Position,
+        new: Option<NewItem<'_>>,
+    ) -> Result<(), TreeError> {
+        let Position { index, is_there, path, stored_leaf, previous } = position;
+        let change = Change { index: previous.is_some().into(), removes: is_there, new };
+        let range = index..index + u64::from(change.removes);
+        if let Some(number) = end_of(&path)
+            && tables.writes_format(CHANGES_WITH_ONE_SEARCH)
+            && range.end <= self.count
+            && path.iter().all(|step| change.fits(step))
+        {
+            tables.budget().reserve(copy_cost(self.root.len()))?;
+            if let Some(stored) = stored_leaf {
+                let mut leaf = Vec::with_capacity(NODE_BYTES_MAX);
+                leaf.extend_from_slice(&stored);
+                tables.put_node(self.object, number, leaf)?;
+            }
+            let leaf = tables.node(self.object, number)?;
+            if let Some(edit) = change.edit_leaf(tables, (&leaf, previous), false) {
+                self.count = change.count_after(self.count);
+                return self.write_edit(tables, change, &path, edit);
+            }
+        }
+        self.splice(tables, range, new.as_slice())
+    }
+
     /// Changes at most one item. Returns false and does nothing if more than a leaf and some counts would change.
     pub(super) fn edit(
         &mut self,
@@ -47,77 +99,93 @@ impl Tree {
         }
         let mut change =
             Change { index: range.start, removes: removed == 1, new: items.first().copied() };
-        let mut counts = Vec::with_capacity(4);
-        let (mut node, mut number) = (self.root(), None);
+        let (mut node, mut path) = (self.root(), Vec::new());
         while !is_leaf(&node) {
-            let Some((child, count)) = change.descend(&node, number) else {
+            let Some(step) = change.descend(&path, &node).filter(|step| change.fits(step)) else {
                 return Ok(false);
             };
-            counts.push(count);
-            if counts.len() > Self::height_max(tables) {
+            if path.len() >= Self::height_max(tables) {
                 return Err(TreeError::Damaged);
             }
-            number = Some(child);
-            node = tables.node(self.object, child)?;
+            node = tables.node(self.object, step.child)?;
+            path.push(step);
         }
-        let Some((bytes, new)) = change.edit_leaf(tables, &node, number.is_none()) else {
+        let Some(edit) = change.edit_leaf(tables, (&node, None), path.is_empty()) else {
             return Ok(false);
         };
-        drop(node);
-        match number {
-            Some(number) => replace(tables.node_mut(self.object, number)?, bytes, &new),
-            None => self.change_root(|root| replace(root, bytes, &new)),
-        }
-        for CountUpdate { node, offset, new_count } in counts {
-            match node {
-                Some(number) => overwrite_number(
-                    &mut tables.node_mut(self.object, number)?[offset..],
-                    new_count,
-                ),
-                None => self.change_root(|root| overwrite_number(&mut root[offset..], new_count)),
-            }
-        }
-        Ok(true)
+        self.write_edit(tables, change, &path, edit).map(|()| true)
     }
 
-    fn change_root(&mut self, change: impl FnOnce(&mut Vec<u8>)) {
+    /// Replaces some bytes of the leaf at the end of `path`, and updates the counts above it.
+    fn write_edit(
+        &mut self,
+        tables: &mut StoreTables<'_>,
+        change: Change<'_>,
+        path: &[Step],
+        (bytes, new): (Range<usize>, Vec<u8>),
+    ) -> Result<(), TreeError> {
+        self.change_node(tables, end_of(path), |leaf| replace(leaf, bytes, &new))?;
+        if change.removes == change.new.is_some() && tables.writes_format(CHANGES_WITH_ONE_SEARCH) {
+            return Ok(());
+        }
+        path.iter().try_for_each(|step| {
+            let count = change.count_after(step.count);
+            self.change_node(tables, step.node, |node| {
+                overwrite_number(&mut node[step.offset..], count);
+            })
+        })
+    }
+
+    fn change_node(
+        &mut self,
+        tables: &mut StoreTables<'_>,
+        number: Option<u32>,
+        change: impl FnOnce(&mut Vec<u8>),
+    ) -> Result<(), TreeError> {
+        if let Some(number) = number {
+            return tables.node_mut(self.object, number).map(change);
+        }
         let mut root = self.root.to_vec();
         change(&mut root);
         self.root = Bytes::from(root);
+        Ok(())
     }
 }
 
 impl Change<'_> {
-    /// The child that has the item, and its new count. `None` if more than the count changes in this node.
-    fn descend(&mut self, node: &[u8], number: Option<u32>) -> Option<(u32, CountUpdate)> {
-        if self.new.is_none() && number.is_some() && is_underfull(node) {
-            return None;
-        }
+    /// The step to the child that has the item.
+    fn descend(&mut self, path: &[Step], node: &[u8]) -> Option<Step> {
         let mut cursor = Cursor::new(node);
         loop {
-            let offset = cursor.offset + size_of::<u32>();
-            let child = cursor.child()?;
+            let (offset, child) = (cursor.offset, cursor.child()?);
             if child.count > self.index || child.count == self.index && !self.removes {
-                let new_count =
-                    child.count + u64::from(self.new.is_some()) - u64::from(self.removes);
-                let fits =
-                    new_count > 0 && encoded_length(new_count) == encoded_length(child.count);
-                return fits
-                    .then_some((child.node, CountUpdate { node: number, offset, new_count }));
+                return Some(Step::after(path, node, offset, child));
             }
             self.index -= child.count;
         }
     }
 
+    fn count_after(self, count: u64) -> u64 {
+        (count + u64::from(self.new.is_some())).saturating_sub(self.removes.into())
+    }
+
+    /// False if more than a count changes in the node of this step.
+    fn fits(self, step: &Step) -> bool {
+        let count = self.count_after(step.count);
+        let must_merge = self.new.is_none() && step.is_underfull;
+        !must_merge && count > 0 && encoded_length(count) == encoded_length(step.count)
+    }
+
     /// The bytes of the leaf to replace, and the new ones. `None` if the leaf must be split or merged, or if its first
-    /// key changes.
+    /// key changes. The cursor begins at `offset`, or at the first item.
     fn edit_leaf(
         self,
         tables: &StoreTables<'_>,
-        leaf: &[u8],
+        (leaf, offset): (&[u8], Option<usize>),
         is_root: bool,
     ) -> Option<(Range<usize>, Vec<u8>)> {
         let mut cursor = Cursor::new(leaf);
+        cursor.offset = offset.unwrap_or(cursor.offset);
         let mut previous = None;
         for _ in 0..self.index {
             previous = Some(cursor.item()?.key);

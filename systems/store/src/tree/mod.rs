@@ -9,7 +9,7 @@
 //! Inner nodes count the items below them, which gives each item an index. The root is in the row of the collection, so
 //! a small collection is one row; other nodes have rows of their own. There are three operations: [`Tree::seek`] finds
 //! the index of a key, [`Tree::walk`] reads a range of indexes, [`Tree::splice`] replaces a range by new items. The
-//! items of a list have empty keys.
+//! items of a list have empty keys. [`Tree::change_at`] is a splice of one item that reuses the search for it.
 //!
 //! All leaves have the same distance to the root, and no node but the root is empty. If nodes do not fit together,
 //! reads and changes fail with [`TreeError::Damaged`].
@@ -18,8 +18,8 @@
 //! [`repair`](crate::repair) has finished, because until then a tree may be damaged.
 
 mod edit;
-
 mod node;
+mod search;
 mod splice;
 #[cfg(test)]
 mod tests;
@@ -32,6 +32,7 @@ use bytes::Bytes;
 use kernel::{DecodeError, FatalError, FormatVersion, Reader, Wire, Writer};
 
 use crate::tables::StoreTables;
+pub(crate) use search::Position;
 pub(crate) use walk::Direction;
 
 /// A node with more bytes is split, unless it has only one item.
@@ -45,6 +46,10 @@ const NODE_BYTES_MIN: usize = NODE_BYTES_MAX / 4;
 
 /// Since this format inner nodes keep several children, however long their keys are.
 const KEEPS_SEVERAL_CHILDREN: FormatVersion = FormatVersion(7);
+
+/// Since this format a change reuses the search for its key, and writes no count that stays the same. That is less
+/// work, and all replicas must count the same.
+pub(crate) const CHANGES_WITH_ONE_SEARCH: FormatVersion = FormatVersion(13);
 
 /// The largest height of an intact tree. Inner nodes with several children keep it below 32. Earlier formats split
 /// nodes with long keys into single children, and a set with thousands of long members became higher than it could be
@@ -116,9 +121,24 @@ impl Tree {
         key: &[u8],
         value: &[u8],
     ) -> Result<bool, TreeError> {
-        let (index, is_there) = self.seek(tables, key)?;
-        self.splice(tables, index..index + u64::from(is_there), &[(key, value)])?;
-        Ok(!is_there)
+        let position = self.find(tables, key)?;
+        let is_new = !position.is_there;
+        self.change_at(tables, position, Some((key, value)))?;
+        Ok(is_new)
+    }
+
+    /// Adds a key without a value. False if it exists.
+    pub(crate) fn insert(
+        &mut self,
+        tables: &mut StoreTables<'_>,
+        key: &[u8],
+    ) -> Result<bool, TreeError> {
+        let position = self.find(tables, key)?;
+        let is_new = !position.is_there;
+        if is_new {
+            self.change_at(tables, position, Some((key, &[])))?;
+        }
+        Ok(is_new)
     }
 
     /// Deletes a key. False if it did not exist.
@@ -127,9 +147,10 @@ impl Tree {
         tables: &mut StoreTables<'_>,
         key: &[u8],
     ) -> Result<bool, TreeError> {
-        let (index, is_there) = self.seek(tables, key)?;
+        let position = self.find(tables, key)?;
+        let is_there = position.is_there;
         if is_there {
-            self.splice(tables, index..index + 1, &[])?;
+            self.change_at(tables, position, None)?;
         }
         Ok(is_there)
     }

@@ -89,7 +89,7 @@ impl<'n> Cursor<'n> {
         Some(Item { key, value: self.bytes() })
     }
 
-    #[inline]
+    #[inline(always)]
     pub(super) fn child(&mut self) -> Option<Child<'n>> {
         if self.is_at_end() {
             return None;

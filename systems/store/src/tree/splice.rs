@@ -1,4 +1,4 @@
-//! Replaces a range of items by others: all changes of a tree are this one operation.
+//! Replaces a range of items by others: every change of a tree has the result of this operation.
 //!
 //! A changed node becomes none, one or several nodes. Its parent replaces the reference to it, and may become several
 //! nodes itself. If the root becomes several, there is a new root above them.

@@ -21,12 +21,18 @@ struct Both {
 }
 
 impl Both {
-    fn change(&mut self, range: Range<u64>, items: &[NewItem<'_>]) {
+    /// With a key, the edited tree searches for it instead of using `range`.
+    fn change(&mut self, range: Range<u64>, items: &[NewItem<'_>], key: Option<&[u8]>) {
         let (tree, tables) = &mut self.edited;
         let mut tables = StoreTables::read_write(tables).unwrap();
         // Both trees use the same object ids.
         tables.metadata.last_object = tree.object;
-        tree.splice(&mut tables, range.clone(), items).unwrap();
+        match key.map(|key| tree.find(&tables, key).unwrap()) {
+            Some(position) => {
+                tree.change_at(&mut tables, position, items.first().copied()).unwrap();
+            }
+            None => tree.splice(&mut tables, range.clone(), items).unwrap(),
+        }
         tables.flush_dirty_nodes().unwrap();
         let (tree, tables) = &mut self.rebuilt;
         let mut tables = StoreTables::read_write(tables).unwrap();
@@ -65,14 +71,18 @@ fn editing_in_place_leaves_the_same_bytes_as_rebuilding() {
                 (true, _) => (usize::try_from(rng.below(keys.len() as u64 + 1)).unwrap(), false),
                 (false, found) => (found.unwrap_or_else(|index| index), found.is_ok()),
             };
-            let at = index as u64;
+            let (at, by_key) = (index as u64, !is_list && rng.ratio(2, 3));
             if inserts {
-                both.change(at..at + u64::from(is_there), &[(&key, &value)]);
+                both.change(
+                    at..at + u64::from(is_there),
+                    &[(&key, &value)],
+                    by_key.then_some(&key),
+                );
                 if !is_there {
                     keys.insert(index, key);
                 }
             } else if index < keys.len() {
-                both.change(at..at + 1, &[]);
+                both.change(at..at + 1, &[], by_key.then_some(&keys[index]));
                 keys.remove(index);
             }
             if step % 100 == 0 {

@@ -1,13 +1,10 @@
-//! Finds the index of a key, and reads a range of indexes, forward or backward.
+//! Reads a range of indexes, forward or backward.
 
 use alloc::vec::Vec;
-use core::{
-    cmp::Ordering,
-    ops::{ControlFlow, Range},
-};
+use core::ops::{ControlFlow, Range};
 
 use bytes::Bytes;
-use kernel::tables::{KeyRef, copy_cost};
+use kernel::tables::copy_cost;
 
 use super::{
     Tree, TreeError,
@@ -22,71 +19,6 @@ pub(crate) enum Direction {
 }
 
 impl Tree {
-    /// The number of smaller keys, which is the index of the key, and whether the key exists.
-    pub(crate) fn seek(
-        &self,
-        tables: &StoreTables<'_>,
-        key: &[u8],
-    ) -> Result<(u64, bool), TreeError> {
-        self.find_item(tables, key, |index, found| (index, found.is_some()))
-    }
-
-    /// The number of smaller keys, and the value of the key.
-    pub(crate) fn find(
-        &self,
-        tables: &StoreTables<'_>,
-        key: &[u8],
-    ) -> Result<(u64, Option<Bytes>), TreeError> {
-        self.find_item(tables, key, |index, found| {
-            (index, found.map(|(node, value)| node.slice(value)))
-        })
-    }
-
-    pub(crate) fn get(
-        &self,
-        tables: &StoreTables<'_>,
-        key: &[u8],
-    ) -> Result<Option<Bytes>, TreeError> {
-        Ok(self.find(tables, key)?.1)
-    }
-
-    /// Passes the number of smaller keys, and the leaf and the value of the key, to `read`.
-    fn find_item<T>(
-        &self,
-        tables: &StoreTables<'_>,
-        key: &[u8],
-        read: impl FnOnce(u64, Option<(&NodeBytes<'_>, &[u8])>) -> T,
-    ) -> Result<T, TreeError> {
-        tables.add_search()?;
-        let (mut node, mut index, target) = (self.root(), 0, KeyRef::new(key));
-        let mut height = 0;
-        while !is_leaf(&node) {
-            height += 1;
-            if height > Self::height_max(tables) {
-                return Err(TreeError::Damaged);
-            }
-            let mut cursor = Cursor::new(&node);
-            let mut child = cursor.child().expect("an inner node has children");
-            while let Some(next_child) = cursor.child()
-                && KeyRef::new(next_child.first_key) <= target
-            {
-                index += child.count;
-                child = next_child;
-            }
-            node = tables.node(self.object, child.node)?;
-        }
-        tables.budget().reserve(copy_cost(node.len()))?;
-        let mut cursor = Cursor::new(&node);
-        while let Some(item) = cursor.item() {
-            match KeyRef::new(item.key).cmp(&target) {
-                Ordering::Less => index += 1,
-                Ordering::Equal => return Ok(read(index, Some((&node, item.value)))),
-                Ordering::Greater => break,
-            }
-        }
-        Ok(read(index, None))
-    }
-
     pub(super) fn root(&self) -> NodeBytes<'_> {
         NodeBytes::Stored(self.root.clone())
     }

@@ -1,0 +1,90 @@
+//! Searches a tree for a key.
+
+use alloc::vec::Vec;
+use core::cmp::Ordering;
+
+use bytes::Bytes;
+use kernel::tables::{KeyRef, copy_cost};
+
+use super::{
+    Tree, TreeError,
+    edit::Step,
+    node::{Cursor, is_leaf},
+};
+use crate::{dirty_nodes::NodeBytes, tables::StoreTables};
+
+/// Where a key is or belongs, until the tree changes. With it, [`Tree::change_at`] needs no second search.
+pub(crate) struct Position {
+    /// The number of smaller keys.
+    pub(crate) index: u64,
+    pub(super) is_there: bool,
+    /// From the root to the leaf.
+    pub(super) path: Vec<Step>,
+    /// The leaf, unless the entry has already changed it.
+    pub(super) stored_leaf: Option<Bytes>,
+    /// The offset of the previous item, if it is in the same leaf.
+    pub(super) previous: Option<usize>,
+}
+
+impl Tree {
+    /// The number of smaller keys, which is the index of the key, and whether the key exists.
+    pub(crate) fn seek(
+        &self,
+        tables: &StoreTables<'_>,
+        key: &[u8],
+    ) -> Result<(u64, bool), TreeError> {
+        self.find(tables, key).map(|position| (position.index, position.is_there))
+    }
+
+    pub(crate) fn get(
+        &self,
+        tables: &StoreTables<'_>,
+        key: &[u8],
+    ) -> Result<Option<Bytes>, TreeError> {
+        Ok(self.find_with(tables, key, |leaf, value| leaf.slice(value))?.1)
+    }
+
+    pub(crate) fn find(&self, tables: &StoreTables<'_>, key: &[u8]) -> Result<Position, TreeError> {
+        Ok(self.find_with(tables, key, |_, _| ())?.0)
+    }
+
+    /// Also passes the leaf and the value of the key to `read`, if the key exists.
+    pub(crate) fn find_with<T>(
+        &self,
+        tables: &StoreTables<'_>,
+        key: &[u8],
+        read: impl FnOnce(&NodeBytes<'_>, &[u8]) -> T,
+    ) -> Result<(Position, Option<T>), TreeError> {
+        tables.add_search()?;
+        let (mut node, mut index, target) = (self.root(), 0, KeyRef::new(key));
+        let mut path = Vec::new();
+        while !is_leaf(&node) {
+            if path.len() >= Self::height_max(tables) {
+                return Err(TreeError::Damaged);
+            }
+            let mut cursor = Cursor::new(&node);
+            let (mut offset, mut child) =
+                (cursor.offset, cursor.child().expect("an inner node has children"));
+            while let (next_offset, Some(next_child)) = (cursor.offset, cursor.child())
+                && KeyRef::new(next_child.first_key) <= target
+            {
+                index += child.count;
+                (offset, child) = (next_offset, next_child);
+            }
+            path.push(Step::after(&path, &node, offset, child));
+            node = tables.node(self.object, child.node)?;
+        }
+        tables.budget().reserve(copy_cost(node.len()))?;
+        let (mut cursor, mut previous) = (Cursor::new(&node), None);
+        let value = loop {
+            let (offset, Some(item)) = (cursor.offset, cursor.item()) else { break None };
+            match KeyRef::new(item.key).cmp(&target) {
+                Ordering::Less => (index, previous) = (index + 1, Some(offset)),
+                Ordering::Equal => break Some(read(&node, item.value)),
+                Ordering::Greater => break None,
+            }
+        };
+        let stored_leaf = if let NodeBytes::Stored(leaf) = node { Some(leaf) } else { None };
+        Ok((Position { index, is_there: value.is_some(), path, stored_leaf, previous }, value))
+    }
+}
