@@ -19,6 +19,7 @@ mod data_size;
 mod database_file;
 mod key_filter;
 mod read_transaction;
+mod row_cache;
 mod runs;
 mod tables_database;
 mod verify;

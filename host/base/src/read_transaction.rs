@@ -66,6 +66,8 @@ impl Trees {
 
 /// A read transaction. It keeps its generation open.
 struct ReadTransaction<P: DatabaseFile> {
+    /// Its number in the row cache.
+    number: u64,
     trees: Guarded<Trees, P>,
     /// Dropped after the trees, because they belong to it.
     database: Arc<TablesDatabase<P>>,
@@ -78,7 +80,12 @@ impl<P: DatabaseFile> TablesDatabase<P> {
     /// A [`FatalError`] if the database cannot be read.
     pub fn begin_read(self: &Arc<Self>) -> Result<Arc<dyn DurableView>, FatalError> {
         let trees = catch_panics(self.file(), || self.open_trees())?;
-        Ok(Arc::new(ReadTransaction { trees: self.guard(trees), database: Arc::clone(self) }))
+        let number = self.rows.next_transaction();
+        Ok(Arc::new(ReadTransaction {
+            number,
+            trees: self.guard(trees),
+            database: Arc::clone(self),
+        }))
     }
 
     pub(crate) fn open_trees(&self) -> Result<Trees, FatalError> {
@@ -113,7 +120,8 @@ impl<P: DatabaseFile> DurableView for ReadTransaction<P> {
         if self.database.filter.excludes(key) {
             return Ok(None);
         }
-        catch_panics(self.database.file(), || self.trees.get(key))
+        let read = || catch_panics(self.database.file(), || self.trees.get(key));
+        self.database.rows.get_or_read((self.number, key), read)
     }
 
     fn scan(

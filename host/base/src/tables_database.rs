@@ -15,16 +15,17 @@ use kernel::{
     tables::{Flush, pair_bytes, pair_hash},
 };
 use redb::{
-    Database, DatabaseError, Durability, ReadTransaction, ReadableDatabase, StorageBackend,
+    Database, DatabaseError, Durability, ReadTransaction, ReadableDatabase, StorageBackend, Table,
     WriteTransaction,
 };
 
 use crate::{
-    DatabaseFile, MANIFEST_KEY, META, META_KEY, PAIRS, SIZE_KEY,
+    DatabaseFile, MANIFEST_KEY, META, META_KEY, PAIRS, SIZE_KEY, Slice,
     catch_panics::{Guarded, catch_panics},
     data_size::{self, DataSize},
     fatal_error,
     key_filter::KeyFilter,
+    row_cache::RowCache,
     runs::{FlushWriter, Manifest, Space, for_each_version},
 };
 
@@ -34,6 +35,7 @@ pub struct TablesDatabase<P: DatabaseFile> {
     file: Arc<P>,
     pub(crate) size: Arc<DataSize>,
     pub(crate) filter: Arc<KeyFilter>,
+    pub(crate) rows: RowCache,
     /// The runs as of the last commit. Locked while a flush is written.
     manifest: Mutex<Option<Manifest>>,
     cache_bytes: usize,
@@ -62,6 +64,7 @@ impl<P: DatabaseFile> TablesDatabase<P> {
             file,
             size: Arc::default(),
             filter,
+            rows: RowCache::new(cache_bytes / 2),
             manifest: Mutex::default(),
             cache_bytes,
             database,
@@ -88,7 +91,15 @@ impl<P: DatabaseFile> TablesDatabase<P> {
             Ok((database, size, Mutex::new(manifest)))
         })?;
         let filter = new_filter(cache_bytes);
-        Ok(Arc::new(Self { file, size: Arc::new(size), filter, manifest, cache_bytes, database }))
+        Ok(Arc::new(Self {
+            file,
+            size: Arc::new(size),
+            filter,
+            rows: RowCache::new(cache_bytes / 2),
+            manifest,
+            cache_bytes,
+            database,
+        }))
     }
 
     /// Copies this generation into a new file without runs and unused space. Once the copy is durable,
@@ -128,7 +139,7 @@ impl<P: DatabaseFile> TablesDatabase<P> {
                 if pair.is_newest {
                     digest = digest.wrapping_add(pair_hash(pair.key, pair.value));
                     bulk_load.record_pair(pair.key, pair.value);
-                    table.insert(pair.key, pair.value).map_err(fatal_error)?;
+                    insert(&mut table, pair.key, pair.value)?;
                 }
                 Ok(ControlFlow::Continue(()))
             })?;
@@ -178,10 +189,11 @@ impl<P: DatabaseFile> TablesDatabase<P> {
         let bytes = self.size.with_growth(flush.growth_bytes);
         let writer = FlushWriter {
             transaction: &bulk_load.transaction,
-            file: self.file(),
+            yield_if_due: &|| self.file.yield_if_due(),
             filter: &self.filter,
             space: Space {
                 live: self.size.with_growth(*grown).zip(bytes),
+                free: self.file.free_bytes(),
                 cache: self.cache_bytes,
             },
         };
@@ -236,7 +248,7 @@ impl<P: DatabaseFile> BulkLoad<P> {
         catch_panics(&*self.file, || {
             let mut table = self.transaction.open_table(PAIRS).map_err(fatal_error)?;
             for (key, value) in pairs {
-                table.insert(key.as_ref(), value.as_ref()).map_err(fatal_error)?;
+                insert(&mut table, key, value)?;
                 self.record_pair(key, value);
             }
             Ok(())
@@ -270,19 +282,7 @@ impl<P: DatabaseFile> BulkLoad<P> {
         let meta = TablesMeta { digest, ..meta.clone() };
         let Self { transaction, file, .. } = self;
         catch_panics(&*file, || {
-            {
-                let mut table = transaction.open_table(META).map_err(fatal_error)?;
-                table.insert(META_KEY, meta.to_bytes().as_ref()).map_err(fatal_error)?;
-                match manifest {
-                    Some(manifest) => table.insert(MANIFEST_KEY, &manifest.encode()[..]),
-                    None => table.remove(MANIFEST_KEY),
-                }
-                .map_err(fatal_error)?;
-                if let Some(bytes) = bytes {
-                    let row = data_size::encode(meta.applied.index, bytes);
-                    table.insert(SIZE_KEY, &row[..]).map_err(fatal_error)?;
-                }
-            }
+            write_meta(&transaction, &meta, bytes, manifest)?;
             transaction.into_inner().commit().map_err(fatal_error)
         })
     }
@@ -292,6 +292,31 @@ impl<P: DatabaseFile> fmt::Debug for BulkLoad<P> {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         formatter.write_str("BulkLoad")
     }
+}
+
+/// This is not generic over the file, so that redb's insertion is compiled once instead of in each crate that has one.
+fn insert(tree: &mut Table<'_, Slice, Slice>, key: &[u8], value: &[u8]) -> Result<(), FatalError> {
+    tree.insert(key, value).map(drop).map_err(fatal_error)
+}
+
+fn write_meta(
+    transaction: &WriteTransaction,
+    meta: &TablesMeta,
+    bytes: Option<u64>,
+    manifest: Option<&Manifest>,
+) -> Result<(), FatalError> {
+    let mut table = transaction.open_table(META).map_err(fatal_error)?;
+    table.insert(META_KEY, meta.to_bytes().as_ref()).map_err(fatal_error)?;
+    match manifest {
+        Some(manifest) => table.insert(MANIFEST_KEY, &manifest.encode()[..]),
+        None => table.remove(MANIFEST_KEY),
+    }
+    .map_err(fatal_error)?;
+    if let Some(bytes) = bytes {
+        let row = data_size::encode(meta.applied.index, bytes);
+        table.insert(SIZE_KEY, &row[..]).map_err(fatal_error)?;
+    }
+    Ok(())
 }
 
 /// The filter of the keys may use half as much memory as the cache, in addition to it.

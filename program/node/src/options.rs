@@ -229,7 +229,7 @@ pub struct NodeOptions {
 
     /// The maximum memory of the node, in MiB. It is divided among caches, queues, requests and responses, and replaces
     /// --cache-mib. When a part is used up, requests are refused as `busy`. Default: each part has its own limit,
-    /// together 500 MiB.
+    /// together 540 MiB.
     #[arg(
         long,
         value_name = "MIB",
@@ -238,7 +238,7 @@ pub struct NodeOptions {
     )]
     pub(crate) memory_mib: Option<u64>,
 
-    /// Memory for caching pages of the tables, in MiB. Bloom filters of their keys can add about 1.5 times as much.
+    /// Memory for caching pages of the tables, in MiB. Bloom filters and hot rows can add about twice as much.
     #[arg(
         long,
         value_name = "MIB",

@@ -13,7 +13,7 @@ use super::{
     Manifest, for_each_version,
     manifest::{Run, Target},
 };
-use crate::{DatabaseFile, PAIRS, Slice, fatal_error, key_filter::KeyFilter};
+use crate::{PAIRS, Slice, fatal_error, key_filter::KeyFilter};
 
 /// Smaller tables get no runs, unless the cache is small too. Most of their pages have several writes of a flush.
 const LIVE_BYTES_MIN: u64 = 32 << 20;
@@ -38,17 +38,19 @@ type Tree<'t> = Table<'t, Slice, Slice>;
 pub(crate) struct Space {
     /// All keys and values before the flush and after it; `None` until they have been counted.
     pub(crate) live: Option<(u64, u64)>,
+    pub(crate) free: u64,
     pub(crate) cache: usize,
 }
 
-pub(crate) struct FlushWriter<'t, P> {
+pub(crate) struct FlushWriter<'t> {
     pub(crate) transaction: &'t WriteTransaction,
-    pub(crate) file: &'t P,
+    /// [`DatabaseFile::yield_if_due`](crate::DatabaseFile::yield_if_due).
+    pub(crate) yield_if_due: &'t dyn Fn(),
     pub(crate) filter: &'t KeyFilter,
     pub(crate) space: Space,
 }
 
-impl<'t, P: DatabaseFile> FlushWriter<'t, P> {
+impl<'t> FlushWriter<'t> {
     /// Writes a flush over tables with this manifest and digest. Returns the new manifest.
     pub(crate) fn write(
         &self,
@@ -58,10 +60,10 @@ impl<'t, P: DatabaseFile> FlushWriter<'t, P> {
         let mut tree = self.transaction.open_table(PAIRS).map_err(fatal_error)?;
         let (live_before, live) = self.space.live.unwrap_or_default();
         // On a nearly full disk all writes are in place, because hidden pairs could use up the rest.
-        let has_space =
-            self.file.free_bytes() > live + SPACE_PER_FLUSHED_BYTE * flush.changes.bytes();
+        let has_space = self.space.free > live + SPACE_PER_FLUSHED_BYTE * flush.changes.bytes();
         let is_large = live > LIVE_BYTES_MIN.min(self.space.cache as u64 / 2);
-        let (puts, deletions) = count_hashed_writes(flush);
+        let (puts, deletions) =
+            if is_large || manifest.is_some() { count_hashed_writes(flush) } else { (0, 0) };
         let deletes_much = puts < PUTS_PER_DELETION_MIN * deletions;
         let has_new_run = has_space && is_large && puts > 0 && !deletes_much;
         let first_manifest = flush.hashed_table.filter(|_| has_new_run).map(|table| Manifest {
@@ -119,7 +121,7 @@ impl<'t, P: DatabaseFile> FlushWriter<'t, P> {
         manifest: Option<&mut Manifest>,
         (key, value): (&[u8], Option<&[u8]>),
     ) -> Result<(), FatalError> {
-        self.file.yield_if_due();
+        (self.yield_if_due)();
         let old = match value {
             Some(value) => tree.insert(key, value).map_err(fatal_error)?,
             None if self.filter.excludes(key) => None,
@@ -148,7 +150,7 @@ impl<'t, P: DatabaseFile> FlushWriter<'t, P> {
     ) -> Result<(), FatalError> {
         let mut trees = self.open_all(&manifest.runs)?;
         for key in writes.map(Write::key).filter(|key| !self.filter.excludes(key)) {
-            self.file.yield_if_due();
+            (self.yield_if_due)();
             let hash = xxh3_64(key);
             for (run, tree) in manifest.runs.iter().zip(&mut trees) {
                 if !run.filter.excludes(hash)
@@ -190,7 +192,7 @@ impl<'t, P: DatabaseFile> FlushWriter<'t, P> {
         let (mut tree, mut bytes) = (self.open(run)?, 0);
         let mut end = tree.upper_bound_mut(Bound::<&[u8]>::Unbounded).map_err(fatal_error)?;
         fill(&mut |key, value| {
-            self.file.yield_if_due();
+            (self.yield_if_due)();
             run.filter.keys.add(xxh3_64(key));
             bytes += pair_bytes(key, value);
             end.insert_before(key, value).map_err(fatal_error)
@@ -255,7 +257,7 @@ impl<'t, P: DatabaseFile> FlushWriter<'t, P> {
             Ok(ControlFlow::Continue(()))
         })?;
         for tree in &mut trees {
-            self.file.yield_if_due();
+            (self.yield_if_due)();
             let moved = (Bound::Unbounded, end.as_ref().map(Vec::as_slice));
             tree.retain_in::<&[u8], _>(moved, |_, _| false).map_err(fatal_error)?;
         }
