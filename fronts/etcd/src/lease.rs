@@ -12,6 +12,7 @@ use ::kv::{
 };
 use bindings::kv::random_lease_id;
 use front::server::sleep_until_deadline;
+use service::RetryBudget;
 use tokio::{
     sync::mpsc,
     time::{Duration, Instant},
@@ -231,6 +232,16 @@ impl EtcdService {
     }
 
     async fn keep_alive(&self, lease: LeaseId) -> Result<LeaseKeepAliveResponse, Status> {
+        let budget = RetryBudget::LEADERSHIP_CHANGE.with_backoff(self.front.limits.request_timeout);
+        if self.front.written_format() >= KEEP_ALIVE_MANY_FORMAT
+            && self.front.node.status().leader.is_some()
+            && host::current_trace_context().is_none()
+            && self.caller().await?.is_none()
+            && let Some(renewal) =
+                self.renewals.renew(lease, budget).await.map_err(errors::write_error)?
+        {
+            return Ok(self.keep_alive_response(lease, renewal.seconds, renewal.revision));
+        }
         match self.execute(Command::KeepAlive { lease }).await? {
             KvResponse::Granted { lease, seconds, revision } => {
                 Ok(self.keep_alive_response(lease, seconds, revision))

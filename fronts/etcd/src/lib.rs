@@ -39,6 +39,7 @@ use ::kv::{Command, Failure, Query, Response as KvResponse};
 use http_body_util::BodyExt;
 use kernel::{ReadView, Session, Wire};
 use raft::Request;
+use service::SharedReads;
 use tonic::Status;
 
 use bindings::kv::{AUTH_RETRIES_MAX, is_auth_outdated, quota};
@@ -76,6 +77,8 @@ pub(crate) const MESSAGE_BYTES_MAX: usize = REQUEST_BYTES_MAX + (512 << 10);
 pub struct EtcdService {
     front: Arc<Front>,
     watch_hub: Arc<kv_service::WatchHub>,
+    reads: Arc<SharedReads>,
+    renewals: Arc<kv_service::Renewals>,
     registrations: Arc<election::Registrations>,
     /// The token of the request, which identifies the user.
     token: Option<Token>,
@@ -98,12 +101,12 @@ impl EtcdService {
         if let Some(retention) = front.limits.history_retention {
             auto_compaction::start(front.node.clone(), retention);
         }
+        let node = front::local_node(&front.node);
         Self {
             front: Arc::clone(front),
-            watch_hub: kv_service::WatchHub::start(
-                front::local_node(&front.node),
-                front.limits.watches_bytes_max,
-            ),
+            watch_hub: kv_service::WatchHub::start(node.clone(), front.limits.watches_bytes_max),
+            renewals: kv_service::Renewals::start(&node),
+            reads: SharedReads::start(&node),
             registrations: Arc::default(),
             token: None,
             client: Arc::default(),
@@ -160,8 +163,14 @@ impl EtcdService {
 
     /// A linearizable read view, or, if `serializable`, this node's own tables as far as it has applied the log.
     async fn read_view(&self, serializable: bool) -> Result<ReadView, Status> {
-        let front = &self.front;
-        let view = if serializable { local_view(&front.node).await } else { front.read().await };
+        let view = if serializable {
+            local_view(&self.front.node).await
+        } else if host::current_trace_context().is_some() {
+            // A shared read belongs to no trace.
+            self.front.read().await
+        } else {
+            self.reads.read_with_others().await
+        };
         view.map_err(errors::read_error)
     }
 

@@ -96,7 +96,9 @@ pub use start::{Boot, Hosted, create_with_tables, start};
 pub use start_error::{REPLACE_NODE_ADVICE, StartError, is_transient, listen_advice};
 pub use stopped_node::{StoppedNode, check_folder, read_stopped_nodes};
 pub use timing::{Times, Timing};
-pub use traces::{Span, TraceContext, TracedWork, Traces, with_trace_context};
+pub use traces::{
+    Span, TraceContext, TracedWork, Traces, current_trace_context, with_trace_context,
+};
 pub use transport::{ANOTHER_DISK, LinkState, LinkStatus, PeerCounts};
 
 /// The only consensus group that a host runs so far.

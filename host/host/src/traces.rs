@@ -68,7 +68,8 @@ impl Traces {
 
     /// Creates a ticket, marked if its request is traced.
     pub(crate) fn ticket(&self, number: u64) -> Ticket {
-        let is_traced = number.is_multiple_of(self.one_in.get()) || current_context().is_some();
+        let is_traced =
+            number.is_multiple_of(self.one_in.get()) || current_trace_context().is_some();
         Ticket(if is_traced { number | TRACED } else { number })
     }
 
@@ -79,7 +80,7 @@ impl Traces {
             let started_at = SystemTime::now();
             let span = Span {
                 request,
-                kind: TracedWork::Request(current_context()),
+                kind: TracedWork::Request(current_trace_context()),
                 started_at,
                 ended_at: started_at,
             };
@@ -107,7 +108,9 @@ pub async fn with_trace_context<T>(context: TraceContext, work: impl Future<Outp
     CURRENT.scope(context, work).await
 }
 
-fn current_context() -> Option<TraceContext> {
+/// The context that [`with_trace_context`] has set for this task.
+#[must_use]
+pub fn current_trace_context() -> Option<TraceContext> {
     CURRENT.try_with(|context| *context).ok()
 }
 

@@ -8,15 +8,19 @@
 //! Clients rely on this order: responses to requests come in the order of the requests, and before any event of the
 //! watch. Events come once and in the order of revisions, and all events of a revision come in one response, unless the
 //! client allows fragments. A progress notification never names a revision that still has events to come.
+//!
+//! Clients also wait in [`Renewals`] for the renewals of their leases.
 
 mod client;
 mod hub;
 mod long_poll;
 mod memory_budget;
+mod renewals;
 mod stream;
 
 pub use client::{StreamEnd, WatchClient, WatchResponse, WatchSpec};
 pub use hub::{Change, WatchHub};
 pub use long_poll::{LongPoll, PollStep};
 pub use memory_budget::Permit;
+pub use renewals::{Renewal, Renewals};
 pub use stream::{StreamWork, WatchStream};

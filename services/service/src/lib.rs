@@ -8,14 +8,17 @@
 //! Services are async code without I/O. They get their node, the time and their tasks from a [`Runtime`], and use only
 //! tokio's channels, which work with any executor. So the simulator runs the code that serves real clients.
 
+mod batcher;
 mod clock;
 mod cluster_clock;
 mod local_node;
 mod request_failure;
 mod retry_budget;
 mod runtime;
+mod shared_reads;
 mod wall_clock;
 
+pub use batcher::Batcher;
 pub use clock::Clock;
 pub use cluster_clock::ClusterClock;
 pub use local_node::{BARRIER_TIMEOUT, LocalNode};
@@ -23,4 +26,5 @@ pub use replica::{Freshness, RequestError};
 pub use request_failure::RequestFailure;
 pub use retry_budget::{AttemptError, RETRY_PAUSE, RetryBudget};
 pub use runtime::{BoxFuture, NodeStatus, PendingResponse, Runtime, Thread};
+pub use shared_reads::SharedReads;
 pub use wall_clock::publish_wall_clock;

@@ -1,29 +1,17 @@
-//! Batches of reads, which share a read index, and of writes, which share a log entry.
+//! Batches of writes, which share a log entry.
 
 use std::sync::Arc;
 
 use bytes::Bytes;
 use kernel::{Reader, Refusal, Wire};
 use raft::Request;
-use service::{Freshness, LocalNode, PendingResponse, RequestError};
+use service::{LocalNode, PendingResponse, RequestError};
 use store::{Batch, Command};
 
 use super::StoreService;
 
 /// The most batches in an entry, and their total size in bytes.
 const BATCH_MAX: (usize, usize) = (1024, 512 << 10);
-
-/// Gives all waiting readers the same read view.
-pub(super) async fn run_reads(service: Arc<StoreService>) {
-    let execute = |requests: Vec<()>| {
-        let node = service.node.clone();
-        async move {
-            let view = node.read(Freshness::Linearizable).await;
-            requests.into_iter().map(|()| view.clone()).collect()
-        }
-    };
-    service.read_batcher.run(&service.node, <[_]>::len, execute).await;
-}
 
 /// Writes all waiting batches in one entry. Each is applied separately and has its own response.
 pub(super) async fn run_writes(service: Arc<StoreService>) {

@@ -4,7 +4,6 @@
 //! The state machine knows no waiting clients. After each applied entry this service reads the tables, wakes clients
 //! whose blocking command can continue, and sends published messages and invalidations.
 
-mod batcher;
 mod blocked_pops;
 mod blocked_reads;
 mod chunks;
@@ -23,8 +22,8 @@ use bytes::Bytes;
 use kernel::{ClusterTime, FatalError, FormatVersion, ReadView, Refusal, Session, Wire};
 use raft::Request;
 use service::{
-    ClusterClock, Freshness, LocalNode, RETRY_PAUSE, RequestError, RetryBudget, Thread,
-    publish_wall_clock,
+    Batcher, ClusterClock, Freshness, LocalNode, RETRY_PAUSE, RequestError, RetryBudget,
+    SharedReads, Thread, publish_wall_clock,
 };
 use store::{
     Batch, Command, CommandArgs, Invalidations, NODES_REPORT, PubSubMessage, RespItem,
@@ -33,7 +32,6 @@ use store::{
 use tokio::sync::oneshot;
 use tokio_util::either::Either;
 
-use batcher::Batcher;
 use blocked_pops::{BlockedPops, SubmittedPop};
 pub use blocked_pops::{PopGuard, is_empty_reply};
 use blocked_reads::BlockedReads;
@@ -57,7 +55,7 @@ pub struct StoreService {
     invalidations: Arc<InvalidationTable>,
     reporter: NodeReporter,
     clock: Arc<ClusterClock>,
-    read_batcher: Batcher<(), ReadView>,
+    reads: Arc<SharedReads>,
     write_batcher: Batcher<Batch, Bytes>,
 }
 
@@ -72,10 +70,9 @@ impl StoreService {
             invalidations: Arc::default(),
             reporter: NodeReporter::default(),
             clock: ClusterClock::start(&node),
-            read_batcher: Batcher::default(),
+            reads: SharedReads::start(&node),
             write_batcher: Batcher::default(),
         });
-        node.spawn(combined_requests::run_reads(Arc::clone(&service)));
         node.spawn(combined_requests::run_writes(Arc::clone(&service)));
         let name = "the thread that serves blocked clients and subscribers";
         node.supervise(name, Thread::Own, Arc::clone(&service).run());
@@ -114,7 +111,7 @@ impl StoreService {
         &self,
         budget: impl Into<RetryBudget>,
     ) -> Result<ReadView, RequestError> {
-        budget.into().run(self.node.clock(), || self.read_once()).await.map_err(read_error)
+        budget.into().run(self.node.clock(), || self.reads.read()).await.map_err(read_error)
     }
 
     /// Executes a client's batch; if it is too large for a log entry, it is sent in chunks. A request that certainly
@@ -160,13 +157,6 @@ impl StoreService {
                 response.expect("each batch has a response")
             }
             None => self.write_batcher.join(batch).await,
-        }
-    }
-
-    async fn read_once(&self) -> Result<ReadView, RequestError> {
-        match self.read_batcher.permit_if_idle() {
-            Some(_permit) => self.node.read(Freshness::Linearizable).await,
-            None => self.read_batcher.join(()).await,
         }
     }
 

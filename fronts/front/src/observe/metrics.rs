@@ -122,7 +122,11 @@ fn host_metrics(front: &CommonFront, page: &mut MetricsPage) {
         "Received frames with a wrong checksum.",
         host.frames_damaged,
     );
-    page.counter("requests_total", "Requests from clients.", host.requests);
+    page.counter(
+        "requests_total",
+        "Requests from clients. A batch of them counts once.",
+        host.requests,
+    );
     page.counter("requests_refused_total", "Refused requests.", host.requests_refused);
     page.counter("entries_applied_total", "Applied entries.", host.entries_applied);
     page.counter(

@@ -1,9 +1,10 @@
-//! The clients. They run in this process and use the same gRPC client for all contestants.
+//! The clients. They run in this process and are the same for all contestants.
 
 mod keys;
 mod rates;
 mod renewals;
 mod status;
+mod unary;
 mod watchers;
 
 pub(crate) use keys::{fill, wait_until_serving};

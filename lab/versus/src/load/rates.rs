@@ -4,11 +4,11 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use closed_loop::{ClosedLoop, Measurement};
-use etcd::etcdserverpb::{PutRequest, RangeRequest, kv_client::KvClient};
+use etcd::etcdserverpb::{PutRequest, RangeRequest};
 use tokio::task::JoinSet;
-use tonic::{Status, transport::Channel};
+use tonic::transport::Channel;
 
-use super::{VALUE_BYTES, connect, renewals::RenewedLease};
+use super::{VALUE_BYTES, connect, renewals::RenewedLease, unary::UnaryClient};
 use crate::plan::Plan;
 
 /// The number of keys that are written and read in turn.
@@ -58,14 +58,20 @@ pub(crate) async fn run(
     let members = addresses.len();
     let groups = load.clients.div_ceil(plan.clients_per_connection * members);
     let channels = connect(addresses, groups * members).await?;
+    let path =
+        if load.kind == LoadKind::Puts { "/etcdserverpb.KV/Put" } else { "/etcdserverpb.KV/Range" };
+    let mut connections = Vec::new();
+    for address in addresses.iter().cycle().take(groups * members) {
+        let connection = UnaryClient::connect(address, path).await;
+        connections.push(connection.map_err(|error| format!("{address}: {error}"))?);
+    }
     let running = ClosedLoop::start(WARM_UP, plan.duration);
     let mut clients = JoinSet::new();
     for number in 0..load.clients {
         let first = number / plan.clients_per_connection % groups * members;
-        let group = &channels[first..first + members];
         let client = LoadClient {
-            members: group.iter().cloned().map(KvClient::new).collect(),
-            lease_member: group[number % members].clone(),
+            members: connections[first..first + members].to_vec(),
+            lease_member: channels[first + number % members].clone(),
             lease: None,
             kind: load.kind,
             next: number * 7919,
@@ -86,7 +92,7 @@ pub(crate) async fn run(
 
 /// A client. It uses the members in turn, as etcd's own client does.
 struct LoadClient {
-    members: Vec<KvClient<Channel>>,
+    members: Vec<UnaryClient>,
     /// The member at which the client renews its lease. The first renewal grants it.
     lease_member: Channel,
     lease: Option<RenewedLease>,
@@ -98,29 +104,30 @@ struct LoadClient {
 impl LoadClient {
     async fn run_requests(mut self, load: ClosedLoop) {
         while let Some(sent_at) = load.next_request() {
-            load.record(sent_at, self.send_request().await.is_ok());
+            load.record(sent_at, self.send_request().await);
         }
     }
 
-    async fn send_request(&mut self) -> Result<(), Status> {
+    /// True if the request has succeeded.
+    async fn send_request(&mut self) -> bool {
         self.next = self.next.wrapping_add(1);
         let key = key((self.next % KEYS) as u64);
         let member = self.next % self.members.len();
-        let kv = &mut self.members[member];
+        let kv = &self.members[member];
         match self.kind {
             LoadKind::Puts => {
                 let put = PutRequest { key, value: self.value.clone(), ..PutRequest::default() };
-                kv.put(put).await.map(drop)
+                kv.call(&put).await
             }
             LoadKind::Reads => {
                 let range = RangeRequest { key, ..RangeRequest::default() };
-                kv.range(range).await.map(drop)
+                kv.call(&range).await
             }
             LoadKind::Renewals => match &mut self.lease {
-                Some(lease) => lease.renew().await,
+                Some(lease) => lease.renew().await.is_ok(),
                 None => {
-                    self.lease = Some(RenewedLease::grant(self.lease_member.clone()).await?);
-                    Ok(())
+                    self.lease = RenewedLease::grant(self.lease_member.clone()).await.ok();
+                    self.lease.is_some()
                 }
             },
         }

@@ -1,11 +1,12 @@
-//! Clients of the key/value store's service. They write and compact, and watch from the past or from now on.
+//! Clients of the key/value store's service. They write, compact, renew leases, and watch from the past or from now on.
 
 use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
 use kernel::{Bytes, FatalError, ReadView, Wire};
-use kv::{Command, Expect, KeyRange, WatchFilter, events::revision};
+use kv::{Command, Expect, KeyRange, LeaseId, WatchFilter, events::revision};
 use kv_service::{
-    LongPoll, PollStep, StreamEnd, WatchClient, WatchHub, WatchResponse, WatchSpec, WatchStream,
+    LongPoll, PollStep, Renewals, StreamEnd, WatchClient, WatchHub, WatchResponse, WatchSpec,
+    WatchStream,
 };
 use raft::Request;
 
@@ -26,15 +27,18 @@ pub(super) struct Clients {
 struct AtNode {
     client: Client,
     hub: Arc<WatchHub>,
+    renewals: Arc<Renewals>,
     all: Arc<Clients>,
 }
 
 impl ServiceClients for Clients {
     fn start(self: Arc<Self>, client: &Client) {
         let hub = WatchHub::start(client.node.clone(), 0);
-        let at_node = Arc::new(AtNode { client: client.clone(), hub, all: self });
+        let renewals = Renewals::start(&client.node);
+        let at_node = Arc::new(AtNode { client: client.clone(), hub, renewals, all: self });
         client.repeat(&at_node, AtNode::write);
         client.repeat(&at_node, AtNode::poll);
+        client.repeat(&at_node, AtNode::renew);
         (0..=client.below(2)).for_each(|_| client.repeat(&at_node, AtNode::watch));
     }
 
@@ -61,6 +65,23 @@ impl AtNode {
             let key = format!("key{}", self.client.below(3)).into();
             Command::Put { key, value: Bytes::new(), expect: Expect::Any }
         };
+        self.execute(&command).await
+    }
+
+    /// Renews a lease together with one that does not exist. Each must get its own result.
+    async fn renew(self: Arc<Self>) -> Option<()> {
+        let number = 1 + self.client.next_number();
+        let (lease, seconds) = (LeaseId(number.cast_signed()), 1_000_000 + number);
+        self.execute(&Command::Grant { lease, seconds }).await?;
+        let renew = |lease| self.renewals.renew(lease, service::RetryBudget::LEADERSHIP_CHANGE);
+        let (known, unknown) = tokio::join!(renew(lease), renew(LeaseId(-1)));
+        let renewed = (known.ok()??.seconds, unknown.ok()??.seconds);
+        self.client.record("renewals", format_args!("renews lease {number}"));
+        self.client.require(renewed == (seconds, 0), "a renewal gets the result of another lease");
+        self.execute(&Command::Revoke { lease }).await
+    }
+
+    async fn execute(&self, command: &Command) -> Option<()> {
         self.client
             .node
             .submit(Request::Command { data: command.to_bytes(), session: None })

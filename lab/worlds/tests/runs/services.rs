@@ -31,6 +31,7 @@ fn watches_have_no_gaps() {
             "created_watches",
             "long_polls",
             "progress_notifications",
+            "renewals",
             "watched_changes",
         ],
     );
