@@ -1,5 +1,6 @@
 //! Prefetches the keys of pipelined commands, as Redis and Valkey do. It changes no result and counts as no work.
 
+use bytes::Bytes;
 use kernel::tables::{KeyStart, PREFETCHED_KEYS_MAX};
 
 use crate::{
@@ -10,8 +11,8 @@ use crate::{
     tables::KEYS,
 };
 
-/// With fewer commands, too few cache misses overlap to pay for a second search.
-const COMMANDS_MIN: usize = 4;
+/// With fewer keys, too few cache misses overlap to pay for a second search.
+const KEYS_MIN: usize = 4;
 
 /// Hashing a longer key twice costs more than its cache misses.
 const KEY_BYTES_MAX: usize = 128;
@@ -19,12 +20,24 @@ const KEY_BYTES_MAX: usize = 128;
 impl Keyspace<'_> {
     /// Precedes the command `next` of a pipeline. If it begins a group, prefetches the first key of each command there.
     pub(crate) fn prefetch(&self, calls: &[CommandArgs], next: usize) {
-        if !next.is_multiple_of(PREFETCHED_KEYS_MAX) || calls.len() - next < COMMANDS_MIN {
-            return;
+        if next.is_multiple_of(PREFETCHED_KEYS_MAX) && calls.len() - next >= KEYS_MIN {
+            self.prefetch_keys(
+                &mut calls[next..].iter().take(PREFETCHED_KEYS_MAX).filter_map(first_key),
+            );
         }
+    }
+
+    /// Precedes a command that has a key in each `step` of these arguments, and prefetches the first group of them.
+    pub(crate) fn prefetch_args(&self, args: &[Bytes], step: usize) {
+        if args.len() >= KEYS_MIN * step {
+            self.prefetch_keys(&mut args.iter().step_by(step).map(|key| &key[..]));
+        }
+    }
+
+    fn prefetch_keys(&self, keys: &mut dyn Iterator<Item = &[u8]>) {
         let (mut starts, mut count) = ([KeyStart::default(); PREFETCHED_KEYS_MAX], 0);
         let mut previous = None;
-        for key in calls[next..].iter().take(PREFETCHED_KEYS_MAX).filter_map(first_key) {
+        for key in keys.take(PREFETCHED_KEYS_MAX) {
             if key.len() <= KEY_BYTES_MAX && previous.replace(key) != Some(key) {
                 starts[count] = key_start(self.namespace(), key);
                 count += 1;

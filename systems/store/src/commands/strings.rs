@@ -236,6 +236,7 @@ pub(super) fn getex(context: &mut CommandContext<'_, '_>) -> CommandResult {
 }
 
 pub(super) fn mget(context: &mut CommandContext<'_, '_>) -> CommandResult {
+    context.keyspace.prefetch_args(context.args_from(1), 1);
     context.reply.list(context.args.len() as u64 - 1);
     for key in context.args_from(1) {
         let found = context.keyspace.find(key)?;
@@ -251,6 +252,7 @@ pub(super) fn mget(context: &mut CommandContext<'_, '_>) -> CommandResult {
 
 /// `MSET` and `MSETNX`. The latter sets all keys or none.
 pub(super) fn mset(context: &mut CommandContext<'_, '_>) -> CommandResult {
+    context.keyspace.prefetch_args(context.args_from(1), 2);
     let pairs = context.args_from(1);
     if !pairs.len().is_multiple_of(2) {
         return context.wrong_arity();
