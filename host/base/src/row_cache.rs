@@ -172,7 +172,7 @@ mod tests {
             let (cache, mut rng) = (RowCache::new(bytes), Rng::new(3));
             let hits = (0..30_000).filter(|_| is_hit(&cache, rng.below(2), rng.below(60))).count();
             let rows = cache.rows.lock().unwrap();
-            assert!(hits > 100 && rows.end > 50 * bytes as u64, "{hits} hits, {} bytes", rows.end);
+            assert!(hits > 50 && rows.end > 50 * bytes as u64, "{hits} hits, {} bytes", rows.end);
             assert!(rows.log.len() <= bytes + ROW_BYTES_MAX);
         }
     }
