@@ -70,7 +70,8 @@ impl AtNode {
 
     /// Renews a lease together with one that does not exist. Each must get its own result.
     async fn renew(self: Arc<Self>) -> Option<()> {
-        let number = 1 + self.client.next_number();
+        // Another check requires that one of the first ids is never revoked.
+        let number = 100 + self.client.next_number();
         let (lease, seconds) = (LeaseId(number.cast_signed()), 1_000_000 + number);
         self.execute(&Command::Grant { lease, seconds }).await?;
         let renew = |lease| self.renewals.renew(lease, service::RetryBudget::LEADERSHIP_CHANGE);
