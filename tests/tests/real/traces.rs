@@ -69,11 +69,13 @@ impl Collector {
         spans.map(|(node, _)| node.clone()).collect()
     }
 
-    /// The trace of the request that was sent with this span as its parent.
+    /// The trace of the write that was sent with this span as its parent. The front may send its node other requests
+    /// for it, which have no entry: a read that learns the cluster's format, and attempts that are refused.
     fn trace_of(&self, span: &str) -> Option<Value> {
-        let spans = self.0.lock().unwrap();
+        let spans = self.0.lock().unwrap().clone();
         let ours = |it: &&(String, Value)| it.1["traceId"] == TRACE && it.1["parentSpanId"] == span;
-        spans.iter().find(ours).map(|(_, it)| it["links"][0]["traceId"].clone())
+        let mut traces = spans.iter().filter(ours).map(|(_, it)| &it["links"][0]["traceId"]);
+        traces.find(|trace| !self.reporting_nodes(trace, "apply").is_empty()).cloned()
     }
 }
 
