@@ -77,7 +77,7 @@ pub(crate) const MESSAGE_BYTES_MAX: usize = REQUEST_BYTES_MAX + (512 << 10);
 pub struct EtcdService {
     front: Arc<Front>,
     watch_hub: Arc<kv_service::WatchHub>,
-    reads: Arc<SharedReads>,
+    reads: SharedReads,
     renewals: Arc<kv_service::Renewals>,
     registrations: Arc<election::Registrations>,
     /// The token of the request, which identifies the user.
@@ -105,8 +105,8 @@ impl EtcdService {
         Self {
             front: Arc::clone(front),
             watch_hub: kv_service::WatchHub::start(node.clone(), front.limits.watches_bytes_max),
-            renewals: kv_service::Renewals::start(&node),
-            reads: SharedReads::start(&node),
+            renewals: kv_service::Renewals::new(&node),
+            reads: SharedReads::new(&node),
             registrations: Arc::default(),
             token: None,
             client: Arc::default(),

@@ -283,7 +283,7 @@ async fn respond(
 /// Closes connections whose client does not accept any data for `client_timeout`: no client may occupy memory and a
 /// connection slot for as long as it likes. TCP keepalive also detects clients that have disappeared without closing
 /// the connection.
-pub fn set_idle_timeouts(stream: &TcpStream, client_timeout: Duration) {
+pub fn set_idle_timeouts(stream: &impl std::os::fd::AsFd, client_timeout: Duration) {
     let silence_ms = u32::try_from(client_timeout.as_millis()).unwrap_or(u32::MAX);
     // If this option fails, such a client keeps its slot. That is no reason to refuse it.
     let _ = sockopt::set_tcp_user_timeout(stream, silence_ms);

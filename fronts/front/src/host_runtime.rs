@@ -13,10 +13,11 @@ use tokio::{runtime::Handle, sync::watch};
 use crate::{
     NodeHandle,
     consistency::local_view,
+    event_loop::context,
     supervise::{supervise, supervise_in_thread},
 };
 
-/// The machine's monotonic clock, with tokio's timers.
+/// The machine's monotonic clock, with the timers of the caller's executor.
 pub(crate) struct HostClock;
 
 impl Clock for HostClock {
@@ -25,7 +26,7 @@ impl Clock for HostClock {
     }
 
     fn sleep_until(&self, deadline: Instant) -> BoxFuture<'static, ()> {
-        Box::pin(tokio::time::sleep_until(deadline.into()))
+        Box::pin(context::sleep_until(deadline))
     }
 }
 
@@ -67,6 +68,7 @@ impl Runtime for HostRuntime {
     }
 
     fn submit(&self, request: Request) -> PendingResponse {
+        context::note_submitted_write();
         Box::pin(self.node.submit(request))
     }
 
@@ -90,7 +92,21 @@ impl Runtime for HostRuntime {
     }
 
     fn yield_now(&self) -> BoxFuture<'static, ()> {
-        Box::pin(tokio::task::yield_now())
+        Box::pin(context::yield_now())
+    }
+
+    fn local_clients(&self) -> usize {
+        context::connections()
+    }
+
+    fn wait_until_quiet(&self) -> BoxFuture<'static, ()> {
+        Box::pin(context::wait_until_quiet())
+    }
+
+    fn spawn_local(&self, task: BoxFuture<'static, ()>) {
+        if let Some(task) = context::try_spawn(task) {
+            self.spawn_task(task);
+        }
     }
 
     fn spawn_task(&self, task: BoxFuture<'static, ()>) {

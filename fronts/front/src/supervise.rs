@@ -34,7 +34,7 @@ pub(crate) fn supervise_in_thread(
 ///
 /// # Errors
 /// If the thread cannot be started.
-pub fn supervise_thread(
+pub(crate) fn supervise_thread(
     node: &NodeHandle,
     what: &'static str,
     name: &str,

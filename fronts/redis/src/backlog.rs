@@ -7,14 +7,9 @@ use std::{io, sync::atomic::Ordering, time::Duration};
 
 use front::{
     body::MemoryPermit,
-    connection::set_idle_timeouts,
-    stream::{ReadHalf, WriteHalf},
+    event_loop::{self, Socket},
 };
-use tokio::{
-    io::{AsyncReadExt, AsyncWriteExt},
-    time::{Instant, sleep, timeout_at},
-};
-use tokio_util::either::Either;
+use tokio::time::{Instant, sleep, timeout_at};
 
 use super::{
     client::{Client, REPLY_BUFFER_BYTES},
@@ -56,33 +51,33 @@ impl Stall {
         Self { started_at: Instant::now(), client_timeout, received_bytes: 0, is_extended: false }
     }
 
-    /// Counts bytes of requests. Returns true if the client gets more time for them. The halves of a connection with
-    /// TLS do not give access to its socket.
-    fn extend(&mut self, bytes: usize, input: &ReadHalf) -> bool {
+    /// Counts bytes of requests. Returns true if the client gets more time for them.
+    fn extend(&mut self, bytes: usize, socket: &Socket) -> bool {
         self.received_bytes += bytes;
-        let (Either::Left(input), PROGRESS_BYTES..) = (input, self.received_bytes) else {
+        if self.received_bytes < PROGRESS_BYTES {
             return false;
-        };
+        }
         // The system counts from when the client's buffer was full, which may be one timeout before the start.
-        set_idle_timeouts(input.as_ref(), self.started_at.elapsed() + 2 * self.client_timeout);
+        socket.set_idle_timeouts(self.started_at.elapsed() + 2 * self.client_timeout);
         (self.received_bytes, self.is_extended) = (0, true);
         true
     }
 
-    fn end(self, input: &ReadHalf) {
-        if let (true, Either::Left(input)) = (self.is_extended, input) {
-            set_idle_timeouts(input.as_ref(), self.client_timeout);
+    fn end(self, socket: &Socket) {
+        if self.is_extended {
+            socket.set_idle_timeouts(self.client_timeout);
         }
     }
 }
 
 /// Reads requests while the client reads no replies. Cancel safe.
 async fn read_backlog(
-    (decoder, input): (&mut Decoder, &mut ReadHalf),
+    (decoder, socket): (&mut Decoder, &Socket),
     memory: &mut MemoryPermit,
     bytes_max: usize,
     stall: &mut Stall,
 ) -> BacklogEnd {
+    event_loop::leave().await;
     // The client must get the error before the system closes the connection.
     let mut deadline = Instant::now() + stall.client_timeout / 2;
     loop {
@@ -100,13 +95,24 @@ async fn read_backlog(
             return BacklogEnd::Refused(text.to_owned());
         }
         decoder.received.reserve(SMALL_BYTES_MAX);
-        let Ok(bytes @ 1..) = input.read_buf(&mut decoder.received).await else {
+        let Ok(bytes @ 1..) = socket.read(&mut decoder.received).await else {
             return BacklogEnd::Closed;
         };
-        if stall.extend(bytes, input) {
+        if stall.extend(bytes, socket) {
             deadline = Instant::now() + stall.client_timeout / 2;
         }
     }
+}
+
+/// Writes the bytes from `sent` on. Without the flush, TLS could keep the end of a long reply. Cancel safe.
+async fn write_all(socket: &Socket, bytes: &[u8], sent: &mut usize) -> io::Result<()> {
+    while *sent < bytes.len() {
+        match socket.write(&bytes[*sent..]).await? {
+            0 => return Err(io::ErrorKind::WriteZero.into()),
+            count => *sent += count,
+        }
+    }
+    socket.flush().await
 }
 
 impl Client {
@@ -117,23 +123,19 @@ impl Client {
     pub(super) async fn write_replies(
         &mut self,
         decoder: &mut Decoder,
-        input: &mut ReadHalf,
-        output: &mut WriteHalf,
+        socket: &Socket,
     ) -> io::Result<()> {
         let limits = &self.server.front.limits;
         let bytes_max =
             limits.response_bytes_max.map_or(BACKLOG_BYTES_MAX, |bytes| bytes.max(64 << 20));
         let (mut sent, mut reads_ahead) = (0, !self.must_authenticate());
         let mut stall = Stall::begin(limits.client_timeout);
-        while sent < self.reply.bytes.len() {
+        loop {
             let memory = &mut self.usage.requests;
             tokio::select! {
                 biased;
-                written = output.write(&self.reply.bytes[sent..]) => match written? {
-                    0 => return Err(io::ErrorKind::WriteZero.into()),
-                    count => sent += count,
-                },
-                end = read_backlog((decoder, input), memory, bytes_max, &mut stall), if reads_ahead => {
+                written = write_all(socket, &self.reply.bytes, &mut sent) => break written?,
+                end = read_backlog((decoder, socket), memory, bytes_max, &mut stall), if reads_ahead => {
                     reads_ahead = false;
                     if let BacklogEnd::Refused(text) = end {
                         self.reply.bytes.drain(..sent);
@@ -143,7 +145,7 @@ impl Client {
                 }
             }
         }
-        stall.end(input);
+        stall.end(socket);
         self.server.stats.output_bytes.fetch_add(sent as u64, Ordering::Relaxed);
         Ok(())
     }
@@ -155,7 +157,7 @@ impl Client {
         text: &str,
         mut stall: Stall,
         decoder: &mut Decoder,
-        (input, output): &mut (ReadHalf, WriteHalf),
+        socket: &Socket,
     ) -> io::Result<()> {
         let mut refused =
             std::mem::take(&mut self.pipeline).calls.len() + usize::from(self.has_open_request);
@@ -179,13 +181,13 @@ impl Client {
             decoder.received.reserve(REPLY_BUFFER_BYTES);
             tokio::select! {
                 biased;
-                written = output.write(&self.reply.bytes), if has_replies => match written? {
+                written = socket.write(&self.reply.bytes), if has_replies => match written? {
                     0 => return Err(io::ErrorKind::WriteZero.into()),
                     count => drop(self.reply.bytes.drain(..count)),
                 },
-                read = input.read_buf(&mut decoder.received), if is_reading => {
+                read = socket.read(&mut decoder.received), if is_reading => {
                     let bytes = read?;
-                    stall.extend(bytes, input);
+                    stall.extend(bytes, socket);
                     is_reading = bytes > 0;
                 }
                 () = sleep(PIPELINE_PAUSE), if is_reading && !has_replies => is_reading = false,

@@ -15,8 +15,8 @@ use std::{
 
 use bytes::Bytes;
 use front::{
+    event_loop::{self, Socket},
     server::{sleep_until_deadline, wait_for_stop},
-    stream::{ReadHalf, WriteHalf},
 };
 use host::RequestError;
 use store::{
@@ -25,7 +25,6 @@ use store::{
 };
 use store_service::{PopGuard, ReadGuard, StoreService, is_empty_reply};
 use tokio::{
-    io::AsyncReadExt,
     sync::watch,
     time::{Instant, sleep, timeout},
 };
@@ -140,7 +139,7 @@ impl Client {
         spec: &'static CommandSpec,
         args: Vec<Bytes>,
         decoder: &mut Decoder,
-        halves: (&mut ReadHalf, &mut WriteHalf),
+        halves: &Socket,
         stop: &mut watch::Receiver<bool>,
     ) -> io::Result<NextStep> {
         self.publish_state();
@@ -154,7 +153,7 @@ impl Client {
         spec: &'static CommandSpec,
         mut args: Vec<Bytes>,
         decoder: &mut Decoder,
-        (input, output): (&mut ReadHalf, &mut WriteHalf),
+        socket: &Socket,
         stop: &mut watch::Receiver<bool>,
     ) -> io::Result<NextStep> {
         let timeout = blocking_timeout(spec, &args);
@@ -195,14 +194,14 @@ impl Client {
                         if self.write_pushes(push) == NextStep::Close {
                             return Ok(NextStep::Close);
                         }
-                        self.send(decoder, input, output).await?;
+                        self.send(decoder, socket).await?;
                         if let Some(text) = self.permission_error(spec, &args) {
                             self.reply.error(&text);
                             return Ok(NextStep::Continue);
                         }
                         self.reply.bytes.extend_from_slice(&empty_reply);
                     }
-                    () = read_ahead(decoder, input) => return Ok(NextStep::Close),
+                    () = read_ahead(decoder, socket) => return Ok(NextStep::Close),
                     () = wait_for_stop(stop) => return Ok(NextStep::Close),
                 }
             };
@@ -268,14 +267,14 @@ impl Client {
         spec: Option<&'static CommandSpec>,
         args: Vec<Bytes>,
         decoder: &mut Decoder,
-        input: &mut ReadHalf,
+        socket: &Socket,
         stop: &mut watch::Receiver<bool>,
     ) -> io::Result<NextStep> {
         let time_limit = self.server.front.limits.request_timeout;
         let mut response = pin!(self.respond(spec, args));
         tokio::select! {
             then = &mut response => then,
-            () = read_ahead(decoder, input) => {
+            () = read_ahead(decoder, socket) => {
                 timeout(time_limit, response).await.unwrap_or(Ok(NextStep::Close))
             }
             () = wait_for_stop(stop) => Ok(NextStep::Close),
@@ -335,7 +334,7 @@ pub(super) async fn watch_disconnect<T>(
     work: impl Future<Output = T>,
     has_disconnected: &AtomicBool,
     decoder: &mut Decoder,
-    input: &mut ReadHalf,
+    socket: &Socket,
 ) -> T {
     let mut work = pin!(work);
     tokio::select! {
@@ -343,8 +342,8 @@ pub(super) async fn watch_disconnect<T>(
         done = &mut work => return done,
         // Most work is done before this.
         () = async {
-            sleep(DISCONNECT_CHECK_DELAY).await;
-            read_ahead(decoder, input).await;
+            event_loop::sleep_until(std::time::Instant::now() + DISCONNECT_CHECK_DELAY).await;
+            read_ahead(decoder, socket).await;
         } => {}
     }
     has_disconnected.store(true, Ordering::Relaxed);
@@ -353,13 +352,13 @@ pub(super) async fn watch_disconnect<T>(
 
 /// Reads ahead while the client waits for a reply. Ends when the client has closed its side of the connection. TCP
 /// holds back what exceeds [`READ_AHEAD_BYTES_MAX`].
-pub(super) async fn read_ahead(decoder: &mut Decoder, input: &mut ReadHalf) {
+pub(super) async fn read_ahead(decoder: &mut Decoder, socket: &Socket) {
     loop {
         if decoder.received.len() > READ_AHEAD_BYTES_MAX {
             return std::future::pending().await;
         }
         decoder.received.reserve(4096);
-        if let Ok(0) | Err(_) = input.read_buf(&mut decoder.received).await {
+        if let Ok(0) | Err(_) = socket.read(&mut decoder.received).await {
             return;
         }
     }

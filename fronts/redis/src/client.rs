@@ -4,6 +4,7 @@ use std::{
     collections::BTreeSet,
     io,
     net::IpAddr,
+    pin::pin,
     sync::{
         Arc,
         atomic::{AtomicBool, Ordering},
@@ -11,13 +12,12 @@ use std::{
     time::Duration,
 };
 
-use bytes::Bytes;
+use bytes::{Bytes, BytesMut};
 use front::level::ConsistencyLevel;
 use front::{
     ClientInfo,
-    connection::set_idle_timeouts,
+    event_loop::{self, Socket},
     server::{sleep_until_deadline, wait_for_stop},
-    stream::{ReadHalf, Stream, WriteHalf, socket, split},
 };
 use kernel::Index;
 use store::{
@@ -26,12 +26,9 @@ use store::{
 };
 use store_service::{ChannelFilter, Subscription};
 use tokio::{
-    io::{AsyncReadExt, AsyncWriteExt, copy, sink},
-    net::TcpStream,
     sync::{mpsc, watch},
     time::{Instant, timeout},
 };
-use tokio_util::either::Either;
 
 use super::{
     Server,
@@ -39,7 +36,6 @@ use super::{
     blocking::watch_disconnect,
     clients::{ClientControl, ClientState, Mail},
     decoder::Decoder,
-    event_loop::{NextRequest, TransferredClient},
     info::is_about_node,
     limits::{ResourceUsage, SMALL_BYTES_MAX},
     pipeline::Pipeline,
@@ -56,13 +52,13 @@ const READ_BYTES: usize = 16 << 10;
 /// Replies are sent when the buffer has this many bytes.
 pub(super) const REPLY_BUFFER_BYTES: usize = 256 << 10;
 
-/// After this many requests for keys in a row, a client is transferred to an event loop.
+/// After this many requests for keys in a row, the task of a client moves to an event loop.
 const REQUESTS_BEFORE_LOOP: u64 = 8;
 
 /// Lingering close: how long, and how many bytes, are read from a client that is being disconnected. Otherwise it might
 /// not receive the last reply.
 const LINGER_TIME: Duration = Duration::from_secs(1);
-const LINGER_BYTES_MAX: u64 = 64 << 20;
+const LINGER_BYTES_MAX: usize = 64 << 20;
 
 /// Commands that the slow log leaves out: they contain passwords, or others that are noted themselves.
 const UNLOGGED: [&str; 3] = ["auth", "exec", "hello"];
@@ -93,8 +89,6 @@ pub(super) struct Client {
     /// Requests for keys that are not executed yet.
     pub(super) pipeline: Pipeline,
     pub(super) reply: Reply,
-    /// When the requests of the pipeline arrived, if an event loop has already tried to execute them.
-    pub(super) requested_at: Option<Instant>,
     /// Becomes true when the client closes its side of the connection. It may have given up on its requests.
     pub(super) has_disconnected: Arc<AtomicBool>,
     /// Which replies the client wants (`CLIENT REPLY`).
@@ -119,6 +113,15 @@ pub(super) struct Client {
     pub(super) backlog_error: Option<(String, Stall)>,
     /// The number of requests for keys in a row.
     key_requests: u64,
+    uncounted: RequestCount,
+}
+
+/// Requests that the statistics do not have yet. They are added once for each pipeline.
+#[derive(Default)]
+struct RequestCount {
+    requests: u64,
+    bytes: u64,
+    last_command: Option<&'static CommandSpec>,
 }
 
 /// Which replies a client wants (`CLIENT REPLY`).
@@ -165,7 +168,6 @@ impl Client {
             last_seen: Index(0),
             pipeline: Pipeline::default(),
             reply: Reply::new(ProtocolVersion::Resp2),
-            requested_at: None,
             has_disconnected: Arc::default(),
             reply_mode: ReplyMode::On,
             control,
@@ -178,6 +180,7 @@ impl Client {
             has_open_request: false,
             backlog_error: None,
             key_requests: 0,
+            uncounted: RequestCount::default(),
         };
         client.user = client.initial_user();
         client.level = client.default_level();
@@ -190,41 +193,19 @@ impl Client {
     /// Serves the client until it disconnects or has to be disconnected.
     pub(super) async fn run(
         mut self,
-        mut stream: Stream,
+        socket: Socket,
         mut stop: watch::Receiver<bool>,
     ) -> io::Result<()> {
-        let _ = socket(&stream).set_nodelay(true);
-        set_idle_timeouts(socket(&stream), self.server.front.limits.client_timeout);
-        let (mut decoder, mut next_request) = (Decoder::default(), None);
-        loop {
-            let mut halves = split(stream);
-            let next_step =
-                match self.run_as_task(&mut decoder, next_request, &mut halves, &mut stop).await {
-                    Ok(next_step) => next_step,
-                    Err(error) => self.handle_failure(error, &mut decoder, &mut halves).await?,
-                };
-            if next_step == NextStep::Close {
-                // The client must not count as connected any more while it reads the last reply.
-                drop((self, decoder));
-                return linger(halves).await;
-            }
-            let (Either::Left(input), Either::Left(output)) = halves else {
-                unreachable!("only connections without TLS are served by an event loop");
-            };
-            let tcp_stream = input.reunite(output).map_err(io::Error::other)?.into_std()?;
-            let event_loop = self.server.event_loop(self.number);
-            let Some((connection, unserved)) = event_loop
-                .serve(TransferredClient { client: self, decoder, stream: tcp_stream })
-                .await
-            else {
-                return Ok(());
-            };
-            stream = Either::Left(TcpStream::from_std(connection.stream)?);
-            (self, decoder, next_request) = (connection.client, connection.decoder, unserved);
-            if self.control.is_killed() {
-                return Ok(());
-            }
+        socket.set_idle_timeouts(self.server.front.limits.client_timeout);
+        let mut decoder = Decoder::default();
+        let result = self.converse(&mut decoder, &socket, &mut stop).await;
+        event_loop::leave().await;
+        if let Err(error) = result {
+            self.handle_failure(error, &mut decoder, &socket).await?;
         }
+        // The client must not count as connected any more while it reads the last reply.
+        drop((self, decoder));
+        linger(&socket).await
     }
 
     /// Logs why a client that does not read is disconnected, and tells it if that is possible.
@@ -232,8 +213,8 @@ impl Client {
         &mut self,
         error: io::Error,
         decoder: &mut Decoder,
-        halves: &mut (ReadHalf, WriteHalf),
-    ) -> io::Result<NextStep> {
+        socket: &Socket,
+    ) -> io::Result<()> {
         let address = self.address.map(|address| address.to_string()).unwrap_or_default();
         let Some((text, stall)) = self.backlog_error.take() else {
             if error.kind() == io::ErrorKind::TimedOut && !self.reply.bytes.is_empty() {
@@ -247,88 +228,75 @@ impl Client {
         tracing::warn!(
             "The rest of a pipeline of the Redis client at {address} is refused: {text}"
         );
-        self.refuse_backlog(&text, stall, decoder, halves).await?;
-        Ok(NextStep::Close)
+        self.refuse_backlog(&text, stall, decoder, socket).await
     }
 
-    /// Serves the client in its own task until it disconnects, or until it could be served by an event loop.
-    /// `next_request` is a request that was already read.
-    async fn run_as_task(
+    /// Reads requests and sends replies until the connection is to be closed.
+    async fn converse(
         &mut self,
         decoder: &mut Decoder,
-        mut next_request: Option<NextRequest>,
-        (input, output): &mut (ReadHalf, WriteHalf),
+        socket: &Socket,
         stop: &mut watch::Receiver<bool>,
-    ) -> io::Result<NextStep> {
-        self.key_requests = 0;
+    ) -> io::Result<()> {
+        let mut own_stop = stop.clone();
+        let mut stopped = pin!(wait_for_stop(&mut own_stop));
         loop {
-            let mut next_step =
-                self.handle_requests(next_request.take(), decoder, input, output, stop).await?;
+            let mut next_step = self.handle_requests(decoder, socket, stop).await?;
             if next_step == NextStep::Continue {
                 next_step = self.write_queued_invalidations();
             }
             let received_before = decoder.received.len();
-            self.send(decoder, input, output).await?;
+            self.send(decoder, socket).await?;
             if let Some(invalidations) = self.invalidations() {
                 invalidations.confirm_sent();
             }
             if next_step == NextStep::Close {
-                return Ok(NextStep::Close);
+                return Ok(());
             }
             if decoder.received.len() > received_before {
                 continue;
             }
-            if self.key_requests >= REQUESTS_BEFORE_LOOP
-                && self.may_join_loop()
-                && decoder.received.len() <= SMALL_BYTES_MAX
-                && matches!(input, Either::Left(_))
-            {
-                self.usage.requests.resize(0);
-                return Ok(NextStep::Continue);
+            if !self.reserve_request_memory(decoder, stop).await {
+                break;
             }
-            let mut next_step = if self.reserve_request_memory(decoder, stop).await {
-                NextStep::Continue
-            } else {
-                NextStep::Close
+            if event_loop::is_current() {
+                self.key_requests = 0;
+            } else if self.may_join_loop() && decoder.received.len() <= SMALL_BYTES_MAX {
+                self.key_requests = 0;
+                socket.enter_event_loop().await;
+            }
+            let deadline = decoder.deadline(self.server.front.limits.client_timeout);
+            decoder.received.reserve(decoder.missing_bytes().clamp(READ_BYTES, 1 << 20));
+            let push = tokio::select! {
+                push = self.next_push() => push,
+                read = socket.read(&mut decoder.received) => match read? {
+                    0 => return Ok(()),
+                    _ => continue,
+                },
+                () = sleep_until_deadline(deadline) => break self.reply_too_slow(),
+                () = &mut stopped => return Ok(()),
             };
-            if next_step == NextStep::Continue {
-                let deadline = decoder.deadline(self.server.front.limits.client_timeout);
-                decoder.received.reserve(decoder.missing_bytes().clamp(READ_BYTES, 1 << 20));
-                tokio::select! {
-                    push = self.next_push() => next_step = self.write_pushes(push),
-                    read = input.read_buf(&mut decoder.received) => if read? == 0 { return Ok(NextStep::Close) },
-                    () = sleep_until_deadline(deadline) => {
-                        self.reply_too_slow();
-                        next_step = NextStep::Close;
-                    }
-                    () = wait_for_stop(stop) => return Ok(NextStep::Close),
-                }
-            }
-            if next_step == NextStep::Close {
-                self.send(decoder, input, output).await?;
-                return Ok(NextStep::Close);
+            event_loop::leave().await;
+            if self.write_pushes(push) == NextStep::Close {
+                break;
             }
         }
+        self.send(decoder, socket).await
     }
 
-    /// True if the client expects nothing but replies, at the default consistency level.
+    /// True if the client has only used keys for a while, and expects nothing but replies, at the default consistency level.
     fn may_join_loop(&self) -> bool {
-        self.subscription.is_none()
+        self.key_requests >= REQUESTS_BEFORE_LOOP
+            && self.subscription.is_none()
             && self.tracking.is_none()
             && self.level == ConsistencyLevel::default()
             && !self.is_monitor
-            && !self.control.receives_invalidations.load(Ordering::Relaxed)
             && !self.server.supervision.is_active()
     }
 
     /// Sends the replies. Reads ahead meanwhile: a client that sends many requests before it reads replies would
     /// otherwise block, and so would this node.
-    pub(super) async fn send(
-        &mut self,
-        decoder: &mut Decoder,
-        input: &mut ReadHalf,
-        output: &mut WriteHalf,
-    ) -> io::Result<()> {
+    pub(super) async fn send(&mut self, decoder: &mut Decoder, socket: &Socket) -> io::Result<()> {
         if self.reply.bytes.is_empty() {
             return Ok(());
         }
@@ -336,7 +304,7 @@ impl Client {
         if std::mem::take(&mut self.has_unreported_channels) {
             self.server.service.wait_until_reported().await;
         }
-        self.write_replies(decoder, input, output).await?;
+        self.write_replies(decoder, socket).await?;
         self.reply.bytes.clear();
         self.reply.bytes.shrink_to(SMALL_BYTES_MAX);
         self.usage.replies.resize(0);
@@ -345,55 +313,50 @@ impl Client {
 
     /// Executes the pipeline. Replies are sent when there are many, and after each command that takes long, which also
     /// shows whether the client is still connected.
-    async fn drain_pipeline(
-        &mut self,
-        decoder: &mut Decoder,
-        input: &mut ReadHalf,
-        output: &mut WriteHalf,
-    ) -> io::Result<()> {
-        let mut time_slice = TimeSlice::begin();
+    async fn drain_pipeline(&mut self, decoder: &mut Decoder, socket: &Socket) -> io::Result<()> {
+        self.publish_request_count();
+        let mut time_slice = TimeSlice::default();
         while !self.pipeline.calls.is_empty() {
             let is_long = self.pipeline.is_long_running;
             if is_long {
-                // An event loop would return the client at its next read of this kind.
                 self.key_requests = 0;
+                event_loop::leave().await;
             }
             let has_disconnected = Arc::clone(&self.has_disconnected);
-            watch_disconnect(self.execute_pipeline(), &has_disconnected, decoder, input).await?;
+            watch_disconnect(pin!(self.execute_pipeline()), &has_disconnected, decoder, socket)
+                .await?;
             if is_long || !self.pipeline.calls.is_empty() {
-                self.send(decoder, input, output).await?;
+                event_loop::leave().await;
+                self.send(decoder, socket).await?;
                 time_slice.yield_if_used().await;
             }
         }
         Ok(())
     }
 
-    /// Handles all requests that have arrived, `next_request` first.
+    /// Handles all requests that have arrived. Only a short pipeline for keys stays on an event loop.
     async fn handle_requests(
         &mut self,
-        mut next_request: Option<NextRequest>,
         decoder: &mut Decoder,
-        input: &mut ReadHalf,
-        output: &mut WriteHalf,
+        socket: &Socket,
         stop: &mut watch::Receiver<bool>,
     ) -> io::Result<NextStep> {
-        let mut time_slice = TimeSlice::begin();
+        let mut time_slice = TimeSlice::default();
         loop {
-            self.has_open_request = next_request.is_some();
+            self.has_open_request = false;
+            if decoder.received.len() >= event_loop::READ_BYTES_MAX {
+                event_loop::leave().await;
+            }
             // Other clients may wait for the memory of a backlog.
             self.usage.requests.shrink(self.request_bytes(decoder));
             if self.reply.bytes.len() > REPLY_BUFFER_BYTES {
-                self.send(decoder, input, output).await?;
+                self.send(decoder, socket).await?;
             }
-            let decoded = match next_request.take() {
-                Some(decoded) => decoded.map(Some),
-                None => decoder.next(self.must_authenticate()),
-            };
-            let args = match decoded {
+            let args = match decoder.next(self.must_authenticate()) {
                 Ok(Some(args)) => args,
                 Ok(None) => {
                     let received_before = decoder.received.len();
-                    self.drain_pipeline(decoder, input, output).await?;
+                    self.drain_pipeline(decoder, socket).await?;
                     // More requests may have arrived meanwhile.
                     if decoder.received.len() == received_before {
                         return Ok(NextStep::Continue);
@@ -401,7 +364,7 @@ impl Client {
                     continue;
                 }
                 Err(problem) => {
-                    self.drain_pipeline(decoder, input, output).await?;
+                    self.drain_pipeline(decoder, socket).await?;
                     self.reply.error(format!("ERR Protocol error: {problem}").as_bytes());
                     return Ok(NextStep::Close);
                 }
@@ -410,8 +373,7 @@ impl Client {
             let spec = lookup_command(&args[0]);
             self.record_request(spec, &args);
             if self.server.supervision.is_active()
-                && self.supervise((spec, &args), decoder, (input, output), stop).await?
-                    == NextStep::Close
+                && self.supervise((spec, &args), decoder, socket, stop).await? == NextStep::Close
             {
                 return Ok(NextStep::Close);
             }
@@ -419,7 +381,8 @@ impl Client {
             let fits = pipelined.is_some_and(|spec| self.pipeline.has_room_for(spec, &args));
             let is_over_rate = self.is_over_rate(spec).await;
             if is_over_rate || !fits {
-                self.drain_pipeline(decoder, input, output).await?;
+                event_loop::leave().await;
+                self.drain_pipeline(decoder, socket).await?;
             }
             if is_over_rate {
                 self.refuse_over_rate();
@@ -429,11 +392,11 @@ impl Client {
                 self.pipeline.add(spec, args);
                 (self.key_requests, self.has_open_request) = (self.key_requests + 1, false);
                 if self.tracking.as_ref().is_some_and(|tracking| tracking.is_next_read_flipped) {
-                    self.drain_pipeline(decoder, input, output).await?;
+                    self.drain_pipeline(decoder, socket).await?;
                 }
                 continue;
             }
-            let next_step = self.handle_request(spec, args, decoder, (input, output), stop).await?;
+            let next_step = self.handle_request(spec, args, decoder, socket, stop).await?;
             self.has_open_request = false;
             if next_step == NextStep::Close {
                 return Ok(NextStep::Close);
@@ -447,13 +410,14 @@ impl Client {
         &mut self,
         (spec, args): (Option<&'static CommandSpec>, &[Bytes]),
         decoder: &mut Decoder,
-        (input, output): (&mut ReadHalf, &mut WriteHalf),
+        socket: &Socket,
         stop: &mut watch::Receiver<bool>,
     ) -> io::Result<NextStep> {
+        event_loop::leave().await;
         if self.is_paused(spec) {
-            self.drain_pipeline(decoder, input, output).await?;
-            self.send(decoder, input, output).await?;
-            if self.wait_while_paused(spec, decoder, input, stop).await == NextStep::Close {
+            self.drain_pipeline(decoder, socket).await?;
+            self.send(decoder, socket).await?;
+            if self.wait_while_paused(spec, decoder, socket, stop).await == NextStep::Close {
                 return Ok(NextStep::Close);
             }
         }
@@ -465,8 +429,18 @@ impl Client {
         if let Some(invalidations) = self.invalidations() {
             invalidations.set_idle(false);
         }
-        self.server.count_requests([args].into_iter());
-        if let Some(spec) = spec {
+        self.uncounted.requests += 1;
+        // Each argument has a length and two line ends around it.
+        self.uncounted.bytes += args.iter().map(|arg| arg.len() as u64 + 6).sum::<u64>();
+        self.uncounted.last_command = spec.or(self.uncounted.last_command);
+    }
+
+    fn publish_request_count(&mut self) {
+        let RequestCount { requests, bytes, last_command } = std::mem::take(&mut self.uncounted);
+        self.server.stats.command_count.fetch_add(requests, Ordering::Relaxed);
+        self.server.front.traffic.batched_commands.fetch_add(requests, Ordering::Relaxed);
+        self.server.stats.input_bytes.fetch_add(bytes, Ordering::Relaxed);
+        if let Some(spec) = last_command {
             self.control.record_command(index_of(spec));
         }
     }
@@ -477,17 +451,17 @@ impl Client {
         spec: Option<&'static CommandSpec>,
         args: Vec<Bytes>,
         decoder: &mut Decoder,
-        (input, output): (&mut ReadHalf, &mut WriteHalf),
+        socket: &Socket,
         stop: &mut watch::Receiver<bool>,
     ) -> io::Result<NextStep> {
         self.key_requests = 0;
         if spec.is_some_and(|spec| self.lacks_format(spec, &args)) {
-            self.wait_for_format(decoder, input).await;
+            self.wait_for_format(decoder, socket).await;
         }
         if self.sync.is_export()
             && spec.is_some_and(|spec| spec.name == "sync" && self.is_allowed(spec, &args))
         {
-            return self.send_rdb(decoder, (input, output), stop).await;
+            return self.send_rdb(decoder, socket, stop).await;
         }
         let blocks = spec.is_some_and(|spec| {
             spec.has(CommandSpec::BLOCKING)
@@ -496,7 +470,7 @@ impl Client {
                 && self.subscriber_error(spec, &args).is_none()
         });
         if blocks {
-            self.send(decoder, input, output).await?;
+            self.send(decoder, socket).await?;
         }
         let (begin, started) = (self.reply.bytes.len(), Instant::now());
         let is_logged = |spec: &&CommandSpec| {
@@ -504,16 +478,14 @@ impl Client {
         };
         let logged = spec.filter(is_logged).map(|_| CommandArgs(args.clone()));
         let then = match spec {
-            Some(spec) if blocks => {
-                self.run_blocking(spec, args, decoder, (input, output), stop).await?
-            }
+            Some(spec) if blocks => self.run_blocking(spec, args, decoder, socket, stop).await?,
             // `WAIT` and `WAITAOF` may wait for disks forever.
             Some(spec) if spec.waits_for_replicas() => {
-                self.respond_while_connected(Some(spec), args, decoder, input, stop).await?
+                self.respond_while_connected(Some(spec), args, decoder, socket, stop).await?
             }
             _ => {
                 let has_disconnected = Arc::clone(&self.has_disconnected);
-                watch_disconnect(self.respond(spec, args), &has_disconnected, decoder, input)
+                watch_disconnect(self.respond(spec, args), &has_disconnected, decoder, socket)
                     .await?
             }
         };
@@ -562,9 +534,17 @@ impl Client {
 }
 
 /// Closes this side of the connection, and reads on until the client has had time to receive the last reply.
-async fn linger((input, mut output): (ReadHalf, WriteHalf)) -> io::Result<()> {
-    output.shutdown().await?;
-    let drain = async { copy(&mut input.take(LINGER_BYTES_MAX), &mut sink()).await };
+async fn linger(socket: &Socket) -> io::Result<()> {
+    socket.shutdown().await?;
+    let drain = async {
+        let (mut buffer, mut total) = (BytesMut::with_capacity(READ_BYTES), 0);
+        while total < LINGER_BYTES_MAX
+            && let Ok(count @ 1..) = socket.read(&mut buffer).await
+        {
+            total += count;
+            buffer.clear();
+        }
+    };
     // The client had enough time.
     let _ = timeout(LINGER_TIME, drain).await;
     Ok(())

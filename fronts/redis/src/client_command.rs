@@ -259,7 +259,6 @@ impl Client {
                 next_step = NextStep::Close;
             } else {
                 control.kill();
-                self.server.event_loop(*number).recall(*number);
             }
         }
         match (is_old_form, selected.len()) {

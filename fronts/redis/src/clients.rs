@@ -50,8 +50,6 @@ pub(super) struct ClientControl {
     /// True while a blocking command waits.
     pub(super) is_blocked: AtomicBool,
     unblock: Mutex<Option<Unblock>>,
-    /// True while another client redirects its invalidations to this one.
-    pub(super) receives_invalidations: AtomicBool,
     /// The index of the last command in the table.
     last_command: AtomicUsize,
     /// When it arrived, in milliseconds since `started`.
@@ -71,7 +69,6 @@ impl ClientControl {
             is_killed: AtomicBool::new(false),
             is_blocked: AtomicBool::new(false),
             unblock: Mutex::default(),
-            receives_invalidations: AtomicBool::new(false),
             last_command: AtomicUsize::new(usize::MAX),
             last_active_ms: AtomicU64::new(0),
             started: Instant::now(),

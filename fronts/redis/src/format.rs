@@ -3,7 +3,7 @@
 use std::{sync::atomic::Ordering, time::Duration};
 
 use bytes::Bytes;
-use front::stream::ReadHalf;
+use front::event_loop::Socket;
 use kernel::FormatVersion;
 use store::{RedisVersion, commands::CommandSpec};
 use tokio::time::sleep;
@@ -38,7 +38,7 @@ impl Client {
     }
 
     /// Waits for the format as long as other requests wait for a majority. [`Self::format_error`] reports a failure.
-    pub(super) async fn wait_for_format(&mut self, decoder: &mut Decoder, input: &mut ReadHalf) {
+    pub(super) async fn wait_for_format(&mut self, decoder: &mut Decoder, socket: &Socket) {
         // The previous request of the pipeline has just waited in vain, and this one would double the time.
         if self.reply.bytes.trim_ascii_end().ends_with(NO_MAJORITY.as_bytes()) {
             return;
@@ -62,7 +62,7 @@ impl Client {
                 () = sleep(front.limits.request_timeout) => {}
             }
         };
-        watch_disconnect(waiting, has_disconnected, decoder, input).await;
+        watch_disconnect(waiting, has_disconnected, decoder, socket).await;
     }
 
     /// The error for a command that the cluster's format does not allow, or may not allow.

@@ -9,7 +9,7 @@
 //!                               ├▶ connection   HELLO, AUTH, ...; client_command: CLIENT
 //!                               └▶ info, config, sentinel: commands about the node
 //! ```
-//! Clients that only use keys are served by an `event_loop`, many by one thread. Pipelined requests share a log entry,
+//! The task of a client that only uses keys runs on an [`EventLoop`]. Pipelined requests share a log entry,
 //! and the store returns their replies as the bytes that the client reads.
 
 mod acl;
@@ -22,7 +22,6 @@ mod command_info;
 mod config;
 mod connection;
 mod decoder;
-mod event_loop;
 mod format;
 mod info;
 mod latency;
@@ -55,8 +54,12 @@ use std::{
 };
 
 use bindings::store::ReplicatedStore;
-use bytes::Bytes;
-use front::{ClientInfo, Front, handshake, server, stream::Stream};
+use front::{
+    ClientInfo, Front,
+    event_loop::{EventLoop, Socket},
+    handshake, server,
+    stream::Stream,
+};
 use store_service::StoreService;
 use tokio::{
     net::{TcpListener, TcpStream},
@@ -66,7 +69,6 @@ use tokio::{
 
 use client::Client;
 use clients::{ClientControl, ClientEntry};
-use event_loop::EventLoop;
 use info::ExpiryCount;
 use latency::LatencyMonitor;
 use master::MasterNames;
@@ -127,7 +129,7 @@ impl Server {
         service.limit_subscriber_queues(front.limits.responses_bytes_max as usize);
         Ok(Arc::new(Self {
             front: Arc::clone(front),
-            event_loops: EventLoop::start_all(&front.node, &service, stop)?,
+            event_loops: EventLoop::start_all(&front.node, stop)?,
             service,
             started: Instant::now(),
             long_reads: Semaphore::new(LONG_READS_MAX),
@@ -143,20 +145,10 @@ impl Server {
         }))
     }
 
-    /// Counts requests and their bytes.
-    fn count_requests<'a>(&self, requests: impl ExactSizeIterator<Item = &'a [Bytes]>) {
-        let count = requests.len() as u64;
-        // Each argument has a length and two line ends around it.
-        let bytes: usize = requests.flatten().map(|arg| arg.len() + 6).sum();
-        self.stats.command_count.fetch_add(count, Ordering::Relaxed);
-        self.front.traffic.batched_commands.fetch_add(count, Ordering::Relaxed);
-        self.stats.input_bytes.fetch_add(bytes as u64, Ordering::Relaxed);
-    }
-
     /// The event loop for a client.
-    fn event_loop(&self, number: u64) -> EventLoop {
+    fn event_loop(&self, number: u64) -> &EventLoop {
         let index = number % self.event_loops.len() as u64;
-        self.event_loops[usize::try_from(index).expect("there are few event loops")].clone()
+        &self.event_loops[usize::try_from(index).expect("there are few event loops")]
     }
 
     fn clients(&self) -> MutexGuard<'_, BTreeMap<u64, ClientEntry>> {
@@ -178,8 +170,11 @@ impl Server {
         let control = Arc::new(ClientControl::new(sender));
         self.clients().insert(number, ClientEntry::new(Arc::clone(&control), address, local));
         let client = Client::new(Arc::clone(&self), number, &client_info, (control, mail));
+        let socket = Socket::new(stream);
+        let own_socket = socket.clone();
         // After an error the client is disconnected as well.
-        let _ = client.run(stream, stop).await;
+        let task = Box::pin(async move { drop(client.run(own_socket, stop).await) });
+        let _ = self.event_loop(number).run(&socket, task).await;
         self.supervision.remove_monitor(number);
         self.clients().remove(&number);
     }

@@ -45,8 +45,6 @@ pub(super) struct ResourceUsage {
     channel_bytes: usize,
     /// The rate limit of the client's address, if there is one.
     rate_limiter: Option<Arc<RateLimiter>>,
-    /// True if the last request was over the rate limit. It is not counted again.
-    is_over_rate: bool,
 }
 
 impl ResourceUsage {
@@ -56,17 +54,7 @@ impl ResourceUsage {
             replies: front.response_memory_permit(SMALL_BYTES_MAX),
             channel_bytes: 0,
             rate_limiter: client_info.rate_limiter.clone(),
-            is_over_rate: false,
         }
-    }
-
-    /// Counts a request in an event loop. Returns true if it is over the rate limit.
-    pub(super) fn is_over_rate(&mut self) -> bool {
-        self.is_over_rate = self
-            .rate_limiter
-            .as_ref()
-            .is_some_and(|rate_limiter| rate_limiter.try_acquire().is_err());
-        self.is_over_rate
     }
 }
 
@@ -125,7 +113,7 @@ impl Client {
         let Some(rate_limiter) = &self.usage.rate_limiter else {
             return false;
         };
-        if !std::mem::take(&mut self.usage.is_over_rate) && rate_limiter.try_acquire().is_ok() {
+        if rate_limiter.try_acquire().is_ok() {
             return false;
         }
         let must_run = spec.is_some_and(|spec| !spec.runs_in_store() || spec.changes_connection());

@@ -4,7 +4,7 @@
 use std::{io, sync::Arc, time::Duration};
 
 use bytes::Bytes;
-use front::level::WriteConcern;
+use front::{event_loop, level::WriteConcern};
 use host::RequestError;
 use kernel::{Budget, ClusterTime, FatalError, ReadView, Refusal, tables::TURN_WORK_MAX};
 use service::RetryBudget;
@@ -66,7 +66,7 @@ impl Pipeline {
 }
 
 /// Executes read-only commands until there is no room for more replies. `cluster_time` is the current one.
-pub(super) fn read_now(
+fn read_now(
     view: &ReadView,
     database: u8,
     calls: &[CommandArgs],
@@ -101,18 +101,17 @@ impl Client {
         let Pipeline { calls: commands, commands: indexes, has_writes, is_long_running, .. } =
             std::mem::take(&mut self.pipeline);
         if has_writes {
-            let (calls, begin, started) =
-                (commands.clone(), self.reply.bytes.len(), Instant::now());
-            self.propose(self.batch_of(commands), calls.len()).await?;
+            let (count, begin, started) = (commands.len(), self.reply.bytes.len(), Instant::now());
+            let batch = self.propose(self.batch_of(commands), count).await?;
             let replies = &self.reply.bytes[begin..];
-            self.record_commands((&calls, &indexes), started.elapsed(), replies);
+            self.record_commands((&batch.commands, &indexes), started.elapsed(), replies);
             Ok(())
         } else {
             self.read((commands, indexes), is_long_running).await
         }
     }
 
-    /// The client's commands as the store executes them. `StoreService::submit_batches` puts them into the log.
+    /// The client's commands as the store executes them.
     pub(super) fn batch_of(&self, commands: Vec<CommandArgs>) -> Batch {
         Batch {
             version: self.reply.version,
@@ -125,32 +124,43 @@ impl Client {
     }
 
     /// How long the store may retry the client's request.
-    pub(super) fn retry_budget(&mut self) -> RetryBudget {
-        let since = self.requested_at.take().unwrap_or_else(Instant::now);
+    pub(super) fn retry_budget(&self) -> RetryBudget {
         let length = self.server.front.limits.request_timeout;
-        RetryBudget::of_client(since.into_std(), length, Arc::clone(&self.has_disconnected))
+        RetryBudget::of_client(
+            Instant::now().into_std(),
+            length,
+            Arc::clone(&self.has_disconnected),
+        )
     }
 
-    /// Writes a batch to the log. An error is repeated `replies` times.
-    pub(super) async fn propose(&mut self, mut batch: Batch, replies: usize) -> io::Result<()> {
+    /// Writes a batch to the log, and returns it. An error is repeated `replies` times.
+    pub(super) async fn propose(
+        &mut self,
+        mut batch: Batch,
+        replies: usize,
+    ) -> io::Result<Arc<Batch>> {
         let is_tracked = self.track_reads(&batch.commands);
-        let has_trace = self.needs_script_trace(&batch.commands, is_tracked);
-        batch.traces_scripts = has_trace;
-        let budget = self.retry_budget();
-        let response = match self.server.service.write(batch, None, budget).await {
-            Ok(response) if has_trace => self.use_script_trace(response, is_tracked).await?,
+        batch.traces_scripts = self.needs_script_trace(&batch.commands, is_tracked);
+        let (batch, budget) = (Arc::new(batch), self.retry_budget());
+        let mut response = match self.server.service.write(Arc::clone(&batch), None, budget).await {
             Ok(response) => response,
-            Err(error) => return self.reply_error(&error, replies),
+            Err(error) => return self.reply_error(&error, replies).map(|()| batch),
         };
+        if batch.traces_scripts || response.len() > REPLY_BUFFER_BYTES {
+            event_loop::leave().await;
+        }
+        if batch.traces_scripts {
+            response = self.use_script_trace(response, is_tracked).await?;
+        }
         if self.level.write == WriteConcern::All {
             let timeout = self.server.front.limits.request_timeout;
             if let Some(text) = self.wait_for_all_disks(timeout).await? {
                 (0..replies).for_each(|_| self.reply.error(text.as_bytes()));
-                return Ok(());
+                return Ok(batch);
             }
         }
         self.reply.bytes.extend_from_slice(&response);
-        Ok(())
+        Ok(batch)
     }
 
     /// Waits until all disks have the client's last write. Returns an error text if some do not have it in time.
@@ -205,6 +215,7 @@ impl Client {
             if self.reserve_reply_memory().is_ok() {
                 break (result, elapsed);
             }
+            event_loop::leave().await;
             let length = self.reply.bytes.len();
             self.reply.bytes.truncate(begin);
             self.reply.bytes.shrink_to(REPLY_BUFFER_BYTES);
@@ -219,7 +230,10 @@ impl Client {
         let executed = (&calls[..done], &commands[..done]);
         self.record_commands(executed, elapsed, &self.reply.bytes[begin..]);
         if result.has_miss_events {
+            event_loop::leave().await;
             self.publish_misses(view, calls[..done].to_vec()).await?;
+        } else if view.is_slow_to_drop() {
+            tokio::task::spawn_blocking(move || drop(view));
         }
         calls.drain(..done);
         commands.drain(..done);
@@ -259,7 +273,8 @@ impl Client {
         let count = if is_long_running { 1 } else { calls.len() };
         let now = self.server.service.cluster_time();
         // Other clients share this thread, so reads that turn out to be long are repeated on another one.
-        let budget = Budget::new(if is_long_running { TRIAL_WORK_MAX } else { TURN_WORK_MAX });
+        let work_max = if is_long_running { TRIAL_WORK_MAX } else { TURN_WORK_MAX };
+        let budget = event_loop::budget().unwrap_or_else(|| Budget::new(work_max));
         let (short_view, mut short) = (view.with_budget(&budget), ReadResult::default());
         for group in calls.chunks(count) {
             let begin = reply.bytes.len();
@@ -277,6 +292,7 @@ impl Client {
             self.reply = reply;
             return Ok((calls, short));
         }
+        event_loop::leave().await;
         let view = view.clone();
         let run = move || {
             let result = read_now(&view, database, &calls[..count], now, (&mut reply, room));

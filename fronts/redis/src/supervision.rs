@@ -11,8 +11,8 @@ use std::{
 };
 
 use bytes::Bytes;
+use front::event_loop::Socket;
 use front::server::wait_for_stop;
-use front::stream::ReadHalf;
 use store::commands::CommandSpec;
 use tokio::{
     sync::watch,
@@ -125,7 +125,7 @@ impl Client {
         &mut self,
         spec: Option<&CommandSpec>,
         decoder: &mut Decoder,
-        input: &mut ReadHalf,
+        socket: &Socket,
         stop: &mut watch::Receiver<bool>,
     ) -> NextStep {
         let writes = spec.is_some_and(|spec| self.writes(spec));
@@ -134,7 +134,7 @@ impl Client {
             tokio::select! {
                 _ = changes.changed() => {}
                 () = sleep_until(until) => {}
-                () = read_ahead(decoder, input) => return NextStep::Close,
+                () = read_ahead(decoder, socket) => return NextStep::Close,
                 () = wait_for_stop(stop) => return NextStep::Close,
                 () = self.control.wake.notified() => {}
             }

@@ -9,10 +9,7 @@
 use std::{io, time::Duration};
 
 use bytes::Bytes;
-use front::{
-    server::wait_for_stop,
-    stream::{ReadHalf, WriteHalf},
-};
+use front::{event_loop::Socket, server::wait_for_stop};
 use store::export::{ExportError, ExportOptions, export};
 use tokio::{
     sync::{mpsc, watch},
@@ -70,7 +67,7 @@ impl Client {
     pub(super) async fn send_rdb(
         &mut self,
         decoder: &mut Decoder,
-        (input, output): (&mut ReadHalf, &mut WriteHalf),
+        socket: &Socket,
         stop: &mut watch::Receiver<bool>,
     ) -> io::Result<NextStep> {
         let view =
@@ -96,7 +93,7 @@ impl Client {
                 () = sleep(KEEPALIVE_INTERVAL), if header.is_some() => self.reply.bytes.push(b'\n'),
                 () = wait_for_stop(stop) => return Ok(NextStep::Close),
             }
-            self.send(decoder, input, output).await?;
+            self.send(decoder, socket).await?;
             if self.control.is_killed() || !self.may_read(&[Bytes::new()]) {
                 return Ok(NextStep::Close);
             }

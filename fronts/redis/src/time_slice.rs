@@ -10,20 +10,18 @@ use tokio::task::yield_now;
 const LENGTH: Duration = Duration::from_millis(1);
 
 /// The time since a client's task has last yielded.
+#[derive(Default)]
 pub(crate) struct TimeSlice {
-    began_at: Instant,
+    /// A slice begins with its first check, since most are never checked.
+    began_at: Option<Instant>,
 }
 
 impl TimeSlice {
-    pub(crate) fn begin() -> Self {
-        Self { began_at: Instant::now() }
-    }
-
     /// Yields to the runtime and begins a new slice if this one has ended.
     pub(crate) async fn yield_if_used(&mut self) {
-        if self.began_at.elapsed() >= LENGTH {
+        if self.began_at.get_or_insert_with(Instant::now).elapsed() >= LENGTH {
             yield_now().await;
-            *self = Self::begin();
+            self.began_at = Some(Instant::now());
         }
     }
 }

@@ -1,9 +1,6 @@
 //! `CLIENT TRACKING`: client-side caching.
 
-use std::{
-    io,
-    sync::{Arc, atomic::Ordering},
-};
+use std::{io, sync::Arc};
 
 use bytes::Bytes;
 use store::{
@@ -274,8 +271,6 @@ impl Client {
     /// The client that is to receive invalidations, which then is served by its own task.
     fn receiver_of_invalidations(&self, id: u64) -> Option<Arc<ClientControl>> {
         let control = self.server.clients().get(&id).map(|entry| Arc::clone(&entry.control))?;
-        control.receives_invalidations.store(true, Ordering::SeqCst);
-        self.server.event_loop(id).recall(id);
         Some(control)
     }
 

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use kernel::Wire;
 use kv::{Command, KEEP_ALIVE_MANY_MAX, LeaseId, Response};
 use raft::Request;
-use service::{Batcher, LocalNode, RequestError, RetryBudget};
+use service::{BatchPolicy, Batcher, LocalNode, RequestError, RetryBudget};
 
 type RenewalResult = Result<Option<Renewal>, RequestError>;
 
@@ -22,16 +22,18 @@ pub struct Renewal {
 #[derive(Debug)]
 pub struct Renewals {
     node: LocalNode,
-    batcher: Batcher<LeaseId, Option<Renewal>>,
+    batcher: Arc<Batcher<LeaseId, Option<Renewal>>>,
 }
 
 impl Renewals {
-    /// Starts the task that submits the batches.
+    /// The renewals of `node`.
     #[must_use]
-    pub fn start(node: &LocalNode) -> Arc<Self> {
-        let renewals = Arc::new(Self { node: node.clone(), batcher: Batcher::unordered() });
-        node.spawn(Arc::clone(&renewals).run());
-        renewals
+    pub fn new(node: &LocalNode) -> Arc<Self> {
+        let own_node = node.clone();
+        let execute = move |leases| submit(own_node.clone(), leases);
+        let batch_size = |waiting: &[_]| waiting.len().min(KEEP_ALIVE_MANY_MAX);
+        let batcher = Batcher::new(node, BatchPolicy::Eager, batch_size, execute);
+        Arc::new(Self { node: node.clone(), batcher })
     }
 
     /// Renews a lease; the group must write [`kv::KEEP_ALIVE_MANY_FORMAT`]. `None` if the store refuses the batch, for
@@ -41,11 +43,6 @@ impl Renewals {
     /// The node's error, once `budget` is used up.
     pub async fn renew(&self, lease: LeaseId, budget: RetryBudget) -> RenewalResult {
         budget.run(self.node.clock(), || self.batcher.join(lease)).await
-    }
-
-    async fn run(self: Arc<Self>) {
-        let batch_size = |waiting: &[_]| waiting.len().min(KEEP_ALIVE_MANY_MAX);
-        self.batcher.run(&self.node, batch_size, |leases| submit(self.node.clone(), leases)).await;
     }
 }
 

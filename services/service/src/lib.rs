@@ -18,7 +18,7 @@ mod runtime;
 mod shared_reads;
 mod wall_clock;
 
-pub use batcher::Batcher;
+pub use batcher::{BatchPolicy, Batcher};
 pub use clock::Clock;
 pub use cluster_clock::ClusterClock;
 pub use local_node::{BARRIER_TIMEOUT, LocalNode};

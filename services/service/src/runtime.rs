@@ -74,6 +74,17 @@ pub trait Runtime: Debug + Send + Sync {
     /// Lets the other tasks that are ready run first.
     fn yield_now(&self) -> BoxFuture<'static, ()>;
 
+    /// How many clients share the caller's event loop; 0 if it is not on one.
+    fn local_clients(&self) -> usize;
+
+    /// Waits until these clients have no more requests to be read.
+    fn wait_until_quiet(&self) -> BoxFuture<'static, ()>;
+
+    /// Runs a task with little work, on the caller's event loop if there is one.
+    fn spawn_local(&self, task: BoxFuture<'static, ()>) {
+        self.spawn_task(task);
+    }
+
     /// Runs a task in the background.
     fn spawn_task(&self, task: BoxFuture<'static, ()>);
 

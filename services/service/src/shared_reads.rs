@@ -4,22 +4,26 @@ use std::sync::Arc;
 
 use kernel::ReadView;
 
-use crate::{Batcher, Freshness, LocalNode, RequestError, RetryBudget};
+use crate::{BatchPolicy, Batcher, Freshness, LocalNode, RequestError, RetryBudget};
 
 /// The reads that wait at a node. Each joins a request that is sent after it has arrived, so it is linearizable.
 #[derive(Debug)]
 pub struct SharedReads {
     node: LocalNode,
-    batcher: Batcher<(), ReadView>,
+    batcher: Arc<Batcher<(), ReadView>>,
 }
 
 impl SharedReads {
-    /// Starts the task that sends the requests.
+    /// The reads of `node`.
     #[must_use]
-    pub fn start(node: &LocalNode) -> Arc<Self> {
-        let reads = Arc::new(Self { node: node.clone(), batcher: Batcher::unordered() });
-        node.spawn(Arc::clone(&reads).run());
-        reads
+    pub fn new(node: &LocalNode) -> Self {
+        let own_node = node.clone();
+        let execute = move |reads: Vec<()>| {
+            let node = own_node.clone();
+            async move { vec![node.read(Freshness::Linearizable).await; reads.len()] }
+        };
+        let batcher = Batcher::new(node, BatchPolicy::Eager, <[_]>::len, execute);
+        Self { node: node.clone(), batcher }
     }
 
     /// One attempt to get a linearizable read view.
@@ -27,10 +31,7 @@ impl SharedReads {
     /// # Errors
     /// The node's refusal.
     pub async fn read(&self) -> Result<ReadView, RequestError> {
-        match self.batcher.permit_if_idle() {
-            Some(_permit) => self.node.read(Freshness::Linearizable).await,
-            None => self.batcher.join(()).await,
-        }
+        self.batcher.send(()).await
     }
 
     /// A linearizable read view, which a change of leaders only delays. The read never goes alone, which suits
@@ -40,13 +41,5 @@ impl SharedReads {
     /// The node's refusal.
     pub async fn read_with_others(&self) -> Result<ReadView, RequestError> {
         RetryBudget::LEADERSHIP_CHANGE.run(self.node.clock(), || self.batcher.join(())).await
-    }
-
-    async fn run(self: Arc<Self>) {
-        let execute = |reads: Vec<()>| {
-            let node = self.node.clone();
-            async move { vec![node.read(Freshness::Linearizable).await; reads.len()] }
-        };
-        self.batcher.run(&self.node, <[_]>::len, execute).await;
     }
 }

@@ -1,12 +1,16 @@
 //! Batches of writes, which share a log entry.
 
-use std::sync::Arc;
+use std::{
+    future::ready,
+    sync::{Arc, Weak},
+};
 
 use bytes::Bytes;
 use kernel::{Reader, Refusal, Wire};
 use raft::Request;
-use service::{LocalNode, PendingResponse, RequestError};
+use service::{BatchPolicy, Batcher, LocalNode, PendingResponse, RequestError};
 use store::{Batch, Command};
+use tokio_util::either::Either;
 
 use super::StoreService;
 
@@ -14,17 +18,23 @@ use super::StoreService;
 const BATCH_MAX: (usize, usize) = (1024, 512 << 10);
 
 /// Writes all waiting batches in one entry. Each is applied separately and has its own response.
-pub(super) async fn run_writes(service: Arc<StoreService>) {
-    let fits =
-        |waiting: &[(Batch, _)]| count_fitting(waiting.iter().map(|(batch, _)| batch.args_bytes()));
-    service
-        .write_batcher
-        .run(&service.node, fits, |batches| service.submit_batches(&batches))
-        .await;
+pub(super) fn write_batcher(
+    node: &LocalNode,
+    service: Weak<StoreService>,
+) -> Arc<Batcher<Arc<Batch>, Bytes>> {
+    let policy = BatchPolicy::FewFlushes { commands: |batch: &Arc<Batch>| batch.commands.len() };
+    let execute = move |batches: Vec<Arc<Batch>>| match service.upgrade() {
+        Some(service) => Either::Left(service.submit_batches(&batches, &batches)),
+        None => Either::Right(ready(vec![Err(RequestError::Stopped); batches.len()])),
+    };
+    let fits = |waiting: &[(Arc<Batch>, _)]| {
+        count_fitting(waiting.iter().map(|(batch, _)| batch.args_bytes()))
+    };
+    Batcher::new(node, policy, fits, execute)
 }
 
 /// How many batches fit into an entry, given the size of each.
-pub fn count_fitting(sizes: impl Iterator<Item = usize>) -> usize {
+fn count_fitting(sizes: impl Iterator<Item = usize>) -> usize {
     let mut bytes_so_far = 0;
     let fits = |bytes: &usize| {
         let is_first = bytes_so_far == 0;
@@ -38,7 +48,7 @@ pub fn count_fitting(sizes: impl Iterator<Item = usize>) -> usize {
 /// for an entry, they are submitted one by one, so that no client is refused because of another.
 pub(super) fn submit(
     node: &LocalNode,
-    batches: &[Batch],
+    batches: &[&Batch],
 ) -> impl Future<Output = Vec<Result<Bytes, RequestError>>> + Send + use<> {
     let (node, count) = (node.clone(), batches.len());
     let data = Command::encode_batches(batches);

@@ -26,8 +26,8 @@ use service::{
     SharedReads, Thread, publish_wall_clock,
 };
 use store::{
-    Batch, Command, CommandArgs, Invalidations, NODES_REPORT, PubSubMessage, RespItem,
-    SubscriptionKind, changes::TRACKING_NS,
+    Batch, Command, Invalidations, NODES_REPORT, PubSubMessage, RespItem, SubscriptionKind,
+    changes::TRACKING_NS,
 };
 use tokio::sync::oneshot;
 use tokio_util::either::Either;
@@ -36,7 +36,6 @@ use blocked_pops::{BlockedPops, SubmittedPop};
 pub use blocked_pops::{PopGuard, is_empty_reply};
 use blocked_reads::BlockedReads;
 pub use blocked_reads::ReadGuard;
-pub use combined_requests::count_fitting;
 use combined_requests::submit_to_leader;
 use invalidations::InvalidationTable;
 pub use invalidations::{Invalidation, InvalidationStream, KeyTracker, TrackingCounts};
@@ -55,14 +54,14 @@ pub struct StoreService {
     invalidations: Arc<InvalidationTable>,
     reporter: NodeReporter,
     clock: Arc<ClusterClock>,
-    reads: Arc<SharedReads>,
-    write_batcher: Batcher<Batch, Bytes>,
+    reads: SharedReads,
+    write_batcher: Arc<Batcher<Arc<Batch>, Bytes>>,
 }
 
 impl StoreService {
     /// Starts the service of `node`. It runs as long as the node does.
     pub fn start(node: LocalNode) -> Arc<Self> {
-        let service = Arc::new(Self {
+        let service = Arc::new_cyclic(|service| Self {
             node: node.clone(),
             subscribers: Subscribers::default(),
             blocked_pops: Arc::default(),
@@ -70,10 +69,9 @@ impl StoreService {
             invalidations: Arc::default(),
             reporter: NodeReporter::default(),
             clock: ClusterClock::start(&node),
-            reads: SharedReads::start(&node),
-            write_batcher: Batcher::default(),
+            reads: SharedReads::new(&node),
+            write_batcher: combined_requests::write_batcher(&node, service.clone()),
         });
-        node.spawn(combined_requests::run_writes(Arc::clone(&service)));
         let name = "the thread that serves blocked clients and subscribers";
         node.supervise(name, Thread::Own, Arc::clone(&service).run());
         let name = "the task that keeps changes recorded";
@@ -121,43 +119,47 @@ impl StoreService {
     /// [`RequestError`] says whether the batch may have been applied.
     pub async fn write(
         &self,
-        mut batch: Batch,
+        batch: impl Into<Arc<Batch>>,
         session: Option<Session>,
         budget: impl Into<RetryBudget>,
     ) -> Result<Bytes, RequestError> {
-        let mut budget = budget.into();
+        let (batch, budget) = (batch.into(), budget.into());
+        if session.is_some() || chunks::needs_chunks(&batch) {
+            return Box::pin(self.write_alone(batch, session, budget)).await;
+        }
+        budget.run(self.node.clock(), || self.write_once(Arc::clone(&batch))).await
+    }
+
+    /// Executes a batch that cannot share an entry, because of its session or its size.
+    async fn write_alone(
+        &self,
+        whole: Arc<Batch>,
+        session: Option<Session>,
+        mut budget: RetryBudget,
+    ) -> Result<Bytes, RequestError> {
+        let mut batch = Batch::clone(&whole);
         if chunks::needs_chunks(&batch) {
-            let commands = batch.commands.clone();
             chunks::send_ahead(self, &mut batch, &budget).await?;
             budget = budget.restarted();
-            if session.is_none() {
-                let batches = [batch];
-                let submit = || async {
-                    let response = self.submit_after(&batches, &[&commands]).await.pop();
-                    response.expect("each batch has a response")
-                };
-                return budget.run(self.node.clock(), submit).await;
-            }
         }
         if session.is_none() {
-            return budget.run(self.node.clock(), || self.write_once(batch.clone())).await;
+            let (batches, whole) = ([Arc::new(batch)], [whole]);
+            let submit = || async {
+                let response = self.submit_batches(&batches, &whole).await.pop();
+                response.expect("each batch has a response")
+            };
+            return budget.run(self.node.clock(), submit).await;
         }
         let request = Request::Command { data: Command::Batch(batch).to_bytes(), session };
         budget.run(self.node.clock(), || submit_to_leader(&self.node, request.clone())).await
     }
 
-    async fn write_once(&self, batch: Batch) -> Result<Bytes, RequestError> {
+    async fn write_once(&self, batch: Arc<Batch>) -> Result<Bytes, RequestError> {
         // Behind a batch in flight it could run out of time, and its outcome would be unknown.
         if !self.has_leader() {
             return Err(RequestError::Refused(Refusal::NoLeader));
         }
-        match self.write_batcher.permit_if_idle() {
-            Some(_permit) => {
-                let response = self.submit_batches(&[batch]).await.pop();
-                response.expect("each batch has a response")
-            }
-            None => self.write_batcher.join(batch).await,
-        }
+        self.write_batcher.send(batch).await
     }
 
     /// Submits a client's batch once. This happens at the time of the call, even if the response is not awaited.
@@ -169,33 +171,23 @@ impl StoreService {
         self.node.submit(Request::Command { data: Command::Batch(batch).to_bytes(), session })
     }
 
-    /// Submits the batches of several clients once, as one log entry. Each gets its own response. This happens at the
-    /// time of the call, even if the responses are not awaited.
-    pub fn submit_batches(
+    /// Submits the batches of several clients once, as one log entry with the blocked pops that they serve. `whole` has
+    /// the same batches before any chunks were sent ahead. Each gets its own response.
+    fn submit_batches(
         &self,
-        batches: &[Batch],
+        batches: &[Arc<Batch>],
+        whole: &[Arc<Batch>],
     ) -> impl Future<Output = Vec<Result<Bytes, RequestError>>> + Send + use<> {
-        let commands: Vec<&[CommandArgs]> =
-            batches.iter().map(|batch| &batch.commands[..]).collect();
-        self.submit_after(batches, &commands)
-    }
-
-    /// As [`StoreService::submit_batches`]. The entry also has the blocked pops that these commands serve.
-    fn submit_after(
-        &self,
-        batches: &[Batch],
-        commands: &[&[CommandArgs]],
-    ) -> impl Future<Output = Vec<Result<Bytes, RequestError>>> + Send + use<> {
-        let databases = batches.iter().map(|batch| batch.database);
-        let pops = self.blocked_pops.take_served_by(databases.zip(commands.iter().copied()));
-        let (node, count) = (self.node.clone(), batches.len());
+        let commands = whole.iter().map(|batch| (batch.database, &batch.commands[..]));
+        let pops = self.blocked_pops.take_served_by(commands);
+        let all: Vec<&Batch> =
+            batches.iter().map(Arc::as_ref).chain(pops.iter().map(|(_, batch)| batch)).collect();
+        let responses = combined_requests::submit(&self.node, &all);
         if pops.is_empty() && self.invalidations.is_empty() {
-            return Either::Left(combined_requests::submit(&node, batches));
+            return Either::Left(responses);
         }
-        let all: Vec<Batch> =
-            batches.iter().chain(pops.iter().map(|(_, batch)| batch)).cloned().collect();
-        let (responses, blocked_pops) =
-            (combined_requests::submit(&node, &all), Arc::clone(&self.blocked_pops));
+        let (node, count) = (self.node.clone(), batches.len());
+        let blocked_pops = Arc::clone(&self.blocked_pops);
         let invalidations = Arc::clone(&self.invalidations);
         // Blocked clients need their responses also if the client of the batch has disconnected.
         let (sender, passing_on) = oneshot::channel();
@@ -219,7 +211,7 @@ impl StoreService {
         if pops.is_empty() {
             return;
         }
-        let batches: Vec<Batch> = pops.iter().map(|(_, batch)| batch.clone()).collect();
+        let batches: Vec<&Batch> = pops.iter().map(|(_, batch)| batch).collect();
         let (responses, blocked_pops) =
             (combined_requests::submit(&self.node, &batches), Arc::clone(&self.blocked_pops));
         let node = self.node.clone();

@@ -21,6 +21,7 @@
 //! ```
 
 use alloc::vec::Vec;
+use core::borrow::Borrow;
 
 use bytes::Bytes;
 use kernel::{DecodeError, Reader, Wire, Writer};
@@ -134,22 +135,23 @@ impl WatchedKey {
 impl Command {
     /// Encodes batches of several clients as one command, without copying them.
     #[must_use]
-    pub fn encode_batches(batches: &[Batch]) -> Bytes {
+    pub fn encode_batches(batches: &[impl Borrow<Batch>]) -> Bytes {
         // Without the capacity, the arguments would be copied each time that the buffer grows.
         const HEAD_BYTES: usize = 24;
         let bytes_of = |batch: &Batch| {
             HEAD_BYTES + size_of::<u32>() * batch.commands.len() + batch.args_bytes()
         };
-        let bytes = batches.iter().map(bytes_of).sum();
+        let bytes = batches.iter().map(Borrow::borrow).map(bytes_of).sum();
         let mut writer = Writer::with_capacity(bytes);
         match batches {
             [single] => {
                 writer.put_u8(1);
-                single.encode(&mut writer);
+                single.borrow().encode(&mut writer);
             }
             _ => {
                 writer.put_u8(6);
-                writer.put_list(batches);
+                writer.put_count(batches.len());
+                batches.iter().for_each(|batch| batch.borrow().encode(&mut writer));
             }
         }
         writer.into_bytes()

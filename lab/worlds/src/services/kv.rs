@@ -34,7 +34,7 @@ struct AtNode {
 impl ServiceClients for Clients {
     fn start(self: Arc<Self>, client: &Client) {
         let hub = WatchHub::start(client.node.clone(), 0);
-        let renewals = Renewals::start(&client.node);
+        let renewals = Renewals::new(&client.node);
         let at_node = Arc::new(AtNode { client: client.clone(), hub, renewals, all: self });
         client.repeat(&at_node, AtNode::write);
         client.repeat(&at_node, AtNode::poll);

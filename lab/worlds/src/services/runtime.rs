@@ -166,6 +166,15 @@ impl Runtime for SimulatedRuntime {
         self.sleep_until(self.now() + Duration::from_nanos(1))
     }
 
+    /// The nodes differ, so that a run has every way in which a batch can start.
+    fn local_clients(&self) -> usize {
+        [0, 2, 4][(self.me().node.0 % 3) as usize]
+    }
+
+    fn wait_until_quiet(&self) -> BoxFuture<'static, ()> {
+        self.yield_now()
+    }
+
     fn spawn_task(&self, task: BoxFuture<'static, ()>) {
         self.emit(TaskEffect::Spawn(task));
     }
