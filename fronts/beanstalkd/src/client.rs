@@ -187,6 +187,8 @@ impl Client {
         output: &mut (impl AsyncWriteExt + Unpin),
     ) -> io::Result<()> {
         output.write_all(replies).await?;
+        // TLS could keep the end of a long reply.
+        output.flush().await?;
         replies.clear();
         replies.shrink_to(SMALL_BYTES_MAX);
         self.reply_memory.resize(0);

@@ -19,9 +19,8 @@ mod stats;
 
 use std::{pin::pin, sync::Arc, time::Instant};
 
-use bindings::queue::WorkQueue;
+use bindings::queue::QueueFront;
 use front::{
-    Front,
     access::wait_for_change,
     handshake,
     server::{self, wait_for_stop},
@@ -50,26 +49,33 @@ const _: () = assert!(JOB_BYTES_MAX as usize == queue::PAYLOAD_BYTES_MAX);
 
 /// Serves beanstalkd clients on `listener` until `stop` becomes true or its sender is dropped. The front must be that
 /// of a work queue's node.
-pub async fn serve(listener: TcpListener, front: Arc<Front>, stop: watch::Receiver<bool>) {
+pub async fn serve(listener: TcpListener, front: Arc<QueueFront>, stop: watch::Receiver<bool>) {
     let server = Server::new(&front);
     let serve_connection = |stream, stop| Arc::clone(&server).serve(stream, stop);
-    server::serve_separate_port(listener, front, stop, OUT_OF_MEMORY, serve_connection).await;
+    server::serve_separate_port(
+        listener,
+        Arc::clone(&front),
+        stop,
+        OUT_OF_MEMORY,
+        serve_connection,
+    )
+    .await;
 }
 
 /// The beanstalkd server of one node.
 #[derive(Debug)]
 struct Server {
-    front: Arc<Front>,
+    front: Arc<QueueFront>,
     service: Arc<QueueService>,
     stats: ConnectionStats,
     started: Instant,
 }
 
 impl Server {
-    fn new(front: &Arc<Front>) -> Arc<Self> {
+    fn new(front: &Arc<QueueFront>) -> Arc<Self> {
         Arc::new(Self {
             front: Arc::clone(front),
-            service: Arc::clone(&front.system::<WorkQueue>().service),
+            service: Arc::clone(&front.system.service),
             stats: ConnectionStats::default(),
             started: Instant::now(),
         })
@@ -104,7 +110,7 @@ impl Server {
         certificate: Option<&Certificate>,
         mut stop: watch::Receiver<bool>,
     ) {
-        let users = self.front.system::<WorkQueue>().users.as_ref();
+        let users = self.front.system.users.as_ref();
         let mut changes = users.map(|users| users.changes());
         while self.is_allowed(certificate) {
             tokio::select! {
@@ -117,7 +123,7 @@ impl Server {
     /// True if the client may use the queue. If the cluster has users, it must be root, by its certificate: jobs are
     /// identified by their ids alone, and the protocol has no authentication.
     fn is_allowed(&self, certificate: Option<&Certificate>) -> bool {
-        let Some(users) = &self.front.system::<WorkQueue>().users else {
+        let Some(users) = &self.front.system.users else {
             return true;
         };
         let name = certificate.and_then(|certificate| certificate.name.as_deref());

@@ -10,7 +10,7 @@ use super::{
     client::{Client, wait_for_data},
     proposals::error_reply,
 };
-use bindings::queue::{Consumer, WorkQueue};
+use bindings::queue::Consumer;
 use front::{server::sleep_until_deadline, stream::ReadHalf};
 use queue_service::{
     LeaseOptions, QueueService, TakeFilter, TimedDelivery, WaitGuard, timed_deliveries,
@@ -43,7 +43,7 @@ impl Client {
         queues.sort();
         let filter = Arc::new(TakeFilter { queues, kinds: Vec::new() });
         let front = Arc::clone(&self.server.front);
-        let request = front.system::<WorkQueue>().consumers.begin_request(Consumer {
+        let request = front.system.consumers.begin_request(Consumer {
             protocol: "beanstalkd",
             address: self.address,
             user: None,

@@ -40,6 +40,9 @@ impl ReplicatedStore {
     }
 }
 
+/// The front of a node of the replicated store.
+pub type StoreFront = front::SystemFront<ReplicatedStore>;
+
 impl SystemService for ReplicatedStore {
     fn user_store(&self) -> BoxFuture<'_, Result<Box<dyn UserStore>, ApiError>> {
         Box::pin(async { Ok(user_store_of(self.users.as_ref())) })

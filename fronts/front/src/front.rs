@@ -1,7 +1,6 @@
 //! [`CommonFront`]: the HTTP server of one node. [`Front`] adds what needs a replicated log.
 
 use std::{
-    any::Any,
     convert::Infallible,
     ops::Deref,
     path::Path,
@@ -52,7 +51,7 @@ const RESERVED_CONNECTIONS: usize = 16;
 
 /// The front of a node that replicates a log. Only [`CommonFront::of_replica`] creates one, so code that takes it
 /// cannot run on a node without a leader.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub struct Front {
     /// The node.
     pub node: NodeHandle,
@@ -305,17 +304,6 @@ impl CommonFront {
     /// True once all requests are served.
     pub fn is_open(&self) -> bool {
         self.is_open.load(Ordering::Acquire)
-    }
-
-    /// The system's state for clients, as its concrete type.
-    ///
-    /// # Panics
-    /// If the node runs another system. That cannot happen, because a system's requests are only handled on its own
-    /// nodes.
-    #[must_use]
-    pub fn system<S: SystemService>(&self) -> &S {
-        let system: &dyn Any = &*self.system;
-        system.downcast_ref().expect("each system receives only its own requests")
     }
 
     /// Answers a request. Every request gets a response within a bounded time.

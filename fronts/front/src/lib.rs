@@ -68,4 +68,4 @@ pub use pages::{PageFile, PageFolder};
 pub use recording::ReplayService;
 pub use shared_port::{ProtocolUpgrade, SharedPortProtocol, StreamedBody};
 pub use supervise::supervise;
-pub use system::{BoxFuture, HttpApi, SystemService, WriteMetrics};
+pub use system::{BoxFuture, HttpApi, SystemFront, SystemService, WriteMetrics, bind_metrics};

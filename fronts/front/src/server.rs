@@ -15,11 +15,7 @@ use tokio::{
 };
 
 use crate::{
-    cluster_report::keep_history,
-    connection,
-    error::ApiError,
-    front::{CommonFront, Front},
-    limits::Limits,
+    cluster_report::keep_history, connection, error::ApiError, front::CommonFront, limits::Limits,
     shared_port::SharedPortProtocol,
 };
 
@@ -83,7 +79,7 @@ pub async fn serve(
 /// which must be a message of that protocol.
 pub async fn serve_separate_port<Connection: Future<Output = ()> + Send + 'static>(
     listener: TcpListener,
-    front: Arc<Front>,
+    front: Arc<CommonFront>,
     stop: watch::Receiver<bool>,
     full: &[u8],
     converse: impl Fn(TcpStream, watch::Receiver<bool>) -> Connection,

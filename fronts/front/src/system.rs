@@ -1,6 +1,10 @@
 //! [`SystemService`] and [`HttpApi`]: what a system adds to the server.
 
-use std::{any::Any, fmt::Debug};
+use std::{
+    fmt::{self, Debug},
+    ops::Deref,
+    sync::{Arc, Weak},
+};
 
 pub use service::BoxFuture;
 
@@ -10,17 +14,16 @@ use crate::{
 };
 
 /// The routes and metrics of a system, in addition to those of every node.
-#[derive(Debug)]
 pub struct HttpApi {
     /// The system's name. It is stored in data folders, so it must never be reused for another system.
     pub system: &'static str,
     /// True if a leader replicates the system's log. Then its nodes have routes for members and leadership. A system
     /// without a leader has its own routes for these, and for the status.
     pub has_leader: bool,
-    /// Its routes, one table for each protocol.
-    pub routes: &'static [&'static [Route]],
-    /// Functions that write the metrics of a replicated system.
-    pub metrics: &'static [WriteMetrics],
+    /// Its routes. Those that need its state come from [`bind`](crate::route::bind()).
+    pub routes: Vec<Route>,
+    /// Writes the metrics of a replicated system.
+    pub metrics: Option<WriteMetrics>,
     /// True if clients may close their sending side and still receive responses. Not for systems whose clients wait for
     /// a delivery: a client that has disconnected must not get one.
     pub may_half_close: bool,
@@ -28,11 +31,50 @@ pub struct HttpApi {
     pub check_cluster: ClusterRules,
 }
 
-/// Writes some metrics of a node.
-pub type WriteMetrics = for<'a> fn(&'a Front, &'a mut MetricsPage) -> BoxFuture<'a, ()>;
+impl Debug for HttpApi {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        formatter.write_str(self.system)
+    }
+}
+
+/// Writes the metrics of a system.
+pub type WriteMetrics = Box<dyn Fn(Front, &mut MetricsPage) -> BoxFuture<'_, ()> + Send + Sync>;
+
+/// Gives `write` the state of its system, as long as that exists.
+pub fn bind_metrics<S: SystemService>(
+    write: for<'a> fn(&'a SystemFront<S>, &'a mut MetricsPage) -> BoxFuture<'a, ()>,
+    system: &Weak<S>,
+) -> WriteMetrics {
+    let system = system.clone();
+    Box::new(move |front, page| {
+        let system = system.upgrade();
+        Box::pin(async move {
+            if let Some(system) = system {
+                write(&SystemFront { system, front }, page).await;
+            }
+        })
+    })
+}
+
+/// A front together with the state of its system, so code that takes it cannot run on a node of another system.
+#[derive(Debug)]
+pub struct SystemFront<S, F = Front> {
+    /// The system's state for clients of this node.
+    pub system: Arc<S>,
+    /// What all systems have.
+    pub front: F,
+}
+
+impl<S, F> Deref for SystemFront<S, F> {
+    type Target = F;
+
+    fn deref(&self) -> &F {
+        &self.front
+    }
+}
 
 /// The state that a system keeps on each node for its clients.
-pub trait SystemService: Any + Debug + Send + Sync {
+pub trait SystemService: Debug + Send + Sync + 'static {
     /// The current users.
     fn user_store(&self) -> BoxFuture<'_, Result<Box<dyn UserStore>, ApiError>>;
 
@@ -49,6 +91,8 @@ pub trait SystemService: Any + Debug + Send + Sync {
 
 #[cfg(test)]
 pub(crate) mod tests {
+    use std::sync::LazyLock;
+
     use super::{BoxFuture, HttpApi};
     use crate::{
         api_request::ApiRequest,
@@ -77,23 +121,23 @@ pub(crate) mod tests {
     }
 
     /// The API of a small shop, for tests.
-    pub(crate) static SHOP: HttpApi = HttpApi {
+    pub(crate) static SHOP: LazyLock<HttpApi> = LazyLock::new(|| HttpApi {
         system: "shop",
         has_leader: true,
-        routes: &[&[
+        routes: vec![
             Route::new(RouteMethod::Post, "/goods", &UnusedAction, "Add goods")
                 .body::<NewAnimal>()
-                .responses(&[ResponseSpec::with_revision::<ListedAnimal>()]),
+                .responses(const { &[ResponseSpec::with_revision::<ListedAnimal>()] }),
             Route::get("/goods/{+name}", &UnusedAction, "Show a price")
                 .query::<ReadQuery>()
-                .responses(&[ResponseSpec::with_revision::<ListedAnimal>()]),
+                .responses(const { &[ResponseSpec::with_revision::<ListedAnimal>()] }),
             Route::get("/goods", &UnusedAction, "List goods").returns::<ListedAnimal>(),
             Route::new(RouteMethod::Delete, "/shelf/{name}", &UnusedAction, "Remove a shelf"),
             Route::get("/shelf/{name}", &UnusedAction, "Show a shelf"),
             Route::new(RouteMethod::Put, "/shelf/{name}", &UnusedAction, "Add a shelf"),
-        ]],
-        metrics: &[],
+        ],
+        metrics: None,
         may_half_close: true,
         check_cluster: crate::doctor::check_replicated,
-    };
+    });
 }

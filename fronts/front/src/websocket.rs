@@ -26,7 +26,7 @@ use tokio_tungstenite::{
 };
 
 use crate::{
-    ClientInfo, Front, error::ApiError, response::ApiResponse, shared_port::ProtocolUpgrade,
+    ClientInfo, error::ApiError, response::ApiResponse, shared_port::ProtocolUpgrade,
     stream::Stream, system::BoxFuture,
 };
 
@@ -35,8 +35,8 @@ pub type WebSocket = WebSocketStream<Stream>;
 
 /// Serves a WebSocket client. The arguments are the node's server, the client's address and certificate, its
 /// connection, the subprotocol that was negotiated, and a signal that becomes true when the node stops.
-pub type Serve = fn(
-    Arc<Front>,
+pub type Serve<F> = fn(
+    Arc<F>,
     Arc<ClientInfo>,
     WebSocket,
     &'static str,
@@ -44,12 +44,12 @@ pub type Serve = fn(
 ) -> BoxFuture<'static, ()>;
 
 /// Another protocol inside a WebSocket, such as IRC (`Sec-WebSocket-Protocol`, RFC 6455).
-#[derive(Clone, Copy, Debug)]
-pub struct Subprotocol {
+#[derive(Debug)]
+pub struct Subprotocol<F> {
     /// Its names, as clients offer them.
     pub protocols: &'static [&'static str],
     /// Serves a client that has negotiated one of them, until it disconnects or the node stops.
-    pub serve: Serve,
+    pub serve: Serve<F>,
 }
 
 /// The size of a connection's read buffer and of its write buffer, in bytes. It is small because there are many

@@ -10,9 +10,10 @@ use std::{
     },
 };
 
+use bindings::chat::ChatFront;
 use bytes::Bytes;
 use front::{
-    BoxFuture, ClientInfo, Front, SharedPortProtocol, StreamedBody,
+    BoxFuture, ClientInfo, SharedPortProtocol, StreamedBody,
     connection::too_many_requests,
     error::ApiError,
     handshake::AcceptedConnection,
@@ -67,14 +68,17 @@ const STREAMS_MAX: u32 = 100;
 /// The chat's endpoint at `/`.
 #[derive(Debug)]
 pub struct ChatEndpoint {
-    front: Arc<Front>,
-    subprotocol: Option<Subprotocol>,
+    front: Arc<ChatFront>,
+    subprotocol: Option<&'static Subprotocol<ChatFront>>,
 }
 
 impl ChatEndpoint {
     /// Creates the endpoint of this node. Clients may negotiate `subprotocol` instead of JSON.
     #[must_use]
-    pub fn new(front: &Arc<Front>, subprotocol: Option<Subprotocol>) -> Self {
+    pub fn new(
+        front: &Arc<ChatFront>,
+        subprotocol: Option<&'static Subprotocol<ChatFront>>,
+    ) -> Self {
         Self { front: Arc::clone(front), subprotocol }
     }
 }
@@ -206,10 +210,10 @@ fn page_response() -> Response<StreamedBody> {
 
 /// The server's side of the WebSocket handshake (RFC 6455, section 4.2).
 fn upgrade(
-    front: &Arc<Front>,
+    front: &Arc<ChatFront>,
     client_info: Arc<ClientInfo>,
     headers: &HeaderMap,
-    subprotocol: Option<Subprotocol>,
+    subprotocol: Option<&'static Subprotocol<ChatFront>>,
 ) -> Result<Response<StreamedBody>, ApiError> {
     let chosen = subprotocol.and_then(|subprotocol| {
         Some((subprotocol, negotiate_subprotocol(headers, subprotocol.protocols)?))

@@ -1,13 +1,12 @@
 //! `GET /rooms`, and the members and the history of a room. Clients who say who they are also see their private rooms.
 
 use api::chat::{Messages, MessagesQuery, RoomMembers, RoomMembersQuery, Rooms, RoomsQuery};
+use bindings::chat::ChatFront;
 use bindings::chat::errors::unexpected_response;
 use bindings::chat::{epoch_id, secret_rooms, text};
 use bytes::Bytes;
 use chat::{Query, Response, names::casefold, query::HistoryRange};
-use front::{
-    Front, access, api_request::ApiRequest, consistency::read_view, error::ApiError, response,
-};
+use front::{access, api_request::ApiRequest, consistency::read_view, error::ApiError, response};
 
 use crate::json::{message_json, room_summary};
 
@@ -17,14 +16,14 @@ use crate::websocket::user_json;
 const MEMBERS: usize = 100;
 
 /// The nickname of a client that sends a password or a token; empty for others.
-async fn nickname(front: &Front, request: &ApiRequest) -> Result<Bytes, ApiError> {
+async fn nickname(front: &ChatFront, request: &ApiRequest) -> Result<Bytes, ApiError> {
     let caller = access::authenticate(front, request).await?;
     Ok(caller.map_or_else(Bytes::new, |caller| Bytes::from(caller.user)))
 }
 
 /// Runs a query on a blocking thread.
 async fn run_query(
-    front: &Front,
+    front: &ChatFront,
     request: &ApiRequest,
     query: Query,
 ) -> Result<Response, ApiError> {
@@ -39,7 +38,7 @@ async fn run_query(
 }
 
 pub(crate) async fn rooms(
-    front: &Front,
+    front: &ChatFront,
     request: &ApiRequest,
 ) -> Result<response::ApiResponse, ApiError> {
     let RoomsQuery { after, limit, .. } = request.query.read()?;
@@ -56,7 +55,7 @@ pub(crate) async fn rooms(
 }
 
 pub(crate) async fn messages(
-    front: &Front,
+    front: &ChatFront,
     request: &ApiRequest,
 ) -> Result<response::ApiResponse, ApiError> {
     let room = casefold(request.path_parameter.as_bytes());
@@ -100,7 +99,7 @@ pub(crate) async fn messages(
 
 /// `GET /rooms/{room}/members`: who is in a room.
 pub(crate) async fn members(
-    front: &Front,
+    front: &ChatFront,
     request: &ApiRequest,
 ) -> Result<response::ApiResponse, ApiError> {
     let room = casefold(request.path_parameter.as_bytes());

@@ -1,12 +1,12 @@
 //! Metrics of the chat.
 
-use bindings::chat::Chat;
-use front::{BoxFuture, Front, MetricsPage};
+use bindings::chat::ChatFront;
+use front::{BoxFuture, MetricsPage};
 
 /// Writes how many clients are connected to this node.
-pub fn write<'a>(front: &'a Front, page: &'a mut MetricsPage) -> BoxFuture<'a, ()> {
+pub fn write<'a>(front: &'a ChatFront, page: &'a mut MetricsPage) -> BoxFuture<'a, ()> {
     Box::pin(async move {
-        let connections = front.system::<Chat>().service.connection_count();
+        let connections = front.system.service.connection_count();
         let connections = u64::try_from(connections).unwrap_or(u64::MAX);
         page.gauge(
             "chat_connections",

@@ -2,8 +2,9 @@
 //! nickname whose password or token a request has.
 
 use api::chat::{Messages, MessagesQuery, RoomMembers, RoomMembersQuery, Rooms, RoomsQuery};
+use bindings::chat::ChatFront;
 use front::{
-    BoxFuture, Front,
+    BoxFuture,
     api_request::ApiRequest,
     error::ApiError,
     response,
@@ -20,10 +21,10 @@ enum Action {
     Members,
 }
 
-impl route::Action for Action {
+impl route::Action<ChatFront> for Action {
     fn respond<'a>(
         &'static self,
-        front: &'a Front,
+        front: &'a ChatFront,
         request: &'a ApiRequest,
     ) -> BoxFuture<'a, Result<response::ApiResponse, ApiError>> {
         match self {
@@ -35,7 +36,7 @@ impl route::Action for Action {
 }
 
 /// The routes.
-pub const ROUTES: &[Route] = &[
+pub const ROUTES: &[Route<ChatFront>] = &[
     Route::get("/rooms", &Action::Rooms, "List the rooms that you may enter")
         .query::<RoomsQuery>()
         .returns::<Rooms>(),

@@ -46,6 +46,9 @@ pub use replicas::{REPLICAS_DEFAULT, REPLICAS_MAX, replicas_of, with_replicas};
 pub use service::LeaderlessStore;
 pub use table::ROUTES;
 
+/// The front of a node of the store.
+pub type DynamoFront = front::SystemFront<LeaderlessStore, std::sync::Arc<front::CommonFront>>;
+
 const _: () = assert!(
     api::dynamo::REPLICAS_MAX == REPLICAS_MAX as u64,
     "the API has the limits of the system"

@@ -6,7 +6,7 @@ use api::dynamo::{Listing, ListingItem, ListingQuery};
 use base64::{Engine, prelude::BASE64_URL_SAFE_NO_PAD};
 use bytes::Bytes;
 use dynamo::{Cursor, Key, Object, Page, Request, Response, Scan};
-use front::{CommonFront, api_request::ApiRequest, error::ApiError, response::ApiResponse};
+use front::{api_request::ApiRequest, error::ApiError, response::ApiResponse};
 use hyper::StatusCode;
 use kernel::Wire;
 
@@ -16,6 +16,7 @@ use super::{
     service::{LeaderlessStore, check_prefix_access},
     value,
 };
+use crate::DynamoFront;
 
 /// The number of keys in a page if the client chooses none.
 const LIMIT_DEFAULT: u64 = 1_000;
@@ -31,7 +32,7 @@ const CURSOR_BYTES_MAX: usize = KEY_BYTES_MAX + 16;
 
 /// `GET /keys?prefix=&cursor=&limit=&values=&r=`.
 pub(super) async fn list(
-    front: &CommonFront,
+    front: &DynamoFront,
     request: &ApiRequest,
 ) -> Result<ApiResponse, ApiError> {
     let query = request.query.read::<ListingQuery>()?;
@@ -41,7 +42,7 @@ pub(super) async fn list(
             .with_limit(KEY_BYTES_MAX));
     }
     check_prefix_access(front, request, prefix).await?;
-    let store = front.system::<LeaderlessStore>();
+    let store = &*front.system;
     let needed = Quorums::of(&request.query, &store.node.status())?.read.nodes;
     let limit = query.limit.map_or(LIMIT_DEFAULT, u64::from);
     let has_values = query.values.unwrap_or_default();

@@ -6,7 +6,6 @@ use api::dynamo::{Bucket, BucketChange, JoiningMember, LeaveQuery, StoreMember, 
 use bytes::Bytes;
 use dynamo::{AdminRequest, MemberState, MemberStatus, Request};
 use front::{
-    CommonFront,
     api_request::ApiRequest,
     error::ApiError,
     members::{find, invalid_field, new_member},
@@ -15,7 +14,7 @@ use front::{
 use hyper::StatusCode;
 use kernel::{Member, Membership, NodeId};
 
-use super::service::LeaderlessStore;
+use crate::DynamoFront;
 
 /// The name and the addresses of a member.
 pub(super) fn described(status: &MemberStatus) -> Member {
@@ -42,8 +41,8 @@ fn json_with_part(node: NodeId, member: &Member, part: &str) -> StoreMember {
 }
 
 /// `GET /members`.
-pub(super) fn list(front: &CommonFront) -> ApiResponse {
-    let status = front.system::<LeaderlessStore>().node.status();
+pub(super) fn list(front: &DynamoFront) -> ApiResponse {
+    let status = front.system.node.status();
     let member = |it: &MemberStatus| json_with_part(it.node, &described(it), part(it.state));
     ApiResponse::ok(&StoreMembers {
         system: "dynamo".into(),
@@ -54,7 +53,7 @@ pub(super) fn list(front: &CommonFront) -> ApiResponse {
 
 /// `POST /members {name, peerAddress, clientAddress, id?, replacing?}`.
 pub(super) async fn add(
-    front: &CommonFront,
+    front: &DynamoFront,
     request: &ApiRequest,
 ) -> Result<ApiResponse, ApiError> {
     let (node, member) = new_member(front, request)?;
@@ -74,10 +73,10 @@ pub(super) async fn add(
 
 /// `DELETE /members/{member}?lost=`.
 pub(super) async fn remove(
-    front: &CommonFront,
+    front: &DynamoFront,
     request: &ApiRequest,
 ) -> Result<ApiResponse, ApiError> {
-    let status = front.system::<LeaderlessStore>().node.status();
+    let status = front.system.node.status();
     let members = status.members.iter().map(|member| (member.node, described(member)));
     let node = find(&Membership::of_voters(members.collect()), &request.path_parameter)?;
     let member = status.members.iter().find(|member| member.node == node);
@@ -102,7 +101,7 @@ pub(super) async fn remove(
 
 /// `PUT /bucket/{bucket} {lastWriteWins}`.
 pub(super) async fn set_bucket(
-    front: &CommonFront,
+    front: &DynamoFront,
     request: &ApiRequest,
 ) -> Result<ApiResponse, ApiError> {
     let name = &request.path_parameter;
@@ -114,7 +113,7 @@ pub(super) async fn set_bucket(
     Ok(ApiResponse::ok(&Bucket { bucket: name.clone(), last_write_wins: is_last_write_wins }))
 }
 
-async fn decide(front: &CommonFront, request: AdminRequest) -> Result<(), ApiError> {
-    let store = front.system::<LeaderlessStore>();
+async fn decide(front: &DynamoFront, request: AdminRequest) -> Result<(), ApiError> {
+    let store = &*front.system;
     store.request(Request::Admin(request)).await.map(drop)
 }

@@ -6,9 +6,7 @@ use api::dynamo::{
 };
 use bytes::Bytes;
 use dynamo::{Change, Context, Key, Kind, Object, Participant, Quorum, Request, Response, Status};
-use front::{
-    CommonFront, access::Access, api_request::ApiRequest, error::ApiError, response::ApiResponse,
-};
+use front::{access::Access, api_request::ApiRequest, error::ApiError, response::ApiResponse};
 use hyper::{StatusCode, header::HeaderValue};
 
 use super::{
@@ -17,6 +15,7 @@ use super::{
     service::{LeaderlessStore, MAY_APPEAR_LATER, check_access},
     value,
 };
+use crate::DynamoFront;
 
 /// The nodes that took part in a request, and what they have.
 struct Outcome {
@@ -26,13 +25,13 @@ struct Outcome {
 
 /// `GET /key/{key}` and the same for the other kinds.
 pub(super) async fn get(
-    front: &CommonFront,
+    front: &DynamoFront,
     request: &ApiRequest,
     kind: Kind,
 ) -> Result<ApiResponse, ApiError> {
     let key = key_of(request, kind)?;
     check_access(front, request, (&key, Access::Read)).await?;
-    let store = front.system::<LeaderlessStore>();
+    let store = &*front.system;
     let quorum = Quorums::of(&request.query, &store.node.status())?.read;
     let outcome = execute(store, Request::Read { key: key.clone(), quorum }, quorum).await?;
     let context = outcome.object.as_ref().map(|object| context::encode(&key, &object.context()));
@@ -50,7 +49,7 @@ pub(super) async fn get(
 
 /// `PUT /key/{key}`, and `POST` for the other kinds.
 pub(super) async fn change(
-    front: &CommonFront,
+    front: &DynamoFront,
     request: &ApiRequest,
     kind: Kind,
 ) -> Result<ApiResponse, ApiError> {
@@ -71,7 +70,7 @@ pub(super) async fn change(
 
 /// `DELETE /key/{key}` and the same for the other kinds.
 pub(super) async fn delete(
-    front: &CommonFront,
+    front: &DynamoFront,
     request: &ApiRequest,
     kind: Kind,
 ) -> Result<ApiResponse, ApiError> {
@@ -93,12 +92,12 @@ pub(super) async fn delete(
 }
 
 /// True if the response to a change may show the key. Its context counts as a part of it, because it has sums.
-async fn may_read(front: &CommonFront, request: &ApiRequest, key: &Key) -> bool {
+async fn may_read(front: &DynamoFront, request: &ApiRequest, key: &Key) -> bool {
     check_access(front, request, (key, Access::Read)).await.is_ok()
 }
 
 async fn make(
-    front: &CommonFront,
+    front: &DynamoFront,
     request: &ApiRequest,
     context: Option<String>,
     kind: Kind,
@@ -106,7 +105,7 @@ async fn make(
 ) -> Result<(Key, Option<Context>, Outcome), ApiError> {
     let key = key_of(request, kind)?;
     check_access(front, request, (&key, Access::Write)).await?;
-    let store = front.system::<LeaderlessStore>();
+    let store = &*front.system;
     let seen = context::of_request(request, context.as_deref(), &key)?;
     let quorum = Quorums::of(&request.query, &store.node.status())?.write;
     let request = Request::Change { key: key.clone(), change, seen: seen.clone(), quorum };

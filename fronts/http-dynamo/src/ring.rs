@@ -2,20 +2,18 @@
 
 use api::dynamo::{PartitionHashes, RingMovement, RingPlan, RingQuery, RingState};
 use dynamo::{Key, Kind, MemberState, Movement, Partition, Query, QueryResult, Ring, Status};
-use front::{
-    CommonFront, api_request::ApiRequest, error::ApiError, members::find, response::ApiResponse,
-};
+use front::{api_request::ApiRequest, error::ApiError, members::find, response::ApiResponse};
 use kernel::NodeId;
 
 use super::{
     change::kind_of,
-    service::LeaderlessStore,
     status::{members, sorted_members},
 };
+use crate::DynamoFront;
 
 /// Which nodes store each partition, or a certain key.
-pub(super) fn ring(front: &CommonFront, request: &ApiRequest) -> Result<ApiResponse, ApiError> {
-    let status = front.system::<LeaderlessStore>().node.status();
+pub(super) fn ring(front: &DynamoFront, request: &ApiRequest) -> Result<ApiResponse, ApiError> {
+    let status = front.system.node.status();
     let query: RingQuery = request.query.read()?;
     let mut body = RingState {
         replicas: status.replicas.min(status.members.len()) as u64,
@@ -39,8 +37,8 @@ pub(super) fn ring(front: &CommonFront, request: &ApiRequest) -> Result<ApiRespo
 }
 
 /// The top of this node's Merkle tree. Replicas with the same hash of a partition have the same objects in it.
-pub(super) async fn hashes(front: &CommonFront) -> Result<ApiResponse, ApiError> {
-    let result = front.system::<LeaderlessStore>().query(Query::Partitions).await?;
+pub(super) async fn hashes(front: &DynamoFront) -> Result<ApiResponse, ApiError> {
+    let result = front.system.query(Query::Partitions).await?;
     let QueryResult::Hashes(own) = result else { panic!("partitions have hashes, not {result:?}") };
     let mut hashes = vec![None; Partition::COUNT];
     for (partition, hash) in own {
@@ -51,7 +49,7 @@ pub(super) async fn hashes(front: &CommonFront) -> Result<ApiResponse, ApiError>
 
 /// What would move if nodes joined or left as the request says; nothing if it does not ask.
 fn plan(
-    front: &CommonFront,
+    front: &DynamoFront,
     request: &ApiRequest,
     count: Option<u64>,
     status: &Status,

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use bytes::Bytes;
 use dynamo::{Key, Query, QueryResult, Request, Response};
 use front::{
-    BoxFuture, CommonFront, SystemService,
+    BoxFuture, SystemService,
     access::{self, Access, UserStore, Users, user_store_of},
     api_request::ApiRequest,
     error::ApiError,
@@ -16,6 +16,7 @@ use hyper::StatusCode;
 use kernel::{FatalError, Refusal, Wire};
 
 use super::{exclusion::exclusion, metrics::ObjectMetrics, node::StoreNode};
+use crate::DynamoFront;
 
 /// What a client must consider after a change that has neither succeeded nor been refused.
 pub(super) const MAY_APPEAR_LATER: &str = "Some nodes may have made the change, and it can still become visible, even \
@@ -73,11 +74,11 @@ impl SystemService for LeaderlessStore {
 
 /// Checks that the client may read or write the key.
 pub(super) async fn check_access(
-    front: &CommonFront,
+    front: &DynamoFront,
     request: &ApiRequest,
     (key, access): (&Key, Access),
 ) -> Result<(), ApiError> {
-    let Some(users) = &front.system::<LeaderlessStore>().users else {
+    let Some(users) = &front.system.users else {
         return Ok(());
     };
     let caller = access::authenticate(front, request).await?.ok_or_else(access::unauthenticated)?;
@@ -92,11 +93,11 @@ pub(super) async fn check_access(
 
 /// Checks that the client may read all keys that begin with `prefix`.
 pub(super) async fn check_prefix_access(
-    front: &CommonFront,
+    front: &DynamoFront,
     request: &ApiRequest,
     prefix: &str,
 ) -> Result<(), ApiError> {
-    let Some(users) = &front.system::<LeaderlessStore>().users else {
+    let Some(users) = &front.system.users else {
         return Ok(());
     };
     let caller = access::authenticate(front, request).await?.ok_or_else(access::unauthenticated)?;

@@ -3,23 +3,21 @@
 use api::dynamo::{RingMember, StoreStatus};
 use api::node::Formats;
 use dynamo::{Contact, MemberStatus, Status};
-use front::{
-    CommonFront, doctor::LEADERLESS_ROLE, link_json, machine_json, node_json, response::ApiResponse,
-};
+use front::{doctor::LEADERLESS_ROLE, link_json, machine_json, node_json, response::ApiResponse};
 use kernel::FormatVersion;
 
 use super::{
     exclusion::{exclusion, is_refused_as_old},
     members::part,
-    service::LeaderlessStore,
 };
+use crate::DynamoFront;
 
 /// The role of a node before it serves clients.
 pub(super) const STARTING_ROLE: &str = "starting";
 
 /// The state of the node, and the members as it sees them.
-pub(super) fn status(front: &CommonFront) -> ApiResponse {
-    let node = &front.system::<LeaderlessStore>().node;
+pub(super) fn status(front: &DynamoFront) -> ApiResponse {
+    let node = &front.system.node;
     let status = node.status();
     let role = match exclusion(node) {
         Some(exclusion) => exclusion.role(),

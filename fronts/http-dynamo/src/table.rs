@@ -1,7 +1,5 @@
 //! The routes of the store. Those that every node has are in `front`.
 
-use std::sync::Arc;
-
 use api::dynamo::{
     Bucket, BucketChange, CounterChange, CounterReply, Deletion, DeletionReply, JoiningMember,
     LeaveQuery, Listing, ListingQuery, MapChange, MapReply, PartitionHashes, QuorumQuery,
@@ -10,7 +8,7 @@ use api::dynamo::{
 };
 use dynamo::Kind;
 use front::{
-    BoxFuture, CommonFront,
+    BoxFuture,
     api_request::ApiRequest,
     error::ApiError,
     response,
@@ -18,6 +16,7 @@ use front::{
 };
 
 use super::{listing, members, requests, ring, status};
+use crate::DynamoFront;
 
 /// The handler of a route.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -35,10 +34,10 @@ enum Action {
     SetBucket,
 }
 
-impl route::Action<Arc<CommonFront>> for Action {
+impl route::Action<DynamoFront> for Action {
     fn respond<'a>(
         &'static self,
-        front: &'a Arc<CommonFront>,
+        front: &'a DynamoFront,
         request: &'a ApiRequest,
     ) -> BoxFuture<'a, Result<response::ApiResponse, ApiError>> {
         Box::pin(async move {
@@ -73,7 +72,7 @@ impl route::Action<Arc<CommonFront>> for Action {
 }
 
 /// The routes.
-pub const ROUTES: &[Route] = &[
+pub const ROUTES: &[Route<DynamoFront>] = &[
     Route::get("/key/{+key}", &Action::Get(Kind::Register), "Read a value, or its siblings")
         .query::<QuorumQuery>()
         .returns::<RegisterReply>(),
@@ -128,11 +127,19 @@ pub const ROUTES: &[Route] = &[
         .returns::<Bucket>(),
 ];
 
-const fn change(path: &'static str, action: &'static Action, about: &'static str) -> Route {
+const fn change(
+    path: &'static str,
+    action: &'static Action,
+    about: &'static str,
+) -> Route<DynamoFront> {
     Route::new(RouteMethod::Post, path, action, about).query::<QuorumQuery>()
 }
 
-const fn delete(path: &'static str, action: &'static Action, about: &'static str) -> Route {
+const fn delete(
+    path: &'static str,
+    action: &'static Action,
+    about: &'static str,
+) -> Route<DynamoFront> {
     Route::new(RouteMethod::Delete, path, action, about)
         .query::<QuorumQuery>()
         .body::<Deletion>()

@@ -3,14 +3,18 @@
 use std::time::Instant;
 
 use api::queue::{ConsumerList, ConsumersQuery, ListedConsumer};
+use bindings::queue::QueueFront;
 use bytes::Bytes;
-use front::{Front, api_request::ApiRequest, error::ApiError, other_nodes, response::ApiResponse};
+use front::{api_request::ApiRequest, error::ApiError, other_nodes, response::ApiResponse};
 use queue::NAME_BYTES_MAX;
 
-use super::{WorkQueue, fields, permissions};
+use super::{fields, permissions};
 
 /// Lists the consumers of queues that the caller may read.
-pub(super) async fn list(front: &Front, request: &ApiRequest) -> Result<ApiResponse, ApiError> {
+pub(super) async fn list(
+    front: &QueueFront,
+    request: &ApiRequest,
+) -> Result<ApiResponse, ApiError> {
     let may_read = permissions::may_read(front, request).await?;
     let query: ConsumersQuery = request.query.read()?;
     let wanted = query.queue.as_deref();
@@ -35,27 +39,26 @@ pub(super) async fn list(front: &Front, request: &ApiRequest) -> Result<ApiRespo
     Ok(ApiResponse::ok(&ConsumerList { consumers, unreachable }))
 }
 
-fn local_consumers(front: &Front) -> Vec<ListedConsumer> {
+fn local_consumers(front: &QueueFront) -> Vec<ListedConsumer> {
     let now = Instant::now();
     let texts = |names: &[Bytes]| -> Vec<String> {
         names.iter().map(|name| String::from_utf8_lossy(name).into_owned()).collect()
     };
-    let listed =
-        front.system::<WorkQueue>().consumers.list(now).into_iter().map(|(consumer, activity)| {
-            let idle_ms = now.saturating_duration_since(activity.seen_at).as_millis();
-            let idle_ms =
-                if activity.waiting > 0 { 0 } else { u64::try_from(idle_ms).unwrap_or(u64::MAX) };
-            ListedConsumer {
-                node: front.name.clone(),
-                protocol: consumer.protocol.into(),
-                address: consumer.address.map(|address| address.to_canonical().to_string()),
-                user: consumer.user,
-                queues: texts(&consumer.filter.queues),
-                types: texts(&consumer.filter.kinds),
-                waiting: activity.waiting,
-                delivered: activity.delivered,
-                idle_ms,
-            }
-        });
+    let listed = front.system.consumers.list(now).into_iter().map(|(consumer, activity)| {
+        let idle_ms = now.saturating_duration_since(activity.seen_at).as_millis();
+        let idle_ms =
+            if activity.waiting > 0 { 0 } else { u64::try_from(idle_ms).unwrap_or(u64::MAX) };
+        ListedConsumer {
+            node: front.name.clone(),
+            protocol: consumer.protocol.into(),
+            address: consumer.address.map(|address| address.to_canonical().to_string()),
+            user: consumer.user,
+            queues: texts(&consumer.filter.queues),
+            types: texts(&consumer.filter.kinds),
+            waiting: activity.waiting,
+            delivered: activity.delivered,
+            idle_ms,
+        }
+    });
     listed.collect()
 }

@@ -2,17 +2,18 @@
 //! them.
 
 use api::queue::{DeadLetters, DeadQuery, Purged, Retried, RetriedTask};
+use bindings::queue::QueueFront;
 use queue::{Command, KickSource, Query, Response, State, TASKS_PER_ENTRY_MAX};
 
 use super::{execute, fields, json, run_query, service, task_id, unexpected_response};
-use front::{Front, api_request::ApiRequest, consistency::read_view, error::ApiError, response};
+use front::{api_request::ApiRequest, consistency::read_view, error::ApiError, response};
 
 /// How many dead letters are on a page by default.
 const PAGE_TASKS: u64 = 100;
 
 /// `GET /dead`: a page of dead letters, the oldest first.
 pub(super) async fn list(
-    front: &Front,
+    front: &QueueFront,
     request: &ApiRequest,
 ) -> Result<response::ApiResponse, ApiError> {
     let DeadQuery { limit, after, .. } = request.query.read()?;
@@ -39,7 +40,7 @@ pub(super) async fn list(
 
 /// `DELETE /dead`: deletes all dead letters of a queue, one batch after the other.
 pub(super) async fn purge(
-    front: &Front,
+    front: &QueueFront,
     request: &ApiRequest,
 ) -> Result<response::ApiResponse, ApiError> {
     let command =
@@ -61,7 +62,7 @@ pub(super) async fn purge(
 /// `POST /dead/retry`: retries all dead letters of a queue, one batch after the other. It stops after as many as there
 /// were at the start, so that tasks that fail again meanwhile do not keep it going.
 pub(super) async fn retry_all(
-    front: &Front,
+    front: &QueueFront,
     request: &ApiRequest,
 ) -> Result<response::ApiResponse, ApiError> {
     let queue = fields::queue_parameter(request);
@@ -85,7 +86,7 @@ pub(super) async fn retry_all(
 
 /// `POST /dead/{id}/retry`: retries one dead letter.
 pub(super) async fn retry(
-    front: &Front,
+    front: &QueueFront,
     request: &ApiRequest,
 ) -> Result<response::ApiResponse, ApiError> {
     let task = task_id(request)?;
@@ -99,7 +100,7 @@ pub(super) async fn retry(
     }
 }
 
-async fn count_dead_letters(front: &Front, queue: &bytes::Bytes) -> Result<u64, ApiError> {
+async fn count_dead_letters(front: &QueueFront, queue: &bytes::Bytes) -> Result<u64, ApiError> {
     let view = service(front).read_view().await.map_err(|error| super::read_error(&error))?;
     match run_query(view, Query::Queue { queue: queue.clone() }).await? {
         Response::Queue(stats) => Ok(stats.counts.buried),

@@ -1,16 +1,17 @@
 //! What a worker does with a delivery: `POST /complete/{id}`, `/fail/{id}`, `/extend/{id}` and `/release/{id}`.
 
 use api::queue::{CompleteTask, ExtendLease, FailTask, ReleaseTask, SettledTask};
+use bindings::queue::QueueFront;
 use bytes::Bytes;
 use queue::{Command, Response, State, TaskId};
 use serde_json::Value;
 
 use super::{execute, fields, json, lease::Lease, task_id, unexpected_response};
-use front::{Front, api_request::ApiRequest, error::ApiError, response};
+use front::{api_request::ApiRequest, error::ApiError, response};
 
 /// Acknowledges the task as done.
 pub(super) async fn complete(
-    front: &Front,
+    front: &QueueFront,
     request: &ApiRequest,
 ) -> Result<response::ApiResponse, ApiError> {
     let (task, body) = (task_id(request)?, request.parse_or::<CompleteTask>(fields::invalid)?);
@@ -21,7 +22,7 @@ pub(super) async fn complete(
 
 /// Reports that the attempt failed.
 pub(super) async fn fail(
-    front: &Front,
+    front: &QueueFront,
     request: &ApiRequest,
 ) -> Result<response::ApiResponse, ApiError> {
     let (task, body) = (task_id(request)?, request.parse_or::<FailTask>(fields::invalid)?);
@@ -32,7 +33,7 @@ pub(super) async fn fail(
 
 /// Restarts the lease.
 pub(super) async fn extend(
-    front: &Front,
+    front: &QueueFront,
     request: &ApiRequest,
 ) -> Result<response::ApiResponse, ApiError> {
     let (task, body) = (task_id(request)?, request.parse_or::<ExtendLease>(fields::invalid)?);
@@ -43,7 +44,7 @@ pub(super) async fn extend(
 
 /// Returns the task to the queue.
 pub(super) async fn release(
-    front: &Front,
+    front: &QueueFront,
     request: &ApiRequest,
 ) -> Result<response::ApiResponse, ApiError> {
     let (task, body) = (task_id(request)?, request.parse_or::<ReleaseTask>(fields::invalid)?);
@@ -55,7 +56,7 @@ pub(super) async fn release(
 
 /// Executes the command and returns the task's new state.
 async fn settle(
-    front: &Front,
+    front: &QueueFront,
     request: &ApiRequest,
     task: TaskId,
     command: &Command,

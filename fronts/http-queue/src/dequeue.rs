@@ -4,18 +4,19 @@ use std::{sync::Arc, time::Duration};
 
 use api::queue::{DequeueQuery, Dequeued, TakenTask, TakenTasks};
 use bindings::queue::Consumer;
+use bindings::queue::QueueFront;
 use hyper::StatusCode;
 use queue::{Query, Response};
 use queue_service::{LeaseOptions, TakeFilter, TimedDelivery};
 use tokio::time::timeout;
 
 use super::{Action, DEFAULT_QUEUE, invalid_error, json, lease, permissions, service, write_error};
-use front::{Front, access, api_request::ApiRequest, error::ApiError, response};
+use front::{access, api_request::ApiRequest, error::ApiError, response};
 
 /// Takes a task, and waits for one up to `?wait=` seconds. The response is 204 if there is none. With `?count=` it is a
 /// list of up to that many tasks.
 pub(super) async fn dequeue(
-    front: &Front,
+    front: &QueueFront,
     request: &ApiRequest,
 ) -> Result<response::ApiResponse, ApiError> {
     let query: DequeueQuery = request.query.read()?;
@@ -23,7 +24,7 @@ pub(super) async fn dequeue(
     let count = query.count.map(|count| count.0 as u32);
     let wait = Duration::from_secs(query.wait.map_or(0, u64::from));
     let filter = Arc::new(take_filter(query)?);
-    let consumer_request = front.system::<crate::WorkQueue>().consumers.begin_request(Consumer {
+    let consumer_request = front.system.consumers.begin_request(Consumer {
         protocol: "http",
         address: request.client.address,
         user: access::authenticate(front, request).await?.map(|caller| caller.user),
@@ -52,7 +53,7 @@ pub(super) async fn dequeue(
 
 /// Waits in the queue for the first task, and takes others that are ready by then.
 async fn wait_for(
-    (front, request): (&Front, &ApiRequest),
+    (front, request): (&QueueFront, &ApiRequest),
     filter: Arc<TakeFilter>,
     lease_options: LeaseOptions,
     (count, wait): (u32, Duration),
@@ -99,7 +100,7 @@ fn take_filter(query: DequeueQuery) -> Result<TakeFilter, ApiError> {
 }
 
 /// The deliveries as JSON. Details of the tasks come from this node's replica, which has applied at least the take.
-async fn deliveries_json(front: &Front, deliveries: &[TimedDelivery]) -> Vec<TakenTask> {
+async fn deliveries_json(front: &QueueFront, deliveries: &[TimedDelivery]) -> Vec<TakenTask> {
     let view = service(front).local_view().await.ok();
     let to_json = |deliveries: &TimedDelivery| {
         let query = Query::Get { task: deliveries.task.task };

@@ -9,14 +9,14 @@
 //! the key in the file of users.
 
 use api::queue::SentLease;
+use bindings::queue::QueueFront;
 use front::{
-    Front,
     access::{is_proof, prove},
     error::ApiError,
 };
 use queue::{Failure, LeaseOwner, Query, Response, State, TaskId};
 
-use super::{WorkQueue, failure_error, read_error, run_query, service};
+use super::{failure_error, read_error, run_query, service};
 
 const KIND: &str = "lease";
 
@@ -45,7 +45,11 @@ impl<'a> Lease<'a> {
     }
 
     /// Checks the proof, and returns the owner for a command about `task`.
-    pub(super) async fn verify(self, front: &Front, task: TaskId) -> Result<LeaseOwner, ApiError> {
+    pub(super) async fn verify(
+        self,
+        front: &QueueFront,
+        task: TaskId,
+    ) -> Result<LeaseOwner, ApiError> {
         let owner = LeaseOwner::Token(self.token);
         let Some(key) = key(front) else {
             return Ok(owner);
@@ -65,7 +69,7 @@ pub(super) fn invalid_lease() -> ApiError {
 }
 
 /// The text of a lease for the worker.
-pub(super) fn lease_text(front: &Front, task: TaskId, token: u64) -> String {
+pub(super) fn lease_text(front: &QueueFront, task: TaskId, token: u64) -> String {
     match key(front).filter(|_| front.gives_proofs()) {
         Some(key) => format!("{token}.{}", prove(&key, KIND, &signed_text(task, token))),
         None => token.to_string(),
@@ -73,8 +77,8 @@ pub(super) fn lease_text(front: &Front, task: TaskId, token: u64) -> String {
 }
 
 /// The secret that all nodes share if there are users.
-fn key(front: &Front) -> Option<bytes::Bytes> {
-    front.system::<WorkQueue>().users.as_ref().map(|users| users.key())
+fn key(front: &QueueFront) -> Option<bytes::Bytes> {
+    front.system.users.as_ref().map(|users| users.key())
 }
 
 fn signed_text(task: TaskId, token: u64) -> Vec<u8> {
@@ -82,7 +86,7 @@ fn signed_text(task: TaskId, token: u64) -> Vec<u8> {
 }
 
 /// True if a node of an earlier version may have issued the task's present lease, without a proof.
-async fn may_lack_proof(front: &Front, task: TaskId) -> Result<bool, ApiError> {
+async fn may_lack_proof(front: &QueueFront, task: TaskId) -> Result<bool, ApiError> {
     let Some(until) = front.gave_no_proofs_until() else {
         return Ok(false);
     };

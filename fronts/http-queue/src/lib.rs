@@ -45,18 +45,18 @@ mod tasks;
 pub use metrics::write as write_metrics;
 pub use table::ROUTES;
 
+use bindings::queue::QueueFront;
 use table::Action;
 
 use std::sync::Arc;
 
-use bindings::queue::WorkQueue;
 use hyper::StatusCode;
 use kernel::ReadView;
 use queue::{Command, Failure, Invalid, Query, Response, TaskId};
 use queue_service::{QueueService, unexpected_response_failure};
 use service::{RequestFailure, RetryBudget};
 
-use front::{Front, access, api_request::ApiRequest, error::ApiError, outcome, response};
+use front::{access, api_request::ApiRequest, error::ApiError, outcome, response};
 
 // The API has the limits of the system.
 const _: () = {
@@ -70,7 +70,7 @@ const DEFAULT_QUEUE: &str = "default";
 
 /// Checks the client's permissions and runs the action.
 async fn respond(
-    front: &Front,
+    front: &QueueFront,
     request: &ApiRequest,
     action: Action,
 ) -> Result<response::ApiResponse, ApiError> {
@@ -102,8 +102,8 @@ async fn respond(
 }
 
 /// This node's side of the queue.
-fn service(front: &Front) -> &Arc<QueueService> {
-    &front.system::<WorkQueue>().service
+fn service(front: &QueueFront) -> &Arc<QueueService> {
+    &front.system.service
 }
 
 /// The task id in the path.
@@ -119,7 +119,7 @@ fn task_id(request: &ApiRequest) -> Result<TaskId, ApiError> {
 
 /// Executes a command through the log. The request may name a session, so that a retry takes effect once.
 async fn execute(
-    front: &Front,
+    front: &QueueFront,
     request: &ApiRequest,
     command: &Command,
 ) -> Result<Response, ApiError> {

@@ -1,17 +1,18 @@
 //! Metrics of the work queue.
 
+use bindings::queue::QueueFront;
 use queue::{Query, Response};
 
-use front::{BoxFuture, Front, MetricsPage};
+use front::{BoxFuture, MetricsPage};
 
 use super::service;
 
 /// Writes the number of tasks by state, from this node's replica, and how many consumers wait here.
-pub fn write<'a>(front: &'a Front, page: &'a mut MetricsPage) -> BoxFuture<'a, ()> {
+pub fn write<'a>(front: &'a QueueFront, page: &'a mut MetricsPage) -> BoxFuture<'a, ()> {
     Box::pin(write_all(front, page))
 }
 
-async fn write_all(front: &Front, page: &mut MetricsPage) {
+async fn write_all(front: &QueueFront, page: &mut MetricsPage) {
     let waiting = u64::try_from(service(front).waiting()).unwrap_or(u64::MAX);
     page.gauge("queue_consumers_waiting", "Consumers that wait for a task at this node.", waiting);
     let Ok(view) = service(front).local_view().await else {

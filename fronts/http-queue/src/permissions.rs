@@ -1,12 +1,12 @@
 //! Permissions for requests, if the work queue has users.
 
+use bindings::queue::QueueFront;
 use bytes::Bytes;
 use queue::{Query, Response, TaskId};
 use serde_json::Value;
 
-use super::{Action, WorkQueue, fields, read_error, run_query, service, task_id};
+use super::{Action, fields, read_error, run_query, service, task_id};
 use front::{
-    Front,
     access::{self, Access, wait_for_change},
     api_request::ApiRequest,
     error::ApiError,
@@ -16,11 +16,11 @@ use front::{
 /// access. Changing a queue, or ending tasks that are leased to others, needs both. A worker that settles its own task
 /// needs read access and the lease.
 pub(super) async fn check(
-    front: &Front,
+    front: &QueueFront,
     request: &ApiRequest,
     action: Action,
 ) -> Result<(), ApiError> {
-    let Some(users) = &front.system::<WorkQueue>().users else {
+    let Some(users) = &front.system.users else {
         return Ok(());
     };
     let access::AuthenticatedUser { user, .. } =
@@ -43,10 +43,10 @@ pub(super) async fn check(
 
 /// Checks whether the sender of a permitted request may read a queue.
 pub(super) async fn may_read(
-    front: &Front,
+    front: &QueueFront,
     request: &ApiRequest,
 ) -> Result<impl Fn(&Bytes) -> bool, ApiError> {
-    let users = front.system::<WorkQueue>().users.clone();
+    let users = front.system.users.clone();
     let user = access::authenticate(front, request).await?.map(|caller| caller.user);
     Ok(move |queue: &Bytes| {
         let Some(users) = &users else {
@@ -60,11 +60,11 @@ pub(super) async fn may_read(
 /// Waits until a permitted request is no longer permitted, because users or roles have changed. Returns the error for
 /// the client.
 pub(super) async fn until_forbidden(
-    front: &Front,
+    front: &QueueFront,
     request: &ApiRequest,
     action: Action,
 ) -> ApiError {
-    let Some(users) = &front.system::<WorkQueue>().users else {
+    let Some(users) = &front.system.users else {
         return std::future::pending().await;
     };
     let mut changes = users.changes();
@@ -77,7 +77,7 @@ pub(super) async fn until_forbidden(
 }
 
 async fn required_access(
-    front: &Front,
+    front: &QueueFront,
     request: &ApiRequest,
     action: Action,
 ) -> Result<(Access, Vec<Bytes>), ApiError> {
@@ -114,7 +114,7 @@ fn queue_of_new_task(request: &ApiRequest) -> Bytes {
 }
 
 /// The queue of a task; none if the task does not exist.
-async fn queue_of_task(front: &Front, task: TaskId) -> Result<Vec<Bytes>, ApiError> {
+async fn queue_of_task(front: &QueueFront, task: TaskId) -> Result<Vec<Bytes>, ApiError> {
     let view = service(front).read_view().await.map_err(|error| read_error(&error))?;
     match run_query(view, Query::Get { task }).await? {
         Response::Found(details) => Ok(vec![details.task.queue]),

@@ -2,6 +2,7 @@
 
 use api::Input;
 use api::queue::{ConfigureQueue, Enqueued, Moment, PutTask};
+use bindings::queue::QueueFront;
 use bytes::Bytes;
 use hyper::StatusCode;
 use queue::{
@@ -12,11 +13,11 @@ use queue::{
 use super::{
     DEFAULT_QUEUE, execute, fields, read_error, run_query, service, stats, unexpected_response,
 };
-use front::{Front, api_request::ApiRequest, error::ApiError, parse_time, response};
+use front::{api_request::ApiRequest, error::ApiError, parse_time, response};
 
 /// Puts a task. The response is sent when the task is on a majority of disks.
 pub(super) async fn put(
-    front: &Front,
+    front: &QueueFront,
     request: &ApiRequest,
 ) -> Result<response::ApiResponse, ApiError> {
     let put = read_task(front, request).await?;
@@ -42,7 +43,7 @@ pub(super) async fn put(
 }
 
 /// Reads the task from the request's body.
-async fn read_task(front: &Front, request: &ApiRequest) -> Result<Put, ApiError> {
+async fn read_task(front: &QueueFront, request: &ApiRequest) -> Result<Put, ApiError> {
     let object = request.object()?;
     let has_type = object.get("type").is_some_and(|kind| !kind.is_null() && kind != "");
     // The field must be present, but may have any value: 0, "", false and null are payloads too.
@@ -109,7 +110,7 @@ fn wall_ms(moment: &Moment, now_ms: u64) -> Result<u64, ApiError> {
 }
 
 /// The retry policy of a queue, for tasks that do not set their own.
-async fn queue_retry(front: &Front, queue: Bytes) -> Result<Retry, ApiError> {
+async fn queue_retry(front: &QueueFront, queue: Bytes) -> Result<Retry, ApiError> {
     let view = service(front).local_view().await.map_err(|error| read_error(&error))?;
     match run_query(view, Query::Queue { queue }).await? {
         Response::Queue(report) => Ok(report.settings.retry),

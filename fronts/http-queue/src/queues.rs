@@ -5,6 +5,7 @@ use api::queue::{
     QueueState, QueuesQuery,
 };
 use api::text;
+use bindings::queue::QueueFront;
 use bytes::Bytes;
 use hyper::StatusCode;
 use kernel::{FatalError, ReadView};
@@ -12,15 +13,13 @@ use queue::{Command, NAME_BYTES_MAX, Query, Response, Settings};
 use serde_json::Value;
 
 use super::{execute, fields, json, permissions, run_query, service, stats, unexpected_response};
-use front::{
-    Front, api_request::ApiRequest, consistency::read_view, error::ApiError, outcome, response,
-};
+use front::{api_request::ApiRequest, consistency::read_view, error::ApiError, outcome, response};
 
 const NS_PER_MS: u64 = 1_000_000;
 
 /// `GET /queues`: a page of queue names.
 pub(super) async fn list(
-    front: &Front,
+    front: &QueueFront,
     request: &ApiRequest,
 ) -> Result<response::ApiResponse, ApiError> {
     let wanted: QueuesQuery = request.query.read()?;
@@ -65,7 +64,7 @@ fn last_before(prefix: &[u8]) -> Option<Bytes> {
 
 /// The counts of these queues.
 async fn counts(
-    front: &Front,
+    front: &QueueFront,
     view: ReadView,
     names: Vec<Bytes>,
 ) -> Result<Vec<QueueCounts>, ApiError> {
@@ -89,7 +88,7 @@ async fn counts(
 
 /// `GET /queues/{name}`.
 pub(super) async fn get(
-    front: &Front,
+    front: &QueueFront,
     request: &ApiRequest,
 ) -> Result<response::ApiResponse, ApiError> {
     let view = read_view(front, request).await?;
@@ -134,7 +133,7 @@ fn settings_json(settings: &Settings) -> QueueSettings {
 
 /// `PUT /queues/{name}`: changes the settings. Fields that are missing get their default.
 pub(super) async fn configure(
-    front: &Front,
+    front: &QueueFront,
     request: &ApiRequest,
 ) -> Result<response::ApiResponse, ApiError> {
     let body: ConfigureQueue = request.parse()?;
@@ -155,7 +154,7 @@ pub(super) async fn configure(
 
 /// `DELETE /queues/{name}`: resets the settings to their defaults. The tasks stay.
 pub(super) async fn reset(
-    front: &Front,
+    front: &QueueFront,
     request: &ApiRequest,
 ) -> Result<response::ApiResponse, ApiError> {
     let queue = fields::bytes(&request.path_parameter);
@@ -169,7 +168,7 @@ pub(super) async fn reset(
 
 /// `POST /queues/{name}/pause`.
 pub(super) async fn pause(
-    front: &Front,
+    front: &QueueFront,
     request: &ApiRequest,
 ) -> Result<response::ApiResponse, ApiError> {
     let for_ms = request.parse::<PauseQueue>()?.for_ms.map(u64::from);
@@ -184,7 +183,7 @@ pub(super) async fn pause(
 
 /// `POST /queues/{name}/resume`.
 pub(super) async fn resume(
-    front: &Front,
+    front: &QueueFront,
     request: &ApiRequest,
 ) -> Result<response::ApiResponse, ApiError> {
     execute_done(front, request, Command::Resume { queue: fields::bytes(&request.path_parameter) })
@@ -197,7 +196,7 @@ pub(super) async fn resume(
 }
 
 async fn execute_done(
-    front: &Front,
+    front: &QueueFront,
     request: &ApiRequest,
     command: Command,
 ) -> Result<(), ApiError> {

@@ -1,15 +1,16 @@
 //! `GET /stats`: the number of tasks by state.
 
 use api::queue::{Stats, Summary};
+use bindings::queue::QueueFront;
 use bytes::Bytes;
 use queue::{Counts, Query, Response};
 
 use super::{fields, run_query, service, unexpected_response};
-use front::{Front, api_request::ApiRequest, consistency::read_view, error::ApiError, response};
+use front::{api_request::ApiRequest, consistency::read_view, error::ApiError, response};
 
 /// Returns the counts of one queue, or of all together.
 pub(super) async fn stats(
-    front: &Front,
+    front: &QueueFront,
     request: &ApiRequest,
 ) -> Result<response::ApiResponse, ApiError> {
     let view = read_view(front, request).await?;
@@ -47,7 +48,7 @@ pub(super) fn counts_json(counts: &Counts) -> Stats {
 
 /// The course's four numbers of a queue, from this node's replica; null if it cannot be read now, which does not affect
 /// the request's success.
-pub(super) async fn queue_summary(front: &Front, queue: Bytes) -> Option<Summary> {
+pub(super) async fn queue_summary(front: &QueueFront, queue: Bytes) -> Option<Summary> {
     let view = service(front).local_view().await.ok()?;
     let Ok(Response::Queue(stats)) = (Query::Queue { queue }).respond(&view) else { return None };
     let Stats { pending, processing, completed, failed, .. } = counts_json(&stats.counts);

@@ -11,8 +11,9 @@ use api::queue::{
     ReleaseTask, Retried, RetriedTask, SettledTask, Stats, StatsQuery, StoredTask, TaskPage,
     TasksQuery,
 };
+use bindings::queue::QueueFront;
 use front::{
-    BoxFuture, Front,
+    BoxFuture,
     api_request::ApiRequest,
     error::ApiError,
     response,
@@ -46,10 +47,10 @@ pub(super) enum Action {
     Resume,
 }
 
-impl route::Action for Action {
+impl route::Action<QueueFront> for Action {
     fn respond<'a>(
         &'static self,
-        front: &'a Front,
+        front: &'a QueueFront,
         request: &'a ApiRequest,
     ) -> BoxFuture<'a, Result<response::ApiResponse, ApiError>> {
         Box::pin(super::respond(front, request, *self))
@@ -70,7 +71,7 @@ impl route::Action for Action {
 }
 
 /// The routes of the work queue.
-pub const ROUTES: &[Route] = &[
+pub const ROUTES: &[Route<QueueFront>] = &[
     post("/task", &Action::Put, "Put a task")
         .body::<PutTask>()
         .responses(&[ResponseSpec::json::<Enqueued>(202)]),
@@ -152,18 +153,30 @@ const fn new(
     path: &'static str,
     action: &'static Action,
     about: &'static str,
-) -> Route {
+) -> Route<QueueFront> {
     Route::new(method, path, action, about)
 }
 
-const fn get(path: &'static str, action: &'static Action, about: &'static str) -> Route {
+const fn get(
+    path: &'static str,
+    action: &'static Action,
+    about: &'static str,
+) -> Route<QueueFront> {
     Route::get(path, action, about)
 }
 
-const fn post(path: &'static str, action: &'static Action, about: &'static str) -> Route {
+const fn post(
+    path: &'static str,
+    action: &'static Action,
+    about: &'static str,
+) -> Route<QueueFront> {
     new(RouteMethod::Post, path, action, about)
 }
 
-const fn delete(path: &'static str, action: &'static Action, about: &'static str) -> Route {
+const fn delete(
+    path: &'static str,
+    action: &'static Action,
+    about: &'static str,
+) -> Route<QueueFront> {
     new(RouteMethod::Delete, path, action, about)
 }

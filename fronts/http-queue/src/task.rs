@@ -1,6 +1,7 @@
 //! `GET` and `DELETE /task/{id}`, and `GET /peek`.
 
 use api::queue::{DeleteTask, DeletedTask, PeekQuery};
+use bindings::queue::QueueFront;
 use hyper::StatusCode;
 use queue::{Command, Query, Response, WaitingState};
 
@@ -8,11 +9,11 @@ use super::{
     execute, fields, json, lease::Lease, no_such_task, run_query, service, task_id,
     unexpected_response,
 };
-use front::{Front, api_request::ApiRequest, consistency::read_view, error::ApiError, response};
+use front::{api_request::ApiRequest, consistency::read_view, error::ApiError, response};
 
 /// Returns a task with its state, its attempts and its result.
 pub(super) async fn get(
-    front: &Front,
+    front: &QueueFront,
     request: &ApiRequest,
 ) -> Result<response::ApiResponse, ApiError> {
     let task = task_id(request)?;
@@ -27,7 +28,7 @@ pub(super) async fn get(
 
 /// Returns the task that will be taken next, or the next one that is delayed or dead.
 pub(super) async fn peek(
-    front: &Front,
+    front: &QueueFront,
     request: &ApiRequest,
 ) -> Result<response::ApiResponse, ApiError> {
     let query: PeekQuery = request.query.read()?;
@@ -56,7 +57,7 @@ pub(super) async fn peek(
 
 /// Deletes a task. If it is leased to a worker, the lease is required.
 pub(super) async fn delete(
-    front: &Front,
+    front: &QueueFront,
     request: &ApiRequest,
 ) -> Result<response::ApiResponse, ApiError> {
     let task = task_id(request)?;

@@ -1,8 +1,9 @@
 //! `GET /tasks`: a page of the tasks of a queue that are in one state.
 
 use api::queue::{TaskPage, TasksQuery};
+use bindings::queue::QueueFront;
 use front::{
-    Front, api_request::ApiRequest, consistency::read_view, error::ApiError, outcome,
+    api_request::ApiRequest, consistency::read_view, error::ApiError, outcome,
     response::ApiResponse,
 };
 use queue::{ListPosition, ListedState, command::check_queue, list_tasks};
@@ -12,7 +13,10 @@ use super::{fields, invalid_error, json, service};
 /// How many tasks are on a page by default.
 const PAGE_TASKS: u64 = 100;
 
-pub(super) async fn list(front: &Front, request: &ApiRequest) -> Result<ApiResponse, ApiError> {
+pub(super) async fn list(
+    front: &QueueFront,
+    request: &ApiRequest,
+) -> Result<ApiResponse, ApiError> {
     let query: TasksQuery = request.query.read()?;
     let limit = query.limit.map_or(PAGE_TASKS, u64::from);
     let limit = u32::try_from(limit).expect("a page's limit is small");

@@ -10,8 +10,8 @@ use serde_json::Value;
 use shop::{BankEndpoint, Card, Command, OrderId, OutboxMessage, PaymentResult};
 
 use super::{api_result, execute, service::BANK_TIMEOUT};
+use crate::ShopFront;
 use front::{
-    Front,
     access::{is_proof, prove},
     api_request::ApiRequest,
     error::ApiError,
@@ -23,7 +23,7 @@ use front::{
 const PAYMENT_PROOF: &str = "payment";
 
 /// `PUT /bank`.
-pub(super) async fn set(front: &Front, request: &ApiRequest) -> Result<ApiResponse, ApiError> {
+pub(super) async fn set(front: &ShopFront, request: &ApiRequest) -> Result<ApiResponse, ApiError> {
     let body: BankAddress = request.parse()?;
     if Cluster::at(&body.at.0).is_err() {
         return Err(fields::bad_field(
@@ -39,7 +39,7 @@ pub(super) async fn set(front: &Front, request: &ApiRequest) -> Result<ApiRespon
 
 /// `DELETE /bank`. An order and the bank's address are read from one view, so no later order reaches the bank. Backups
 /// of the shop and of the bank then agree.
-pub(super) async fn remove(front: &Front) -> Result<ApiResponse, ApiError> {
+pub(super) async fn remove(front: &ShopFront) -> Result<ApiResponse, ApiError> {
     let no_bank = BankEndpoint { addresses: Bytes::new(), uses_dispatcher: false };
     execute(front, &Command::SetBank(no_bank), None).await?;
     Ok(ApiResponse::ok(&Empty {}))
@@ -48,7 +48,7 @@ pub(super) async fn remove(front: &Front) -> Result<ApiResponse, ApiError> {
 /// `POST /verdicts`: the bank reports the result of a payment later than in its response. The proof in the payment's
 /// number shows that the sender has received the message about it, or may read the bank's payments.
 pub(super) async fn payment_result(
-    front: &Front,
+    front: &ShopFront,
     request: &ApiRequest,
 ) -> Result<ApiResponse, ApiError> {
     let body: Verdict = request.parse()?;

@@ -5,7 +5,8 @@ use api::shop::{BookedOrder, FullOrder, ListedAnimal};
 use shop::{Animal, AnimalId, Order, OrderId};
 
 use super::api_result;
-use front::{Front, consistency::local_view, error::ApiError, outcome};
+use crate::ShopFront;
+use front::{consistency::local_view, error::ApiError, outcome};
 
 /// An animal.
 pub(super) fn animal(id: AnimalId, animal: &Animal) -> ListedAnimal {
@@ -21,7 +22,7 @@ pub(super) fn animal(id: AnimalId, animal: &Animal) -> ListedAnimal {
 
 /// An order with its animals.
 pub(super) async fn order(
-    front: &Front,
+    front: &ShopFront,
     number: OrderId,
     order: &Order,
 ) -> Result<FullOrder, ApiError> {

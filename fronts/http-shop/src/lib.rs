@@ -36,7 +36,7 @@ pub use service::OutboxDispatcher;
 pub use table::ROUTES;
 
 use front::{
-    BoxFuture, Front, SystemService,
+    BoxFuture, SystemService,
     access::{self, AuthStatus, AuthenticatedUser, UserStore},
     api_request::ApiRequest,
     consistency::local_view,
@@ -72,6 +72,9 @@ impl Shop {
             .map_or_else(|| bank::payment_number(secret, order), |number| number(order))
     }
 }
+
+/// The front of a node of the shop.
+pub type ShopFront = front::SystemFront<Shop>;
 
 impl SystemService for Shop {
     fn user_store(&self) -> BoxFuture<'_, Result<Box<dyn UserStore>, ApiError>> {
@@ -117,7 +120,7 @@ impl UserStore for Customers {
 }
 
 async fn respond(
-    front: &Front,
+    front: &ShopFront,
     request: &ApiRequest,
     action: Action,
 ) -> Result<response::ApiResponse, ApiError> {
@@ -138,14 +141,14 @@ async fn respond(
 }
 
 /// The name of the customer who sends the request.
-async fn customer(front: &Front, request: &ApiRequest) -> Result<Bytes, ApiError> {
+async fn customer(front: &ShopFront, request: &ApiRequest) -> Result<Bytes, ApiError> {
     let caller = access::authenticate(front, request).await?.ok_or_else(access::unauthenticated)?;
     Ok(Bytes::from(caller.user))
 }
 
 /// Executes a command through the log.
 async fn execute(
-    front: &Front,
+    front: &ShopFront,
     command: &Command,
     session: Option<Session>,
 ) -> Result<Response, ApiError> {

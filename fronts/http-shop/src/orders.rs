@@ -13,10 +13,11 @@ use shop::{
 };
 use tokio::time::{Instant, timeout_at};
 
-use super::{Shop, api_result, bank, customer, execute, json, stock::page, unexpected_response};
+use super::{api_result, bank, customer, execute, json, stock::page, unexpected_response};
+use crate::ShopFront;
 use front::{
-    Front, access, api_request::ApiRequest, consistency, consistency::local_view, error::ApiError,
-    fields, outcome, response,
+    access, api_request::ApiRequest, consistency, consistency::local_view, error::ApiError, fields,
+    outcome, response,
 };
 
 /// How long a request waits for the bank.
@@ -27,7 +28,7 @@ const BANK_TIMEOUT_MS: u64 = 300_000;
 
 /// `GET /basket`.
 pub(super) async fn basket(
-    front: &Front,
+    front: &ShopFront,
     request: &ApiRequest,
 ) -> Result<response::ApiResponse, ApiError> {
     let name = customer(front, request).await?;
@@ -39,7 +40,7 @@ pub(super) async fn basket(
 
 /// `PUT` and `DELETE /basket/{animal}`.
 pub(super) async fn change(
-    front: &Front,
+    front: &ShopFront,
     request: &ApiRequest,
     is_added: bool,
 ) -> Result<response::ApiResponse, ApiError> {
@@ -57,7 +58,7 @@ pub(super) async fn change(
 
 /// `GET /orders/{number}`.
 pub(super) async fn show(
-    front: &Front,
+    front: &ShopFront,
     request: &ApiRequest,
 ) -> Result<response::ApiResponse, ApiError> {
     let (name, number) = (customer(front, request).await?, OrderId(path_number(request)?));
@@ -67,7 +68,7 @@ pub(super) async fn show(
 
 /// `POST /orders/{number}`. A repeated request returns the same order, also from another device.
 pub(super) async fn order(
-    front: &Front,
+    front: &ShopFront,
     request: &ApiRequest,
 ) -> Result<response::ApiResponse, ApiError> {
     let started_at = Instant::now();
@@ -80,7 +81,7 @@ pub(super) async fn order(
     }
     if order.state == OrderState::Basket {
         let bank_timeout_ms = body.patience_ms.map_or(BANK_TIMEOUT_MS, u64::from);
-        let card = front.system::<Shop>().service.card_token(&view, &body.card_number).await?;
+        let card = front.system.service.card_token(&view, &body.card_number).await?;
         // Another device may still change the basket, so the command that orders it compares it again. While some
         // members do not support that, only the comparison above is made.
         let is_compared = front.written_format() >= EXPECTED_BASKET_SINCE;
@@ -94,7 +95,7 @@ pub(super) async fn order(
         };
         execute(front, &Command::PlaceOrder(checkout), None).await?;
     }
-    front.system::<Shop>().service.deliver_once(order_id).await;
+    front.system.service.deliver_once(order_id).await;
     let order = wait_for_end(front, order_id, started_at + WAIT).await?;
     order_response(front, order_id, &order).await
 }
@@ -109,7 +110,11 @@ fn expected_basket(body: &NewOrder) -> Result<ExpectedBasket, ApiError> {
 }
 
 /// Waits until the payment has a result or the time is over, and returns the order.
-async fn wait_for_end(front: &Front, number: OrderId, until: Instant) -> Result<Order, ApiError> {
+async fn wait_for_end(
+    front: &ShopFront,
+    number: OrderId,
+    until: Instant,
+) -> Result<Order, ApiError> {
     let mut applied = front.node.applied();
     loop {
         applied.borrow_and_update();
@@ -123,7 +128,7 @@ async fn wait_for_end(front: &Front, number: OrderId, until: Instant) -> Result<
 
 /// `GET /orders`: all orders, or those of one customer. Customers can list only their own.
 pub(super) async fn list(
-    front: &Front,
+    front: &ShopFront,
     request: &ApiRequest,
 ) -> Result<response::ApiResponse, ApiError> {
     let caller = access::authenticate(front, request).await?;
@@ -150,7 +155,7 @@ pub(super) async fn list(
         let mut json = json::order_summary(*number, order);
         // Who knows the number can report a result of the payment, so customers do not get it.
         if is_shopkeeper {
-            json.payment = Some(Text(front.system::<Shop>().payment_number(&secret, *number)));
+            json.payment = Some(Text(front.system.payment_number(&secret, *number)));
         }
         json
     };
@@ -166,7 +171,7 @@ fn own_order(view: &ReadView, customer: &Bytes, number: OrderId) -> Result<Order
 
 /// The response is 202 while the payment has no result.
 async fn order_response(
-    front: &Front,
+    front: &ShopFront,
     number: OrderId,
     order: &Order,
 ) -> Result<response::ApiResponse, ApiError> {

@@ -6,8 +6,8 @@ use hyper::StatusCode;
 use shop::{Animal, AnimalId, Command, Response};
 
 use super::{api_result, execute, json, unexpected_response};
+use crate::ShopFront;
 use front::{
-    Front,
     access::{self, random_key},
     api_request::ApiRequest,
     consistency,
@@ -17,7 +17,7 @@ use front::{
 
 /// `POST /animals`.
 pub(super) async fn add(
-    front: &Front,
+    front: &ShopFront,
     request: &ApiRequest,
 ) -> Result<response::ApiResponse, ApiError> {
     access::require_root(front, request).await?;
@@ -37,7 +37,7 @@ pub(super) async fn add(
 
 /// `GET /animals`.
 pub(super) async fn list_animals(
-    front: &Front,
+    front: &ShopFront,
     request: &ApiRequest,
 ) -> Result<response::ApiResponse, ApiError> {
     let view = consistency::read_view(front, request).await?;
@@ -55,7 +55,7 @@ pub(super) fn page(request: &ApiRequest) -> Result<(u64, usize), ApiError> {
 
 /// `POST /customers`.
 pub(super) async fn join(
-    front: &Front,
+    front: &ShopFront,
     request: &ApiRequest,
 ) -> Result<response::ApiResponse, ApiError> {
     let NewCustomer { name, password } = request.parse()?;

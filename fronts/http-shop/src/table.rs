@@ -3,13 +3,14 @@
 use std::time::Duration;
 
 use super::orders::WAIT;
+use crate::ShopFront;
 use api::node::Empty;
 use api::shop::{
     Animals, AnimalsQuery, BankAddress, FullOrder, ListedAnimal, NewAnimal, NewCustomer, NewOrder,
     Orders, OrdersQuery, Verdict,
 };
 use front::{
-    BoxFuture, Front,
+    BoxFuture,
     api_request::ApiRequest,
     error::ApiError,
     response,
@@ -33,10 +34,10 @@ pub(super) enum Action {
     ReportPayment,
 }
 
-impl route::Action for Action {
+impl route::Action<ShopFront> for Action {
     fn respond<'a>(
         &'static self,
-        front: &'a Front,
+        front: &'a ShopFront,
         request: &'a ApiRequest,
     ) -> BoxFuture<'a, Result<response::ApiResponse, ApiError>> {
         Box::pin(super::respond(front, request, *self))
@@ -57,7 +58,7 @@ impl route::Action for Action {
 }
 
 /// The routes of the shop.
-pub const ROUTES: &[Route] = &[
+pub const ROUTES: &[Route<ShopFront>] = &[
     Route::new(RouteMethod::Post, "/animals", &Action::AddAnimal, "Put an animal up for sale")
         .body::<NewAnimal>()
         .responses(&[ResponseSpec::json::<ListedAnimal>(201)]),

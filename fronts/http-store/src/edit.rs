@@ -5,9 +5,9 @@ use std::time::{SystemTime, UNIX_EPOCH};
 
 use api::Input;
 use api::store::{Changed, Expiry, RemoveItem, WriteItem};
+use bindings::store::StoreFront;
 use bytes::Bytes;
 use front::{
-    Front,
     access::AuthenticatedUser,
     api_request::ApiRequest,
     error::ApiError,
@@ -26,7 +26,7 @@ use super::{
 };
 
 pub(super) async fn change(
-    front: &Front,
+    front: &StoreFront,
     request: &ApiRequest,
     caller: Option<AuthenticatedUser>,
     action: Action,

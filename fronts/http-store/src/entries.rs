@@ -3,9 +3,9 @@
 
 use api::store::{ChangeQuery, Entries, EntriesQuery, Entry, EntryQuery, ValuePart};
 use api::{base64_if_binary, text};
+use bindings::store::StoreFront;
 use bytes::Bytes;
 use front::{
-    Front,
     access::{Access, AuthenticatedUser},
     api_request::ApiRequest,
     error::ApiError,
@@ -15,7 +15,7 @@ use kernel::{ClusterTime, FatalError, ReadView};
 use store::{ListedKey, ReadConditions, Reply, ReplyLimits, RespItem, glob};
 
 use super::{
-    ReplicatedStore, may_count_keys,
+    may_count_keys,
     part::{self, Cursor},
     read::{consistency, missing_key, read_blocking, read_view, refusal_error},
 };
@@ -31,7 +31,7 @@ const READ_BYTES_MAX: usize = 8 << 20;
 
 /// `GET /entries`: the keys that the caller may read, in the order of their hashes.
 pub(super) async fn list(
-    front: &Front,
+    front: &StoreFront,
     request: &ApiRequest,
     caller: Option<AuthenticatedUser>,
 ) -> Result<ApiResponse, ApiError> {
@@ -40,7 +40,7 @@ pub(super) async fn list(
     let after = request.query.number("after", u64::MAX)?.unwrap_or(0);
     let (limit, database) =
         (query.limit.map_or(PAGE, u64::from).max(1) as usize, database(request)?);
-    let system = front.system::<ReplicatedStore>();
+    let system = &*front.system;
     let (users, now) = (system.users.clone(), system.service.cluster_time());
     let consistency = consistency(front, request, caller.as_ref())?;
     let view = read_view(front, request, consistency).await?;
@@ -77,7 +77,7 @@ pub(super) async fn list(
 
 /// `GET /entry`: a part of the value of any type.
 pub(super) async fn get(
-    front: &Front,
+    front: &StoreFront,
     request: &ApiRequest,
     caller: Option<AuthenticatedUser>,
 ) -> Result<ApiResponse, ApiError> {
@@ -86,7 +86,7 @@ pub(super) async fn get(
     let after = Cursor::parse(query.after.as_deref())?;
     let (limit, database) =
         (query.limit.map_or(PAGE, u64::from).max(1) as usize, database(request)?);
-    let now = front.system::<ReplicatedStore>().service.cluster_time();
+    let now = front.system.service.cluster_time();
     let consistency = consistency(front, request, caller.as_ref())?;
     let view = read_view(front, request, consistency).await?;
     let (name, start) = (key.clone(), after.clone());

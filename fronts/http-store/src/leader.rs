@@ -1,12 +1,13 @@
 //! `forward=false`: clients that want to talk to the leader directly, as in the course.
 
-use front::{Front, api_request::ApiRequest, error::ApiError, outcome};
+use bindings::store::StoreFront;
+use front::{api_request::ApiRequest, error::ApiError, outcome};
 use host::RequestError;
 use hyper::StatusCode;
 use kernel::Refusal;
 
 /// Fails with the leader's address if the client does not allow forwarding and this node does not lead.
-pub(super) fn check_forward(front: &Front, request: &ApiRequest) -> Result<(), ApiError> {
+pub(super) fn check_forward(front: &StoreFront, request: &ApiRequest) -> Result<(), ApiError> {
     match request.query.get("forward") {
         None | Some("true") => return Ok(()),
         Some("false") => {}
@@ -30,7 +31,7 @@ pub(super) fn check_forward(front: &Front, request: &ApiRequest) -> Result<(), A
 }
 
 /// The leader's address; an error if this node knows no leader.
-pub(super) fn leader_address(front: &Front) -> Result<String, ApiError> {
+pub(super) fn leader_address(front: &StoreFront) -> Result<String, ApiError> {
     let status = front.node.status();
     let member = status.leader.and_then(|leader| status.membership.members.get(&leader));
     let address = member.map(|member| member.client_address.clone());

@@ -29,8 +29,9 @@ mod write;
 
 use std::time::Duration;
 
-use bindings::store::{ReplicatedStore, may_count_keys};
-use front::{Front, api_request::ApiRequest, error::ApiError, level, response::ApiResponse};
+use bindings::store::StoreFront;
+use bindings::store::{may_count_keys};
+use front::{api_request::ApiRequest, error::ApiError, level, response::ApiResponse};
 
 pub use metrics::write as write_metrics;
 pub use table::ROUTES;
@@ -47,7 +48,7 @@ const _: () = assert!(
 const CATCH_UP_TIMEOUT: Duration = Duration::from_millis(1500);
 
 async fn respond(
-    front: &Front,
+    front: &StoreFront,
     request: &ApiRequest,
     action: Action,
 ) -> Result<ApiResponse, ApiError> {

@@ -1,13 +1,12 @@
 //! Metrics of the store.
 
-use front::{BoxFuture, Front, MetricsPage};
-
-use super::ReplicatedStore;
+use bindings::store::StoreFront;
+use front::{BoxFuture, MetricsPage};
 
 /// Writes the number of keys and the memory they use, from this node's replica.
-pub fn write<'a>(front: &'a Front, page: &'a mut MetricsPage) -> BoxFuture<'a, ()> {
+pub fn write<'a>(front: &'a StoreFront, page: &'a mut MetricsPage) -> BoxFuture<'a, ()> {
     Box::pin(async move {
-        let Ok(view) = front.system::<ReplicatedStore>().service.local_view().await else {
+        let Ok(view) = front.system.service.local_view().await else {
             return;
         };
         let Ok(info) = store::store_info(&view) else {

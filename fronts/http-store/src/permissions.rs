@@ -1,9 +1,9 @@
 //! Permissions for HTTP requests, which are those of the corresponding Redis commands.
 
+use bindings::store::StoreFront;
 use bindings::store::is_allowed;
 use bytes::Bytes;
 use front::{
-    Front,
     access::{self, AuthenticatedUser},
     api_request::ApiRequest,
     error::ApiError,
@@ -11,20 +11,23 @@ use front::{
 };
 use store::{CommandArgs, commands::lookup_command};
 
-use super::{ReplicatedStore, edit, table::Action};
+use super::{edit, table::Action};
 
 /// The consistency level of requests that do not set one.
-pub(super) fn default_level(front: &Front, caller: Option<&AuthenticatedUser>) -> ConsistencyLevel {
-    front.system::<ReplicatedStore>().level_of(caller.map(|caller| caller.user.as_str()))
+pub(super) fn default_level(
+    front: &StoreFront,
+    caller: Option<&AuthenticatedUser>,
+) -> ConsistencyLevel {
+    front.system.level_of(caller.map(|caller| caller.user.as_str()))
 }
 
 /// Checks that the client may read or write the key. Listing keys needs read access to all of them.
 pub(super) async fn check(
-    front: &Front,
+    front: &StoreFront,
     request: &ApiRequest,
     action: Action,
 ) -> Result<Option<AuthenticatedUser>, ApiError> {
-    let Some(users) = &front.system::<ReplicatedStore>().users else {
+    let Some(users) = &front.system.users else {
         return Ok(None);
     };
     let caller = access::authenticate(front, request).await?.ok_or_else(access::unauthenticated)?;

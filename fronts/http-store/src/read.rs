@@ -2,9 +2,9 @@
 
 use api::RawJson;
 use api::store::{KeyNames, StoredValue};
+use bindings::store::StoreFront;
 use bytes::Bytes;
 use front::{
-    Front,
     access::AuthenticatedUser,
     api_request::ApiRequest,
     error::ApiError,
@@ -19,7 +19,7 @@ use hyper::{
 use kernel::{FatalError, Index, ReadView, Refusal};
 use store::{CommandArgs, Reply, RespItem};
 
-use super::{CATCH_UP_TIMEOUT, ReplicatedStore, leader, level::ReadConsistency, permissions};
+use super::{CATCH_UP_TIMEOUT, leader, level::ReadConsistency, permissions};
 
 /// The last log entry that the client has seen. The client sends it back, and then reads nothing older.
 pub(super) const SEEN_HEADER: HeaderName = HeaderName::from_static("x-seen");
@@ -30,7 +30,7 @@ pub(super) fn with_seen(response: ApiResponse, entry: impl Into<HeaderValue>) ->
 }
 
 pub(super) async fn get(
-    front: &Front,
+    front: &StoreFront,
     request: &ApiRequest,
     caller: Option<AuthenticatedUser>,
 ) -> Result<ApiResponse, ApiError> {
@@ -68,7 +68,7 @@ pub(super) async fn get(
 
 /// Lists keys in the order of their last write.
 pub(super) async fn keys(
-    front: &Front,
+    front: &StoreFront,
     request: &ApiRequest,
     caller: Option<AuthenticatedUser>,
 ) -> Result<ApiResponse, ApiError> {
@@ -106,7 +106,7 @@ pub(super) async fn read_blocking<T: Send + 'static>(
 
 /// The consistency that the client wants.
 pub(super) fn consistency(
-    front: &Front,
+    front: &StoreFront,
     request: &ApiRequest,
     caller: Option<&AuthenticatedUser>,
 ) -> Result<ReadConsistency, ApiError> {
@@ -127,11 +127,11 @@ pub(super) fn consistency(
 }
 
 pub(super) async fn read_view(
-    front: &Front,
+    front: &StoreFront,
     request: &ApiRequest,
     consistency: ReadConsistency,
 ) -> Result<ReadView, ApiError> {
-    let service = &front.system::<ReplicatedStore>().service;
+    let service = &front.system.service;
     let header = request.text_header(SEEN_HEADER.as_str())?;
     let entry = header.map_or(Ok(0), |text| {
         text.parse().map_err(|_| {

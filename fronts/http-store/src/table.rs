@@ -5,8 +5,9 @@ use api::store::{
     GetQuery, KeyNames, NamesQuery, PutQuery, RemoveItem, Removed, StoredValue, ValuePart,
     WriteItem, Written,
 };
+use bindings::store::StoreFront;
 use front::{
-    BoxFuture, Front,
+    BoxFuture,
     api_request::ApiRequest,
     error::ApiError,
     response,
@@ -27,10 +28,10 @@ pub(super) enum Action {
     Expire,
 }
 
-impl route::Action for Action {
+impl route::Action<StoreFront> for Action {
     fn respond<'a>(
         &'static self,
-        front: &'a Front,
+        front: &'a StoreFront,
         request: &'a ApiRequest,
     ) -> BoxFuture<'a, Result<response::ApiResponse, ApiError>> {
         Box::pin(super::respond(front, request, *self))
@@ -38,7 +39,7 @@ impl route::Action for Action {
 }
 
 /// The routes of the store.
-pub const ROUTES: &[Route] = &[
+pub const ROUTES: &[Route<StoreFront>] = &[
     Route::get("/key/{+key}", &Action::Get, "Read a value")
         .query::<GetQuery>()
         .responses(&[ResponseSpec::with_revision::<StoredValue>()]),

@@ -3,9 +3,9 @@
 
 use api::RawJson;
 use api::store::{Accepted, PutQuery, Removed, Written};
+use bindings::store::StoreFront;
 use bytes::Bytes;
 use front::{
-    Front,
     access::{self, AuthenticatedUser},
     api_request::ApiRequest,
     error::ApiError,
@@ -18,7 +18,7 @@ use service::RetryBudget;
 use store::{Batch, CommandArgs, RespItem, WatchedKey};
 
 use super::{
-    CATCH_UP_TIMEOUT, ReplicatedStore, leader,
+    CATCH_UP_TIMEOUT, leader,
     level::WriteConcern,
     permissions,
     read::{command_args, missing_key, next_integer, refusal_error, with_seen},
@@ -28,7 +28,7 @@ use super::{
 const UNACKNOWLEDGED_BYTES_MAX: usize = 1_000_000;
 
 pub(super) async fn put(
-    front: &Front,
+    front: &StoreFront,
     request: &ApiRequest,
     caller: Option<AuthenticatedUser>,
 ) -> Result<ApiResponse, ApiError> {
@@ -56,7 +56,7 @@ pub(super) async fn put(
 }
 
 pub(super) async fn delete(
-    front: &Front,
+    front: &StoreFront,
     request: &ApiRequest,
     caller: Option<AuthenticatedUser>,
 ) -> Result<ApiResponse, ApiError> {
@@ -92,7 +92,7 @@ pub(super) struct WriteResult {
 
 /// What the client wants a write to wait for.
 fn write_concern(
-    front: &Front,
+    front: &StoreFront,
     request: &ApiRequest,
     caller: Option<&AuthenticatedUser>,
 ) -> Result<WriteConcern, ApiError> {
@@ -110,7 +110,7 @@ fn write_concern(
 
 /// Executes commands on a key in one step, and waits as the client wants; nothing if it does not wait for the outcome.
 pub(super) async fn execute(
-    front: &Front,
+    front: &StoreFront,
     request: &ApiRequest,
     caller: Option<AuthenticatedUser>,
     (database, key): (u8, Bytes),
@@ -131,7 +131,7 @@ pub(super) async fn execute(
         commands,
         ..Batch::default()
     };
-    let service = &front.system::<ReplicatedStore>().service;
+    let service = &front.system.service;
     let session: Option<Session> =
         access::session_of_caller(front, request, caller.as_ref(), |_| true).await?;
     if ack == WriteConcern::Leader {
@@ -183,8 +183,8 @@ fn expected_revision(request: &ApiRequest) -> Result<Option<u64>, ApiError> {
     Ok(Some(revision))
 }
 
-async fn mismatch_error(front: &Front, database: u8, key: Bytes) -> ApiError {
-    let view = front.system::<ReplicatedStore>().service.local_view().await;
+async fn mismatch_error(front: &StoreFront, database: u8, key: Bytes) -> ApiError {
+    let view = front.system.service.local_view().await;
     let revisions = view.ok().and_then(|view| store::key_revisions(&view, database, &[key]).ok());
     let revision = revisions.and_then(|revisions| Some(revisions.first()?.revision)).unwrap_or(0);
     let message = match revision {

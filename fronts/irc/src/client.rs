@@ -6,6 +6,7 @@ use std::{
     time::Duration,
 };
 
+use bindings::chat::ChatFront;
 use bindings::chat::ChatSession;
 use bytes::Bytes;
 use chat::{
@@ -15,7 +16,7 @@ use chat::{
 };
 use chat_service::Disconnect;
 use front::{
-    ClientInfo, Front,
+    ClientInfo,
     error::ApiError,
     origin::is_http_line,
     server::{sleep_until_deadline, wait_for_stop},
@@ -87,7 +88,7 @@ impl From<Disconnected> for Disconnect {
 
 impl Client {
     pub(crate) async fn connect(
-        front: &Arc<Front>,
+        front: &Arc<ChatFront>,
         client_info: &Arc<ClientInfo>,
         connection: LineStream,
     ) -> Self {

@@ -31,9 +31,10 @@ mod users;
 
 use std::sync::Arc;
 
+use bindings::chat::ChatFront;
 use front::websocket::Subprotocol;
 use front::{
-    ClientInfo, Front,
+    ClientInfo,
     connection::set_idle_timeouts,
     handshake, server,
     stream::{Stream, socket},
@@ -89,7 +90,7 @@ pub const COMMANDS: &[&str] = &[
 const FULL: &[u8] = b"ERROR :This node has no connections left. Try another one.\r\n";
 
 /// IRC inside a WebSocket: each message is a line, as text or binary.
-pub const SUBPROTOCOL: Subprotocol = Subprotocol {
+pub const SUBPROTOCOL: Subprotocol<ChatFront> = Subprotocol {
     protocols: &["text.ircv3.net", "binary.ircv3.net"],
     serve: |front, client_info, socket, protocol, stop| {
         Box::pin(async move {
@@ -101,13 +102,13 @@ pub const SUBPROTOCOL: Subprotocol = Subprotocol {
 
 /// Serves IRC clients on `listener` until `stop` becomes true or its sender is dropped. `front` must belong to a node
 /// of the chat.
-pub async fn serve(listener: TcpListener, front: Arc<Front>, stop: watch::Receiver<bool>) {
+pub async fn serve(listener: TcpListener, front: Arc<ChatFront>, stop: watch::Receiver<bool>) {
     let shared_front = Arc::clone(&front);
     let converse = |stream, stop| serve_one(stream, Arc::clone(&shared_front), stop);
-    server::serve_separate_port(listener, front, stop, FULL, converse).await;
+    server::serve_separate_port(listener, Arc::clone(&front), stop, FULL, converse).await;
 }
 
-async fn serve_one(stream: TcpStream, front: Arc<Front>, stop: watch::Receiver<bool>) {
+async fn serve_one(stream: TcpStream, front: Arc<ChatFront>, stop: watch::Receiver<bool>) {
     if !front.is_open() {
         return;
     }
@@ -124,7 +125,7 @@ async fn serve_one(stream: TcpStream, front: Arc<Front>, stop: watch::Receiver<b
 }
 
 /// Accepts a client, with a TLS handshake if the node has a certificate.
-async fn receive(stream: TcpStream, front: &Front) -> Option<(Stream, Arc<ClientInfo>)> {
+async fn receive(stream: TcpStream, front: &ChatFront) -> Option<(Stream, Arc<ClientInfo>)> {
     let Some(credentials) = &front.credentials else {
         let address = stream.peer_addr().ok()?.ip();
         let rate_limiter = front.rate_limiter_of(address);

@@ -1,6 +1,5 @@
 //! `ACL`: shows the users and what they may do. They are changed with `archipel user`, on all nodes at once.
 
-use bindings::store::ReplicatedStore;
 use bytes::Bytes;
 use store::commands::lookup_command;
 
@@ -27,12 +26,12 @@ struct Rules {
 impl Client {
     /// The names of all users. Without a file of users there is only the default one, who may do everything.
     fn user_names(&self) -> Vec<String> {
-        let users = self.server.front.system::<ReplicatedStore>().users.as_ref();
+        let users = self.server.front.system.users.as_ref();
         users.map_or_else(|| vec![DEFAULT_USER.to_owned()], |users| users.names())
     }
 
     fn rules(&self, user: &str) -> Rules {
-        let users = self.server.front.system::<ReplicatedStore>().users.as_ref();
+        let users = self.server.front.system.users.as_ref();
         let everything =
             Rules { commands: "+@all", keys: "~*".to_owned(), channels: "&*".to_owned() };
         let Some(users) = users.filter(|users| !users.is_root(user)) else {
@@ -163,7 +162,7 @@ impl Client {
                 format!("ERR wrong number of arguments for '{}' command", spec.name).as_bytes(),
             );
         }
-        let users = self.server.front.system::<ReplicatedStore>().users.as_ref();
+        let users = self.server.front.system.users.as_ref();
         let Some(users) = users.filter(|users| !users.is_root(user)) else {
             return self.reply.ok();
         };

@@ -2,7 +2,6 @@
 
 use std::io;
 
-use bindings::store::ReplicatedStore;
 use bytes::Bytes;
 use front::access::{Login, user_store_of};
 use front::level::ConsistencyLevel;
@@ -294,7 +293,7 @@ impl Client {
                 return Ok(false);
             }
         };
-        let store = self.server.front.system::<ReplicatedStore>();
+        let store = &*self.server.front.system;
         let Some(users) = store.users.as_ref() else {
             // Without users there is only the default user, who has no password.
             if args.len() == 1 {
@@ -329,7 +328,7 @@ impl Client {
 
     /// The client's user before it authenticates: the one in its certificate, if that user exists.
     pub(super) fn initial_user(&self) -> Option<String> {
-        let users = self.server.front.system::<ReplicatedStore>().users.as_ref()?;
+        let users = self.server.front.system.users.as_ref()?;
         let certificate_user = self.certificate_user.as_ref()?;
         user_store_of(Some(users))
             .record(certificate_user)
@@ -340,12 +339,12 @@ impl Client {
 
     /// The consistency level of the client's requests until it sets another one.
     pub(super) fn default_level(&self) -> ConsistencyLevel {
-        self.server.front.system::<ReplicatedStore>().level_of(self.user.as_deref())
+        self.server.front.system.level_of(self.user.as_deref())
     }
 
     /// True if the client has to authenticate first.
     pub(super) fn must_authenticate(&self) -> bool {
-        self.user.is_none() && self.server.front.system::<ReplicatedStore>().users.is_some()
+        self.user.is_none() && self.server.front.system.users.is_some()
     }
 
     /// The error for a command that the client may not run; nothing if it may.
@@ -354,7 +353,7 @@ impl Client {
         if let Some(text) = self.format_error(spec, args) {
             return Some(text.into_bytes());
         }
-        let users = self.server.front.system::<ReplicatedStore>().users.as_ref()?;
+        let users = self.server.front.system.users.as_ref()?;
         if spec.has(CommandSpec::NO_AUTH) {
             return None;
         }
@@ -390,7 +389,7 @@ impl Client {
         if self.server.front.written_format() < CARRIES_PERMISSIONS {
             return None;
         }
-        let users = self.server.front.system::<ReplicatedStore>().users.as_ref()?;
+        let users = self.server.front.system.users.as_ref()?;
         let runs_script = |command: &CommandArgs| {
             lookup_command(&command.0[0]).is_some_and(|spec| spec.has(CommandSpec::RUNS_SCRIPT))
         };

@@ -53,9 +53,9 @@ use std::{
     time::Instant,
 };
 
-use bindings::store::ReplicatedStore;
+use bindings::store::StoreFront;
 use front::{
-    ClientInfo, Front,
+    ClientInfo,
     event_loop::{EventLoop, Socket},
     handshake, server,
     stream::Stream,
@@ -84,7 +84,7 @@ const LONG_READS_MAX: usize = 2;
 
 /// Serves Redis clients on `listener` until `stop` becomes true or its sender is dropped. `front` must belong to a node
 /// of the store.
-pub async fn serve(listener: TcpListener, front: Arc<Front>, stop: watch::Receiver<bool>) {
+pub async fn serve(listener: TcpListener, front: Arc<StoreFront>, stop: watch::Receiver<bool>) {
     let server = match Server::start(&front, &stop) {
         Ok(server) => server,
         Err(error) => {
@@ -97,13 +97,14 @@ pub async fn serve(listener: TcpListener, front: Arc<Front>, stop: watch::Receiv
         tokio::spawn(Arc::clone(&server).observe(address.port(), stop.clone()));
     }
     let converse = |stream, stop| Arc::clone(&server).serve(stream, stop);
-    server::serve_separate_port(listener, front, stop, TOO_MANY_CLIENTS, converse).await;
+    server::serve_separate_port(listener, Arc::clone(&front), stop, TOO_MANY_CLIENTS, converse)
+        .await;
 }
 
 /// A node's server for Redis clients.
 #[derive(Debug)]
 struct Server {
-    front: Arc<Front>,
+    front: Arc<StoreFront>,
     service: Arc<StoreService>,
     /// Serve clients that only use keys.
     event_loops: Vec<EventLoop>,
@@ -124,8 +125,8 @@ struct Server {
 }
 
 impl Server {
-    fn start(front: &Arc<Front>, stop: &watch::Receiver<bool>) -> io::Result<Arc<Self>> {
-        let service = Arc::clone(&front.system::<ReplicatedStore>().service);
+    fn start(front: &Arc<StoreFront>, stop: &watch::Receiver<bool>) -> io::Result<Arc<Self>> {
+        let service = Arc::clone(&front.system.service);
         service.limit_subscriber_queues(front.limits.responses_bytes_max as usize);
         Ok(Arc::new(Self {
             front: Arc::clone(front),

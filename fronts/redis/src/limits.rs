@@ -5,10 +5,9 @@
 
 use std::{io, sync::Arc};
 
+use bindings::store::StoreFront;
 use bytes::Bytes;
-use front::{
-    ClientInfo, Front, body::MemoryPermit, rate_limiter::RateLimiter, server::wait_for_stop,
-};
+use front::{ClientInfo, body::MemoryPermit, rate_limiter::RateLimiter, server::wait_for_stop};
 use store::{ReplyLimits, commands::CommandSpec};
 use store_service::ChannelFilter;
 use tokio::{
@@ -48,7 +47,7 @@ pub(super) struct ResourceUsage {
 }
 
 impl ResourceUsage {
-    pub(super) fn new(front: &Front, client_info: &ClientInfo) -> Self {
+    pub(super) fn new(front: &StoreFront, client_info: &ClientInfo) -> Self {
         Self {
             requests: front.request_memory_permit(SMALL_BYTES_MAX),
             replies: front.response_memory_permit(SMALL_BYTES_MAX),

@@ -3,7 +3,6 @@
 
 use std::sync::Arc;
 
-use bindings::store::ReplicatedStore;
 use bytes::Bytes;
 use front::access::{Access, Users};
 use store::{CommandArgs, commands::lookup_command};
@@ -19,7 +18,7 @@ use super::{
 
 impl Server {
     fn users(&self) -> Option<&Arc<Users>> {
-        self.front.system::<ReplicatedStore>().users.as_ref()
+        self.front.system.users.as_ref()
     }
 
     /// True if clients must authenticate.

@@ -60,11 +60,10 @@ pub(crate) async fn run(
     };
     let running = start(options, &addresses, &plan, &security)?;
     let limits = front_limits(options, connections_max);
-    let spec = options.system.spec();
     let (node, name) = (running.node.clone(), options.name.clone());
     let replay = ClusterReplay::new(security.credentials.clone());
     let system = Arc::clone(&running.service);
-    let front = CommonFront::new(node, running.cluster, name, (spec.api, system), limits)
+    let front = CommonFront::new(node, running.cluster, name, (running.api, system), limits)
         .with_credentials(security.credentials.clone())
         .with_data_folder(&plan::folder(options))
         .with_origins(options.security.origins.origins())
@@ -148,19 +147,15 @@ async fn until_stopped(
 ) -> CommandResult {
     let node = running.node.clone();
     let (stop, stop_signal) = watch::channel(false);
-    let spec = options.system.spec();
-    let replica = front.of_replica().map(Arc::new);
-    let native = listeners.native.zip(spec.native_protocol).zip(replica.clone());
-    let mut native = native.map(|((listener, native), front)| {
-        tokio::spawn((native.serve)(listener, front, stop_signal.clone()))
-    });
+    let (shared_port, native) =
+        (running.start_protocols)(&front, listeners.native, stop_signal.clone());
+    let mut native = native.map(tokio::spawn);
     let native_ended = async {
         match &mut native {
             Some(native) => drop(native.await),
             None => std::future::pending().await,
         }
     };
-    let shared_port = spec.shared_port.zip(replica).map(|(set_up, front)| set_up(&front));
     let mut serving = tokio::spawn(server::serve(listeners.http, front, shared_port, stop_signal));
     tokio::spawn(status_log::log_changes(node.clone()));
     let own_address = plan::addresses(options)?.client;

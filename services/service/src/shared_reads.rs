@@ -7,7 +7,7 @@ use kernel::ReadView;
 use crate::{BatchPolicy, Batcher, Freshness, LocalNode, RequestError, RetryBudget};
 
 /// The reads that wait at a node. Each joins a request that is sent after it has arrived, so it is linearizable.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub struct SharedReads {
     node: LocalNode,
     batcher: Arc<Batcher<(), ReadView>>,

@@ -14,4 +14,4 @@ pub use handle::{ChatHandle, run_query};
 pub use names::{epoch_id, message_id, room_name_for, text};
 pub use packed_fields::{pack_fields, unpack_fields};
 pub use session::{ChatSession, NickRequest, earlier_version};
-pub use system::Chat;
+pub use system::{Chat, ChatFront};

@@ -32,6 +32,9 @@ impl Chat {
     }
 }
 
+/// The front of a node of the chat.
+pub type ChatFront = front::SystemFront<Chat>;
+
 impl SystemService for Chat {
     fn user_store(&self) -> BoxFuture<'_, Result<Box<dyn UserStore>, ApiError>> {
         Box::pin(async {

@@ -33,6 +33,9 @@ impl WorkQueue {
     }
 }
 
+/// The front of a node of the work queue.
+pub type QueueFront = front::SystemFront<WorkQueue>;
+
 impl SystemService for WorkQueue {
     fn user_store(&self) -> BoxFuture<'_, Result<Box<dyn UserStore>, ApiError>> {
         Box::pin(async { Ok(user_store_of(self.users.as_ref())) })

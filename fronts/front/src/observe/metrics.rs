@@ -32,10 +32,8 @@ pub(crate) async fn metrics(front: &Arc<CommonFront>) -> ApiResponse {
         "When a complete backup was last reported to this node, since 1970; 0 if never.",
         front.last_backup.seconds(),
     );
-    if let Some(front) = front.of_replica() {
-        for write in front.api.metrics {
-            write(&front, &mut page).await;
-        }
+    if let Some((write, front)) = front.api.metrics.as_ref().zip(front.of_replica()) {
+        write(front, &mut page).await;
     }
     if let NodeKind::Leaderless(node) = &front.node {
         node.write_metrics(&mut page).await;

@@ -31,17 +31,21 @@ impl RouteMatch {
 }
 
 /// All routes of a node. Those of its system come first.
-pub(crate) fn all(api: &HttpApi) -> impl Iterator<Item = &'static Route> {
+pub(crate) fn all(api: &HttpApi) -> impl Iterator<Item = &Route> {
     let is_possible = move |route: &&Route| api.has_leader || !route.action.needs_leader();
     let common = node::ROUTES.iter().filter(is_possible).chain(crate::backup::ROUTES);
-    api.routes.iter().copied().flatten().chain(common)
+    api.routes.iter().chain(common)
 }
 
 /// Finds the route of a request.
 ///
 /// # Errors
 /// If the path does not exist, or does not support the method.
-pub(crate) fn find(api: &HttpApi, method: &Method, path: &str) -> Result<RouteMatch, ApiError> {
+pub(crate) fn find(
+    api: &'static HttpApi,
+    method: &Method,
+    path: &str,
+) -> Result<RouteMatch, ApiError> {
     let at_path: Vec<(&Route, &str)> =
         all(api).filter_map(|route| Some((route, match_path(route.path, path)?))).collect();
     if at_path.is_empty() {
@@ -99,7 +103,7 @@ pub(super) fn no_such_route(system: &str, path: &str) -> ApiError {
 
 /// Finds a route that is never used because an earlier one matches the same requests.
 #[must_use]
-pub fn unreachable_route(api: &HttpApi) -> Option<&'static str> {
+pub fn unreachable_route(api: &'static HttpApi) -> Option<&'static str> {
     let is_reached = |route: &&Route| {
         let (before, rest) = route.path.split_once('{').unwrap_or((route.path, ""));
         let after = rest.split_once('}').map_or("", |(_, after)| after);

@@ -7,6 +7,7 @@
 //!                            └▶ document ─▶ OpenAPI
 //! ```
 
+mod bind;
 mod document;
 mod find;
 mod node;
@@ -17,6 +18,7 @@ use api::Input;
 use api::schema::{Describe, JsonSchema};
 use hyper::Method;
 
+pub use bind::{BoundAction, bind};
 pub use document::document;
 pub use find::unreachable_route;
 pub(crate) use find::{RouteMatch, all, find};
@@ -29,15 +31,15 @@ use crate::{
     system::BoxFuture,
 };
 
-/// One kind of request that a node answers.
-#[derive(Clone, Copy, Debug)]
-pub struct Route {
+/// One kind of request that a node answers. `F` is what its [`Action`] needs.
+#[derive(Clone, Debug)]
+pub struct Route<F: 'static = Arc<CommonFront>> {
     /// The HTTP method.
     pub method: RouteMethod,
     /// The path. It may have one parameter in braces; `{+name}` also matches slashes, up to the end.
     pub path: &'static str,
     /// The handler.
-    pub action: &'static dyn Action<Arc<CommonFront>>,
+    pub action: &'static dyn Action<F>,
     /// A short description.
     pub summary: &'static str,
     /// The allowed query parameters.
@@ -91,7 +93,8 @@ pub enum BodySpec {
 
 /// Handles the requests of a route. Each table of routes has its own implementation.
 ///
-/// `F` is what the handler needs: the [`Front`] of a replica, or the [`CommonFront`] that every node has.
+/// `F` is what the handler needs: the [`Front`] of a replica, or the [`CommonFront`] that every node has. If it is a
+/// [`SystemFront`](crate::SystemFront), the table is passed to [`bind()`].
 pub trait Action<F = Front>: Debug + Sync {
     /// Handles a request whose route names this action.
     fn respond<'a>(
@@ -187,11 +190,11 @@ impl RouteMethod {
     }
 }
 
-impl Route {
+impl<F> Route<F> {
     /// A `GET` route that changes nothing.
     pub const fn get(
         path: &'static str,
-        action: &'static dyn Action<Arc<CommonFront>>,
+        action: &'static dyn Action<F>,
         about: &'static str,
     ) -> Self {
         Self { is_read_only: true, ..Self::new(RouteMethod::Get, path, action, about) }
@@ -201,7 +204,7 @@ impl Route {
     pub const fn new(
         method: RouteMethod,
         path: &'static str,
-        action: &'static dyn Action<Arc<CommonFront>>,
+        action: &'static dyn Action<F>,
         summary: &'static str,
     ) -> Self {
         Self {

@@ -9,12 +9,13 @@ use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
 use api::chat::{Frame, FrameError, Left, Messages, RoomMember, RoomPresence};
 use api::{Serialize, to_json};
+use bindings::chat::ChatFront;
 use bindings::chat::{ChatSession, epoch_id, room_name_for, text, unpack_fields};
 use bytes::Bytes;
 use chat::{ChatMessage, MessageStep, Page, PresenceStatus, names::direct_room_users};
 use chat_service::{Disconnect, RoomEvent, SubscriptionEvent};
 use front::{
-    ClientInfo, Front,
+    ClientInfo,
     error::ApiError,
     server::wait_for_stop,
     websocket::{WebSocket, close, frame_for},
@@ -105,7 +106,7 @@ struct Client {
 
 /// Serves a client until it disconnects or the node stops.
 pub(crate) async fn serve(
-    front: Arc<Front>,
+    front: Arc<ChatFront>,
     client_info: Arc<ClientInfo>,
     socket: WebSocket,
     stop: watch::Receiver<bool>,

@@ -1,22 +1,32 @@
 //! The chat: in the browser, over WebSocket with JSON, and for clients of IRC on a port of its own.
 
-use std::sync::Arc;
+use std::sync::{Arc, LazyLock, Weak};
 
 use bindings::chat::Chat;
 use chat::ChatMachine;
 use front::HttpApi;
 use http_chat::ChatEndpoint;
 
-use super::{BackupSpec, ClusterAccess, NativeProtocol, SystemSpec, UserLocation, start};
+use super::{BackupSpec, ClusterAccess, Fronts, NativeProtocol, SystemSpec, UserLocation, start};
 use crate::NodeOptions;
 
-static HTTP_API: HttpApi = HttpApi {
-    system: "chat",
-    has_leader: true,
-    routes: &[http_chat::ROUTES],
-    metrics: &[http_chat::write_metrics],
-    may_half_close: false,
-    check_cluster: front::doctor::check_replicated,
+static HTTP_API: LazyLock<HttpApi> = LazyLock::new(|| http_api(&Weak::new()));
+
+fn http_api(system: &Weak<Chat>) -> HttpApi {
+    HttpApi {
+        system: "chat",
+        has_leader: true,
+        routes: front::route::bind(http_chat::ROUTES, system),
+        metrics: Some(front::bind_metrics(http_chat::write_metrics, system)),
+        may_half_close: false,
+        check_cluster: front::doctor::check_replicated,
+    }
+}
+
+const FRONTS: Fronts<Chat> = Fronts {
+    http_api,
+    shared_port: Some(|front| Arc::new(ChatEndpoint::new(front, Some(&irc::SUBPROTOCOL)))),
+    native: Some(|listener, front, stop| Box::pin(irc::serve(listener, front, stop))),
 };
 
 pub(super) static SPEC: SystemSpec = SystemSpec {
@@ -29,17 +39,15 @@ pub(super) static SPEC: SystemSpec = SystemSpec {
     },
     options,
     start: |config, raft_config, _| {
-        start(config, raft_config, ChatMachine, |node| {
+        start(config, raft_config, ChatMachine, FRONTS, |node| {
             Arc::new(Chat::start(front::local_node(&node)))
         })
     },
-    shared_port: Some(|front| Arc::new(ChatEndpoint::new(front, Some(irc::SUBPROTOCOL)))),
     native_protocol: Some(NativeProtocol {
         option: "--irc-address",
         address: |options| options.irc_address,
         // The first node of `archipel up` then gets port 6667, which clients of IRC try first.
         offset: 3666,
-        serve: |listener, front, stop| Box::pin(irc::serve(listener, front, stop)),
     }),
     backup: BackupSpec {
         read_stopped: |configs| host::read_stopped_nodes(configs, ChatMachine),

@@ -1,21 +1,25 @@
 //! The store without a leader: over HTTP.
 
-use std::sync::Arc;
+use std::sync::{Arc, LazyLock, Weak};
 
 use front::{HttpApi, NodeKind};
 use http_dynamo::LeaderlessStore;
 
-use super::{BackupSpec, ClusterAccess, StartedNode, SystemSpec, UserLocation};
+use super::{BackupSpec, ClusterAccess, Fronts, StartedNode, SystemSpec, UserLocation};
 use crate::NodeOptions;
 
-static HTTP_API: HttpApi = HttpApi {
-    system: "dynamo",
-    has_leader: false,
-    routes: &[http_dynamo::ROUTES],
-    metrics: &[],
-    may_half_close: true,
-    check_cluster: http_dynamo::check_cluster,
-};
+static HTTP_API: LazyLock<HttpApi> = LazyLock::new(|| http_api(&Weak::new()));
+
+fn http_api(system: &Weak<LeaderlessStore>) -> HttpApi {
+    HttpApi {
+        system: "dynamo",
+        has_leader: false,
+        routes: front::route::bind(http_dynamo::ROUTES, system),
+        metrics: None,
+        may_half_close: true,
+        check_cluster: http_dynamo::check_cluster,
+    }
+}
 
 pub(super) static SPEC: SystemSpec = SystemSpec {
     api: &HTTP_API,
@@ -30,9 +34,9 @@ pub(super) static SPEC: SystemSpec = SystemSpec {
             running,
             NodeKind::Leaderless(Arc::<LeaderlessStore>::clone(&store)),
             store,
+            Fronts::http(http_api),
         ))
     },
-    shared_port: None,
     native_protocol: None,
     backup: BackupSpec {
         read_stopped: |configs| host::read_stopped_nodes(configs, http_dynamo::DynamoMachine),

@@ -1,22 +1,35 @@
 //! The key/value store: over HTTP, and for clients of etcd on the same port.
 
-use std::sync::Arc;
+use std::sync::{Arc, LazyLock, Weak};
 
 use bindings::kv::KeyValueStore;
 use front::HttpApi;
 use front_etcd::EtcdService;
 use kv::KvMachine;
 
-use super::{BackupSpec, ClusterAccess, SystemSpec, UserLocation, start};
+use super::{BackupSpec, ClusterAccess, Fronts, SystemSpec, UserLocation, start};
 use crate::NodeOptions;
 
-static HTTP_API: HttpApi = HttpApi {
-    system: "kv",
-    has_leader: true,
-    routes: &[http_kv::ROUTES, front_etcd::ROUTES],
-    metrics: &[front_etcd::write_metrics],
-    may_half_close: true,
-    check_cluster: front::doctor::check_replicated,
+static HTTP_API: LazyLock<HttpApi> = LazyLock::new(|| http_api(&Weak::new()));
+
+fn http_api(system: &Weak<KeyValueStore>) -> HttpApi {
+    HttpApi {
+        system: "kv",
+        has_leader: true,
+        routes: [http_kv::ROUTES, front_etcd::ROUTES].concat(),
+        metrics: Some(front::bind_metrics(
+            |front, page| front_etcd::write_metrics(front, page),
+            system,
+        )),
+        may_half_close: true,
+        check_cluster: front::doctor::check_replicated,
+    }
+}
+
+const FRONTS: Fronts<KeyValueStore> = Fronts {
+    http_api,
+    shared_port: Some(|front| Arc::new(EtcdService::new(&Arc::new(front.front.clone())))),
+    native: None,
 };
 
 pub(super) static SPEC: SystemSpec = SystemSpec {
@@ -28,9 +41,10 @@ pub(super) static SPEC: SystemSpec = SystemSpec {
     },
     options,
     start: |config, raft_config, _| {
-        start(config, raft_config, KvMachine::default(), |node| Arc::new(KeyValueStore { node }))
+        start(config, raft_config, KvMachine::default(), FRONTS, |node| {
+            Arc::new(KeyValueStore { node })
+        })
     },
-    shared_port: Some(|front| Arc::new(EtcdService::new(front))),
     native_protocol: None,
     backup: BackupSpec {
         read_stopped: |configs| host::read_stopped_nodes(configs, KvMachine::default()),

@@ -1,6 +1,6 @@
 //! The shop, the bank, and the market, which is both of them in one log.
 
-use std::sync::Arc;
+use std::sync::{Arc, LazyLock, Weak};
 
 use bank::BankMachine;
 use front::HttpApi;
@@ -11,21 +11,31 @@ use kernel::{Bytes, FatalError};
 use market::AtomicMarket;
 use shop::ShopMachine;
 
-use super::{BackupSpec, ClusterAccess, SystemSpec, UserLocation, start};
+use super::{BackupSpec, ClusterAccess, Fronts, SystemSpec, UserLocation, start};
 
-static SHOP_API: HttpApi = HttpApi {
-    system: "shop",
-    has_leader: true,
-    routes: &[http_shop::ROUTES],
-    metrics: &[],
-    may_half_close: true,
-    check_cluster: front::doctor::check_replicated,
-};
+static SHOP_API: LazyLock<HttpApi> = LazyLock::new(|| shop_api(&Weak::new()));
+static BANK_API: LazyLock<HttpApi> = LazyLock::new(|| bank_api(&Weak::new()));
+static MARKET_API: LazyLock<HttpApi> = LazyLock::new(|| market_api(&Weak::new()));
 
-static BANK_API: HttpApi = HttpApi { system: "bank", routes: &[http_bank::ROUTES], ..SHOP_API };
+fn shop_api(system: &Weak<Shop>) -> HttpApi {
+    HttpApi {
+        system: "shop",
+        has_leader: true,
+        routes: front::route::bind(http_shop::ROUTES, system),
+        metrics: None,
+        may_half_close: true,
+        check_cluster: front::doctor::check_replicated,
+    }
+}
 
-static MARKET_API: HttpApi =
-    HttpApi { system: "market", routes: &[http_shop::ROUTES, http_bank::ROUTES], ..SHOP_API };
+fn bank_api(_: &Weak<Bank>) -> HttpApi {
+    HttpApi { system: "bank", routes: http_bank::ROUTES.to_vec(), metrics: None, ..*SHOP_API }
+}
+
+fn market_api(system: &Weak<Shop>) -> HttpApi {
+    let shop = shop_api(system);
+    HttpApi { system: "market", routes: [&shop.routes, http_bank::ROUTES].concat(), ..shop }
+}
 
 pub(super) static SHOP: SystemSpec = SystemSpec {
     api: &SHOP_API,
@@ -34,12 +44,11 @@ pub(super) static SHOP: SystemSpec = SystemSpec {
     users: UserLocation::File,
     options: |_| Vec::new(),
     start: |config, raft_config, _| {
-        start(config, raft_config, ShopMachine, |node| {
+        start(config, raft_config, ShopMachine, Fronts::http(shop_api), |node| {
             let service = OutboxDispatcher::start(node);
             Arc::new(Shop { service, number_in_shared_log: None })
         })
     },
-    shared_port: None,
     native_protocol: None,
     backup: BackupSpec {
         read_stopped: |configs| host::read_stopped_nodes(configs, ShopMachine),
@@ -60,7 +69,9 @@ pub(super) static BANK: SystemSpec = SystemSpec {
     api: &BANK_API,
     summary: "The bank of `archipel shop`",
     cluster_kind: "cluster of bank",
-    start: |config, raft_config, _| start(config, raft_config, BankMachine, |_| Arc::new(Bank)),
+    start: |config, raft_config, _| {
+        start(config, raft_config, BankMachine, Fronts::http(bank_api), |_| Arc::new(Bank))
+    },
     backup: BackupSpec {
         read_stopped: |configs| host::read_stopped_nodes(configs, BankMachine),
         count_row: bank::backup::count_row,
@@ -82,7 +93,7 @@ pub(super) static MARKET: SystemSpec = SystemSpec {
     summary: "The shop and the bank in one log",
     cluster_kind: "cluster of market",
     start: |config, raft_config, _| {
-        start(config, raft_config, AtomicMarket::default(), |node| {
+        start(config, raft_config, AtomicMarket::default(), Fronts::http(market_api), |node| {
             let service = OutboxDispatcher::start(node);
             Arc::new(Shop { service, number_in_shared_log: Some(market::idempotency_key) })
         })

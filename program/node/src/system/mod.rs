@@ -8,13 +8,18 @@ mod market;
 mod queue;
 mod store;
 
-use std::{fmt, net::SocketAddr, str::FromStr, sync::Arc};
+use std::{
+    fmt,
+    net::SocketAddr,
+    str::FromStr,
+    sync::{Arc, LazyLock, Weak},
+};
 
 use clap::builder::{PossibleValue, PossibleValuesParser, TypedValueParser};
 use command::exit::{CommandError, CommandResult};
 use front::{
-    BoxFuture, Front, HttpApi, NodeHandle, NodeKind, SharedPortProtocol, SystemService,
-    access::Users,
+    BoxFuture, CommonFront, HttpApi, NodeHandle, NodeKind, SharedPortProtocol, SystemFront,
+    SystemService, access::Users,
 };
 use host::{HostConfig, Hosted, InitialTables, Running, StartError, StoppedNode, backup::Row};
 use kernel::{ClusterId, FatalError, StateMachine};
@@ -44,8 +49,8 @@ pub struct System(&'static SystemSpec);
 
 /// Everything that this program knows about a system.
 pub struct SystemSpec {
-    /// Its routes and metrics over HTTP, and its name.
-    pub api: &'static HttpApi,
+    /// Its name, and the description of its routes.
+    pub api: &'static LazyLock<HttpApi>,
     /// What it is, in the help of `--system`.
     pub(crate) summary: &'static str,
     /// Part of the cluster id, so that nodes of different systems never form a cluster, even if their names are the
@@ -57,8 +62,6 @@ pub struct SystemSpec {
     pub(crate) options: fn(&NodeOptions) -> Vec<(&'static str, bool)>,
     /// Starts a node's consensus and storage, and the system's service for clients.
     pub(crate) start: StartNode,
-    /// The protocol on the same port as HTTP, if there is one.
-    pub(crate) shared_port: Option<SharedPortSetup>,
     /// The protocol on a port of its own, if there is one.
     pub native_protocol: Option<NativeProtocol>,
     /// What backups need.
@@ -84,18 +87,32 @@ pub(crate) struct StartedNode {
     pub(crate) node: NodeKind,
     /// The system's service for clients.
     pub(crate) service: Arc<dyn SystemService>,
+    /// Its routes and metrics, bound to that service.
+    pub(crate) api: &'static HttpApi,
+    pub(crate) start_protocols: StartProtocols,
     /// The node's cluster.
     pub(crate) cluster: ClusterId,
     stop: Box<dyn FnOnce() -> Option<FatalError> + Send>,
 }
 
 impl StartedNode {
-    fn new<N: Hosted>(
+    fn new<N: Hosted, S: SystemService>(
         running: Running<N>,
         node: NodeKind,
-        service: Arc<dyn SystemService>,
+        service: Arc<S>,
+        fronts: Fronts<S>,
     ) -> Self {
-        Self { node, service, cluster: running.cluster(), stop: Box::new(move || running.stop()) }
+        let api = Box::leak(Box::new((fronts.http_api)(&Arc::downgrade(&service))));
+        let system = Arc::clone(&service);
+        let start_protocols: StartProtocols = Box::new(move |front, listener, stop| {
+            let Some(front) = front.of_replica() else { return (None, None) };
+            let front = Arc::new(SystemFront { system: Arc::clone(&system), front });
+            let shared_port = fronts.shared_port.map(|set_up| set_up(&front));
+            let native = fronts.native.zip(listener);
+            (shared_port, native.map(|(serve, listener)| serve(listener, front, stop)))
+        });
+        let (cluster, stop) = (running.cluster(), Box::new(move || running.stop()));
+        Self { node, service, api, start_protocols, cluster, stop }
     }
 
     /// Stops the node cleanly and waits for that. Returns the error if there was one.
@@ -108,8 +125,30 @@ impl StartedNode {
 pub(crate) type StartNode =
     fn(HostConfig, raft::Config, Option<Arc<Users>>) -> Result<StartedNode, StartError>;
 
+/// The servers of a system whose service for clients is `S`.
+struct Fronts<S> {
+    http_api: fn(&Weak<S>) -> HttpApi,
+    shared_port: Option<SharedPortSetup<S>>,
+    native: Option<ServeNative<S>>,
+}
+
+impl<S> Fronts<S> {
+    const fn http(http_api: fn(&Weak<S>) -> HttpApi) -> Self {
+        Self { http_api, shared_port: None, native: None }
+    }
+}
+
 /// Creates the protocol that shares the port with HTTP.
-pub(crate) type SharedPortSetup = fn(&Arc<Front>) -> Arc<dyn SharedPortProtocol>;
+type SharedPortSetup<S> = fn(&Arc<SystemFront<S>>) -> Arc<dyn SharedPortProtocol>;
+
+/// Serves the clients of a [`NativeProtocol`] until the node stops.
+type ServeNative<S> = fn(TcpListener, Arc<SystemFront<S>>, watch::Receiver<bool>) -> Server;
+type Server = BoxFuture<'static, ()>;
+
+/// Creates the protocol on the port of HTTP and the server of the native one, as far as the node has them.
+type StartProtocols =
+    Box<dyn Fn(&Arc<CommonFront>, Option<TcpListener>, watch::Receiver<bool>) -> Protocols + Send>;
+type Protocols = (Option<Arc<dyn SharedPortProtocol>>, Option<Server>);
 
 /// Where the users of a system are stored.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -132,8 +171,6 @@ pub struct NativeProtocol {
     pub(crate) address: fn(&NodeOptions) -> Option<SocketAddr>,
     /// The difference between this port and the HTTP port in `archipel up`.
     pub(crate) offset: u16,
-    /// Serves clients until the node stops.
-    pub(crate) serve: fn(TcpListener, Arc<Front>, watch::Receiver<bool>) -> BoxFuture<'static, ()>,
 }
 
 /// How to reach a cluster on this machine from a shell.
@@ -154,12 +191,12 @@ pub struct ClusterAccess<'a> {
 
 impl System {
     /// The system's name, as in data folders and in JSON. `Display` gives the name for people.
-    pub const fn name(self) -> &'static str {
+    pub fn name(self) -> &'static str {
         self.0.api.system
     }
 
     /// True if a leader replicates the log of the system.
-    pub const fn has_leader(self) -> bool {
+    pub fn has_leader(self) -> bool {
         self.0.api.has_leader
     }
 
@@ -252,11 +289,12 @@ pub fn by_name(name: &str) -> Result<System, String> {
 }
 
 /// Starts a node that runs `machine`.
-fn start<S: StateMachine>(
+fn start<S: SystemService>(
     config: HostConfig,
     raft_config: raft::Config,
-    machine: S,
-    start_service: impl FnOnce(NodeHandle) -> Arc<dyn SystemService>,
+    machine: impl StateMachine,
+    fronts: Fronts<S>,
+    start_service: impl FnOnce(NodeHandle) -> Arc<S>,
 ) -> Result<StartedNode, StartError> {
     let running = host::start(config, move |boot: host::Boot| {
         let now = boot.now;
@@ -274,7 +312,7 @@ fn start<S: StateMachine>(
         (Raft::new(raft_config, boot, now), machine)
     })?;
     let (node, service) = (NodeKind::Replica(running.handle()), start_service(running.handle()));
-    Ok(StartedNode::new(running, node, service))
+    Ok(StartedNode::new(running, node, service, fronts))
 }
 
 #[cfg(test)]

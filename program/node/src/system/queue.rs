@@ -1,21 +1,31 @@
 //! The work queue: over HTTP, and for clients of beanstalkd on a port of its own.
 
-use std::sync::Arc;
+use std::sync::{Arc, LazyLock, Weak};
 
 use bindings::queue::WorkQueue;
 use front::HttpApi;
 use queue::QueueMachine;
 
-use super::{BackupSpec, ClusterAccess, NativeProtocol, SystemSpec, UserLocation, start};
+use super::{BackupSpec, ClusterAccess, Fronts, NativeProtocol, SystemSpec, UserLocation, start};
 use crate::NodeOptions;
 
-static HTTP_API: HttpApi = HttpApi {
-    system: "queue",
-    has_leader: true,
-    routes: &[http_queue::ROUTES],
-    metrics: &[http_queue::write_metrics],
-    may_half_close: false,
-    check_cluster: front::doctor::check_replicated,
+static HTTP_API: LazyLock<HttpApi> = LazyLock::new(|| http_api(&Weak::new()));
+
+fn http_api(system: &Weak<WorkQueue>) -> HttpApi {
+    HttpApi {
+        system: "queue",
+        has_leader: true,
+        routes: front::route::bind(http_queue::ROUTES, system),
+        metrics: Some(front::bind_metrics(http_queue::write_metrics, system)),
+        may_half_close: false,
+        check_cluster: front::doctor::check_replicated,
+    }
+}
+
+const FRONTS: Fronts<WorkQueue> = Fronts {
+    http_api,
+    shared_port: None,
+    native: Some(|listener, front, stop| Box::pin(beanstalkd::serve(listener, front, stop))),
 };
 
 pub(super) static SPEC: SystemSpec = SystemSpec {
@@ -25,17 +35,15 @@ pub(super) static SPEC: SystemSpec = SystemSpec {
     users: UserLocation::File,
     options,
     start: |config, raft_config, users| {
-        start(config, raft_config, QueueMachine, |node| {
+        start(config, raft_config, QueueMachine, FRONTS, |node| {
             Arc::new(WorkQueue::start(front::local_node(&node), users))
         })
     },
-    shared_port: None,
     native_protocol: Some(NativeProtocol {
         option: "--beanstalkd-address",
         address: |options| options.beanstalkd_address,
         // The first node of `archipel up` then gets beanstalkd's default port, 11300.
         offset: 8299,
-        serve: |listener, front, stop| Box::pin(beanstalkd::serve(listener, front, stop)),
     }),
     backup: BackupSpec {
         read_stopped: |configs| host::read_stopped_nodes(configs, QueueMachine),

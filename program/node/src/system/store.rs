@@ -1,21 +1,31 @@
 //! The replicated store: over HTTP, and for clients of Redis on a port of its own.
 
-use std::sync::Arc;
+use std::sync::{Arc, LazyLock, Weak};
 
 use bindings::store::ReplicatedStore;
 use front::HttpApi;
 use store::StoreMachine;
 
-use super::{BackupSpec, ClusterAccess, NativeProtocol, SystemSpec, UserLocation, start};
+use super::{BackupSpec, ClusterAccess, Fronts, NativeProtocol, SystemSpec, UserLocation, start};
 use crate::NodeOptions;
 
-static HTTP_API: HttpApi = HttpApi {
-    system: "store",
-    has_leader: true,
-    routes: &[http_store::ROUTES],
-    metrics: &[http_store::write_metrics],
-    may_half_close: true,
-    check_cluster: front::doctor::check_replicated,
+static HTTP_API: LazyLock<HttpApi> = LazyLock::new(|| http_api(&Weak::new()));
+
+fn http_api(system: &Weak<ReplicatedStore>) -> HttpApi {
+    HttpApi {
+        system: "store",
+        has_leader: true,
+        routes: front::route::bind(http_store::ROUTES, system),
+        metrics: Some(front::bind_metrics(http_store::write_metrics, system)),
+        may_half_close: true,
+        check_cluster: front::doctor::check_replicated,
+    }
+}
+
+const FRONTS: Fronts<ReplicatedStore> = Fronts {
+    http_api,
+    shared_port: None,
+    native: Some(|listener, front, stop| Box::pin(front_redis::serve(listener, front, stop))),
 };
 
 pub(super) static SPEC: SystemSpec = SystemSpec {
@@ -25,17 +35,15 @@ pub(super) static SPEC: SystemSpec = SystemSpec {
     users: UserLocation::File,
     options,
     start: |config, raft_config, users| {
-        start(config, raft_config, StoreMachine::default(), |node| {
+        start(config, raft_config, StoreMachine::default(), FRONTS, |node| {
             Arc::new(ReplicatedStore::start(front::local_node(&node), users))
         })
     },
-    shared_port: None,
     native_protocol: Some(NativeProtocol {
         option: "--redis-address",
         address: |options| options.redis_address,
         // The first node of `archipel up` then gets Redis' default port, 6379.
         offset: 3378,
-        serve: |listener, front, stop| Box::pin(front_redis::serve(listener, front, stop)),
     }),
     backup: BackupSpec {
         read_stopped: |configs| host::read_stopped_nodes(configs, StoreMachine::default()),

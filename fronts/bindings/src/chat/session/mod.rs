@@ -15,7 +15,7 @@ use chat::{
 };
 use chat_service::{COMMAND_TIMEOUT, JoinedRoom, ResumeFrom, Subscription};
 use front::{
-    ClientInfo, Front,
+    ClientInfo,
     access::{Login, Token, TokenOwner, hash_password, random_key},
     error::ApiError,
     outcome,
@@ -28,12 +28,12 @@ use xxhash_rust::xxh3::xxh3_128;
 
 pub use messages::earlier_version;
 
+use crate::chat::ChatFront;
 use crate::chat::{
     errors::{chat_error, failure_error, into_result, storage_error, unexpected_response},
     handle::{ChatHandle, run_query},
     names::epoch_id,
     secret_rooms,
-    system::Chat,
 };
 
 /// How long a nickname that the node assigned stays reserved after its client disconnects, in milliseconds.
@@ -62,7 +62,7 @@ pub struct ChatSession {
     /// Rooms, subscriptions and presence on this node.
     pub service: ChatHandle,
     /// The server to which the client is connected.
-    pub front: Arc<Front>,
+    pub front: Arc<ChatFront>,
     /// The client's address and certificate.
     pub client_info: Arc<ClientInfo>,
     /// Receives the events of the client's rooms.
@@ -84,9 +84,9 @@ pub struct ChatSession {
 
 impl ChatSession {
     /// Begins a session with a random nickname that nobody else has.
-    pub async fn connect(front: &Arc<Front>, client_info: &Arc<ClientInfo>) -> Self {
-        let service = front.system::<Chat>().service.clone();
-        let _permit = front.system::<Chat>().service.admit().await;
+    pub async fn connect(front: &Arc<ChatFront>, client_info: &Arc<ClientInfo>) -> Self {
+        let service = front.system.service.clone();
+        let _permit = front.system.service.admit().await;
         let user = Bytes::from(format!("user_{:08x}", random_u64() >> 32));
         let subscription = service.subscribe(&user);
         Self {
