@@ -2,9 +2,11 @@
 
 use std::{collections::VecDeque, time::Duration};
 
-use api::chat::{Ack, Frame, FrameError, Left, Messages, RoomMessage, RoomState};
+use api::chat::{
+    Ack, FlatFrame, Frame, FrameError, Join, Left, Login, Messages, Post, RoomMessage, RoomState,
+};
 use futures_util::{SinkExt, StreamExt};
-use serde_json::{Value, json};
+use serde_json::Value;
 use tokio::time::{Instant, sleep, timeout, timeout_at};
 use tokio_tungstenite::{
     WebSocketStream, client_async,
@@ -146,7 +148,9 @@ impl Chat {
     pub async fn say(&mut self, content: &str) -> Result<u64, Error> {
         self.serial += 1;
         let deadline = Instant::now() + self.cluster.timeout();
-        let message = json!({ "type": "message", "room": self.room, "content": content, "serial": self.serial });
+        let (room, serial) = (Some(self.room.clone()), Some(self.serial));
+        let message =
+            frame("message", Post { room, serial, content: content.into(), ..Post::default() });
         let mut was_sent = false;
         while Instant::now() < deadline {
             if self.socket.is_none() {
@@ -179,9 +183,9 @@ impl Chat {
         Err(Error::Unknown(message.to_owned()))
     }
 
-    async fn send(&mut self, message: &Value) {
+    async fn send(&mut self, message: &Message) {
         if let Some(socket) = &mut self.socket
-            && socket.send(Message::text(message.to_string())).await.is_err()
+            && socket.send(message.clone()).await.is_err()
         {
             self.socket = None;
         }
@@ -338,19 +342,22 @@ impl Chat {
         })?;
         let credentials =
             connect_options.login().filter(|login| login.user.eq_ignore_ascii_case(&self.name));
-        let mut login = json!({
-            "type": "login", "user": self.name, "client": self.client_id, "session": self.client_id,
-        });
-        if let Some(credentials) = credentials {
-            login["password"] = credentials.password.clone().into();
-        }
-        let mut join = json!({ "type": "join", "room": self.room, "epoch": self.epoch });
-        if let Some(last) = self.last_sequence {
-            join["since"] = last.into();
-            join["sinceTimestamp"] = self.last_timestamp.into();
-        }
-        for message in [login, join] {
-            let sent = socket.send(Message::text(message.to_string())).await;
+        let login = Login {
+            client: Some(self.client_id.clone()),
+            session: Some(self.client_id.clone()),
+            user: self.name.clone(),
+            password: credentials.map(|credentials| credentials.password.clone()),
+            token: None,
+        };
+        let join = Join {
+            room: Some(self.room.clone()),
+            epoch: self.epoch.clone(),
+            since: self.last_sequence,
+            since_timestamp: self.last_sequence.map(|_| self.last_timestamp),
+            ..Join::default()
+        };
+        for message in [frame("login", login), frame("join", join)] {
+            let sent = socket.send(message).await;
             sent.map_err(|error| unavailable(error.to_string()))?;
         }
         while let Some(Ok(message)) = socket.next().await {
@@ -382,6 +389,10 @@ impl Chat {
         }
         Err(unavailable("the connection was closed".to_owned()))
     }
+}
+
+fn frame(kind: &str, data: impl api::Serialize) -> Message {
+    Message::text(api::to_json(&FlatFrame { r#type: kind, data }))
 }
 
 /// Returns an error unless another attempt may succeed.

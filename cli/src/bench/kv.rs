@@ -223,7 +223,7 @@ impl Nodes {
             if status.is_null() {
                 continue;
             }
-            if status["role"] == "leader" {
+            if api::read::<api::node::NodeStatus>(&status).role == "leader" {
                 leader = Some(address.clone());
             }
             processes.add(address, &status);

@@ -186,7 +186,8 @@ impl OwnNodes {
     pub(super) async fn leader(&self) -> Option<u16> {
         let cluster = self.cluster();
         for node in 0..NODES {
-            if status::request_status(&cluster, &self.address(node)).await["role"] == "leader" {
+            let status = status::request_status(&cluster, &self.address(node)).await;
+            if api::read::<api::node::NodeStatus>(&status).role == "leader" {
                 return Some(node);
             }
         }

@@ -1,9 +1,6 @@
 //! Keys and values in JSON: as text if they are UTF-8, otherwise in base64.
 
-use base64::{Engine, prelude::BASE64_STANDARD};
-use client::Value;
 use command::table::escape_line;
-use serde_json::json;
 
 /// A field and its base64 variant, for display in one line.
 pub(super) fn escape_field(text: &str, base64: Option<&str>) -> String {
@@ -17,16 +14,6 @@ pub(super) fn escape(bytes: &[u8]) -> String {
         escape_line(chunk.valid()) + &invalid
     };
     bytes.utf8_chunks().map(escape_chunk).collect()
-}
-
-/// Bytes as etcd's JSON gateway expects them.
-pub(super) fn to_base64(bytes: &[u8]) -> Value {
-    json!(BASE64_STANDARD.encode(bytes))
-}
-
-/// Bytes as etcd's JSON gateway returns them.
-pub(super) fn from_base64(value: &Value) -> Vec<u8> {
-    BASE64_STANDARD.decode(value.as_str().unwrap_or_default()).unwrap_or_default()
 }
 
 #[cfg(test)]

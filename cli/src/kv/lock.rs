@@ -10,10 +10,17 @@ use command::{
     stop_signals::StopSignals,
     table::print_json,
 };
+use etcd::{
+    etcdserverpb::{
+        LeaseGrantRequest, LeaseGrantResponse, LeaseKeepAliveRequest, LeaseKeepAliveResponse,
+        LeaseRevokeRequest,
+    },
+    v3lockpb::{LockRequest, LockResponse},
+};
 use serde_json::json;
 use tokio::time::{Instant, sleep};
 
-use super::{bytes, supervise::Supervised};
+use super::supervise::Supervised;
 
 /// The time to live of the lock's lease, in seconds: so long others wait if this process dies.
 const TTL_S: u64 = 10;
@@ -53,7 +60,7 @@ pub(crate) struct LockOptions {
 /// The lease to which the lock is attached.
 struct HeldLease<'a> {
     cluster: &'a Cluster,
-    id: Value,
+    id: i64,
     /// Until then nobody else can have the lock.
     valid_until: Cell<Instant>,
 }
@@ -61,13 +68,12 @@ struct HeldLease<'a> {
 pub(super) async fn run(options: &LockOptions) -> CommandResult {
     let cluster = options.cluster.cluster()?;
     let sent_at = Instant::now();
-    let grant =
-        call_gateway(&cluster, "lease/grant", &json!({ "TTL": TTL_S }), Duration::ZERO).await?;
-    let lease =
-        HeldLease { cluster: &cluster, id: grant["ID"].clone(), valid_until: Cell::new(sent_at) };
+    let grant = LeaseGrantRequest { ttl: TTL_S.cast_signed(), id: 0 };
+    let grant = call_gateway(&cluster, "lease/grant", &grant, Duration::ZERO).await?;
+    let LeaseGrantResponse { id, .. } = api::read(&grant);
+    let lease = HeldLease { cluster: &cluster, id, valid_until: Cell::new(sent_at) };
     lease.extend(sent_at);
-    let lock_request =
-        json!({ "name": bytes::to_base64(options.name.as_bytes()), "lease": lease.id });
+    let lock_request = LockRequest { name: options.name.clone().into(), lease: id };
     // One listener for waiting and holding, so that no signal is lost in between.
     let mut signals = StopSignals::listen()?;
     let lock = tokio::select! {
@@ -76,12 +82,12 @@ pub(super) async fn run(options: &LockOptions) -> CommandResult {
         _ = signals.next() => Err(CommandError::new(Exit::Refused, "Stopped waiting for the lock.")),
     };
     let result = match lock {
-        Ok(lock) => hold_lock(options, &lease, &lock, &mut signals).await,
+        Ok(lock) => hold_lock(options, &lease, &api::read(&lock), &mut signals).await,
         Err(error) => Err(error),
     };
     // If this request fails, the lock is released when the lease expires.
     let _ =
-        call_gateway(&cluster, "lease/revoke", &json!({ "ID": lease.id }), Duration::ZERO).await;
+        call_gateway(&cluster, "lease/revoke", &LeaseRevokeRequest { id }, Duration::ZERO).await;
     match result? {
         0 => Ok(Exit::Success),
         code => process::exit(code),
@@ -92,11 +98,11 @@ pub(super) async fn run(options: &LockOptions) -> CommandResult {
 async fn hold_lock(
     options: &LockOptions,
     lease: &HeldLease<'_>,
-    lock: &Value,
+    lock: &LockResponse,
     signals: &mut StopSignals,
 ) -> CommandResult<i32> {
-    let key = String::from_utf8_lossy(&bytes::from_base64(&lock["key"])).into_owned();
-    let revision = lock["header"]["revision"].as_str().unwrap_or_default().to_owned();
+    let key = api::text(&lock.key);
+    let revision = lock.header.unwrap_or_default().revision.to_string();
     if options.command.is_empty() {
         match options.cluster.json {
             true => print_json(&json!({ "key": key, "revision": revision })),
@@ -132,14 +138,14 @@ impl HeldLease<'_> {
             sleep(KEEPALIVE_INTERVAL.min(valid_until.saturating_duration_since(Instant::now())))
                 .await;
             let sent_at = Instant::now();
-            let request = json!({ "ID": self.id });
+            let request = LeaseKeepAliveRequest { id: self.id };
             let response = tokio::time::timeout_at(
                 valid_until,
                 call_gateway(self.cluster, "lease/keepalive", &request, Duration::ZERO),
             );
             match response.await {
                 Ok(Ok(response))
-                    if response["result"]["TTL"].as_str().is_some_and(|ttl| ttl != "0") =>
+                    if api::read::<LeaseKeepAliveResponse>(&response["result"]).ttl > 0 =>
                 {
                     self.extend(sent_at);
                 }
@@ -162,9 +168,9 @@ impl HeldLease<'_> {
 async fn call_gateway(
     cluster: &Cluster,
     method: &str,
-    body: &Value,
+    body: &impl api::Serialize,
     wait: Duration,
 ) -> CommandResult<Value> {
-    let (path, body) = (format!("/v3/{method}"), body.to_string());
+    let (path, body) = (format!("/v3/{method}"), api::to_json(body));
     Ok(cluster.send_long_poll(&Request::post(&path, &body), wait).await?.error_for_status()?.body)
 }

@@ -3,12 +3,13 @@
 use std::io::{Read, stdin};
 
 use clap::Args;
-use client::{Request, Value};
+use client::Request;
 use command::{
     cluster::ClusterOptions,
     exit::{CommandError, CommandResult, Exit},
     table::print_json,
 };
+use etcd::etcdserverpb::{ResponseOp, TxnResponse, response_op::Response};
 use front::text_encoding;
 
 use super::{bytes, txn_format::transaction};
@@ -43,14 +44,14 @@ pub(super) async fn run(options: &TxnOptions) -> CommandResult {
     let mut bytes = Vec::new();
     stdin().read_to_end(&mut bytes).map_err(|error| read_error(error.to_string()))?;
     let text = text_encoding::decode_lines(bytes).map_err(|wrong| read_error(wrong.to_string()))?;
-    let body = transaction(&text).map_err(CommandError::usage)?.to_string();
+    let body = api::to_json(&transaction(&text).map_err(CommandError::usage)?);
     let reply = options
         .cluster
         .cluster()?
         .send(&Request::post("/v3/kv/txn", &body))
         .await?
         .error_for_status()?;
-    let succeeded = reply.body["succeeded"] == true;
+    let TxnResponse { succeeded, responses, .. } = api::read(&reply.body);
     if options.cluster.json {
         print_json(&reply.body);
     } else {
@@ -58,18 +59,19 @@ pub(super) async fn run(options: &TxnOptions) -> CommandResult {
             "{}",
             if succeeded { "All conditions hold." } else { "A condition does not hold." }
         );
-        reply.body["responses"].as_array().into_iter().flatten().for_each(print);
+        responses.iter().for_each(print);
     }
     Ok(if succeeded { Exit::Success } else { Exit::Missing })
 }
 
-fn print(response: &Value) {
-    if let Some(deleted) = response["response_delete_range"].as_object() {
-        println!("deleted {}", deleted.get("deleted").and_then(Value::as_str).unwrap_or("0"));
-    }
-    for pair in response["response_range"]["kvs"].as_array().into_iter().flatten() {
-        let [key, value] =
-            ["key", "value"].map(|name| bytes::escape(&bytes::from_base64(&pair[name])));
-        println!("{key} {value}");
+fn print(operation: &ResponseOp) {
+    match &operation.response {
+        Some(Response::ResponseDeleteRange(range)) => println!("deleted {}", range.deleted),
+        Some(Response::ResponseRange(range)) => {
+            for pair in &range.kvs {
+                println!("{} {}", bytes::escape(&pair.key), bytes::escape(&pair.value));
+            }
+        }
+        _ => {}
     }
 }

@@ -8,17 +8,20 @@
 //! get greeting                      operations otherwise
 //! ```
 
-use base64::{Engine, prelude::BASE64_STANDARD};
+use etcd::etcdserverpb::{
+    Compare, DeleteRangeRequest, PutRequest, RangeRequest, RequestOp, TxnRequest,
+    compare::{CompareResult, CompareTarget, TargetUnion},
+    request_op::Request,
+};
 use kv::transaction::OPERATIONS_MAX;
-use serde_json::{Map, Value, json};
 
 /// Word processors and chats replace straight quotes by these.
 const TYPOGRAPHIC_QUOTES: [char; 7] =
     ['\u{201c}', '\u{201d}', '\u{201e}', '\u{2018}', '\u{2019}', '\u{201a}', '\u{ab}'];
 
 /// Parses the whole input into the body of the request.
-pub(super) fn transaction(text: &str) -> Result<Value, String> {
-    let mut parts = [Vec::new(), Vec::new(), Vec::new()];
+pub(super) fn transaction(text: &str) -> Result<TxnRequest, String> {
+    let (mut compare, mut success, mut failure) = (Vec::new(), Vec::new(), Vec::new());
     let mut part_index = 0;
     for (number, line) in text.lines().enumerate() {
         let line = line.trim();
@@ -26,60 +29,60 @@ pub(super) fn transaction(text: &str) -> Result<Value, String> {
             part_index += 1;
             continue;
         }
-        let part = parts.get_mut(part_index).ok_or("There are more than three parts.")?;
-        let parsed = if part_index == 0 { condition(line) } else { operation(line) };
-        part.push(parsed.map_err(|what| format!("Line {}: {what}.", number + 1))?);
+        let parsed = match part_index {
+            0 => condition(line).map(|it| compare.push(it)),
+            1 => operation(line).map(|it| success.push(it)),
+            2 => operation(line).map(|it| failure.push(it)),
+            _ => return Err("There are more than three parts.".to_owned()),
+        };
+        parsed.map_err(|what| format!("Line {}: {what}.", number + 1))?;
     }
-    if let Some(part) = parts.iter().find(|part| part.len() > OPERATIONS_MAX) {
+    let lines = compare.len().max(success.len()).max(failure.len());
+    if lines > OPERATIONS_MAX {
         return Err(format!(
-            "A part of the transaction has {} lines, and the limit is {OPERATIONS_MAX}. Split the transaction.",
-            part.len()
+            "A part of the transaction has {lines} lines, and the limit is {OPERATIONS_MAX}. Split the transaction."
         ));
     }
-    let [compare, success, failure] = parts;
-    Ok(json!({ "compare": compare, "success": success, "failure": failure }))
+    Ok(TxnRequest { compare, success, failure })
 }
 
 /// Parses a condition such as `value("greeting") = "hello"`.
-fn condition(line: &str) -> Result<Value, String> {
+fn condition(line: &str) -> Result<Compare, String> {
     let syntax = || r#"a condition is written as value("KEY") = "TEXT""#.to_owned();
     let (target, rest) = line.split_once('(').ok_or_else(syntax)?;
     let (key, rest) = token(rest, Some(')'))?;
     let rest = rest.trim_start().strip_prefix(')').ok_or_else(syntax)?.trim_start();
-    let relations = [("!=", "NOT_EQUAL"), ("=", "EQUAL"), ("<", "LESS"), (">", "GREATER")];
+    let relations = [
+        ("!=", CompareResult::NotEqual),
+        ("=", CompareResult::Equal),
+        ("<", CompareResult::Less),
+        (">", CompareResult::Greater),
+    ];
     let relation = relations.iter().find_map(|(sign, name)| Some((name, rest.strip_prefix(sign)?)));
     let (relation, rest) = relation.ok_or("the comparison must be =, !=, < or >")?;
     let (operand, rest) = token(rest, None)?;
     if !rest.trim().is_empty() {
         return Err(syntax());
     }
-    let (target, name) = match target.trim() {
-        "value" | "val" => ("VALUE", "value"),
-        "version" | "ver" => ("VERSION", "version"),
-        "create" | "c" => ("CREATE", "create_revision"),
-        "mod" | "m" => ("MOD", "mod_revision"),
-        "lease" => ("LEASE", "lease"),
+    let number = || operand.parse().map_err(|_| format!("{operand:?} is not a whole number"));
+    let (target, operand) = match target.trim() {
+        "value" | "val" => (CompareTarget::Value, TargetUnion::Value(operand.into())),
+        "version" | "ver" => (CompareTarget::Version, TargetUnion::Version(number()?)),
+        "create" | "c" => (CompareTarget::Create, TargetUnion::CreateRevision(number()?)),
+        "mod" | "m" => (CompareTarget::Mod, TargetUnion::ModRevision(number()?)),
+        "lease" => (CompareTarget::Lease, TargetUnion::Lease(number()?)),
         other => {
             return Err(format!(
                 "{other:?} cannot be compared, only value, version, create, mod and lease"
             ));
         }
     };
-    let operand = match name {
-        "value" => to_base64(operand.as_bytes()),
-        _ if operand.parse::<i64>().is_ok() => operand.into(),
-        _ => return Err(format!("{operand:?} is not a whole number")),
-    };
-    let mut condition = Map::new();
-    condition.insert("key".to_owned(), to_base64(key.as_bytes()));
-    condition.insert("target".to_owned(), target.into());
-    condition.insert("result".to_owned(), (*relation).into());
-    condition.insert(name.to_owned(), operand);
-    Ok(condition.into())
+    let (key, target, result) = (key.into(), target.into(), (*relation).into());
+    Ok(Compare { key, target, result, target_union: Some(operand), ..Compare::default() })
 }
 
 /// Parses an operation such as `put greeting "good morning"`.
-fn operation(line: &str) -> Result<Value, String> {
+fn operation(line: &str) -> Result<RequestOp, String> {
     let (mut tokens, mut rest) = (Vec::new(), line);
     while !rest.trim().is_empty() {
         let (token, after) = token(rest, None)?;
@@ -88,15 +91,18 @@ fn operation(line: &str) -> Result<Value, String> {
         rest = after;
     }
     let tokens: Vec<&str> = tokens.iter().map(String::as_str).collect();
-    let key = |key: &str| to_base64(key.as_bytes());
-    match tokens.as_slice() {
-        ["put", name, value] => {
-            Ok(json!({ "request_put": { "key": key(name), "value": key(value) } }))
-        }
-        ["get", name] => Ok(json!({ "request_range": { "key": key(name) } })),
-        ["del", name] => Ok(json!({ "request_delete_range": { "key": key(name) } })),
-        _ => Err("an operation is written as put KEY VALUE, get KEY or del KEY".to_owned()),
-    }
+    let key = tokens.get(1).copied().unwrap_or_default().to_owned().into();
+    let request = match tokens[..] {
+        ["put", _, value] => Request::RequestPut(PutRequest {
+            key,
+            value: value.to_owned().into(),
+            ..Default::default()
+        }),
+        ["get", _] => Request::RequestRange(RangeRequest { key, ..Default::default() }),
+        ["del", _] => Request::RequestDeleteRange(DeleteRangeRequest { key, ..Default::default() }),
+        _ => return Err("an operation is written as put KEY VALUE, get KEY or del KEY".to_owned()),
+    };
+    Ok(RequestOp { request: Some(request) })
 }
 
 /// Splits off the first token, which may be a string in quotes with JSON's escapes. Without quotes it ends at
@@ -127,10 +133,6 @@ fn token(text: &str, delimiter: Option<char>) -> Result<(String, &str), String> 
     }
 }
 
-fn to_base64(bytes: &[u8]) -> Value {
-    BASE64_STANDARD.encode(bytes).into()
-}
-
 #[cfg(test)]
 mod tests {
     use super::{condition, operation, transaction};
@@ -141,7 +143,7 @@ mod tests {
         let text = "mod(\"k\") > \"0\"\n\nput k \"a \\\"b\\\"\"\n\nget k\ndel k\n";
         let read = transaction(text).unwrap();
         assert_eq!(
-            read,
+            json!(read),
             json!({
                 "compare": [{ "key": "aw==", "target": "MOD", "result": "GREATER", "mod_revision": "0" }],
                 "success": [{ "request_put": { "key": "aw==", "value": "YSAiYiI=" } }],
@@ -151,7 +153,7 @@ mod tests {
                 ],
             })
         );
-        assert_eq!(transaction("").unwrap()["success"], json!([]));
+        assert_eq!(transaction("").unwrap().success, []);
     }
 
     #[test]

@@ -113,6 +113,16 @@ responses! {
     }
 }
 
+/// A frame that a client sends over a WebSocket, with its fields beside its type.
+#[derive(Debug, serde::Serialize)]
+pub struct FlatFrame<'a, Data> {
+    /// What the data is.
+    pub r#type: &'a str,
+    /// A request.
+    #[serde(flatten)]
+    pub data: Data,
+}
+
 /// A frame that a node sends over a WebSocket.
 #[derive(Debug, Default, serde::Serialize, serde::Deserialize)]
 pub struct Frame<Data> {
@@ -140,6 +150,103 @@ responses! {
     /// `left`.
     struct Left { room: String, reason?: String }
 
+    /// `connected`.
+    struct Connected {
+        client_id: String, user: String, account: bool, node: String, nodes: Vec<String>, token?: String,
+    }
+
+    /// `elsewhere`.
+    struct Elsewhere { message: String, wait_ms: u64 }
+
+    /// `opened` and `done`.
+    struct RoomName { room: String }
+
+    /// `typing`.
+    struct UserTyping { room: String, user: String, is_typing: bool }
+
+    /// `history`, as the response to a request.
+    struct History { room: String, epoch: String, first: u64, last: u64, messages: Vec<RoomMessage>, asked: bool }
+
+    /// `found`.
+    struct Found { room: String, epoch: String, text: String, messages: Vec<RoomMessage>, before: Option<u64> }
+
+    /// `partners`.
+    struct Partners { users: Vec<String>, conversations: Vec<Conversation> }
+
+    /// A direct conversation.
+    struct Conversation { room: String, epoch: String, first: u64, sequence: u64, seen: u64 }
+
+    /// `bans`.
+    struct Bans { room: String, banned: Vec<String> }
+
     /// `error`. The last three fields repeat what the request had.
     struct FrameError { code: String, message: String, status: u16, r#ref?: Value, serial?: Value, room?: Value }
+}
+
+// What clients send. A frame may consist of several of these, and other fields are ignored.
+requests! {
+    /// Every frame.
+    struct FrameType { r#type: String }
+
+    /// Every frame about a room.
+    struct InRoom { room?: String }
+
+    /// `login`.
+    struct Login { client?: String, session?: String, user: String, password?: String, token?: String }
+
+    /// `register`.
+    struct Register { password: String }
+
+    /// `join`.
+    struct Join {
+        room?: String, username?: String, user_id?: String, filter?: Map<String, Value>, epoch?: String, since?: u64,
+        since_timestamp?: u64, key?: String,
+    }
+
+    /// `message` and `private`.
+    struct Post {
+        room?: String, serial?: u64, kind?: String, content: String, reply_to?: u64, fields?: Map<String, Value>,
+    }
+
+    /// `private`.
+    struct Recipient { to: String }
+
+    /// Every frame with a serial.
+    struct InSession { session?: String }
+
+    /// `edit` and `delete`.
+    struct Edit { serial?: u64, sequence: u64, content?: String }
+
+    /// `seen`.
+    struct Seen { sequence: u64 }
+
+    /// `typing`.
+    struct Typing { is_typing?: bool }
+
+    /// `presence`.
+    struct SetPresence { status?: String }
+
+    /// `history`.
+    struct ReadHistory { limit?: u64, since?: u64, before?: u64 }
+
+    /// `search`.
+    struct Search { text?: String, before?: u64, limit?: u64 }
+
+    /// `rooms`.
+    struct ListRooms { follow?: bool, after?: String }
+
+    /// `topic`.
+    struct SetTopic { topic?: String }
+
+    /// `kick`.
+    struct Kick { user: String, reason?: String }
+
+    /// `role`.
+    struct SetRole { role: String, user: String }
+
+    /// `settings`.
+    struct ChangeSettings { private?: bool, keep_lines?: u64, keep_ms?: u64 }
+
+    /// `ban` and `unban`.
+    struct Ban { range?: String, user?: String, address?: bool }
 }

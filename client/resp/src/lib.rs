@@ -1,11 +1,13 @@
 //! Redis' protocol for clients (RESP2 and RESP3): commands, replies, and a [`Connection`] over any stream.
 
+mod blocking;
 mod connection;
 
 use std::{io, iter, str};
 
 use bytes::Bytes;
 
+pub use blocking::BlockingConnection;
 pub use connection::Connection;
 
 /// The deepest nesting of a reply.
@@ -122,33 +124,51 @@ pub fn take_reply(rest: &mut &[u8]) -> io::Result<Result<Reply, usize>> {
     take_nested(rest, 0)
 }
 
-fn take_nested(rest: &mut &[u8], depth: u32) -> io::Result<Result<Reply, usize>> {
-    let line = match take_line(rest) {
-        Ok(line) => line,
+/// A value or the head of an aggregate, with the byte that names its type.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Token<'b> {
+    /// Null, in any of its forms.
+    Null,
+    /// A string or a number.
+    Scalar(u8, &'b [u8]),
+    /// So many values follow; two for each pair of a map.
+    Aggregate(u8, u64),
+}
+
+/// Takes a token; the inner error is the number of missing bytes.
+pub fn take_token<'b>(rest: &mut &'b [u8]) -> io::Result<Result<Token<'b>, usize>> {
+    let (&kind, content) = match take_line(rest) {
+        Ok(line) => line.split_first().ok_or_else(protocol_error)?,
         Err(missing) => return Ok(Err(missing)),
     };
-    let Some((kind, content)) = line.split_first().filter(|_| depth <= DEPTH_MAX) else {
-        return Err(protocol_error());
+    let length = || usize::try_from(parse_number(content)?).map_err(|_| protocol_error());
+    Ok(match kind {
+        b'+' | b'-' | b':' | b'#' | b',' | b'(' => Ok(Token::Scalar(kind, content)),
+        b'_' => Ok(Token::Null),
+        b'$' | b'=' | b'*' if parse_number(content)? < 0 => Ok(Token::Null),
+        b'$' | b'=' => take_string(rest, length()?).map(|string| Token::Scalar(kind, string)),
+        b'*' | b'~' | b'>' => Ok(Token::Aggregate(kind, length()? as u64)),
+        b'%' => Ok(Token::Aggregate(kind, length()? as u64 * 2)),
+        _ => return Err(protocol_error()),
+    })
+}
+
+fn take_nested(rest: &mut &[u8], depth: u32) -> io::Result<Result<Reply, usize>> {
+    let token = match take_token(rest)? {
+        Ok(_) if depth > DEPTH_MAX => return Err(protocol_error()),
+        Ok(token) => token,
+        Err(missing) => return Ok(Err(missing)),
     };
-    let text = || String::from_utf8_lossy(content).into_owned();
-    Ok(Ok(match kind {
-        b'+' => Reply::Status(text()),
-        b'-' => Reply::Error(text()),
-        b':' => Reply::Integer(parse_number(content)?),
-        b'#' => Reply::Integer((content == b"t").into()),
-        b',' => Reply::Float(text()),
-        b'_' => Reply::Nothing,
-        b'$' | b'=' | b'*' if parse_number(content)? < 0 => Reply::Nothing,
-        b'$' | b'=' => {
-            let length = usize::try_from(parse_number(content)?).map_err(|_| protocol_error())?;
-            match take_string(rest, length) {
-                Ok(string) => Reply::Bytes(Bytes::copy_from_slice(string)),
-                Err(missing) => return Ok(Err(missing)),
-            }
-        }
-        b'*' | b'~' | b'>' | b'%' => {
-            let count = u64::try_from(parse_number(content)?).map_err(|_| protocol_error())?;
-            let count = if *kind == b'%' { count * 2 } else { count };
+    let text = |content| String::from_utf8_lossy(content).into_owned();
+    Ok(Ok(match token {
+        Token::Null => Reply::Nothing,
+        Token::Scalar(b'+', content) => Reply::Status(text(content)),
+        Token::Scalar(b'-', content) => Reply::Error(text(content)),
+        Token::Scalar(b':', content) => Reply::Integer(parse_number(content)?),
+        Token::Scalar(b'#', content) => Reply::Integer((content == b"t").into()),
+        Token::Scalar(b',', content) => Reply::Float(text(content)),
+        Token::Scalar(_, content) => Reply::Bytes(Bytes::copy_from_slice(content)),
+        Token::Aggregate(kind, count) => {
             let mut items = Vec::new();
             for _ in 0..count {
                 match take_nested(rest, depth + 1)? {
@@ -165,7 +185,6 @@ fn take_nested(rest: &mut &[u8], depth: u32) -> io::Result<Result<Reply, usize>>
                 _ => Reply::List(items),
             }
         }
-        _ => return Err(protocol_error()),
     }))
 }
 

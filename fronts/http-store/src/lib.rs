@@ -30,7 +30,7 @@ mod write;
 use std::time::Duration;
 
 use bindings::store::StoreFront;
-use bindings::store::{may_count_keys};
+use bindings::store::may_count_keys;
 use front::{api_request::ApiRequest, error::ApiError, level, response::ApiResponse};
 
 pub use metrics::write as write_metrics;

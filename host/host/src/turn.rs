@@ -3,7 +3,7 @@
 //!
 //! ```text
 //!   work                                  what exceeds the budget
-//!   reading and answering clients         waits for the next turn; long reads and replies go to the client's task
+//!   reading and answering clients         waits for the next turn; long reads and replies go to another thread
 //!   passing requests to the node          waits for the next turn
 //!   applying entries                      goes to the applier's thread
 //! ```

@@ -1,7 +1,7 @@
-//! [`LineConnection`]: a client of a protocol with lines of text, such as IRC or the inline commands of Redis.
+//! [`LineConnection`]: a client of a protocol with lines of text, such as IRC.
 
 use std::{
-    io::{BufRead, BufReader, Read, Write},
+    io::{BufRead, BufReader, Write},
     net::TcpStream,
     time::Duration,
 };
@@ -36,31 +36,5 @@ impl LineConnection {
             Ok(_) => Ok(line.trim_end().to_owned()),
             Err(error) => Err(error.to_string()),
         }
-    }
-
-    /// The next `length` bytes as text.
-    pub(crate) fn read_exactly(&mut self, length: usize) -> Result<String, String> {
-        let mut text = vec![0; length];
-        self.0.read_exact(&mut text).map_err(|error| error.to_string())?;
-        Ok(String::from_utf8_lossy(&text).into_owned())
-    }
-
-    /// Sends `count` commands of Redis, some hundreds at a time. Each must have a reply of one line that is no error.
-    pub(crate) fn pipeline(
-        &mut self,
-        count: u64,
-        command: impl Fn(u64) -> String,
-    ) -> Result<(), String> {
-        const AT_ONCE: u16 = 500;
-        for first in (0..count).step_by(usize::from(AT_ONCE)) {
-            let numbers = first..count.min(first + u64::from(AT_ONCE));
-            self.send(&numbers.clone().map(|number| command(number) + "\r\n").collect::<String>())?;
-            for _ in numbers {
-                if let Some(error) = self.read()?.strip_prefix('-') {
-                    return Err(error.to_owned());
-                }
-            }
-        }
-        Ok(())
     }
 }

@@ -22,6 +22,7 @@ mod plan;
 mod plot;
 mod process;
 mod queue;
+mod redis_commands;
 mod rounds;
 mod store;
 mod summary;

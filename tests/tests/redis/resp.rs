@@ -1,14 +1,11 @@
-//! A client for the Redis protocol: sends a command and reads the reply.
-//!
-//! It decodes replies itself, because tests tell apart types that clients treat alike, such as a set and an array.
+//! A connection to a Redis server, with the waits and the form of replies that tests need. That form tells apart types
+//! that clients treat alike, such as a set and an array.
 
-use std::{
-    io::{self, BufRead, BufReader, Read, Write},
-    net::TcpStream,
-};
+use std::io;
 
 use harness::{TIMEOUT, wait_until};
 pub(crate) use resp::encode;
+use resp::{BlockingConnection, Token};
 
 /// A reply.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -33,14 +30,11 @@ pub(crate) fn text(text: &str) -> Reply {
 
 /// A connection to a server.
 #[derive(Debug)]
-pub(crate) struct Connection(BufReader<TcpStream>);
+pub(crate) struct Connection(BlockingConnection);
 
 impl Connection {
     pub(crate) fn open(port: u16) -> io::Result<Self> {
-        let stream = TcpStream::connect(("127.0.0.1", port))?;
-        stream.set_nodelay(true)?;
-        stream.set_read_timeout(Some(TIMEOUT))?;
-        Ok(Self(BufReader::new(stream)))
+        BlockingConnection::open(("127.0.0.1", port), TIMEOUT).map(Self)
     }
 
     /// Sends a command and reads its reply.
@@ -51,15 +45,10 @@ impl Connection {
 
     /// Sends a command whose reply is a string, and returns its bytes.
     pub(crate) fn execute_raw<W: AsRef<[u8]>>(&mut self, args: &[W]) -> io::Result<Vec<u8>> {
-        self.send(args)?;
-        let mut line = String::new();
-        self.0.read_line(&mut line)?;
-        let length = line.strip_prefix('$').and_then(|text| text.trim_end().parse::<usize>().ok());
-        let length = length.ok_or_else(|| io::Error::other(line))?;
-        let mut bytes = vec![0; length + 2];
-        self.0.read_exact(&mut bytes)?;
-        bytes.truncate(length);
-        Ok(bytes)
+        match self.0.call(args)? {
+            resp::Reply::Bytes(bytes) => Ok(bytes.into()),
+            reply => Err(io::Error::other(format!("{reply:?}"))),
+        }
     }
 
     pub(crate) fn send<W: AsRef<[u8]>>(&mut self, args: &[W]) -> io::Result<()> {
@@ -68,36 +57,11 @@ impl Connection {
 
     /// Sends arbitrary bytes.
     pub(crate) fn send_raw(&mut self, bytes: &[u8]) -> io::Result<()> {
-        self.0.get_mut().write_all(bytes)
+        self.0.send(bytes)
     }
 
     pub(crate) fn read(&mut self) -> io::Result<Reply> {
-        let mut line = Vec::new();
-        self.0.read_until(b'\n', &mut line)?;
-        let text = String::from_utf8_lossy(&line).trim_end().to_owned();
-        let Some(kind) = text.chars().next() else {
-            return Err(io::ErrorKind::UnexpectedEof.into());
-        };
-        let rest = &text[1..];
-        let count = |pairs: i64| rest.parse::<i64>().map(|count| count * pairs).unwrap_or(-1);
-        Ok(match kind {
-            '+' => Reply::Status(rest.to_owned()),
-            '-' => Reply::Error(rest.to_owned()),
-            ':' => Reply::Integer(rest.parse().map_err(io::Error::other)?),
-            '_' => Reply::Nothing,
-            '$' | '=' if count(1) < 0 => Reply::Nothing,
-            '$' | '=' => {
-                let mut bytes = vec![0; usize::try_from(count(1) + 2).map_err(io::Error::other)?];
-                self.0.read_exact(&mut bytes)?;
-                Reply::Bulk(shown(&bytes[..bytes.len() - 2]))
-            }
-            '*' if count(1) < 0 => Reply::Nothing,
-            '*' => Reply::List(self.items(count(1))?),
-            '~' | '>' => Reply::Typed(kind, self.items(count(1))?),
-            '%' => Reply::Typed(kind, self.items(count(2))?),
-            ',' | '#' | '(' => Reply::Typed(kind, vec![Reply::Bulk(rest.to_owned())]),
-            _ => return Err(io::Error::other(format!("no reply begins with {kind:?}"))),
-        })
+        Ok(take_reply(&mut &self.0.reply_bytes()?[..]))
     }
 
     /// A field of a section of `INFO`.
@@ -136,9 +100,21 @@ impl Connection {
             matches!(reply, Reply::Bulk(line) if line.contains(wanted))
         });
     }
+}
 
-    fn items(&mut self, count: i64) -> io::Result<Vec<Reply>> {
-        (0..count).map(|_| self.read()).collect()
+fn take_reply(rest: &mut &[u8]) -> Reply {
+    let line = |content| String::from_utf8_lossy(content).trim_end().to_owned();
+    match resp::take_token(rest).unwrap().unwrap() {
+        Token::Null => Reply::Nothing,
+        Token::Scalar(b'+', content) => Reply::Status(line(content)),
+        Token::Scalar(b'-', content) => Reply::Error(line(content)),
+        Token::Scalar(b':', content) => Reply::Integer(line(content).parse().unwrap()),
+        Token::Scalar(b'$' | b'=', content) => Reply::Bulk(shown(content)),
+        Token::Scalar(kind, content) => Reply::Typed(kind.into(), vec![Reply::Bulk(line(content))]),
+        Token::Aggregate(kind, count) => {
+            let items = (0..count).map(|_| take_reply(rest)).collect();
+            if kind == b'*' { Reply::List(items) } else { Reply::Typed(kind.into(), items) }
+        }
     }
 }
 

@@ -50,8 +50,15 @@ pub(super) fn page(port: u16) -> String {
 fn check_complete(page: &str) {
     let code = sources(Path::new("fronts/http-chat/src/websocket")).concat();
     let mut names: BTreeSet<String> = MESSAGE_TYPES.iter().map(|&kind| kind.to_owned()).collect();
-    for prefix in ["(message,", "owned_text(", "send_json(", "Some(("] {
+    for prefix in ["(message,", "send_json(", "reply("] {
         names.extend(literals_after(&code, prefix));
+    }
+    let types = read("client/api/src/chat.rs");
+    for word in types.split_once("// What clients send.").unwrap().1.split_whitespace() {
+        let Some(field) = word.strip_suffix(':') else { continue };
+        let mut parts = field.trim_start_matches("r#").trim_end_matches('?').split('_');
+        let first = parts.next().unwrap().to_owned();
+        names.insert(parts.fold(first, |name, part| name + &part[..1].to_uppercase() + &part[1..]));
     }
     names.retain(|name| !page.contains(&format!("`{name}`")));
     assert!(names.is_empty(), "describe {names:?} in docs/reference/websocket.md");

@@ -1,13 +1,16 @@
 //! Handles requests that read: the history of a room, its messages with a text, the rooms, and the conversations.
 
-use api::chat::{RoomMessage, Rooms};
+use api::chat::{
+    Bans, Conversation, Found, History, ListRooms, Partners, ReadHistory, RoomMessage, Rooms,
+    Search,
+};
 use bytes::Bytes;
 use chat::{ChatMessage, Query, Response, query::HistoryRange};
-use serde_json::{Value, json};
+use serde_json::Value;
 
 use super::{
     Client,
-    requests::{RequestResult, bytes, field_error, optional_flag, optional_number, optional_text},
+    requests::{RequestResult, field_error, read, reply},
 };
 use bindings::chat::errors::unexpected_response;
 use bindings::chat::{epoch_id, room_name_for, text};
@@ -20,10 +23,10 @@ const FOUND_MAX: u64 = 100;
 impl Client {
     pub(super) async fn history(&mut self, message: &Value) -> RequestResult {
         let room = self.room_field(message)?;
-        let limit = optional_number(message, "limit")?.unwrap_or(100).clamp(1, 1000);
+        let ReadHistory { limit, since, before } = read(message)?;
+        let limit = limit.unwrap_or(100).clamp(1, 1000);
         let limit = u32::try_from(limit).expect("it is at most 1000");
-        let range = match (optional_number(message, "since")?, optional_number(message, "before")?)
-        {
+        let range = match (since, before) {
             (Some(since), _) => HistoryRange::After(since),
             (None, Some(before)) => HistoryRange::Before(before),
             (None, None) => HistoryRange::Before(u64::MAX),
@@ -33,10 +36,7 @@ impl Client {
         let messages = self.messages_json(&room, page.epoch, &page.messages);
         let epoch = epoch_id(cluster, page.epoch);
         let (first, last, room) = (page.first, page.last, room_name_for(&room, user));
-        let data = json!({
-            "room": room, "epoch": epoch, "first": first, "last": last, "messages": messages, "asked": true,
-        });
-        Ok(Some(("history", data)))
+        reply("history", History { room, epoch, first, last, messages, asked: true })
     }
 
     fn messages_json(
@@ -55,33 +55,35 @@ impl Client {
     /// Finds messages with a text. The newest come first. `before` in the response continues the search.
     pub(super) async fn search(&mut self, message: &Value) -> RequestResult {
         let room = self.room_field(message)?;
-        let wanted = optional_text(message, "text")?.map(str::trim).filter(|text| !text.is_empty());
+        let Search { text, before, limit } = read(message)?;
+        let wanted = text.as_deref().map(str::trim).filter(|text| !text.is_empty());
         let wanted = wanted.ok_or_else(|| field_error("text", "the text to search for"))?;
-        let before = optional_number(message, "before")?.unwrap_or(u64::MAX);
-        let limit = optional_number(message, "limit")?.unwrap_or(50).clamp(1, FOUND_MAX);
+        let before = before.unwrap_or(u64::MAX);
+        let limit = limit.unwrap_or(50).clamp(1, FOUND_MAX);
         let limit = usize::try_from(limit).expect("it is at most 100");
         let (page, next) = self.session.search(&room, wanted, before, limit).await?;
-        let data = json!({
-            "room": room_name_for(&room, &self.session.user),
-            "epoch": epoch_id(self.session.front.cluster, page.epoch),
-            "text": wanted,
-            "messages": self.messages_json(&room, page.epoch, &page.messages),
-            "before": next,
-        });
-        Ok(Some(("found", data)))
+        let data = Found {
+            room: room_name_for(&room, &self.session.user),
+            epoch: epoch_id(self.session.front.cluster, page.epoch),
+            text: wanted.to_owned(),
+            messages: self.messages_json(&room, page.epoch, &page.messages),
+            before: next,
+        };
+        reply("found", data)
     }
 
     /// Lists the public rooms. With `follow`, the client also learns of rooms that are created later.
     pub(super) async fn rooms(&mut self, message: &Value) -> RequestResult {
-        if optional_flag(message, "follow")?.unwrap_or(false) {
+        let ListRooms { follow, after } = read(message)?;
+        if follow.unwrap_or(false) {
             self.session.subscription.follow_room_list();
         }
-        let after = bytes(optional_text(message, "after")?.unwrap_or_default());
+        let after = after.unwrap_or_default().into();
         let query = Query::Rooms { user: self.session.user.clone(), after, limit: 100 };
         match self.session.service.query(&query).await? {
             Response::Rooms { rooms, more } => {
                 let rooms = rooms.iter().map(room_summary).collect();
-                Ok(Some(("rooms", json!(Rooms { rooms, more }))))
+                reply("rooms", Rooms { rooms, more })
             }
             response => Err(unexpected_response(&response)),
         }
@@ -91,17 +93,14 @@ impl Client {
     pub(super) async fn partners(&self) -> RequestResult {
         let conversations = self.session.conversations().await?;
         let names: Vec<String> = conversations.iter().map(|(name, _)| text(name)).collect();
-        let conversations = conversations.iter().map(|(_, details)| {
-            json!({
-                "room": room_name_for(&details.room, &self.session.user),
-                "epoch": epoch_id(self.session.front.cluster, details.epoch),
-                "first": details.first,
-                "sequence": details.last,
-                "seen": details.last_read,
-            })
+        let conversations = conversations.iter().map(|(_, details)| Conversation {
+            room: room_name_for(&details.room, &self.session.user),
+            epoch: epoch_id(self.session.front.cluster, details.epoch),
+            first: details.first,
+            sequence: details.last,
+            seen: details.last_read,
         });
-        let conversations: Vec<Value> = conversations.collect();
-        Ok(Some(("partners", json!({ "users": names, "conversations": conversations }))))
+        reply("partners", Partners { users: names, conversations: conversations.collect() })
     }
 
     /// Lists who is banned from a room.
@@ -112,7 +111,7 @@ impl Client {
             Response::Names(names) => {
                 let banned: Vec<String> = names.iter().map(|name| text(name)).collect();
                 let room = room_name_for(&room, &self.session.user);
-                Ok(Some(("bans", json!({ "room": room, "banned": banned }))))
+                reply("bans", Bans { room, banned })
             }
             response => Err(unexpected_response(&response)),
         }

@@ -7,7 +7,10 @@ mod settings;
 
 use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
-use api::chat::{Frame, FrameError, Left, Messages, RoomMember, RoomPresence};
+use api::chat::{
+    Connected, Elsewhere, Frame, FrameError, Left, Messages, RoomMember, RoomName, RoomPresence,
+    UserTyping,
+};
 use api::{Serialize, to_json};
 use bindings::chat::ChatFront;
 use bindings::chat::{ChatSession, epoch_id, room_name_for, text, unpack_fields};
@@ -146,7 +149,7 @@ impl Client {
                         Some(Ok(Message::Close(_))) => return Disconnect::Closed,
                         Some(Ok(Message::Binary(_))) => {
                             let error = ApiError::bad_request("not_json", "Send text frames, not binary ones.");
-                            Box::pin(self.send_error(&error, &json!({}))).await
+                            Box::pin(self.send_error(&error, &Value::Null)).await
                         }
                         Some(Ok(_)) => Ok(()),
                         Some(Err(error)) => {
@@ -191,18 +194,15 @@ impl Client {
     /// Tells the client its nickname, and the addresses of the other nodes.
     async fn send_connected(&mut self, token: Option<String>) -> Result<(), Disconnected> {
         let status = self.session.front.node.status();
-        let addresses: Vec<&String> =
-            status.membership.members.values().map(|member| &member.client_address).collect();
-        let mut data = json!({
-            "clientId": self.client_secret,
-            "user": text(&self.session.user),
-            "account": self.session.subscription.has_password(),
-            "node": self.session.front.name,
-            "nodes": addresses,
-        });
-        if let Some(token) = token {
-            data["token"] = token.into();
-        }
+        let members = status.membership.members.values();
+        let data = Connected {
+            client_id: self.client_secret.clone(),
+            user: text(&self.session.user),
+            account: self.session.subscription.has_password(),
+            node: self.session.front.name.clone(),
+            nodes: members.map(|member| member.client_address.clone()).collect(),
+            token,
+        };
         self.send_json("connected", data).await
     }
 
@@ -215,7 +215,7 @@ impl Client {
     /// reconnect at once.
     async fn redirect(&mut self, why: &str) {
         let wait_ms = host::random_u64() % RECONNECT_DELAY_MS_MAX;
-        let _ = self.send_json("elsewhere", json!({ "message": why, "waitMs": wait_ms })).await;
+        let _ = self.send_json("elsewhere", Elsewhere { message: why.into(), wait_ms }).await;
         self.set_close_frame(RECONNECT_CODE, "elsewhere");
     }
 
@@ -245,7 +245,7 @@ impl Client {
                 SubscriptionEvent::Lagged => self.catch_up().await?,
                 SubscriptionEvent::PasswordChanged => {
                     if let Err(error) = self.session.recheck_password().await {
-                        self.send_error(&error, &json!({})).await?;
+                        self.send_error(&error, &Value::Null).await?;
                         self.set_close_frame(CloseCode::Policy, "the password has changed");
                         return Err(Disconnected);
                     }
@@ -293,7 +293,7 @@ impl Client {
                 }
             }
             RoomEvent::Opened { room } => {
-                self.send_json("opened", json!({ "room": text(room) })).await
+                self.send_json("opened", RoomName { room: text(room) }).await
             }
             // The event was already queued when the client left the room.
             _ if !self.session.subscription.receives(room) => Ok(()),
@@ -309,7 +309,7 @@ impl Client {
                 if !user.eq_ignore_ascii_case(&self.session.user) =>
             {
                 let room = room_name_for(room, &self.session.user);
-                let data = json!({ "room": room, "user": text(user), "isTyping": is_typing });
+                let data = UserTyping { room, user: text(user), is_typing: *is_typing };
                 self.send_json("typing", data).await
             }
             // Browsers learn from the other events what they display of it.
@@ -353,7 +353,7 @@ impl Client {
                     return Ok(false);
                 }
                 Err(error) => {
-                    self.send_error(&error, &json!({ "room": text(room) })).await?;
+                    self.send_error(&error, &json!(RoomName { room: text(room) })).await?;
                     return Ok(false);
                 }
             }

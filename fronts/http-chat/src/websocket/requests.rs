@@ -1,6 +1,12 @@
 //! Handles the messages that a client sends.
 
-use api::chat::{Ack, RoomPresence, RoomState};
+use api::{
+    Field, Input, Serialize,
+    chat::{
+        Ack, Edit, FrameType, InRoom, InSession, Join, Left, Login, Post, Recipient, Register,
+        RoomPresence, RoomState, Seen, SetPresence, Typing,
+    },
+};
 use bytes::Bytes;
 use chat::{
     MessageKind, PresenceStatus, Query, Response, Role, RoomDetails,
@@ -11,7 +17,7 @@ use front::{
     fingerprint::{fingerprint_of, with_fingerprint},
 };
 use kernel::{ClientId, Session};
-use serde_json::{Map, Value, json};
+use serde_json::{Map, Value};
 use tokio::time::{Duration, Instant};
 use xxhash_rust::xxh3::xxh3_128;
 
@@ -42,41 +48,30 @@ pub(super) fn field_error(name: &str, what: &str) -> ApiError {
     ApiError::bad_request("bad_field", format!("The field {name:?} must be {what}."))
 }
 
-pub(super) fn optional_text<'a>(
-    message: &'a Value,
-    name: &str,
-) -> Result<Option<&'a str>, ApiError> {
-    field(message, name)
-        .map(|value| value.as_str().ok_or_else(|| field_error(name, "a text")))
-        .transpose()
+/// Reads the fields of a message that `T` has.
+pub(super) fn read<T: Input>(message: &Value) -> Result<T, ApiError> {
+    let present = |Field { name, .. }: &Field| Some((name.clone(), field(message, name)?.clone()));
+    let object = T::fields().iter().filter_map(present).collect();
+    T::from_object(object).map_err(|wrong| invalid_field(message, wrong))
 }
 
-pub(super) fn required_text<'a>(message: &'a Value, name: &str) -> Result<&'a str, ApiError> {
-    optional_text(message, name)?.ok_or_else(|| field_error(name, "present, and a text"))
+fn invalid_field(message: &Value, wrong: &Field) -> ApiError {
+    let presence = if field(message, &wrong.name).is_none() { "present, and " } else { "" };
+    field_error(&wrong.name, &format!("{presence}{}", wrong.expected()))
 }
 
-pub(super) fn optional_number(message: &Value, name: &str) -> Result<Option<u64>, ApiError> {
-    let parse = |value: &Value| value.as_u64().ok_or_else(|| field_error(name, "a whole number"));
-    field(message, name).map(parse).transpose()
-}
-
-pub(super) fn optional_flag(message: &Value, name: &str) -> Result<Option<bool>, ApiError> {
-    let parse = |value: &Value| value.as_bool().ok_or_else(|| field_error(name, "true or false"));
-    field(message, name).map(parse).transpose()
+/// A response of this type.
+pub(super) fn reply(kind: &'static str, data: impl Serialize) -> RequestResult {
+    Ok(Some((kind, serde_json::to_value(data).expect("the keys of all maps are texts"))))
 }
 
 /// An object's fields as texts. Numbers and booleans become their JSON text.
-fn text_pairs(message: &Value, name: &str) -> Result<Vec<(Bytes, Bytes)>, ApiError> {
-    let Some(value) = field(message, name) else {
-        return Ok(Vec::new());
-    };
-    let object: &Map<String, Value> =
-        value.as_object().ok_or_else(|| field_error(name, "an object"))?;
-    let pair = |(name, value): (&String, &Value)| {
+fn text_pairs(object: Option<Map<String, Value>>) -> Vec<(Bytes, Bytes)> {
+    let pair = |(name, value): (String, Value)| {
         let value = value.as_str().map_or_else(|| value.to_string(), str::to_owned);
-        (Bytes::from(name.clone()), Bytes::from(value))
+        (Bytes::from(name), Bytes::from(value))
     };
-    Ok(object.iter().map(pair).collect())
+    object.into_iter().flatten().map(pair).collect()
 }
 
 /// The fingerprint of a message, by which a repeated serial is compared. It uses the room's name as the client wrote
@@ -97,18 +92,9 @@ fn fingerprint(
     fingerprint_of(&parts, b"")
 }
 
-pub(super) fn bytes(text: &str) -> Bytes {
-    Bytes::copy_from_slice(text.as_bytes())
-}
-
 /// The text of a message. Its lines end as on Unix.
 fn message_text(text: &str) -> Bytes {
     Bytes::from(text.replace("\r\n", "\n"))
-}
-
-/// The name of a window or program of the client. An empty one counts as missing.
-fn session_field(message: &Value) -> Result<Option<&str>, ApiError> {
-    Ok(optional_text(message, "session")?.filter(|session| !session.is_empty()))
 }
 
 /// A room as JSON, as the session's user sees it.
@@ -149,7 +135,7 @@ impl Client {
                 return self
                     .send_error(
                         &ApiError::bad_request("not_json", "A message is a JSON object."),
-                        &json!({}),
+                        &Value::Null,
                     )
                     .await;
             }
@@ -158,7 +144,7 @@ impl Client {
                     "not_json",
                     format!("The message is not valid JSON: {error}."),
                 );
-                return self.send_error(&error, &json!({})).await;
+                return self.send_error(&error, &Value::Null).await;
             }
         };
         match self.respond(&message).await {
@@ -174,7 +160,7 @@ impl Client {
     }
 
     async fn respond(&mut self, message: &Value) -> RequestResult {
-        let kind = required_text(message, "type")?;
+        let kind = &*read::<FrameType>(message)?.r#type;
         if !MESSAGE_TYPES.contains(&kind) {
             let message = format!("There is no message type {kind:?}.");
             return Err(ApiError::bad_request("bad_type", message));
@@ -185,7 +171,7 @@ impl Client {
         match kind {
             "login" => self.login(message).await,
             "register" => {
-                self.session.register(required_text(message, "password")?.to_owned()).await?;
+                self.session.register(read::<Register>(message)?.password).await?;
                 self.confirm_login().await
             }
             "join" | "subscribe" => self.join(message).await,
@@ -193,26 +179,22 @@ impl Client {
                 let room = self.room_field(message)?;
                 self.session.subscription.leave_room(&room);
                 self.filters.remove(&room);
-                Ok(Some(("left", json!({ "room": room_name_for(&room, &self.session.user) }))))
+                reply("left", Left { room: room_name_for(&room, &self.session.user), reason: None })
             }
             "message" | "publish" => {
                 let room = self.room_field(message)?;
                 self.post_message(message, &room).await
             }
             "private" => {
-                let room = self.session.parse_room(&format!("@{}", required_text(message, "to")?));
+                let room = self.session.parse_room(&format!("@{}", read::<Recipient>(message)?.to));
                 self.post_message(message, &room).await
             }
-            "edit" => {
-                self.edit_message(message, message_text(required_text(message, "content")?)).await
-            }
-            "delete" => self.edit_message(message, Bytes::new()).await,
+            "edit" | "delete" => self.edit_message(message, kind == "delete").await,
             "typing" => self.typing(message),
             "presence" => self.presence(message).await,
             "history" | "get_history" => self.history(message).await,
             "seen" => {
-                let sequence = optional_number(message, "sequence")?
-                    .ok_or_else(|| field_error("sequence", "a whole number"))?;
+                let Seen { sequence } = read(message)?;
                 let room = self.room_field(message)?;
                 if self.session.subscription.has_joined(&room)
                     && self.session.subscription.has_password()
@@ -225,7 +207,7 @@ impl Client {
             "rooms" => self.rooms(message).await,
             "partners" => self.partners().await,
             "bans" => self.bans(message).await,
-            "ping" => Ok(Some(("pong", json!({})))),
+            "ping" => reply("pong", Map::new()),
             // These messages only show that the client is alive.
             "heartbeat" | "pong" | "ack" => Ok(None),
             kind => self.change_room(kind, message).await,
@@ -233,7 +215,9 @@ impl Client {
     }
 
     pub(super) fn room_field(&self, message: &Value) -> Result<Bytes, ApiError> {
-        Ok(self.session.parse_room(optional_text(message, "room")?.unwrap_or(DEFAULT_ROOM)))
+        Ok(self
+            .session
+            .parse_room(read::<InRoom>(message)?.room.as_deref().unwrap_or(DEFAULT_ROOM)))
     }
 
     async fn confirm_login(&mut self) -> RequestResult {
@@ -243,19 +227,18 @@ impl Client {
     }
 
     async fn login(&mut self, message: &Value) -> RequestResult {
-        if let Some(secret) = optional_text(message, "client")?.filter(|secret| !secret.is_empty())
-        {
-            self.client_secret = secret.to_owned();
+        let Login { client, session, user, password, token } = read(message)?;
+        if let Some(secret) = client.filter(|secret| !secret.is_empty()) {
+            self.client_secret = secret;
         }
-        if let Some(session) = session_field(message)? {
-            self.client_session = session.to_owned();
+        if let Some(session) = session.filter(|session| !session.is_empty()) {
+            self.client_session = session;
         }
-        let owned_text = |name| Ok::<_, ApiError>(optional_text(message, name)?.map(str::to_owned));
         let request = NickRequest {
-            name: bytes(required_text(message, "user")?),
+            name: user.into(),
             secret: Some(self.client_secret.clone()),
-            password: owned_text("password")?,
-            token: owned_text("token")?,
+            password,
+            token,
             may_share: true,
             hold_ms: NICK_HOLD_MS,
         };
@@ -272,12 +255,12 @@ impl Client {
 
     /// Sends the response, then the presence list, then the recent messages. New events follow after that.
     async fn join(&mut self, message: &Value) -> RequestResult {
+        let Join { username, user_id, filter, epoch, since, since_timestamp, key, .. } =
+            read(message)?;
         // In the course's first chapters a client names itself when it joins.
-        if let Some(name) =
-            optional_text(message, "username")?.or(optional_text(message, "userId")?)
-        {
+        if let Some(name) = username.or(user_id) {
             let request = NickRequest {
-                name: bytes(name),
+                name: name.clone().into(),
                 secret: Some(self.client_secret.clone()),
                 may_share: true,
                 hold_ms: NICK_HOLD_MS,
@@ -288,16 +271,13 @@ impl Client {
             }
         }
         let room = self.room_field(message)?;
-        let filter = text_pairs(message, "filter")?;
-        let epoch = optional_text(message, "epoch")?.map(str::to_owned);
-        let time_ms = optional_number(message, "sinceTimestamp")?;
-        let resume_from = match optional_number(message, "since")? {
-            Some(number) => ResumeFrom::Message { epoch, number, time_ms },
+        let filter = text_pairs(filter);
+        let resume_from = match since {
+            Some(number) => ResumeFrom::Message { epoch, number, time_ms: since_timestamp },
             None => ResumeFrom::Recent,
         };
         let is_resuming = matches!(resume_from, ResumeFrom::Message { .. });
-        let key = optional_text(message, "key")?;
-        let joined = self.session.enter_room(&room, resume_from, key).await?;
+        let joined = self.session.enter_room(&room, resume_from, key.as_deref()).await?;
         if filter.is_empty() {
             self.filters.remove(&room);
         } else {
@@ -337,40 +317,37 @@ impl Client {
 
     async fn post_message(&mut self, message: &Value, room: &Bytes) -> RequestResult {
         self.check_rate()?;
-        let kind = match optional_text(message, "kind")? {
+        let Post { serial, kind, content, reply_to, fields, .. } = read(message)?;
+        let kind = match kind.as_deref() {
             None | Some("message") => MessageKind::Message,
             Some("notice") => MessageKind::Notice,
             Some("action") => MessageKind::Action,
             Some(_) => return Err(field_error("kind", "message, notice or action")),
         };
-        let content = (kind, message_text(required_text(message, "content")?));
-        let details = (
-            optional_number(message, "replyTo")?.unwrap_or_default(),
-            text_pairs(message, "fields")?,
-        );
-        let session = self.idempotency_key(message, || {
+        let content = (kind, message_text(&content));
+        let details = (reply_to.unwrap_or_default(), text_pairs(fields));
+        let session = self.idempotency_key(message, serial, || {
             fingerprint(&room_name_for(room, &self.session.user), &content, &details)
         })?;
         let posted = self.session.post(room, content, details, session).await?;
         self.typing.remove(room);
-        self.acknowledge(message, room, posted)
+        self.acknowledge(message, serial, room, posted)
     }
 
-    /// Edits a message, or deletes it if the text is empty.
-    async fn edit_message(&mut self, message: &Value, text: Bytes) -> RequestResult {
+    async fn edit_message(&mut self, message: &Value, is_deletion: bool) -> RequestResult {
+        let Edit { serial, sequence: number, content } = read(message)?;
         self.check_rate()?;
         let room = self.room_field(message)?;
-        let number = optional_number(message, "sequence")?
-            .ok_or_else(|| field_error("sequence", "a whole number"))?;
-        if text.is_empty() && field(message, "content").is_some() {
+        let text = message_text(content.as_deref().unwrap_or_default());
+        if is_deletion && content.is_some() || !is_deletion && text.is_empty() {
             return Err(field_error("content", "a text. To delete the message, send \"delete\""));
         }
-        let session = self.idempotency_key(message, || {
+        let session = self.idempotency_key(message, serial, || {
             let room = room_name_for(&room, &self.session.user);
             fingerprint_of(&["edit".to_owned(), room, number.to_string()], &text)
         })?;
         let edited = self.session.edit(&room, (number, text), session).await?;
-        self.acknowledge(message, &room, edited)
+        self.acknowledge(message, serial, &room, edited)
     }
 
     fn check_rate(&mut self) -> Result<(), ApiError> {
@@ -385,12 +362,14 @@ impl Client {
     fn idempotency_key(
         &self,
         message: &Value,
+        serial: Option<u64>,
         fingerprint: impl FnOnce() -> u64,
     ) -> Result<Option<Session>, ApiError> {
-        let Some(serial) = optional_number(message, "serial")? else {
+        let Some(serial) = serial else {
             return Ok(None);
         };
-        let session = session_field(message)?.unwrap_or(&self.client_session);
+        let InSession { session } = read(message)?;
+        let session = session.as_ref().filter(|it| !it.is_empty()).unwrap_or(&self.client_session);
         // Nodes of earlier versions only know long sessions, and must get the same key for a repeated message.
         let name = if self.session.require_edits().is_err() && session.len() >= 16 {
             format!("says {session}")
@@ -407,22 +386,22 @@ impl Client {
     fn acknowledge(
         &self,
         message: &Value,
+        serial: Option<u64>,
         room: &Bytes,
         (epoch, sequence, time_ms): (u64, u64, u64),
     ) -> RequestResult {
-        let serial = optional_number(message, "serial")?;
         if serial.is_none() && field(message, "ref").is_none() {
             return Ok(None);
         }
         let room = room_name_for(room, &self.session.user);
         let id = message_id(self.session.front.cluster, epoch, sequence);
-        Ok(Some(("ack", json!(Ack { room, serial, id, sequence, timestamp: time_ms }))))
+        reply("ack", Ack { room, serial, id, sequence, timestamp: time_ms })
     }
 
     /// Clients send typing notifications often; only some are passed on.
     fn typing(&mut self, message: &Value) -> RequestResult {
         let room = self.room_field(message)?;
-        let is_typing = optional_flag(message, "isTyping")?.unwrap_or(true);
+        let is_typing = read::<Typing>(message)?.is_typing.unwrap_or(true);
         let must_report = match self.typing.get(&room) {
             Some(reported_at) => !is_typing || reported_at.elapsed() >= TYPING_INTERVAL,
             None => is_typing,
@@ -439,7 +418,7 @@ impl Client {
     }
 
     async fn presence(&mut self, message: &Value) -> RequestResult {
-        match optional_text(message, "status")? {
+        match read::<SetPresence>(message)?.status.as_deref() {
             Some("online") => self.session.subscription.set_status(PresenceStatus::Online),
             Some("away") => self.session.subscription.set_status(PresenceStatus::Away),
             Some(_) => return Err(field_error("status", "online or away")),
@@ -448,9 +427,8 @@ impl Client {
                 self.session.check_secrecy(&room).await?;
                 self.session.room_details(&room).await?;
                 if self.session.is_hidden(&room).await? {
-                    let data =
-                        json!(RoomPresence { room: text(&room), users: vec![], whole: true });
-                    return Ok(Some(("presence", data)));
+                    let data = RoomPresence { room: text(&room), users: vec![], whole: true };
+                    return reply("presence", data);
                 }
                 self.send_presence(&room).await?;
             }

@@ -1,15 +1,14 @@
 //! Handles requests that change a room: its topic, its settings, the roles of its users, and who is banned.
 
+use api::chat::{Ban, ChangeSettings, Kick, RoomName, SetRole, SetTopic};
+use bytes::Bytes;
 use chat::{GIVE_UP_SINCE, MaskList, Mode, Role, RoomChange};
 use front::error::ApiError;
-use serde_json::{Value, json};
+use serde_json::Value;
 
 use super::{
     Client,
-    requests::{
-        RequestResult, bytes, field_error, optional_flag, optional_number, optional_text,
-        required_text,
-    },
+    requests::{RequestResult, field_error, read, reply},
 };
 use bindings::chat::{earlier_version, room_name_for};
 
@@ -19,39 +18,39 @@ impl Client {
         let room = self.room_field(message)?;
         let change = match kind {
             "topic" => {
-                RoomChange::Topic(bytes(optional_text(message, "topic")?.unwrap_or_default()))
+                RoomChange::Topic(read::<SetTopic>(message)?.topic.unwrap_or_default().into())
             }
             "clear" => RoomChange::Clear,
             "give_up" if self.session.front.written_format() < GIVE_UP_SINCE => {
                 return Err(earlier_version());
             }
             "give_up" => RoomChange::GiveUp,
-            "kick" => RoomChange::Kick {
-                target: bytes(required_text(message, "user")?),
-                reason: bytes(optional_text(message, "reason")?.unwrap_or_default()),
-            },
+            "kick" => {
+                let Kick { user, reason } = read(message)?;
+                RoomChange::Kick { target: user.into(), reason: reason.unwrap_or_default().into() }
+            }
             "ban" | "unban" => self.ban(kind, message)?,
             "role" => {
-                let role = match required_text(message, "role")? {
+                let SetRole { role, user } = read(message)?;
+                let role = match role.as_str() {
                     "banned" => Role::Banned,
                     "guest" => Role::Guest,
                     "member" => Role::Member,
                     "operator" => Role::Operator,
                     _ => return Err(field_error("role", "banned, guest, member or operator")),
                 };
-                RoomChange::Role { target: bytes(required_text(message, "user")?), role }
+                RoomChange::Role { target: user.into(), role }
             }
             "settings" => {
-                if let Some(is_private) = optional_flag(message, "private")? {
+                let ChangeSettings { private, keep_lines: lines, keep_ms: ms } = read(message)?;
+                if let Some(is_private) = private {
                     self.session.change_room(&room, RoomChange::Private(is_private)).await?;
                 }
-                let (lines, ms) =
-                    (optional_number(message, "keepLines")?, optional_number(message, "keepMs")?);
                 if lines.is_none() && ms.is_none() {
-                    return Ok(Some((
+                    return reply(
                         "done",
-                        json!({ "room": room_name_for(&room, &self.session.user) }),
-                    )));
+                        RoomName { room: room_name_for(&room, &self.session.user) },
+                    );
                 }
                 let lines = u32::try_from(lines.unwrap_or_default())
                     .map_err(|_| field_error("keepLines", "below 2^32"))?;
@@ -60,14 +59,15 @@ impl Client {
             kind => unreachable!("{kind} is in MESSAGE_TYPES but has no handler"),
         };
         self.session.change_room(&room, change).await?;
-        Ok(Some(("done", json!({ "room": room_name_for(&room, &self.session.user) }))))
+        reply("done", RoomName { room: room_name_for(&room, &self.session.user) })
     }
 
     /// A ban covers the account of a user and the client that they use, and their address if `address` is true. Instead
     /// of a user, an operator can name a range of addresses, or a mask as in IRC.
     fn ban(&self, kind: &str, message: &Value) -> Result<RoomChange, ApiError> {
         let is_ban = kind == "ban";
-        if let Some(range) = optional_text(message, "range")? {
+        let Ban { range, user, address } = read(message)?;
+        if let Some(range) = range {
             self.session.require_edits()?;
             let what = "an address or a range, such as 203.0.113.0/24";
             let range = range.parse().map_err(|()| field_error("range", what))?;
@@ -77,12 +77,12 @@ impl Client {
                 RoomChange::LiftBan(range)
             });
         }
-        let target = bytes(required_text(message, "user")?);
+        let target = Bytes::from(user.ok_or_else(|| field_error("user", "present, and a text"))?);
         if target.contains(&b'!') {
             self.session.require_modes()?;
             return Ok(RoomChange::Modes(vec![Mode::Mask(MaskList::Bans, target, is_ban)]));
         }
-        if is_ban && optional_flag(message, "address")?.unwrap_or(false) {
+        if is_ban && address.unwrap_or(false) {
             self.session.require_edits()?;
             return Ok(RoomChange::BanAddressOf(target));
         }

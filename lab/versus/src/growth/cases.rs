@@ -12,6 +12,7 @@ use crate::{
     line_connection::LineConnection,
     load::{self, Load, LoadKind, VALUE_BYTES},
     plan::Plan,
+    redis_commands::{self, pipeline},
     rounds::terms_after_start,
 };
 
@@ -96,15 +97,17 @@ fn start_kv(plan: &Plan) -> Result<(Runtime, Contestant), String> {
 
 fn store_keys(plan: &Plan, keys: u64) -> Result<Vec<Cost>, String> {
     let (node, port) = start_store(plan)?;
-    let (memory, mut client) = (MemoryMeter::start(&node), LineConnection::open(port)?);
+    let (memory, mut client) = (MemoryMeter::start(&node), redis_commands::connect(port)?);
     let value = "x".repeat(VALUE_BYTES);
     let set = |number| format!("set key:{number:012} {value}");
     let strlen = |number| format!("strlen key:{:012}", number * 7919 % keys);
     Ok(vec![
-        time_each("us to write one", keys, || client.pipeline(keys, set))?,
-        time_each("us to read one", SAMPLES, || client.pipeline(SAMPLES, strlen))?,
+        time_each("us to write one", keys, || pipeline(&mut client, keys, set).map(drop))?,
+        time_each("us to read one", SAMPLES, || pipeline(&mut client, SAMPLES, strlen).map(drop))?,
         memory.for_each(keys),
-        time_each("us for FLUSHALL", 1, || client.pipeline(1, |_| "flushall".to_owned()))?,
+        time_each("us for FLUSHALL", 1, || {
+            pipeline(&mut client, 1, |_| "flushall".to_owned()).map(drop)
+        })?,
     ])
 }
 
@@ -117,12 +120,12 @@ fn kv_keys(plan: &Plan, keys: u64) -> Result<Vec<Cost>, String> {
 
 fn set_members(plan: &Plan, members: u64) -> Result<Vec<Cost>, String> {
     let (node, port) = start_store(plan)?;
-    let (memory, mut client) = (MemoryMeter::start(&node), LineConnection::open(port)?);
+    let (memory, mut client) = (MemoryMeter::start(&node), redis_commands::connect(port)?);
     let add = |number| format!("sadd set member:{number:012}");
     let find = |number| format!("sismember set member:{:012}", number * 7919 % members);
     Ok(vec![
-        time_each("us to add one", members, || client.pipeline(members, add))?,
-        time_each("us to find one", SAMPLES, || client.pipeline(SAMPLES, find))?,
+        time_each("us to add one", members, || pipeline(&mut client, members, add).map(drop))?,
+        time_each("us to find one", SAMPLES, || pipeline(&mut client, SAMPLES, find).map(drop))?,
         memory.for_each(members),
     ])
 }
@@ -145,11 +148,11 @@ fn cluster_members(plan: &Plan, members: u64) -> Result<Vec<Cost>, String> {
 fn connections(plan: &Plan, count: u64) -> Result<Vec<Cost>, String> {
     let (node, port) = start_store(plan)?;
     let memory = MemoryMeter::start(&node);
-    let request = |client: &mut LineConnection| client.pipeline(1, |_| "exists key".to_owned());
+    let request = |client: &mut _| pipeline(client, 1, |_| "exists key".to_owned()).map(drop);
     let mut clients = Vec::new();
     let connect = time_each("us to open one", count, || {
         (0..count).try_for_each(|_| {
-            clients.push(LineConnection::open(port)?);
+            clients.push(redis_commands::connect(port)?);
             request(clients.last_mut().expect("one was just added"))
         })
     })?;

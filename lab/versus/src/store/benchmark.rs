@@ -5,7 +5,7 @@ use std::{process::Command, thread, time::Duration};
 use closed_loop::ClosedLoop;
 
 use super::server::Server;
-use crate::line_connection::LineConnection;
+use crate::redis_commands::{connect, pipeline};
 
 /// The size of a value, in bytes.
 const VALUE_BYTES: usize = 256;
@@ -98,7 +98,7 @@ pub(super) fn run(server: &Server, load: &Load) -> Result<Speed, String> {
     if load.test == "lrange_100" {
         // The test of this name in `redis-benchmark` pushes an item for each request, which would count as CPU time.
         let push = format!("rpush range {}", "x".repeat(VALUE_BYTES));
-        LineConnection::open(server.port())?.pipeline(1_000, |_| push.clone())?;
+        pipeline(&mut connect(server.port())?, 1_000, |_| push.clone())?;
     }
     let before = server.cpu_time();
     let speed = if load.waits_for_replica {
@@ -151,14 +151,16 @@ fn write_and_wait(port: u16, clients: usize) -> Result<Speed, String> {
     let client = |number: usize| {
         let load = load.clone();
         move || {
-            let (mut connection, value) = (LineConnection::open(port)?, "x".repeat(VALUE_BYTES));
+            let (mut connection, value) = (connect(port)?, "x".repeat(VALUE_BYTES));
             for count in 0u64.. {
                 let Some(sent_at) = load.next_request() else { break };
                 let key = format!("key:{}", (count * 256 + number as u64) % KEYS);
-                connection.send(&format!("set {key} {value}\r\nwait 1 0\r\n"))?;
-                let replies = (connection.read()?, connection.read()?);
-                if replies.0 != "+OK" || !replies.1.starts_with(':') || replies.1 == ":0" {
-                    return Err(format!("a write that waits ended with {replies:?}"));
+                let command = |step| match step {
+                    0 => format!("set {key} {value}"),
+                    _ => "wait 1 0".to_owned(),
+                };
+                if pipeline(&mut connection, 2, command)?.count() == 0 {
+                    return Err("no replica has confirmed a write".to_owned());
                 }
                 load.record(sent_at, true);
             }
@@ -181,9 +183,5 @@ fn write_and_wait(port: u16, clients: usize) -> Result<Speed, String> {
 
 /// Sends one command and returns the reply.
 pub(super) fn send_command(port: u16, command: &str) -> Result<String, String> {
-    let mut connection = LineConnection::open(port)?;
-    connection.send(&format!("{command}\r\n"))?;
-    let first = connection.read()?;
-    let length = first.strip_prefix('$').and_then(|length| length.parse().ok()).unwrap_or(0);
-    Ok(first + &connection.read_exactly(length)?)
+    Ok(pipeline(&mut connect(port)?, 1, |_| command.to_owned())?.text())
 }
