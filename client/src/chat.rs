@@ -148,7 +148,7 @@ impl Chat {
     pub async fn say(&mut self, content: &str) -> Result<u64, Error> {
         self.serial += 1;
         let deadline = Instant::now() + self.cluster.timeout();
-        let (room, serial) = (Some(self.room.clone()), Some(self.serial));
+        let (room, serial) = (Some(self.room.clone().into()), Some(self.serial));
         let message =
             frame("message", Post { room, serial, content: content.into(), ..Post::default() });
         let mut was_sent = false;

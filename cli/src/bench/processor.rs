@@ -24,9 +24,9 @@ impl Processes {
     /// Adds the node at `address` if it runs on this machine.
     pub(super) fn add(&mut self, address: &str, status: &Value) {
         let is_local = address.parse::<SocketAddr>().is_ok_and(|it| it.ip().is_loopback());
-        let id = status["node"]["processId"].as_u64();
-        if let Some(id) = id.filter(|_| is_local) {
-            let name = status["node"]["name"].as_str().unwrap_or_default().to_owned();
+        let api::node::Process { name, process_id: id, .. } =
+            api::read::<api::node::NodeStatus>(status).node;
+        if is_local && id != 0 {
             self.all.push(Process { name, id });
         }
     }

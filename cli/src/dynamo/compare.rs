@@ -158,24 +158,19 @@ async fn has_handoff_ended(nodes: &OwnNodes) -> Option<bool> {
         if ring.members.iter().any(|member| member.suspected) {
             return Some(false);
         }
-        hashes.push(repair::get(nodes, node, "/hashes").await?["hashes"].take());
+        hashes.push(repair::hashes_of(nodes, node).await?);
     }
-    let ring = repair::get(nodes, 0, "/ring").await?;
-    Some(is_in_place(ring["partitions"].as_array()?, &hashes))
+    let ring: RingState = api::read(&repair::get(nodes, 0, "/ring").await?);
+    Some(is_in_place(&ring.partitions, &hashes))
 }
 
 /// True if the replicas of each partition have the same hash, and no other node has anything of it. The ring lists the
 /// members by name, so a node's position is its number.
-fn is_in_place(partitions: &[Value], hashes: &[Value]) -> bool {
+fn is_in_place<Hash: Eq>(partitions: &[Vec<usize>], hashes: &[Vec<Option<Hash>>]) -> bool {
     partitions.iter().enumerate().all(|(partition, replicas)| {
-        let is_replica =
-            |node: usize| replicas.as_array().is_some_and(|it| it.contains(&node.into()));
-        let first = (0..hashes.len()).find(|node| is_replica(*node));
-        let expected = |node| first.filter(|_| is_replica(node)).map(|it| &hashes[it][partition]);
-        let is_expected = |(node, own): (usize, &Value)| {
-            own[partition] == *expected(node).unwrap_or(&Value::Null)
-        };
-        hashes.iter().enumerate().all(is_expected)
+        let hash = |node: &usize| hashes.get(*node)?.get(partition)?.as_ref();
+        let expected = |node| replicas.first().filter(|_| replicas.contains(&node)).and_then(hash);
+        (0..hashes.len()).all(|node| hash(&node) == expected(node))
     })
 }
 
@@ -335,9 +330,9 @@ mod tests {
 
     #[test]
     fn a_handoff_has_ended_when_only_the_replicas_have_a_partition_and_are_equal() {
-        let partitions = [json!([0, 1]), json!([1, 2])];
+        let partitions = [vec![0, 1], vec![1, 2]];
         let has_ended =
-            |hashes: [[Option<&str>; 2]; 3]| is_in_place(&partitions, &hashes.map(|it| json!(it)));
+            |hashes: [[Option<&str>; 2]; 3]| is_in_place(&partitions, &hashes.map(Vec::from));
         let (a, b) = (Some("a"), Some("b"));
         assert!(has_ended([[a, None], [a, b], [None, b]]));
         assert!(!has_ended([[a, None], [b, b], [None, b]]), "the replicas differ");

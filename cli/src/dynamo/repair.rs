@@ -5,6 +5,10 @@
 
 use std::time::Duration;
 
+use api::{
+    dynamo::{PartitionHashes, RingState},
+    node::NodeStatus,
+};
 use client::{Cluster, Request};
 use command::exit::{CommandError, CommandResult, Exit};
 use serde_json::Value;
@@ -41,7 +45,7 @@ enum Goal {
     /// It has applied the entry with this index.
     Applied(u64),
     /// Its partitions with these numbers have these hashes.
-    Hashes(Vec<(usize, Value)>),
+    Hashes(Vec<(usize, Option<String>)>),
 }
 
 /// Starts the node [`AWAY`] again, and waits until it has everything.
@@ -72,28 +76,27 @@ impl Goal {
     /// What the other nodes have; nothing if one does not respond, or if replicas still differ.
     async fn of_others(nodes: &OwnNodes) -> Option<Self> {
         if let Some(leader) = nodes.leader().await {
-            return get(nodes, leader, "/status").await?["commit"].as_u64().map(Self::Applied);
+            let status: NodeStatus = api::read(&get(nodes, leader, "/status").await?);
+            return Some(Self::Applied(status.commit));
         }
         let mut hashes = Vec::new();
         for node in 0..AWAY {
-            hashes.push(get(nodes, node, "/hashes").await?);
+            hashes.push(hashes_of(nodes, node).await?);
         }
         // The ring lists the members by name, so a node's position is its number.
-        let ring = get(nodes, 0, "/ring").await?;
+        let ring: RingState = api::read(&get(nodes, 0, "/ring").await?);
         let mut wanted = Vec::new();
-        for (partition, replicas) in ring["partitions"].as_array()?.iter().enumerate() {
-            let replicas = replicas.as_array()?;
+        for (partition, replicas) in ring.partitions.iter().enumerate() {
             if !replicas.contains(&AWAY.into()) {
                 continue;
             }
-            let others =
-                hashes.iter().enumerate().filter(|(at, _)| replicas.contains(&(*at).into()));
-            let mut others = others.map(|(_, body)| &body["hashes"][partition]);
+            let others = hashes.iter().enumerate().filter(|(at, _)| replicas.contains(at));
+            let mut others = others.map(|(_, own)| own.get(partition));
             let hash = others.next()?;
             if others.any(|other| other != hash) {
                 return None;
             }
-            wanted.push((partition, hash.clone()));
+            wanted.push((partition, hash?.clone()));
         }
         Some(Self::Hashes(wanted))
     }
@@ -102,14 +105,19 @@ impl Goal {
     async fn is_reached(&self, nodes: &OwnNodes) -> Option<bool> {
         Some(match self {
             Self::Applied(index) => {
-                get(nodes, AWAY, "/status").await?["applied"].as_u64()? >= *index
+                api::read::<NodeStatus>(&get(nodes, AWAY, "/status").await?).applied >= *index
             }
             Self::Hashes(wanted) => {
-                let body = get(nodes, AWAY, "/hashes").await?;
-                wanted.iter().all(|(partition, hash)| body["hashes"][*partition] == *hash)
+                let own = hashes_of(nodes, AWAY).await?;
+                wanted.iter().all(|(partition, hash)| own.get(*partition) == Some(hash))
             }
         })
     }
+}
+
+/// The hash of each partition on a node.
+pub(super) async fn hashes_of(nodes: &OwnNodes, node: u16) -> Option<Vec<Option<String>>> {
+    Some(api::read::<PartitionHashes>(&get(nodes, node, "/hashes").await?).hashes)
 }
 
 /// Calls `check` until it returns something. `what` is the error after the timeout.

@@ -205,7 +205,7 @@ requests! {
 
     /// `message` and `private`.
     struct Post {
-        room?: String, serial?: u64, kind?: String, content: String, reply_to?: u64, fields?: Map<String, Value>,
+        room?: Value, serial?: u64, kind?: String, content: String, reply_to?: u64, fields?: Map<String, Value>,
     }
 
     /// `private`.
@@ -248,5 +248,11 @@ requests! {
     struct ChangeSettings { private?: bool, keep_lines?: u64, keep_ms?: u64 }
 
     /// `ban` and `unban`.
-    struct Ban { range?: String, user?: String, address?: bool }
+    struct BanRange { range?: String }
+
+    /// `ban` and `unban` without a range.
+    struct BanUser { user: String }
+
+    /// `ban` of a user.
+    struct BanAddress { address?: bool }
 }

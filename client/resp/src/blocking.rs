@@ -46,7 +46,7 @@ impl BlockingConnection {
             missing_tokens -= 1;
             match take_token(&mut &bytes[start..])? {
                 Ok(Token::Aggregate(_, count)) => {
-                    missing_tokens = missing_tokens.saturating_add(count)
+                    missing_tokens = missing_tokens.saturating_add(count);
                 }
                 Ok(_) => {}
                 Err(missing) => {

@@ -12,6 +12,7 @@ use std::{
 };
 
 use bytes::Bytes;
+pub use event_loop::stream::set_idle_timeouts;
 use http_body_util::{Either, Full};
 use hyper::{
     Request, Response, StatusCode,
@@ -21,7 +22,6 @@ use hyper::{
     service::service_fn,
 };
 use hyper_util::rt::TokioIo;
-use rustix::net::sockopt;
 use tokio::{
     io::AsyncWriteExt,
     net::TcpStream,
@@ -278,17 +278,6 @@ async fn respond(
         return Ok(other_protocol.respond(request, client).await.map(Either::Right));
     }
     Ok(front.respond(request, Arc::clone(client)).await?.map(Either::Left))
-}
-
-/// Closes connections whose client does not accept any data for `client_timeout`: no client may occupy memory and a
-/// connection slot for as long as it likes. TCP keepalive also detects clients that have disappeared without closing
-/// the connection.
-pub fn set_idle_timeouts(stream: &impl std::os::fd::AsFd, client_timeout: Duration) {
-    let silence_ms = u32::try_from(client_timeout.as_millis()).unwrap_or(u32::MAX);
-    // If this option fails, such a client keeps its slot. That is no reason to refuse it.
-    let _ = sockopt::set_tcp_user_timeout(stream, silence_ms);
-    let _ = sockopt::set_tcp_keepidle(stream, client_timeout.max(Duration::from_secs(1)));
-    let _ = sockopt::set_socket_keepalive(stream, true);
 }
 
 /// Encodes an error as a complete HTTP response, for clients that have not sent a valid request.

@@ -5,15 +5,14 @@ use std::{sync::Arc, time::Instant};
 use kernel::{FatalError, Index, PeerId, ReadView};
 use raft::Request;
 use service::{
-    BoxFuture, Clock, Freshness, LocalNode, NodeStatus, PendingResponse, RequestError, Runtime,
-    Thread,
+    BoxFuture, Clock, Freshness, LocalLoop, LocalNode, NodeStatus, PendingResponse, RequestError,
+    Runtime, Thread,
 };
 use tokio::{runtime::Handle, sync::watch};
 
 use crate::{
     NodeHandle,
     consistency::local_view,
-    event_loop::context,
     supervise::{supervise, supervise_in_thread},
 };
 
@@ -26,7 +25,7 @@ impl Clock for HostClock {
     }
 
     fn sleep_until(&self, deadline: Instant) -> BoxFuture<'static, ()> {
-        Box::pin(context::sleep_until(deadline))
+        Box::pin(event_loop::sleep_until(deadline))
     }
 }
 
@@ -68,7 +67,7 @@ impl Runtime for HostRuntime {
     }
 
     fn submit(&self, request: Request) -> PendingResponse {
-        context::note_submitted_write();
+        event_loop::note_submitted_write();
         Box::pin(self.node.submit(request))
     }
 
@@ -92,19 +91,19 @@ impl Runtime for HostRuntime {
     }
 
     fn yield_now(&self) -> BoxFuture<'static, ()> {
-        Box::pin(context::yield_now())
+        Box::pin(event_loop::yield_now())
     }
 
-    fn local_clients(&self) -> usize {
-        context::connections()
+    fn local_loop(&self) -> Option<LocalLoop> {
+        event_loop::number_and_connections().map(|(number, clients)| LocalLoop { number, clients })
     }
 
     fn wait_until_quiet(&self) -> BoxFuture<'static, ()> {
-        Box::pin(context::wait_until_quiet())
+        Box::pin(event_loop::wait_until_quiet())
     }
 
     fn spawn_local(&self, task: BoxFuture<'static, ()>) {
-        if let Some(task) = context::try_spawn(task) {
+        if let Some(task) = event_loop::try_spawn(task) {
             self.spawn_task(task);
         }
     }

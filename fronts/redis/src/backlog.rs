@@ -5,10 +5,8 @@
 
 use std::{io, sync::atomic::Ordering, time::Duration};
 
-use front::{
-    body::MemoryPermit,
-    event_loop::{self, Socket},
-};
+use event_loop::Socket;
+use front::body::MemoryPermit;
 use tokio::time::{Instant, sleep, timeout_at};
 
 use super::{

@@ -14,10 +14,8 @@ use std::{
 };
 
 use bytes::Bytes;
-use front::{
-    event_loop::{self, Socket},
-    server::{sleep_until_deadline, wait_for_stop},
-};
+use event_loop::Socket;
+use front::server::{sleep_until_deadline, wait_for_stop};
 use host::RequestError;
 use store::{
     Batch, CommandArgs,

@@ -13,10 +13,10 @@ use std::{
 };
 
 use bytes::{Bytes, BytesMut};
+use event_loop::Socket;
 use front::level::ConsistencyLevel;
 use front::{
     ClientInfo,
-    event_loop::{self, Socket},
     server::{sleep_until_deadline, wait_for_stop},
 };
 use kernel::Index;
@@ -238,8 +238,6 @@ impl Client {
         socket: &Socket,
         stop: &mut watch::Receiver<bool>,
     ) -> io::Result<()> {
-        let mut own_stop = stop.clone();
-        let mut stopped = pin!(wait_for_stop(&mut own_stop));
         loop {
             let mut next_step = self.handle_requests(decoder, socket, stop).await?;
             if next_step == NextStep::Continue {
@@ -264,9 +262,22 @@ impl Client {
             } else if self.may_join_loop() && decoder.received.len() <= SMALL_BYTES_MAX {
                 self.key_requests = 0;
                 socket.enter_event_loop().await;
+                self.control.register_task().await;
             }
-            let deadline = decoder.deadline(self.server.front.limits.client_timeout);
             decoder.received.reserve(decoder.missing_bytes().clamp(READ_BYTES, 1 << 20));
+            let deadline = decoder.deadline(self.server.front.limits.client_timeout);
+            match self
+                .control
+                .unless_interrupted(socket.read(&mut decoder.received), deadline)
+                .await
+            {
+                Some(Ok(1..)) => continue,
+                Some(end) => return end.map(drop),
+                None => event_loop::leave().await,
+            }
+            if self.control.is_killed() {
+                return Ok(());
+            }
             let push = tokio::select! {
                 push = self.next_push() => push,
                 read = socket.read(&mut decoder.received) => match read? {
@@ -274,9 +285,8 @@ impl Client {
                     _ => continue,
                 },
                 () = sleep_until_deadline(deadline) => break self.reply_too_slow(),
-                () = &mut stopped => return Ok(()),
+                () = wait_for_stop(stop) => return Ok(()),
             };
-            event_loop::leave().await;
             if self.write_pushes(push) == NextStep::Close {
                 break;
             }
@@ -360,6 +370,11 @@ impl Client {
                     // More requests may have arrived meanwhile.
                     if decoder.received.len() == received_before {
                         return Ok(NextStep::Continue);
+                    }
+                    // A client that never pauses must get its replies too.
+                    self.send(decoder, socket).await?;
+                    if self.control.is_killed() || *stop.borrow() {
+                        return Ok(NextStep::Close);
                     }
                     continue;
                 }

@@ -2,10 +2,13 @@
 
 use std::{
     fmt::Write as _,
+    future::poll_fn,
+    pin::Pin,
     sync::{
-        Mutex, PoisonError,
+        Mutex, MutexGuard, PoisonError,
         atomic::{AtomicBool, AtomicU64, AtomicUsize, Ordering},
     },
+    task::{Poll, Waker},
     time::Instant,
 };
 
@@ -43,6 +46,8 @@ pub(super) enum Unblock {
 pub(super) struct ClientControl {
     /// Wakes the task.
     pub(super) wake: Notify,
+    /// The same while it is on an event loop.
+    loop_waker: Mutex<Waker>,
     pub(super) mail: mpsc::UnboundedSender<Mail>,
     /// How many mails are waiting. A client that reads slowly is disconnected.
     pub(super) mail_count: AtomicUsize,
@@ -64,6 +69,7 @@ impl ClientControl {
     pub(super) fn new(mail: mpsc::UnboundedSender<Mail>) -> Self {
         Self {
             wake: Notify::new(),
+            loop_waker: Mutex::new(Waker::noop().clone()),
             mail,
             mail_count: AtomicUsize::new(0),
             is_killed: AtomicBool::new(false),
@@ -79,6 +85,7 @@ impl ClientControl {
     pub(super) fn kill(&self) {
         self.is_killed.store(true, Ordering::SeqCst);
         self.wake.notify_one();
+        self.loop_waker().wake_by_ref();
     }
 
     pub(super) fn is_killed(&self) -> bool {
@@ -105,7 +112,38 @@ impl ClientControl {
         } else {
             // The client may have just disconnected.
             let _ = self.mail.send(mail);
+            self.loop_waker().wake_by_ref();
         }
+    }
+
+    /// Is called by the client's task when it has entered an event loop.
+    pub(super) async fn register_task(&self) {
+        *self.loop_waker() = poll_fn(|task| Poll::Ready(task.waker().clone())).await;
+    }
+
+    /// Waits for `read` on an event loop. `None` if the task is not on one, has mail, is killed, or reaches `deadline`.
+    /// Waiting for each of these would cost as much as a request.
+    pub(super) fn unless_interrupted<T>(
+        &self,
+        mut read: impl Future<Output = T> + Unpin,
+        deadline: Option<tokio::time::Instant>,
+    ) -> impl Future<Output = Option<T>> {
+        let mut timeout = deadline.map(|at| event_loop::sleep_until(at.into_std()));
+        poll_fn(move |task| {
+            let is_interrupted = !event_loop::is_current()
+                || self.is_killed()
+                || self.mail_count.load(Ordering::Relaxed) > 0
+                || timeout.as_mut().is_some_and(|timeout| Pin::new(timeout).poll(task).is_ready());
+            if is_interrupted {
+                Poll::Ready(None)
+            } else {
+                Pin::new(&mut read).poll(task).map(Some)
+            }
+        })
+    }
+
+    fn loop_waker(&self) -> MutexGuard<'_, Waker> {
+        self.loop_waker.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// Notes that a command has arrived.

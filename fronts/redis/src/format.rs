@@ -3,7 +3,7 @@
 use std::{sync::atomic::Ordering, time::Duration};
 
 use bytes::Bytes;
-use front::event_loop::Socket;
+use event_loop::Socket;
 use kernel::FormatVersion;
 use store::{RedisVersion, commands::CommandSpec};
 use tokio::time::sleep;

@@ -54,12 +54,8 @@ use std::{
 };
 
 use bindings::store::StoreFront;
-use front::{
-    ClientInfo,
-    event_loop::{EventLoop, Socket},
-    handshake, server,
-    stream::Stream,
-};
+use event_loop::{EventLoop, Socket};
+use front::{ClientInfo, handshake, server, stream::Stream};
 use store_service::StoreService;
 use tokio::{
     net::{TcpListener, TcpStream},
@@ -130,7 +126,7 @@ impl Server {
         service.limit_subscriber_queues(front.limits.responses_bytes_max as usize);
         Ok(Arc::new(Self {
             front: Arc::clone(front),
-            event_loops: EventLoop::start_all(&front.node, stop)?,
+            event_loops: front::start_event_loops(&front.node, stop)?,
             service,
             started: Instant::now(),
             long_reads: Semaphore::new(LONG_READS_MAX),

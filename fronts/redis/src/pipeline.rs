@@ -4,7 +4,7 @@
 use std::{io, sync::Arc, time::Duration};
 
 use bytes::Bytes;
-use front::{event_loop, level::WriteConcern};
+use front::level::WriteConcern;
 use host::RequestError;
 use kernel::{Budget, ClusterTime, FatalError, ReadView, Refusal, tables::TURN_WORK_MAX};
 use service::RetryBudget;
@@ -208,9 +208,13 @@ impl Client {
     ) -> io::Result<()> {
         let (begin, mut started) = (self.reply.bytes.len(), Instant::now());
         let deadline = started + self.server.front.limits.request_timeout;
+        let mut is_on_loop = event_loop::is_current();
         let (result, elapsed) = loop {
             let result;
             (calls, result) = self.run_reads(&view, calls, is_long_running).await?;
+            if result.executed == 0 && std::mem::take(&mut is_on_loop) {
+                continue;
+            }
             let elapsed = started.elapsed();
             if self.reserve_reply_memory().is_ok() {
                 break (result, elapsed);
@@ -292,7 +296,12 @@ impl Client {
             self.reply = reply;
             return Ok((calls, short));
         }
-        event_loop::leave().await;
+        if event_loop::is_current() {
+            // Others may have used the budget of the turn, and a short read must not wait behind long ones.
+            event_loop::leave().await;
+            self.reply = reply;
+            return Ok((calls, short));
+        }
         let view = view.clone();
         let run = move || {
             let result = read_now(&view, database, &calls[..count], now, (&mut reply, room));

@@ -11,7 +11,7 @@ use std::{
 };
 
 use bytes::Bytes;
-use front::event_loop::Socket;
+use event_loop::Socket;
 use front::server::wait_for_stop;
 use store::commands::CommandSpec;
 use tokio::{

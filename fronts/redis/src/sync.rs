@@ -9,7 +9,8 @@
 use std::{io, time::Duration};
 
 use bytes::Bytes;
-use front::{event_loop::Socket, server::wait_for_stop};
+use event_loop::Socket;
+use front::server::wait_for_stop;
 use store::export::{ExportError, ExportOptions, export};
 use tokio::{
     sync::{mpsc, watch},

@@ -2,7 +2,7 @@
 //! while a batch is in flight form the next batch, so the more there are, the less each of them costs.
 //!
 //! The first request of a batch starts a task, which waits as the [`BatchPolicy`] says, sends the batch, and passes on
-//! the responses.
+//! the responses. Each event loop has a queue of its own, so that it works only for its own clients.
 
 use std::{
     fmt,
@@ -14,7 +14,7 @@ use std::{
 
 use tokio::sync::oneshot;
 
-use crate::{BoxFuture, LocalNode, RequestError};
+use crate::{BoxFuture, EVENT_LOOPS_MAX, LocalNode, RequestError};
 
 /// One batch is flushed while the clients of the other one are served.
 const IN_FLIGHT_MAX: usize = 2;
@@ -35,25 +35,32 @@ type Waiting<Req, Resp> = (Req, oneshot::Sender<Result<Resp, RequestError>>);
 type BatchSize<Req, Resp> = fn(&[Waiting<Req, Resp>]) -> usize;
 
 /// When a batch starts.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub enum BatchPolicy<Req> {
     /// As soon as the one before it has ended. If that is lost, it delays this one only briefly.
     Eager,
     /// A flush costs the same for any number of clients, and a client that has just got a response often sends its next
-    /// request at once. So on an event loop a batch also waits until no more requests arrive, or all clients have
-    /// joined. With half of them and many commands, it starts beside the one before it.
+    /// request at once. So on an event loop a batch also waits until no more requests arrive. With half of the clients
+    /// and many commands, it starts beside the one before it.
     FewFlushes {
         /// The number of commands in a request.
         commands: fn(&Req) -> usize,
     },
 }
 
-/// The requests of the next batch.
+/// The requests that wait at a node.
 pub struct Batcher<Req, Resp> {
+    node: LocalNode,
+    /// One for each event loop, and the last one for all other threads.
+    queues: [Arc<Queue<Req, Resp>>; EVENT_LOOPS_MAX + 1],
+}
+
+/// The requests of the next batch.
+struct Queue<Req, Resp> {
     node: LocalNode,
     policy: BatchPolicy<Req>,
     batch_size: BatchSize<Req, Resp>,
-    execute: Box<Execute<Req, Resp>>,
+    execute: Arc<Execute<Req, Resp>>,
     state: Mutex<State<Req, Resp>>,
 }
 
@@ -61,7 +68,7 @@ pub struct Batcher<Req, Resp> {
 struct State<Req, Resp> {
     waiting: Vec<Waiting<Req, Resp>>,
     in_flight: usize,
-    /// The number of clients on the event loop of the last request.
+    /// The number of clients on the event loop; 0 for other threads.
     clients: usize,
     next_task: Option<Waker>,
 }
@@ -85,7 +92,7 @@ impl<Req, Resp> Drop for InFlight<'_, Req, Resp> {
     }
 }
 
-impl<Req: Send + 'static, Resp: Send + 'static> Batcher<Req, Resp> {
+impl<Req: Clone + Send + 'static, Resp: Send + 'static> Batcher<Req, Resp> {
     /// `execute` sends a batch to the node, and returns a response for each request.
     pub fn new<Execution: Future<Output = Responses<Resp>> + Send + 'static>(
         node: &LocalNode,
@@ -93,45 +100,67 @@ impl<Req: Send + 'static, Resp: Send + 'static> Batcher<Req, Resp> {
         batch_size: BatchSize<Req, Resp>,
         execute: impl Fn(Vec<Req>) -> Execution + Send + Sync + 'static,
     ) -> Arc<Self> {
-        let state = State { waiting: Vec::new(), in_flight: 0, clients: 0, next_task: None };
-        let execute: Box<Execute<Req, Resp>> = Box::new(move |batch| Box::pin(execute(batch)));
-        Arc::new(Self { node: node.clone(), policy, batch_size, execute, state: state.into() })
+        let execute: Arc<Execute<Req, Resp>> = Arc::new(move |batch| Box::pin(execute(batch)));
+        let queues = std::array::from_fn(|_| {
+            let state = State { waiting: Vec::new(), in_flight: 0, clients: 0, next_task: None };
+            let (node, policy, execute) = (node.clone(), policy.clone(), Arc::clone(&execute));
+            Arc::new(Queue { node, policy, batch_size, execute, state: state.into() })
+        });
+        Arc::new(Self { node: node.clone(), queues })
     }
 
     /// As [`Batcher::join`], but if no other request is in sight, the caller sends the batch itself.
     ///
     /// # Errors
     /// The error of the request, or of its batch.
-    pub async fn send(self: &Arc<Self>, request: Req) -> Result<Resp, RequestError> {
-        let start_if_idle = || {
-            let mut state = self.state();
-            (state.in_flight == 0 && state.waiting.is_empty()).then(|| self.start(&mut state))
+    pub async fn send(&self, request: Req) -> Result<Resp, RequestError> {
+        let (queue, clients) = self.local_queue();
+        let Some(_in_flight) = (clients <= 1).then(|| queue.start_if_idle()).flatten() else {
+            return queue.add(request, clients).await.unwrap_or(Err(RequestError::Unknown));
         };
-        let Some(_in_flight) = (self.node.local_clients() <= 1).then(start_if_idle).flatten()
-        else {
-            return self.join(request).await;
-        };
-        (self.execute)(vec![request]).await.pop().expect("each request has a response")
+        (queue.execute)(vec![request]).await.pop().expect("each request has a response")
     }
 
     /// Adds a request to the next batch and waits for its response.
     ///
     /// # Errors
     /// The error of the request, or of its batch.
-    pub async fn join(self: &Arc<Self>, request: Req) -> Result<Resp, RequestError> {
+    pub async fn join(&self, request: Req) -> Result<Resp, RequestError> {
+        let (queue, clients) = self.local_queue();
+        queue.add(request, clients).await.unwrap_or(Err(RequestError::Unknown))
+    }
+
+    fn local_queue(&self) -> (&Arc<Queue<Req, Resp>>, usize) {
+        match self.node.local_loop() {
+            Some(local) => (&self.queues[local.number], local.clients),
+            None => (&self.queues[EVENT_LOOPS_MAX], 0),
+        }
+    }
+}
+
+impl<Req: Send + 'static, Resp: Send + 'static> Queue<Req, Resp> {
+    fn start_if_idle(&self) -> Option<InFlight<'_, Req, Resp>> {
+        let mut state = self.state();
+        (state.in_flight == 0 && state.waiting.is_empty()).then(|| self.start(&mut state))
+    }
+
+    fn add(
+        self: &Arc<Self>,
+        request: Req,
+        clients: usize,
+    ) -> oneshot::Receiver<Result<Resp, RequestError>> {
         let (sender, response) = oneshot::channel();
-        let (is_first, next_task) = {
-            let mut state = self.state();
-            state.waiting.push((request, sender));
-            state.clients = self.node.local_clients();
-            let can_start = self.can_start_early(&state);
-            (state.waiting.len() == 1, state.next_task.take_if(|_| can_start))
-        };
+        let mut state = self.state();
+        state.waiting.push((request, sender));
+        state.clients = clients;
+        let (is_first, can_start) = (state.waiting.len() == 1, self.can_start_early(&state));
+        let next_task = state.next_task.take_if(|_| can_start);
+        drop(state);
         next_task.into_iter().for_each(Waker::wake);
         if is_first {
             self.spawn_batch();
         }
-        response.await.unwrap_or(Err(RequestError::Unknown))
+        response
     }
 
     fn spawn_batch(self: &Arc<Self>) {
@@ -139,11 +168,7 @@ impl<Req: Send + 'static, Resp: Send + 'static> Batcher<Req, Resp> {
     }
 
     async fn run_batch(self: Arc<Self>) {
-        tokio::select! {
-            biased;
-            () = self.wait_until(|state| self.can_start_early(state)) => {}
-            () = self.wait_for_turn() => {}
-        }
+        self.wait_for_turn().await;
         let (in_flight, (requests, senders), has_more) = {
             let mut state = self.state();
             // A client that has given up may retry elsewhere, and the request would take effect twice.
@@ -177,20 +202,27 @@ impl<Req: Send + 'static, Resp: Send + 'static> Batcher<Req, Resp> {
             count >= self.node.capacity(LARGE_BATCH_MIN)
         };
         let has_half = state.waiting.len() >= state.clients.div_ceil(IN_FLIGHT_MAX);
-        state.in_flight == 0 && state.waiting.len() >= state.clients
-            || state.in_flight < IN_FLIGHT_MAX && has_half && is_large()
+        state.in_flight < IN_FLIGHT_MAX && has_half && is_large()
     }
 
     async fn wait_for_turn(&self) {
         // Let all clients that are ready add their requests first.
-        self.node.yield_now().await;
-        let idle = self.wait_until(|state| state.in_flight == 0);
-        match self.policy {
-            BatchPolicy::Eager => drop(self.node.timeout(OVERTAKE_AFTER, idle).await),
-            BatchPolicy::FewFlushes { .. } => {
+        let (others, idle) = (self.node.yield_now(), self.wait_until(|state| state.in_flight == 0));
+        if matches!(self.policy, BatchPolicy::Eager) {
+            others.await;
+            if self.state().in_flight > 0 {
+                self.node.timeout(OVERTAKE_AFTER, idle).await;
+            }
+            return;
+        }
+        tokio::select! {
+            biased;
+            () = self.wait_until(|state| self.can_start_early(state)) => {}
+            () = async {
+                others.await;
                 idle.await;
                 self.node.wait_until_quiet().await;
-            }
+            } => {}
         }
     }
 

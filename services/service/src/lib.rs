@@ -25,6 +25,8 @@ pub use local_node::{BARRIER_TIMEOUT, LocalNode};
 pub use replica::{Freshness, RequestError};
 pub use request_failure::RequestFailure;
 pub use retry_budget::{AttemptError, RETRY_PAUSE, RetryBudget};
-pub use runtime::{BoxFuture, NodeStatus, PendingResponse, Runtime, Thread};
+pub use runtime::{
+    BoxFuture, EVENT_LOOPS_MAX, LocalLoop, NodeStatus, PendingResponse, Runtime, Thread,
+};
 pub use shared_reads::SharedReads;
 pub use wall_clock::publish_wall_clock;

@@ -40,6 +40,18 @@ pub enum Thread {
     Own,
 }
 
+/// The most event loops of a node.
+pub const EVENT_LOOPS_MAX: usize = 8;
+
+/// An event loop: a thread that serves a known set of clients.
+#[derive(Clone, Copy, Debug)]
+pub struct LocalLoop {
+    /// It is below [`EVENT_LOOPS_MAX`].
+    pub number: usize,
+    /// How many clients it has.
+    pub clients: usize,
+}
+
 /// A replica, a clock and an executor. The host has one implementation, and the simulator has the other.
 pub trait Runtime: Debug + Send + Sync {
     /// The node's id and its current incarnation.
@@ -74,10 +86,10 @@ pub trait Runtime: Debug + Send + Sync {
     /// Lets the other tasks that are ready run first.
     fn yield_now(&self) -> BoxFuture<'static, ()>;
 
-    /// How many clients share the caller's event loop; 0 if it is not on one.
-    fn local_clients(&self) -> usize;
+    /// The event loop on which the caller runs, if it does.
+    fn local_loop(&self) -> Option<LocalLoop>;
 
-    /// Waits until these clients have no more requests to be read.
+    /// Waits until the clients of that loop have no more requests to be read.
     fn wait_until_quiet(&self) -> BoxFuture<'static, ()>;
 
     /// Runs a task with little work, on the caller's event loop if there is one.

@@ -30,8 +30,8 @@ impl SharedReads {
     ///
     /// # Errors
     /// The node's refusal.
-    pub async fn read(&self) -> Result<ReadView, RequestError> {
-        self.batcher.send(()).await
+    pub fn read(&self) -> impl Future<Output = Result<ReadView, RequestError>> {
+        self.batcher.send(())
     }
 
     /// A linearizable read view, which a change of leaders only delays. The read never goes alone, which suits

@@ -57,7 +57,9 @@ pub(super) fn read<T: Input>(message: &Value) -> Result<T, ApiError> {
 
 fn invalid_field(message: &Value, wrong: &Field) -> ApiError {
     let presence = if field(message, &wrong.name).is_none() { "present, and " } else { "" };
-    field_error(&wrong.name, &format!("{presence}{}", wrong.expected()))
+    let expected =
+        if wrong.schema["type"] == "integer" { "a whole number".into() } else { wrong.expected() };
+    field_error(&wrong.name, &format!("{presence}{expected}"))
 }
 
 /// A response of this type.

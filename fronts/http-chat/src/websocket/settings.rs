@@ -1,6 +1,6 @@
 //! Handles requests that change a room: its topic, its settings, the roles of its users, and who is banned.
 
-use api::chat::{Ban, ChangeSettings, Kick, RoomName, SetRole, SetTopic};
+use api::chat::{BanAddress, BanRange, BanUser, ChangeSettings, Kick, RoomName, SetRole, SetTopic};
 use bytes::Bytes;
 use chat::{GIVE_UP_SINCE, MaskList, Mode, Role, RoomChange};
 use front::error::ApiError;
@@ -66,8 +66,7 @@ impl Client {
     /// of a user, an operator can name a range of addresses, or a mask as in IRC.
     fn ban(&self, kind: &str, message: &Value) -> Result<RoomChange, ApiError> {
         let is_ban = kind == "ban";
-        let Ban { range, user, address } = read(message)?;
-        if let Some(range) = range {
+        if let Some(range) = read::<BanRange>(message)?.range {
             self.session.require_edits()?;
             let what = "an address or a range, such as 203.0.113.0/24";
             let range = range.parse().map_err(|()| field_error("range", what))?;
@@ -77,12 +76,12 @@ impl Client {
                 RoomChange::LiftBan(range)
             });
         }
-        let target = Bytes::from(user.ok_or_else(|| field_error("user", "present, and a text"))?);
+        let target = Bytes::from(read::<BanUser>(message)?.user);
         if target.contains(&b'!') {
             self.session.require_modes()?;
             return Ok(RoomChange::Modes(vec![Mode::Mask(MaskList::Bans, target, is_ban)]));
         }
-        if is_ban && address.unwrap_or(false) {
+        if is_ban && read::<BanAddress>(message)?.address.unwrap_or(false) {
             self.session.require_edits()?;
             return Ok(RoomChange::BanAddressOf(target));
         }

@@ -167,8 +167,9 @@ impl Runtime for SimulatedRuntime {
     }
 
     /// The nodes differ, so that a run has every way in which a batch can start.
-    fn local_clients(&self) -> usize {
-        [0, 2, 4][(self.me().node.0 % 3) as usize]
+    fn local_loop(&self) -> Option<service::LocalLoop> {
+        let clients = [None, Some(2), Some(4)][(self.me().node.0 % 3) as usize]?;
+        Some(service::LocalLoop { number: 0, clients })
     }
 
     fn wait_until_quiet(&self) -> BoxFuture<'static, ()> {

@@ -56,7 +56,7 @@ fn height(folder: &str) -> u8 {
         system if system.starts_with("systems/") => 3,
         // It copies the sources of Raft, and shares its messages.
         "lab/mutants" => 4,
-        "services/service" | "lab/course" => 4,
+        "services/service" | "host/event-loop" | "lab/course" => 4,
         service if service.starts_with("services/") => 5,
         "fronts/front" => 5,
         "fronts/bindings" | "lab/worlds" | "program/command" => 6,

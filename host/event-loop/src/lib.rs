@@ -10,9 +10,10 @@
 //! only decides when a task runs. The node sends no heartbeats meanwhile, so a task on a loop spends the [`budget`] of
 //! the thread's turn, and calls [`leave`] before anything that may take long.
 
-pub(crate) mod context;
+mod context;
 mod scheduler;
 mod socket;
+pub mod stream;
 #[cfg(test)]
 mod tests;
 
@@ -20,24 +21,23 @@ use std::{
     fmt,
     future::poll_fn,
     io,
-    num::NonZero,
+    pin::Pin,
     sync::{Arc, Mutex, MutexGuard, PoisonError},
     task::{Poll, Waker},
-    thread,
 };
 
-use host::ReactorThread;
+use host::{Handle, Hosted, ReactorThread};
 use tokio::sync::{oneshot, watch};
 
-use crate::{BoxFuture, NodeHandle, server::wait_for_stop, supervise::supervise_thread};
-pub use context::{budget, is_current, leave, sleep_until};
+pub use context::{
+    budget, is_current, leave, note_submitted_write, number_and_connections, sleep_until,
+    try_spawn, wait_until_quiet, yield_now,
+};
 use scheduler::Scheduler;
 pub use socket::{READ_BYTES_MAX, Socket};
 
-/// The most event loops on any machine.
-const EVENT_LOOPS_MAX: usize = 8;
-
-type Task = BoxFuture<'static, ()>;
+/// A future that can move between threads.
+pub type Task = Pin<Box<dyn Future<Output = ()> + Send>>;
 
 /// The socket of a task on a loop, and the way back for the task.
 type Connection = (Socket, oneshot::Sender<Task>);
@@ -66,34 +66,34 @@ impl fmt::Debug for EventLoop {
 }
 
 impl EventLoop {
-    /// Starts event loops for half of the processors; the rest of the node needs the others. When `stop` becomes true,
-    /// their tasks continue on tokio's threads.
-    ///
-    /// # Errors
-    /// If the system cannot create a thread or a poll instance.
-    pub fn start_all(node: &NodeHandle, stop: &watch::Receiver<bool>) -> io::Result<Vec<Self>> {
-        let processors = thread::available_parallelism().map_or(1, NonZero::get);
-        let start = |number| {
-            let inbox = Arc::default();
-            let task = |reactor| Scheduler::new(&inbox, reactor).run();
-            let waker = if number == 0 {
-                node.spawn(task)
-            } else {
-                let (thread, waker) = ReactorThread::new(task)?;
-                supervise_thread(node, "an event loop for clients", "clients", || thread.run())?;
-                waker
-            };
-            let event_loop = Self { inbox, waker };
-            tokio::spawn(event_loop.clone().stop_after(stop.clone()));
-            Ok(event_loop)
-        };
-        (0..(processors / 2).clamp(1, EVENT_LOOPS_MAX)).map(start).collect()
+    /// Starts loop 0 on the thread of `node`. When `stop` becomes true, its tasks continue on tokio's threads.
+    pub fn on_node<N: Hosted>(node: &Handle<N>, stop: watch::Receiver<bool>) -> Self {
+        let inbox = Arc::default();
+        let waker = node.spawn(|reactor| Scheduler::start(0, &inbox, reactor));
+        Self { inbox, waker }.until(stop)
     }
 
-    async fn stop_after(self, mut stop: watch::Receiver<bool>) {
-        wait_for_stop(&mut stop).await;
-        self.inbox().is_stopping = true;
-        self.waker.wake();
+    /// Creates another loop, whose thread the caller has to run.
+    ///
+    /// # Errors
+    /// If the system cannot create a poll instance.
+    pub fn with_thread(
+        number: usize,
+        stop: watch::Receiver<bool>,
+    ) -> io::Result<(Self, ReactorThread)> {
+        let inbox = Arc::default();
+        let (thread, waker) = ReactorThread::new(|it| Scheduler::start(number, &inbox, it))?;
+        Ok((Self { inbox, waker }.until(stop), thread))
+    }
+
+    fn until(self, mut stop: watch::Receiver<bool>) -> Self {
+        let event_loop = self.clone();
+        tokio::spawn(async move {
+            let _ = stop.wait_for(|stop| *stop).await;
+            event_loop.inbox().is_stopping = true;
+            event_loop.waker.wake();
+        });
+        self
     }
 
     /// Runs the task of a connection until it ends: in the calling task, and on this loop whenever it asks for that.

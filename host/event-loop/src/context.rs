@@ -21,6 +21,7 @@ thread_local! {
 /// What the scheduler of this thread and its tasks pass to each other. A task is named by its number.
 #[derive(Default)]
 pub(super) struct LoopContext {
+    pub(super) number: usize,
     /// Identifies the loop.
     pub(super) inbox: Weak<Mutex<Inbox>>,
     /// When the turn began; `None` between turns.
@@ -63,11 +64,13 @@ pub(super) enum Readiness {
     ReadClosed,
 }
 
+#[inline]
 pub(super) fn with<T>(action: impl FnOnce(&mut LoopContext) -> T) -> T {
     CURRENT.with_borrow_mut(action)
 }
 
 /// `None` if the caller is not a task on a loop. A waker may be called while its thread ends.
+#[inline]
 pub(super) fn with_current<T>(action: impl FnOnce(&mut LoopContext) -> T) -> Option<T> {
     let if_in_turn = |context: &RefCell<LoopContext>| {
         let mut context = context.borrow_mut();
@@ -96,30 +99,29 @@ pub async fn leave() {
 
 /// Waits until `deadline`. On a loop this registers no timer, so a timeout that does not expire costs almost nothing.
 /// It must be polled whenever its task is.
-pub async fn sleep_until(deadline: Instant) {
-    let poll = |context: &mut LoopContext| {
-        if context.now >= Some(deadline) {
-            return Poll::Ready(true);
-        }
-        let earliest = context.running.deadline.get_or_insert(deadline);
-        *earliest = deadline.min(*earliest);
-        Poll::Pending
-    };
-    if !poll_fn(|_| with_current(poll).unwrap_or(Poll::Ready(false))).await {
-        Box::pin(tokio::time::sleep_until(deadline.into())).await;
-    }
+pub fn sleep_until(deadline: Instant) -> impl Future<Output = ()> {
+    let mut timer = None;
+    poll_fn(move |task| {
+        let on_loop = with_current(|context| {
+            let earliest = context.running.deadline.get_or_insert(deadline);
+            *earliest = deadline.min(*earliest);
+            if context.now >= Some(deadline) { Poll::Ready(()) } else { Poll::Pending }
+        });
+        let start_timer = || Box::pin(tokio::time::sleep_until(deadline.into()));
+        on_loop.unwrap_or_else(|| timer.get_or_insert_with(start_timer).as_mut().poll(task))
+    })
 }
 
 /// Lets the other tasks that are ready run first.
-pub(crate) async fn yield_now() {
+pub async fn yield_now() {
     match with_current(|context| context.yielded.push(context.running.number)) {
         Some(()) => pause().await,
         None => tokio::task::yield_now().await,
     }
 }
 
-/// Waits until a poll of the loop's sockets brings no more requests.
-pub(crate) async fn wait_until_quiet() {
+/// Waits until a poll of the loop's sockets brings no more requests, or all connections wait for responses.
+pub async fn wait_until_quiet() {
     if with_current(|context| context.awaiting_quiet.push(context.running.number)).is_some() {
         pause().await;
     }
@@ -132,18 +134,19 @@ pub(super) async fn pause() {
 }
 
 /// Runs a task on the caller's loop, or returns it if there is none.
-pub(crate) fn try_spawn(task: Task) -> Option<Task> {
+pub fn try_spawn(task: Task) -> Option<Task> {
     let mut task = Some(task);
     with_current(|context| context.spawned.extend(task.take()));
     task
 }
 
-/// The number of connections on the caller's loop.
-pub(crate) fn connections() -> usize {
-    with_current(|context| context.connections).unwrap_or(0)
+/// The number of the caller's loop, and how many connections it has.
+#[must_use]
+pub fn number_and_connections() -> Option<(usize, usize)> {
+    with_current(|context| (context.number, context.connections))
 }
 
 /// Ends the turn early, so that the node flushes a write while the next requests are read.
-pub(crate) fn note_submitted_write() {
+pub fn note_submitted_write() {
     with_current(|context| context.has_submitted = true);
 }

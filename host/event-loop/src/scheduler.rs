@@ -1,7 +1,7 @@
 //! [`Scheduler`]: decides which task of an event loop runs next.
 //!
-//! In each turn the woken tasks run first, then those whose sockets are readable, in the order of their arrival. The
-//! former run out unless requests are read, so every connection gets its turn. What the budget has no room for waits
+//! In each turn the woken tasks run first, then those whose sockets are readable, in the order of their arrival.
+//! Responses run out unless requests are read, so every connection gets its turn. What the budget has no room for waits
 //! for the next turn.
 
 use std::{
@@ -28,6 +28,9 @@ const TIMER_RESOLUTION: Duration = Duration::from_millis(5);
 /// Under load no turn may ever be quiet, so a task waits at most this long for one.
 const QUIET_WAIT_MAX: Duration = Duration::from_millis(1);
 
+/// What a poll of a task costs of the budget.
+const POLL_COST: u64 = 4;
+
 /// The tasks of a loop.
 pub(super) struct Scheduler {
     event_loop: EventLoop,
@@ -37,6 +40,8 @@ pub(super) struct Scheduler {
     tasks: Vec<Option<ScheduledTask>>,
     free_numbers: Vec<usize>,
     readable: VecDeque<usize>,
+    /// How many tasks wait for their socket to become readable.
+    awaiting_input: usize,
     /// When to search for expired deadlines.
     next_deadline: Option<Instant>,
     quiet_deadline: Option<Instant>,
@@ -69,8 +74,8 @@ impl Wake for TaskWaker {
 }
 
 impl Scheduler {
-    pub(super) fn new(inbox: &Arc<Mutex<Inbox>>, reactor: Reactor) -> Self {
-        Self {
+    pub(super) fn start(number: usize, inbox: &Arc<Mutex<Inbox>>, reactor: Reactor) -> Task {
+        let scheduler = Self {
             event_loop: EventLoop { inbox: Arc::clone(inbox), waker: reactor.waker.clone() },
             reactor,
             runtime: runtime::Handle::current(),
@@ -79,12 +84,15 @@ impl Scheduler {
             readable: VecDeque::new(),
             next_deadline: None,
             quiet_deadline: None,
-        }
+            awaiting_input: 0,
+        };
+        Box::pin(scheduler.run(number))
     }
 
     /// Runs tasks until the loop is stopped.
-    pub(super) async fn run(mut self) {
-        context::with(|context| context.inbox = Arc::downgrade(&self.event_loop.inbox));
+    async fn run(mut self, number: usize) {
+        let inbox = Arc::downgrade(&self.event_loop.inbox);
+        context::with(|context| (context.number, context.inbox) = (number, inbox));
         let (mut ready, mut timeout, runtime) = (Vec::new(), None, self.runtime.clone());
         loop {
             let budget = self.reactor.next_turn(timeout, &mut ready).await;
@@ -107,6 +115,7 @@ impl Scheduler {
         let readiness = if is_read_closed { Readiness::ReadClosed } else { Readiness::Readable };
         state.readiness = state.readiness.max(readiness);
         if mem::take(&mut state.awaits_input) {
+            self.awaiting_input -= 1;
             self.readable.push_back(number);
         }
     }
@@ -148,6 +157,7 @@ impl Scheduler {
         while let Some(number) = context::with(|context| context.yielded.pop()) {
             self.poll(number);
         }
+        is_quiet |= self.awaiting_input == 0 && self.readable.is_empty();
         if is_quiet || !budget.has_room() || self.quiet_deadline.is_some_and(|at| at <= now) {
             while let Some(number) = context::with(|context| context.awaiting_quiet.pop()) {
                 self.poll(number);
@@ -178,11 +188,12 @@ impl Scheduler {
 
     fn poll(&mut self, number: usize) {
         let Some(Some(task)) = self.tasks.get_mut(number) else { return };
+        self.awaiting_input -= usize::from(task.state.awaits_input);
         context::with(|context| {
             context.running = RunningTask { deadline: None, awaits_input: false, ..task.state };
             context.yielded.retain(|other| *other != number);
             context.awaiting_quiet.retain(|other| *other != number);
-            context.budget.count(1);
+            context.budget.count(POLL_COST);
         });
         let poll = || task.future.as_mut().poll(&mut Context::from_waker(&task.waker));
         // A panic ends one task, as it does on tokio's threads.
@@ -198,6 +209,7 @@ impl Scheduler {
             if state.readiness != Readiness::Drained && mem::take(&mut state.awaits_input) {
                 self.readable.push_back(number);
             }
+            self.awaiting_input += usize::from(state.awaits_input);
         }
         while let Some(task) = context::with(|context| context.spawned.pop()) {
             self.add(task, None);

@@ -1,29 +1,23 @@
 use std::{
-    sync::Arc,
     thread,
     time::{Duration, Instant},
 };
 
 use bytes::BytesMut;
-use host::ReactorThread;
 use tokio::{
     io::{AsyncReadExt, AsyncWriteExt},
     net::{TcpListener, TcpStream},
     sync::{oneshot, watch},
 };
 
-use super::{
-    EventLoop, READ_BYTES_MAX, Scheduler, Socket, context, is_current, leave, sleep_until,
-};
+use super::{EventLoop, READ_BYTES_MAX, Socket, context, is_current, leave, sleep_until};
 use crate::stream::Stream;
 
 /// A loop that runs until the sender is dropped.
 fn start() -> (EventLoop, watch::Sender<bool>) {
-    let (inbox, (running, stop)) = (Arc::default(), watch::channel(false));
-    let (thread, waker) = ReactorThread::new(|it| Scheduler::new(&inbox, it).run()).unwrap();
+    let (running, stop) = watch::channel(false);
+    let (event_loop, thread) = EventLoop::with_thread(1, stop).unwrap();
     thread::spawn(|| thread.run());
-    let event_loop = EventLoop { inbox, waker };
-    tokio::spawn(event_loop.clone().stop_after(stop));
     (event_loop, running)
 }
 
@@ -54,9 +48,9 @@ async fn a_task_that_moves_back_and_forth_reads_every_byte_and_the_end() {
         while socket.read(&mut received).await.unwrap() > 0 {
             reads += 1;
             if reads % 4 == 0 {
-                leave().await
+                leave().await;
             } else {
-                socket.enter_event_loop().await
+                socket.enter_event_loop().await;
             }
             assert_eq!(is_current(), reads % 4 != 0);
         }
@@ -111,8 +105,9 @@ async fn a_panic_ends_only_its_own_connection() {
     let (event_loop, _running) = start();
     let (mut client, _) = connect::<(), _>(&event_loop, async |_| panic!("on purpose")).await;
     assert_eq!(client.read(&mut [0]).await.unwrap(), 0);
-    let (_client, connections) = connect(&event_loop, async |_| context::connections()).await;
-    assert_eq!(connections.await, Ok(1));
+    let (_client, connections) =
+        connect(&event_loop, async |_| context::number_and_connections()).await;
+    assert_eq!(connections.await, Ok(Some((1, 1))));
 }
 
 #[tokio::test]

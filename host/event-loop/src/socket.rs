@@ -2,7 +2,7 @@
 
 use std::{
     future::poll_fn,
-    io::{self, ErrorKind, Read, Write},
+    io::{self, ErrorKind},
     mem, net,
     os::fd::{AsRawFd, RawFd},
     pin::{Pin, pin},
@@ -13,16 +13,17 @@ use std::{
 
 use bytes::BytesMut;
 use kernel::tables::{COPIED_BYTES_PER_UNIT, copy_cost};
+use rustix::{
+    io::Errno,
+    net::{RecvFlags, SendFlags, recv, send},
+};
 use tokio::{
     io::{AsyncReadExt, AsyncWrite},
     net::TcpStream,
 };
 
 use super::context::{self, LoopContext, Readiness};
-use crate::{
-    connection::set_idle_timeouts,
-    stream::{Stream, socket},
-};
+use crate::stream::{Stream, set_idle_timeouts, socket};
 
 /// How many bytes an event loop reads from a socket at a time.
 pub const READ_BYTES_MAX: usize = 64 << 10;
@@ -170,18 +171,18 @@ fn must_wait_to_read(context: &mut LoopContext) -> bool {
 
 fn read_now(
     context: &mut LoopContext,
-    stream: &mut net::TcpStream,
+    stream: &net::TcpStream,
     buffer: &mut BytesMut,
 ) -> Poll<io::Result<usize>> {
     let LoopContext { read_buffer, running, budget, .. } = context;
     read_buffer.resize(READ_BYTES_MAX, 0);
     running.may_read = false;
-    let count = match stream.read(read_buffer) {
-        Err(error) if error.kind() == ErrorKind::WouldBlock => {
+    let count = match recv(stream, &mut read_buffer[..], RecvFlags::empty()) {
+        Err(Errno::WOULDBLOCK) => {
             (running.readiness, running.awaits_input) = (Readiness::Drained, true);
             return Poll::Pending;
         }
-        result => result?,
+        result => result?.0,
     };
     // A short read has emptied the socket, which saves the call that would say so.
     if (1..READ_BYTES_MAX).contains(&count) && running.readiness == Readiness::Readable {
@@ -194,14 +195,14 @@ fn read_now(
 
 fn write_now(
     context: &mut LoopContext,
-    stream: &mut net::TcpStream,
+    stream: &net::TcpStream,
     bytes: &[u8],
 ) -> Poll<io::Result<usize>> {
     if bytes.len() <= context.budget.bytes_left(COPIED_BYTES_PER_UNIT).max(SMALL_WRITE_BYTES) {
         context.budget.count(SYSTEM_CALL_COST + copy_cost(bytes.len()));
-        match stream.write(bytes) {
-            Err(error) if error.kind() == ErrorKind::WouldBlock => {}
-            result => return Poll::Ready(result),
+        match send(stream, bytes, SendFlags::NOSIGNAL) {
+            Err(Errno::WOULDBLOCK) => {}
+            result => return Poll::Ready(Ok(result?)),
         }
     }
     context.running.is_leaving = true;
