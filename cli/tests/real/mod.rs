@@ -39,6 +39,7 @@ mod rights;
 mod secure;
 mod shell;
 mod sim;
+mod slow_readers;
 mod up;
 mod users;
 mod written_files;
