@@ -31,13 +31,13 @@ sim.workspace = true
 const MUTANT_LIST: (&str, &str) =
     ("lab/mutants/src/list.rs", "use super::Mutant;\n\npub const MUTANTS: &[Mutant] = &[];\n");
 
-/// As optimized as a release, but with all checks, and fast to link.
+/// Most mutants are caught in less time than their build takes, so a small change must compile little again.
 const PROFILE: &str = "
 [profile.zoo]
 inherits = \"release\"
 opt-level = 1
-lto = false
-codegen-units = 16
+lto = \"off\"
+codegen-units = 256
 incremental = true
 debug = false
 ";
