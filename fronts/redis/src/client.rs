@@ -294,7 +294,7 @@ impl Client {
         self.send(decoder, socket).await
     }
 
-    /// True if the client has only used keys for a while, and expects nothing but replies, at the default consistency level.
+    /// True if the client has only used keys for a while, at the default consistency level, and expects no pushes.
     fn may_join_loop(&self) -> bool {
         self.key_requests >= REQUESTS_BEFORE_LOOP
             && self.subscription.is_none()
@@ -411,9 +411,8 @@ impl Client {
                 }
                 continue;
             }
-            let next_step = self.handle_request(spec, args, decoder, socket, stop).await?;
-            self.has_open_request = false;
-            if next_step == NextStep::Close {
+            if self.handle_request(spec, args, decoder, socket, stop).await? == NextStep::Close {
+                self.has_open_request = false;
                 return Ok(NextStep::Close);
             }
             time_slice.yield_if_used().await;

@@ -1,3 +1,5 @@
+//! Tasks with real sockets on a loop that has its own thread.
+
 use std::{
     thread,
     time::{Duration, Instant},

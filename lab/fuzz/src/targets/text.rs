@@ -48,8 +48,7 @@ fn check_users(data: &[u8]) {
 
 fn check_transaction(text: &str) {
     let Ok(request) = txn_format::transaction(text) else { return };
-    let parts = ["compare", "success", "failure"].map(|part| request[part].as_array());
-    let items: usize = parts.into_iter().flatten().map(Vec::len).sum();
+    let items = request.compare.len() + request.success.len() + request.failure.len();
     let lines = text.lines().filter(|line| !line.trim().is_empty()).count();
     assert_eq!(items, lines, "each line is one condition or operation");
 }

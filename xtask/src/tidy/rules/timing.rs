@@ -11,6 +11,8 @@ const SLEEPS: &[(&str, usize)] = &[
     ("client/src/attempts.rs", 1),
     ("fronts/etcd/src/http2/tests/mod.rs", 1),
     ("fronts/front/src/head_timeout.rs", 2),
+    // It tests the timers themselves.
+    ("host/event-loop/src/tests.rs", 3),
     ("lab/worlds/src/stopwatch.rs", 1),
     ("program/supervisor/src/controls/clients/experience.rs", 1),
     // It only defines a virtual clock.
