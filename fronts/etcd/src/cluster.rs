@@ -8,23 +8,22 @@ use std::{borrow::Cow, net::Ipv6Addr};
 use ::etcd::etcdserverpb::{
     Member, MemberAddRequest, MemberAddResponse, MemberListRequest, MemberListResponse,
     MemberPromoteRequest, MemberPromoteResponse, MemberRemoveRequest, MemberRemoveResponse,
-    MemberUpdateRequest, MemberUpdateResponse, ResponseHeader, cluster_server::Cluster,
+    MemberUpdateRequest, MemberUpdateResponse, ResponseHeader,
 };
 use kernel::{Membership, NodeId};
 use raft::MembershipChange;
-use tonic::{Request, Response, Status};
+use tonic::Status;
 use xxhash_rust::xxh3::xxh3_64;
 
 use super::{EtcdService, errors};
 
-#[tonic::async_trait]
-impl Cluster for EtcdService {
-    async fn member_add(
+impl EtcdService {
+    pub(crate) async fn member_add(
         &self,
-        request: Request<MemberAddRequest>,
-    ) -> Result<Response<MemberAddResponse>, Status> {
+        request: MemberAddRequest,
+    ) -> Result<MemberAddResponse, Status> {
         self.require_operator().await?;
-        let peer_address = parse_peer_urls(&request.into_inner().peer_urls)?;
+        let peer_address = parse_peer_urls(&request.peer_urls)?;
         let membership = self.membership();
         if membership.members.values().any(|member| member.peer_address == peer_address) {
             return Err(Status::failed_precondition("etcdserver: Peer URLs already exists"));
@@ -39,27 +38,26 @@ impl Cluster for EtcdService {
             members.push(added.clone());
         }
         let header = self.cluster_header();
-        Ok(Response::new(MemberAddResponse { header, member: Some(added), members }))
+        Ok(MemberAddResponse { header, member: Some(added), members })
     }
 
-    async fn member_remove(
+    pub(crate) async fn member_remove(
         &self,
-        request: Request<MemberRemoveRequest>,
-    ) -> Result<Response<MemberRemoveResponse>, Status> {
+        request: MemberRemoveRequest,
+    ) -> Result<MemberRemoveResponse, Status> {
         self.require_operator().await?;
-        let node = self.find_member(request.into_inner().id)?;
+        let node = self.find_member(request.id)?;
         self.change_membership(MembershipChange::Remove { node }).await?;
         let mut members = self.members();
         members.retain(|member| member.id != node.0);
-        Ok(Response::new(MemberRemoveResponse { header: self.cluster_header(), members }))
+        Ok(MemberRemoveResponse { header: self.cluster_header(), members })
     }
 
-    async fn member_update(
+    pub(crate) async fn member_update(
         &self,
-        request: Request<MemberUpdateRequest>,
-    ) -> Result<Response<MemberUpdateResponse>, Status> {
+        request: MemberUpdateRequest,
+    ) -> Result<MemberUpdateResponse, Status> {
         self.require_operator().await?;
-        let request = request.into_inner();
         let node = self.find_member(request.id)?;
         let peer_address = parse_peer_urls(&request.peer_urls)?;
         let current = self.membership().members.get(&node).cloned().unwrap_or_default();
@@ -68,26 +66,26 @@ impl Cluster for EtcdService {
             self.change_membership(MembershipChange::AddLearner { node, member }).await?;
         }
         let (header, members) = (self.cluster_header(), self.members());
-        Ok(Response::new(MemberUpdateResponse { header, members }))
+        Ok(MemberUpdateResponse { header, members })
     }
 
-    async fn member_list(
+    pub(crate) async fn member_list(
         &self,
-        request: Request<MemberListRequest>,
-    ) -> Result<Response<MemberListResponse>, Status> {
-        if request.into_inner().linearizable {
+        request: MemberListRequest,
+    ) -> Result<MemberListResponse, Status> {
+        if request.linearizable {
             self.read_view(false).await?;
         }
         let (header, members) = (self.cluster_header(), self.members());
-        Ok(Response::new(MemberListResponse { header, members }))
+        Ok(MemberListResponse { header, members })
     }
 
-    async fn member_promote(
+    pub(crate) async fn member_promote(
         &self,
-        request: Request<MemberPromoteRequest>,
-    ) -> Result<Response<MemberPromoteResponse>, Status> {
+        request: MemberPromoteRequest,
+    ) -> Result<MemberPromoteResponse, Status> {
         self.require_operator().await?;
-        let node = self.find_member(request.into_inner().id)?;
+        let node = self.find_member(request.id)?;
         if self.membership().is_voter(node) {
             return Err(Status::failed_precondition(
                 "etcdserver: can only promote a learner member",
@@ -98,11 +96,9 @@ impl Cluster for EtcdService {
         for member in &mut members {
             member.is_learner &= member.id != node.0;
         }
-        Ok(Response::new(MemberPromoteResponse { header: self.cluster_header(), members }))
+        Ok(MemberPromoteResponse { header: self.cluster_header(), members })
     }
-}
 
-impl EtcdService {
     async fn change_membership(&self, change: MembershipChange) -> Result<(), Status> {
         let request = raft::Request::ChangeMembership(change);
         self.front.node.request(request).await.map_err(errors::write_error)?;

@@ -2,13 +2,12 @@
 
 use std::{
     collections::BTreeMap,
-    pin::Pin,
     sync::{Arc, Weak},
 };
 
 use ::etcd::v3electionpb::{
     CampaignRequest, CampaignResponse, LeaderKey, LeaderRequest, LeaderResponse, ProclaimRequest,
-    ProclaimResponse, ResignRequest, ResignResponse, election_server::Election,
+    ProclaimResponse, ResignRequest, ResignResponse,
 };
 use ::kv::{
     Command, Comparison, Delete, Item, KeyRange, LeaseId, OpResultKind, Operation, Order, Put,
@@ -19,21 +18,20 @@ use tokio::{
     sync::{Mutex, OwnedMutexGuard, mpsc},
     time::{Duration, timeout},
 };
-use tokio_stream::{Stream, wrappers::ReceiverStream};
-use tonic::{Request, Response, Status};
+use tokio_stream::wrappers::ReceiverStream;
+use tonic::Status;
 
-use super::{EtcdService, convert, errors, lease, unexpected_response};
+use super::{EtcdService, convert, errors, lease, streaming::Responses, unexpected_response};
 
 /// How often the lease of a waiting candidate is renewed.
 const KEEP_ALIVE_INTERVAL: Duration = Duration::from_millis(700);
 
-#[tonic::async_trait]
-impl Election for EtcdService {
-    async fn campaign(
+impl EtcdService {
+    pub(crate) async fn campaign(
         &self,
-        request: Request<CampaignRequest>,
-    ) -> Result<Response<CampaignResponse>, Status> {
-        let CampaignRequest { name, lease, value } = request.into_inner();
+        request: CampaignRequest,
+    ) -> Result<CampaignResponse, Status> {
+        let CampaignRequest { name, lease, value } = request;
         let prefix = prefix(&name);
         let lease = self.session_lease(lease).await?;
         let candidacy = Candidacy::register(self, &prefix, lease, value).await?;
@@ -41,60 +39,50 @@ impl Election for EtcdService {
         let CandidateKey { key, created, lease } = candidacy.into_key();
         let leader = LeaderKey { name, key, rev: created.cast_signed(), lease: lease.id.0 };
         let header = self.header(revision);
-        Ok(Response::new(CampaignResponse { header, leader: Some(leader) }))
+        Ok(CampaignResponse { header, leader: Some(leader) })
     }
 
-    async fn proclaim(
+    pub(crate) async fn proclaim(
         &self,
-        request: Request<ProclaimRequest>,
-    ) -> Result<Response<ProclaimResponse>, Status> {
-        let ProclaimRequest { leader, value } = request.into_inner();
+        request: ProclaimRequest,
+    ) -> Result<ProclaimResponse, Status> {
+        let ProclaimRequest { leader, value } = request;
         let leader = leader.ok_or_else(missing_leader)?;
         let put = put(leader.key.clone(), value, LeaseId(leader.lease));
         let revision = self.write_as_leader(&leader, Operation::Put(put)).await?;
-        Ok(Response::new(ProclaimResponse { header: self.header(revision) }))
+        Ok(ProclaimResponse { header: self.header(revision) })
     }
 
-    async fn leader(
-        &self,
-        request: Request<LeaderRequest>,
-    ) -> Result<Response<LeaderResponse>, Status> {
-        let (revision, leader) = self.find_leader(&prefix(&request.into_inner().name)).await?;
+    pub(crate) async fn leader(&self, request: LeaderRequest) -> Result<LeaderResponse, Status> {
+        let (revision, leader) = self.find_leader(&prefix(&request.name)).await?;
         let leader = leader.ok_or_else(|| Status::unknown("election: no leader"))?;
         let (header, kv) = (self.header(revision), Some(convert::key_value(leader)));
-        Ok(Response::new(LeaderResponse { header, kv }))
+        Ok(LeaderResponse { header, kv })
     }
 
-    type ObserveStream = Pin<Box<dyn Stream<Item = Result<LeaderResponse, Status>> + Send>>;
-
-    async fn observe(
+    pub(crate) async fn observe(
         &self,
-        request: Request<LeaderRequest>,
-    ) -> Result<Response<Self::ObserveStream>, Status> {
+        request: LeaderRequest,
+    ) -> Result<Responses<LeaderResponse>, Status> {
         let (responses, outgoing) = mpsc::channel(16);
-        let (etcd, prefix) = (self.clone(), prefix(&request.into_inner().name));
+        let (etcd, prefix) = (self.clone(), prefix(&request.name));
         tokio::spawn(async move {
             if let Err(status) = etcd.send_leader_changes(&prefix, &responses).await {
                 let _ = responses.send(Err(status)).await;
             }
         });
-        Ok(Response::new(Box::pin(ReceiverStream::new(outgoing))))
+        Ok(Box::pin(ReceiverStream::new(outgoing)))
     }
 
-    async fn resign(
-        &self,
-        request: Request<ResignRequest>,
-    ) -> Result<Response<ResignResponse>, Status> {
-        let leader = request.into_inner().leader.ok_or_else(missing_leader)?;
+    pub(crate) async fn resign(&self, request: ResignRequest) -> Result<ResignResponse, Status> {
+        let leader = request.leader.ok_or_else(missing_leader)?;
         let keys = KeyRange::One(leader.key.clone());
         let delete = Operation::Delete(Delete { keys, return_previous: false });
         let transaction = if_created_at(&leader.key, leader.rev, delete);
         let (revision, _) = self.execute_txn(transaction).await?;
-        Ok(Response::new(ResignResponse { header: self.header(revision) }))
+        Ok(ResignResponse { header: self.header(revision) })
     }
-}
 
-impl EtcdService {
     /// Runs an operation if the caller still is the leader. Returns the store's revision.
     async fn write_as_leader(
         &self,

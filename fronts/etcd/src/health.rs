@@ -1,36 +1,27 @@
 //! gRPC's service Health: whether this node can serve requests.
 
-use std::pin::Pin;
+use etcd::health::{HealthCheckRequest, HealthCheckResponse, health_check_response::ServingStatus};
+use tonic::Status;
 
-use etcd::health::{
-    HealthCheckRequest, HealthCheckResponse, health_check_response::ServingStatus,
-    health_server::Health,
-};
-use tokio_stream::Stream;
-use tonic::{Request, Response, Status};
+use super::{EtcdService, streaming::Responses};
 
-use super::EtcdService;
-
-#[tonic::async_trait]
-impl Health for EtcdService {
-    async fn check(
+impl EtcdService {
+    pub(crate) async fn check_health(
         &self,
-        request: Request<HealthCheckRequest>,
-    ) -> Result<Response<HealthCheckResponse>, Status> {
-        if !request.into_inner().service.is_empty() {
+        request: HealthCheckRequest,
+    ) -> Result<HealthCheckResponse, Status> {
+        if !request.service.is_empty() {
             return Err(Status::not_found("unknown service"));
         }
-        Ok(Response::new(serving()))
+        Ok(serving())
     }
 
-    type WatchStream = Pin<Box<dyn Stream<Item = Result<HealthCheckResponse, Status>> + Send>>;
-
     /// A node serves until its connections end, so the status never changes.
-    async fn watch(
+    pub(crate) async fn watch_health(
         &self,
-        request: Request<HealthCheckRequest>,
-    ) -> Result<Response<Self::WatchStream>, Status> {
-        let is_for_server = request.into_inner().service.is_empty();
+        request: HealthCheckRequest,
+    ) -> Result<Responses<HealthCheckResponse>, Status> {
+        let is_for_server = request.service.is_empty();
         let status =
             if is_for_server { ServingStatus::Serving } else { ServingStatus::ServiceUnknown };
         let first = HealthCheckResponse { status: status.into() };
@@ -44,7 +35,7 @@ impl Health for EtcdService {
                 }
             }
         });
-        Ok(Response::new(Box::pin(tokio_stream::wrappers::ReceiverStream::new(outgoing))))
+        Ok(Box::pin(tokio_stream::wrappers::ReceiverStream::new(outgoing)))
     }
 }
 

@@ -2,67 +2,60 @@
 
 use ::etcd::etcdserverpb::{
     CompactionRequest, CompactionResponse, DeleteRangeRequest, DeleteRangeResponse, PutRequest,
-    PutResponse, RangeRequest, RangeResponse, TxnRequest, TxnResponse, kv_server::Kv,
+    PutResponse, RangeRequest, RangeResponse, TxnRequest, TxnResponse,
 };
 use ::kv::{
     Command, OpResultKind, Operation, Query, Response as KvResponse, Transaction, TxnResult,
 };
 use prost::Message;
-use tonic::{Request, Response, Status};
+use tonic::Status;
 
 use super::{
     EtcdService, MESSAGE_BYTES_MAX, REQUEST_BYTES_MAX, convert, errors, unexpected_response,
 };
 
-#[tonic::async_trait]
-impl Kv for EtcdService {
-    async fn range(
-        &self,
-        request: Request<RangeRequest>,
-    ) -> Result<Response<RangeResponse>, Status> {
-        let request = request.into_inner();
+impl EtcdService {
+    pub(crate) async fn range(&self, request: RangeRequest) -> Result<RangeResponse, Status> {
         let serializable = request.serializable;
         let query = Query::Range(convert::range(request)?);
         match self.run_query(query, serializable).await? {
             KvResponse::Range { revision, found } => {
-                Ok(Response::new(convert::range_response(found, self.header(revision))))
+                Ok(convert::range_response(found, self.header(revision)))
             }
             response => Err(unexpected_response(&response)),
         }
     }
 
-    async fn put(&self, request: Request<PutRequest>) -> Result<Response<PutResponse>, Status> {
+    pub(crate) async fn put(&self, request: PutRequest) -> Result<PutResponse, Status> {
         let request = check_size(request)?;
         let put = Operation::Put(convert::put(request)?);
         match only_reply(self.execute_client_txn(put.into_transaction()).await?)? {
-            (revision, OpResultKind::Put(previous)) => Ok(Response::new(PutResponse {
+            (revision, OpResultKind::Put(previous)) => Ok(PutResponse {
                 header: self.header(revision),
                 prev_kv: previous.map(convert::key_value),
-            })),
+            }),
             (_, reply) => Err(errors::internal_error(&format!("no reply to a put: {reply:?}"))),
         }
     }
 
-    async fn delete_range(
+    pub(crate) async fn delete_range(
         &self,
-        request: Request<DeleteRangeRequest>,
-    ) -> Result<Response<DeleteRangeResponse>, Status> {
+        request: DeleteRangeRequest,
+    ) -> Result<DeleteRangeResponse, Status> {
         let delete = Operation::Delete(convert::delete(check_size(request)?)?);
         match only_reply(self.execute_client_txn(delete.into_transaction()).await?)? {
-            (revision, OpResultKind::Deleted { count, previous }) => {
-                Ok(Response::new(DeleteRangeResponse {
-                    header: self.header(revision),
-                    deleted: count.cast_signed(),
-                    prev_kvs: previous.into_iter().map(convert::key_value).collect(),
-                }))
-            }
+            (revision, OpResultKind::Deleted { count, previous }) => Ok(DeleteRangeResponse {
+                header: self.header(revision),
+                deleted: count.cast_signed(),
+                prev_kvs: previous.into_iter().map(convert::key_value).collect(),
+            }),
             (_, reply) => {
                 Err(errors::internal_error(&format!("no reply to a deletion: {reply:?}")))
             }
         }
     }
 
-    async fn txn(&self, request: Request<TxnRequest>) -> Result<Response<TxnResponse>, Status> {
+    pub(crate) async fn txn(&self, request: TxnRequest) -> Result<TxnResponse, Status> {
         let request = check_size(request)?;
         let serializable = is_serializable(&request);
         let transaction = convert::transaction(request)?;
@@ -72,14 +65,14 @@ impl Kv for EtcdService {
         } else {
             txn_result(self.run_query(Query::ReadTxn(transaction), serializable).await?)?
         };
-        Ok(Response::new(convert::txn_response(replies, self.header(revision))))
+        Ok(convert::txn_response(replies, self.header(revision)))
     }
 
-    async fn compact(
+    pub(crate) async fn compact(
         &self,
-        request: Request<CompactionRequest>,
-    ) -> Result<Response<CompactionResponse>, Status> {
-        let CompactionRequest { revision, physical } = request.into_inner();
+        request: CompactionRequest,
+    ) -> Result<CompactionResponse, Status> {
+        let CompactionRequest { revision, physical } = request;
         let Ok(revision) = u64::try_from(revision) else {
             return Err(Status::out_of_range(errors::COMPACTED));
         };
@@ -90,14 +83,12 @@ impl Kv for EtcdService {
                 if physical {
                     self.wait_until_compacted().await?;
                 }
-                Ok(Response::new(CompactionResponse { header: self.header(revision) }))
+                Ok(CompactionResponse { header: self.header(revision) })
             }
             response => Err(unexpected_response(&response)),
         }
     }
-}
 
-impl EtcdService {
     /// Executes one operation. Returns the store's revision and the reply.
     pub(super) async fn execute_operation(
         &self,
@@ -151,8 +142,7 @@ fn txn_result(response: KvResponse) -> Result<(u64, TxnResult), Status> {
 }
 
 /// Checks the size of a request.
-fn check_size<M: Message>(request: Request<M>) -> Result<M, Status> {
-    let request = request.into_inner();
+fn check_size<M: Message>(request: M) -> Result<M, Status> {
     let bytes = request.encoded_len();
     if bytes > MESSAGE_BYTES_MAX {
         return Err(errors::message_too_large(bytes, MESSAGE_BYTES_MAX));

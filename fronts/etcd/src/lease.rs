@@ -1,11 +1,11 @@
 //! The service Lease: granting, renewing and revoking leases.
 
-use std::{future::ready, pin::Pin};
+use std::future::ready;
 
 use ::etcd::etcdserverpb::{
     LeaseGrantRequest, LeaseGrantResponse, LeaseKeepAliveRequest, LeaseKeepAliveResponse,
     LeaseLeasesRequest, LeaseLeasesResponse, LeaseRevokeRequest, LeaseRevokeResponse, LeaseStatus,
-    LeaseTimeToLiveRequest, LeaseTimeToLiveResponse, lease_server::Lease,
+    LeaseTimeToLiveRequest, LeaseTimeToLiveResponse,
 };
 use ::kv::{
     Command, KEEP_ALIVE_MANY_FORMAT, KEEP_ALIVE_MANY_MAX, LeaseId, Query, Response as KvResponse,
@@ -17,10 +17,10 @@ use tokio::{
     sync::mpsc,
     time::{Duration, Instant},
 };
-use tokio_stream::{Stream, wrappers::ReceiverStream};
-use tonic::{Code, Request, Response, Status, Streaming};
+use tokio_stream::wrappers::ReceiverStream;
+use tonic::{Code, Status, Streaming};
 
-use super::{EtcdService, errors, unexpected_response};
+use super::{EtcdService, errors, streaming::Responses, unexpected_response};
 
 /// The most responses that wait for a client.
 const RESPONSES_WAITING_MAX: usize = 16;
@@ -31,83 +31,77 @@ const BATCH_WINDOW: Duration = Duration::from_millis(100);
 /// How often a batch of renewals is tried while there is no leader.
 const ATTEMPTS_MAX: u32 = 4;
 
-#[tonic::async_trait]
-impl Lease for EtcdService {
-    async fn lease_grant(
+impl EtcdService {
+    pub(crate) async fn lease_grant(
         &self,
-        request: Request<LeaseGrantRequest>,
-    ) -> Result<Response<LeaseGrantResponse>, Status> {
-        let LeaseGrantRequest { ttl, id } = request.into_inner();
+        request: LeaseGrantRequest,
+    ) -> Result<LeaseGrantResponse, Status> {
+        let LeaseGrantRequest { ttl, id } = request;
         let lease = if id == 0 { random_lease_id() } else { LeaseId(id) };
         let (lease, seconds, revision) = self.grant(lease, ttl).await?;
-        Ok(Response::new(LeaseGrantResponse {
+        Ok(LeaseGrantResponse {
             header: self.header(revision),
             id: lease.0,
             ttl: seconds,
             error: String::new(),
-        }))
+        })
     }
 
-    async fn lease_revoke(
+    pub(crate) async fn lease_revoke(
         &self,
-        request: Request<LeaseRevokeRequest>,
-    ) -> Result<Response<LeaseRevokeResponse>, Status> {
-        let lease = LeaseId(request.into_inner().id);
+        request: LeaseRevokeRequest,
+    ) -> Result<LeaseRevokeResponse, Status> {
+        let lease = LeaseId(request.id);
         match self.execute(Command::Revoke { lease }).await? {
             KvResponse::Revision(revision) => {
-                Ok(Response::new(LeaseRevokeResponse { header: self.header(revision) }))
+                Ok(LeaseRevokeResponse { header: self.header(revision) })
             }
             response => Err(unexpected_response(&response)),
         }
     }
 
-    type LeaseKeepAliveStream =
-        Pin<Box<dyn Stream<Item = Result<LeaseKeepAliveResponse, Status>> + Send>>;
-
-    async fn lease_keep_alive(
+    pub(crate) fn lease_keep_alive(
         &self,
-        request: Request<Streaming<LeaseKeepAliveRequest>>,
-    ) -> Result<Response<Self::LeaseKeepAliveStream>, Status> {
+        request: Streaming<LeaseKeepAliveRequest>,
+    ) -> Responses<LeaseKeepAliveResponse> {
         let (responses, outgoing) = mpsc::channel(RESPONSES_WAITING_MAX);
-        tokio::spawn(self.clone().serve_keep_alive(request.into_inner(), responses));
-        Ok(Response::new(Box::pin(ReceiverStream::new(outgoing))))
+        tokio::spawn(self.clone().serve_keep_alive(request, responses));
+        Box::pin(ReceiverStream::new(outgoing))
     }
 
-    async fn lease_time_to_live(
+    pub(crate) async fn lease_time_to_live(
         &self,
-        request: Request<LeaseTimeToLiveRequest>,
-    ) -> Result<Response<LeaseTimeToLiveResponse>, Status> {
-        let LeaseTimeToLiveRequest { id, keys: with_keys } = request.into_inner();
+        request: LeaseTimeToLiveRequest,
+    ) -> Result<LeaseTimeToLiveResponse, Status> {
+        let LeaseTimeToLiveRequest { id, keys: with_keys } = request;
         let command = Command::TimeLeft { lease: LeaseId(id), with_keys };
         match self.execute(command).await? {
             KvResponse::TimeLeft { seconds, granted, keys, revision } => {
-                Ok(Response::new(LeaseTimeToLiveResponse {
+                Ok(LeaseTimeToLiveResponse {
                     header: self.header(revision),
                     id,
                     ttl: seconds,
                     granted_ttl: granted.cast_signed(),
                     keys,
-                }))
+                })
             }
             response => Err(unexpected_response(&response)),
         }
     }
 
-    async fn lease_leases(
+    pub(crate) async fn lease_leases(
         &self,
-        _: Request<LeaseLeasesRequest>,
-    ) -> Result<Response<LeaseLeasesResponse>, Status> {
+        _: LeaseLeasesRequest,
+    ) -> Result<LeaseLeasesResponse, Status> {
         match self.run_query(Query::Leases, false).await? {
-            KvResponse::Leases { revision, leases } => Ok(Response::new(LeaseLeasesResponse {
+            KvResponse::Leases { revision, leases } => Ok(LeaseLeasesResponse {
                 header: self.header(revision),
                 leases: leases.into_iter().map(|lease| LeaseStatus { id: lease.0 }).collect(),
-            })),
+            }),
             response => Err(unexpected_response(&response)),
         }
     }
-}
 
-impl EtcdService {
     /// Grants a lease. Returns its id, its time to live in seconds, and the store's revision.
     pub(super) async fn grant(
         &self,

@@ -1,14 +1,15 @@
 //! etcd's v3 API: gRPC, on the same port as HTTP/1.1.
 //!
 //! ```text
-//! connection ─▶ http2 ─▶ server ──▶ kv  lease  watch  cluster  maintenance  auth  lock  election  health
-//!            └─────────▶ gateway ─┘  └ convert: etcd's messages ◀─▶ the store's      errors: in etcd's words
+//! connection ─▶ http2 ─▶ server ─┬▶ methods ─▶ kv  lease  watch  cluster  maintenance  auth  lock  election  health
+//!            └─────────▶ gateway ┘             └ convert: etcd's messages ◀─▶ the store's   errors: in etcd's words
 //! ```
 //! Like every front it contains no rules: a request becomes a command or a query of the store, and its response a
 //! message.
 
 mod auth;
 mod auto_compaction;
+mod call_metrics;
 mod cluster;
 mod compression;
 mod convert;
@@ -28,6 +29,7 @@ mod metrics;
 mod require_leader;
 mod server;
 mod snapshot;
+mod streaming;
 mod unary;
 mod version;
 mod watch;
@@ -97,7 +99,7 @@ impl EtcdService {
     /// The services of the node behind `front`. Must be called within a tokio runtime.
     #[must_use]
     pub fn new(front: &Arc<Front>) -> Self {
-        front.traffic.calls.register(methods::all_paths());
+        front.traffic.calls.register(methods::METHODS.iter().map(|method| method.path));
         if let Some(retention) = front.limits.history_retention {
             auto_compaction::start(front.node.clone(), retention);
         }

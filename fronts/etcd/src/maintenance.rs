@@ -1,13 +1,11 @@
 //! The service Maintenance: alarms, status, hashes, snapshots and more. Most of its methods concern only the node that
 //! is called.
 
-use std::pin::Pin;
-
 use ::etcd::etcdserverpb::{
     AlarmMember, AlarmRequest, AlarmResponse, AlarmType, DefragmentRequest, DefragmentResponse,
     DowngradeRequest, DowngradeResponse, HashKvRequest, HashKvResponse, HashRequest, HashResponse,
     MoveLeaderRequest, MoveLeaderResponse, SnapshotRequest, SnapshotResponse, StatusRequest,
-    StatusResponse, alarm_request::AlarmAction, maintenance_server::Maintenance,
+    StatusResponse, alarm_request::AlarmAction,
 };
 use ::kv::{
     Alarm, AlarmKind, Command, LeaseId, Query, Response as KvResponse, StoreHash, events::revision,
@@ -18,12 +16,12 @@ use tokio::{
     sync::mpsc,
     time::{Duration, Instant, sleep},
 };
-use tokio_stream::{Stream, wrappers::ReceiverStream};
-use tonic::{Request, Response, Status};
+use tokio_stream::wrappers::ReceiverStream;
+use tonic::Status;
 
 use super::{
     EtcdService, VERSION, convert::revision_or_zero, errors, metrics::database_bytes, snapshot,
-    unexpected_response,
+    streaming::Responses, unexpected_response,
 };
 
 /// How long a leadership transfer may take.
@@ -38,13 +36,8 @@ const POLL_INTERVAL: Duration = Duration::from_millis(10);
 /// The most chunks of a snapshot that wait for a slow client.
 const CHUNKS_WAITING_MAX: usize = 8;
 
-#[tonic::async_trait]
-impl Maintenance for EtcdService {
-    async fn alarm(
-        &self,
-        request: Request<AlarmRequest>,
-    ) -> Result<Response<AlarmResponse>, Status> {
-        let request = request.into_inner();
+impl EtcdService {
+    pub(crate) async fn alarm(&self, request: AlarmRequest) -> Result<AlarmResponse, Status> {
         let (revision, alarms) = match (request.action(), requested_alarm(&request)) {
             (AlarmAction::Get, _) => self.alarms(request.alarm()).await?,
             (AlarmAction::Activate, Some(alarm)) => {
@@ -60,17 +53,17 @@ impl Maintenance for EtcdService {
             }
         };
         let alarms = alarms.into_iter().map(alarm_member).collect();
-        Ok(Response::new(AlarmResponse { header: self.header(revision), alarms }))
+        Ok(AlarmResponse { header: self.header(revision), alarms })
     }
 
-    async fn status(&self, _: Request<StatusRequest>) -> Result<Response<StatusResponse>, Status> {
+    pub(crate) async fn status(&self, _: StatusRequest) -> Result<StatusResponse, Status> {
         let view = self.read_view(true).await?;
         let (revision, alarms) = self.alarms_at(&view)?;
         let status = self.front.node.status();
         let metrics = self.front.node.metrics();
         let no_leader = status.leader.is_none().then(|| "etcdserver: no leader".to_owned());
         let alarms = alarms.into_iter().map(alarm_text);
-        Ok(Response::new(StatusResponse {
+        Ok(StatusResponse {
             header: self.header(revision),
             version: VERSION.to_owned(),
             db_size: database_bytes(&metrics).cast_signed(),
@@ -82,14 +75,14 @@ impl Maintenance for EtcdService {
             db_size_in_use: metrics.tables_used_bytes.cast_signed(),
             is_learner: status.membership.learners.contains(&status.me.node),
             ..StatusResponse::default()
-        }))
+        })
     }
 
     /// Rewrites the file of the tables. Compacted history is deleted gradually, so that must finish first.
-    async fn defragment(
+    pub(crate) async fn defragment(
         &self,
-        _: Request<DefragmentRequest>,
-    ) -> Result<Response<DefragmentResponse>, Status> {
+        _: DefragmentRequest,
+    ) -> Result<DefragmentResponse, Status> {
         self.require_admin().await?;
         let node = &self.front.node;
         if node.free_disk_bytes().is_some_and(|room| room < node.metrics().tables_file_bytes) {
@@ -117,51 +110,46 @@ impl Maintenance for EtcdService {
             check_deadline()?;
             sleep(POLL_INTERVAL).await;
         }
-        Ok(Response::new(DefragmentResponse { header: None }))
+        Ok(DefragmentResponse { header: None })
     }
 
-    async fn hash(&self, _: Request<HashRequest>) -> Result<Response<HashResponse>, Status> {
+    pub(crate) async fn hash(&self, _: HashRequest) -> Result<HashResponse, Status> {
         self.require_admin().await?;
         let hash = self.hash_at(0).await?;
         let header = self.header(hash.current_revision);
-        Ok(Response::new(HashResponse { header, hash: hash.hash }))
+        Ok(HashResponse { header, hash: hash.hash })
     }
 
-    async fn hash_kv(
-        &self,
-        request: Request<HashKvRequest>,
-    ) -> Result<Response<HashKvResponse>, Status> {
+    pub(crate) async fn hash_kv(&self, request: HashKvRequest) -> Result<HashKvResponse, Status> {
         self.require_admin().await?;
-        let hash = self.hash_at(revision_or_zero(request.into_inner().revision)).await?;
-        Ok(Response::new(HashKvResponse {
+        let hash = self.hash_at(revision_or_zero(request.revision)).await?;
+        Ok(HashKvResponse {
             header: self.header(hash.current_revision),
             hash: hash.hash,
             compact_revision: hash.compact_revision.map_or(-1, u64::cast_signed),
             hash_revision: hash.revision.cast_signed(),
-        }))
+        })
     }
 
-    type SnapshotStream = Pin<Box<dyn Stream<Item = Result<SnapshotResponse, Status>> + Send>>;
-
-    async fn snapshot(
+    pub(crate) async fn snapshot(
         &self,
-        _: Request<SnapshotRequest>,
-    ) -> Result<Response<Self::SnapshotStream>, Status> {
+        _: SnapshotRequest,
+    ) -> Result<Responses<SnapshotResponse>, Status> {
         self.require_admin().await?;
         let view = self.read_view(true).await?;
         let revision = revision(&view).map_err(|error| errors::fatal_error(&error))?;
         let header = self.header(revision);
         let (chunks, outgoing) = mpsc::channel(CHUNKS_WAITING_MAX);
         tokio::task::spawn_blocking(move || snapshot::send(&view, header, &chunks));
-        Ok(Response::new(Box::pin(ReceiverStream::new(outgoing))))
+        Ok(Box::pin(ReceiverStream::new(outgoing)))
     }
 
-    async fn move_leader(
+    pub(crate) async fn move_leader(
         &self,
-        request: Request<MoveLeaderRequest>,
-    ) -> Result<Response<MoveLeaderResponse>, Status> {
+        request: MoveLeaderRequest,
+    ) -> Result<MoveLeaderResponse, Status> {
         self.require_operator().await?;
-        let target = NodeId(request.into_inner().target_id);
+        let target = NodeId(request.target_id);
         let node = &self.front.node;
         let status = node.status();
         if status.role != Role::Leader {
@@ -181,19 +169,14 @@ impl Maintenance for EtcdService {
             }
             sleep(Duration::from_millis(5)).await;
         }
-        Ok(Response::new(MoveLeaderResponse { header: None }))
+        Ok(MoveLeaderResponse { header: None })
     }
 
-    async fn downgrade(
-        &self,
-        _: Request<DowngradeRequest>,
-    ) -> Result<Response<DowngradeResponse>, Status> {
+    pub(crate) async fn downgrade(&self, _: DowngradeRequest) -> Result<DowngradeResponse, Status> {
         self.require_admin().await?;
         Err(Status::invalid_argument("etcdserver: invalid downgrade target version"))
     }
-}
 
-impl EtcdService {
     /// Raises or disarms an alarm on behalf of the caller. Without a caller, the store would take the command for one
     /// of the member itself.
     async fn change_alarm(&self, command: Command) -> Result<(u64, Vec<Alarm>), Status> {

@@ -4,7 +4,7 @@ use std::{sync::atomic::Ordering, time::Duration};
 
 use front::{BoxFuture, Front, MetricsPage, members::member_name};
 
-use super::{VERSION, methods};
+use super::{VERSION, call_metrics::code_name, methods::Method};
 
 /// Writes the metrics.
 pub fn write<'a>(front: &'a Front, page: &'a mut MetricsPage) -> BoxFuture<'a, ()> {
@@ -112,7 +112,7 @@ fn calls(front: &Front, page: &mut MetricsPage) {
         .all()
         .filter_map(|(path, calls)| {
             let (service, method) = path.strip_prefix('/')?.split_once('/')?;
-            let kind = methods::kind_of(path).name();
+            let kind = Method::find(path).map_or("", Method::kind);
             Some(([("grpc_service", service), ("grpc_method", method), ("grpc_type", kind)], calls))
         })
         .collect();
@@ -126,7 +126,7 @@ fn calls(front: &Front, page: &mut MetricsPage) {
             let count = count.load(Ordering::Relaxed);
             // OK is written even if it is 0, so that the rate of errors can be computed.
             if count > 0 || code == 0 {
-                let code = methods::code_name(code);
+                let code = code_name(code);
                 let labels = [&labels[..], &[("grpc_code", code.as_str())]].concat();
                 page.sample("server_handled_total", &labels, count);
             }

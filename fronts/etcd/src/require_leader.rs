@@ -11,7 +11,8 @@ use tonic::Status;
 
 use super::{EtcdService, errors::no_leader};
 
-const METADATA_KEY: &str = "hasleader";
+/// The header in gRPC, and in the gateway.
+const HEADERS: [&str; 2] = ["hasleader", "grpc-metadata-hasleader"];
 
 /// How long a stream lives without a leader: longer than an election takes.
 const LEADER_TIMEOUT: Duration = Duration::from_secs(3);
@@ -24,7 +25,7 @@ const WRITE_POLL_INTERVAL: Duration = Duration::from_millis(10);
 
 /// True if a request with these headers requires a leader.
 pub(super) fn is_required(headers: &HeaderMap) -> bool {
-    headers.get(METADATA_KEY).is_some_and(|value| value == "true")
+    HEADERS.iter().any(|name| headers.get(*name).is_some_and(|value| value == "true"))
 }
 
 impl EtcdService {

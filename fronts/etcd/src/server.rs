@@ -1,35 +1,22 @@
 //! The gRPC server on one connection. A request's path names a service and a method.
 
-use std::{convert::Infallible, future::poll_fn, pin::pin, sync::Arc};
+use std::{convert::Infallible, pin::pin, sync::Arc};
 
 use bytes::Bytes;
-use etcd::{
-    etcdserverpb::{
-        auth_server::AuthServer,
-        cluster_server::ClusterServer,
-        kv_server::{Kv, KvServer},
-        lease_server::LeaseServer,
-        maintenance_server::MaintenanceServer,
-    },
-    health::health_server::HealthServer,
-    v3electionpb::election_server::ElectionServer,
-    v3lockpb::lock_server::LockServer,
-};
 use http::{Request, Response, header::CONTENT_TYPE};
-use http_body_util::Full;
 use hyper::{body::Incoming, service::service_fn};
 use hyper_util::rt::{TokioIo, TokioTimer};
 use tokio::{io::DuplexStream, sync::watch};
-use tonic::{Status, body::Body, codegen::Service};
+use tonic::{Status, body::Body};
 
 use super::{
     EtcdService,
-    compression::{ENCODING_HEADER, Encoding},
+    call_metrics::CallInFlight,
+    compression::Encoding,
     errors::{metadata_too_large, too_many_requests},
     http2::{self, DirectService, ResponseFuture},
-    kv::is_read_only,
-    methods::{CallInFlight, MethodKind, kind_of},
-    unary::{self, RequestBody},
+    methods::{GrpcHandler, METHODS, Method},
+    streaming, unary,
 };
 use front::{
     SharedPortProtocol,
@@ -46,16 +33,11 @@ use front::{
 /// limits how many small messages may wait, and a client renews all its leases at once when it reconnects.
 const CONNECTION_BYTES_MIN: u32 = 8 << 20;
 
-const RANGE: &str = "/etcdserverpb.KV/Range";
-const PUT: &str = "/etcdserverpb.KV/Put";
-const DELETE_RANGE: &str = "/etcdserverpb.KV/DeleteRange";
-const TXN: &str = "/etcdserverpb.KV/Txn";
-
-/// Methods with a stream of requests.
-const BIDI_METHODS: [&str; 2] = ["/etcdserverpb.Watch/Watch", "/etcdserverpb.Lease/LeaseKeepAlive"];
-
-/// The largest message of those streams, in bytes: a range of keys, with some space for the other fields.
-const STREAM_MESSAGE_BYTES_MAX: usize = 64 << 10;
+/// The response to a call that has not failed so far.
+enum GrpcResponse {
+    Message(Bytes),
+    Stream(Body),
+}
 
 /// Serves a connection until the client disconnects or `stop` becomes true.
 pub(crate) async fn serve(stream: Stream, etcd: EtcdService, stop: watch::Receiver<bool>) {
@@ -97,7 +79,9 @@ async fn serve_with_hyper(pipe: DuplexStream, etcd: EtcdService, mut stop: watch
 }
 
 impl DirectService for EtcdService {
-    const PATHS: &'static [&'static str] = &[RANGE, PUT, DELETE_RANGE, TXN];
+    /// `Range`, `Put`, `DeleteRange` and `Txn`.
+    const PATHS: &'static [&'static str] =
+        &[METHODS[0].path, METHODS[1].path, METHODS[2].path, METHODS[3].path];
 
     fn start(&self, request: Request<Bytes>) -> Option<ResponseFuture> {
         let (head, body) = request.into_parts();
@@ -105,14 +89,15 @@ impl DirectService for EtcdService {
             return None;
         }
         let (etcd, trace) = (self.clone().for_request(&head.headers), from_headers(&head.headers));
-        let (uri, encoding) = (head.uri, Encoding::of(&head.headers));
+        let (method, encoding) = (Method::find(head.uri.path()).ok()?, Encoding::of(&head.headers));
+        let GrpcHandler::Unary(handle) = method.grpc else { return None };
         Some(Box::pin(async move {
             etcd.check_rate()?;
-            let call = CallInFlight::new(&etcd.front.traffic.calls, uri.path());
+            let call = CallInFlight::new(&etcd.front.traffic.calls, method.path);
             let respond = pin!(async {
                 etcd.check_leader()?;
-                let body = unary::admit_body(&etcd.front, body, encoding).await?;
-                etcd.respond_kv(uri.path(), body).await
+                let (body, _permit) = unary::admit_body(&etcd.front, body, encoding).await?;
+                handle(&etcd, body).await
             });
             let respond = pin!(etcd.deadline.limit(respond));
             call.track_outcome(trace_context::in_trace(trace, respond).await)
@@ -156,17 +141,20 @@ impl EtcdService {
     async fn respond_grpc(self, request: Request<Incoming>) -> Response<Body> {
         let call = CallInFlight::new(&self.front.traffic.calls, request.uri().path());
         let (etcd, trace) = (self.for_request(request.headers()), from_headers(request.headers()));
-        let (deadline, kind) = (etcd.deadline, kind_of(request.uri().path()));
         let respond = pin!(async {
             etcd.check_leader()?;
             etcd.dispatch(request).await
         });
-        let respond = pin!(deadline.limit(respond));
-        call.track_response(match trace_context::in_trace(trace, respond).await {
-            Ok(response) if kind == MethodKind::Unary => response,
-            Ok(response) => deadline.limit_stream(response),
-            Err(status) => status.into_http(),
-        })
+        let respond = pin!(etcd.deadline.limit(respond));
+        let outcome = match trace_context::in_trace(trace, respond).await {
+            Ok(GrpcResponse::Stream(body)) => {
+                let response = etcd.deadline.limit_stream(unary::grpc_response(body));
+                return response.map(|body| call.track_stream(body));
+            }
+            Ok(GrpcResponse::Message(message)) => Ok(message),
+            Err(status) => Err(status),
+        };
+        call.track_outcome(outcome).map_or_else(Status::into_http, unary::into_response)
     }
 
     /// Responds to a request that is no gRPC, as over HTTP/1.1.
@@ -179,66 +167,24 @@ impl EtcdService {
         response.map(Body::new)
     }
 
-    /// Passes a call to its service.
-    async fn dispatch(self, request: Request<Incoming>) -> Result<Response<Body>, Status> {
-        let (mut head, body) = request.into_parts();
-        let (path, encoding) = (head.uri.path(), Encoding::of(&head.headers));
-        // The services get all messages decompressed.
-        head.headers.remove(ENCODING_HEADER);
-        // A single request message is received whole, within the limits of time and memory. Streams have small messages
-        // only.
-        let is_bidi = BIDI_METHODS.contains(&path);
-        let (body, _permit) = if is_bidi {
-            (encoding.decompress_stream(body, STREAM_MESSAGE_BYTES_MAX), None)
-        } else {
-            let (bytes, permit) = unary::receive_body(&self.front, body, encoding).await?;
-            if Self::PATHS.contains(&path) {
-                return self.respond_kv(path, (bytes, permit)).await.map(unary::into_response);
+    /// Passes a call to its method. A single request is received whole, within the limits of time and memory. Streams
+    /// of requests have small messages only.
+    async fn dispatch(&self, request: Request<Incoming>) -> Result<GrpcResponse, Status> {
+        let (head, body) = request.into_parts();
+        let encoding = Encoding::of(&head.headers);
+        match Method::find(head.uri.path())?.grpc {
+            GrpcHandler::Unary(handle) => {
+                let (body, _permit) = unary::receive_body(&self.front, body, encoding).await?;
+                handle(self, body).await.map(GrpcResponse::Message)
             }
-            (Body::new(Full::new(bytes)), Some(permit))
-        };
-        let service = path.split('/').nth(1).unwrap_or_default().to_owned();
-        let request = Request::from_parts(head, body);
-        Ok(match service.as_str() {
-            "etcdserverpb.Watch" if is_bidi => {
-                self.watch_by_grpc(request.into_body(), STREAM_MESSAGE_BYTES_MAX)
+            GrpcHandler::ServerStream(handle) => {
+                let (body, _permit) = unary::receive_body(&self.front, body, encoding).await?;
+                handle(self, body).await.map(GrpcResponse::Stream)
             }
-            "etcdserverpb.Lease" => {
-                let lease =
-                    LeaseServer::new(self).max_decoding_message_size(STREAM_MESSAGE_BYTES_MAX);
-                call_service(lease, request).await
+            GrpcHandler::BidiStream(handle) => {
+                let body = encoding.decompress_stream(body, streaming::REQUEST_BYTES_MAX);
+                Ok(GrpcResponse::Stream(handle(self, body)))
             }
-            "etcdserverpb.KV" => call_service(KvServer::new(self), request).await,
-            "etcdserverpb.Auth" => call_service(AuthServer::new(self), request).await,
-            "etcdserverpb.Cluster" => call_service(ClusterServer::new(self), request).await,
-            "etcdserverpb.Maintenance" => call_service(MaintenanceServer::new(self), request).await,
-            "v3lockpb.Lock" => call_service(LockServer::new(self), request).await,
-            "v3electionpb.Election" => call_service(ElectionServer::new(self), request).await,
-            "grpc.health.v1.Health" => call_service(HealthServer::new(self), request).await,
-            other => Status::unimplemented(format!("unknown service {other}")).into_http(),
-        })
-    }
-
-    /// Responds to one of the frequent calls of the service KV, without tonic's server.
-    async fn respond_kv(&self, path: &str, body: RequestBody) -> Result<Bytes, Status> {
-        let front = &self.front;
-        match path {
-            RANGE => unary::respond(front, body, |_| true, |it| self.range(it)).await,
-            PUT => unary::respond(front, body, |_| false, |it| self.put(it)).await,
-            DELETE_RANGE => {
-                unary::respond(front, body, |_| false, |it| self.delete_range(it)).await
-            }
-            TXN => unary::respond(front, body, is_read_only, |it| self.txn(it)).await,
-            _ => unreachable!("the caller has found the path in `PATHS`"),
         }
     }
-}
-
-async fn call_service<S>(mut service: S, request: Request<Body>) -> Response<Body>
-where
-    S: Service<Request<Body>, Response = Response<Body>, Error = Infallible>,
-{
-    let Ok(()) = poll_fn(|context| service.poll_ready(context)).await;
-    let Ok(response) = service.call(request).await;
-    response
 }

@@ -37,20 +37,20 @@ pub(super) type RequestBody = (Bytes, MemoryPermit);
 /// for it and is executed again. A write has been executed by then, so its response is sent in any case.
 pub(super) async fn respond<Req, Resp, Fut>(
     front: &Front,
-    (bytes, _permit): RequestBody,
+    bytes: Bytes,
     is_read: impl Fn(&Req) -> bool,
-    handle: impl Fn(tonic::Request<Req>) -> Fut,
+    handle: impl Fn(Req) -> Fut,
 ) -> Result<Bytes, Status>
 where
     Req: Message + Default,
     Resp: Message,
-    Fut: Future<Output = Result<tonic::Response<Resp>, Status>>,
+    Fut: Future<Output = Result<Resp, Status>>,
 {
     let mut permit = front.response_memory_permit(SMALL_BYTES_MAX);
     loop {
         let request = decode_message(bytes.clone())?;
         let may_repeat = is_read(&request);
-        let response = handle(tonic::Request::new(request)).await?.into_inner();
+        let response = handle(request).await?;
         let length = response.encoded_len();
         if permit.resize(length) || !may_repeat {
             return Ok(permit.attach_to(encode_message(&response, length)));
@@ -65,7 +65,8 @@ pub(super) fn is_grpc(content_type: &[u8]) -> bool {
     content_type.starts_with(b"application/grpc")
 }
 
-fn decode_message<M: Message + Default>(mut bytes: Bytes) -> Result<M, Status> {
+/// Decodes the only message of a body.
+pub(super) fn decode_message<M: Message + Default>(mut bytes: Bytes) -> Result<M, Status> {
     if !is_complete(&bytes) {
         return Err(Status::internal("one message was expected, and it is incomplete"));
     }
@@ -177,7 +178,7 @@ pub(super) fn message_length(bytes: &[u8]) -> Option<usize> {
 }
 
 /// Encodes a message of this length with its prefix.
-fn encode_message(message: &impl Message, length: usize) -> Bytes {
+pub(super) fn encode_message(message: &impl Message, length: usize) -> Bytes {
     let mut bytes = BytesMut::with_capacity(PREFIX_BYTES + length);
     put_prefix(&mut bytes, length);
     message.encode(&mut bytes).expect("the buffer has the encoded length");

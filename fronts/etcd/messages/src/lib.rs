@@ -1,7 +1,7 @@
 //! The etcd v3 protocol: messages, services, and their JSON.
 //!
 //! ```text
-//!   proto/*.proto ─ protox ─▶ descriptors ─┬─ tonic-prost-build ─▶ messages, service traits, clients
+//!   proto/*.proto ─ protox ─▶ descriptors ─┬─ tonic-prost-build ─▶ messages, clients, servers
 //!      (ours)                              └─ pbjson-build ─▶ their JSON, as etcd's gateway speaks it
 //! ```
 //! The generated code is stored in `generated/`, so that this crate can be built without the generators. `cargo xtask
@@ -9,8 +9,8 @@
 //!
 //! The proto files are the reference for each message, field and path. Each proto package is a module with the same
 //! name. Numbers, names and paths are those of etcd 3.5, with the fields that 3.6 adds. Fields of type `bytes` are
-//! [`bytes::Bytes`]. For a service such as `Kv`, implement the trait `kv_server::Kv`, and serve it with
-//! `kv_server::KvServer`. `kv_client::KvClient` is a client for any channel.
+//! [`bytes::Bytes`]. `kv_client::KvClient` is a client for any channel. Clients, servers and each direction of JSON
+//! exist only where the workspace uses them: `generate/src/used.rs` lists these.
 //!
 //! JSON is that of etcd's gateway: 64-bit numbers are strings, bytes are base64, fields are named as in the proto
 //! files, and zero values are omitted. When reading, 64-bit numbers may also be numbers, base64 may use the URL-safe

@@ -13,7 +13,7 @@ use ::etcd::{
         AuthUserGetRequest, AuthUserGetResponse, AuthUserGrantRoleRequest,
         AuthUserGrantRoleResponse, AuthUserListRequest, AuthUserListResponse,
         AuthUserRevokeRoleRequest, AuthUserRevokeRoleResponse, AuthenticateRequest,
-        AuthenticateResponse, ResponseHeader, auth_server::Auth,
+        AuthenticateResponse, ResponseHeader,
     },
 };
 use ::kv::{
@@ -22,38 +22,37 @@ use ::kv::{
     events::revision,
 };
 use bytes::Bytes;
-use tonic::{Request, Response, Status};
+use tonic::Status;
 
 use front::access::{self, Login, TooManyLogins};
 
 use crate::{EtcdService, errors, unexpected_response};
 
-#[tonic::async_trait]
-impl Auth for EtcdService {
-    async fn auth_enable(
+impl EtcdService {
+    pub(crate) async fn auth_enable(
         &self,
-        _: Request<AuthEnableRequest>,
-    ) -> Result<Response<AuthEnableResponse>, Status> {
+        _: AuthEnableRequest,
+    ) -> Result<AuthEnableResponse, Status> {
         let header = self.change_auth(AuthChange::Enable { key: access::random_key() }).await?;
-        Ok(Response::new(AuthEnableResponse { header }))
+        Ok(AuthEnableResponse { header })
     }
 
-    async fn auth_disable(
+    pub(crate) async fn auth_disable(
         &self,
-        _: Request<AuthDisableRequest>,
-    ) -> Result<Response<AuthDisableResponse>, Status> {
+        _: AuthDisableRequest,
+    ) -> Result<AuthDisableResponse, Status> {
         let header = self.change_auth(AuthChange::Disable).await?;
-        Ok(Response::new(AuthDisableResponse { header }))
+        Ok(AuthDisableResponse { header })
     }
 
-    async fn auth_status(
+    pub(crate) async fn auth_status(
         &self,
-        _: Request<AuthStatusRequest>,
-    ) -> Result<Response<AuthStatusResponse>, Status> {
+        _: AuthStatusRequest,
+    ) -> Result<AuthStatusResponse, Status> {
         match self.run_query(Query::AuthStatus, false).await? {
             KvResponse::AuthStatus { revision, is_on, auth_revision } => {
                 let header = self.header(revision);
-                Ok(Response::new(AuthStatusResponse { header, enabled: is_on, auth_revision }))
+                Ok(AuthStatusResponse { header, enabled: is_on, auth_revision })
             }
             response => Err(unexpected_response(&response)),
         }
@@ -61,11 +60,11 @@ impl Auth for EtcdService {
 
     /// The token names the user's record as it was when the password was checked. If that changes, the token is
     /// invalid.
-    async fn authenticate(
+    pub(crate) async fn authenticate(
         &self,
-        request: Request<AuthenticateRequest>,
-    ) -> Result<Response<AuthenticateResponse>, Status> {
-        let AuthenticateRequest { name, password } = request.into_inner();
+        request: AuthenticateRequest,
+    ) -> Result<AuthenticateResponse, Status> {
+        let AuthenticateRequest { name, password } = request;
         let fatal_error = |error| errors::fatal_error(&error);
         let view = self.read_view(false).await?;
         if !auth::auth_status(&view).map_err(fatal_error)?.is_on {
@@ -86,15 +85,15 @@ impl Auth for EtcdService {
         let caller = access::AuthenticatedUser { auth_revision: auth_status.revision, user: name };
         let header = self.header(revision(&view).map_err(fatal_error)?);
         let (token, _) = self.front.make_token(&caller, &record, &auth_status);
-        Ok(Response::new(AuthenticateResponse { header, token }))
+        Ok(AuthenticateResponse { header, token })
     }
 
     /// As in etcd, a hash that a client sends is ignored: only etcd's members send one, to each other.
-    async fn user_add(
+    pub(crate) async fn user_add(
         &self,
-        request: Request<AuthUserAddRequest>,
-    ) -> Result<Response<AuthUserAddResponse>, Status> {
-        let AuthUserAddRequest { name, password, options, .. } = request.into_inner();
+        request: AuthUserAddRequest,
+    ) -> Result<AuthUserAddResponse, Status> {
+        let AuthUserAddRequest { name, password, options, .. } = request;
         // Hashing is expensive, so the permission is checked first.
         self.require_admin().await?;
         let no_password = options.is_some_and(|options| options.no_password);
@@ -102,128 +101,126 @@ impl Auth for EtcdService {
             if no_password { Bytes::new() } else { self.hash_password(password).await? };
         let user = User { no_password, password, roles: vec![] };
         let header = self.change_auth(AuthChange::AddUser { name, user }).await?;
-        Ok(Response::new(AuthUserAddResponse { header }))
+        Ok(AuthUserAddResponse { header })
     }
 
-    async fn user_get(
+    pub(crate) async fn user_get(
         &self,
-        request: Request<AuthUserGetRequest>,
-    ) -> Result<Response<AuthUserGetResponse>, Status> {
-        let user = request.into_inner().name;
+        request: AuthUserGetRequest,
+    ) -> Result<AuthUserGetResponse, Status> {
+        let user = request.name;
         let (header, roles) = self.query_names(Query::RolesOf { user }).await?;
-        Ok(Response::new(AuthUserGetResponse { header, roles }))
+        Ok(AuthUserGetResponse { header, roles })
     }
 
-    async fn user_list(
+    pub(crate) async fn user_list(
         &self,
-        _: Request<AuthUserListRequest>,
-    ) -> Result<Response<AuthUserListResponse>, Status> {
+        _: AuthUserListRequest,
+    ) -> Result<AuthUserListResponse, Status> {
         let (header, users) = self.query_names(Query::Users).await?;
-        Ok(Response::new(AuthUserListResponse { header, users }))
+        Ok(AuthUserListResponse { header, users })
     }
 
-    async fn user_delete(
+    pub(crate) async fn user_delete(
         &self,
-        request: Request<AuthUserDeleteRequest>,
-    ) -> Result<Response<AuthUserDeleteResponse>, Status> {
-        let name = request.into_inner().name;
+        request: AuthUserDeleteRequest,
+    ) -> Result<AuthUserDeleteResponse, Status> {
+        let name = request.name;
         let header = self.change_auth(AuthChange::DeleteUser { name }).await?;
-        Ok(Response::new(AuthUserDeleteResponse { header }))
+        Ok(AuthUserDeleteResponse { header })
     }
 
     /// As in etcd, an empty password is one that nobody can log in with.
-    async fn user_change_password(
+    pub(crate) async fn user_change_password(
         &self,
-        request: Request<AuthUserChangePasswordRequest>,
-    ) -> Result<Response<AuthUserChangePasswordResponse>, Status> {
-        let AuthUserChangePasswordRequest { name, password, .. } = request.into_inner();
+        request: AuthUserChangePasswordRequest,
+    ) -> Result<AuthUserChangePasswordResponse, Status> {
+        let AuthUserChangePasswordRequest { name, password, .. } = request;
         self.require_admin().await?;
         let password =
             if password.is_empty() { Bytes::new() } else { self.hash_password(password).await? };
         let header = self.change_auth(AuthChange::SetPassword { name, password }).await?;
-        Ok(Response::new(AuthUserChangePasswordResponse { header }))
+        Ok(AuthUserChangePasswordResponse { header })
     }
 
-    async fn user_grant_role(
+    pub(crate) async fn user_grant_role(
         &self,
-        request: Request<AuthUserGrantRoleRequest>,
-    ) -> Result<Response<AuthUserGrantRoleResponse>, Status> {
-        let AuthUserGrantRoleRequest { user, role } = request.into_inner();
+        request: AuthUserGrantRoleRequest,
+    ) -> Result<AuthUserGrantRoleResponse, Status> {
+        let AuthUserGrantRoleRequest { user, role } = request;
         let header = self.change_auth(AuthChange::GrantRole { user, role }).await?;
-        Ok(Response::new(AuthUserGrantRoleResponse { header }))
+        Ok(AuthUserGrantRoleResponse { header })
     }
 
-    async fn user_revoke_role(
+    pub(crate) async fn user_revoke_role(
         &self,
-        request: Request<AuthUserRevokeRoleRequest>,
-    ) -> Result<Response<AuthUserRevokeRoleResponse>, Status> {
-        let AuthUserRevokeRoleRequest { name: user, role } = request.into_inner();
+        request: AuthUserRevokeRoleRequest,
+    ) -> Result<AuthUserRevokeRoleResponse, Status> {
+        let AuthUserRevokeRoleRequest { name: user, role } = request;
         let header = self.change_auth(AuthChange::RevokeRole { user, role }).await?;
-        Ok(Response::new(AuthUserRevokeRoleResponse { header }))
+        Ok(AuthUserRevokeRoleResponse { header })
     }
 
-    async fn role_add(
+    pub(crate) async fn role_add(
         &self,
-        request: Request<AuthRoleAddRequest>,
-    ) -> Result<Response<AuthRoleAddResponse>, Status> {
-        let name = request.into_inner().name;
+        request: AuthRoleAddRequest,
+    ) -> Result<AuthRoleAddResponse, Status> {
+        let name = request.name;
         let header = self.change_auth(AuthChange::AddRole { name }).await?;
-        Ok(Response::new(AuthRoleAddResponse { header }))
+        Ok(AuthRoleAddResponse { header })
     }
 
-    async fn role_get(
+    pub(crate) async fn role_get(
         &self,
-        request: Request<AuthRoleGetRequest>,
-    ) -> Result<Response<AuthRoleGetResponse>, Status> {
-        let role = request.into_inner().role;
+        request: AuthRoleGetRequest,
+    ) -> Result<AuthRoleGetResponse, Status> {
+        let role = request.role;
         match self.run_query(Query::Permissions { role }, false).await? {
             KvResponse::Permissions { revision, permissions } => {
                 let perm = permissions.into_iter().map(permission_into_etcd).collect();
-                Ok(Response::new(AuthRoleGetResponse { header: self.header(revision), perm }))
+                Ok(AuthRoleGetResponse { header: self.header(revision), perm })
             }
             response => Err(unexpected_response(&response)),
         }
     }
 
-    async fn role_list(
+    pub(crate) async fn role_list(
         &self,
-        _: Request<AuthRoleListRequest>,
-    ) -> Result<Response<AuthRoleListResponse>, Status> {
+        _: AuthRoleListRequest,
+    ) -> Result<AuthRoleListResponse, Status> {
         let (header, roles) = self.query_names(Query::Roles).await?;
-        Ok(Response::new(AuthRoleListResponse { header, roles }))
+        Ok(AuthRoleListResponse { header, roles })
     }
 
-    async fn role_delete(
+    pub(crate) async fn role_delete(
         &self,
-        request: Request<AuthRoleDeleteRequest>,
-    ) -> Result<Response<AuthRoleDeleteResponse>, Status> {
-        let name = request.into_inner().role;
+        request: AuthRoleDeleteRequest,
+    ) -> Result<AuthRoleDeleteResponse, Status> {
+        let name = request.role;
         let header = self.change_auth(AuthChange::DeleteRole { name }).await?;
-        Ok(Response::new(AuthRoleDeleteResponse { header }))
+        Ok(AuthRoleDeleteResponse { header })
     }
 
-    async fn role_grant_permission(
+    pub(crate) async fn role_grant_permission(
         &self,
-        request: Request<AuthRoleGrantPermissionRequest>,
-    ) -> Result<Response<AuthRoleGrantPermissionResponse>, Status> {
-        let AuthRoleGrantPermissionRequest { name: role, perm } = request.into_inner();
+        request: AuthRoleGrantPermissionRequest,
+    ) -> Result<AuthRoleGrantPermissionResponse, Status> {
+        let AuthRoleGrantPermissionRequest { name: role, perm } = request;
         let permission = permission_from_etcd(perm.ok_or_else(errors::permission_not_given)?)?;
         let header = self.change_auth(AuthChange::GrantPermission { role, permission }).await?;
-        Ok(Response::new(AuthRoleGrantPermissionResponse { header }))
+        Ok(AuthRoleGrantPermissionResponse { header })
     }
 
-    async fn role_revoke_permission(
+    pub(crate) async fn role_revoke_permission(
         &self,
-        request: Request<AuthRoleRevokePermissionRequest>,
-    ) -> Result<Response<AuthRoleRevokePermissionResponse>, Status> {
-        let AuthRoleRevokePermissionRequest { role, key, range_end } = request.into_inner();
+        request: AuthRoleRevokePermissionRequest,
+    ) -> Result<AuthRoleRevokePermissionResponse, Status> {
+        let AuthRoleRevokePermissionRequest { role, key, range_end } = request;
         let keys = KeyRange::from_etcd(key, range_end);
         let header = self.change_auth(AuthChange::RevokePermission { role, keys }).await?;
-        Ok(Response::new(AuthRoleRevokePermissionResponse { header }))
+        Ok(AuthRoleRevokePermissionResponse { header })
     }
-}
 
-impl EtcdService {
     async fn hash_password(&self, password: String) -> Result<Bytes, Status> {
         self.front.passwords.hash(password).await.map_err(Status::unknown)
     }

@@ -1,67 +1,56 @@
 //! Errors, as HTTP clients of the gateway receive them.
 
 use hyper::{Response, StatusCode};
-use serde_json::{Value, json};
+use serde::Serialize;
 use tonic::{Code, Status, body::Body};
 
 use super::response;
 use crate::errors::KEY_REUSED;
 
-/// An error of a request to the gateway.
-#[derive(Debug)]
-pub(super) enum GatewayError {
-    /// The path has no method.
-    UnknownPath,
-    /// The path has a method, but the request is no POST.
-    NotPost,
-    /// The method failed, or the body is invalid.
-    Status(Status),
+/// The body of an error response. The old gateway has the first three fields, that of etcd 3.6 the last three.
+#[derive(Serialize)]
+struct ErrorBody<'a> {
+    error: &'a str,
+    message: &'a str,
+    code: i32,
+    details: [(); 0],
 }
 
-impl From<Status> for GatewayError {
-    fn from(status: Status) -> Self {
-        Self::Status(status)
-    }
+/// The error in the last line of a stream. The old gateway has the first four fields, that of etcd 3.6 the message and
+/// the last two.
+#[derive(Serialize)]
+pub(super) struct StreamError<'a> {
+    grpc_code: i32,
+    http_code: u16,
+    message: &'a str,
+    http_status: Option<&'static str>,
+    code: i32,
+    details: [(); 0],
 }
 
-impl GatewayError {
-    /// The error as an HTTP response.
-    pub(super) fn into_response(self) -> Response<Body> {
-        match self {
-            Self::UnknownPath => response::from_text(StatusCode::NOT_FOUND, "Not Found\n"),
-            Self::NotPost => {
-                response::from_text(StatusCode::METHOD_NOT_ALLOWED, "Method Not Allowed\n")
-            }
-            // As on all other paths of this port. etcd has no idempotency keys, so its own clients never see this.
-            Self::Status(status) if status.message() == KEY_REUSED => {
-                response::from_json(StatusCode::UNPROCESSABLE_ENTITY, &error_body(&status))
-            }
-            Self::Status(status) => {
-                response::from_json(http_status(status.code()), &error_body(&status))
-            }
+impl<'a> StreamError<'a> {
+    pub(super) fn of(status: &'a Status) -> Self {
+        let (http, code) = (http_status(status.code()), status.code().into());
+        let (http_code, http_status) = (http.as_u16(), http.canonical_reason());
+        Self {
+            grpc_code: code,
+            http_code,
+            message: status.message(),
+            http_status,
+            code,
+            details: [],
         }
     }
 }
 
-/// The body of an error response. The old gateway has the first three fields, that of etcd 3.6 the last three.
-fn error_body(status: &Status) -> Value {
-    let message = status.message();
-    json!({ "error": message, "message": message, "code": status.code() as i32, "details": [] })
-}
-
-/// The last line of a stream that fails. The old gateway has the first four fields, that of etcd 3.6 the message and
-/// the last two.
-pub(super) fn stream_error_body(status: &Status) -> Value {
-    let http = http_status(status.code());
-    let code = status.code() as i32;
-    json!({ "error": {
-        "grpc_code": code,
-        "http_code": http.as_u16(),
-        "message": status.message(),
-        "http_status": http.canonical_reason(),
-        "code": code,
-        "details": [],
-    }})
+/// The response to a call that has failed.
+pub(super) fn into_response(status: Status) -> Response<Body> {
+    let (message, code) = (status.message(), status.code());
+    // As on all other paths of this port. etcd has no idempotency keys, so its own clients never see this.
+    let http =
+        if message == KEY_REUSED { StatusCode::UNPROCESSABLE_ENTITY } else { http_status(code) };
+    let body = ErrorBody { error: message, message, code: code.into(), details: [] };
+    response::from_json(http, &body)
 }
 
 /// The HTTP status for a gRPC code.

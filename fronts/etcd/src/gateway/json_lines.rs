@@ -15,19 +15,18 @@ use tokio_stream::{Stream, StreamExt};
 use tonic::{Status, body::Body};
 
 use super::{
-    error::{http_status, stream_error_body},
+    error::{StreamError, http_status},
     response,
 };
+use crate::streaming::Responses;
 
 /// Responds with the messages of a stream, or with its error. The HTTP status is sent with the first message: if that
 /// is an error, it decides the status.
-pub(super) async fn respond<Resp, S>(result: Result<tonic::Response<S>, Status>) -> Response<Body>
-where
-    Resp: Serialize + Send + 'static,
-    S: Stream<Item = Result<Resp, Status>> + Send + 'static,
-{
+pub(super) async fn respond<Resp: Serialize + Send + 'static>(
+    result: Result<Responses<Resp>, Status>,
+) -> Response<Body> {
     let mut messages = match result {
-        Ok(messages) => Box::pin(messages.into_inner()),
+        Ok(messages) => messages,
         Err(status) => return error_response(&status),
     };
     match messages.next().await {
@@ -59,5 +58,5 @@ fn result_line(json: &[u8]) -> Bytes {
 }
 
 fn error_line(status: &Status) -> Bytes {
-    Bytes::from(format!("{}\n", stream_error_body(status)))
+    Bytes::from(format!("{{\"error\":{}}}\n", api::to_json(&StreamError::of(status))))
 }

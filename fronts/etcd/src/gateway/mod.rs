@@ -1,59 +1,43 @@
 //! The JSON gateway: etcd's services over HTTP/1.1 and JSON, under `/v3/`.
 //!
 //! ```text
-//!   HTTP ─▶ request ─▶ routes ─▶ a method of the services ─▶ response     one message
-//!             └ parse: JSON to messages                     ├▶ json_lines   a line for each message of a stream
-//!                                                           └▶ error
+//!   HTTP ─▶ call ─▶ a method of the services ─┬▶ response     one message
+//!            └ parse: JSON to messages        ├▶ json_lines   a line for each message of a stream
+//!                                             └▶ error
 //! ```
 //! The gateway only translates; the methods are the same as over gRPC. Its oddities are those of etcd's own gateway,
 //! and clients live with them: a stream sends no HTTP status before its first message, an invalid request on a stream
 //! is a server error, and everything after the first object of a unary request is ignored. The tests show what etcd 3.4
 //! does.
 
+pub(crate) mod call;
 mod error;
 mod json_lines;
 mod parse;
-mod request;
 mod response;
-mod routes;
 
 #[cfg(test)]
 mod tests;
 
-use std::{error::Error, pin::pin};
+use std::pin::pin;
 
-use etcd::{
-    etcdserverpb::{
-        auth_server::Auth, cluster_server::Cluster, kv_server::Kv, lease_server::Lease,
-        maintenance_server::Maintenance, watch_server::Watch,
-    },
-    v3electionpb::election_server::Election,
-    v3lockpb::lock_server::Lock,
+use bytes::Bytes;
+use front::{
+    access::token_by_password, api_request::session_of, body, error::ApiError, fingerprint,
 };
-use http_body_util::Full;
 use hyper::{
-    Method, Request, Response,
+    Request, Response, StatusCode,
     body::Incoming,
     header::{AUTHORIZATION, HeaderValue},
     http::request::Parts,
 };
 use tokio::time::Instant;
-use tonic::body::Body;
+use tonic::{Status, body::Body};
 
-use super::EtcdService;
-use error::GatewayError;
-use front::{
-    access::token_by_password, api_request::session_of, body, error::ApiError, fingerprint,
-};
-use request::GatewayRequest;
+use super::{EtcdService, MESSAGE_BYTES_MAX, methods::Method};
 
-/// All services of etcd's API that the gateway offers.
-pub(crate) trait Services:
-    Kv + Watch + Lease + Cluster + Maintenance + Auth + Lock + Election
-{
-}
-
-impl<S> Services for S where S: Kv + Watch + Lease + Cluster + Maintenance + Auth + Lock + Election {}
+/// The longest body, in bytes: the largest message in base64, with some space for field names.
+const BODY_BYTES_MAX: usize = 2 * MESSAGE_BYTES_MAX;
 
 /// The first bytes of a connection whose client calls the gateway.
 pub(crate) const FIRST_BYTES: &[u8] = b"POST /v3/";
@@ -69,24 +53,24 @@ impl EtcdService {
         let (mut head, incoming) = request.into_parts();
         let front = &self.front;
         let deadline = Instant::now() + front.limits.client_timeout;
-        let response =
-            match body::receive(&head.headers, incoming, deadline, &front.request_memory).await {
-                Ok(body) => match self.for_http_request(&mut head, &body.bytes).await {
-                    Ok(etcd) => {
-                        let body = Full::new(body.bytes.clone());
-                        let response =
-                            async { Ok(respond(&etcd, Request::from_parts(head, body)).await) };
-                        match etcd.deadline.limit(pin!(response)).await {
-                            Ok(response) => response,
-                            Err(status) => GatewayError::Status(status).into_response(),
-                        }
-                    }
-                    Err(error) => error.into_api_response().into_response().map(Body::new),
-                },
-                Err(error) => error.into_api_response().into_response().map(Body::new),
-            };
+        let response = async {
+            let body =
+                body::receive(&head.headers, incoming, deadline, &front.request_memory).await?;
+            let etcd = self.for_http_request(&mut head, &body.bytes).await?;
+            Ok(route(&head, &body.bytes, |method| etcd.call_with_json(method, body.bytes.clone()))
+                .await)
+        };
+        let refuse = |error: ApiError| error.into_api_response().into_response().map(Body::new);
+        let response = response.await.unwrap_or_else(refuse);
         front.traffic.count(response.status());
         response
+    }
+
+    /// A stream may take any time until its first message, so only the client's own deadline applies.
+    async fn call_with_json(&self, method: &Method, body: Bytes) -> Result<Response<Body>, Status> {
+        let (_, handle) = method.gateway.expect("the method has a path in the gateway");
+        self.check_leader()?;
+        self.deadline.limit(pin!(handle(self, body))).await
     }
 
     /// The services for an HTTP client. Like everywhere on this port it may authenticate with a password, and name a
@@ -110,21 +94,24 @@ impl EtcdService {
     }
 }
 
-/// Responds to a request by calling `services`. A stream may take any time until its first message, so there must be no
-/// timeout here.
-pub(crate) async fn respond<S, B>(services: &S, request: Request<B>) -> Response<Body>
+/// Responds with the result of `call` for the method that the request names.
+async fn route<Fut>(
+    head: &Parts,
+    body: &[u8],
+    call: impl FnOnce(&'static Method) -> Fut,
+) -> Response<Body>
 where
-    S: Services,
-    B: hyper::body::Body + Send,
-    B::Data: Send,
-    B::Error: Into<Box<dyn Error + Send + Sync>>,
+    Fut: Future<Output = Result<Response<Body>, Status>>,
 {
-    if request.method() == Method::OPTIONS {
-        return response::preflight();
+    match (head.method.as_str(), Method::find_in_gateway(head.uri.path())) {
+        ("OPTIONS", _) => response::preflight(),
+        _ if body.len() > BODY_BYTES_MAX => {
+            error::into_response(Status::resource_exhausted(format!(
+                "the body is longer than {BODY_BYTES_MAX} bytes; a message may have {MESSAGE_BYTES_MAX}"
+            )))
+        }
+        ("POST", Some(method)) => call(method).await.unwrap_or_else(error::into_response),
+        (_, Some(_)) => response::from_text(StatusCode::METHOD_NOT_ALLOWED, "Method Not Allowed\n"),
+        (_, None) => response::from_text(StatusCode::NOT_FOUND, "Not Found\n"),
     }
-    let result = match GatewayRequest::receive(request).await {
-        Ok(request) => routes::dispatch(services, request).await,
-        Err(error) => Err(error),
-    };
-    result.unwrap_or_else(GatewayError::into_response)
 }

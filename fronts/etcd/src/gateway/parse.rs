@@ -5,8 +5,7 @@ use serde::de::DeserializeOwned;
 use serde_json::{Deserializer, Value};
 use tonic::{Code, Status};
 
-/// The largest message, as over gRPC.
-pub(super) const MESSAGE_BYTES_MAX: usize = 2 << 20;
+use crate::MESSAGE_BYTES_MAX;
 
 /// Parses the first object of `body`. An empty body is a message without fields.
 pub(super) fn parse_one<M: Message + Default + DeserializeOwned>(body: &[u8]) -> Result<M, Status> {

@@ -12,7 +12,6 @@ use hyper::{
     },
 };
 use serde::Serialize;
-use serde_json::Value;
 use tonic::{Status, body::Body};
 
 const JSON: HeaderValue = HeaderValue::from_static("application/json");
@@ -34,8 +33,8 @@ pub(super) fn to_json(message: &impl Serialize) -> Result<Vec<u8>, Status> {
 }
 
 /// A JSON value, such as an error.
-pub(super) fn from_json(status: StatusCode, value: &Value) -> Response<Body> {
-    with_json_body(status, Full::new(Bytes::from(value.to_string())))
+pub(super) fn from_json(status: StatusCode, value: &impl Serialize) -> Response<Body> {
+    with_json_body(status, Full::new(Bytes::from(api::to_json(value))))
 }
 
 /// A JSON body, in one piece or as a stream.

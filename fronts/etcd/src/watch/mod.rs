@@ -4,28 +4,33 @@ mod connection;
 mod requests;
 mod response_body;
 
-use std::{pin::Pin, sync::Arc};
+use std::sync::Arc;
 
-use etcd::etcdserverpb::{WatchRequest, WatchResponse, watch_server::Watch};
-use http::Response as HttpResponse;
+use etcd::etcdserverpb::{WatchRequest, WatchResponse};
 use tokio::sync::mpsc;
-use tokio_stream::Stream;
-use tonic::{Request, Response, Status, Streaming, body::Body, codec::Codec};
-use tonic_prost::ProstCodec;
+use tonic::{Streaming, body::Body};
 
-use super::{EtcdService, unary};
+use super::{
+    EtcdService,
+    streaming::{self, Responses},
+};
 use response_body::{Demand, GrpcBody, MessageStream, ResponseReceiver};
 
 /// The most responses that wait for a client.
 const RESPONSES_WAITING_MAX: usize = 64;
 
 impl EtcdService {
-    /// Serves a watch stream over gRPC.
-    pub(super) fn watch_by_grpc(&self, body: Body, message_bytes_max: usize) -> HttpResponse<Body> {
-        let decoder = ProstCodec::<WatchResponse, WatchRequest>::default().decoder();
-        let requests = Streaming::new_request(decoder, body, None, Some(message_bytes_max));
+    /// Serves a watch stream over gRPC. Each event is encoded once for all clients.
+    pub(super) fn watch_by_grpc(&self, body: Body) -> Body {
+        let (responses, demand) =
+            self.start_stream(streaming::decode(body, streaming::REQUEST_BYTES_MAX));
+        Body::new(GrpcBody::of(responses, demand))
+    }
+
+    /// Serves a watch stream for the gateway.
+    pub(super) fn watch(&self, requests: Streaming<WatchRequest>) -> Responses<WatchResponse> {
         let (responses, demand) = self.start_stream(requests);
-        unary::grpc_response(Body::new(GrpcBody::of(responses, demand)))
+        Box::pin(MessageStream::of(responses, demand, Arc::clone(&self.watch_hub)))
     }
 
     fn start_stream(&self, requests: Streaming<WatchRequest>) -> (ResponseReceiver, Arc<Demand>) {
@@ -35,22 +40,5 @@ impl EtcdService {
             connection::Connection { etcd: self.clone(), responses, demand: Arc::clone(&demand) };
         tokio::spawn(connection.serve(requests));
         (outgoing, demand)
-    }
-}
-
-#[tonic::async_trait]
-impl Watch for EtcdService {
-    type WatchStream = Pin<Box<dyn Stream<Item = Result<WatchResponse, Status>> + Send>>;
-
-    async fn watch(
-        &self,
-        request: Request<Streaming<WatchRequest>>,
-    ) -> Result<Response<Self::WatchStream>, Status> {
-        let (responses, demand) = self.start_stream(request.into_inner());
-        Ok(Response::new(Box::pin(MessageStream::of(
-            responses,
-            demand,
-            Arc::clone(&self.watch_hub),
-        ))))
     }
 }

@@ -17,9 +17,9 @@ fn start() -> Cluster {
 
 /// A response.
 #[derive(Debug)]
-struct Response {
-    status: u16,
-    body: String,
+pub(super) struct Response {
+    pub(super) status: u16,
+    pub(super) body: String,
 }
 
 impl Response {
@@ -30,7 +30,10 @@ impl Response {
 
 /// Sends a request, and reads until the server closes the connection.
 fn request(cluster: &Cluster, method: &str, path: &str, body: &str) -> Response {
-    let mut response = send(cluster, method, path, body);
+    read_response(send(cluster, method, path, body))
+}
+
+pub(super) fn read_response(mut response: BufReader<TcpStream>) -> Response {
     let (status, is_chunked) = read_head(&mut response);
     let mut body = String::new();
     response.read_to_string(&mut body).unwrap();
@@ -38,11 +41,16 @@ fn request(cluster: &Cluster, method: &str, path: &str, body: &str) -> Response 
 }
 
 fn send(cluster: &Cluster, method: &str, path: &str, body: &str) -> BufReader<TcpStream> {
+    send_with_head(cluster, &format!("{method} {path} HTTP/1.1"), body)
+}
+
+/// `head` is the request line, perhaps with header lines after it.
+pub(super) fn send_with_head(cluster: &Cluster, head: &str, body: &str) -> BufReader<TcpStream> {
     let mut stream = TcpStream::connect(("127.0.0.1", cluster.nodes[0].client_port)).unwrap();
     stream.set_read_timeout(Some(TIMEOUT)).unwrap();
     let length = body.len();
     let request = format!(
-        "{method} {path} HTTP/1.1\r\nHost: test\r\nConnection: close\r\nContent-Length: {length}\r\n\r\n{body}"
+        "{head}\r\nHost: test\r\nConnection: close\r\nContent-Length: {length}\r\n\r\n{body}"
     );
     stream.write_all(request.as_bytes()).unwrap();
     BufReader::new(stream)

@@ -12,7 +12,10 @@ use tokio::{sync::mpsc, time::timeout};
 use tokio_stream::wrappers::ReceiverStream;
 use tonic::{Code, Request, Status, Streaming, transport::Channel};
 
-use super::with_leader;
+use super::{
+    gateway::{read_response, send_with_head},
+    with_leader,
+};
 use crate::etcd::servers::{Cluster, Program, block_on};
 
 /// How much longer a stream that does not require a leader must stay open.
@@ -58,6 +61,9 @@ fn clients_that_require_a_leader_get_an_error_without_one() {
         let range = RangeRequest { key: Bytes::from_static(b"k"), ..Default::default() };
         let refused = KvClient::new(channel.clone()).range(with_leader(range)).await;
         assert_no_leader(&refused.unwrap_err());
+        let head = "POST /v3/maintenance/status HTTP/1.1\r\nGrpc-Metadata-hasleader: true";
+        let refused = read_response(send_with_head(&cluster, head, "{}"));
+        assert!(refused.status == 503 && refused.body.contains("no leader"), "{refused:?}");
         assert!(
             timeout(STILL_OPEN_AFTER, patient.message()).await.is_err(),
             "who can wait still waits"

@@ -1,6 +1,8 @@
 //! Generates Rust code from the proto files: messages, services, and their JSON. Does not need `protoc`. The arguments
 //! are the folder of the proto files, and that for the generated code.
 
+mod used;
+
 use std::{
     env,
     error::Error,
@@ -9,6 +11,7 @@ use std::{
 };
 
 use prost::Message;
+use protox::prost_reflect::DescriptorPool;
 
 /// The services' proto files, which import all others.
 const SERVICES: &[&str] = &[
@@ -41,10 +44,15 @@ fn main() -> Result<(), Box<dyn Error>> {
         .preserve_proto_field_names()
         .ignore_unknown_fields()
         .build(JSON_PACKAGES)?;
-    tonic_prost_build::configure()
+    let pool = DescriptorPool::from_file_descriptor_set(files.clone())?;
+    for package in JSON_PACKAGES {
+        let path = output_folder.join(format!("{}.serde.rs", &package[1..]));
+        fs::write(&path, used::used_json(&fs::read_to_string(&path)?, &pool))?;
+    }
+    prost_build::Config::new()
         .out_dir(output_folder)
-        .build_transport(false)
-        .bytes(".")
+        .service_generator(Box::new(used::UsedServices))
+        .bytes(["."])
         .compile_fds(files)?;
     rename_fields(output_folder)?;
     Ok(())

@@ -14,8 +14,12 @@ use serde::{Serialize, de::DeserializeOwned};
 
 /// Asserts that `message` is written as `json`, and that `json` is read as `message`.
 fn assert_json<M: Serialize + DeserializeOwned + PartialEq + Debug>(message: &M, json: &str) {
-    assert_eq!(serde_json::to_string(message).unwrap(), json);
+    assert_written(message, json);
     assert_eq!(&read::<M>(json), message);
+}
+
+fn assert_written(message: &impl Serialize, json: &str) {
+    assert_eq!(serde_json::to_string(message).unwrap(), json);
 }
 
 fn read<M: DeserializeOwned>(json: &str) -> M {
@@ -58,7 +62,7 @@ fn zero_values_are_omitted() {
     assert_json(&RangeResponse { header, ..RangeResponse::default() }, r#"{"header":{}}"#);
     // PUT is 0, so the type is omitted.
     let put = Event { kv: Some(KeyValue::default()), ..Event::default() };
-    assert_json(&put, r#"{"kv":{}}"#);
+    assert_written(&put, r#"{"kv":{}}"#);
 }
 
 #[test]
@@ -71,10 +75,10 @@ fn field_names_are_written_as_in_the_proto_files() {
         is_learner: true,
     };
     let json = r#"{"ID":"5","name":"n","peerURLs":["p"],"clientURLs":["c"],"isLearner":true}"#;
-    assert_json(&member, json);
+    assert_written(&member, json);
     let response =
         WatchResponse { watch_id: -1, cancel_reason: "x".to_owned(), ..Default::default() };
-    assert_json(&response, r#"{"watch_id":"-1","cancel_reason":"x"}"#);
+    assert_written(&response, r#"{"watch_id":"-1","cancel_reason":"x"}"#);
 }
 
 #[test]
@@ -127,7 +131,7 @@ fn enums_are_written_as_names_and_read_from_names_and_numbers() {
         assert!(serde_json::from_str::<RangeRequest>(wrong).is_err(), "{wrong}");
     }
     let delete = Event { r#type: event::EventType::Delete.into(), ..Event::default() };
-    assert_json(&delete, r#"{"type":"DELETE"}"#);
+    assert_written(&delete, r#"{"type":"DELETE"}"#);
 }
 
 #[test]

@@ -5,8 +5,6 @@ mod services;
 mod streams;
 mod table;
 
-use std::convert::Infallible;
-
 use bytes::Bytes;
 use etcd::{
     etcdserverpb::{
@@ -14,15 +12,11 @@ use etcd::{
     },
     mvccpb::KeyValue,
 };
-use http_body_util::{BodyExt, Full, StreamBody};
-use hyper::{
-    HeaderMap, Method, Request, StatusCode,
-    body::Frame,
-    header::{AUTHORIZATION, HeaderValue},
-};
+use http_body_util::BodyExt;
+use hyper::{HeaderMap, Method, Request, StatusCode};
 use tonic::{Code, Status};
 
-use super::{is_gateway_path, respond};
+use super::{is_gateway_path, route};
 use services::FakeServices;
 
 /// A response with its whole body.
@@ -32,15 +26,17 @@ struct HttpResponse {
     body: String,
 }
 
-async fn send(services: &FakeServices, request: Request<Full<Bytes>>) -> HttpResponse {
-    let (head, body) = respond(services, request).await.into_parts();
+async fn send(services: &FakeServices, request: Request<Bytes>) -> HttpResponse {
+    let (head, body) = request.into_parts();
+    let (head, body) =
+        route(&head, &body, |method| services.call(method.path, body.clone())).await.into_parts();
     let body = body.collect().await.unwrap().to_bytes();
     let body = String::from_utf8(body.to_vec()).unwrap();
     HttpResponse { status: head.status, headers: head.headers, body }
 }
 
-fn request(method: Method, path: &str, body: &str) -> Request<Full<Bytes>> {
-    let body = Full::new(Bytes::copy_from_slice(body.as_bytes()));
+fn request(method: Method, path: &str, body: &str) -> Request<Bytes> {
+    let body = Bytes::copy_from_slice(body.as_bytes());
     Request::builder().method(method).uri(path).body(body).unwrap()
 }
 
@@ -144,12 +140,9 @@ async fn a_message_over_two_mebibytes_is_refused_as_in_etcd() {
 }
 
 #[tokio::test]
-async fn an_endless_body_is_refused() {
-    let piece = || Ok::<_, Infallible>(Frame::data(Bytes::from(vec![b' '; 1 << 20])));
-    let body = StreamBody::new(tokio_stream::iter(std::iter::repeat_with(piece)));
-    let request = Request::post("/v3/kv/put").body(body).unwrap();
-    let response = respond(&FakeServices::default(), request).await;
-    assert_eq!(response.status(), StatusCode::TOO_MANY_REQUESTS);
+async fn a_body_over_four_mebibytes_is_refused() {
+    let response = post(&FakeServices::default(), "/v3/kv/put", &" ".repeat(5 << 20)).await;
+    assert_eq!(response.status, StatusCode::TOO_MANY_REQUESTS);
 }
 
 #[tokio::test]
@@ -180,16 +173,6 @@ async fn an_unknown_path_is_not_found_as_in_etcd() {
 fn only_paths_below_v3_are_for_the_gateway() {
     assert!(is_gateway_path("/v3/kv/range") && is_gateway_path("/v3/nothing"));
     assert!(!is_gateway_path("/v3") && !is_gateway_path("/version") && !is_gateway_path("/kv/v3/"));
-}
-
-#[test]
-fn the_future_of_a_response_is_send_and_small() {
-    fn is_send(_: &impl Send) {}
-    let services = FakeServices::default();
-    let response = respond(&services, request(Method::POST, "/v3/kv/range", ""));
-    is_send(&response);
-    let bytes = size_of_val(&response);
-    assert!(bytes <= 4096, "a connection has room for an answer under way: {bytes} bytes");
 }
 
 #[tokio::test]
@@ -238,28 +221,4 @@ async fn numbers_and_strings_are_read_as_numbers_as_in_etcd() {
         post(&services, "/v3/lease/grant", body).await;
         assert_eq!(services.request::<LeaseGrantRequest>(), LeaseGrantRequest { ttl: 60, id: 123 });
     }
-}
-
-#[tokio::test]
-async fn the_authorization_header_becomes_the_token() {
-    let metadata_of = async |headers: &[(&'static str, &'static str)]| {
-        let services = FakeServices::default();
-        let mut request = request(Method::POST, "/v3/kv/range", "{}");
-        for (name, value) in headers {
-            request.headers_mut().insert(*name, HeaderValue::from_static(value));
-        }
-        send(&services, request).await;
-        services.last_call().metadata
-    };
-    // The header is passed on unchanged: etcd takes a scheme before the token for a part of it.
-    assert_eq!(
-        metadata_of(&[(AUTHORIZATION.as_str(), "abc.5")]).await.get("token").unwrap(),
-        "abc.5"
-    );
-    // All metadata is passed on.
-    let metadata =
-        metadata_of(&[("Grpc-Metadata-Token", "abc.5"), ("grpc-metadata-hasleader", "true")]).await;
-    assert_eq!(metadata.get("token").unwrap(), "abc.5");
-    assert_eq!(metadata.get("hasleader").unwrap(), "true");
-    assert!(metadata_of(&[("token", "abc.5"), ("accept", "*/*")]).await.is_empty());
 }

@@ -9,7 +9,6 @@ use etcd::{
     mvccpb::{Event, KeyValue},
 };
 use hyper::StatusCode;
-use prost::Message;
 use tonic::Status;
 
 use super::{error, header, post, services::FakeServices};
@@ -21,12 +20,6 @@ const HEADER: &str = concat!(
 
 fn watch_response() -> WatchResponse {
     WatchResponse { header: header(), ..WatchResponse::default() }
-}
-
-/// The requests of the last call.
-fn requests<M: Message + Default>(services: &FakeServices) -> Vec<M> {
-    let requests = services.last_call().requests.into_iter();
-    requests.map(|request| M::decode(request.unwrap().as_slice()).unwrap()).collect()
 }
 
 #[tokio::test]
@@ -55,7 +48,7 @@ async fn a_watch_is_as_in_etcd() {
         format!(r#"{{"result":{{{HEADER},"events":[{{"kv":{pair}}}]}}}}"#),
     ];
     assert_eq!(response.body, lines.map(|line| line + "\n").concat());
-    let requests = requests::<WatchRequest>(&services);
+    let requests = services.requests::<WatchRequest>();
     let Some(RequestUnion::CreateRequest(create)) = &requests[0].request_union else {
         panic!("{requests:?}");
     };
@@ -74,7 +67,7 @@ async fn one_body_may_hold_many_requests_as_in_etcd() {
     ];
     assert_eq!(response.body, lines.map(|line| line + "\n").concat());
     let ids: Vec<i64> =
-        requests::<LeaseKeepAliveRequest>(&services).iter().map(|request| request.id).collect();
+        services.requests::<LeaseKeepAliveRequest>().iter().map(|request| request.id).collect();
     assert_eq!(ids, [5, 6]);
 }
 
@@ -83,10 +76,10 @@ async fn requests_after_an_invalid_one_are_ignored_as_in_etcd() {
     let services = FakeServices::default();
     let body = "{\"ID\":\"5\"}\n{\"ID\":{}}\n{\"ID\":\"6\"}\n";
     post(&services, "/v3/lease/keepalive", body).await;
-    assert_eq!(requests::<LeaseKeepAliveRequest>(&services).len(), 1);
+    assert_eq!(services.requests::<LeaseKeepAliveRequest>().len(), 1);
     // An empty body is a stream without requests.
     post(&services, "/v3/lease/keepalive", "").await;
-    assert_eq!(requests::<LeaseKeepAliveRequest>(&services).len(), 0);
+    assert_eq!(services.requests::<LeaseKeepAliveRequest>().len(), 0);
 }
 
 #[tokio::test]

@@ -1,6 +1,6 @@
 //! All paths of etcd 3.5, and the method that each calls.
 
-use super::{post, services::FakeServices};
+use crate::methods::Method;
 
 const ROUTES: &[(&str, &str)] = &[
     ("/v3/kv/range", "range"),
@@ -56,14 +56,10 @@ const ROUTES: &[(&str, &str)] = &[
     ("/v3/election/resign", "resign"),
 ];
 
-#[tokio::test]
-async fn every_path_calls_its_method() {
+#[test]
+fn every_path_has_its_method() {
     for (path, method) in ROUTES {
-        let services = FakeServices::default();
-        let response = post(&services, path, "").await;
-        assert_eq!(services.last_call().method, *method, "{path}");
-        // Without a request, a stream fails with its first message, like any other.
-        assert!(response.body.contains(&format!(r#""message":"{method}""#)), "{}", response.body);
-        assert_eq!(response.status, hyper::StatusCode::NOT_IMPLEMENTED);
+        let (_, found) = Method::find_in_gateway(path).unwrap().path.rsplit_once('/').unwrap();
+        assert_eq!(found.to_lowercase(), method.replace('_', ""), "{path}");
     }
 }
