@@ -150,7 +150,7 @@ pub(crate) async fn run(command: &FaultCommand) -> CommandResult {
     };
     let is_one_way = matches!(command, FaultCommand::Cut(CutOptions { one_way: true, .. }));
     let action = Action { kind, nodes: nodes.into_iter().cloned().collect(), is_one_way };
-    let state = target.send(&Request::post("/actions", &action.to_json().to_string())).await?;
+    let state = target.send(&Request::post("/actions", &action.to_json())).await?;
     if target.json {
         print_json(&state);
     } else {
@@ -209,9 +209,9 @@ impl Target {
             )
         })?;
         let body: Value = serde_json::from_slice(&response.body).unwrap_or_default();
-        match (response.status, body["error"].as_str()) {
+        match (response.status, api::read::<api::controls::PageError>(&body).error) {
             (200, _) => Ok(body),
-            (409, Some(message)) => Err(CommandError::new(Exit::Refused, message)),
+            (409, message) if !message.is_empty() => Err(CommandError::new(Exit::Refused, message)),
             _ => Err(not_running()),
         }
     }

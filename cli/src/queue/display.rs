@@ -62,8 +62,8 @@ pub(super) fn print(task: &Value, text: &str) {
             _ if name == "maxRetries" => println!("maxAttempts: {}", one_line(value)),
             Value::Array(attempts) => {
                 for attempt in attempts {
-                    let (number, end) = (&attempt["delivery"], one_line(&attempt["end"]));
-                    println!("attempt {number}: {end} {}", one_line(&attempt["error"]));
+                    let api::queue::EndedAttempt { delivery, end, error, .. } = api::read(attempt);
+                    println!("attempt {delivery}: {} {}", shorten(&end), shorten(&error));
                 }
             }
             value => println!("{name}: {}", escape_line(&exact_text(value, raw_fields.get(name)))),

@@ -5,7 +5,7 @@ use std::{
     sync::{Mutex, MutexGuard, PoisonError},
 };
 
-use serde_json::{Value, json};
+use api::controls::DemoFaults;
 
 use super::ShopDemo;
 
@@ -65,9 +65,10 @@ impl FaultInjector {
     }
 
     /// Returns the state for the page.
-    pub(super) fn to_json(&self) -> Value {
+    pub(super) fn report(&self) -> DemoFaults {
         let state = self.state();
-        json!({ "next": state.next.map(InjectedFault::name), "cut": state.is_cut, "told": state.log })
+        let next = state.next.map(|fault| fault.name().into());
+        DemoFaults { next, cut: state.is_cut, told: state.log.clone().into() }
     }
 }
 

@@ -9,6 +9,7 @@
 
 use std::{io, net::SocketAddr, sync::Arc};
 
+use api::controls::{DemoService, DemoState, PageError};
 use bytes::Bytes;
 use command::exit::{CommandError, CommandResult};
 use front::origin::Origins;
@@ -21,7 +22,7 @@ use hyper::{
     service::service_fn,
 };
 use hyper_util::rt::TokioIo;
-use serde_json::{Value, json};
+use serde_json::Value;
 use tokio::net::TcpListener;
 
 use super::{ForwardedRequest, Service, ShopDemo};
@@ -90,7 +91,7 @@ pub(super) async fn serve<F>(
                 let response = match request {
                     Ok(request) => handle(demo, request).await,
                     Err((status, reason)) => {
-                        Some(ServiceResponse::of(status, &json!({ "error": reason }).to_string()))
+                        Some(ServiceResponse::of(status, &PageError::json(&reason)))
                     }
                 };
                 response.map(http_response).ok_or_else(|| io::Error::other("the response was lost"))
@@ -150,7 +151,7 @@ pub(super) async fn respond(
                 body,
             });
         }
-        "state" => return Some(ServiceResponse::of(200, &state(&demo).await.to_string())),
+        "state" => return Some(ServiceResponse::of(200, &api::to_json(&state(&demo).await))),
         "deeds" if request.method == "POST" => {
             let status = if demo.inject_fault(rest).await { 200 } else { 404 };
             return Some(ServiceResponse::of(status, "{}"));
@@ -162,8 +163,8 @@ pub(super) async fn respond(
     };
     if first == "shop" && rest == "customers" && is_named_root(&request.body) {
         let error = "The name root is reserved for the shopkeeper. Choose another one.";
-        let body = json!({ "error": error, "code": "reserved" });
-        return Some(ServiceResponse::of(409, &body.to_string()));
+        let body = PageError { error: error.into(), code: Some("reserved".into()) };
+        return Some(ServiceResponse::of(409, &api::to_json(&body)));
     }
     let is_order = first == "shop" && request.method == "POST" && rest.starts_with("orders/");
     let response = service.send(&ForwardedRequest { path: format!("/{rest}"), ..request }).await;
@@ -176,7 +177,7 @@ pub(super) async fn respond(
             "The {} does not respond. The outcome is unknown: send the same request again.",
             service.name
         );
-        ServiceResponse::of(504, &json!({ "error": error }).to_string())
+        ServiceResponse::of(504, &PageError::json(&error))
     };
     Some(response.map_or_else(no_response, ServiceResponse::from))
 }
@@ -188,18 +189,16 @@ fn is_named_root(new_customer: &str) -> bool {
 }
 
 /// Returns the state of all services for the page.
-async fn state(demo: &ShopDemo) -> Value {
+async fn state(demo: &ShopDemo) -> DemoState {
     let mut services = vec![nodes(&demo.shop).await];
     if demo.mode != super::Mode::SingleLog {
         services.push(nodes(&demo.bank).await);
     }
-    json!({ "by": demo.mode.name(), "services": services, "deeds": demo.fault_injector.to_json() })
+    DemoState { by: demo.mode.name().into(), services, deeds: demo.fault_injector.report() }
 }
 
-async fn nodes(service: &Service) -> Value {
-    let statuses = service.statuses().await;
-    let roles = statuses.iter().map(|status| {
-        status.as_ref().map_or_else(|| "away".into(), |status| status["role"].clone())
-    });
-    json!({ "name": service.name, "nodes": roles.collect::<Vec<Value>>() })
+async fn nodes(service: &Service) -> DemoService {
+    let statuses = service.statuses().await.into_iter();
+    let roles = statuses.map(|status| status.map_or_else(|| "away".into(), |status| status.role));
+    DemoService { name: service.name.into(), nodes: roles.collect() }
 }

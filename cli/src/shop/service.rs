@@ -5,7 +5,6 @@ use std::time::Duration;
 use api::node::NodeStatus;
 use client::{ConnectOptions, Connection, Request, Response};
 use rustix::process::{Pid, Signal, kill_process};
-use serde_json::Value;
 use tokio::time::{Instant, sleep, timeout};
 
 /// How long other nodes are tried. It is longer than an election takes.
@@ -70,7 +69,7 @@ impl Service {
     }
 
     /// The status of each node; `None` for those that do not respond.
-    pub(super) async fn statuses(&self) -> Vec<Option<Value>> {
+    pub(super) async fn statuses(&self) -> Vec<Option<NodeStatus>> {
         let mut statuses = Vec::new();
         let request = ForwardedRequest::new("GET", "/status", String::new());
         for address in &self.addresses {
@@ -89,8 +88,7 @@ impl Service {
     /// Kills the leader, or all processes of the service, without a clean shutdown. Returns a sentence that names them.
     pub(super) async fn kill(&self, all: bool) -> String {
         let mut killed = Vec::new();
-        for status in self.statuses().await.into_iter().flatten() {
-            let NodeStatus { node, role, .. } = api::read(&status);
+        for NodeStatus { node, role, .. } in self.statuses().await.into_iter().flatten() {
             let process = i32::try_from(node.process_id).ok();
             let is_target = all || role == "leader";
             if let Some(process) = process.and_then(Pid::from_raw).filter(|_| is_target)

@@ -58,15 +58,16 @@ impl NodePair {
             if status.is_null() {
                 continue;
             }
-            if status["system"] != "store" {
+            let api::node::NodeStatus { system, node, role, .. } = api::read(&status);
+            if system != "store" {
                 return Err(CommandError::usage(format!(
                     "{address} runs the system {}. Start the store with `archipel up --system redis`, or give the \
                      addresses of its nodes with --cluster.",
-                    status["system"].as_str().unwrap_or("kv")
+                    if system.is_empty() { "kv" } else { &system }
                 )));
             }
-            let name = status["node"]["name"].as_str().unwrap_or(address).to_owned();
-            let slot = if status["role"] == "leader" { &mut leader } else { &mut follower };
+            let name = node.name;
+            let slot = if role == "leader" { &mut leader } else { &mut follower };
             slot.get_or_insert(NodeAddress { name, address: address.clone() });
         }
         let leader: NodeAddress = leader.ok_or_else(|| {

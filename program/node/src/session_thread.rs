@@ -9,6 +9,7 @@ use std::{
     time::Duration,
 };
 
+use api::controls::PageError;
 use play::PlaySession;
 use serde_json::json;
 use tokio::sync::oneshot;
@@ -55,8 +56,7 @@ impl SessionThread {
     pub async fn respond(&self, text: String) -> String {
         let (reply_to, response) = oneshot::channel();
         let is_sent = self.0.send(PageRequest { text, reply_to }).is_ok();
-        let closed_error =
-            || json!({ "error": "this run was closed; reload the page" }).to_string();
+        let closed_error = || PageError::json("this run was closed; reload the page");
         if is_sent { response.await.unwrap_or_else(|_| closed_error()) } else { closed_error() }
     }
 }

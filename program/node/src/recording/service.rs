@@ -5,13 +5,13 @@ use std::{
     time::Duration,
 };
 
+use api::controls::PageError;
 use api::node::ReplayRequest;
 use client::{Cluster, ConnectOptions};
 use command::cluster::node_entry;
 use front::{BoxFuture, Front, ReplayService, api_request::ApiRequest, error::ApiError};
 use kernel::NodeId;
 use play::PlaySession;
-use serde_json::json;
 use tls::Credentials;
 use tokio::task::spawn_blocking;
 
@@ -125,15 +125,14 @@ impl ReplayService for ClusterReplay {
             if request.parse::<ReplayRequest>()?.ask == "recording"
                 && let Err(error) = self.open(front, viewer, request).await
             {
-                return Ok(json!({ "error": error }).to_string());
+                return Ok(PageError::json(&error));
             }
             Ok(match self.session_of(viewer) {
                 Some(session) => session.respond(text).await,
-                None => json!({
-                    "error": "this replay has ended, because a node has one viewer at a time; reload the page to \
-                              see the latest events",
-                })
-                .to_string(),
+                None => PageError::json(
+                    "this replay has ended, because a node has one viewer at a time; reload the page to \
+                     see the latest events",
+                ),
             })
         })
     }

@@ -1,6 +1,6 @@
 //! What the controls can do with nodes and links, and its JSON: `{"action": "cut", "nodes": ["node1", "node2"]}`.
 
-use serde_json::{Value, json};
+use api::controls::NamedAction;
 
 /// The kinds of actions.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -55,9 +55,14 @@ pub struct Action<Node> {
 
 impl Action<String> {
     /// The JSON that the controls read.
-    pub fn to_json(&self) -> Value {
-        let name = KINDS.iter().find(|(kind, ..)| *kind == self.kind).map(|(_, name, ..)| name);
-        json!({ "action": name, "nodes": self.nodes, "oneWay": self.is_one_way })
+    pub fn to_json(&self) -> String {
+        let name =
+            KINDS.iter().find(|(kind, ..)| *kind == self.kind).map_or("", |(_, name, ..)| name);
+        api::to_json(&NamedAction {
+            action: name.into(),
+            nodes: Some(self.nodes.clone()),
+            one_way: Some(self.is_one_way),
+        })
     }
 }
 
@@ -66,14 +71,15 @@ impl Action<usize> {
     ///
     /// # Errors
     /// A sentence that says what is wrong.
-    pub(super) fn parse(value: &Value, names: &[String]) -> Result<Self, String> {
-        let name = value["action"].as_str().unwrap_or_default();
+    pub(super) fn parse(body: &[u8], names: &[String]) -> Result<Self, String> {
+        let NamedAction { action: name, nodes, one_way } =
+            serde_json::from_slice(body).map_err(|error| format!("This is no action: {error}."))?;
         let known = KINDS.iter().find(|(_, known, ..)| *known == name);
         let &(kind, _, min, max) = known.ok_or_else(|| {
             let names: Vec<&str> = KINDS.iter().map(|(_, name, ..)| *name).collect();
             format!("There is no action {name:?}. Choose one of {}.", names.join(", "))
         })?;
-        let given = value["nodes"].as_array().map_or(&[][..], Vec::as_slice);
+        let given = nodes.unwrap_or_default();
         if given.len() < min || given.len() > max {
             let count = if min == 1 { "one node" } else { "two nodes" };
             return Err(format!("The action {name} needs {count}, not {}.", given.len()));
@@ -88,16 +94,13 @@ impl Action<usize> {
                 names[one]
             ));
         }
-        Ok(Self { kind, nodes, is_one_way: value["oneWay"] == true })
+        Ok(Self { kind, nodes, is_one_way: one_way == Some(true) })
     }
 }
 
-fn position(node: &Value, names: &[String]) -> Result<usize, String> {
+fn position(node: &str, names: &[String]) -> Result<usize, String> {
     let found = names.iter().position(|name| node == name.as_str());
-    found.ok_or_else(|| {
-        let node = node.as_str().unwrap_or_default();
-        format!("There is no node {node:?}. Choose one of {}.", names.join(", "))
-    })
+    found.ok_or_else(|| format!("There is no node {node:?}. Choose one of {}.", names.join(", ")))
 }
 
 #[cfg(test)]
@@ -116,7 +119,7 @@ mod tests {
             for count in min..=max {
                 let nodes = names()[..count].to_vec();
                 let action = Action { kind, nodes, is_one_way: count == 2 };
-                let parsed = Action::parse(&action.to_json(), &names()).unwrap();
+                let parsed = Action::parse(action.to_json().as_bytes(), &names()).unwrap();
                 assert_eq!(parsed.nodes, (0..count).collect::<Vec<_>>());
                 assert_eq!((parsed.kind, parsed.is_one_way), (kind, count == 2));
             }
@@ -125,14 +128,16 @@ mod tests {
 
     #[test]
     fn an_invalid_action_is_explained() {
-        let error = |value: Value| Action::parse(&value, &names()).unwrap_err();
+        let error =
+            |value: Value| Action::parse(value.to_string().as_bytes(), &names()).unwrap_err();
         let cut = |nodes: Value| error(json!({ "action": "cut", "nodes": nodes }));
         assert!(error(json!([])).contains("Choose one of stop, kill"));
         assert!(cut(json!(["node1"])).contains("two nodes, not 1"));
         assert!(cut(json!(["node1", "node9"])).contains("no node \"node9\""));
         assert!(cut(json!(["node1", "node1"])).contains("between two nodes"));
-        let heal = json!({ "action": "heal" });
+        assert!(cut(json!("node1")).contains("expected a sequence"));
+        let heal = br#"{ "action": "heal" }"#;
         let all = Action { kind: ActionKind::Heal, nodes: vec![], is_one_way: false };
-        assert_eq!(Action::parse(&heal, &names()), Ok(all));
+        assert_eq!(Action::parse(heal, &names()), Ok(all));
     }
 }

@@ -5,8 +5,7 @@ use std::{
     sync::{Arc, Mutex, MutexGuard, PoisonError},
 };
 
-use api::controls::{ClusterEvent, ControlledCluster, ControlledNode, CutLink};
-use serde_json::Value;
+use api::controls::{ClusterEvent, ControlledCluster, ControlledNode, CutLink, SteadyClient};
 
 use crate::{links::Links, view::NodeRow};
 
@@ -59,7 +58,11 @@ impl ClusterState {
     }
 
     /// Everything as JSON.
-    pub(super) fn to_json(&self, done: Option<String>, clients: Value) -> ControlledCluster {
+    pub(super) fn to_json(
+        &self,
+        done: Option<String>,
+        clients: Option<Vec<SteadyClient>>,
+    ) -> ControlledCluster {
         let cut = self
             .cut_links()
             .into_iter()

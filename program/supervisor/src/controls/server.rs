@@ -17,6 +17,7 @@ use std::{
     time::Duration,
 };
 
+use api::controls::{PageError, StartClients};
 use bytes::Bytes;
 use client::ConnectOptions;
 use http_body_util::{BodyExt, Full, Limited};
@@ -31,7 +32,6 @@ use hyper::{
     service::service_fn,
 };
 use hyper_util::rt::{TokioIo, TokioTimer};
-use serde_json::{Value, json};
 use tokio::{
     sync::{mpsc, oneshot},
     time::timeout,
@@ -144,7 +144,7 @@ impl Server {
         let page = match sender(request.headers(), &self.client_ports) {
             Sender::Foreign => {
                 let message = "Only the pages of this cluster may use its controls.";
-                return respond(StatusCode::FORBIDDEN, &error(message));
+                return respond(StatusCode::FORBIDDEN, PageError::json(message));
             }
             Sender::Program => None,
             Sender::OwnPage(origin) => Some(origin),
@@ -153,11 +153,11 @@ impl Server {
             preflight()
         } else if self.access.allows(request.headers()) {
             let (status, body) = self.handle(request).await;
-            respond(status, &body)
+            respond(status, body)
         } else {
             let message =
                 "The token is missing or wrong. Open the address that `archipel up` shows.";
-            respond(StatusCode::UNAUTHORIZED, &error(message))
+            respond(StatusCode::UNAUTHORIZED, PageError::json(message))
         };
         if let Some(origin) = page {
             response.headers_mut().insert(ACCESS_CONTROL_ALLOW_ORIGIN, origin);
@@ -166,34 +166,37 @@ impl Server {
         response
     }
 
-    async fn handle(&self, request: Request<Incoming>) -> (StatusCode, Value) {
+    async fn handle(&self, request: Request<Incoming>) -> (StatusCode, String) {
         let (head, body) = request.into_parts();
         let Ok(body) = Limited::new(body, REQUEST_BYTES_MAX).collect().await else {
-            return (StatusCode::PAYLOAD_TOO_LARGE, error("The request is too long."));
+            return (StatusCode::PAYLOAD_TOO_LARGE, PageError::json("The request is too long."));
         };
-        let body: Value = serde_json::from_slice(&body.to_bytes()).unwrap_or_default();
+        let body = body.to_bytes();
         let done = match (head.method, head.uri.path()) {
             (Method::GET, "/") => Ok(None),
             (Method::POST, "/actions") => self.request_action(&body).await.map(Some),
             (Method::POST, "/clients") => {
-                self.clients.start(body["authorization"].as_str()).map(|()| None)
+                let StartClients { authorization } =
+                    serde_json::from_slice(&body).unwrap_or_default();
+                self.clients.start(authorization.as_deref()).map(|()| None)
             }
             (Method::DELETE, "/clients") => {
                 self.clients.stop().await;
                 Ok(None)
             }
-            _ => return (StatusCode::NOT_FOUND, error("There is nothing at this path.")),
+            _ => return (StatusCode::NOT_FOUND, PageError::json("There is nothing at this path.")),
         };
         match done {
-            Ok(done) => {
-                (StatusCode::OK, json!(self.cluster_state.to_json(done, self.clients.to_json())))
-            }
-            Err(message) => (StatusCode::CONFLICT, error(&message)),
+            Ok(done) => (
+                StatusCode::OK,
+                api::to_json(&self.cluster_state.to_json(done, self.clients.report())),
+            ),
+            Err(message) => (StatusCode::CONFLICT, PageError::json(&message)),
         }
     }
 
     /// Passes an action to the supervisor and waits until it is done. Returns what it says.
-    async fn request_action(&self, body: &Value) -> Result<String, String> {
+    async fn request_action(&self, body: &[u8]) -> Result<String, String> {
         let action = Action::parse(body, &self.cluster_state.names)?;
         let (response, done) = oneshot::channel();
         let stopping = || "The cluster is stopping.".to_owned();
@@ -205,13 +208,9 @@ impl Server {
     }
 }
 
-fn error(message: &str) -> Value {
-    json!({ "error": message })
-}
-
 /// The response to the question of a browser whether a page may send a request.
 fn preflight() -> Response<Full<Bytes>> {
-    let mut response = respond(StatusCode::OK, &Value::Null);
+    let mut response = respond(StatusCode::OK, "null".into());
     let allowed = [
         (ACCESS_CONTROL_ALLOW_METHODS, "GET, POST, DELETE"),
         (ACCESS_CONTROL_ALLOW_HEADERS, "authorization, content-type"),
@@ -223,11 +222,11 @@ fn preflight() -> Response<Full<Bytes>> {
     response
 }
 
-fn respond(status: StatusCode, body: &Value) -> Response<Full<Bytes>> {
+fn respond(status: StatusCode, body: String) -> Response<Full<Bytes>> {
     Response::builder()
         .status(status)
         .header(CONTENT_TYPE, "application/json")
         .header(CACHE_CONTROL, "no-store")
-        .body(Full::new(body.to_string().into()))
+        .body(Full::new(body.into()))
         .expect("these headers are plain text")
 }

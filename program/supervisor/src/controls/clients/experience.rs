@@ -5,7 +5,7 @@ use std::{
     time::{Duration, Instant},
 };
 
-use serde_json::{Value, json};
+use api::controls;
 
 /// How many of the last requests are kept.
 const REQUESTS_MAX: usize = 60;
@@ -103,7 +103,7 @@ impl Experience {
         self.interruptions.push_back(Interruption { started_ms, started_at, lasted: None });
     }
 
-    pub(super) fn report(&mut self) -> Value {
+    pub(super) fn report(&mut self) -> controls::Experience {
         self.note_interruption(Instant::now());
         let requests = self.requests.iter().map(|request| {
             let (state, reason) = match &request.outcome {
@@ -116,23 +116,23 @@ impl Experience {
                 Outcome::Waiting => request.sent_at.elapsed(),
                 _ => request.lasted,
             };
-            json!({
-                "number": request.number,
-                "request": request.name,
-                "state": state,
-                "reason": reason,
-                "lastedMs": millis(lasted),
-            })
+            controls::SentRequest {
+                number: request.number,
+                request: request.name.into(),
+                state: state.into(),
+                reason: reason.cloned(),
+                lasted_ms: millis(lasted),
+            }
         });
-        let requests: Vec<Value> = requests.collect();
-        let interruptions = self.interruptions.iter().map(|it| {
-            json!({
-                "startedAtMs": it.started_ms,
-                "lastedMs": millis(it.lasted.unwrap_or_else(|| it.started_at.elapsed())),
-                "isOver": it.lasted.is_some(),
-            })
+        let interruptions = self.interruptions.iter().map(|it| controls::Interruption {
+            started_at_ms: it.started_ms,
+            lasted_ms: millis(it.lasted.unwrap_or_else(|| it.started_at.elapsed())),
+            is_over: it.lasted.is_some(),
         });
-        json!({ "requests": requests, "interruptions": interruptions.collect::<Vec<_>>() })
+        controls::Experience {
+            requests: requests.collect(),
+            interruptions: interruptions.collect(),
+        }
     }
 }
 
@@ -161,24 +161,24 @@ mod tests {
             sleep(Duration::from_millis(5));
         }
         let state = experience.report();
-        assert_eq!(state["interruptions"].as_array().unwrap().len(), 1, "{state}");
-        assert_eq!(state["interruptions"][0]["isOver"], false);
+        assert_eq!(state.interruptions.len(), 1, "{state:?}");
+        assert!(!state.interruptions[0].is_over);
         experience.send("read");
         experience.complete(Outcome::Done);
         let state = experience.report();
-        assert_eq!(state["interruptions"][0]["isOver"], true);
-        assert!(state["interruptions"][0]["lastedMs"].as_u64() >= Some(10), "{state}");
-        assert_eq!(state["requests"][2]["reason"], "no leader");
+        assert!(state.interruptions[0].is_over);
+        assert!(state.interruptions[0].lasted_ms >= 10, "{state:?}");
+        assert_eq!(state.requests[2].reason.as_deref(), Some("no leader"));
     }
 
     #[test]
     fn a_client_that_waits_is_interrupted() {
         let (mut experience, start) = (Experience::default(), Instant::now());
         experience.send("write");
-        wait_until("it is interrupted", || !experience.report()["interruptions"][0].is_null());
+        wait_until("it is interrupted", || !experience.report().interruptions.is_empty());
         assert!(start.elapsed() >= DELAY_MAX);
-        assert_eq!(experience.report()["interruptions"][0]["isOver"], false);
+        assert!(!experience.report().interruptions[0].is_over);
         experience.complete(Outcome::Done);
-        assert_eq!(experience.report()["interruptions"][0]["isOver"], true);
+        assert!(experience.report().interruptions[0].is_over);
     }
 }

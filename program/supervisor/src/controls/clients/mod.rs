@@ -10,8 +10,9 @@ use std::{
     time::{Duration, Instant},
 };
 
+use api::{controls, node::ErrorBody};
 use client::{ConnectOptions, Connection, Response};
-use serde_json::{Value, json};
+use serde_json::Value;
 use tokio::{
     sync::watch,
     task::JoinHandle,
@@ -114,17 +115,17 @@ impl Clients {
         }
     }
 
-    /// What each client has experienced; null if none runs.
-    pub(super) fn to_json(&self) -> Value {
+    /// What each client has experienced, if they run.
+    pub(super) fn report(&self) -> Option<Vec<controls::SteadyClient>> {
         let mut running = self.running();
-        let Some(running) = running.as_mut() else {
-            return Value::Null;
-        };
+        let running = running.as_mut()?;
         running.asked_at = Instant::now();
         let all = self.nodes.iter().zip(&running.experiences);
-        let all =
-            all.map(|((name, _), it)| json!({ "node": name, "experience": lock(it).report() }));
-        all.collect()
+        let all = all.map(|((name, _), it)| controls::SteadyClient {
+            node: name.clone(),
+            experience: lock(it).report(),
+        });
+        Some(all.collect())
     }
 
     /// Stops the clients when the page that shows them has been closed.
@@ -186,13 +187,14 @@ impl SteadyClient {
         match timeout(REQUEST_TIMEOUT, self.exchange(request)).await {
             Ok(Ok(response)) => {
                 let body: Value = serde_json::from_slice(&response.body).unwrap_or_default();
+                let ErrorBody { error, code, .. } = api::read(&body);
                 let reason =
-                    || body["error"].as_str().unwrap_or("The node gives no reason.").into();
+                    if error.is_empty() { "The node gives no reason.".into() } else { error };
                 let outcome = match response.status {
                     200..300 => Outcome::Done,
                     status if request.accepts(status) => Outcome::Done,
-                    _ if body["code"] == "unknown" => Outcome::Unknown(reason()),
-                    _ => Outcome::Refused(reason()),
+                    _ if code == "unknown" => Outcome::Unknown(reason),
+                    _ => Outcome::Refused(reason),
                 };
                 (outcome, body)
             }
