@@ -17,7 +17,7 @@ use crate::{
     front::CommonFront,
     node_handle::{NodeHandle, NodeKind},
     node_requests::linearizable_view,
-    supervise::supervise,
+    supervise,
 };
 
 /// The first format version whose members support proofs, which let one member verify data that another has given to a

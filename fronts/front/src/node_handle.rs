@@ -4,12 +4,9 @@ use std::{fmt::Debug, sync::Arc};
 
 use host::{HostMetrics, LinkStatus};
 use kernel::{FatalError, Membership, NodeId};
-use raft::Raft;
+pub use runtime::NodeHandle;
 
 use crate::{Exclusion, MetricsPage, backup::NewBackup, error::ApiError, system::BoxFuture};
-
-/// A handle to a node that replicates a log.
-pub type NodeHandle = host::Handle<Raft>;
 
 /// A node of either kind. It offers only what both kinds can do.
 #[derive(Clone, Debug)]

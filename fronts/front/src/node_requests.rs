@@ -4,9 +4,10 @@ use bytes::Bytes;
 use host::RequestError;
 use kernel::ReadView;
 use raft::Request;
+use runtime::HostClock;
 use service::RetryBudget;
 
-use crate::{front::Front, host_runtime::HostClock, node_handle::NodeHandle};
+use crate::{front::Front, node_handle::NodeHandle};
 
 impl Front {
     /// Sends a request to the node. While the node's queues are full, the request waits for up to its timeout.

@@ -83,8 +83,8 @@ pub trait SystemService: Debug + Send + Sync + 'static {
         Box::pin(async { Ok(Vec::new()) })
     }
 
-    /// How many consumers wait for a task at this node; `None` if the system has no tasks.
-    fn waiting_consumers(&self) -> Option<usize> {
+    /// How many clients wait at this node for a delivery, if the system reports that.
+    fn waiting_clients(&self) -> Option<usize> {
         None
     }
 }

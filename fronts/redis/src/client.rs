@@ -33,9 +33,9 @@ use tokio::{
 use super::{
     Server,
     backlog::Stall,
-    blocking::watch_disconnect,
     clients::{ClientControl, ClientState, Mail},
     decoder::Decoder,
+    disconnect::watch_disconnect,
     info::is_about_node,
     limits::{ResourceUsage, SMALL_BYTES_MAX},
     pipeline::Pipeline,

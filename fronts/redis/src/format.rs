@@ -9,7 +9,7 @@ use store::{RedisVersion, commands::CommandSpec};
 use tokio::time::sleep;
 
 use super::{
-    Server, blocking::watch_disconnect, client::Client, decoder::Decoder, pipeline::NO_MAJORITY,
+    Server, client::Client, decoder::Decoder, disconnect::watch_disconnect, pipeline::NO_MAJORITY,
 };
 
 /// How often a waiting request asks for the format again, and checks whether its client is still there.

@@ -22,6 +22,7 @@ mod command_info;
 mod config;
 mod connection;
 mod decoder;
+mod disconnect;
 mod format;
 mod info;
 mod latency;

@@ -20,10 +20,10 @@ use tokio::{
 };
 
 use super::{
-    blocking::read_ahead,
     client::{Client, NextStep},
     clients::{ClientControl, Mail},
     decoder::Decoder,
+    disconnect::read_ahead,
 };
 
 /// Commands that `MONITOR` leaves out, because their arguments may be secret.

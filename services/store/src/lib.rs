@@ -7,10 +7,10 @@
 mod blocked_pops;
 mod blocked_reads;
 mod chunks;
-mod combined_requests;
 mod invalidations;
 mod node_reporter;
 mod subscribers;
+mod writer;
 
 use std::{
     collections::BTreeMap,
@@ -29,19 +29,17 @@ use store::{
     Batch, Command, Invalidations, NODES_REPORT, PubSubMessage, RespItem, SubscriptionKind,
     changes::TRACKING_NS,
 };
-use tokio::sync::oneshot;
-use tokio_util::either::Either;
 
-use blocked_pops::{BlockedPops, SubmittedPop};
+use blocked_pops::BlockedPops;
 pub use blocked_pops::{PopGuard, is_empty_reply};
 use blocked_reads::BlockedReads;
 pub use blocked_reads::ReadGuard;
-use combined_requests::submit_to_leader;
 use invalidations::InvalidationTable;
 pub use invalidations::{Invalidation, InvalidationStream, KeyTracker, TrackingCounts};
 use node_reporter::NodeReporter;
 use subscribers::Subscribers;
 pub use subscribers::{ChannelFilter, PushedMessage, Subscription};
+use writer::{Writer, submit_to_leader};
 
 /// A node's side of the store.
 #[derive(Debug)]
@@ -56,21 +54,28 @@ pub struct StoreService {
     clock: Arc<ClusterClock>,
     reads: SharedReads,
     write_batcher: Arc<Batcher<Arc<Batch>, Bytes>>,
+    writer: Writer,
 }
 
 impl StoreService {
     /// Starts the service of `node`. It runs as long as the node does.
     pub fn start(node: LocalNode) -> Arc<Self> {
-        let service = Arc::new_cyclic(|service| Self {
+        let writer = Writer {
+            node: node.clone(),
+            blocked_pops: Arc::default(),
+            invalidations: Arc::default(),
+        };
+        let service = Arc::new(Self {
             node: node.clone(),
             subscribers: Subscribers::default(),
-            blocked_pops: Arc::default(),
+            blocked_pops: Arc::clone(&writer.blocked_pops),
             blocked_reads: Arc::default(),
-            invalidations: Arc::default(),
+            invalidations: Arc::clone(&writer.invalidations),
             reporter: NodeReporter::default(),
             clock: ClusterClock::start(&node),
             reads: SharedReads::new(&node),
-            write_batcher: combined_requests::write_batcher(&node, service.clone()),
+            write_batcher: writer.batcher(),
+            writer,
         });
         let name = "the thread that serves blocked clients and subscribers";
         node.supervise(name, Thread::Own, Arc::clone(&service).run());
@@ -145,7 +150,7 @@ impl StoreService {
         if session.is_none() {
             let (batches, whole) = ([Arc::new(batch)], [whole]);
             let submit = || async {
-                let response = self.submit_batches(&batches, &whole).await.pop();
+                let response = self.writer.submit_batches(&batches, &whole).await.pop();
                 response.expect("each batch has a response")
             };
             return budget.run(self.node.clock(), submit).await;
@@ -169,62 +174,6 @@ impl StoreService {
         session: Option<Session>,
     ) -> impl Future<Output = Result<Bytes, RequestError>> + Send + use<> {
         self.node.submit(Request::Command { data: Command::Batch(batch).to_bytes(), session })
-    }
-
-    /// Submits the batches of several clients once, as one log entry with the blocked pops that they serve. `whole` has
-    /// the same batches before any chunks were sent ahead. Each gets its own response.
-    fn submit_batches(
-        &self,
-        batches: &[Arc<Batch>],
-        whole: &[Arc<Batch>],
-    ) -> impl Future<Output = Vec<Result<Bytes, RequestError>>> + Send + use<> {
-        let commands = whole.iter().map(|batch| (batch.database, &batch.commands[..]));
-        let pops = self.blocked_pops.take_served_by(commands);
-        let all: Vec<&Batch> =
-            batches.iter().map(Arc::as_ref).chain(pops.iter().map(|(_, batch)| batch)).collect();
-        let responses = combined_requests::submit(&self.node, &all);
-        if pops.is_empty() && self.invalidations.is_empty() {
-            return Either::Left(responses);
-        }
-        let (node, count) = (self.node.clone(), batches.len());
-        let blocked_pops = Arc::clone(&self.blocked_pops);
-        let invalidations = Arc::clone(&self.invalidations);
-        // Blocked clients need their responses also if the client of the batch has disconnected.
-        let (sender, passing_on) = oneshot::channel();
-        self.node.spawn(async move {
-            let mut responses = responses.await;
-            for ((number, _), response) in pops.into_iter().zip(responses.split_off(count)) {
-                blocked_pops.finish(number, response, false);
-            }
-            if responses.iter().any(Result::is_ok) {
-                invalidations.wait_until_sent(&node).await;
-            }
-            let _ = sender.send(responses);
-        });
-        Either::Right(async move {
-            passing_on.await.unwrap_or_else(|_| vec![Err(RequestError::Unknown); count])
-        })
-    }
-
-    /// Submits blocked pops for which there are items.
-    fn submit_pops(&self, pops: Vec<SubmittedPop>) {
-        if pops.is_empty() {
-            return;
-        }
-        let batches: Vec<&Batch> = pops.iter().map(|(_, batch)| batch).collect();
-        let (responses, blocked_pops) =
-            (combined_requests::submit(&self.node, &batches), Arc::clone(&self.blocked_pops));
-        let node = self.node.clone();
-        self.node.spawn(async move {
-            let responses = responses.await;
-            // Their items are still there, so refused pops would be submitted again at once.
-            if responses.iter().all(Result::is_err) {
-                node.sleep(RETRY_PAUSE).await;
-            }
-            for ((number, _), response) in pops.into_iter().zip(responses) {
-                blocked_pops.finish(number, response, true);
-            }
-        });
     }
 
     /// The cluster time, also between two log entries.
@@ -492,7 +441,7 @@ impl StoreService {
                 continue;
             }
             let Some(view) = self.node.wait_for_local_view().await else { return Ok(()) };
-            self.submit_pops(self.blocked_pops.take_ready(&view)?);
+            self.writer.submit_pops(self.blocked_pops.take_ready(&view)?);
             self.blocked_reads.wake_ready(&view)?;
             self.invalidations.send_changes(&view)?;
             // Messages are sent from the first one that a new subscriber has not received.

@@ -41,7 +41,7 @@ impl SystemService for WorkQueue {
         Box::pin(async { Ok(user_store_of(self.users.as_ref())) })
     }
 
-    fn waiting_consumers(&self) -> Option<usize> {
+    fn waiting_clients(&self) -> Option<usize> {
         Some(self.service.waiting())
     }
 }

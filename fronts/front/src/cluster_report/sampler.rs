@@ -75,7 +75,7 @@ fn sample(
         Some(host.requests_waiting),
         status.as_ref().map(|status| status.term.0),
         status.as_ref().map(|status| u64::from(status.leader == Some(status.me.node))),
-        front.system.waiting_consumers().and_then(|count| u64::try_from(count).ok()),
+        front.system.waiting_clients().and_then(|count| u64::try_from(count).ok()),
         (now.batched_commands > 0)
             .then(|| per_second(now.batched_commands - previous.batched_commands)),
     ]

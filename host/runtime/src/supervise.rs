@@ -5,7 +5,7 @@ use std::{io, thread};
 use kernel::FatalError;
 use tokio::{runtime::Builder, sync::oneshot};
 
-use crate::node_handle::NodeHandle;
+use crate::NodeHandle;
 
 /// Like [`supervise`], but runs the task on its own thread until the node stops. A task that notifies thousands of
 /// clients must not wait in line behind them.

@@ -1,23 +1,28 @@
 //! The [`Runtime`] of the services on a real node: its host, tokio, and the machine's clocks.
 
+mod event_loops;
+mod supervise;
+
 use std::{sync::Arc, time::Instant};
 
-use kernel::{FatalError, Index, PeerId, ReadView};
-use raft::Request;
+use kernel::{FatalError, Index, PeerId, ReadView, Refusal};
+use raft::{Raft, Request};
 use service::{
     BoxFuture, Clock, Freshness, LocalLoop, LocalNode, NodeStatus, PendingResponse, RequestError,
     Runtime, Thread,
 };
 use tokio::{runtime::Handle, sync::watch};
 
-use crate::{
-    NodeHandle,
-    consistency::local_view,
-    supervise::{supervise, supervise_in_thread},
-};
+pub use event_loops::start_event_loops;
+pub use supervise::supervise;
+use supervise::supervise_in_thread;
+
+/// A handle to a node that replicates a log.
+pub type NodeHandle = host::Handle<Raft>;
 
 /// The machine's monotonic clock, with the timers of the caller's executor.
-pub(crate) struct HostClock;
+#[derive(Debug)]
+pub struct HostClock;
 
 impl Clock for HostClock {
     fn now(&self) -> Instant {
@@ -40,6 +45,18 @@ struct HostRuntime {
 #[must_use]
 pub fn local_node(node: &NodeHandle) -> LocalNode {
     LocalNode(Arc::new(HostRuntime { node: node.clone(), executor: Handle::current() }))
+}
+
+/// A view of this node's own data, without asking the leader. Only the first read after a start is linearizable: after
+/// a crash the tables may be outdated, and with them the permissions of users.
+///
+/// # Errors
+/// If the node is busy or stopping, or has not reached a majority since its start.
+pub async fn local_view(node: &NodeHandle) -> Result<ReadView, RequestError> {
+    match node.read_local().await {
+        Err(RequestError::Refused(Refusal::NoLeader)) => node.read(Request::Read).await,
+        view => view,
+    }
 }
 
 impl Runtime for HostRuntime {

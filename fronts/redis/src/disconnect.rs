@@ -1,0 +1,53 @@
+//! Notices that a client disconnects while it waits for a reply.
+
+use std::{
+    pin::pin,
+    sync::atomic::{AtomicBool, Ordering},
+    time::Duration,
+};
+
+use event_loop::Socket;
+
+use super::{decoder::Decoder, limits::SMALL_BYTES_MAX};
+
+/// How much a blocked client may send ahead, in bytes. TCP holds back the rest.
+const READ_AHEAD_BYTES_MAX: usize = SMALL_BYTES_MAX;
+
+/// How long a command runs before it is checked whether its client is still connected.
+const DISCONNECT_CHECK_DELAY: Duration = Duration::from_millis(100);
+
+/// Does some work for a client, and notes if the client disconnects meanwhile. The work is then not retried, because
+/// the client may have sent the request again elsewhere.
+pub(super) async fn watch_disconnect<T>(
+    work: impl Future<Output = T>,
+    has_disconnected: &AtomicBool,
+    decoder: &mut Decoder,
+    socket: &Socket,
+) -> T {
+    let mut work = pin!(work);
+    tokio::select! {
+        biased;
+        done = &mut work => return done,
+        // Most work is done before this.
+        () = async {
+            event_loop::sleep_until(std::time::Instant::now() + DISCONNECT_CHECK_DELAY).await;
+            read_ahead(decoder, socket).await;
+        } => {}
+    }
+    has_disconnected.store(true, Ordering::Relaxed);
+    work.await
+}
+
+/// Reads ahead while the client waits for a reply. Ends when the client has closed its side of the connection. TCP
+/// holds back what exceeds [`READ_AHEAD_BYTES_MAX`].
+pub(super) async fn read_ahead(decoder: &mut Decoder, socket: &Socket) {
+    loop {
+        if decoder.received.len() > READ_AHEAD_BYTES_MAX {
+            return std::future::pending().await;
+        }
+        decoder.received.reserve(4096);
+        if let Ok(0) | Err(_) = socket.read(&mut decoder.received).await {
+            return;
+        }
+    }
+}
