@@ -27,8 +27,8 @@ pub struct Context {
 impl Context {
     /// True if no update has a higher number than any clock could have given it.
     #[must_use]
-    pub fn is_plausible(&self) -> bool {
-        self.updates.is_plausible()
+    pub fn is_plausible(&self, now_ms: u64) -> bool {
+        self.updates.is_plausible(now_ms)
     }
 }
 

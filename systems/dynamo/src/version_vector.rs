@@ -49,16 +49,21 @@ pub struct Dot {
 /// A clock that shows more is wrong. It must not use up the numbers.
 const CLOCK_MS_MAX: u64 = 1 << 48;
 
+/// More updates than one key can get in a millisecond.
+const UPDATES_PER_MS_MAX: u64 = 1000;
+
 /// The updates that a version includes: for each actor all up to a number.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct VersionVector(BTreeMap<Actor, u64>);
 
 impl VersionVector {
     /// True if no number is higher than any clock could have given it. A client could otherwise use up the numbers with
-    /// a context that it has made up.
+    /// a context that it has made up. The limit rises faster than a key can be written, so that a write with a number
+    /// just below it does not make all later contexts of its key invalid.
     #[must_use]
-    pub fn is_plausible(&self) -> bool {
-        self.0.values().all(|counter| *counter <= 2 * CLOCK_MS_MAX)
+    pub fn is_plausible(&self, now_ms: u64) -> bool {
+        let limit = 2 * CLOCK_MS_MAX + UPDATES_PER_MS_MAX * now_ms.min(CLOCK_MS_MAX);
+        self.0.values().all(|counter| *counter <= limit)
     }
 
     /// True if it includes no update.
@@ -169,6 +174,18 @@ mod tests {
     use kernel::NodeId;
 
     use super::{Actor, Dot, RowNumber, VersionVector};
+
+    #[test]
+    fn the_highest_number_that_is_accepted_does_not_block_later_writes() {
+        let (actor, now_ms) = (Actor { node: NodeId(1), row: RowNumber(1) }, 1_800_000_000_000);
+        let vector = |counter| VersionVector([(actor, counter)].into());
+        let highest = (0..64).rev().fold(0, |found, bit| {
+            found | u64::from(vector(found | 1 << bit).is_plausible(now_ms)) << bit
+        });
+        let mut written = vector(highest);
+        written.add_next(actor, now_ms);
+        assert!(written.is_plausible(now_ms + 1));
+    }
 
     #[test]
     fn concurrent_vectors_include_neither_each_other() {

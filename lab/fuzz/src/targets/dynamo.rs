@@ -2,8 +2,8 @@
 //! and with any context that a client can make up.
 
 use dynamo::{
-    Actor, Command, Context, DynamoMachine, Key, Message, OBJECT_BYTES_MAX, Object, Query,
-    QueryResult, Request, Response, RowNumber, Rules,
+    Actor, Command, DynamoMachine, Key, Message, OBJECT_BYTES_MAX, Object, Query, QueryResult,
+    Request, Response, RowNumber, Rules,
 };
 use kernel::{NodeId, Wire};
 
@@ -44,7 +44,7 @@ pub(super) fn run(data: &[u8]) {
             // The front and the coordinator refuse other changes.
             Some(Request::Change { key, change, seen, quorum })
                 if change.check(key.kind).is_ok()
-                    && seen.as_ref().is_none_or(Context::is_plausible) =>
+                    && seen.as_ref().is_none_or(|seen| seen.is_plausible(u64::MAX)) =>
             {
                 // The quorum has no other use here, so it selects the replica.
                 let node = quorum.nodes % 2;

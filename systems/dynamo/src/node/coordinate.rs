@@ -64,7 +64,7 @@ impl Dynamo {
             }
             Request::Change { key, change, seen, quorum } => (key, change, seen, quorum),
         };
-        if seen.as_ref().is_some_and(|seen| !seen.is_plausible()) {
+        if seen.as_ref().is_some_and(|seen| !seen.is_plausible(wall_ms)) {
             let text = "the context contains updates that cannot exist: pass back the context of a response";
             let refusal = Refusal::InvalidChange(text.into());
             effects.push(Effect::Refused { ticket, refusal });

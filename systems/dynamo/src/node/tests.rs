@@ -163,7 +163,7 @@ fn a_context_that_a_client_has_made_up_is_refused() {
     for _ in 0..3 {
         seen.add_next(actor, u64::MAX);
     }
-    assert!(seen.is_plausible(), "a clock that is wrong gives numbers that can still rise");
+    assert!(seen.is_plausible(0), "a clock that is wrong gives numbers that can still rise");
     let mut bytes = seen.to_bytes().to_vec();
     let end = bytes.len();
     bytes[end - 8..].copy_from_slice(&u64::MAX.to_le_bytes());
