@@ -51,7 +51,9 @@ pub(crate) fn cargo(root: &Path, action: &str, profile: &str) -> Result<Command,
     needs(root)?;
     let mut cargo = crate::cargo();
     cargo.args([action, "--locked", "--profile", profile, "--target", &target()]);
-    cargo.env("CARGO_ENCODED_RUSTFLAGS", without_local_paths(root));
+    // The variable replaces the flags for direct calls in `.cargo/config.toml`.
+    let flags = [&without_local_paths(root), "-Crelro-level=partial", "-Clink-arg=-znow"];
+    cargo.env("CARGO_ENCODED_RUSTFLAGS", flags.join("\x1f"));
     cargo.env("ARCHIPEL_PLAY_MODULES", play::modules(root)?).current_dir(root);
     Ok(cargo)
 }

@@ -80,8 +80,20 @@ const TOO_MANY_CLIENTS: &[u8] = b"-ERR max number of clients reached\r\n";
 const LONG_READS_MAX: usize = 2;
 
 /// Serves Redis clients on `listener` until `stop` becomes true or its sender is dropped. `front` must belong to a node
-/// of the store.
-pub async fn serve(listener: TcpListener, front: Arc<StoreFront>, stop: watch::Receiver<bool>) {
+/// of the store. The future is boxed, so that its code is generated in this crate, which is optimized for speed.
+pub fn serve(
+    listener: TcpListener,
+    front: Arc<StoreFront>,
+    stop: watch::Receiver<bool>,
+) -> front::BoxFuture<'static, ()> {
+    Box::pin(accept_clients(listener, front, stop))
+}
+
+async fn accept_clients(
+    listener: TcpListener,
+    front: Arc<StoreFront>,
+    stop: watch::Receiver<bool>,
+) {
     let server = match Server::start(&front, &stop) {
         Ok(server) => server,
         Err(error) => {

@@ -4,7 +4,7 @@ use bytes::Bytes;
 use kernel::tables::{KeyStart, PREFETCHED_KEYS_MAX};
 
 use crate::{
-    command::CommandArgs,
+    command::{Batch, CommandArgs},
     commands::{CommandSpec, lookup_command},
     keyspace::Keyspace,
     slots::scan_position,
@@ -24,6 +24,15 @@ impl Keyspace<'_> {
             self.prefetch_keys(
                 &mut calls[next..].iter().take(PREFETCHED_KEYS_MAX).filter_map(first_key),
             );
+        }
+    }
+
+    /// As [`Keyspace::prefetch`], for the clients of one entry whose pipelines are too short for that.
+    pub(crate) fn prefetch_batches(&self, batches: &[Batch], next: usize) {
+        if next.is_multiple_of(PREFETCHED_KEYS_MAX) && batches.len() - next >= KEYS_MIN {
+            let group = batches[next..].iter().take(PREFETCHED_KEYS_MAX);
+            let short = group.filter(|batch| batch.commands.len() < KEYS_MIN);
+            self.prefetch_keys(&mut short.filter_map(|batch| first_key(batch.commands.first()?)));
         }
     }
 

@@ -253,7 +253,8 @@ fn configure(
 fn execute_each(keyspace: &mut Keyspace<'_>, batches: &[Batch]) -> Result<Vec<u8>, FatalError> {
     let (mut rng, mut replies) = (Rng::new(keyspace.revision), Writer::with_capacity(256));
     replies.put_count(batches.len());
-    for batch in batches {
+    for (index, batch) in batches.iter().enumerate() {
+        keyspace.prefetch_batches(batches, index);
         let mut reply = Reply::new(batch.version);
         execute(keyspace, batch, &mut reply, &mut rng)?;
         replies.put_bytes(&reply.bytes);

@@ -22,11 +22,8 @@ fn http_api(system: &Weak<ReplicatedStore>) -> HttpApi {
     }
 }
 
-const FRONTS: Fronts<ReplicatedStore> = Fronts {
-    http_api,
-    shared_port: None,
-    native: Some(|listener, front, stop| Box::pin(front_redis::serve(listener, front, stop))),
-};
+const FRONTS: Fronts<ReplicatedStore> =
+    Fronts { http_api, shared_port: None, native: Some(front_redis::serve) };
 
 pub(super) static SPEC: SystemSpec = SystemSpec {
     api: &HTTP_API,
