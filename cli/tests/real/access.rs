@@ -282,6 +282,8 @@ fn fail_logins(rounds: u32) -> [(Duration, String); 3] {
     let (_node, port) = start_node("kv", &[]);
     with_users(port);
     let root = bearer(port, "root", ROOT_PASSWORD);
+    // The gateway also takes the token as gRPC metadata.
+    let root = root.replace("authorization: Bearer", "Grpc-Metadata-Token:");
     let add = r#"{"name":"cert","options":{"no_password":true}}"#;
     assert_eq!(request(port, &root, "POST", "/v3/auth/user/add", add).status, 200);
     let ask_once = |user: &str, number: u32| {

@@ -12,6 +12,7 @@ use queue::{
     Command, ConnectionId, LeaseOwner, Query, Response, TaskId,
     protocol::{Decoder, Reply, Request},
 };
+use queue_service::UnreportedTasks;
 use tokio::{
     io::{AsyncReadExt, AsyncWriteExt},
     sync::watch,
@@ -68,8 +69,8 @@ pub(super) struct Client {
     pub(super) is_worker: bool,
     /// The rate limit of the client's address, if there is one. A client above it waits.
     rate_limiter: Option<Arc<RateLimiter>>,
-    /// Changes when a take has an unknown outcome: the client may then hold a job that it has not been sent.
-    pub(super) uncertain_takes: watch::Receiver<u64>,
+    /// After a take with an unknown outcome, the client may hold a job that it has not been sent.
+    pub(super) unreported_jobs: UnreportedTasks,
     /// Memory for received requests.
     request_memory: MemoryPermit,
     /// Memory for replies that are not sent yet.
@@ -116,7 +117,7 @@ impl Client {
             request_memory: server.front.request_memory_permit(SMALL_BYTES_MAX),
             reply_memory: server.front.response_memory_permit(SMALL_BYTES_MAX),
             request_started_at: None,
-            uncertain_takes: server.service.uncertain_takes(),
+            unreported_jobs: UnreportedTasks::new(&server.service, connection_id),
             server,
         }
     }

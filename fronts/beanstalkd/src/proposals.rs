@@ -302,7 +302,7 @@ impl Client {
                 Err(later) => error = later,
             }
         }
-        self.server.service.count_uncertain_take(&error);
+        self.server.service.note_uncertain_take(&error);
         Err(error_reply(&error))
     }
 }

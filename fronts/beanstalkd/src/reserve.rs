@@ -66,9 +66,7 @@ impl Client {
         wait_s: Option<u32>,
         input: &mut ReadHalf,
     ) -> Option<Reply> {
-        if self.uncertain_takes.has_changed().unwrap_or_default()
-            && let Some(reply) = self.find_unreported_job().await
-        {
+        if let Some(reply) = self.find_unreported_job().await {
             return Some(reply);
         }
         let is_deadline_soon = self.is_deadline_soon().await;
@@ -93,7 +91,7 @@ impl Client {
                 deliveries.pop().map_or(otherwise, |delivery| self.reserved_reply(delivery))
             }
             Err(error) => {
-                service.count_uncertain_take(&error);
+                service.note_uncertain_take(&error);
                 error_reply(&error)
             }
         }
@@ -101,26 +99,10 @@ impl Client {
 
     /// Finds a job that is reserved for this client but was never sent to it, because a leader died with the response.
     async fn find_unreported_job(&mut self) -> Option<Reply> {
-        self.uncertain_takes.mark_unchanged();
-        let Ok(view) = self.server.service.read_view().await else {
-            // The outcome is still unknown. It can be read once there is a leader.
-            self.uncertain_takes.mark_changed();
-            return None;
-        };
-        let response = (Query::Held { holder: self.connection_id }).respond(&view);
-        let Ok(Response::Held { tasks, .. }) = response else {
-            return None;
-        };
-        let unknown = tasks.iter().find(|job| !self.reserved_jobs.contains_key(&job.task.0))?;
-        let task = unknown.task;
-        let Ok(Response::Found(details)) = (Query::Get { task }).respond(&view) else {
-            return None;
-        };
-        // There may be another one.
-        self.uncertain_takes.mark_changed();
-        let left_ns = unknown.deadline.0.saturating_sub(self.server.service.cluster_time(&view).0);
-        self.reserved_jobs.insert(task.0, Instant::now() + Duration::from_nanos(left_ns));
-        Some(Reply::Reserved(task.0, details.payload))
+        let is_known = |task: TaskId| self.reserved_jobs.contains_key(&task.0);
+        let (task, payload, time_left) = self.unreported_jobs.find(is_known).await?;
+        self.reserved_jobs.insert(task.0, Instant::now() + time_left);
+        Some(Reply::Reserved(task.0, payload))
     }
 
     /// Waits until a job is ready. `None` if the client disconnects.
@@ -175,7 +157,7 @@ impl Client {
                         return WakeReason::DeadlineSoon;
                     }
                 }
-                _ = self.uncertain_takes.changed() => return WakeReason::UncertainTake,
+                () = self.unreported_jobs.suspected() => return WakeReason::UncertainTake,
                 is_open = wait_for_data(&mut self.decoder, input) => {
                     if !is_open {
                         return WakeReason::Disconnected;

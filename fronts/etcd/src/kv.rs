@@ -89,20 +89,13 @@ impl EtcdService {
         }
     }
 
-    /// Executes one operation. Returns the store's revision and the reply.
-    pub(super) async fn execute_operation(
-        &self,
-        operation: Operation,
-    ) -> Result<(u64, OpResultKind), Status> {
-        only_reply(self.execute_txn(operation.into_transaction()).await?)
-    }
-
     /// Executes a client's own transaction, in its session, if it has one.
     async fn execute_client_txn(
         &self,
         transaction: Transaction,
     ) -> Result<(u64, TxnResult), Status> {
-        txn_result(self.execute_in_session(self.session, Command::Txn(transaction)).await?)
+        let (command, budget) = (Command::Txn(transaction), self.front.retry_budget());
+        txn_result(self.execute_with(command, self.session, budget).await?)
     }
 
     pub(super) async fn execute_txn(

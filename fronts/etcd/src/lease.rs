@@ -20,7 +20,7 @@ use tokio::{
 use tokio_stream::wrappers::ReceiverStream;
 use tonic::{Code, Status, Streaming};
 
-use super::{EtcdService, errors, streaming::Responses, unexpected_response};
+use super::{Deadline, EtcdService, errors, streaming::Responses, unexpected_response};
 
 /// The most responses that wait for a client.
 const RESPONSES_WAITING_MAX: usize = 16;
@@ -28,8 +28,8 @@ const RESPONSES_WAITING_MAX: usize = 16;
 /// How long the renewals of a client with many leases are collected for a batch.
 const BATCH_WINDOW: Duration = Duration::from_millis(100);
 
-/// How often a batch of renewals is tried while there is no leader.
-const ATTEMPTS_MAX: u32 = 4;
+/// For how many request timeouts a batch of renewals is retried.
+const RETRIED_TIMEOUTS: u32 = 3;
 
 impl EtcdService {
     pub(crate) async fn lease_grant(
@@ -190,9 +190,12 @@ impl EtcdService {
         &self,
         leases: &[LeaseId],
     ) -> Result<Vec<LeaseKeepAliveResponse>, Status> {
-        let mut attempts = 1..ATTEMPTS_MAX;
-        while leases.len() > 1 && self.front.written_format() >= KEEP_ALIVE_MANY_FORMAT {
-            match self.execute(Command::KeepAliveMany { leases: leases.to_vec() }).await {
+        if leases.len() > 1 && self.front.written_format() >= KEEP_ALIVE_MANY_FORMAT {
+            let budget = RetryBudget::from(RETRIED_TIMEOUTS * self.front.limits.request_timeout);
+            let command = Command::KeepAliveMany { leases: leases.to_vec() };
+            // The batch need not be dropped at the deadline of its stream, so it waits for a leader in the node.
+            let etcd = Self { deadline: Deadline::default(), ..self.clone() };
+            match etcd.execute_with(command, None, budget.idempotent(true)).await {
                 Ok(KvResponse::KeptAlive { revision, seconds }) => {
                     let renewed = leases.iter().zip(seconds);
                     let renewed = renewed.map(|(lease, seconds)| {
@@ -201,10 +204,9 @@ impl EtcdService {
                     return Ok(renewed.collect());
                 }
                 Ok(response) => return Err(unexpected_response(&response)),
-                Err(status) if is_permission_error(&status) => break,
+                Err(status) if is_permission_error(&status) => {}
                 // One by one they would take longer than they live.
-                Err(status) if attempts.next().is_none() => return Err(status),
-                Err(_) => {}
+                Err(status) => return Err(status),
             }
         }
         // If the caller may not renew all of them, the separate renewals show which one is refused.
@@ -226,7 +228,7 @@ impl EtcdService {
     }
 
     async fn keep_alive(&self, lease: LeaseId) -> Result<LeaseKeepAliveResponse, Status> {
-        let budget = RetryBudget::LEADERSHIP_CHANGE.with_backoff(self.front.limits.request_timeout);
+        let budget = self.front.retry_budget();
         if self.front.written_format() >= KEEP_ALIVE_MANY_FORMAT
             && self.front.node.status().leader.is_some()
             && host::current_trace_context().is_none()

@@ -1,7 +1,7 @@
 //! etcd's v3 API: gRPC, on the same port as HTTP/1.1.
 //!
 //! ```text
-//! connection ─▶ http2 ─▶ server ─┬▶ methods ─▶ kv  lease  watch  cluster  maintenance  auth  lock  election  health
+//! connection ─▶ http2 ─▶ server ─┬▶ methods ─▶ kv  lease  watch  cluster  maintenance  auth  election  health
 //!            └─────────▶ gateway ┘             └ convert: etcd's messages ◀─▶ the store's   errors: in etcd's words
 //! ```
 //! Like every front it contains no rules: a request becomes a command or a query of the store, and its response a
@@ -22,7 +22,6 @@ mod http2;
 mod import;
 mod kv;
 mod lease;
-mod lock;
 mod maintenance;
 mod methods;
 mod metrics;
@@ -41,12 +40,12 @@ use ::kv::{Command, Failure, Query, Response as KvResponse};
 use http_body_util::BodyExt;
 use kernel::{ReadView, Session, Wire};
 use raft::Request;
-use service::SharedReads;
+use service::{RetryBudget, SharedReads};
 use tonic::Status;
 
 use bindings::kv::{AUTH_RETRIES_MAX, is_auth_outdated, quota};
 use front::{
-    BoxFuture, ClientInfo, Front, SharedPortProtocol, StreamedBody,
+    BoxFuture, ClientInfo, Front, HostClock, SharedPortProtocol, StreamedBody,
     access::{self, Token},
     consistency::local_view,
     handshake::AcceptedConnection,
@@ -81,7 +80,7 @@ pub struct EtcdService {
     watch_hub: Arc<kv_service::WatchHub>,
     reads: SharedReads,
     renewals: Arc<kv_service::Renewals>,
-    registrations: Arc<election::Registrations>,
+    elections: Arc<kv_service::Elections>,
     /// The token of the request, which identifies the user.
     token: Option<Token>,
     /// The connected client. Its certificate identifies the user of requests without a token.
@@ -109,7 +108,7 @@ impl EtcdService {
             watch_hub: kv_service::WatchHub::start(node.clone(), front.limits.watches_bytes_max),
             renewals: kv_service::Renewals::new(&node),
             reads: SharedReads::new(&node),
-            registrations: Arc::default(),
+            elections: kv_service::Elections::new(&node),
             token: None,
             client: Arc::default(),
             requires_leader: false,
@@ -125,14 +124,15 @@ impl EtcdService {
 
     /// Executes a command through the log, on behalf of the caller.
     async fn execute(&self, command: Command) -> Result<KvResponse, Status> {
-        self.execute_in_session(None, command).await
+        self.execute_with(command, None, self.front.retry_budget()).await
     }
 
-    /// Like [`EtcdService::execute`], but in a session, so that a repeated request takes effect once.
-    async fn execute_in_session(
+    /// Like [`EtcdService::execute`], with its own budget. In a session, a repeated request takes effect once.
+    async fn execute_with(
         &self,
-        mut session: Option<Session>,
         command: Command,
+        mut session: Option<Session>,
+        budget: RetryBudget,
     ) -> Result<KvResponse, Status> {
         if quota::is_exceeded(&self.front, &command).await {
             return Err(errors::store_error(Failure::NoSpace));
@@ -149,10 +149,9 @@ impl EtcdService {
                 None => command.to_bytes(),
             };
             let request = Request::Command { data, session: user_session };
-            if self.deadline.is_set() {
-                self.wait_for_leader().await?;
-            }
-            let response = self.front.request(&request).await.map_err(errors::write_error)?;
+            self.wait_for_leader().await?;
+            let submit = || self.front.node.submit(request.clone());
+            let response = budget.run(&HostClock, submit).await.map_err(errors::write_error)?;
             let response = KvResponse::from_bytes(response)
                 .map_err(|_| errors::internal_error("a response cannot be decoded"))?;
             if !is_auth_outdated(&response) || attempts.next().is_none() {

@@ -5,7 +5,10 @@
 
 use std::time::Duration;
 
+use front::HostClock;
 use http::HeaderMap;
+use kernel::Refusal;
+use service::{RequestError, RetryBudget};
 use tokio::time::{Instant, sleep};
 use tonic::Status;
 
@@ -19,9 +22,6 @@ const LEADER_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// How often to check for a leader.
 const POLL_INTERVAL: Duration = Duration::from_millis(500);
-
-/// How often a write that waits for a leader checks for one.
-const WRITE_POLL_INTERVAL: Duration = Duration::from_millis(10);
 
 /// True if a request with these headers requires a leader.
 pub(super) fn is_required(headers: &HeaderMap) -> bool {
@@ -38,17 +38,18 @@ impl EtcdService {
         if self.requires_leader && !self.has_leader() { Err(no_leader()) } else { Ok(()) }
     }
 
-    /// Holds a write back while there is no leader. The node would keep it for the next one, and could not drop it when
-    /// its deadline passes.
+    /// Holds a write with a deadline back while there is no leader. The node would keep it for the next one, and could
+    /// not drop it when the deadline passes.
     pub(super) async fn wait_for_leader(&self) -> Result<(), Status> {
-        let start = Instant::now();
-        while !self.has_leader() && !self.front.node.is_stopped() {
-            if start.elapsed() >= self.front.limits.request_timeout {
-                return Err(no_leader());
-            }
-            sleep(WRITE_POLL_INTERVAL).await;
+        if !self.deadline.is_set() {
+            return Ok(());
         }
-        Ok(())
+        let check = || async {
+            let may_submit = self.has_leader() || self.front.node.is_stopped();
+            may_submit.then_some(()).ok_or(RequestError::Refused(Refusal::NoLeader))
+        };
+        let budget = RetryBudget::from(self.front.limits.request_timeout);
+        budget.run(&HostClock, check).await.map_err(|_| no_leader())
     }
 
     /// Waits until there has been no leader for too long, and returns the error for the client. Never returns if the

@@ -15,7 +15,7 @@ use super::{
     compression::Encoding,
     errors::{metadata_too_large, too_many_requests},
     http2::{self, DirectService, ResponseFuture},
-    methods::{GrpcHandler, METHODS, Method},
+    methods::{GrpcHandler, Method},
     streaming, unary,
 };
 use front::{
@@ -79,9 +79,12 @@ async fn serve_with_hyper(pipe: DuplexStream, etcd: EtcdService, mut stop: watch
 }
 
 impl DirectService for EtcdService {
-    /// `Range`, `Put`, `DeleteRange` and `Txn`.
-    const PATHS: &'static [&'static str] =
-        &[METHODS[0].path, METHODS[1].path, METHODS[2].path, METHODS[3].path];
+    const PATHS: &'static [&'static str] = &[
+        "/etcdserverpb.KV/Range",
+        "/etcdserverpb.KV/Put",
+        "/etcdserverpb.KV/DeleteRange",
+        "/etcdserverpb.KV/Txn",
+    ];
 
     fn start(&self, request: Request<Bytes>) -> Option<ResponseFuture> {
         let (head, body) = request.into_parts();

@@ -62,6 +62,6 @@ pub use node_handle::{LeaderlessNode, NodeHandle, NodeKind};
 pub use observe::{MetricsPage, link_json, machine_json, node_json};
 pub use pages::{PageFile, PageFolder};
 pub use recording::ReplayService;
-pub use runtime::{local_node, start_event_loops, supervise};
+pub use runtime::{HostClock, local_node, start_event_loops, supervise};
 pub use shared_port::{ProtocolUpgrade, SharedPortProtocol, StreamedBody};
 pub use system::{BoxFuture, HttpApi, SystemFront, SystemService, WriteMetrics, bind_metrics};

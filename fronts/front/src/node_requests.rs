@@ -10,10 +10,15 @@ use service::RetryBudget;
 use crate::{front::Front, node_handle::NodeHandle};
 
 impl Front {
-    /// Sends a request to the node. While the node's queues are full, the request waits for up to its timeout.
+    /// The budget of a request. While the node's queues are full, the request waits for up to its timeout.
+    #[must_use]
+    pub fn retry_budget(&self) -> RetryBudget {
+        RetryBudget::LEADERSHIP_CHANGE.with_backoff(self.limits.request_timeout)
+    }
+
+    /// Sends a request to the node.
     pub async fn request(&self, request: &Request) -> Result<Bytes, RequestError> {
-        let budget = RetryBudget::LEADERSHIP_CHANGE.with_backoff(self.limits.request_timeout);
-        budget.run(&HostClock, || self.node.submit(request.clone())).await
+        self.retry_budget().run(&HostClock, || self.node.submit(request.clone())).await
     }
 
     /// A linearizable read view.

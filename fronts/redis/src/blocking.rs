@@ -1,7 +1,6 @@
 //! Blocking commands: `BLPOP`, `BLMOVE`, `BZPOPMIN`, `XREAD BLOCK`, `XREADGROUP BLOCK` and others.
 //!
-//! The store itself never blocks: there such a command takes an item or returns nothing. The command of a client that
-//! got nothing waits in a queue, and is executed again when there is an item.
+//! Clients wait in the service. Here a wait also ends by a timeout, by another client, or with the connection.
 
 use std::{io, pin::pin, sync::Arc, time::Duration};
 
@@ -10,13 +9,13 @@ use event_loop::Socket;
 use front::server::{sleep_until_deadline, wait_for_stop};
 use host::RequestError;
 use store::{
-    Batch, CommandArgs,
+    CommandArgs,
     commands::{CommandSpec, TimeoutArgument},
 };
-use store_service::{PopGuard, ReadGuard, StoreService, is_empty_reply};
+use store_service::{PopOutcome, is_empty_reply};
 use tokio::{
     sync::watch,
-    time::{Instant, sleep, timeout},
+    time::{Instant, timeout},
 };
 
 use super::{
@@ -26,10 +25,10 @@ use super::{
     decoder::Decoder,
     disconnect::read_ahead,
     push::Push,
+    stats::index_of,
 };
 
-/// The shortest and the longest pause between two searches for idle entries. `XCLAIM` can make one idle at any time.
-const CLAIM_PAUSE_MS: (u64, u64) = (20, 1000);
+const UNBLOCKED: &str = "UNBLOCKED client unblocked via CLIENT UNBLOCK";
 
 /// How long a command may block: `Some(None)` is without a limit, and `None` is not at all.
 fn blocking_timeout(spec: &CommandSpec, args: &[Bytes]) -> Option<Option<Duration>> {
@@ -48,67 +47,22 @@ fn blocking_timeout(spec: &CommandSpec, args: &[Bytes]) -> Option<Option<Duratio
     }
 }
 
-/// What a blocked client waits for.
-enum Wait {
-    /// An item that only this client gets.
-    Pop(PopGuard),
-    /// A change of a stream.
-    Read(ReadGuard),
-}
-
-/// Why a client waits no longer.
-enum WaitStep {
-    /// The command was executed and has this reply.
-    Served(Bytes),
-    /// A key has changed or an entry can be claimed, and the command is tried again.
-    Changed,
+/// Why a client stops waiting without a reply.
+enum Interruption {
     TimedOut,
-    /// Another client has ended the command.
-    Unblocked(Unblock),
+    /// Another client has ended the command, or the client may no longer execute it.
+    Error(Vec<u8>),
+    Disconnected,
 }
 
-impl Wait {
-    /// Waits for the reply or for a change. Cancel safe.
-    async fn ended(&mut self) -> io::Result<WaitStep> {
-        match self {
-            Self::Pop(guard) => guard.served().await.map(WaitStep::Served).map_err(unknown_outcome),
-            Self::Read(guard) => {
-                guard.woken().await;
-                Ok(WaitStep::Changed)
-            }
-        }
-    }
-}
-
-/// Waits until `XREADGROUP` with `CLAIM` can claim an entry. For other commands this never ends.
-async fn wait_until_claimable(
-    service: Arc<StoreService>,
-    database: u8,
-    spec: &CommandSpec,
-    args: &[Bytes],
-) -> io::Result<()> {
-    let Some(((group, _), wanted_ms)) = spec.read_group(args).zip(spec.claim_idle_ms(args)) else {
-        return std::future::pending().await;
-    };
-    let mut pause_ms = 0;
-    loop {
-        sleep(Duration::from_millis(pause_ms.clamp(CLAIM_PAUSE_MS.0, CLAIM_PAUSE_MS.1))).await;
-        let Ok(view) = service.local_view().await else { continue };
-        let (keys, group, now) = (spec.source_keys(args), group.clone(), service.cluster_time());
-        let search = move || {
-            keys.iter().try_fold(None, |longest, key| {
-                store::longest_idle_ms(&view, database, (key, &group), now)
-                    .map(|ms| ms.max(longest))
-            })
-        };
-        match tokio::task::spawn_blocking(search)
-            .await?
-            .map_err(|fault| io::Error::other(fault.to_string()))?
-        {
-            Some(idle_ms) if idle_ms >= wanted_ms => return Ok(()),
-            idle_ms => pause_ms = wanted_ms - idle_ms.unwrap_or(0),
-        }
-    }
+/// A command that may block, and what can end its wait.
+struct BlockingCall<'a> {
+    spec: &'static CommandSpec,
+    args: Vec<Bytes>,
+    deadline: Option<Instant>,
+    decoder: &'a mut Decoder,
+    socket: &'a Socket,
+    stop: &'a mut watch::Receiver<bool>,
 }
 
 /// The client is disconnected, because it may have lost an item.
@@ -117,130 +71,122 @@ fn unknown_outcome(error: RequestError) -> io::Error {
 }
 
 impl Client {
-    /// Executes a command that may block.
+    /// Executes a command that may block. All earlier replies have been sent.
     pub(super) async fn run_blocking(
         &mut self,
         spec: &'static CommandSpec,
         args: Vec<Bytes>,
         decoder: &mut Decoder,
-        halves: &Socket,
-        stop: &mut watch::Receiver<bool>,
-    ) -> io::Result<NextStep> {
-        self.publish_state();
-        let result = self.run_until_served(spec, args, decoder, halves, stop).await;
-        self.set_blocked(false);
-        result
-    }
-
-    async fn run_until_served(
-        &mut self,
-        spec: &'static CommandSpec,
-        mut args: Vec<Bytes>,
-        decoder: &mut Decoder,
         socket: &Socket,
         stop: &mut watch::Receiver<bool>,
     ) -> io::Result<NextStep> {
-        let timeout = blocking_timeout(spec, &args);
-        let deadline = timeout.flatten().map(|timeout| Instant::now() + timeout);
-        if spec.reads_streams() {
-            self.resolve_last_ids(&mut args).await?;
-        }
-        let begin = self.reply.bytes.len();
-        loop {
-            let seen = match timeout {
-                Some(_) if spec.reads_streams() => self.key_revisions(spec, &args).await?,
-                _ => Vec::new(),
-            };
-            self.reply.bytes.truncate(begin);
-            self.execute_once(spec, &args).await?;
-            if timeout.is_none() || !is_empty_reply(&self.reply.bytes[begin..]) {
-                return Ok(NextStep::Continue);
-            }
-            let mut wait = self.begin_waiting(spec, &args, seen);
-            let mut claimable = pin!(wait_until_claimable(
-                Arc::clone(&self.server.service),
-                self.database,
-                spec,
-                &args
-            ));
-            let step = loop {
-                tokio::select! {
-                    woken = wait.ended() => break woken?,
-                    result = &mut claimable => break result.map(|()| WaitStep::Changed)?,
-                    () = sleep_until_deadline(deadline) => break WaitStep::TimedOut,
-                    push = self.next_push() => {
-                        if matches!(push, Push::Woken)
-                            && let Some(how) = self.control.take_unblock()
-                        {
-                            break WaitStep::Unblocked(how);
-                        }
-                        let empty_reply = self.reply.bytes.split_off(begin);
-                        if self.write_pushes(push) == NextStep::Close {
-                            return Ok(NextStep::Close);
-                        }
-                        self.send(decoder, socket).await?;
-                        if let Some(text) = self.permission_error(spec, &args) {
-                            self.reply.error(&text);
-                            return Ok(NextStep::Continue);
-                        }
-                        self.reply.bytes.extend_from_slice(&empty_reply);
-                    }
-                    () = read_ahead(decoder, socket) => return Ok(NextStep::Close),
-                    () = wait_for_stop(stop) => return Ok(NextStep::Close),
-                }
-            };
-            self.reply.bytes.truncate(begin);
-            if self.end_wait(step, wait).await? {
-                return Ok(NextStep::Continue);
-            }
-        }
-    }
-
-    /// Writes the reply of a command that waits no longer. False if it has none yet and is tried again.
-    async fn end_wait(&mut self, step: WaitStep, wait: Wait) -> io::Result<bool> {
-        let served = match (&step, wait) {
-            (WaitStep::Served(reply), _) => Some(reply.clone()),
-            // The item may just be on its way.
-            (_, Wait::Pop(guard)) => guard.withdraw().await.map_err(unknown_outcome)?,
-            (_, Wait::Read(_)) => None,
+        self.publish_state();
+        let Some(timeout) = blocking_timeout(spec, &args) else {
+            self.pipeline.add(spec, args);
+            return self.execute_pipeline().await.map(|()| NextStep::Continue);
         };
-        match (served, step) {
-            (Some(reply), _) => self.reply.bytes.extend_from_slice(&reply),
-            (None, WaitStep::Changed) => return Ok(false),
-            (None, WaitStep::Unblocked(Unblock::Error)) => {
-                self.reply.error(b"UNBLOCKED client unblocked via CLIENT UNBLOCK");
-            }
-            (None, _) => self.reply.null_list(),
+        let deadline = timeout.and_then(|timeout| Instant::now().checked_add(timeout));
+        let call = BlockingCall { spec, args, deadline, decoder, socket, stop };
+        let result =
+            if spec.reads_streams() { self.read_streams(call).await } else { self.pop(call).await };
+        self.set_blocked(false);
+        match result? {
+            None => {}
+            Some(Interruption::TimedOut) => self.reply.null_list(),
+            Some(Interruption::Error(text)) => self.reply.error(&text),
+            Some(Interruption::Disconnected) => return Ok(NextStep::Close),
         }
-        Ok(true)
+        Ok(NextStep::Continue)
     }
 
-    /// Executes a blocking command without waiting.
-    async fn execute_once(&mut self, spec: &'static CommandSpec, args: &[Bytes]) -> io::Result<()> {
-        // The command was permitted when it arrived, but may not be any more.
-        if self.have_permissions_changed()
-            && let Some(text) = self.permission_error(spec, args)
+    /// Waits for an item that only this client gets.
+    async fn pop(&mut self, mut call: BlockingCall<'_>) -> io::Result<Option<Interruption>> {
+        let (commands, started) = ([CommandArgs(call.args.clone())], Instant::now());
+        self.track_reads(&commands);
+        self.control.take_unblock();
+        let (command, budget) =
+            ((call.spec, self.batch_of(commands.to_vec())), self.retry_budget());
+        let blocked = match self.server.service.pop(command, budget, &self.control.is_blocked).await
         {
-            self.reply.error(&text);
-            return Ok(());
-        }
-        self.pipeline.add(spec, args.to_vec());
-        self.execute_pipeline().await
+            Ok(PopOutcome::Blocked(blocked)) => Some(blocked),
+            Ok(PopOutcome::Reply(reply)) => self.acknowledge(&reply, 1).await.map(|()| None)?,
+            Err(error) => self.reply_error(&error, 1).map(|()| None)?,
+        };
+        let index = u16::try_from(index_of(call.spec)).expect("there are some hundred commands");
+        self.record_commands((&commands, &[index]), started.elapsed(), &self.reply.bytes);
+        let Some(mut blocked) = blocked else { return Ok(None) };
+        let reply = match self.wait_for(blocked.served(), &mut call).await? {
+            Ok(reply) => reply.map_err(unknown_outcome)?,
+            Err(Interruption::Disconnected) => return Ok(Some(Interruption::Disconnected)),
+            // The item may just be on its way.
+            Err(interruption) => match blocked.withdraw().await.map_err(unknown_outcome)? {
+                Some(reply) => reply,
+                None => return Ok(Some(interruption)),
+            },
+        };
+        self.reply.bytes.extend_from_slice(&reply);
+        Ok(None)
     }
 
-    /// Puts the client among those that wait. `seen` are the entries that wrote the keys of a read last.
-    fn begin_waiting(&self, spec: &CommandSpec, args: &[Bytes], seen: Vec<(Bytes, u64)>) -> Wait {
-        self.set_blocked(true);
-        if spec.reads_streams() {
-            return Wait::Read(self.server.service.block_read(self.database, seen));
+    /// Reads streams again after each of their changes, until there is an entry.
+    async fn read_streams(
+        &mut self,
+        mut call: BlockingCall<'_>,
+    ) -> io::Result<Option<Interruption>> {
+        self.resolve_last_ids(&mut call.args).await?;
+        let (service, keys) = (Arc::clone(&self.server.service), call.spec.source_keys(&call.args));
+        loop {
+            let seen =
+                service.key_revisions(self.database, &keys).await.map_err(unknown_outcome)?;
+            // The command was permitted when it arrived, but may not be any more.
+            if self.have_permissions_changed()
+                && let Some(text) = self.permission_error(call.spec, &call.args)
+            {
+                return Ok(Some(Interruption::Error(text)));
+            }
+            self.pipeline.add(call.spec, call.args.clone());
+            self.execute_pipeline().await?;
+            if !is_empty_reply(&self.reply.bytes) {
+                return Ok(None);
+            }
+            self.reply.bytes.clear();
+            self.set_blocked(true);
+            let guard = service.block_read(self.database, seen);
+            if let Err(interruption) = self.wait_for(guard.woken(), &mut call).await? {
+                return Ok(Some(interruption));
+            }
         }
-        let batch = Batch {
-            version: self.reply.version,
-            database: self.database,
-            commands: vec![CommandArgs(args.to_vec())],
-            ..Batch::default()
+    }
+
+    /// Waits for an event of the service, and sends the client its pushes meanwhile.
+    async fn wait_for<T>(
+        &mut self,
+        event: impl Future<Output = T>,
+        call: &mut BlockingCall<'_>,
+    ) -> io::Result<Result<T, Interruption>> {
+        let mut event = pin!(event);
+        let interruption = loop {
+            let push = tokio::select! {
+                result = &mut event => return Ok(Ok(result)),
+                push = self.next_push() => push,
+                () = sleep_until_deadline(call.deadline) => break Interruption::TimedOut,
+                () = read_ahead(call.decoder, call.socket) => break Interruption::Disconnected,
+                () = wait_for_stop(call.stop) => break Interruption::Disconnected,
+            };
+            match matches!(push, Push::Woken).then(|| self.control.take_unblock()).flatten() {
+                Some(Unblock::Error) => break Interruption::Error(UNBLOCKED.into()),
+                Some(_) => break Interruption::TimedOut,
+                None => {}
+            }
+            if self.write_pushes(push) == NextStep::Close {
+                break Interruption::Disconnected;
+            }
+            self.send(call.decoder, call.socket).await?;
+            if let Some(text) = self.permission_error(call.spec, &call.args) {
+                break Interruption::Error(text);
+            }
         };
-        Wait::Pop(self.server.service.block_pop(batch, spec.source_keys(args)))
+        Ok(Err(interruption))
     }
 
     /// Executes a command that may take forever, as long as the client is connected. After the client has closed its
@@ -263,23 +209,6 @@ impl Client {
             }
             () = wait_for_stop(stop) => Ok(NextStep::Close),
         }
-    }
-
-    /// The entries that wrote the keys of a command last. A client that reads streams waits for later ones.
-    async fn key_revisions(
-        &self,
-        spec: &CommandSpec,
-        args: &[Bytes],
-    ) -> io::Result<Vec<(Bytes, u64)>> {
-        let view = self
-            .server
-            .service
-            .local_view()
-            .await
-            .map_err(|error| io::Error::other(error.to_string()))?;
-        let revisions = store::key_revisions(&view, self.database, &spec.source_keys(args))
-            .map_err(|fault| io::Error::other(fault.to_string()))?;
-        Ok(revisions.into_iter().map(|revisions| (revisions.key, revisions.revision)).collect())
     }
 
     /// Replaces `$` by the id of the last entry. Otherwise it would mean another entry at each try.

@@ -152,15 +152,20 @@ impl Client {
         if batch.traces_scripts {
             response = self.use_script_trace(response, is_tracked).await?;
         }
+        self.acknowledge(&response, replies).await.map(|()| batch)
+    }
+
+    /// Adds the replies to a write, once it is on as many disks as the client wants.
+    pub(super) async fn acknowledge(&mut self, response: &[u8], replies: usize) -> io::Result<()> {
         if self.level.write == WriteConcern::All {
             let timeout = self.server.front.limits.request_timeout;
             if let Some(text) = self.wait_for_all_disks(timeout).await? {
                 (0..replies).for_each(|_| self.reply.error(text.as_bytes()));
-                return Ok(batch);
+                return Ok(());
             }
         }
-        self.reply.bytes.extend_from_slice(&response);
-        Ok(batch)
+        self.reply.bytes.extend_from_slice(response);
+        Ok(())
     }
 
     /// Waits until all disks have the client's last write. Returns an error text if some do not have it in time.

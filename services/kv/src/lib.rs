@@ -9,9 +9,10 @@
 //! watch. Events come once and in the order of revisions, and all events of a revision come in one response, unless the
 //! client allows fragments. A progress notification never names a revision that still has events to come.
 //!
-//! Clients also wait in [`Renewals`] for the renewals of their leases.
+//! Clients also wait in [`Renewals`] for the renewals of their leases, and in [`Elections`] for locks.
 
 mod client;
+mod election;
 mod hub;
 mod long_poll;
 mod memory_budget;
@@ -19,6 +20,7 @@ mod renewals;
 mod stream;
 
 pub use client::{StreamEnd, WatchClient, WatchResponse, WatchSpec};
+pub use election::{CandidateKey, CandidateLease, ElectionClient, Elections};
 pub use hub::{Change, WatchHub};
 pub use long_poll::{LongPoll, PollStep};
 pub use memory_budget::Permit;

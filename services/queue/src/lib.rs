@@ -5,12 +5,13 @@
 //! whether tasks are ready, and takes tasks for them. If a consumer disconnects meanwhile, its task is returned to the
 //! queue.
 
+mod unreported;
 mod wait_queues;
 
 use std::{
     sync::{
         Arc, Mutex, MutexGuard, PoisonError,
-        atomic::{AtomicU64, Ordering},
+        atomic::{AtomicBool, AtomicU64, Ordering},
     },
     time::Duration,
 };
@@ -28,6 +29,7 @@ use tokio::sync::{Notify, oneshot, watch};
 
 use wait_queues::{BatchedTake, TakeDecision, WaitQueues};
 
+pub use unreported::UnreportedTasks;
 pub use wait_queues::{LeaseOptions, TakeFilter, TimedDelivery};
 
 /// The delay for each node that goes first in a race for the same tasks. Within this time a take is usually applied on
@@ -46,10 +48,12 @@ pub struct QueueService {
     wait_queues: Mutex<WaitQueues>,
     /// Wakes the task that checks for ready tasks, without an applied entry.
     recheck: Notify,
+    is_retry_planned: AtomicBool,
     connections: AtomicU64,
-    /// How many takes for connections have ended with an unknown outcome. The connection may hold a task that it does
-    /// not know of.
-    uncertain_takes: watch::Sender<u64>,
+    /// Changes when a take for a connection ends with an unknown outcome, and again when that outcome is decided.
+    uncertain_takes: watch::Sender<()>,
+    /// Wakes the task that waits until such takes can no longer be applied.
+    unsettled_takes: Notify,
 }
 
 impl QueueService {
@@ -60,12 +64,14 @@ impl QueueService {
             clock: ClusterClock::start(&node),
             wait_queues: Mutex::default(),
             recheck: Notify::new(),
+            is_retry_planned: AtomicBool::new(false),
             connections: AtomicU64::new(0),
-            uncertain_takes: watch::Sender::new(0),
+            uncertain_takes: watch::Sender::new(()),
+            unsettled_takes: Notify::new(),
         });
         let name = "the task that takes tasks for waiting consumers";
         node.supervise(name, Thread::Shared, Arc::clone(&service).run());
-        node.spawn(Arc::clone(&service).release_earlier_connections());
+        node.spawn(Arc::clone(&service).settle_connections());
         let clock_service = Arc::clone(&service);
         let publish = move |wall_ms| Arc::clone(&clock_service).publish_time(wall_ms);
         node.supervise(
@@ -93,15 +99,11 @@ impl QueueService {
         self.node.status().members > 1
     }
 
-    /// Changes whenever the outcome of a take for a connection is unknown.
-    pub fn uncertain_takes(&self) -> watch::Receiver<u64> {
-        self.uncertain_takes.subscribe()
-    }
-
-    /// Counts a failed request of a connection if its outcome is unknown.
-    pub fn count_uncertain_take(&self, error: &RequestFailure) {
+    /// Lets connections search for [`UnreportedTasks`] if a request of one has an unknown outcome.
+    pub fn note_uncertain_take(&self, error: &RequestFailure) {
         if error.is_unknown() {
-            self.uncertain_takes.send_modify(|uncertain_takes| *uncertain_takes += 1);
+            self.uncertain_takes.send_replace(());
+            self.unsettled_takes.notify_one();
         }
     }
 
@@ -287,7 +289,7 @@ impl QueueService {
         let taken = self.take(&filter, take.lease_options, count).await;
         let has_failed = taken.is_err();
         if let (Err(error), Some(_)) = (&taken, take.lease_options.holder) {
-            self.count_uncertain_take(error);
+            self.note_uncertain_take(error);
         }
         let unclaimed =
             self.wait_queues().finish_take(&filter, &take.numbers, taken.unwrap_or_default());
@@ -305,8 +307,17 @@ impl QueueService {
         let _ = self.execute(&command, None, budget).await;
     }
 
+    /// Failures share one timer. Each check may start several takes, so timers of their own would multiply.
     fn recheck_soon(self: &Arc<Self>) {
-        self.recheck_in(RETRY_PAUSE);
+        if self.is_retry_planned.swap(true, Ordering::AcqRel) {
+            return;
+        }
+        let service = Arc::clone(self);
+        self.node.spawn(async move {
+            service.node.sleep(RETRY_PAUSE).await;
+            service.is_retry_planned.store(false, Ordering::Release);
+            service.recheck.notify_one();
+        });
     }
 
     fn recheck_in(self: &Arc<Self>, wait: Duration) {
@@ -332,7 +343,10 @@ impl QueueService {
     }
 
     /// Releases the tasks of connections that ended with an earlier process of this node.
-    async fn release_earlier_connections(self: Arc<Self>) {
+    ///
+    /// Afterwards the same command, which then changes nothing, follows each take with an unknown outcome. The take may
+    /// be applied after its connection has searched for it, but not after a later command of this node.
+    async fn settle_connections(self: Arc<Self>) {
         let own_id = self.node.me();
         let command = Command::ReleaseEarlierIncarnations {
             node: own_id.node,
@@ -340,6 +354,11 @@ impl QueueService {
         };
         if own_id.incarnation.0 > 1 {
             self.retry_until_done(&command).await;
+        }
+        loop {
+            self.unsettled_takes.notified().await;
+            self.retry_until_done(&command).await;
+            self.uncertain_takes.send_replace(());
         }
     }
 

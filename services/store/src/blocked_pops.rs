@@ -72,7 +72,7 @@ pub(super) type SubmittedPop = (u64, Batch);
 
 /// A client's place among the blocked pops. Dropping it gives the place up.
 #[derive(Debug)]
-pub struct PopGuard {
+pub(super) struct PopGuard {
     pops: Arc<BlockedPops>,
     number: u64,
     receiver: oneshot::Receiver<Result<Bytes, RequestError>>,
@@ -273,20 +273,19 @@ impl BlockedState {
 }
 
 impl PopGuard {
-    /// Waits for the reply with the item. Cancel safe.
-    ///
-    /// # Errors
-    /// [`RequestError`] if it is unknown whether the client has taken an item.
-    pub async fn served(&mut self) -> Result<Bytes, RequestError> {
+    /// Takes the pop to submit it, unless it is on its way or served.
+    pub(super) fn take(&self) -> Option<SubmittedPop> {
+        let mut state = self.pops.state();
+        let pop = state.pops.get_mut(&self.number).filter(|pop| !pop.is_submitted)?;
+        pop.is_submitted = true;
+        Some((self.number, pop.batch.clone()))
+    }
+
+    pub(super) async fn served(&mut self) -> Result<Bytes, RequestError> {
         (&mut self.receiver).await.unwrap_or(Err(RequestError::Unknown))
     }
 
-    /// Gives the place up, for example after a timeout. If the pop is just being executed, this waits for its reply,
-    /// which may have an item.
-    ///
-    /// # Errors
-    /// As [`PopGuard::served`].
-    pub async fn withdraw(mut self) -> Result<Option<Bytes>, RequestError> {
+    pub(super) async fn withdraw(mut self) -> Result<Option<Bytes>, RequestError> {
         {
             let mut state = self.pops.state();
             match state.pops.get_mut(&self.number) {

@@ -6,6 +6,7 @@
 
 mod blocked_pops;
 mod blocked_reads;
+mod blocking;
 mod chunks;
 mod invalidations;
 mod node_reporter;
@@ -31,9 +32,10 @@ use store::{
 };
 
 use blocked_pops::BlockedPops;
-pub use blocked_pops::{PopGuard, is_empty_reply};
+pub use blocked_pops::is_empty_reply;
 use blocked_reads::BlockedReads;
 pub use blocked_reads::ReadGuard;
+pub use blocking::{BlockedClient, PopOutcome};
 use invalidations::InvalidationTable;
 pub use invalidations::{Invalidation, InvalidationStream, KeyTracker, TrackingCounts};
 use node_reporter::NodeReporter;
@@ -254,16 +256,6 @@ impl StoreService {
     /// If the node is busy or stopping, or has not reached a majority since its start.
     pub async fn local_view(&self) -> Result<ReadView, RequestError> {
         self.node.local_view().await
-    }
-
-    /// Blocks a client whose pop has found no item under these keys. The batch is executed again when there is one.
-    pub fn block_pop(&self, batch: Batch, keys: Vec<Bytes>) -> PopGuard {
-        self.blocked_pops.add(batch, keys)
-    }
-
-    /// Blocks a client until one of these keys changes. Each has the log entry that wrote it last.
-    pub fn block_read(&self, database: u8, keys: Vec<(Bytes, u64)>) -> ReadGuard {
-        self.blocked_reads.add(database, keys)
     }
 
     /// The number of blocked clients.

@@ -13,14 +13,22 @@ use raft::Request;
 use super::{
     IdleCluster, ServiceClients,
     client::{Client, Connection, Connections},
+    elections,
 };
 
 /// The revision that each watch of a stream must get next. Every revision has one change, and every watch wants all.
 type NextRevisions = BTreeMap<i64, u64>;
 
-#[derive(Default)]
 pub(super) struct Clients {
     streams: Connections<NextRevisions>,
+    /// Only some runs have locks: their renewals wake the watches, which would hide a lost wake-up.
+    elections: Option<Arc<elections::Clients>>,
+}
+
+impl Clients {
+    pub(super) fn new(seed: u64) -> Self {
+        Self { streams: Connections::default(), elections: (seed % 3 == 1).then(Arc::default) }
+    }
 }
 
 /// The clients at one node.
@@ -33,6 +41,7 @@ struct AtNode {
 
 impl ServiceClients for Clients {
     fn start(self: Arc<Self>, client: &Client) {
+        self.elections.iter().for_each(|elections| elections.start(client));
         let hub = WatchHub::start(client.node.clone(), 0);
         let renewals = Renewals::new(&client.node);
         let at_node = Arc::new(AtNode { client: client.clone(), hub, renewals, all: self });
@@ -43,6 +52,11 @@ impl ServiceClients for Clients {
     }
 
     fn outstanding(&self, cluster: &IdleCluster) -> Result<Option<String>, FatalError> {
+        if let Some(elections) = &self.elections
+            && let Some(what) = elections.outstanding(&cluster.view)?
+        {
+            return Ok(Some(what));
+        }
         let current = revision(&cluster.view)?;
         Ok(self.streams.all().find_map(|(node, watches)| {
             let next = watches.into_values().find(|next| *next <= current)?;

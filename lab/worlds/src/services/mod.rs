@@ -1,5 +1,5 @@
 //! The services of the nodes in the simulator (`--services`): blocked clients, subscribers, caches, waiting consumers,
-//! chat connections and watches.
+//! chat connections, watches and locks.
 //!
 //! ```text
 //!   clients ─▶ service ─▶ SimulatedRuntime ─▶ Process ─▶ World: Raft, disks, network, faults
@@ -11,6 +11,7 @@
 
 mod chat;
 mod client;
+mod elections;
 mod executor;
 mod kv;
 mod process;
@@ -74,7 +75,7 @@ impl Services {
     /// The services of a system; `None` if it has none.
     pub(crate) fn new(system: SystemKind, settings: &Settings) -> Option<Self> {
         let clients: Arc<dyn ServiceClients> = match system {
-            SystemKind::Kv => Arc::new(kv::Clients::default()),
+            SystemKind::Kv => Arc::new(kv::Clients::new(settings.seed)),
             SystemKind::Queue => Arc::new(queue::Clients::default()),
             SystemKind::Store => Arc::new(store::Clients::default()),
             SystemKind::Chat => Arc::new(chat::Clients::new(settings.seed)),

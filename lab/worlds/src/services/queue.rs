@@ -6,8 +6,10 @@ use std::{
 };
 
 use kernel::{Bytes, FatalError};
-use queue::{Command, LeaseOwner, Put, Query, Response, Schedule, TaskAttributes, TaskId};
-use queue_service::{LeaseOptions, QueueService, TakeFilter};
+use queue::{
+    Command, ConnectionId, LeaseOwner, Put, Query, Response, Schedule, TaskAttributes, TaskId,
+};
+use queue_service::{LeaseOptions, QueueService, TakeFilter, UnreportedTasks};
 
 use super::{
     IdleCluster, ServiceClients,
@@ -19,6 +21,9 @@ use super::{
 /// tasks of the second one must all arrive.
 const QUEUES: [&str; 2] = ["early", "late"];
 
+/// The queue whose tasks belong to connections, as in beanstalkd. They are delivered again after a crash.
+const TUBE: &str = "tube";
+
 /// No lease expires during a run, which would hide that its task was taken for nobody.
 const LEASE: LeaseOptions = LeaseOptions { lease_ms: Some(3_600_000), holder: None };
 
@@ -29,6 +34,8 @@ pub(super) struct Clients {
     delivered: Mutex<BTreeSet<TaskId>>,
     /// The queue for which each consumer waits.
     consumers: Connections<&'static str>,
+    /// The workers that wait for a task of their connection, and the tasks that they have received.
+    workers: Connections<(ConnectionId, BTreeSet<TaskId>)>,
 }
 
 /// The clients at one node.
@@ -43,6 +50,7 @@ impl ServiceClients for Clients {
         let service = QueueService::start(client.node.clone());
         let at_node = Arc::new(AtNode { client: client.clone(), service, all: self });
         client.repeat(&at_node, AtNode::produce);
+        client.repeat(&at_node, AtNode::reserve);
         (0..3).for_each(|_| client.repeat(&at_node, AtNode::consume));
     }
 
@@ -54,6 +62,15 @@ impl ServiceClients for Clients {
         for (node, queue) in self.consumers.all() {
             if has_ready(queue)? {
                 return Ok(Some(format!("a consumer of {node} waits although a task is ready")));
+            }
+        }
+        for (node, (holder, received)) in self.workers.all() {
+            if let Response::Held { tasks, .. } = (Query::Held { holder }).respond(&cluster.view)?
+                && tasks.iter().any(|held| !received.contains(&held.task))
+            {
+                return Ok(Some(format!(
+                    "a connection at {node} holds a task that it has not received"
+                )));
             }
         }
         if !cluster.is_undisturbed || has_ready(QUEUES[1])? {
@@ -70,7 +87,7 @@ impl AtNode {
     }
 
     async fn produce(self: Arc<Self>) -> Option<()> {
-        let queue = self.queue();
+        let queue = if self.client.one_in(4) { TUBE } else { self.queue() };
         let put = Command::Put(Put {
             queue: queue.into(),
             attributes: TaskAttributes::default(),
@@ -85,6 +102,35 @@ impl AtNode {
             self.service.execute(&put, None, REQUEST_TIMEOUT.into()).await.ok()?
         {
             lock(&self.all.put).extend((queue == QUEUES[1]).then_some(task));
+        }
+        Some(())
+    }
+
+    /// Reserves some tasks for one connection, and keeps them.
+    async fn reserve(self: Arc<Self>) -> Option<()> {
+        let (client, holder) = (&self.client, self.service.new_connection_id());
+        let filter = Arc::new(TakeFilter { queues: vec![TUBE.into()], kinds: Vec::new() });
+        let (mut unreported, mut received) =
+            (UnreportedTasks::new(&self.service, holder), BTreeSet::new());
+        while received.len() < 8 {
+            let _listed = self.all.workers.add(client, (holder, received.clone()));
+            let mut guard =
+                self.service.wait(&filter, LeaseOptions { holder: Some(holder), ..LEASE });
+            let delivery = tokio::select! {
+                biased;
+                delivery = guard.task() => Some(delivery),
+                () = unreported.suspected() => guard.leave().await,
+            };
+            let task = match delivery {
+                Some(delivery) => Some(delivery.task.task),
+                None => unreported.find(|task| received.contains(&task)).await.map(|found| found.0),
+            };
+            let Some(task) = task else {
+                client.pause().await;
+                continue;
+            };
+            client.record("reserved_tasks", format_args!("reserves task {}", task.0));
+            client.require(received.insert(task), "a connection gets a task twice");
         }
         Some(())
     }

@@ -2,12 +2,16 @@
 
 use std::{
     collections::{BTreeMap, BTreeSet},
+    future::ready,
+    pin::pin,
     sync::{Arc, Mutex},
 };
 
 use kernel::{Bytes, FatalError, NodeId};
-use store::{Batch, CommandArgs, SubscriptionKind, key_items, key_status};
-use store_service::{ChannelFilter, Invalidation, StoreService, is_empty_reply};
+use store::{
+    Batch, CommandArgs, SubscriptionKind, commands::lookup_command, key_items, key_status,
+};
+use store_service::{ChannelFilter, Invalidation, PopOutcome, StoreService, is_empty_reply};
 
 use super::{
     IdleCluster, ServiceClients,
@@ -29,6 +33,8 @@ pub(super) struct Clients {
     consumers: Connections<&'static str>,
     /// The entry after which each reader waits for a change of the stream.
     readers: Connections<u64>,
+    /// The clients that wait until an entry is idle.
+    claimers: Connections<()>,
     published: Mutex<BTreeSet<u64>>,
     /// When each subscriber began, and the messages that it has received.
     subscribers: Connections<(u64, BTreeSet<u64>)>,
@@ -93,7 +99,9 @@ impl ServiceClients for Clients {
                 }
             }
         }
-        Ok(None)
+        // A new leader's wall clock may set idle times back.
+        let claimer = self.claimers.all().find(|_| cluster.is_undisturbed);
+        Ok(claimer.map(|(node, ())| format!("a client of {node} does not claim an idle entry")))
     }
 }
 
@@ -112,6 +120,7 @@ impl AtNode {
         match self.client.below(8) {
             0 => self.push_after_leaving().await,
             1 => self.count_at_other_node().await,
+            2 if self.client.is_stable() && self.client.one_in(2) => self.claim().await,
             2 => self.call(format!("xadd stream maxlen 4 * number {number}")).await.map(drop),
             3 | 4 => self.call(format!("set key{} {number}", number % 3)).await.map(drop),
             _ => {
@@ -122,22 +131,47 @@ impl AtNode {
         }
     }
 
+    async fn begin_pop(&self, command: String) -> Option<PopOutcome> {
+        let (batch, is_blocked) = (batch(&command), false.into());
+        let spec = lookup_command(&batch.commands[0].0[0]).expect("the command exists");
+        let mut pop = pin!(self.service.pop((spec, batch), REQUEST_TIMEOUT.into(), &is_blocked));
+        tokio::select! {
+            biased;
+            outcome = &mut pop => return outcome.ok(),
+            // Items may arrive and the leader may fail before the client's task continues.
+            () = ready(()) => self.client.read_slowly().await,
+        }
+        pop.await.ok()
+    }
+
+    /// `XREADGROUP` with `CLAIM`, for an entry that another consumer does not acknowledge.
+    async fn claim(&self) -> Option<()> {
+        let key = format!("stream{}", self.client.next_number());
+        self.call(format!("xadd {key} * number 1")).await?;
+        self.call(format!("xgroup create {key} all 0")).await?;
+        self.call(format!("xreadgroup group all first streams {key} >")).await?;
+        let command = format!("xreadgroup group all second block 0 claim 100 streams {key} >");
+        let PopOutcome::Blocked(mut blocked) = self.begin_pop(command).await? else { return None };
+        let _listed = self.all.claimers.add(&self.client, ());
+        blocked.served().await.ok()?;
+        self.client.record("claimed_entries", format_args!("claims an entry of {key}"));
+        Some(())
+    }
+
     /// `BLPOP` with a timeout.
     async fn pop(self: Arc<Self>) -> Option<()> {
         let (client, list) = (&self.client, self.list());
-        let command = format!("blpop {list} 0");
-        let mut reply = self.call(command.clone()).await?;
-        if is_empty_reply(&reply) {
-            // Items may arrive and the leader may fail before the client's task continues.
-            client.read_slowly().await;
-            let mut guard = self.service.block_pop(batch(&command), vec![list.into()]);
-            let _listed = self.all.consumers.add(client, list);
-            client.record("blocked_pops", format_args!("blocks on {list}"));
-            reply = match client.wait_for(guard.served()).await {
-                Some(reply) => reply.ok()?,
-                None => guard.withdraw().await.ok()??,
-            };
-        }
+        let reply = match self.begin_pop(format!("blpop {list} 0")).await? {
+            PopOutcome::Reply(reply) => reply,
+            PopOutcome::Blocked(mut blocked) => {
+                let _listed = self.all.consumers.add(client, list);
+                client.record("blocked_pops", format_args!("blocks on {list}"));
+                match client.wait_for(blocked.served()).await {
+                    Some(reply) => reply.ok()?,
+                    None => blocked.withdraw().await.ok()??,
+                }
+            }
+        };
         let item = numbers(&reply).pop()?;
         client.record("popped_items", format_args!("pops {item}"));
         client.require(
@@ -149,7 +183,7 @@ impl AtNode {
 
     async fn push_after_leaving(&self) -> Option<()> {
         let list = format!("list{}", self.client.next_number());
-        drop(self.service.block_pop(batch(&format!("blpop {list} 0")), vec![list.clone().into()]));
+        drop(self.begin_pop(format!("blpop {list} 0")).await?);
         self.call(format!("rpush {list} 1")).await?;
         let reply = self.call(format!("lpop {list}")).await?;
         self.client.require(!is_empty_reply(&reply), "an item is taken for a client that has left");
@@ -158,10 +192,9 @@ impl AtNode {
 
     /// `XREAD BLOCK`
     async fn read_stream(self: Arc<Self>) -> Option<()> {
-        let key = Bytes::from("stream");
-        let seen = key_status(&self.service.local_view().await.ok()?, 0, &key).ok()?.1;
-        let guard = self.service.block_read(0, vec![(key, seen)]);
-        let _listed = self.all.readers.add(&self.client, seen);
+        let seen = self.service.key_revisions(0, &["stream".into()]).await.ok()?;
+        let _listed = self.all.readers.add(&self.client, seen[0].1);
+        let guard = self.service.block_read(0, seen);
         self.client.wait_for(guard.woken()).await?;
         self.client.record("woken_reads", "is woken by the stream");
         Some(())

@@ -22,14 +22,16 @@ fn check(system: &str, seeds: u64, counters: &[&str]) {
 }
 
 #[test]
-fn watches_have_no_gaps() {
+fn watches_have_no_gaps_and_a_lock_has_one_holder() {
     check(
         "kv",
         6,
         &[
             "compacted_watches",
             "created_watches",
+            "held_locks",
             "long_polls",
+            "observed_leaders",
             "progress_notifications",
             "renewals",
             "watched_changes",
@@ -39,7 +41,7 @@ fn watches_have_no_gaps() {
 
 #[test]
 fn consumers_are_woken_and_no_task_is_kept_for_one_that_has_left() {
-    check("queue", 6, &["delivered_tasks", "disconnected_consumers"]);
+    check("queue", 6, &["delivered_tasks", "disconnected_consumers", "reserved_tasks"]);
 }
 
 #[test]
@@ -50,6 +52,7 @@ fn blocked_clients_subscribers_and_caches_miss_nothing() {
         &[
             "blocked_pops",
             "checked_barriers",
+            "claimed_entries",
             "invalidations",
             "popped_items",
             "received_messages",

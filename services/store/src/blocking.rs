@@ -1,0 +1,159 @@
+//! Commands that may block. The store itself never does: there such a command takes an item or returns nothing.
+
+use std::{
+    sync::{
+        Arc,
+        atomic::{AtomicBool, Ordering},
+    },
+    time::{Duration, Instant},
+};
+
+use bytes::Bytes;
+use service::{RequestError, RetryBudget};
+use store::{Batch, commands::CommandSpec};
+use tokio::sync::oneshot;
+
+use super::{ReadGuard, StoreService, blocked_pops::PopGuard, is_empty_reply};
+
+/// The shortest and the longest pause between two searches for idle entries. `XCLAIM` can make one idle at any time.
+const CLAIM_PAUSE_MS: (u64, u64) = (20, 1000);
+
+/// How the first attempt of a pop has ended.
+#[derive(Debug)]
+pub enum PopOutcome {
+    /// With an item or an error.
+    Reply(Bytes),
+    /// The pop is executed again when there is an item.
+    Blocked(BlockedClient),
+}
+
+/// A client that waits for the reply to a pop. Dropping it gives its place up.
+#[derive(Debug)]
+pub struct BlockedClient {
+    service: Arc<StoreService>,
+    guard: PopGuard,
+    claim: Option<Claim>,
+}
+
+/// The entries for which `XREADGROUP` with `CLAIM` waits. No log entry announces that they have become idle.
+#[derive(Clone, Debug)]
+struct Claim {
+    database: u8,
+    keys: Vec<Bytes>,
+    group: Bytes,
+    idle_ms: u64,
+    search_at: Instant,
+}
+
+impl StoreService {
+    /// Executes a batch of one command such as `BLPOP`, and blocks its client if there is no item. It sets `is_blocked`
+    /// before [`StoreService::blocked_count`] includes the client.
+    ///
+    /// # Errors
+    /// As [`StoreService::write`].
+    pub async fn pop(
+        self: &Arc<Self>,
+        (spec, batch): (&CommandSpec, Batch),
+        budget: RetryBudget,
+        is_blocked: &AtomicBool,
+    ) -> Result<PopOutcome, RequestError> {
+        let reply = self.write(batch.clone(), None, budget).await?;
+        if !is_empty_reply(&reply) {
+            return Ok(PopOutcome::Reply(reply));
+        }
+        let (args, database) = (&batch.commands[0].0, batch.database);
+        let (keys, search_at) = (spec.source_keys(args), self.node.now());
+        let claim = spec.read_group(args).and_then(|(group, _)| {
+            Some(Claim {
+                idle_ms: spec.claim_idle_ms(args)?,
+                database,
+                keys: keys.clone(),
+                group,
+                search_at,
+            })
+        });
+        is_blocked.store(true, Ordering::SeqCst);
+        let guard = self.blocked_pops.add(batch, keys);
+        Ok(PopOutcome::Blocked(BlockedClient { service: Arc::clone(self), guard, claim }))
+    }
+
+    /// Each key with the log entry that wrote it last. A client calls this before it reads streams, so that
+    /// [`StoreService::block_read`] misses no change after the read.
+    ///
+    /// # Errors
+    /// As [`StoreService::local_view`].
+    pub async fn key_revisions(
+        &self,
+        database: u8,
+        keys: &[Bytes],
+    ) -> Result<Vec<(Bytes, u64)>, RequestError> {
+        let found = store::key_revisions(&self.local_view().await?, database, keys);
+        Ok(found
+            .map_err(|_| RequestError::Stopped)?
+            .into_iter()
+            .map(|it| (it.key, it.revision))
+            .collect())
+    }
+
+    /// Blocks a client until one of these keys has a later revision.
+    pub fn block_read(&self, database: u8, keys: Vec<(Bytes, u64)>) -> ReadGuard {
+        self.blocked_reads.add(database, keys)
+    }
+}
+
+impl BlockedClient {
+    /// Waits for the reply with the item. Cancel safe.
+    ///
+    /// # Errors
+    /// [`RequestError`] if it is unknown whether the client has taken an item.
+    pub async fn served(&mut self) -> Result<Bytes, RequestError> {
+        let Self { service, guard, claim } = self;
+        let Some(claim) = claim else { return guard.served().await };
+        loop {
+            tokio::select! {
+                biased;
+                reply = guard.served() => return reply,
+                claimable = claim.wait_until_idle(service) => claimable?,
+            }
+            service.writer.submit_pops(guard.take().into_iter().collect());
+        }
+    }
+
+    /// Gives the place up, for example after a timeout. If the pop is just being executed, this waits for its reply,
+    /// which may have an item.
+    ///
+    /// # Errors
+    /// As [`BlockedClient::served`].
+    pub async fn withdraw(self) -> Result<Option<Bytes>, RequestError> {
+        self.guard.withdraw().await
+    }
+}
+
+impl Claim {
+    /// Waits until an entry has been idle for long enough. Cancel safe.
+    async fn wait_until_idle(&mut self, service: &StoreService) -> Result<(), RequestError> {
+        loop {
+            service.node.clock().sleep_until(self.search_at).await;
+            let longest = self.clone().longest_idle_ms(service).await?;
+            let left_ms = self.idle_ms.saturating_sub(longest.unwrap_or(0));
+            let pause_ms = left_ms.clamp(CLAIM_PAUSE_MS.0, CLAIM_PAUSE_MS.1);
+            self.search_at = service.node.now() + Duration::from_millis(pause_ms);
+            if longest >= Some(self.idle_ms) {
+                return Ok(());
+            }
+        }
+    }
+
+    async fn longest_idle_ms(self, service: &StoreService) -> Result<Option<u64>, RequestError> {
+        let view = service.node.wait_for_local_view().await.ok_or(RequestError::Stopped)?;
+        let (now, (sender, longest)) = (service.cluster_time(), oneshot::channel());
+        let search = move || {
+            self.keys.iter().try_fold(None, |longest, key| {
+                store::longest_idle_ms(&view, self.database, (key, &self.group), now)
+                    .map(|ms| ms.max(longest))
+            })
+        };
+        service.node.run_blocking(Box::new(move || drop(sender.send(search())))).await;
+        longest.await.ok().and_then(Result::ok).ok_or(RequestError::Stopped)
+    }
+}
