@@ -28,12 +28,10 @@ mod member;
 mod openapi;
 mod output_file;
 mod play;
-mod plot;
 mod queue;
 mod replay;
 mod restore;
 mod send_once;
-mod shop;
 mod sim;
 mod status;
 mod store;
@@ -92,7 +90,7 @@ fn run(ParsedArguments { command, matches }: ParsedArguments) -> CommandResult {
         Command::Queue(command) => block_on(queue::run(&command)),
         Command::Store(command) => block_on(store::run(&command)),
         Command::Chat(command) => block_on(chat::run(&command)),
-        Command::Shop(options) => block_on(shop::run(&options)),
+        Command::Shop(options) => shop_demo::run(&options),
         Command::Dynamo(command) => block_on(dynamo::run(&command)),
         Command::Status(options) => block_on(status::run(&options)),
         Command::Fault(command) => block_on(fault::run(&command)),

@@ -14,6 +14,7 @@ use clap::{
 };
 use command::exit::{self, CommandError, CommandResult};
 use node::{NodeOptions, config_file, node_command};
+use shop_demo::ShopOptions;
 use supervisor::UpOptions;
 
 use crate::{
@@ -42,7 +43,6 @@ use crate::{
     queue::QueueCommand,
     replay::ReplayOptions,
     restore::RestoreOptions,
-    shop::ShopOptions,
     sim::SimOptions,
     status::StatusOptions,
     store::StoreCommand,

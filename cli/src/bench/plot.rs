@@ -6,7 +6,7 @@ use std::path::Path;
 use command::exit::{CommandError, CommandResult};
 
 use super::report::StepRow;
-use crate::plot::{self, Axis, Line, Panel, Point};
+use command::plot::{self, Axis, Line, Panel, Point};
 
 /// The lines and their quantiles of the latency.
 const QUANTILES: [(&str, f64); 3] = [("p50", 0.5), ("p99", 0.99), ("p99.9", 0.999)];

@@ -12,12 +12,10 @@ use command::{
     table::{Table, print_json},
 };
 use serde_json::{Value, json};
+use supervisor::own_nodes::{NODES, OwnNodes, SYSTEMS, are_on_two_sides, by_system, with_folder};
 use tokio::time::{Instant, sleep};
 
-use super::{
-    own_nodes::{NODES, OwnNodes, SYSTEMS, are_on_two_sides, by_system, with_folder},
-    repair,
-};
+use super::repair;
 
 /// The pause of a client after each request.
 const PAUSE: Duration = Duration::from_millis(10);

@@ -19,12 +19,10 @@ use command::{
     table::{Table, print_json},
 };
 use serde_json::{Value, json};
+use supervisor::own_nodes::{NODES, OwnNodes, SYSTEMS, by_system, start_error, with_folder};
 use tokio::{task::JoinSet, time::Instant};
 
-use super::{
-    own_nodes::{NODES, OwnNodes, SYSTEMS, by_system, start_error, with_folder},
-    repair::{self, AWAY, Repair},
-};
+use super::repair::{self, AWAY, Repair};
 
 /// How many clients send requests at the same time.
 const CLIENTS: usize = 32;

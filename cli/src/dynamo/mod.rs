@@ -5,7 +5,7 @@
 //!   list ─▶ exchange                         one request for each page of keys
 //!   ring                                     which node has what
 //!   bucket ─▶ settings                       what happens to concurrent writes
-//!   compare  measure ─▶ own_nodes            the same requests to two systems, with nodes that are cut off or slow
+//!   compare  measure                         the same requests to two systems, with nodes that are cut off or slow
 //!            measure ─▶ repair               how long a node takes to get what it has missed
 //! ```
 
@@ -16,7 +16,6 @@ mod exchange;
 mod get;
 mod list;
 pub(crate) mod measure;
-mod own_nodes;
 mod put;
 mod repair;
 mod ring;

@@ -12,9 +12,8 @@ use api::{
 use client::{Cluster, Request};
 use command::exit::{CommandError, CommandResult, Exit};
 use serde_json::Value;
+use supervisor::own_nodes::{NODES, OwnNodes, start_error};
 use tokio::time::{Instant, sleep};
-
-use super::own_nodes::{NODES, OwnNodes, start_error};
 
 /// The node that is away during the writes that it must then get.
 pub(super) const AWAY: u16 = NODES - 1;

@@ -7,6 +7,7 @@
 //!   folder        describes the cluster, and locks out a second `archipel up`
 //!   links         forwards the connections between the nodes, and can cut them
 //!   links_switch  restarts the nodes, so that their connections are forwarded
+//!   own_nodes     the temporary clusters of commands that compare systems
 //!   process       one node's process: start, stop, restart
 //!   supervisor    all processes, and the status of each node
 //!   view          a live table on a terminal, otherwise a line for each change
@@ -20,6 +21,7 @@ mod health;
 mod links;
 mod links_switch;
 mod options;
+pub mod own_nodes;
 mod ports;
 mod process;
 mod supervisor;

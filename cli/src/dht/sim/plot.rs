@@ -3,7 +3,7 @@
 use worlds::dht::{Experiment, ExperimentResult};
 
 use super::report::{Row, expected_hops, found_percent, mean};
-use crate::plot::{self, Axis, Line, Panel, Point};
+use command::plot::{self, Axis, Line, Panel, Point};
 
 /// A number from the results of an experiment.
 type Metric = fn(&Experiment, &ExperimentResult) -> f64;

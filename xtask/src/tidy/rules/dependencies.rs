@@ -65,8 +65,9 @@ fn height(folder: &str) -> u8 {
         "lab/play" | "lab/fuzz" => 8,
         "program/import" | "program/torrent" | "program/node" | "book" => 9,
         "program/supervisor" => 10,
-        "cli" => 11,
-        "tests" | "lab/versus" => 12,
+        "program/shop-demo" => 11,
+        "cli" => 12,
+        "tests" | "lab/versus" => 13,
         _ => 0,
     }
 }

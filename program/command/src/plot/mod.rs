@@ -9,7 +9,7 @@ mod axis;
 
 use std::fmt::{Arguments, Write};
 
-pub(crate) use axis::Axis;
+pub use axis::Axis;
 
 const WIDTH_PX: f64 = 360.0;
 const HEIGHT_PX: f64 = 220.0;
@@ -34,30 +34,38 @@ text { fill: #e6edf3 } .paper { fill: #0d1117 } .grid { stroke: #3d444d }
 const CLASSES: [&str; 3] = ["first", "second", "third"];
 
 /// A plot with at most three lines.
-pub(crate) struct Panel {
-    pub(crate) title: String,
-    pub(crate) x_axis: Axis,
-    pub(crate) y_axis: Axis,
-    pub(crate) lines: Vec<Line>,
+pub struct Panel {
+    /// The text above it.
+    pub title: String,
+    /// The horizontal axis.
+    pub x_axis: Axis,
+    /// The vertical axis.
+    pub y_axis: Axis,
+    /// Each has its own colour.
+    pub lines: Vec<Line>,
 }
 
 /// A line through some points.
-pub(crate) struct Line {
-    pub(crate) name: &'static str,
-    pub(crate) points: Vec<Point>,
+pub struct Line {
+    /// Its label.
+    pub name: &'static str,
+    /// In the order in which they are connected.
+    pub points: Vec<Point>,
 }
 
 /// A point of a line.
 #[derive(Clone, Debug)]
-pub(crate) struct Point {
-    pub(crate) x: f64,
-    pub(crate) y: f64,
+pub struct Point {
+    /// Its value on the horizontal axis.
+    pub x: f64,
+    /// Its value on the vertical axis.
+    pub y: f64,
     /// The label at the point, usually empty.
-    pub(crate) note: String,
+    pub note: String,
 }
 
 /// Returns the plots as SVG.
-pub(crate) fn draw(panels: &[Panel]) -> String {
+pub fn draw(panels: &[Panel]) -> String {
     let columns = panels.len().clamp(1, COLUMNS);
     let (width, height) =
         (columns as f64 * WIDTH_PX, panels.len().div_ceil(COLUMNS) as f64 * HEIGHT_PX);

@@ -2,8 +2,9 @@
 
 /// A scale with its marks.
 #[derive(Clone, Debug)]
-pub(crate) struct Axis {
-    pub(crate) marks: Vec<(f64, String)>,
+pub struct Axis {
+    /// The value and the label of each.
+    pub marks: Vec<(f64, String)>,
     first: f64,
     last: f64,
     is_logarithmic: bool,
@@ -14,7 +15,7 @@ const STEPS_MAX: f64 = 5.0;
 
 impl Axis {
     /// A linear scale from `minimum` to at least `maximum`, in steps of 1, 2 or 5 times a power of ten.
-    pub(crate) fn linear(minimum: f64, maximum: f64) -> Self {
+    pub fn linear(minimum: f64, maximum: f64) -> Self {
         let step_min = ((maximum - minimum) / STEPS_MAX).max(1e-3);
         let power = 10_f64.powf(step_min.log10().floor());
         let round = [1.0, 2.0, 5.0, 10.0].map(|digit| digit * power);
@@ -27,7 +28,7 @@ impl Axis {
 
     /// A logarithmic scale with a mark at each power of ten. It contains `minimum` and `maximum`. `text` formats a
     /// mark.
-    pub(crate) fn decades(minimum: f64, maximum: f64, text: impl Fn(f64) -> String) -> Self {
+    pub fn decades(minimum: f64, maximum: f64, text: impl Fn(f64) -> String) -> Self {
         let first = minimum.max(1.0).log10().floor();
         let decades = (maximum.max(1.0).log10().ceil() - first).max(1.0) as u32;
         let mark = |number| 10_f64.powf(first + f64::from(number));
@@ -36,7 +37,7 @@ impl Axis {
     }
 
     /// A logarithmic scale with a mark at each of the `values`.
-    pub(crate) fn logarithmic(values: &[u64]) -> Self {
+    pub fn logarithmic(values: &[u64]) -> Self {
         let marks: Vec<_> = values.iter().map(|value| (*value as f64, value.to_string())).collect();
         let numbers = marks.iter().map(|(value, _)| *value);
         let (first, last) = (numbers.clone().fold(f64::MAX, f64::min), numbers.fold(0.0, f64::max));

@@ -20,14 +20,15 @@ use command::{
 use links::Link;
 use node::PEER_PORT_OFFSET;
 use serde_json::Value;
-use supervisor::spawn_node;
 use tokio::time::sleep;
 
+use crate::spawn_node;
+
 /// The systems that are compared: one that needs a majority, and one that does not.
-pub(super) const SYSTEMS: [&str; 2] = ["store", "dynamo"];
+pub const SYSTEMS: [&str; 2] = ["store", "dynamo"];
 
 /// The number of nodes.
-pub(super) const NODES: u16 = 5;
+pub const NODES: u16 = 5;
 
 /// The first nodes are on the smaller side of a cut.
 const SMALLER_SIDE: u16 = 2;
@@ -36,7 +37,7 @@ const SMALLER_SIDE: u16 = 2;
 const START_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// Runs a comparison with a folder for the data of its nodes. The folder is removed in the end, also after Ctrl-C.
-pub(super) async fn with_folder<T>(
+pub async fn with_folder<T>(
     compare: impl AsyncFnOnce(&Path) -> CommandResult<T>,
 ) -> CommandResult<T> {
     let folder = env::temp_dir().join(format!("archipel-compare-{}", process::id()));
@@ -53,12 +54,12 @@ pub(super) async fn with_folder<T>(
 }
 
 /// The results of all systems as one object.
-pub(super) fn by_system(results: impl Iterator<Item = Value>) -> Value {
+pub fn by_system(results: impl Iterator<Item = Value>) -> Value {
     SYSTEMS.into_iter().zip(results).collect()
 }
 
 /// The nodes of one system. They end with this value.
-pub(super) struct OwnNodes {
+pub struct OwnNodes {
     nodes: Vec<OwnNode>,
     /// The first node's port for clients. The others have the next ones.
     port: u16,
@@ -75,7 +76,7 @@ struct OwnNode {
 
 impl OwnNodes {
     /// Starts the nodes, with their data in `folder`. `has_link` chooses the pairs whose links can be cut.
-    pub(super) async fn start(
+    pub async fn start(
         system: &str,
         folder: &Path,
         has_link: fn(u16, u16) -> bool,
@@ -127,14 +128,14 @@ impl OwnNodes {
     }
 
     /// Starts a node that does not run.
-    pub(super) fn restart(&mut self, node: u16) -> io::Result<()> {
+    pub fn restart(&mut self, node: u16) -> io::Result<()> {
         let node = &mut self.nodes[usize::from(node)];
         node.process = Some(spawn_node(&node.args, File::create(&node.log_file)?)?);
         Ok(())
     }
 
     /// Kills a node, as a power cut would.
-    pub(super) fn kill(&mut self, node: u16) {
+    pub fn kill(&mut self, node: u16) {
         self.nodes[usize::from(node)].kill();
     }
 
@@ -157,33 +158,33 @@ impl OwnNodes {
     }
 
     /// The address of a node for clients.
-    pub(super) fn address(&self, node: u16) -> String {
+    pub fn address(&self, node: u16) -> String {
         format!("127.0.0.1:{}", self.port + node)
     }
 
     /// A client for all nodes.
-    pub(super) fn cluster(&self) -> Cluster {
+    pub fn cluster(&self) -> Cluster {
         Cluster::new((0..NODES).map(|node| self.address(node)).collect())
     }
 
     /// A node of each side: the smaller and the larger one.
-    pub(super) fn sides(&self) -> [String; 2] {
+    pub fn sides(&self) -> [String; 2] {
         [0, SMALLER_SIDE].map(|node| self.address(node))
     }
 
     /// Cuts all links between the sides, or restores them.
-    pub(super) fn cut(&self, is_cut: bool) {
+    pub fn cut(&self, is_cut: bool) {
         self.links.values().for_each(|link| link.direction.set_cut(is_cut));
     }
 
     /// Delays all messages from and to a node.
-    pub(super) fn slow_down(&self, node: u16, delay: Duration) {
+    pub fn slow_down(&self, node: u16, delay: Duration) {
         let own = self.links.iter().filter(|((from, to), _)| *from == node || *to == node);
         own.for_each(|(_, link)| link.direction.set_delay(delay));
     }
 
     /// The leader, if the system has one.
-    pub(super) async fn leader(&self) -> Option<u16> {
+    pub async fn leader(&self) -> Option<u16> {
         let cluster = self.cluster();
         for node in 0..NODES {
             let status = status::request_status(&cluster, &self.address(node)).await;
@@ -196,12 +197,12 @@ impl OwnNodes {
 }
 
 /// True if the nodes are on different sides of a cut.
-pub(super) const fn are_on_two_sides(one: u16, other: u16) -> bool {
+pub const fn are_on_two_sides(one: u16, other: u16) -> bool {
     (one < SMALLER_SIDE) != (other < SMALLER_SIDE)
 }
 
 /// The error of a node that cannot be started.
-pub(super) fn start_error(error: io::Error) -> CommandError {
+pub fn start_error(error: io::Error) -> CommandError {
     CommandError::new(Exit::InternalError, format!("The nodes cannot be started: {error}."))
 }
 

@@ -51,7 +51,7 @@ Examples:
   archipel shop --mode rpc          the shop calls the bank and waits
   archipel shop --mode actors       messages are lost, late or duplicated
   archipel shop --mode single-log   the shop and the bank share a log")]
-pub(crate) struct ShopOptions {
+pub struct ShopOptions {
     /// How the shop and the bank communicate.
     #[arg(long, alias = "by", value_enum, default_value_t = Mode::Saga)]
     mode: Mode,
@@ -131,7 +131,11 @@ pub(crate) struct ShopDemo {
 }
 
 /// Runs the demo until Ctrl-C.
-pub(crate) async fn run(options: &ShopOptions) -> CommandResult {
+pub fn run(options: &ShopOptions) -> CommandResult {
+    command::block_on(run_demo(options))
+}
+
+async fn run_demo(options: &ShopOptions) -> CommandResult {
     let ShopOptions { mode, port, listen, trust_network, .. } = *options;
     if !listen.is_loopback() && !trust_network {
         return Err(CommandError::usage(format!(
