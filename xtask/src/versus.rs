@@ -93,7 +93,5 @@ fn build(root: &Path, what: &[&str]) -> Result<Command, String> {
     let archipel = folder.join("archipel");
     let mut versus = Command::new(folder.join("archipel-versus"));
     versus.args(what).arg("--archipel").arg(archipel).current_dir(root);
-    // `.cargo/config.toml` sets it for rustc. Redis has the same allocator, and must run with its defaults.
-    versus.env_remove("MALLOC_CONF");
     Ok(versus)
 }
