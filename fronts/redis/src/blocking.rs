@@ -81,6 +81,11 @@ impl Client {
         stop: &mut watch::Receiver<bool>,
     ) -> io::Result<NextStep> {
         self.publish_state();
+        // Permissions may have changed while those replies were sent.
+        if let Some(text) = self.permission_error(spec, &args) {
+            self.reply.error(&text);
+            return Ok(NextStep::Continue);
+        }
         let Some(timeout) = blocking_timeout(spec, &args) else {
             self.pipeline.add(spec, args);
             return self.execute_pipeline().await.map(|()| NextStep::Continue);

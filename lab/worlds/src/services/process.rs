@@ -20,8 +20,7 @@ use super::{
 };
 use crate::{RaftCluster, System};
 
-/// The most local views that tasks may take in an interval in which nothing is applied and no client gets anything.
-/// More are a busy loop.
+/// The most local views that tasks may take in an interval in which nothing is applied. More are a busy loop.
 const VIEWS_MAX: u32 = 100;
 const VIEWS_INTERVAL_NS: u64 = 100 * MILLISECOND;
 
@@ -145,10 +144,7 @@ impl Process {
             }
             TaskEffect::Spawn(task) => self.executor.spawn(task),
             TaskEffect::WakeAt(deadline, waker) => self.executor.wake_at(deadline, waker),
-            TaskEffect::Trace(text) => {
-                self.recent_views.1 = 0;
-                world.trace_external(me, format!("{} {text}", me.node));
-            }
+            TaskEffect::Trace(text) => world.trace_external(me, format!("{} {text}", me.node)),
             TaskEffect::Violation(what) => return Err(Finding::Safety(format!("at {me}, {what}"))),
         }
         Ok(())
