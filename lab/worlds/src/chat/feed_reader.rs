@@ -62,7 +62,8 @@ impl FeedReader {
             self.views_away -= 1;
             return Ok(());
         }
-        // A node stops if it cannot read a table, and sends nothing.
+        // A node stops if it cannot read a table. The reader then continues on another one, so its position must not
+        // be ahead of what it has handled.
         let result = match self.next_event {
             Some(next) => self.read_feed(next, view),
             None => self.rejoin(view),
@@ -75,8 +76,7 @@ impl FeedReader {
 
     /// Reconnects and continues in each room. The reader may follow the feed before it has read the older messages.
     fn rejoin(&mut self, view: &ReadView) -> CheckResult {
-        self.next_event = Some(feed::next_event(view)?);
-        self.last_announced.clear();
+        let next_event = feed::next_event(view)?;
         for (room, reader) in &mut self.readers {
             let query = Query::Room { room: room.clone(), user: Bytes::new() };
             let Response::Room(details) = query.respond(view)? else {
@@ -89,6 +89,8 @@ impl FeedReader {
                 return Ok(Err(violation));
             }
         }
+        self.next_event = Some(next_event);
+        self.last_announced.clear();
         Ok(Ok(()))
     }
 
@@ -98,21 +100,22 @@ impl FeedReader {
                 // The reader has missed too many events and must start again.
                 return self.rejoin(view);
             };
-            next += events.len() as u64;
-            self.next_event = Some(next);
             for event in events {
-                if let Event::Message { room, number } = event
-                    && let Err(violation) = self.receive(room, number, view)?
-                {
-                    return Ok(Err(violation));
+                if let Event::Message { room, number } = event {
+                    if let Err(violation) = self.receive(&room, number, view)? {
+                        return Ok(Err(violation));
+                    }
+                    self.last_announced.insert(room, number);
                 }
+                next += 1;
+                self.next_event = Some(next);
             }
         }
         Ok(Ok(()))
     }
 
-    fn receive(&mut self, room: Bytes, number: u64, view: &ReadView) -> CheckResult {
-        let previous = self.last_announced.insert(room.clone(), number);
+    fn receive(&mut self, room: &Bytes, number: u64, view: &ReadView) -> CheckResult {
+        let previous = self.last_announced.get(room).copied();
         // A room that was created again begins with number 1.
         if previous.is_some_and(|previous| number != 1 && number != previous + 1) {
             return Ok(Err(format!(
@@ -120,13 +123,13 @@ impl FeedReader {
             )));
         }
         // Old messages may have been dropped. Then the room says so.
-        let Some((epoch, _)) = feed::message(view, &room, number)? else {
+        let Some((epoch, _)) = feed::message(view, room, number)? else {
             return Ok(Ok(()));
         };
         let new_reader = || RoomReader::after(epoch, number - 1);
         let reader = self.readers.entry(room.clone()).or_insert_with(new_reader);
         match reader.receive(epoch, number) {
-            Ok(MessageStep::MissingBefore) => read_history(&room, reader, view),
+            Ok(MessageStep::MissingBefore) => read_history(room, reader, view),
             Ok(MessageStep::Show | MessageStep::Duplicate) => Ok(Ok(())),
             Err(error) => Ok(Err(format!("{error}: message {number} of {room:?}"))),
         }

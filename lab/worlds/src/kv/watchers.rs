@@ -108,10 +108,11 @@ impl Watchers {
                     page.next_revision
                 )));
             }
-            self.next_revisions[watcher] = page.next_revision;
             if let Err(violation) = self.compare_revisions(page.events, view)? {
                 return Ok(Err(violation));
             }
+            // If a read has failed, the watcher gets the same page from another node.
+            self.next_revisions[watcher] = page.next_revision;
         }
         Ok(Ok(()))
     }
