@@ -163,8 +163,8 @@ impl History {
         Ok(u64::saturating_sub(discarded, hidden))
     }
 
-    /// Checks a session, whose logout is later than its login and has not seen it. If the logout has failed, the
-    /// session may be either.
+    /// Checks a session, whose logout is later than its login and has not seen it. If the logout has failed or has
+    /// overtaken the login, the session may be either.
     pub(super) fn check_session(
         &self,
         key: &Key,
@@ -172,7 +172,24 @@ impl History {
         lost: &BTreeSet<NodeId>,
     ) -> Result<(), Finding> {
         object.as_mut().map(Object::keep_last_write);
+        if object.as_ref().is_some_and(|object| self.is_login_overtaken(key, object)) {
+            return Ok(());
+        }
         self.check_end(key, object.as_ref(), lost)
+    }
+
+    /// True if the login was still on its way when the logout was sent, and was made after it. A change gets a later
+    /// time than all that its replica has, so the login is then the last write.
+    fn is_login_overtaken(&self, key: &Key, object: &Object) -> bool {
+        let mut changes = self.changes.values().filter(|change| change.key == *key);
+        let (Some(login), Some(logout), Value::Register(writes)) =
+            (changes.next(), changes.next(), &object.value)
+        else {
+            return false;
+        };
+        let is_concurrent = login.acknowledged.as_ref().is_none_or(|it| it.at_ns > logout.sent_ns);
+        // The time of the object is that at which the later request, the logout, was received.
+        is_concurrent && writes.keys().any(|write| write.counter > object.changed_ms)
     }
 
     /// Checks what is there in the end.
@@ -229,5 +246,57 @@ impl History {
 
     fn is_replaced(&self, id: ChangeId) -> bool {
         self.replaced.contains(&id)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::collections::BTreeSet;
+
+    use dynamo::{Actor, Change, Context, Key, Kind, Object, RowNumber, Rules};
+    use kernel::{Bytes, NodeId};
+
+    use super::{Acknowledgement, History, SECOND, SentChange};
+
+    const KEY: Key = Key { kind: Kind::Register, name: Bytes::from_static(b"latest/session") };
+
+    /// The changes of a session, each with the time of its request in milliseconds.
+    const LOGIN: (Change, u64) =
+        (Change::Write(Bytes::from_static(&[1, 0, 0, 0, 0, 0, 0, 0])), 1_000);
+    const LOGOUT: (Change, u64) = (Change::Delete, 3_000);
+
+    /// True if the check accepts a replica that has made `changes` in this order.
+    fn is_accepted(login_ack_ns: Option<u64>, changes: [(Change, u64); 2], rules: Rules) -> bool {
+        let mut history = History::default();
+        let sent = [(vec![], SECOND, login_ack_ns), (vec![1], 3 * SECOND, Some(3 * SECOND))];
+        for (replaced, sent_ns, ack_ns) in sent {
+            let nodes = vec![NodeId(1)];
+            let acknowledged =
+                ack_ns.map(|at_ns| Acknowledgement { at_ns, is_strict: false, needed: 1, nodes });
+            let (adds, replaced) = (replaced.is_empty(), replaced.into_iter().collect());
+            history.send(SentChange { key: KEY, replaced, adds, sent_ns, acknowledged });
+        }
+        let mut object = Object::new(KEY.kind);
+        let actor = Actor { node: NodeId(1), row: RowNumber(1) };
+        for (change, now_ms) in changes {
+            object.change(&change, Some(&Context::default()), (actor, now_ms), rules);
+        }
+        history.check_session(&KEY, Some(object), &BTreeSet::new()).is_ok()
+    }
+
+    #[test]
+    fn a_login_survives_its_logout_only_if_it_was_still_on_its_way() {
+        let rules = Rules { is_last_write_wins: true, is_format_10: true };
+        assert!(is_accepted(None, [LOGOUT, LOGIN], rules));
+        assert!(is_accepted(Some(4 * SECOND), [LOGOUT, LOGIN], rules));
+        assert!(!is_accepted(Some(2 * SECOND), [LOGOUT, LOGIN], rules));
+    }
+
+    #[test]
+    fn a_login_that_was_made_first_must_lose_even_without_an_acknowledgement() {
+        let rules = Rules { is_last_write_wins: true, is_format_10: true };
+        assert!(is_accepted(None, [LOGIN, LOGOUT], rules));
+        // Before format 10, a deletion keeps no time.
+        assert!(!is_accepted(None, [LOGIN, LOGOUT], Rules { is_format_10: false, ..rules }));
     }
 }

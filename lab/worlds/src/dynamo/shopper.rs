@@ -32,7 +32,7 @@ const FIRST_ADDITION: ChangeId = ADDITIONS_PER_COUNTER << 32;
 const STEP_NS: u64 = 500 * MILLISECOND;
 const ADDITIONS_MAX: u64 = 12;
 
-/// The time between a login and its logout. It is so long that the logout must win.
+/// The time between a login and its logout. It is so long that the logout must win, unless it overtakes the login.
 const SESSION_NS: u64 = 2 * SECOND;
 
 /// How many responses the shopper remembers.
