@@ -200,7 +200,7 @@ impl WatchHub {
     }
 
     /// The last delivered revision; `None` if there are no watches.
-    pub(super) fn synced_revision(&self) -> Option<u64> {
+    pub fn synced_revision(&self) -> Option<u64> {
         let table = lock(&self.table);
         (!table.watchers.is_empty()).then(|| table.next - 1)
     }

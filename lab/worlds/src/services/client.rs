@@ -146,6 +146,11 @@ impl Client {
         self.node.since(start) < BARRIER_TIMEOUT / 2 && lock(&self.shared.state).is_undisturbed
     }
 
+    /// Declares how far the service has read, so that a view for each of its pages is not taken for a busy loop.
+    pub(super) fn track_position(&self, position: impl Fn() -> Option<u64> + Send + 'static) {
+        self.runtime.emit(TaskEffect::TrackPosition(Box::new(position)));
+    }
+
     /// Counts what a client has done, and adds it to the trace.
     pub(super) fn record(&self, counter: &'static str, what: impl Display) {
         *lock(&self.shared.state).counters.entry(counter).or_default() += 1;

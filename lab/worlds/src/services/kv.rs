@@ -43,6 +43,8 @@ impl ServiceClients for Clients {
     fn start(self: Arc<Self>, client: &Client) {
         self.elections.iter().for_each(|elections| elections.start(client));
         let hub = WatchHub::start(client.node.clone(), 0);
+        let tracked = Arc::clone(&hub);
+        client.track_position(move || tracked.synced_revision());
         let renewals = Renewals::new(&client.node);
         let at_node = Arc::new(AtNode { client: client.clone(), hub, renewals, all: self });
         client.repeat(&at_node, AtNode::write);

@@ -9,6 +9,7 @@
 //! have ended, in rounds: clients are busy for a moment, and then begin nothing new. If one of them still waits for
 //! something that is there while the cluster is idle, a wake-up was lost.
 
+mod busy_loop;
 mod chat;
 mod client;
 mod elections;

@@ -12,17 +12,13 @@ use sim::{ExternalResult, Finding, ProcessStatus, World};
 use tokio::sync::oneshot;
 
 use super::{
-    MILLISECOND,
+    busy_loop::BusyLoopCheck,
     client::{Client, Shared},
     executor::Executor,
     lock,
-    runtime::{SimulatedRuntime, TaskEffect},
+    runtime::{ReadPosition, SimulatedRuntime, TaskEffect},
 };
 use crate::{RaftCluster, System};
-
-/// The most local views that tasks may take in an interval in which nothing is applied. More are a busy loop.
-const VIEWS_MAX: u32 = 100;
-const VIEWS_INTERVAL_NS: u64 = 100 * MILLISECOND;
 
 /// The service and the clients in one process of a node.
 pub(super) struct Process {
@@ -36,8 +32,8 @@ pub(super) struct Process {
     has_read: bool,
     /// The timer for which the world wakes the process.
     planned_timer: Option<Instant>,
-    /// The interval and the applied entry of the last local view, and how many views had the same.
-    recent_views: ((u64, u64), u32),
+    busy_loop_check: BusyLoopCheck,
+    read_position: ReadPosition,
     rng: Rng,
 }
 
@@ -63,7 +59,8 @@ impl Process {
             submitted: 0,
             has_read: false,
             planned_timer: None,
-            recent_views: ((0, 0), 0),
+            busy_loop_check: BusyLoopCheck::default(),
+            read_position: Box::new(|| None),
             rng,
         }
     }
@@ -133,10 +130,7 @@ impl Process {
             TaskEffect::ReadLocal(sender) => {
                 match world.read_view(me.node).filter(|_| self.has_read) {
                     Some(view) => {
-                        self.count_view((
-                            world.now_ns() / VIEWS_INTERVAL_NS,
-                            view.meta().applied.index.0,
-                        ))?;
+                        self.count_view(world.now_ns(), view.meta().applied.index.0)?;
                         self.respond(sender, ExternalResult::View(view));
                     }
                     None => self.runtime.emit(TaskEffect::Submit(Request::Read, sender)),
@@ -144,6 +138,7 @@ impl Process {
             }
             TaskEffect::Spawn(task) => self.executor.spawn(task),
             TaskEffect::WakeAt(deadline, waker) => self.executor.wake_at(deadline, waker),
+            TaskEffect::TrackPosition(position) => self.read_position = position,
             TaskEffect::Trace(text) => world.trace_external(me, format!("{} {text}", me.node)),
             TaskEffect::Violation(what) => return Err(Finding::Safety(format!("at {me}, {what}"))),
         }
@@ -164,10 +159,8 @@ impl Process {
         self.rng.ratio(1, 64)
     }
 
-    fn count_view(&mut self, moment: (u64, u64)) -> Result<(), Finding> {
-        let (last, count) = self.recent_views;
-        self.recent_views = (moment, if last == moment { count + 1 } else { 1 });
-        if count > VIEWS_MAX {
+    fn count_view(&mut self, now_ns: u64, applied: u64) -> Result<(), Finding> {
+        if self.busy_loop_check.count_view(now_ns, applied, (self.read_position)()) {
             return Err(Finding::Liveness(format!("a task of {} is in a busy loop", self.me())));
         }
         Ok(())

@@ -17,12 +17,17 @@ use tokio::sync::{oneshot, watch};
 
 use super::lock;
 
+/// Returns how far a service that reads in pages has got, or `None` while it has nothing to read.
+pub(super) type ReadPosition = Box<dyn Fn() -> Option<u64> + Send>;
+
 /// What a task asks of its process.
 pub(super) enum TaskEffect {
     Submit(Request, oneshot::Sender<ExternalResult>),
     ReadLocal(oneshot::Sender<ExternalResult>),
     Spawn(BoxFuture<'static, ()>),
     WakeAt(kernel::Instant, Waker),
+    /// Tells the search for busy loops where it finds the progress of the service.
+    TrackPosition(ReadPosition),
     /// A line for the trace.
     Trace(String),
     /// A guarantee is broken.

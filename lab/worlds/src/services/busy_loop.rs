@@ -1,0 +1,69 @@
+//! [`BusyLoopCheck`]: finds tasks that take local views again and again although nothing changes.
+//!
+//! A service that catches up takes a view for each page, and a simulated page may have a single item. Such a view is
+//! not counted if the service's position has advanced since the one before. That cannot hide a loop, because a position
+//! ends at what was applied, and the views that were counted stay counted.
+
+use super::MILLISECOND;
+
+/// The most local views that tasks may take in an interval in which nothing is applied. More are a busy loop.
+const VIEWS_MAX: u32 = 100;
+const INTERVAL_NS: u64 = 100 * MILLISECOND;
+
+/// Counts the local views of one process.
+#[derive(Debug, Default)]
+pub(super) struct BusyLoopCheck {
+    /// The interval and the applied entry of the last view.
+    moment: (u64, u64),
+    /// How many views were counted at that moment.
+    views: u32,
+    /// The position of the service at the last view.
+    position: Option<u64>,
+}
+
+impl BusyLoopCheck {
+    /// Counts a view, and returns true if there were too many. `position` is how far the service has read, if it reads
+    /// in pages.
+    pub(super) fn count_view(&mut self, now_ns: u64, applied: u64, position: Option<u64>) -> bool {
+        let moment = (now_ns / INTERVAL_NS, applied);
+        if std::mem::replace(&mut self.moment, moment) != moment {
+            self.views = 0;
+        }
+        let before = std::mem::replace(&mut self.position, position);
+        let has_advanced = before.is_some() && position > before;
+        let is_too_many = self.views > VIEWS_MAX;
+        self.views += u32::from(!has_advanced);
+        is_too_many
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::BusyLoopCheck;
+
+    /// The number of the first of a thousand views at one moment that is reported.
+    fn first_reported(position: impl Fn(u64) -> Option<u64>) -> Option<u64> {
+        let mut check = BusyLoopCheck::default();
+        (0..1000).find(|view| check.count_view(0, 7, position(*view)))
+    }
+
+    #[test]
+    fn a_service_that_reads_a_page_with_each_view_is_not_in_a_loop() {
+        assert_eq!(first_reported(Some), None);
+    }
+
+    #[test]
+    fn views_without_progress_are_a_loop() {
+        assert_eq!(first_reported(|_| None), Some(101));
+        assert_eq!(first_reported(|_| Some(5)), Some(101));
+        assert_eq!(first_reported(|view| (view % 2 == 0).then_some(5)), Some(101));
+    }
+
+    #[test]
+    fn progress_does_not_hide_other_views() {
+        let beside_a_loop = |view| Some(view / 2);
+        assert!(first_reported(beside_a_loop).is_some());
+        let same_pages_again = |view| Some(view % 3);
+        assert!(first_reported(same_pages_again).is_some());
+    }
+}
