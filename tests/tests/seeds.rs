@@ -111,7 +111,8 @@ fn queues_keep_their_promises_and_runs_are_deterministic() {
 fn a_few_seeds_find_nothing_and_runs_are_deterministic() {
     for system in [SystemKind::Kv, SystemKind::Queue, SystemKind::Dht, SystemKind::Dynamo] {
         let count = if system == SystemKind::Dht { 1 } else { 8 };
-        check_promises(system, &(0..count), &(0..1));
+        let counters = check_promises(system, &(0..count), &(0..1)).counters;
+        assert!(counters.reads > 0 && counters.writes > 0, "{system:?} counts no operations");
     }
 }
 

@@ -49,6 +49,8 @@ pub struct Trial {
     pub(super) faults_injected: u64,
     gets: u64,
     puts: u64,
+    /// How the requests of the clients have ended.
+    operations: Counters,
 }
 
 impl std::fmt::Debug for Trial {
@@ -108,6 +110,7 @@ impl Trial {
             faults_injected: 0,
             gets: 0,
             puts: 0,
+            operations: Counters::default(),
             settings,
             is_fault_free,
         }
@@ -210,6 +213,7 @@ impl Trial {
     pub(super) fn drop_requests(&mut self, is_match: impl Fn(&PendingRequest) -> bool) {
         let now_ns = self.now_ns();
         for (_, request) in self.pending.extract_if(.., |_, request| is_match(request)) {
+            self.operations.unknown += 1;
             self.reporter.report_unknown(now_ns, request.client);
         }
     }
@@ -243,6 +247,11 @@ impl Trial {
             return Ok(None);
         };
         let outcome = decode_outcome(end);
+        match (&outcome, request.read_key) {
+            (None, _) => self.operations.refused += 1,
+            (Some(_), Some(_)) => self.operations.reads += 1,
+            (Some(_), None) => self.operations.writes += 1,
+        }
         self.reporter.report_response(at_ns, request.client, outcome.as_ref());
         let (Some(index), Some(Outcome::Found(found))) = (request.read_key, outcome) else {
             return Ok(None);
@@ -275,6 +284,9 @@ impl Trial {
     /// What happened how often.
     #[must_use]
     pub const fn counters(&self) -> Counters {
-        Counters { faults: self.faults_injected, ..self.population.network().counters() }
+        let of_network = self.population.network().counters();
+        let mut counters = Counters { faults: self.faults_injected, ..of_network };
+        counters.add(&self.operations);
+        counters
     }
 }

@@ -7,7 +7,7 @@ use dynamo::{
     Request, Response,
 };
 use kernel::{Bytes, Node, NodeId, Rng, Ticket, Wire};
-use sim::{ClientSettings, Finding, OperationResult, Tally, TraceEvent};
+use sim::{ClientSettings, Counters, Finding, OperationResult, Tally, TraceEvent};
 
 use super::{
     SECOND,
@@ -64,6 +64,8 @@ pub(super) struct Clients {
     siblings: u64,
     pub(super) failed: u64,
     refused: u64,
+    /// How the requests of the clients have ended. Probes are not counted.
+    pub(super) operations: Counters,
 }
 
 /// A client, which does one thing at a time.
@@ -118,6 +120,7 @@ impl Clients {
             siblings: 0,
             failed: 0,
             refused: 0,
+            operations: Counters::default(),
         }
     }
 
@@ -202,6 +205,7 @@ impl Trial {
             let client = &mut self.clients.clients[number];
             if client.pending.take_if(|it| it.began_ns + TIMEOUT_NS <= now_ns).is_some() {
                 self.clients.failed += 1;
+                self.clients.operations.unknown += 1;
                 self.report_end(number, OperationResult::Unknown, "no response".to_owned());
             }
             let client = &self.clients.clients[number];
@@ -319,12 +323,14 @@ impl Trial {
         if let Some(Response::TooLarge(limit)) = response {
             assert_eq!(limit, OBJECT_BYTES_MAX);
             clients.refused += 1;
+            clients.operations.refused += 1;
             clients.history.refuse(pending.change.expect("only a change is too large"));
             self.report_end(number, OperationResult::Refused, "too large".to_owned());
             return Ok(());
         }
         let Some(Response::Done { object, nodes }) = response else {
             clients.failed += 1;
+            clients.operations.unknown += 1;
             self.report_end(number, OperationResult::Unknown, "too few nodes".to_owned());
             return Ok(());
         };
@@ -333,6 +339,8 @@ impl Trial {
         self.check_response(&pending, &shown, &nodes)?;
         let clients = &mut self.clients;
         let is_change = pending.change.is_some();
+        clients.operations.writes += u64::from(is_change);
+        clients.operations.reads += u64::from(!is_change);
         clients.report(|| ClientCaption::Response(caption::caption_response(is_change, &shown)));
         let text = format!("{} shows {shown:?}", name(&pending.key));
         clients.clients[number].seen.insert(pending.key, (object.context(), shown));

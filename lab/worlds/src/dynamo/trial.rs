@@ -315,7 +315,9 @@ impl Trial {
     /// What has happened so far.
     #[must_use]
     pub const fn counters(&self) -> Counters {
-        Counters { faults: self.faults.injected, ..self.network.counters() }
+        let mut counters = Counters { faults: self.faults.injected, ..self.network.counters() };
+        counters.add(&self.clients.operations);
+        counters
     }
 
     pub(super) fn report_finding(&mut self, finding: &Finding) {

@@ -13,6 +13,8 @@ use std::{
     time::{Duration, Instant},
 };
 
+use sim::Counters;
+
 use crate::{FoundBug, RunOutcome, Scenario};
 use decision::Decision;
 use step::Step;
@@ -45,7 +47,7 @@ pub struct RunSize {
     pub clients: u64,
     /// Faults that were injected.
     pub faults: u64,
-    /// Operations that clients began.
+    /// Operations that clients began. Of a run that keeps no history, those that ended.
     pub operations: u64,
     /// Events.
     pub events: u64,
@@ -58,11 +60,16 @@ impl RunSize {
     #[must_use]
     pub fn of(scenario: &Scenario, outcome: &RunOutcome) -> Self {
         let settings = scenario.settings();
+        let Counters { reads, writes, refused, unknown, .. } = outcome.counters;
+        let operations = match outcome.history.operations() {
+            0 => reads + writes + refused + unknown,
+            begun => begun,
+        };
         Self {
             computers: settings.nodes + settings.spares,
             clients: settings.clients.count,
             faults: outcome.counters.faults,
-            operations: outcome.history.operations(),
+            operations,
             events: outcome.counters.events,
             virtual_ms: outcome.counters.virtual_ms,
         }
