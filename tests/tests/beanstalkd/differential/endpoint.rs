@@ -25,7 +25,7 @@ pub(super) struct Endpoint {
     /// The ids of the jobs, in the order in which they were inserted.
     jobs: Vec<u64>,
     /// Whether a [`Step::Within`] has taken too long.
-    pub(super) was_slow: bool,
+    was_slow: bool,
     /// The longest time by which a [`Step::Lasting`] has ended after its timer.
     pub(super) lateness: Duration,
 }
@@ -41,8 +41,17 @@ impl Endpoint {
         endpoint
     }
 
-    /// Runs a step and returns the comparable replies.
-    pub(super) fn perform(&mut self, step: &Step) -> Vec<String> {
+    /// Runs a step and returns the comparable replies; nothing if it has missed a time window.
+    pub(super) fn perform_in_time(&mut self, step: &Step) -> Option<Vec<String>> {
+        let replies = self.perform(step);
+        if self.was_slow {
+            eprintln!("A time window was missed: {step:?}");
+            return None;
+        }
+        Some(replies)
+    }
+
+    fn perform(&mut self, step: &Step) -> Vec<String> {
         match step {
             Step::Send { connection, text, replies } => {
                 self.begin(*connection, text);

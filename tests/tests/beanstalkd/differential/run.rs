@@ -2,6 +2,8 @@
 
 use std::{fmt, time::Duration};
 
+use harness::wait_for;
+
 use super::{Step, endpoint::Endpoint};
 use crate::beanstalkd::servers::{Server, members};
 
@@ -12,8 +14,6 @@ pub(super) struct Difference {
     pub(super) script: Vec<Step>,
     first: Vec<String>,
     second: Vec<String>,
-    /// Whether it may be due to a [`Step::Within`] that has taken too long.
-    pub(super) was_slow: bool,
 }
 
 /// Runs a script on a new beanstalkd and on a new cluster of ours, in which it uses only the node with index `node`.
@@ -22,19 +22,47 @@ pub(super) fn run(script: &[Step], node: usize) -> Result<Duration, Difference> 
     compare(script, theirs.ports[0], ours.ports[node % ours.ports.len()])
 }
 
+/// Like [`run`], for a script with time windows. A server that misses one is replaced by a new one, which starts over.
+/// Only the clock decides that: the replies before the window must be right, and those in it are not compared.
+pub(super) fn run_in_time(script: &[Step]) -> Result<Duration, Difference> {
+    let expected = wait_for("beanstalkd meets all time windows", || {
+        let theirs = Server::beanstalkd();
+        record(script, theirs.ports[0])
+    });
+    wait_for("our server meets all time windows", || {
+        let ours = Server::archipel(members());
+        check(script, &expected, ours.ports[0])
+    })
+}
+
 /// Runs a script on one server and then on the other, so that neither waits for the other's timers. Returns the longest
 /// time by which a timer of the second was late.
 pub(super) fn compare(script: &[Step], first: u16, second: u16) -> Result<Duration, Difference> {
-    let (mut theirs, mut ours) = (Endpoint::new(first), Endpoint::new(second));
-    let expected: Vec<Vec<String>> = script.iter().map(|step| theirs.perform(step)).collect();
-    for (index, first) in expected.into_iter().enumerate() {
-        let second = ours.perform(&script[index]);
-        if first != second {
-            let was_slow = theirs.was_slow || ours.was_slow;
-            return Err(Difference { script: script[..=index].to_vec(), first, second, was_slow });
+    let outcome = record(script, first).and_then(|expected| check(script, &expected, second));
+    outcome.expect("the script has no time windows")
+}
+
+/// Returns the replies to each step; nothing if a time window was missed.
+fn record(script: &[Step], port: u16) -> Option<Vec<Vec<String>>> {
+    let mut endpoint = Endpoint::new(port);
+    script.iter().map(|step| endpoint.perform_in_time(step)).collect()
+}
+
+/// Compares the replies to each step with the expected ones. Returns nothing if a time window was missed.
+fn check(
+    script: &[Step],
+    expected: &[Vec<String>],
+    port: u16,
+) -> Option<Result<Duration, Difference>> {
+    let mut endpoint = Endpoint::new(port);
+    for (index, first) in expected.iter().enumerate() {
+        let second = endpoint.perform_in_time(&script[index])?;
+        if *first != second {
+            let (script, first) = (script[..=index].to_vec(), first.clone());
+            return Some(Err(Difference { script, first, second }));
         }
     }
-    Ok(ours.lateness)
+    Some(Ok(endpoint.lateness))
 }
 
 impl fmt::Display for Difference {

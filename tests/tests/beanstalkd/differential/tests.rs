@@ -2,11 +2,9 @@
 
 use std::{env, thread, time::Duration};
 
-use harness::wait_for;
-
 use super::{
     Step, draw,
-    run::{compare, run},
+    run::{compare, run, run_in_time},
     scenarios::scenarios,
     send,
     shrink::shrink,
@@ -34,17 +32,9 @@ fn random_requests_get_the_replies_of_beanstalkd() {
     }
 }
 
-/// Runs a scenario, and returns the longest time by which a timer of ours was late. Only a run that has missed a time
-/// window of the protocol, such as the last second of a job, is repeated.
+/// Runs a scenario, and returns the longest time by which a timer of ours was late.
 fn run_scenario(what: &str, script: &[Step]) -> Duration {
-    wait_for(what, || match run(script, 0) {
-        Ok(lateness) => Some(lateness),
-        Err(found) => {
-            assert!(found.was_slow, "{what}:\n{found}");
-            eprintln!("{what}, in a run that was too slow:\n{found}");
-            None
-        }
-    })
+    run_in_time(script).unwrap_or_else(|found| panic!("{what}:\n{found}"))
 }
 
 #[test]
