@@ -164,7 +164,12 @@ fn only_pages_of_the_cluster_with_the_token_may_cause_faults() {
 /// Kills a node under steady clients. `path` reads the key of the first client.
 fn check_steady_clients(system: &str, path: &str) {
     let (folder, port) = (Folder::new(&format!("clients-{system}")), free_ports(3));
-    let _up = Up::start_with(&["--system", system], folder.path(), port, 3, &[]);
+    // The keys stay if no node has a leader, so a busy machine must not cause elections.
+    let options: &[&str] = match system {
+        "dynamo" => &[],
+        _ => &["--election-min-ms=1000", "--election-max-ms=2000", "--request-timeout-ms=30000"],
+    };
+    let _up = Up::start_with(&["--system", system], folder.path(), port, 3, options);
     let controls = Controls::of(&folder);
     assert_eq!(controls.with_token("POST /clients").status, 200);
     let client =
@@ -183,17 +188,11 @@ fn check_steady_clients(system: &str, path: &str) {
     holds_for(WHILE / 3, "the interruption lasts", is_interrupted);
     change(&folder, &["start", "node2"]);
     wait_until("it is served again", || !is_interrupted());
-    // The clients have two seconds to remove their keys. If that was too short, they run once more.
-    wait_until("the clients remove their keys", || {
-        let stopped = controls.with_token("DELETE /clients");
-        assert_eq!(stopped.body["clients"], Value::Null, "{}", stopped.text);
-        let is_removed = retry(port, "GET", path, "", "").status == 404;
-        if !is_removed {
-            controls.with_token("POST /clients");
-            wait_until("the first client is served", || count(0, "done") > 0);
-        }
-        is_removed
-    });
+    // The response comes when the clients have ended.
+    let stopped = controls.with_token("DELETE /clients");
+    assert_eq!(stopped.body["clients"], Value::Null, "{}", stopped.text);
+    let read = retry(port, "GET", path, "", "");
+    assert_eq!(read.status, 404, "the key is removed: {}", read.text);
 }
 
 #[test]
