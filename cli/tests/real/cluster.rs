@@ -27,13 +27,14 @@ pub(crate) fn run(arguments: &[&str]) -> CommandResult {
     harness::run(archipel().args(arguments))
 }
 
-/// Repeats a command that an election or one of its own timeouts can make fail, and returns its output.
+/// Runs a command that must succeed, and returns its output. It runs again only if it has no definite outcome because
+/// of an election or a timeout: the cluster was unavailable (exit code 3), or the outcome is unknown (4).
 #[track_caller]
 pub(crate) fn run_until_ok(arguments: &[&str]) -> String {
     wait_for(&format!("{arguments:?} succeeds"), || {
         let result = run(arguments);
         eprint!("{}", result.stderr);
-        result.status.success().then_some(result.stdout)
+        (!matches!(result.code, Some(3 | 4))).then(|| result.success())
     })
 }
 

@@ -42,11 +42,12 @@ fn keys_are_written_read_listed_and_removed() {
     let bench = ["bench", "kv", "--clients", "1,4", "--operations", "put,mixed", "--seconds", "1"];
     let dir = cluster.folder.to_str().unwrap();
     let bench = [&bench[..], &["--json", "--keys", "100", "--dir", dir]].concat();
-    // On a busy machine, a second may pass without a completed write.
+    // On a busy machine a write may outlast the second, which leaves nothing to measure. But none may fail.
     wait_until("the benchmark measures writes", || {
         let (code, report) = shell.run(&bench);
         let report: serde_json::Value = serde_json::from_str(&report).unwrap();
         assert_eq!((code, report["steps"].as_array().map(Vec::len)), (0, Some(4)), "{report}");
+        assert_eq!(report["steps"][0]["failed"], 0, "{report}");
         report["steps"][0]["perSecond"].as_f64().unwrap() > 1.0
     });
 }

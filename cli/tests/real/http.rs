@@ -82,6 +82,11 @@ pub(crate) fn raw(port: u16, bytes: &[u8]) -> Option<Response> {
     let mut stream = TcpStream::connect(("127.0.0.1", port)).ok()?;
     stream.set_read_timeout(Some(TIMEOUT)).ok()?;
     stream.write_all(bytes).ok()?;
+    read_response(stream)
+}
+
+/// Reads until the connection ends.
+pub(crate) fn read_response(mut stream: TcpStream) -> Option<Response> {
     let mut text = Vec::new();
     stream.read_to_end(&mut text).ok()?;
     let text = String::from_utf8(text).ok()?;

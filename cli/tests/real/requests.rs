@@ -10,7 +10,7 @@ use harness::{Cluster, TIMEOUT, wait_for, wait_until};
 
 use crate::real::{
     cluster::{process_id, start_cluster, start_node},
-    http::{delete, get, metric, post, put_key, raw, send},
+    http::{delete, get, metric, post, put_key, raw, read_response, send},
 };
 
 #[test]
@@ -132,14 +132,25 @@ fn keys_may_be_any_text_and_are_listed_in_order() {
     assert_eq!(delete(port, "/kv/a%20b").body["deleted"], true);
 }
 
+/// Connects to a node with a client timeout of 400 ms, and sends these bytes. The node closes a connection without a
+/// response if its first byte is late, so a connection on which that may have happened is replaced.
+fn send_in_time(port: u16, bytes: &[u8]) -> TcpStream {
+    wait_for("the bytes are sent in time", || {
+        let start = Instant::now();
+        let mut stream = TcpStream::connect(("127.0.0.1", port)).unwrap();
+        stream.set_read_timeout(Some(TIMEOUT)).unwrap();
+        let written = stream.write_all(bytes);
+        (start.elapsed() < Duration::from_millis(200)).then(|| written.map(|()| stream).unwrap())
+    })
+}
+
 #[test]
 fn a_client_that_sends_too_slowly_is_disconnected() {
     let (_node, port) = start_node("kv", &["--client-timeout-ms", "400"]);
     for start in
         ["GET /kv/a HTT", "POST /kv HTTP/1.1\r\nhost: x\r\ncontent-length: 50\r\n\r\n{\"key\""]
     {
-        // A connection whose first byte is late is closed without a response.
-        let response = wait_for("a response", || raw(port, start.as_bytes()));
+        let response = read_response(send_in_time(port, start.as_bytes())).expect("a response");
         assert_eq!((response.status, response.code()), (408, "too_slow"));
     }
 }
@@ -151,12 +162,8 @@ fn unread_responses_do_not_stay_in_memory() {
     // read.
     let value = "\u{1}".repeat(1 << 20);
     put_key(port, "a", &value);
-    let _deaf = wait_for("a response begins", || {
-        let mut deaf = TcpStream::connect(("127.0.0.1", port)).unwrap();
-        deaf.write_all(&b"GET /kv/a HTTP/1.1\r\nhost: x\r\n\r\n".repeat(3)).ok()?;
-        deaf.set_read_timeout(Some(TIMEOUT)).unwrap();
-        deaf.read_exact(&mut [0]).ok().map(|()| deaf)
-    });
+    let mut deaf = send_in_time(port, &b"GET /kv/a HTTP/1.1\r\nhost: x\r\n\r\n".repeat(3));
+    deaf.read_exact(&mut [0]).expect("a response begins");
     // The one that is left asks for the metrics.
     wait_until("the connection is given up", || metric(port, "http_connections") == Some(1.0));
 }

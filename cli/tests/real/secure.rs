@@ -49,17 +49,19 @@ impl Secure {
     }
 }
 
-/// Runs a command that must fail. It is repeated if its timeout has passed before it found this reason.
+/// Runs a command that must fail for this reason. A command that reports that its connection has timed out has not seen
+/// the node's response, and only such a command runs again.
 #[track_caller]
 fn run_refused(args: &[&str], code: i32, text: &str) {
-    let output = wait_for(text, || {
+    let (found, message) = wait_for("the node responds in time", || {
         let output = run(args);
         eprint!("{}", output.stderr);
-        (output.code != Some(3) || output.stderr.replace('\n', " ").contains(text))
-            .then_some(output)
+        let message = output.stderr.replace('\n', " ");
+        let has_timed_out = output.code == Some(3) && message.contains("timed out)");
+        (!has_timed_out).then_some((output.code, message))
     });
-    assert_eq!(output.code, Some(code));
-    assert!(output.stderr.replace('\n', " ").contains(text), "{text:?} is missing");
+    assert_eq!(found, Some(code), "{message}");
+    assert!(message.contains(text), "{text:?} is missing: {message}");
 }
 
 fn certs(folder: &Path, args: &[&str]) {

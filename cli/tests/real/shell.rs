@@ -1,8 +1,13 @@
 //! Shell completion and the manual.
 
-use std::{fs::File, io, process::Stdio};
+use std::{
+    fs::File,
+    io,
+    process::Stdio,
+    time::{Duration, Instant},
+};
 
-use harness::{Process, archipel, program, wait_until};
+use harness::{Process, archipel, program, wait_for};
 
 use crate::real::cluster::{run, start_node};
 
@@ -38,8 +43,13 @@ fn bash_completes_the_members_of_the_cluster() {
         _archipel_or_members archipel rem member; echo \"${COMPREPLY[*]}\"";
     let mut bash = harness::command("bash");
     bash.args(["-c", script]).arg(program()).env("ARCHIPEL_CLUSTER", port.to_string());
-    // The completion waits for the cluster for one second only.
-    wait_until("the member is offered", || harness::run(&mut bash).stdout == "node1\nremove\n");
+    // The completion waits for the cluster for one second only, and then offers no member.
+    let offered = wait_for("the node responds in time", || {
+        let (start, offered) = (Instant::now(), harness::run(&mut bash).stdout);
+        let has_timed_out = start.elapsed() >= Duration::from_secs(1) && offered == "\nremove\n";
+        (!has_timed_out).then_some(offered)
+    });
+    assert_eq!(offered, "node1\nremove\n");
 }
 
 #[test]
