@@ -2,7 +2,7 @@
 
 use std::{
     collections::BTreeMap,
-    thread,
+    mem, thread,
     time::{Duration, Instant, UNIX_EPOCH},
 };
 
@@ -131,15 +131,24 @@ fn an_extended_lease_does_not_expire() {
     let mut client = cluster.client(2);
     let mut once = email("x");
     once["maxRetries"] = json!(1);
-    // A busy machine may delay an extension until the lease has expired. The next task then gets its chance.
-    let id = wait_for("a task that is held for longer than its lease", || {
+    let id = wait_for("all requests for a task arrive within its lease", || {
         let id = put(&mut client, &once);
+        let mut renewed_at = Instant::now();
         let (task, start) = (take(&mut client, "?leaseMs=1000"), Instant::now());
-        wait_until("the lease is lost or was extended for long enough", || {
-            end(&mut client, "extend", &task, json!({})) != 200
-                || start.elapsed() > Duration::from_secs(2)
+        // A request may only be refused if a busy machine has delayed it for about as long as the lease lasts.
+        let mut send_in_time = |how: &str| {
+            let (sent_at, status) = (Instant::now(), end(&mut client, how, &task, json!({})));
+            let age = mem::replace(&mut renewed_at, sent_at).elapsed();
+            let has_expired = status == 409 && age > Duration::from_millis(950);
+            assert!(status == 200 || has_expired, "{how}: {status} after {age:?}");
+            !has_expired
+        };
+        let mut is_held = true;
+        wait_until("the lease is extended for long enough", || {
+            is_held = send_in_time("extend");
+            !is_held || start.elapsed() > Duration::from_secs(2)
         });
-        (end(&mut client, "complete", &task, json!({})) == 200).then_some(id)
+        (is_held && send_in_time("complete")).then_some(id)
     });
     assert_eq!(get(&mut client, &id)["deliveries"], 1);
 }

@@ -6,10 +6,10 @@ use std::{
     time::{Duration, Instant},
 };
 
-use harness::{Process, wait_until};
+use harness::{Process, holds_for, wait_for, wait_until};
 use serde_json::{Value, json};
 
-use super::{dequeue, email, end, get, put, start, take};
+use super::{STEADY_LEASE, dequeue, email, end, get, put, start, take};
 use crate::real::client::Client;
 
 #[test]
@@ -18,24 +18,21 @@ fn a_dead_workers_task_is_delivered_again_after_its_lease() {
     let cluster = start("queue-dead-worker");
     let mut client = cluster.client(0);
     let mut task = email("x");
-    (task["leaseMs"], task["backoffMs"], task["maxRetries"]) = (json!(1500), json!(1), Value::Null);
+    task["leaseMs"] = json!(STEADY_LEASE.as_millis());
+    (task["backoffMs"], task["maxRetries"]) = (json!(1), Value::Null);
     let id = put(&mut client, &task);
     // The worker is a separate process. It is killed while its command runs.
     let arguments = ["queue", "work", "--exec", "sleep 3600", "--cluster", &cluster.addresses()];
     let mut worker = Process::watch(harness::archipel().args(arguments));
-    // On a busy machine a heartbeat may be late, and the worker then takes the task again.
-    let (mut deliveries, mut since) = (Value::Null, Instant::now());
-    wait_until("heartbeats renew the lease", || {
+    wait_until("the worker has the task", || get(&mut client, &id)["deliveries"] != 0);
+    holds_for(2 * STEADY_LEASE, "heartbeats renew the lease", || {
         let known = get(&mut client, &id);
-        if known["status"] != "processing" || known["deliveries"] != deliveries {
-            (deliveries, since) = (known["deliveries"].clone(), Instant::now());
-        }
-        since.elapsed() > Duration::from_secs(3)
+        known["status"] == "processing" && known["deliveries"] == 1
     });
     worker.kill();
     let task = take(&mut cluster.client(1), "?wait=20&leaseMs=3600000");
     assert_eq!(task["id"], id.as_str());
-    assert!(task["retries"].as_u64() >= deliveries.as_u64(), "the lost lease counts: {task}");
+    assert_eq!(task["retries"], 1, "the lost lease counts: {task}");
     assert_eq!(end(&mut client, "complete", &task, json!({})), 200);
 }
 
@@ -98,22 +95,25 @@ fn accepted_tasks_survive_a_kill_of_all_nodes() {
 fn delays_pass_while_no_node_runs_and_leases_do_not() {
     let mut cluster = start("queue-rest");
     cluster.wait_for_latest_format();
-    let mut round = 0;
-    // On a busy machine the lease may expire, or the leader publishes the wall clock late. Another round follows.
-    wait_until("a delay has passed and a lease has not", || {
-        round += 1;
-        let (queue, mut client) = (format!("round{round}"), cluster.client(0));
-        let task = |delay_ms: u64| json!({ "type": "t", "queue": queue, "payload": 1, "delayMs": delay_ms });
-        let held = put(&mut client, &task(0));
-        take(&mut client, &format!("?queue={queue}&leaseMs=4000"));
-        let late = put(&mut client, &task(5000));
-        cluster.kill_all();
-        // The length of the outage is the input.
-        thread::sleep(Duration::from_secs(5));
-        cluster.start_all();
-        // This task is due first if the delay of the other one has rested.
-        put(&mut client, &task(1500));
-        let next = take(&mut client, &format!("?queue={queue}&wait=10"));
-        next["id"] == late.as_str() && get(&mut client, &held)["timeouts"] == 0
+    let (lease, outage) = (Duration::from_secs(7), Duration::from_secs(8));
+    let task = |delay: Duration| json!({ "type": "t", "payload": 1, "delayMs": delay.as_millis() });
+    let mut client = cluster.client(0);
+    let held = put(&mut client, &task(Duration::ZERO));
+    let start = Instant::now();
+    take(&mut client, &format!("?leaseMs={}", lease.as_millis()));
+    let late = put(&mut client, &task(outage));
+    cluster.kill_all();
+    // The length of the outage is the input.
+    thread::sleep(outage);
+    cluster.start_all();
+    // This task is due first if the delay of the other one has rested. The leader publishes the wall clock long before.
+    put(&mut client, &task(Duration::from_secs(3)));
+    // On a busy machine, the nodes may run for so long that the lease expires, and its task is delivered again.
+    let may_have_expired = || start.elapsed() >= outage + lease;
+    let next = wait_for("a delayed task", || {
+        dequeue(&mut client, "?wait=10&leaseMs=3600000").filter(|task| task["id"] != held.as_str())
     });
+    assert_eq!(next["id"], late.as_str());
+    let known = get(&mut client, &held);
+    assert!(known["timeouts"] == 0 || may_have_expired(), "{known}");
 }

@@ -18,7 +18,7 @@ use tokio::{
     time::{sleep, timeout},
 };
 
-use super::{SYSTEM, get, start};
+use super::{STEADY_LEASE, SYSTEM, get, start};
 use crate::real::{
     cluster::{Cluster, SHORT_REQUEST_TIMEOUT},
     load::SetOnDrop,
@@ -43,25 +43,19 @@ fn quick(name: &str) -> NewTask {
 #[test]
 fn a_lease_is_renewed_while_a_worker_runs() {
     let cluster = start("queue-library");
-    // A busy machine may delay a renewal until the lease has expired. The next task then gets its chance.
-    wait_until("a task is held for longer than its lease", || {
-        let queue = queue_of(&cluster);
-        block_on(async {
-            let id = queue.put(&quick("long").attempts(Some(1))).await.unwrap();
-            let task = queue.take(&Wants::default()).await.unwrap().unwrap();
-            assert_eq!((&task.id, &task.payload, task.lease), (&id, &json!("long"), SHORT));
-            // The length of the work is the input.
-            let is_held = queue.hold(&task, sleep(2 * SHORT)).await.is_some();
-            if !is_held || queue.complete(&task, &json!({ "took": "long" })).await.is_err() {
-                return false;
-            }
-            let known = queue.look_at(&id).await.unwrap();
-            assert_eq!(
-                (&known["deliveries"], &known["result"]),
-                (&json!(1), &json!({ "took": "long" }))
-            );
-            true
-        })
+    let queue = queue_of(&cluster);
+    block_on(async {
+        let id = queue.put(&quick("long").lease(STEADY_LEASE).attempts(Some(1))).await.unwrap();
+        let task = queue.take(&Wants::default()).await.unwrap().unwrap();
+        assert_eq!((&task.id, &task.payload, task.lease), (&id, &json!("long"), STEADY_LEASE));
+        // The length of the work is the input.
+        assert_eq!(queue.hold(&task, sleep(2 * STEADY_LEASE)).await, Some(()), "the lease is lost");
+        queue.complete(&task, &json!({ "took": "long" })).await.unwrap();
+        let known = queue.look_at(&id).await.unwrap();
+        assert_eq!(
+            (&known["deliveries"], &known["result"]),
+            (&json!(1), &json!({ "took": "long" }))
+        );
     });
 }
 

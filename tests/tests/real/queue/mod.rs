@@ -14,6 +14,8 @@ mod systems;
 mod under_kills;
 mod upgrade;
 
+use std::time::Duration;
+
 use harness::wait_for;
 use serde_json::{Value, json};
 
@@ -29,6 +31,9 @@ fn start(test: &str) -> Cluster {
 
 /// An hour, for leases and delays that must not end during a test.
 const HOUR_MS: u64 = 3_600_000;
+
+/// A lease that a worker renews in time on a busy machine: a renewal may be later than a steady leader's heartbeat.
+const STEADY_LEASE: Duration = Duration::from_secs(5);
 
 /// The number of consumers that wait at the node with this index.
 fn waiting_consumers(cluster: &Cluster, index: usize) -> u64 {
