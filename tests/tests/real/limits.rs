@@ -241,10 +241,13 @@ fn check_resource_limits(system: &str, option: Option<&str>, protocol: &Protocol
     request(&mut idle, protocol);
     let (setup, expected) = (protocol.setup)();
     if !setup.is_empty() {
-        // On a busy machine this request may itself be too slow.
-        wait_until("the large value is stored", || {
-            let mut stream = connect(port);
-            stream.write_all(&setup).is_ok() && read_until(&mut stream, "\r\n") == expected
+        // On a busy machine this request may itself exceed the client timeout.
+        wait_until("the large value is sent in time", || {
+            let (begin, mut stream) = (Instant::now(), connect(port));
+            let _ = stream.write_all(&setup);
+            let received = read_until(&mut stream, "\r\n");
+            assert!(received == expected || begin.elapsed() >= CLIENT_TIMEOUT, "{received:.200}");
+            received == expected
         });
     }
     let mut halves = connect_and_send(port, &(protocol.half_request)());
@@ -257,12 +260,7 @@ fn check_resource_limits(system: &str, option: Option<&str>, protocol: &Protocol
     drop((halves, unread));
     wait_until_idle(&cluster);
     request(&mut idle, protocol);
-    // On a busy machine the first of these connections may time out before the last one is accepted.
-    wait_until("a client above the limit is refused", || {
-        let mut all: Vec<TcpStream> = (0..CONNECTIONS_MAX).map(|_| connect(port)).collect();
-        let last = all.last_mut().expect("there are many");
-        read_until(last, protocol.full_response).starts_with(protocol.full_response)
-    });
+    check_connection_limit(port, protocol);
     wait_until("the node serves again", || {
         cluster.status(0).is_some_and(|status| status["node"].is_object())
     });
@@ -270,6 +268,26 @@ fn check_resource_limits(system: &str, option: Option<&str>, protocol: &Protocol
     report(&format!("{system} {port_name}: {peak_mib} MiB at the peak"));
     assert!(peak_mib <= MEMORY_MIB, "{system} {port_name}: {peak_mib} MiB");
     took
+}
+
+/// Connects clients until one is refused, while one other client is connected. Each sends a request, because the node
+/// would close a silent connection after the client timeout.
+fn check_connection_limit(port: u16, protocol: &Protocol) {
+    let ((request, response), refusal) = (protocol.request, protocol.full_response);
+    let mut served = Vec::new();
+    while served.len() < CONNECTIONS_MAX {
+        let mut stream = connect(port);
+        // The node may have refused the client already.
+        let _ = stream.write_all(request.as_bytes());
+        let received =
+            read_enough(&mut stream, |text| text.contains(response) || text.starts_with(refusal));
+        if received.starts_with(refusal) {
+            return;
+        }
+        assert!(received.contains(response), "{request:?}: {received:.200}");
+        served.push(stream);
+    }
+    panic!("no client above the limit is refused");
 }
 
 /// Checks the rate limit with too many requests.
@@ -284,15 +302,20 @@ fn check_rate_limit(system: &str, option: Option<&str>, protocol: &Protocol) {
         stream.write_all(request.repeat(BURST).as_bytes()).unwrap();
         read_enough(&mut stream, |text| text.matches(response).count() == BURST || is_enough(text))
     };
+    // The shortest time in which the limit allows a whole burst.
+    let all = BURST / REQUESTS_PER_SECOND - 1;
+    let least = Duration::from_secs(u64::try_from(all).unwrap()).mul_f64(0.8);
     match protocol.over_limit {
         // Earlier requests may have used up the limit, and a slow node may not reach it.
         OverLimit::Refused(refusal) => wait_until("a part of a burst is refused", || {
-            let received = burst(&|text| text.contains(refusal));
+            let (begin, received) = (Instant::now(), burst(&|text| text.contains(refusal)));
+            if !received.contains(refusal) {
+                assert_eq!(received.matches(response).count(), BURST, "{system} {port_name}");
+                assert!(begin.elapsed() >= least, "{system} {port_name}: {:?}", begin.elapsed());
+            }
             received.contains(response) && received.contains(refusal)
         }),
         OverLimit::Delayed => {
-            let all = BURST / REQUESTS_PER_SECOND - 1;
-            let least = Duration::from_secs(u64::try_from(all).unwrap()).mul_f64(0.8);
             let begin = Instant::now();
             assert_eq!(burst(&|_| false).matches(response).count(), BURST, "{system} {port_name}");
             assert!(begin.elapsed() >= least, "{system} {port_name}: {:?}", begin.elapsed());

@@ -89,7 +89,8 @@ fn a_removed_node_stays_out_until_its_folder_is_empty() {
         // The entry that gives it a vote may not be committed yet.
         wait_for("the removal", || {
             let removed = archipel(&["member", "remove", "node4", "--cluster", &addresses]);
-            (removed.code == Some(0)).then_some(())
+            let is_early = removed.stderr.replace('\n', " ").contains("when it is finished");
+            (!is_early).then(|| removed.success())
         });
     };
     cluster.nodes[3].kill();

@@ -5,7 +5,7 @@ use std::{
     time::{Duration, Instant},
 };
 
-use harness::wait_until;
+use harness::{wait_for, wait_until};
 
 use crate::redis::{
     resp::{Connection, Reply, ok},
@@ -20,28 +20,47 @@ fn number(reply: Reply) -> i64 {
     }
 }
 
-/// True if the times that a node reports for the key `a` follow the clock for more than a second without a log entry.
-fn follows_the_clock(client: &mut Connection) -> bool {
-    let observe = |client: &mut Connection| {
+/// The times that a node reports for the key `a`, and when it was asked.
+#[derive(Debug)]
+struct Times {
+    asked_at: Instant,
+    answered_at: Instant,
+    left_ms: i64,
+    left_s: i64,
+    expires_at_ms: i64,
+    now_s: i64,
+}
+
+impl Times {
+    fn observe(client: &mut Connection) -> Self {
         let Reply::List(time) = client.execute(&["time"]).unwrap() else {
             panic!("a list was expected")
         };
-        let [ms, seconds, date] = ["pttl", "ttl", "pexpiretime"]
+        let asked_at = Instant::now();
+        let [left_ms, left_s, expires_at_ms] = ["pttl", "ttl", "pexpiretime"]
             .map(|name| number(client.execute(&[name, "a"]).unwrap()));
-        assert!((90_000..=100_001).contains(&seconds), "{seconds} seconds are left");
-        (ms, seconds, date, number(time[0].clone()))
-    };
-    let applied = client.info("replication", "master_repl_offset");
-    let (begin, (ms, seconds, date, time)) = (Instant::now(), observe(client));
-    wait_until("the time passes", || observe(client).0 <= ms - 1200);
-    let (later_ms, later_seconds, later_date, later_time) = observe(client);
-    let passed = Duration::from_millis(ms.abs_diff(later_ms));
-    passed.abs_diff(begin.elapsed()) <= Duration::from_millis(200)
-        && later_seconds < seconds
-        && later_time > time
-        // The cluster measures anew how far its clock is behind the date.
-        && later_date.abs_diff(date) <= 20
-        && client.info("replication", "master_repl_offset") == applied
+        assert!((90_000..=100_001).contains(&left_s), "{left_s} seconds are left");
+        let (answered_at, now_s) = (Instant::now(), number(time[0].clone()));
+        Self { asked_at, answered_at, left_ms, left_s, expires_at_ms, now_s }
+    }
+}
+
+/// Checks that the times follow the clock for more than a second without a log entry.
+fn check_times_follow_the_clock(client: &mut Connection) {
+    let (first, last) = wait_for("a second passes without a log entry", || {
+        let applied = client.info("replication", "master_repl_offset");
+        let first = Times::observe(client);
+        wait_until("the time passes", || Times::observe(client).left_ms <= first.left_ms - 1200);
+        let last = Times::observe(client);
+        (client.info("replication", "master_repl_offset") == applied).then_some((first, last))
+    });
+    let passed = Duration::from_millis(first.left_ms.abs_diff(last.left_ms));
+    let (least, most) = (last.asked_at - first.answered_at, last.answered_at - first.asked_at);
+    let tolerance = Duration::from_millis(200);
+    assert!(passed + tolerance >= least && passed <= most + tolerance, "{first:?}\n{last:?}");
+    assert!(last.left_s < first.left_s && last.now_s > first.now_s, "{first:?}\n{last:?}");
+    // The cluster measures anew how far its clock is behind the date.
+    assert!(last.expires_at_ms.abs_diff(first.expires_at_ms) <= 20, "{first:?}\n{last:?}");
 }
 
 #[test]
@@ -49,9 +68,7 @@ fn the_remaining_time_of_a_key_passes_while_nobody_writes() {
     let server = Server::archipel(3);
     assert_eq!(server.open(0).execute(&["set", "a", "1", "ex", "100000"]).unwrap(), ok());
     for node in 0..3 {
-        let mut client = server.open(node);
-        // An entry of the leader or a pause of the machine spoils a measurement.
-        wait_until("the times follow the clock", || follows_the_clock(&mut client));
+        check_times_follow_the_clock(&mut server.open(node));
     }
 }
 

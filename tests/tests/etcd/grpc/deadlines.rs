@@ -69,14 +69,17 @@ fn a_lock_that_expires_before_its_key_is_committed_is_not_held() {
         let grant = plain(&LeaseGrantRequest { ttl: 3600, id });
         runtime.block_on(client.call("/etcdserverpb.Lease/LeaseGrant", &[], grant)).unwrap();
     }
-    // After an election, the node may not know whether it has created the key.
+    // After an election, the node may not know whether it has created the key. Only then may the lock stay held.
+    let term = || cluster.status(0).expect("the node responds")["term"].clone();
     let mut names = (0..).map(|number| format!("lock{number}"));
     wait_until("another client gets the lock", || {
-        let name = names.next().unwrap();
+        let (name, term_before) = (names.next().unwrap(), term());
         cluster.nodes[1].pause();
         assert_eq!(lock(&name, 1, "300m"), Err(Code::DeadlineExceeded));
         cluster.nodes[1].resume();
-        lock(&name, 2, "20S").is_ok()
+        let second = lock(&name, 2, "20S");
+        assert!(second.is_ok() || term() != term_before, "{second:?} without an election");
+        second.is_ok()
     });
 }
 

@@ -33,7 +33,7 @@ fn a_learner_is_added_renamed_and_removed() {
     // Membership changes need members that have been connected for a while.
     let added = wait_for("a member that is added", || {
         let output = etcdctl.run(&["member", "add", "fourth", "--learner", &nowhere]);
-        (output.code == Some(0)).then_some(output.stdout)
+        (!output.stderr.contains("unhealthy cluster")).then(|| output.success())
     });
     assert!(
         added.starts_with("Member ") && added.contains("ETCD_INITIAL_CLUSTER_STATE=\"existing\""),
