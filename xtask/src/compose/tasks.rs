@@ -20,24 +20,50 @@ pub(super) const TASKS: Exercise = Exercise {
     play: tasks,
 };
 
-/// The worker may end its task before the kill arrives. Then the producer puts further tasks.
+/// The worker may end its task before the kill arrives. Only then does the producer put further tasks.
 fn tasks(cluster: &Cluster<'_>) -> Result<(), String> {
     let mut count = 0;
-    wait_until("a lease of the killed worker has expired", || {
+    wait_until("worker-1 is killed while it has a task", || {
         if count > 0 {
             run_program("docker", ["start", "worker-1", "producer"])?;
         }
         count += TASKS_PUT;
         let tasks = kill_worker(cluster, count)?;
-        Ok(tasks.iter().any(|task| task["timeouts"] != 0).then_some(()))
+        let Some(attempt) = interrupted_attempt(&last_line()?, &tasks)? else {
+            return Ok(None);
+        };
+        ensure(attempt["end"] == "timed out", || {
+            format!("the lease of the killed worker has not expired: {attempt}")
+        })?;
+        Ok(Some(()))
     })
+}
+
+/// The last line that worker-1 has printed.
+fn last_line() -> Result<String, String> {
+    run_program("docker", ["logs", "--tail", "1", "worker-1"])
+}
+
+/// The attempt that worker-1 has begun according to its last line, unless the worker has ended it itself. The worker
+/// prints a line before it completes a task, but none before it fails one.
+fn interrupted_attempt<'a>(line: &str, tasks: &'a [Value]) -> Result<Option<&'a Value>, String> {
+    let Some(rest) = line.strip_prefix("worker-1 has task ") else {
+        return Ok(None);
+    };
+    let find = || {
+        let (id, failures) = rest.strip_suffix(" times.")?.split_once(", which has failed ")?;
+        let attempts = tasks.iter().find(|task| task["id"] == id)?["attempts"].as_array()?;
+        attempts.iter().filter(|attempt| attempt["end"] != "released").nth(failures.parse().ok()?)
+    };
+    let attempt =
+        find().ok_or_else(|| format!("no task has this attempt in its history: {line}"))?;
+    Ok(Some(attempt).filter(|attempt| attempt["error"] != "a random error of worker-1"))
 }
 
 /// Kills a worker, and returns the first `count` tasks when they have ended.
 fn kill_worker(cluster: &Cluster<'_>, count: usize) -> Result<Vec<Value>, String> {
     wait_until("worker-1 has a task, or none is left", || {
-        let last_line = run_program("docker", ["logs", "--tail", "1", "worker-1"])?;
-        Ok((last_line.contains("has task") || ended(cluster, count)?.is_some()).then_some(()))
+        Ok((last_line()?.contains("has task") || ended(cluster, count)?.is_some()).then_some(()))
     })?;
     run_program("docker", ["kill", "worker-1"])?;
     let tasks = wait_until("all tasks have ended", || ended(cluster, count))?;
@@ -63,4 +89,25 @@ fn ended(cluster: &Cluster<'_>, count: usize) -> Result<Option<Vec<Value>>, Stri
         tasks.push(task);
     }
     Ok(Some(tasks))
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::interrupted_attempt;
+
+    #[test]
+    fn only_an_attempt_that_the_worker_has_not_ended_is_interrupted() {
+        let failed = json!({ "end": "failed", "error": "a random error of worker-1" });
+        let timed_out = json!({ "end": "timed out", "error": "" });
+        let tasks = [json!({ "id": "7", "attempts": [failed, { "end": "released" }, timed_out] })];
+        let after = |failures: u32| {
+            let line = format!("worker-1 has task 7, which has failed {failures} times.");
+            interrupted_attempt(&line, &tasks)
+        };
+        assert_eq!((after(0), after(1)), (Ok(None), Ok(Some(&timed_out))));
+        assert!(after(2).is_err());
+        assert_eq!(interrupted_attempt("worker-1 has done task 7.", &tasks), Ok(None));
+    }
 }
