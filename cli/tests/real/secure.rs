@@ -49,15 +49,16 @@ impl Secure {
     }
 }
 
-/// Runs a command that must fail for this reason. A command that reports that its connection has timed out has not seen
-/// the node's response, and only such a command runs again.
+/// Runs a command that must fail for this reason. It runs again only if its time ran out before it saw a response.
 #[track_caller]
 fn run_refused(args: &[&str], code: i32, text: &str) {
     let (found, message) = wait_for("the node responds in time", || {
         let output = run(args);
         eprint!("{}", output.stderr);
         let message = output.stderr.replace('\n', " ");
-        let has_timed_out = output.code == Some(3) && message.contains("timed out)");
+        // The reason is empty if the time ran out before the first attempt.
+        let is_late = message.contains("timed out)") || message.contains("within 1 s.  Is the");
+        let has_timed_out = output.code == Some(3) && is_late;
         (!has_timed_out).then_some((output.code, message))
     });
     assert_eq!(found, Some(code), "{message}");
