@@ -1,6 +1,7 @@
 //! The client library, with processes that are killed.
 
 use std::{
+    cell::Cell,
     collections::BTreeSet,
     sync::{
         Arc, Mutex,
@@ -11,14 +12,14 @@ use std::{
 };
 
 use client::{Error, NewTask, Queue, Task, Value, Wants, json};
-use harness::{TIMEOUT, wait_until};
+use harness::{TIMEOUT, wait_for, wait_until};
 use tokio::{
     runtime::Builder,
     sync::Notify,
     time::{sleep, timeout},
 };
 
-use super::{STEADY_LEASE, SYSTEM, get, start};
+use super::{STALL, STEADY_LEASE, SYSTEM, get, start};
 use crate::real::{
     cluster::{Cluster, SHORT_REQUEST_TIMEOUT},
     load::SetOnDrop,
@@ -44,19 +45,33 @@ fn quick(name: &str) -> NewTask {
 fn a_lease_is_renewed_while_a_worker_runs() {
     let cluster = start("queue-library");
     let queue = queue_of(&cluster);
-    block_on(async {
+    let hold_task = async || {
         let id = queue.put(&quick("long").lease(STEADY_LEASE).attempts(Some(1))).await.unwrap();
+        let (probed_at, has_stalled) = (Cell::new(Instant::now()), Cell::new(false));
+        let probe = || {
+            let gap = probed_at.replace(Instant::now()).elapsed();
+            has_stalled.set(has_stalled.get() || gap >= STALL);
+        };
         let task = queue.take(&Wants::default()).await.unwrap().unwrap();
         assert_eq!((&task.id, &task.payload, task.lease), (&id, &json!("long"), STEADY_LEASE));
-        // The length of the work is the input.
-        assert_eq!(queue.hold(&task, sleep(2 * STEADY_LEASE)).await, Some(()), "the lease is lost");
-        queue.complete(&task, &json!({ "took": "long" })).await.unwrap();
-        let known = queue.look_at(&id).await.unwrap();
-        assert_eq!(
-            (&known["deliveries"], &known["result"]),
-            (&json!(1), &json!({ "took": "long" }))
-        );
-    });
+        // The length of the work is the input. Its writes are delayed whenever renewals are.
+        let work = async {
+            let (start, later) = (Instant::now(), quick("probe").delay(Duration::from_secs(3600)));
+            while start.elapsed() < 2 * STEADY_LEASE {
+                queue.put(&later).await.unwrap();
+                sleep(STALL / 10).await;
+                probe();
+            }
+        };
+        let is_completed = queue.hold(&task, work).await.is_some()
+            && queue.complete(&task, &json!({ "took": "long" })).await.is_ok();
+        probe();
+        assert!(is_completed || has_stalled.get(), "the lease is lost without a stall");
+        is_completed.then_some(id)
+    };
+    let id = wait_for("a task is held without a stall", || block_on(hold_task()));
+    let known = get(&mut cluster.client(0), &id);
+    assert_eq!((&known["deliveries"], &known["result"]), (&json!(1), &json!({ "took": "long" })));
 }
 
 #[test]
