@@ -85,6 +85,23 @@ fn a_program_that_exits_stops_the_server_and_its_log_is_escaped() {
 }
 
 #[test]
+fn the_error_for_a_damaged_disk_says_what_removing_it_would_lose() {
+    let (folder, port) = (Folder::new("lab-serve-damage"), free_ports(1));
+    let options = ["--port", &port.to_string()];
+    let mut node = serve(&folder, &options, RAFT);
+    assert_eq!(retry(port, "PUT", "/key/a", "", "1234567").status, 200);
+    node.kill();
+    let mut bytes = fs::read(folder.join("disk")).unwrap();
+    let offset = bytes.windows(7).position(|it| it == b"1234567").unwrap();
+    bytes[offset] ^= 1;
+    fs::write(folder.join("disk"), bytes).unwrap();
+    let mut command = archipel();
+    command.args(["lab", "serve", "--dir"]).arg(folder.path()).args(options);
+    run(command.args(["--", "python3", "-B", RAFT]))
+        .expect(6, "the cluster could lose these writes");
+}
+
+#[test]
 fn compose_writes_its_files_once_and_quotes_the_command() {
     let folder = Folder::new("lab-compose");
     let program = folder.path().join("my \"$1\" node.py");

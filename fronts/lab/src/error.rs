@@ -80,8 +80,10 @@ impl fmt::Display for ServeError {
                 )
             }
             Self::Damaged { path, offset } => format!(
-                "{} is damaged: the record at byte {offset} was flushed, but its checksum is wrong. Restore the file, \
-                 or remove it to start with an empty disk.",
+                "{} is damaged: the record at byte {offset} was flushed, but its checksum is wrong. Do not remove \
+                 the file or replace it with an older copy: the node would forget its votes and the writes that it \
+                 acknowledged, and the cluster could lose these writes. Leave this node stopped and read the data from \
+                 the others. Then start all nodes again with empty folders.",
                 path.display()
             ),
             Self::Disk { path, error } => {
