@@ -363,7 +363,10 @@ fn a_room_shows_who_is_there_and_what_they_say() {
 #[test]
 #[ignore = "needs Chromium: `cargo xtask ci --only play` runs it"]
 fn orders_and_accounts_are_listed() {
-    let cluster = start("market", &[]);
+    let folder = Folder::new("panel-shop");
+    let file = folder.join("root-password");
+    std::fs::write(&file, PASSWORD).unwrap();
+    let cluster = start("market", &[&format!("--root-password-file={}", file.display())]);
     let mut browser = Browser::start();
     browser.resize(1280, 900);
     open(&mut browser, &cluster);

@@ -36,6 +36,7 @@ mod replay;
 mod requests;
 mod revoked;
 mod rights;
+mod root;
 mod secure;
 mod shell;
 mod sim;

@@ -85,6 +85,8 @@ pub struct CommonFront {
     pub(crate) refusals: RefusalLog,
     /// Checks passwords and caches the results.
     pub passwords: Passwords,
+    /// The hash of the password with which the name `root` may be registered.
+    pub(crate) root_password_hash: Option<Bytes>,
     /// Host names and origins that are allowed in addition to those of the cluster.
     pub(crate) origins: Origins,
     /// All limits.
@@ -159,6 +161,7 @@ impl CommonFront {
             credentials: None,
             refusals: RefusalLog::default(),
             passwords: Passwords::new(),
+            root_password_hash: None,
             origins: Origins::default(),
             limits,
             started: Instant::now(),
@@ -203,7 +206,13 @@ impl CommonFront {
         Self { credentials, ..self }
     }
 
-    /// Keeps the time of the last backup in the node's data folder.
+    /// Lets those who know the password with this hash register the name `root`.
+    #[must_use]
+    pub fn with_root_password(self, root_password_hash: Option<Bytes>) -> Self {
+        Self { root_password_hash, ..self }
+    }
+
+    /// Sets the node's data folder, which has the time of the last backup and the ids of the cluster's disks.
     #[must_use]
     pub fn with_data_folder(self, folder: &Path) -> Self {
         Self { last_backup: LastBackup::open(folder), ..self }

@@ -6,7 +6,7 @@ use hyper::StatusCode;
 use shop::{Animal, AnimalId, Command, Response};
 
 use super::{api_result, execute, json, unexpected_response};
-use crate::ShopFront;
+use crate::{ROOT, ShopFront};
 use front::{
     access::{self, random_key},
     api_request::ApiRequest,
@@ -63,6 +63,10 @@ pub(super) async fn join(
     if customer.contains(&b':') {
         // In HTTP basic authentication the name ends at the first colon.
         return Err(fields::bad_field("name", "a text without a colon"));
+    }
+    // Everybody has full access exactly as long as there is no root.
+    if customer == ROOT && access::has_root_access(front, None).await? {
+        access::require_root_password(front, &request.client, &password.0).await?;
     }
     let password_hash = front.passwords.hash(password.0).await.map_err(|_| {
         ApiError::unavailable(

@@ -68,7 +68,7 @@ pub const ROUTES: &[Route<ShopFront>] = &[
     Route::new(RouteMethod::Post, "/customers", &Action::AddCustomer, "Become a customer")
         .body::<NewCustomer>()
         .responses(&[ResponseSpec::json::<FullOrder>(201)])
-        .refusals(&[409]),
+        .refusals(&[403, 409]),
     Route::get("/basket", &Action::Basket, "Read the basket").returns::<FullOrder>(),
     Route::new(
         RouteMethod::Put,

@@ -323,6 +323,7 @@ impl Client {
                 let code = match error.code() {
                     "bad_password" => "UNACCEPTABLE_PASSWORD",
                     "taken" | "who" => "ACCOUNT_EXISTS",
+                    "auth" => "BAD_ACCOUNT_NAME",
                     _ => "TEMPORARILY_UNAVAILABLE",
                 };
                 format!("FAIL REGISTER {code} {nick} :{}", error.message())

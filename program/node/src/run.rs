@@ -65,6 +65,7 @@ pub(crate) async fn run(
     let system = Arc::clone(&running.service);
     let front = CommonFront::new(node, running.cluster, name, (running.api, system), limits)
         .with_credentials(security.credentials.clone())
+        .with_root_password(security.root_password_hash.clone())
         .with_data_folder(&plan::folder(options))
         .with_origins(options.security.origins.origins())
         .with_advertised(options.redis_advertised.clone())

@@ -1,6 +1,12 @@
 //! TLS, authentication, and the check that a node is not exposed to a network by mistake.
 
-use std::{net::SocketAddr, path::PathBuf, sync::Arc, time::Duration};
+use std::{
+    fs,
+    net::SocketAddr,
+    path::{Path, PathBuf},
+    sync::Arc,
+    time::Duration,
+};
 
 use clap::Args;
 use command::{
@@ -10,9 +16,11 @@ use command::{
 };
 use front::{
     CommonFront,
-    access::Users,
+    access::{Users, hash_password},
     origin::{AllowedOrigin, Origins},
+    text_encoding,
 };
+use kernel::Bytes;
 use tls::{CertificateFiles, Credentials};
 use tokio::time::sleep;
 
@@ -46,6 +54,11 @@ pub(crate) struct SecurityOptions {
     /// `etcdctl auth enable`.
     #[arg(long, value_name = "FILE", help_heading = "Security")]
     pub(crate) users: Option<PathBuf>,
+
+    /// With --system chat, shop or shop+bank: a file whose first line is the password with which the name root may be
+    /// registered. Without it, nobody can register that name at this node. It has no effect once root exists.
+    #[arg(long, value_name = "FILE", help_heading = "Security")]
+    pub(crate) root_password_file: Option<PathBuf>,
 
     /// How long a token is valid after login. It cannot be extended, and becomes invalid earlier if the user changes.
     #[arg(
@@ -97,11 +110,12 @@ impl OriginOptions {
     }
 }
 
-/// The node's certificates and its file of users.
+/// The node's certificates, its file of users, and the password for registering root.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Security {
     pub(crate) credentials: Option<Arc<Credentials>>,
     pub(crate) users: Option<Arc<Users>>,
+    pub(crate) root_password_hash: Option<Bytes>,
 }
 
 impl Security {
@@ -115,7 +129,9 @@ impl Security {
         });
         let credentials = files.map(|files| Credentials::open(files, options.require_client_certs));
         let users = options.users.as_deref().map(Users::open);
+        let root_password_hash = options.root_password_file.as_deref().map(hash_root_password);
         Ok(Self {
+            root_password_hash: root_password_hash.transpose()?,
             credentials: credentials.transpose().map_err(CommandError::usage)?.map(Arc::new),
             users: users.transpose().map_err(CommandError::usage)?.map(Arc::new),
         })
@@ -142,6 +158,20 @@ impl Security {
             }
         }
     }
+}
+
+/// The hash of the first line of `--root-password-file`.
+fn hash_root_password(file: &Path) -> CommandResult<Bytes> {
+    let error = |what: String| {
+        CommandError::usage(format!("--root-password-file {}: {what}", file.display()))
+    };
+    let bytes = fs::read(file).map_err(|why| error(format!("It cannot be read: {why}.")))?;
+    let text = text_encoding::decode_lines(bytes)
+        .map_err(|why| error(format!("It is not text: {why}.")))?;
+    let password = text.lines().next().filter(|line| line.len() >= 4);
+    password.and_then(|password| hash_password(password).ok()).ok_or_else(|| {
+        error("Its first line is no password. Write one of 4 to 72 bytes there.".to_owned())
+    })
 }
 
 /// A node that other machines can reach must use TLS and authentication, unless `--trust-network` is given.

@@ -79,6 +79,11 @@ pub struct ShopOptions {
     #[arg(long, value_name = "PORT", value_parser = clap::value_parser!(u16).range(1..=65_000))]
     peer_port: Option<u16>,
 
+    /// A file with the password with which the customer root may be registered at the shop's nodes, as for `archipel
+    /// node`. A backup of the shop needs that customer.
+    #[arg(long, value_name = "FILE")]
+    root_password_file: Option<PathBuf>,
+
     #[command(flatten)]
     origins: OriginOptions,
 }
@@ -167,7 +172,11 @@ async fn run_demo(options: &ShopOptions) -> CommandResult {
     }));
     tokio::spawn(set_up(Arc::clone(&demo), port));
     let shop_system = if mode == Mode::SingleLog { "market" } else { "shop" };
-    let shop = up_options(options, "shop", shop_system, (port + SHOP_PORT_OFFSET, mode.nodes()));
+    let mut shop =
+        up_options(options, "shop", shop_system, (port + SHOP_PORT_OFFSET, mode.nodes()));
+    if let Some(file) = &options.root_password_file {
+        shop.node_options.push(format!("--root-password-file={}", file.display()));
+    }
     let bank = up_options(options, "bank", "bank", (port + BANK_PORT_OFFSET, mode.nodes()));
     let store = up_options(options, "store", "kv", (port + STORE_PORT_OFFSET, 1));
     let run_bank = async {

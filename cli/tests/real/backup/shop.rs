@@ -8,7 +8,8 @@ use serde_json::{Value, json};
 use super::{back_up, call, call_with};
 use crate::real::{
     cluster::{run, start_node},
-    users::auth_header,
+    root::start_node_for_root,
+    users::{ROOT_PASSWORD, auth_header},
 };
 
 const CARD: &str = "4242424242424242";
@@ -31,14 +32,15 @@ fn paid(list: &Value, number: &str) -> BTreeSet<String> {
 
 #[test]
 fn the_accounts_of_a_restored_shop_and_its_bank_agree() {
-    let ((old_shop, shop), (old_bank, bank)) = (start_node("shop", &[]), start_node("bank", &[]));
+    let ((old_shop, shop), (old_bank, bank)) =
+        (start_node_for_root("shop"), start_node("bank", &[]));
     let (root, shop_file) =
-        (auth_header("root", "sesame"), old_shop.folder.join("backup").display().to_string());
+        (auth_header("root", ROOT_PASSWORD), old_shop.folder.join("backup").display().to_string());
     let back_up_shop = ["backup", &shop_file, "--cluster", &shop.to_string()];
     for (customer, refusal) in [("ann", "has no user root"), ("root", "--user root")] {
         call(
             shop,
-            &format!("POST /customers {}", json!({ "name": customer, "password": "sesame" })),
+            &format!("POST /customers {}", json!({ "name": customer, "password": ROOT_PASSWORD })),
         );
         run(&back_up_shop).expect(5, refusal);
     }
@@ -56,7 +58,10 @@ fn the_accounts_of_a_restored_shop_and_its_bank_agree() {
         wait_until("an order is paid", || call(bank, "GET /payments")["payments"] != json!([]));
         call_with(shop, &root, "DELETE /bank");
         harness::run(
-            archipel().args(back_up_shop).arg("--user=root").env("ARCHIPEL_PASSWORD", "sesame"),
+            archipel()
+                .args(back_up_shop)
+                .arg("--user=root")
+                .env("ARCHIPEL_PASSWORD", ROOT_PASSWORD),
         )
         .success();
         let file = back_up(&old_bank);

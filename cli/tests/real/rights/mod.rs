@@ -22,6 +22,7 @@ use serde_json::Value;
 use crate::real::{
     cluster::{run, start_node},
     http::begin,
+    root::start_node_for_root,
     users::{PASSWORD, ROOT_PASSWORD, auth_header, queue_user, request, with_users},
 };
 pub(crate) use table::{ENTRY_POINTS, SYSTEMS};
@@ -311,7 +312,7 @@ fn the_store_without_a_leader_enforces_the_access_table() {
 
 #[test]
 fn the_shop_and_the_bank_enforce_the_access_table() {
-    let (_node, port) = start_node("market", &[]);
+    let (_node, port) = start_node_for_root("market");
     for (name, password) in [("eve", PASSWORD), ("ann", PASSWORD), ("root", ROOT_PASSWORD)] {
         let body = format!(r#"{{"name":"{name}","password":"{password}"}}"#);
         assert_eq!(request(port, "", "POST", "/customers", &body).status, 201);
@@ -328,7 +329,7 @@ fn the_shop_and_the_bank_enforce_the_access_table() {
 #[test]
 #[ignore = "long: `cargo xtask ci --only real` runs it"]
 fn the_chat_enforces_the_access_table() {
-    let (_node, port) = start_node("chat", &[]);
+    let (_node, port) = start_node_for_root("chat");
     for (name, password) in [("eve", PASSWORD), ("ann", PASSWORD), ("root", ROOT_PASSWORD)] {
         chat::register(port, name, password);
     }

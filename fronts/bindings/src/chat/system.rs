@@ -15,7 +15,7 @@ use service::LocalNode;
 use super::ChatHandle;
 
 /// The administrator's nickname. Until it has a password, everybody may do everything.
-const ROOT: &[u8] = b"root";
+pub(super) const ROOT: &[u8] = b"root";
 
 /// The chat's part in the server.
 #[derive(Debug)]

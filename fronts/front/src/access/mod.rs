@@ -162,10 +162,33 @@ pub(crate) async fn require_existing_root(front: &CommonFront, what: &str) -> Re
     if user_store.auth_status()?.is_enabled && user_store.has_root_access(None)? {
         return Err(ApiError::forbidden(format!(
             "The {what} contains the data of all users, so only root may open it. This cluster has no user root \
-             yet: register that name with a password, and log in with it."
+             yet: start a node with --root-password-file, register the name root there with that password, and log in."
         )));
     }
     Ok(())
+}
+
+/// Allows the first registration of `root` in a chat or a shop only with the password that the operator gave this node.
+/// The client's address would prove nothing: behind a proxy, every visitor comes from the same machine.
+///
+/// # Errors
+/// If the node has no such password, or another one.
+pub async fn require_root_password(
+    front: &CommonFront,
+    client: &ClientInfo,
+    password: &str,
+) -> Result<(), ApiError> {
+    if let Some(hash) = front.root_password_hash.clone() {
+        let login = Login { address: client.address, user: "root".to_owned() };
+        let is_right = front.passwords.verify(login, password.to_owned(), hash).await;
+        if is_right.map_err(too_many_logins)? {
+            return Ok(());
+        }
+    }
+    Err(ApiError::forbidden(
+        "The name root is reserved for the operator, who registers it with the password in the node's \
+         --root-password-file. Choose another name.",
+    ))
 }
 
 /// True if the sender of a request has full access, as [`authenticate`] has returned them.

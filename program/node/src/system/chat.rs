@@ -34,8 +34,8 @@ pub(super) static SPEC: SystemSpec = SystemSpec {
     summary: "A chat for browsers and IRC clients",
     cluster_kind: "cluster of chat",
     users: UserLocation::Tables {
-        advice: "Set a password for the name root while only this machine can reach the node: take the name on the \
-         web page, and set a password there",
+        advice: "Register the name root while only this machine can reach the node: start it with \
+         --root-password-file, take the name on the web page, and set that password there",
     },
     options,
     start: |config, raft_config, _| {
@@ -58,7 +58,10 @@ pub(super) static SPEC: SystemSpec = SystemSpec {
 };
 
 fn options(options: &NodeOptions) -> Vec<(&'static str, bool)> {
-    vec![("--irc-address", options.irc_address.is_some())]
+    vec![
+        ("--irc-address", options.irc_address.is_some()),
+        ("--root-password-file", options.security.root_password_file.is_some()),
+    ]
 }
 
 fn example_commands(

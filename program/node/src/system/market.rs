@@ -42,7 +42,9 @@ pub(super) static SHOP: SystemSpec = SystemSpec {
     summary: "The shop of `archipel shop`",
     cluster_kind: "cluster of shop",
     users: UserLocation::File,
-    options: |_| Vec::new(),
+    options: |options| {
+        vec![("--root-password-file", options.security.root_password_file.is_some())]
+    },
     start: |config, raft_config, _| {
         start(config, raft_config, ShopMachine, Fronts::http(shop_api), |node| {
             let service = OutboxDispatcher::start(node);
@@ -69,6 +71,7 @@ pub(super) static BANK: SystemSpec = SystemSpec {
     api: &BANK_API,
     summary: "The bank of `archipel shop`",
     cluster_kind: "cluster of bank",
+    options: |_| Vec::new(),
     start: |config, raft_config, _| {
         start(config, raft_config, BankMachine, Fronts::http(bank_api), |_| Arc::new(Bank))
     },

@@ -108,7 +108,9 @@ impl ShopAndBank {
         let port = self.page.expect("it has a page").to_string();
         let mut command = harness::archipel();
         command.args(["shop", "--by", by, "--port", &port, "--dir"]).arg(self.folder.join("data"));
-        let process = Process::watch(&mut command);
+        let password_file = self.folder.join("root-password");
+        fs::write(&password_file, "secret").unwrap();
+        let process = Process::watch(command.arg("--root-password-file").arg(password_file));
         process.wait_for_line("The shop is open");
         self.processes.push(process);
     }

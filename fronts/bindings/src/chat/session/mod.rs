@@ -16,7 +16,7 @@ use chat::{
 use chat_service::{COMMAND_TIMEOUT, JoinedRoom, ResumeFrom, Subscription};
 use front::{
     ClientInfo,
-    access::{Login, Token, TokenOwner, hash_password, random_key},
+    access::{Login, Token, TokenOwner, hash_password, random_key, require_root_password},
     error::ApiError,
     outcome,
 };
@@ -34,6 +34,7 @@ use crate::chat::{
     handle::{ChatHandle, run_query},
     names::epoch_id,
     secret_rooms,
+    system::ROOT,
 };
 
 /// How long a nickname that the node assigned stays reserved after its client disconnects, in milliseconds.
@@ -246,8 +247,8 @@ impl ChatSession {
     /// Sets or changes the nickname's password.
     ///
     /// # Errors
-    /// If the new password is too short or too long, if the client has not entered the present one, or if the nickname
-    /// no longer belongs to it.
+    /// If the new password is too short or too long, if the client has not entered the present one, if the nickname
+    /// no longer belongs to it, or if it is `root` and the client is not the operator.
     pub async fn register(&mut self, password: String) -> Result<(), ApiError> {
         self.ensure_nick_claimed().await?;
         if self.subscription.has_password() && !self.has_entered_password {
@@ -264,10 +265,6 @@ impl ChatSession {
                 "A password needs at least four characters.",
             ));
         }
-        let hashed = tokio::task::spawn_blocking(move || hash_password(&password)).await;
-        let hash = hashed.expect("hashing does not panic").map_err(|_| {
-            ApiError::bad_request("bad_password", "A password may have at most 72 bytes.")
-        })?;
         let previous_hash =
             match self.service.query(&Query::NickOwner { name: self.user.clone() }).await? {
                 Response::NickOwner { password_hash, .. } if self.subscription.has_password() => {
@@ -275,6 +272,13 @@ impl ChatSession {
                 }
                 _ => Bytes::new(),
             };
+        if previous_hash.is_empty() && casefold(&self.user) == ROOT {
+            require_root_password(&self.front, &self.client_info, &password).await?;
+        }
+        let hashed = tokio::task::spawn_blocking(move || hash_password(&password)).await;
+        let hash = hashed.expect("hashing does not panic").map_err(|_| {
+            ApiError::bad_request("bad_password", "A password may have at most 72 bytes.")
+        })?;
         let (name, client, secret) = (self.user.clone(), self.client_id, random_key());
         let command = Command::Register {
             name,
