@@ -19,6 +19,8 @@ spec:
   concurrencyPolicy: Forbid
   jobTemplate:
     spec:
+      # 23 hours. A job that hangs would otherwise prevent all later ones.
+      activeDeadlineSeconds: 82800
       template:
         metadata:
           # With the label of the nodes, the pod would count as one of them.

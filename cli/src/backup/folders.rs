@@ -24,7 +24,7 @@ use node::{
     system::{self, System},
 };
 
-use super::{BackupOptions, FinishedBackup, output::Output};
+use super::{BackupOptions, FinishedBackup, origin::Origin, output::Output};
 
 /// Writes a backup from the data in the folders of `--dir`.
 pub(super) fn back_up(options: &BackupOptions) -> CommandResult<FinishedBackup> {
@@ -37,12 +37,17 @@ pub(super) fn back_up(options: &BackupOptions) -> CommandResult<FinishedBackup> 
         HostConfig::new(folder, identity.node, StartMode::Resume)
     };
     let configs: Vec<HostConfig> = folders.iter().zip(&identities).map(config).collect();
+    let origin = Origin {
+        cluster: format!("{:032x}", identities[0].cluster.0),
+        disks: folders.iter().flat_map(|folder| front::backup::disk_ids(folder)).collect(),
+    };
     let mut output = options.open_output(system)?;
     if !system.has_leader() {
         return join_replicas(
             system,
             &configs,
             http_dynamo::replicas_of(identities[0].cluster),
+            origin,
             output,
         );
     }
@@ -58,7 +63,7 @@ pub(super) fn back_up(options: &BackupOptions) -> CommandResult<FinishedBackup> 
     };
     let position = identities.iter().position(|identity| identity.node == stopped.node);
     let from = folders[position.expect("its folder was read")].display().to_string();
-    Ok(FinishedBackup { file, from, summary, missing_writes: missing_writes(&stopped) })
+    Ok(FinishedBackup { file, from, origin, summary, missing_writes: missing_writes(&stopped) })
 }
 
 /// Writes a backup of the store without a leader, whose nodes each have a log of their own.
@@ -66,6 +71,7 @@ fn join_replicas(
     system: System,
     configs: &[HostConfig],
     replicas: u8,
+    origin: Origin,
     output: Output,
 ) -> CommandResult<FinishedBackup> {
     let nodes: Vec<_> = configs
@@ -85,7 +91,7 @@ fn join_replicas(
     });
     let folders: Vec<_> =
         configs.iter().map(|config| config.folder.display().to_string()).collect();
-    Ok(FinishedBackup { file, from: enumerate(&folders), summary, missing_writes })
+    Ok(FinishedBackup { file, from: enumerate(&folders), origin, summary, missing_writes })
 }
 
 fn read_stopped(system: System, configs: &[HostConfig]) -> CommandResult<StoppedNode> {

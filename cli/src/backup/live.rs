@@ -1,6 +1,8 @@
 //! A backup from a running cluster, over the routes of [`front::backup`].
 
 use std::{
+    cmp::Reverse,
+    collections::BTreeMap,
     path::PathBuf,
     time::{Duration, Instant},
 };
@@ -11,13 +13,10 @@ use command::{
     exit::{CommandError, CommandResult, Exit},
     table::escape_line,
 };
-use node::{
-    backup::summary::Summary,
-    system::{self, System},
-};
+use node::{backup::summary::Summary, system};
 use tokio::time::sleep;
 
-use super::{BackupOptions, FinishedBackup, etcd_snapshot, output::Output};
+use super::{BackupOptions, FinishedBackup, etcd_snapshot, origin::Origin, output::Output};
 
 /// A node that responds later than this is tried last.
 const PROBE_TIMEOUT: Duration = Duration::from_secs(1);
@@ -35,17 +34,18 @@ pub(super) async fn back_up(
     options: &BackupOptions,
 ) -> CommandResult<FinishedBackup> {
     let mut first_error = None;
-    for node in responding_first(cluster).await {
+    for node in preferred_first(cluster).await {
         let mut may_start_again = true;
         match node.back_up(options, &mut may_start_again).await {
-            Ok((file, summary)) => {
+            Ok(((file, summary), origin)) => {
                 if !options.stale {
-                    record_backup(cluster).await;
+                    record_backup(cluster, &origin).await;
                 }
                 let missing_writes = options.stale.then(|| String::from(STALE_WARNING));
                 return Ok(FinishedBackup {
                     file,
                     from: node.address.to_owned(),
+                    origin,
                     summary,
                     missing_writes,
                 });
@@ -59,22 +59,28 @@ pub(super) async fn back_up(
     Err(first_error.expect("a cluster has at least one address"))
 }
 
-/// The nodes, those that respond quickly first: a node that hangs would delay the backup for long.
-async fn responding_first(cluster: &Cluster) -> Vec<Node<'_>> {
-    let (mut responding, mut silent) = (Vec::new(), Vec::new());
+/// The nodes, beginning with those of the cluster that most of them belong to: one may have started again as another
+/// cluster. Those that do not respond quickly come last, because a node that hangs would delay the backup for long.
+async fn preferred_first(cluster: &Cluster) -> Vec<Node<'_>> {
+    let mut nodes = Vec::new();
     for address in cluster.addresses() {
         let node = Node { cluster, address };
-        if node.probe(PROBE_TIMEOUT).await.is_some() { &mut responding } else { &mut silent }
-            .push(node);
+        nodes.push((node, node.probe(PROBE_TIMEOUT).await.map(|members| members.cluster)));
     }
-    [responding, silent].concat()
+    let ids: Vec<String> = nodes.iter().filter_map(|(_, id)| id.clone()).collect();
+    nodes.sort_by_key(|(_, id)| Reverse(ids.iter().filter(|it| Some(*it) == id.as_ref()).count()));
+    nodes.into_iter().map(|(node, _)| node).collect()
 }
 
-/// Tells all nodes that a backup was stored. The alert uses the latest time of any node, so some may miss it.
-async fn record_backup(cluster: &Cluster) {
+/// Tells the nodes of the backup's cluster that it was stored. The alert uses the latest time of any node, so some may
+/// miss it.
+async fn record_backup(cluster: &Cluster, origin: &Origin) {
     for address in cluster.addresses() {
-        let _ =
-            cluster.send_to(address, &Request::post("/last-backup", ""), cluster.timeout()).await;
+        let members = Node { cluster, address }.probe(cluster.timeout()).await;
+        if members.is_some_and(|members| members.cluster == origin.cluster) {
+            let request = Request::post("/last-backup", "");
+            let _ = cluster.send_to(address, &request, cluster.timeout()).await;
+        }
     }
 }
 
@@ -86,19 +92,11 @@ pub(super) struct Node<'a> {
 }
 
 impl Node<'_> {
-    /// The name of the node's system, if it responds. A server of etcd names none, and can be backed up too.
-    pub(super) async fn probe(self, wait: Duration) -> Option<String> {
+    /// The node's system and cluster, if it responds. A server of etcd names neither, and can be backed up too.
+    pub(super) async fn probe(self, wait: Duration) -> Option<Members> {
         let reply =
             self.cluster.send_to(self.address, &Request::get("/members"), wait).await.ok()?;
-        Some(api::read::<Members>(&reply.body).system)
-    }
-
-    async fn system(self) -> CommandResult<System> {
-        let name = self.probe(self.cluster.timeout()).await.unwrap_or_default();
-        let unknown = |reason| {
-            CommandError::usage(format!("{} cannot be backed up: {reason}.", self.address))
-        };
-        system::by_name(&name).map_err(unknown)
+        Some(api::read(&reply.body))
     }
 
     /// Writes a backup. Once standard output has a part of it, no other node may start again.
@@ -106,23 +104,53 @@ impl Node<'_> {
         self,
         options: &BackupOptions,
         may_start_again: &mut bool,
-    ) -> CommandResult<(PathBuf, Summary)> {
-        let system = self.system().await?;
+    ) -> CommandResult<((PathBuf, Summary), Origin)> {
+        let Members { system, cluster, .. } =
+            self.probe(self.cluster.timeout()).await.unwrap_or_default();
+        let system = system::by_name(&system).map_err(|reason| {
+            CommandError::usage(format!("{} cannot be backed up: {reason}.", self.address))
+        })?;
         let mut output = options.open_output(system)?;
         if options.writes_etcd_snapshot(system) {
+            let has_disks = options.keep.is_some() && !cluster.is_empty();
+            let disks = if has_disks { self.disks(options.stale).await? } else { BTreeMap::new() };
             etcd_snapshot::receive(self, options.stale, &mut output).await?;
-            return output.finish_etcd_snapshot();
+            return Ok((output.finish_etcd_snapshot()?, Origin { cluster, disks }));
         }
-        let path = format!("/backups/{:016x}", host::random_u64());
-        let begin = format!("{path}?stale={}", options.stale);
-        let (begun, _) = self.send(&Request { method: "PUT", path: &begin, body: "" }).await?;
-        output.meter.total_bytes = api::read::<BegunBackup>(&begun.body).estimated_bytes;
+        let (path, BegunBackup { estimated_bytes, disks }) = self.begin(options.stale).await?;
+        output.meter.total_bytes = estimated_bytes;
         *may_start_again = !options.is_piped();
         let received = self.receive(&path, &mut output).await;
-        let end = Request { method: "DELETE", path: &path, body: "" };
+        self.end(&path).await;
+        received?;
+        Ok((output.finish()?, Origin { cluster, disks }))
+    }
+
+    /// The disk ids of the node's cluster, which a snapshot of etcd does not come with.
+    async fn disks(self, is_stale: bool) -> CommandResult<BTreeMap<String, String>> {
+        match self.begin(is_stale).await {
+            Ok((path, begun)) => {
+                self.end(&path).await;
+                Ok(begun.disks)
+            }
+            // An earlier version has no such route.
+            Err(error) if error.exit == Exit::Usage => Ok(BTreeMap::new()),
+            Err(error) => Err(error),
+        }
+    }
+
+    /// Begins a backup in the common format, and returns its path.
+    async fn begin(self, is_stale: bool) -> CommandResult<(String, BegunBackup)> {
+        let path = format!("/backups/{:016x}", host::random_u64());
+        let begin = format!("{path}?stale={is_stale}");
+        let (begun, _) = self.send(&Request { method: "PUT", path: &begin, body: "" }).await?;
+        Ok((path, api::read(&begun.body)))
+    }
+
+    async fn end(self, path: &str) {
+        let end = Request { method: "DELETE", path, body: "" };
         // Without this request, the node ends the backup after a while.
         let _ = self.cluster.send_to(self.address, &end, PROBE_TIMEOUT).await;
-        received.and_then(|()| output.finish())
     }
 
     async fn receive(self, path: &str, output: &mut Output) -> CommandResult<()> {

@@ -11,6 +11,7 @@ mod etcd_snapshot;
 mod folders;
 mod grpc;
 mod live;
+mod origin;
 mod output;
 mod rotation;
 
@@ -31,7 +32,9 @@ use node::{
 };
 use serde_json::json;
 
+use origin::Origin;
 use output::Output;
+use rotation::Rotation;
 
 /// What a backup of the store without a leader guarantees.
 const QUORUM_NOTE: &str = "Each key has every change that a majority of its replicas had stored before the backup \
@@ -56,16 +59,16 @@ Examples:
 pub(crate) struct BackupOptions {
     /// The file to write, which must not exist yet, or - for standard output. With --keep, a folder.
     file: PathBuf,
-    /// Write SYSTEM-TIME.backup into the folder FILE. Then delete all but this many of the system's backups there, the
-    /// oldest first. Give each cluster a folder of its own.
+    /// Write SYSTEM-TIME.backup into the folder FILE. Then delete all but this many of the cluster's backups there,
+    /// the oldest first. Backups of other clusters are never deleted.
     #[arg(long, value_name = "COUNT", value_parser = clap::value_parser!(u16).range(1..))]
     keep: Option<u16>,
     /// Read one node's own copy, without asking a majority. The last acknowledged writes may be missing. A node that
     /// has found no majority since its start has no copy to give: stop it and use --dir.
     #[arg(long)]
     stale: bool,
-    /// Read the data folder of a stopped node. Repeat the option for several nodes. The folders of a majority of the
-    /// voters contain every acknowledged write; with fewer, a warning says what may be missing.
+    /// Read the data folder of a stopped node, without changing it. Repeat the option for several nodes. The folders of
+    /// a majority of the voters contain every acknowledged write; with fewer, a warning says what may be missing.
     #[arg(long, value_name = "FOLDER", conflicts_with_all = ["stale", "cluster", "user"])]
     dir: Vec<PathBuf>,
     #[command(flatten)]
@@ -83,10 +86,11 @@ impl BackupOptions {
     }
 
     fn open_output(&self, system: System) -> CommandResult<Output> {
-        match self.keep {
-            Some(_) => Output::create(&rotation::next_file(&self.file, system)),
-            None => Output::create(&self.file),
+        if self.keep.is_none() {
+            return Output::create(&self.file);
         }
+        rotation::delete_abandoned(&self.file, system);
+        Output::create(&rotation::next_file(&self.file, system))
     }
 
     fn check(&self) -> CommandResult<()> {
@@ -117,6 +121,7 @@ struct FinishedBackup {
     file: PathBuf,
     /// The address of the node or the data folders that it was read from.
     from: String,
+    origin: Origin,
     summary: Summary,
     /// A warning if acknowledged writes may be missing.
     missing_writes: Option<String>,
@@ -132,22 +137,34 @@ pub(crate) async fn run(options: &BackupOptions) -> CommandResult {
         let result = std::thread::scope(|scope| scope.spawn(|| folders::back_up(options)).join());
         result.expect("reading folders does not panic")?
     };
-    let deleted = match options.keep {
-        Some(keep) => rotation::delete_old(&backup.file, backup.summary.system(), keep.into())?,
-        None => Vec::new(),
+    let FinishedBackup { file, summary, origin, .. } = &backup;
+    let rotation = match options.keep {
+        Some(keep) => rotation::rotate(file, summary.system(), origin.clone(), keep.into())?,
+        None => Rotation::default(),
     };
-    report(options, &backup, &deleted);
+    report(options, &backup, &rotation);
     Ok(Exit::Success)
 }
 
 /// Prints the result; to standard error if standard output has the backup.
-fn report(options: &BackupOptions, backup: &FinishedBackup, deleted: &[String]) {
-    let FinishedBackup { file, from, summary, missing_writes } = backup;
+fn report(options: &BackupOptions, backup: &FinishedBackup, rotation: &Rotation) {
+    let FinishedBackup { file, from, summary, missing_writes, .. } = backup;
+    let Rotation { deleted, foreign } = rotation;
+    if let Some(example) = foreign.first() {
+        eprintln!(
+            "archipel: The folder has backups of another cluster or of unknown origin ({} in all), such as {}. They \
+             are kept. Check that {} has the data that you expect, and delete them when you no longer need them.",
+            foreign.len(),
+            escape_line(example),
+            escape_line(from)
+        );
+    }
     let file = file.display().to_string();
     if options.cluster.json {
         let mut json = summary.to_json();
         (json["file"], json["from"]) = (json!(file), json!(from));
         (json["mayLack"], json["deleted"]) = (json!(missing_writes), json!(deleted));
+        json["foreign"] = json!(foreign);
         return if options.is_piped() { eprintln!("{json}") } else { print_json(&json) };
     }
     let name = if options.is_piped() { "The backup" } else { &file };

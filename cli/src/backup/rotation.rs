@@ -1,12 +1,60 @@
 //! `--keep`: a folder with the last backups, named by their system and their time.
+//!
+//! ```text
+//! kv-20261227T030000.412Z.backup          a backup
+//! .kv-20261227T030000.412Z.backup.json    its record: the cluster that it was read from, and its number
+//! kv-20261228T030000.377Z.backup.part     a backup that is being written, and locked by its writer
+//! ```
+//! Only a backup whose record names the same cluster is ever deleted.
 
 use std::{
-    fs, io,
+    cmp::Reverse,
+    fs::{self, File},
+    io::{self, Write},
     path::{Path, PathBuf},
 };
 
 use command::exit::{CommandError, CommandResult};
 use node::system::System;
+use serde_json::{Value, json};
+
+use super::origin::Origin;
+
+/// What happened to the earlier backups of a system.
+#[derive(Default)]
+pub(super) struct Rotation {
+    pub(super) deleted: Vec<String>,
+    /// Those that were kept because they are of another cluster, or have no record.
+    pub(super) foreign: Vec<String>,
+}
+
+/// What is stored beside a backup.
+struct Record {
+    origin: Origin,
+    /// Higher than those of the earlier backups. Their names may be in another order, if the clock was wrong.
+    number: u64,
+}
+
+impl Record {
+    fn path(backup: &Path) -> PathBuf {
+        backup.with_file_name(format!(".{}.json", name_of(backup)))
+    }
+
+    fn read(backup: &Path) -> Option<Self> {
+        let mut json: Value = serde_json::from_slice(&fs::read(Self::path(backup)).ok()?).ok()?;
+        let disks = serde_json::from_value(json.get_mut("disks")?.take()).ok()?;
+        let origin = Origin { cluster: json["cluster"].as_str()?.to_owned(), disks };
+        Some(Self { origin, number: json["number"].as_u64()? })
+    }
+
+    fn write(&self, backup: &Path) -> io::Result<()> {
+        let Origin { cluster, disks } = &self.origin;
+        let json = json!({ "cluster": cluster, "disks": disks, "number": self.number });
+        let mut file = File::create(Self::path(backup))?;
+        file.write_all(format!("{json}\n").as_bytes())?;
+        file.sync_all()
+    }
+}
 
 /// The path for a backup that begins now.
 pub(super) fn next_file(folder: &Path, system: System) -> PathBuf {
@@ -18,40 +66,87 @@ fn file_name(system: System, time_ms: u64) -> String {
     format!("{system}-{}.backup", irc::server_time::format(time_ms).replace([':', '-'], ""))
 }
 
-/// True if [`file_name`] could have returned this name.
-fn is_own_name(name: &str, system: System) -> bool {
-    let pattern = |name: &str| name.replace(|it: char| it.is_ascii_digit(), "0");
-    pattern(name) == pattern(&file_name(system, 0))
+fn name_of(path: &Path) -> String {
+    path.file_name().unwrap_or_default().to_string_lossy().into_owned()
 }
 
-/// Deletes the oldest backups beside `newest` until `keep` are left, and returns their paths. `newest` stays even if
-/// the clock was set back. Also deletes what killed backups have left.
-pub(super) fn delete_old(newest: &Path, system: System, keep: usize) -> CommandResult<Vec<String>> {
-    let delete = || -> io::Result<Vec<String>> {
-        let (mut complete, mut abandoned) = (Vec::new(), Vec::new());
-        for entry in fs::read_dir(newest.parent().expect("the backup is in a folder"))? {
-            let path = entry?.path();
-            let name = path.file_name().unwrap_or_default().to_string_lossy();
-            if is_own_name(&name, system) && path != newest {
-                complete.push(path);
-            } else if name.strip_suffix(".part").is_some_and(|name| is_own_name(name, system))
-                && fs::File::options()
-                    .write(true)
-                    .open(&path)
-                    .is_ok_and(|part| part.try_lock().is_ok())
-            {
-                abandoned.push(path);
-            }
+/// The files in `folder` whose names are a result of [`file_name`], followed by `suffix`.
+fn list(folder: &Path, system: System, suffix: &str) -> io::Result<Vec<PathBuf>> {
+    let pattern = |name: &str| name.replace(|it: char| it.is_ascii_digit(), "0");
+    let wanted = pattern(&file_name(system, 0)) + suffix;
+    let paths = fs::read_dir(folder)?.map(|entry| Ok(entry?.path()));
+    let mut paths = paths.collect::<io::Result<Vec<_>>>()?;
+    paths.retain(|path| pattern(&name_of(path)) == wanted);
+    paths.sort_unstable();
+    Ok(paths)
+}
+
+/// Deletes what killed backups have left. This comes before the next backup, for which they may leave no room.
+pub(super) fn delete_abandoned(folder: &Path, system: System) {
+    for path in list(folder, system, ".part").unwrap_or_default() {
+        if File::options().write(true).open(&path).is_ok_and(|part| part.try_lock().is_ok())
+            && fs::remove_file(&path).is_ok()
+        {
+            eprintln!(
+                "archipel: {} was left by an interrupted backup, and is deleted.",
+                path.display()
+            );
         }
-        complete.sort_unstable();
-        complete.truncate(complete.len().saturating_sub(keep - 1));
-        let old = complete.iter().chain(&abandoned);
-        old.map(|path| fs::remove_file(path).map(|()| path.display().to_string())).collect()
-    };
-    delete().map_err(|error| {
+    }
+}
+
+/// Records the origin of `newest`, and deletes the oldest backups of the same cluster until `keep` are left.
+pub(super) fn rotate(
+    newest: &Path,
+    system: System,
+    origin: Origin,
+    keep: usize,
+) -> CommandResult<Rotation> {
+    try_rotate(newest, system, origin, keep).map_err(|error| {
         CommandError::usage(format!(
             "{} is written, but older backups cannot be deleted: {error}.",
             newest.display()
         ))
     })
+}
+
+fn try_rotate(newest: &Path, system: System, origin: Origin, keep: usize) -> io::Result<Rotation> {
+    let folder = newest.parent().expect("the backup is in a folder");
+    // The records are read before this one is written. So of two simultaneous runs, at most one sees the record of the
+    // other, and they cannot delete each other's backups.
+    let earlier = list(folder, system, "")?.into_iter().filter(|path| path != newest);
+    let mut earlier: Vec<_> = earlier.map(|path| (Record::read(&path), path)).collect();
+    let number_of = |record: &Option<Record>| record.as_ref().map_or(0, |record| record.number);
+    earlier.sort_by_key(|(record, _)| Reverse(number_of(record)));
+    let number = earlier.first().map_or(0, |(record, _)| number_of(record)).saturating_add(1);
+    let mut own = Record { origin, number };
+    own.write(newest)?;
+
+    let (mut rotation, mut kept, mut first_error) = (Rotation::default(), 1, None);
+    for (record, path) in earlier {
+        let Some(record) = record.filter(|record| own.origin.is_same_cluster(&record.origin))
+        else {
+            rotation.foreign.push(path.display().to_string());
+            continue;
+        };
+        // An older backup may have only nodes that have been replaced since.
+        own.origin.disks.extend(record.origin.disks);
+        if kept < keep {
+            kept += 1;
+            continue;
+        }
+        match fs::remove_file(&path) {
+            Ok(()) => {
+                rotation.deleted.push(path.display().to_string());
+                let _ = fs::remove_file(Record::path(&path));
+            }
+            Err(error) if error.kind() == io::ErrorKind::NotFound => {}
+            // One such file must not keep the others until the disk is full.
+            Err(error) => {
+                first_error = first_error.or(Some(format!("{}: {error}", path.display())))
+            }
+        }
+    }
+    rotation.deleted.reverse();
+    first_error.map_or(Ok(rotation), |error| Err(io::Error::other(error)))
 }

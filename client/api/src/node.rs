@@ -1,5 +1,7 @@
 //! Requests and responses of the routes that every node has.
 
+use std::collections::BTreeMap;
+
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
@@ -437,6 +439,9 @@ responses! {
     struct BegunBackup {
         /// Roughly the size of the file.
         estimated_bytes: u64,
+        /// The id of the data folder of each node that this one has met, by the node's id. A cluster that starts again
+        /// on empty folders has other ones.
+        disks: BTreeMap<String, String>,
     }
 }
 

@@ -3,7 +3,7 @@
 use std::{
     convert::Infallible,
     ops::Deref,
-    path::Path,
+    path::{Path, PathBuf},
     sync::{
         Arc, OnceLock,
         atomic::{AtomicBool, AtomicU64, Ordering},
@@ -108,6 +108,7 @@ pub struct CommonFront {
     pub(crate) reports: ClusterReports,
     pub(crate) downloads: Downloads,
     pub(crate) last_backup: LastBackup,
+    pub(crate) data_folder: Option<PathBuf>,
     /// The OpenAPI document, once it was requested.
     openapi: OnceLock<Bytes>,
     /// Pages for browsers.
@@ -175,6 +176,7 @@ impl CommonFront {
             reports: ClusterReports::default(),
             downloads: Downloads::default(),
             last_backup: LastBackup::default(),
+            data_folder: None,
             openapi: OnceLock::new(),
             pages: Vec::new(),
             replay_service: None,
@@ -215,7 +217,7 @@ impl CommonFront {
     /// Sets the node's data folder, which has the time of the last backup and the ids of the cluster's disks.
     #[must_use]
     pub fn with_data_folder(self, folder: &Path) -> Self {
-        Self { last_backup: LastBackup::open(folder), ..self }
+        Self { last_backup: LastBackup::open(folder), data_folder: Some(folder.to_owned()), ..self }
     }
 
     /// Allows more host names and origins.

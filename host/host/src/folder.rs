@@ -17,6 +17,7 @@
 //! flushed.
 
 use std::{
+    collections::BTreeMap,
     fs::{self, File, TryLockError},
     io::{self, Write},
     path::{Path, PathBuf},
@@ -24,7 +25,7 @@ use std::{
     time::{Duration, Instant},
 };
 
-use kernel::{Generation, Incarnation};
+use kernel::{DiskId, Generation, Incarnation, NodeId};
 use log::SegmentNumber;
 
 use crate::{
@@ -36,6 +37,7 @@ use crate::{
         LOST_AND_FOUND, create_private_file, create_private_folder, make_private, private_options,
     },
     start_error::StartError,
+    transport::KnownPeers,
 };
 
 const IDENTITY: &str = "identity";
@@ -66,6 +68,16 @@ const LAST_INPUTS_MAX: usize = 3;
 pub fn read_identity(path: &Path) -> Result<Option<FolderIdentity>, StartError> {
     let file = read_identity_file(path)?;
     Ok(file.filter(|file| file.is_complete).map(|file| file.identity))
+}
+
+/// The disk id of the folder's node, and of each other node that it has met. What cannot be read is left out. Does not
+/// lock the folder.
+#[must_use]
+pub fn known_disks(path: &Path) -> BTreeMap<NodeId, DiskId> {
+    let text = fs::read_to_string(path.join(PEERS)).unwrap_or_default();
+    let mut disks = KnownPeers::decode(&text).unwrap_or_default().into_disks();
+    disks.extend(read_identity(path).ok().flatten().map(|own| (own.node, own.disk)));
+    disks
 }
 
 /// The paths in a data folder.
@@ -190,6 +202,8 @@ pub(crate) fn flush_folder(path: &Path) -> io::Result<()> {
 pub(crate) struct Folder {
     pub(crate) layout: Layout,
     file: IdentityFile,
+    /// True if nothing in the folder may be changed.
+    pub(crate) is_read_only: bool,
     /// The lock is released when this file is closed.
     _lock: File,
 }
@@ -226,7 +240,20 @@ impl Folder {
             Some(file) if file.is_complete => file,
             _ => layout.initialize(config)?,
         };
-        Ok(Self { layout, file, _lock: lock })
+        Ok(Self { layout, file, is_read_only: false, _lock: lock })
+    }
+
+    /// Opens the folder of a stopped node without changing it, so it may be on a read-only mount.
+    pub(crate) fn open_read_only(config: &HostConfig) -> Result<Self, StartError> {
+        let root = config.folder.clone();
+        let file = read_identity_file(&root)?.filter(|file| file.is_complete);
+        let file = file.ok_or_else(|| StartError::NoNode { folder: root.clone() })?;
+        check_identity(&root, &file.identity, config)?;
+        // A copy of a folder may lack the file `lock`. No node runs in it then.
+        let path = root.join(if root.join(LOCK).exists() { LOCK } else { IDENTITY });
+        let lock = File::open(&path).map_err(|error| StartError::cannot_read(path, error))?;
+        wait_for_lock(&root, || lock.try_lock_shared())?;
+        Ok(Self { layout: Layout { root }, file, is_read_only: true, _lock: lock })
     }
 
     pub(crate) const fn identity(&self) -> &FolderIdentity {
@@ -367,20 +394,31 @@ fn check_writable(path: &Path) -> Result<(), StartError> {
     Ok(())
 }
 
-/// Locks the folder for this process. A process that was just killed may need a moment to release it.
+/// Locks the folder for this process.
 fn lock_folder(root: &Path) -> Result<File, StartError> {
     let path = root.join(LOCK);
     let open = private_options().create(true).truncate(false).write(true).open(&path);
     let lock = open.map_err(|error| StartError::cannot_write(&path, error))?;
+    wait_for_lock(root, || lock.try_lock())?;
+    Ok(lock)
+}
+
+/// Tries to lock the folder for a while: a process that was just killed may need a moment to release it.
+fn wait_for_lock(
+    root: &Path,
+    try_lock: impl Fn() -> Result<(), TryLockError>,
+) -> Result<(), StartError> {
     let start = Instant::now();
     loop {
-        match lock.try_lock() {
-            Ok(()) => return Ok(lock),
+        match try_lock() {
+            Ok(()) => return Ok(()),
             Err(TryLockError::WouldBlock) if start.elapsed() < LOCK_TIMEOUT => sleep(LOCK_RETRY),
             Err(TryLockError::WouldBlock) => {
                 return Err(StartError::AlreadyRunning { folder: root.to_path_buf() });
             }
-            Err(TryLockError::Error(error)) => return Err(StartError::cannot_write(path, error)),
+            Err(TryLockError::Error(error)) => {
+                return Err(StartError::cannot_write(root.join(LOCK), error));
+            }
         }
     }
 }

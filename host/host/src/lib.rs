@@ -74,7 +74,7 @@ pub use config::{HostConfig, Limits, NoticeSink, StartMode};
 pub use datagram::{DatagramHost, DatagramResponse, DatagramSocket};
 pub use entropy::{random_client_id, random_cluster_id, random_secret, random_u64};
 pub use fatal_entry::{FatalEntry, fatal_entry, refuse_fatal_entry};
-pub use folder::read_identity;
+pub use folder::{known_disks, read_identity};
 pub use handle::Handle;
 pub use identity::FolderIdentity;
 pub use joining::{may_ask_to_join, record_joined};

@@ -187,7 +187,7 @@ pub(crate) fn read_folder(
     let recovered = read_log(config, folder)?;
     check_incarnation(folder, &recovered)?;
     check_has_other_voter(folder, &recovered)?;
-    let (tables, meta) = open_tables(config, &folder.layout, &recovered, Duration::MAX)?;
+    let (tables, meta) = open_tables(config, folder, &recovered, Duration::MAX)?;
     Ok(StoppedNodeData {
         last: recovered.log.last(),
         is_uncertain: matches!(recovered.integrity, LogIntegrity::Uncertain { .. }),
@@ -236,7 +236,7 @@ fn reopen(config: &HostConfig, folder: &Folder) -> Result<FolderContents, StartE
     let recovered = read_log(config, folder)?;
     check_incarnation(folder, &recovered)?;
     check_has_other_voter(folder, &recovered)?;
-    let (tables, tables_meta) = open_tables(config, layout, &recovered, VERIFY_TIME)?;
+    let (tables, tables_meta) = open_tables(config, folder, &recovered, VERIFY_TIME)?;
     let disk = execute(layout, &recovered.start_operations)?;
     let uncertain_until = match recovered.integrity {
         LogIntegrity::Intact => None,
@@ -314,14 +314,15 @@ fn check_incarnation(folder: &Folder, recovered: &Recovered) -> Result<(), Start
 /// How long a start may be delayed to verify the tables. The rest of larger tables is verified while the node runs.
 const VERIFY_TIME: Duration = Duration::from_secs(1);
 
-/// Opens the generation that the log names and verifies it for up to `verify_time`. Deletes all others: they were
-/// incomplete or about to be deleted.
+/// Opens the generation that the log names and verifies it for up to `verify_time`. Deletes all others, unless the
+/// folder is read-only: they were incomplete or about to be deleted.
 fn open_tables(
     config: &HostConfig,
-    layout: &Layout,
+    folder: &Folder,
     recovered: &Recovered,
     verify_time: Duration,
 ) -> Result<(Arc<FileDatabase>, TablesMeta), StartError> {
+    let layout = &folder.layout;
     let current = recovered.generation;
     let path = layout.generation(current);
     let damaged = |what: String| StartError::DamagedFolder { path: path.clone(), what };
@@ -334,7 +335,8 @@ fn open_tables(
             false => String::from("the file is missing"),
         }));
     }
-    let tables = database::open(&path, config.limits.tables_cache_bytes)
+    let open = if folder.is_read_only { database::open_read_only } else { database::open };
+    let tables = open(&path, config.limits.tables_cache_bytes)
         .map_err(|error| tables_error(error, layout))?;
     let meta = tables.meta().map_err(|error| tables_error(error, layout))?;
     check_tables_match_log(recovered, &meta).map_err(|mismatch| {
@@ -345,6 +347,9 @@ fn open_tables(
     })?;
     let start = Instant::now();
     tables.verify(|| start.elapsed() < verify_time).map_err(|error| tables_error(error, layout))?;
+    if folder.is_read_only {
+        return Ok((tables, meta));
+    }
     // A process may have stopped while it was rewriting the file.
     let _ = std::fs::remove_file(database::copy_path(&path));
     for generation in layout.generations()? {

@@ -32,9 +32,9 @@ pub struct StoppedNode {
     _folders: Vec<Folder>,
 }
 
-/// Reads the folders of nodes that are not running, one for each of `configs`. Sends nothing to other nodes. Entries
-/// after the last known commit are applied too, because the next leader would commit them. Blocks until all logs have
-/// been read.
+/// Reads the folders of nodes that are not running, one for each of `configs`. Changes no file, and sends nothing to
+/// other nodes. Entries after the last known commit are applied too, because the next leader would commit them. Blocks
+/// until all logs have been read.
 ///
 /// # Errors
 /// [`StartError`] if one of the nodes is running, or could not be started.
@@ -49,7 +49,7 @@ pub fn read_stopped_nodes<S: StateMachine>(
     let mut certain: Vec<(NodeId, DiskId)> = Vec::new();
     let mut longest: Option<(usize, StoppedNodeData)> = None;
     for (position, config) in configs.iter().enumerate() {
-        let folder = Folder::open(config)?;
+        let folder = Folder::open_read_only(config)?;
         let data = recover::read_folder(config, &folder)?;
         if !data.is_uncertain {
             certain.push((config.node, folder.identity().disk));

@@ -1,13 +1,18 @@
-//! Backups as files and streams: pipes, damage, rotation, and the shipped schedules.
+//! Backups as files and streams: pipes, damage, and folders that cannot be written.
 
-use std::fs;
+use std::{
+    collections::BTreeMap,
+    fs::{self, Permissions},
+    os::unix::fs::PermissionsExt,
+    path::{Path, PathBuf},
+};
 
-use harness::{Cluster, Folder, Node, archipel, run_with_input, wait_until};
+use harness::{Cluster, Node, archipel, run_with_input, wait_until};
 
-use super::{back_up, call, pipe_backup, run_ok};
+use super::{back_up, call, pipe_backup};
 use crate::real::{
     cluster::{run, start_node},
-    http::{begin, get, metric, put_key},
+    http::{begin, get, put_key},
 };
 
 #[test]
@@ -100,43 +105,34 @@ fn a_part_can_be_repeated_and_a_fifth_backup_ends_the_first() {
     assert_eq!(part(3), 404);
 }
 
-/// The arguments of the systemd service and of the CronJob, changed to keep two backups in `folder`.
-fn scheduled_commands(folder: &str) -> [String; 2] {
-    let line = |text: &'static str, start| {
-        text.lines().find_map(|it| it.trim().strip_prefix(start)).unwrap()
-    };
-    let unit =
-        line(include_str!("../../../../deploy/archipel-backup.service"), "ExecStart=archipel ");
-    let job = line(include_str!("../../../../deploy/kubernetes-backup.yaml"), "args: [");
-    [
-        unit.replace("${BACKUP_KEEP}", "2").replace("${BACKUP_FOLDER}", folder),
-        job.replace([',', ']'], "").replace("14", "2").replace("/backups", folder),
-    ]
+/// Sets the mode of a folder and of everything in it, and returns its files with their content.
+fn set_mode(path: &Path, mode: u32) -> BTreeMap<PathBuf, Vec<u8>> {
+    fs::set_permissions(path, Permissions::from_mode(mode)).unwrap();
+    match fs::read_dir(path) {
+        Ok(entries) => entries.flat_map(|entry| set_mode(&entry.unwrap().path(), mode)).collect(),
+        Err(_) => [(path.to_owned(), fs::read(path).unwrap())].into(),
+    }
 }
 
 #[test]
-fn the_schedules_keep_the_last_backups_and_set_the_metric() {
-    let (folder, (mut cluster, port)) = (Folder::new("rotation"), start_node("queue", &[]));
-    let last_backup = || metric(port, "last_backup_timestamp_seconds").unwrap();
-    assert!(last_backup() < 1.0);
-    let mut kept =
-        vec![folder.join("queue-monday.backup"), folder.join("chat-20200101T000000.000Z.backup")];
-    let old = ["backup", "backup.part"]
-        .map(|end| folder.join(format!("queue-20200101T000000.000Z.{end}")));
-    kept.iter().chain(&old).for_each(|file| fs::write(file, "").unwrap());
-    let path = folder.display().to_string();
-    for command in scheduled_commands(&path) {
-        assert!(old[0].exists(), "it is one of the last two");
-        let output = run_ok(&format!("{command} --cluster {port}").split(' ').collect::<Vec<_>>());
-        kept.push(output.split(' ').next().unwrap().into());
+fn a_backup_of_a_read_only_folder_has_its_data_and_changes_nothing() {
+    for (system, write, expected) in [
+        ("kv", r#"POST /kv {"key":"a","value":"1"}"#, "revision 2,"),
+        ("store", "PUT /key/a 1", "with 1 key"),
+        ("dynamo", r#"PUT /key/a {"value":"1"}"#, "with 1 key"),
+    ] {
+        let options: &[&str] = if system == "dynamo" { &["--replicas=1"] } else { &[] };
+        let (mut cluster, port) = start_node(system, options);
+        call(port, write);
+        let (dir, file) = (cluster.nodes[0].folder.clone(), cluster.folder.join("backup"));
+        let args = ["backup", file.to_str().unwrap(), "--dir", dir.to_str().unwrap()];
+        assert_eq!(run(&args).code, Some(2), "the node is running");
+        // After a kill, the tables need a repair when they are opened.
+        cluster.kill_all();
+        let before = set_mode(&dir, 0o500);
+        let result = run(&args);
+        assert!(before == set_mode(&dir, 0o700), "{system}: the folder has changed");
+        let output = result.success();
+        assert!(output.contains(expected), "{output}");
     }
-    cluster.kill_all();
-    assert_eq!(
-        run(&["backup", &path, "--keep", "1", "--cluster", &port.to_string()]).code,
-        Some(3)
-    );
-    assert!(kept.iter().all(|file| file.exists()));
-    assert_eq!(fs::read_dir(folder.path()).unwrap().count(), kept.len());
-    cluster.start_all();
-    assert!(last_backup() > 1e9, "the time survives a restart");
 }

@@ -4,6 +4,7 @@ mod benchmark;
 mod files;
 mod leaderless;
 mod numbers;
+mod rotation;
 mod shop;
 
 use std::{fs, path::Path};

@@ -14,12 +14,13 @@ mod source;
 
 use std::{
     collections::BTreeMap,
+    path::Path,
     sync::{Arc, Mutex, MutexGuard, PoisonError},
 };
 
 use api::node::{BackupPartQuery, BackupQuery, BegunBackup, Empty};
 use hyper::StatusCode;
-use tokio::time::Instant;
+use tokio::{task::spawn_blocking, time::Instant};
 
 use crate::{
     api_request::ApiRequest, error::ApiError, front::CommonFront, node_handle::NodeKind,
@@ -43,13 +44,23 @@ impl Downloads {
     }
 }
 
+/// The disk ids that a data folder has by node id, as [`BegunBackup`] lists them.
+#[must_use]
+pub fn disk_ids(folder: &Path) -> BTreeMap<String, String> {
+    let disks = host::known_disks(folder).into_iter();
+    disks.map(|(node, disk)| (node.0.to_string(), format!("{:032x}", disk.0))).collect()
+}
+
 async fn begin(front: &CommonFront, request: &ApiRequest) -> Result<ApiResponse, ApiError> {
     let is_stale = request.query.read::<BackupQuery>()?.stale.unwrap_or_default();
     let backup = match &front.node {
         NodeKind::Replica(node) => source::of_replica(front.api.system, node, is_stale).await?,
         NodeKind::Leaderless(node) => Arc::clone(node).begin_backup(is_stale).await?,
     };
-    let body = BegunBackup { estimated_bytes: backup.estimated_bytes };
+    let folder = front.data_folder.clone();
+    let disks = spawn_blocking(move || folder.as_deref().map(disk_ids)).await;
+    let disks = disks.ok().flatten().unwrap_or_default();
+    let body = BegunBackup { estimated_bytes: backup.estimated_bytes, disks };
     let mut downloads = front.downloads.lock();
     downloads.insert(request.path_parameter.clone(), (Instant::now(), Download::start(backup)));
     if downloads.len() > DOWNLOADS_MAX {

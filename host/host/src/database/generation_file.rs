@@ -16,6 +16,7 @@ use kernel::{FatalError, TablesMeta};
 
 use super::{
     file_owner::{FileOwner, OwnerCell},
+    overlay_file::OverlayFile,
     paced_file::PacedFile,
     yielding::yield_if_due,
 };
@@ -48,6 +49,16 @@ pub(crate) fn create(
 /// Opens an existing database.
 pub(crate) fn open(path: &Path, cache_bytes: usize) -> Result<Arc<FileDatabase>, FatalError> {
     FileDatabase::open(TablesFile::new(path), cache_bytes)
+}
+
+/// Opens an existing database without ever writing to its file.
+pub(crate) fn open_read_only(
+    path: &Path,
+    cache_bytes: usize,
+) -> Result<Arc<FileDatabase>, FatalError> {
+    let mut file = TablesFile::new(path);
+    file.is_read_only = true;
+    FileDatabase::open(file, cache_bytes)
 }
 
 /// Replaces the file by a copy without unused space. Readers of the old file can continue. If the copy cannot be
@@ -101,6 +112,7 @@ fn remove_if_exists(path: &Path) -> Result<(), FatalError> {
 /// another generation.
 pub(crate) struct TablesFile {
     path: PathBuf,
+    is_read_only: bool,
     is_retired: AtomicBool,
     is_set_aside: AtomicBool,
     first_error: OnceLock<FatalError>,
@@ -111,6 +123,7 @@ impl TablesFile {
     fn new(path: &Path) -> Self {
         Self {
             path: path.to_path_buf(),
+            is_read_only: false,
             is_retired: AtomicBool::new(false),
             is_set_aside: AtomicBool::new(false),
             first_error: OnceLock::new(),
@@ -167,6 +180,11 @@ impl DatabaseFile for TablesFile {
         // that trusted it would compact the log too far.
         if let Ok(file) = fs::File::open(&self.path) {
             let _ = rustix::fs::fadvise(&file, 0, None, rustix::fs::Advice::DontNeed);
+        }
+        if self.is_read_only {
+            let file = fs::File::open(&self.path).and_then(OverlayFile::new);
+            let file = file.map_err(DatabaseError::from).map_err(fatal_error)?;
+            return Ok(PacedFile::new(file, Arc::clone(&self.owner)));
         }
         self.backend(fs::OpenOptions::new().read(true).write(true))
     }

@@ -5,6 +5,7 @@ mod block_checksums;
 mod file_owner;
 mod flush_thread;
 mod generation_file;
+mod overlay_file;
 mod paced_file;
 mod verify_thread;
 mod yielding;
@@ -12,7 +13,7 @@ mod yielding;
 pub(crate) use file_owner::{FileOwner, NodeOwner};
 pub(crate) use flush_thread::{FlushOutcome, FlushThread, FlushWork, flush_space};
 pub(crate) use generation_file::{
-    BulkLoad, FileDatabase, copy_path, create, damaged_path, open, rewrite,
+    BulkLoad, FileDatabase, copy_path, create, damaged_path, open, open_read_only, rewrite,
 };
 pub(crate) use verify_thread::VerifyThread;
 

@@ -14,7 +14,7 @@ use std::{
     sync::{Arc, Mutex},
 };
 
-use ::base::{BackendError, FileBackend, StorageBackend};
+use ::base::{BackendError, StorageBackend};
 
 use super::{block_checksums::BlockChecksums, file_owner::OwnerCell, yielding::yield_if_due};
 use crate::{disk::is_full, mailbox::lock, paced_sync::PacedSync};
@@ -22,7 +22,7 @@ use crate::{disk::is_full, mailbox::lock, paced_sync::PacedSync};
 /// A file that is flushed while it is written.
 #[derive(Debug)]
 pub(crate) struct PacedFile {
-    file: FileBackend,
+    file: Box<dyn StorageBackend>,
     checksums: BlockChecksums,
     owner: Arc<OwnerCell>,
     unflushed: Mutex<Unflushed>,
@@ -36,7 +36,8 @@ struct Unflushed {
 }
 
 impl PacedFile {
-    pub(super) fn new(file: FileBackend, owner: Arc<OwnerCell>) -> Self {
+    pub(super) fn new(file: impl StorageBackend, owner: Arc<OwnerCell>) -> Self {
+        let file = Box::new(file);
         Self { file, checksums: BlockChecksums::default(), owner, unflushed: Mutex::default() }
     }
 

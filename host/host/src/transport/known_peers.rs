@@ -58,6 +58,11 @@ impl KnownPeers {
         with_checksum(lines)
     }
 
+    /// The disk id of each node.
+    pub(crate) fn into_disks(self) -> BTreeMap<NodeId, DiskId> {
+        self.disks
+    }
+
     /// Stores the disk id from a node's membership; true if it is new.
     pub(super) fn set_disk(&mut self, node: NodeId, disk: DiskId) -> bool {
         self.disks.insert(node, disk) != Some(disk)
