@@ -4,11 +4,14 @@
 #
 # The older docker-compose has no option --wait: leave it out.
 
+# Only the first node builds the image: parallel builds of one name fail.
+x-build: &build
+  context: ..
+  dockerfile: deploy/Dockerfile
+
 x-node: &node
   image: archipel
-  build:
-    context: ..
-    dockerfile: deploy/Dockerfile
+  pull_policy: never
   restart: unless-stopped
   networks: [raft-network]
 
@@ -18,9 +21,11 @@ x-peers: &peers
   ARCHIPEL_TRUST_NETWORK: "true"
   ARCHIPEL_PEERS: node1=raft-node1:3000,node2=raft-node2:3000,node3=raft-node3:3000
 
+# All files in this folder are one Compose project, so each service needs a name that no other file uses.
 services:
   node1:
     <<: *node
+    build: *build
     container_name: raft-node1
     environment: { <<: *peers, ARCHIPEL_NAME: node1 }
     ports: ["3001:3000"]

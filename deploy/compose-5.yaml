@@ -4,11 +4,14 @@
 #
 # The older docker-compose has no option --wait: leave it out.
 
+# Only the first node builds the image: parallel builds of one name fail.
+x-build: &build
+  context: ..
+  dockerfile: deploy/Dockerfile
+
 x-node: &node
   image: archipel
-  build:
-    context: ..
-    dockerfile: deploy/Dockerfile
+  pull_policy: never
   restart: unless-stopped
   networks: [raft-network]
 
@@ -20,36 +23,38 @@ x-peers: &peers
     node1=raft-node1:3000,node2=raft-node2:3000,node3=raft-node3:3000,
     node4=raft-node4:3000,node5=raft-node5:3000
 
+# All files in this folder are one Compose project, so each service needs a name that no other file uses.
 services:
-  node1:
+  five-node1:
     <<: *node
+    build: *build
     container_name: raft-node1
     environment: { <<: *peers, ARCHIPEL_NAME: node1 }
     ports: ["3001:3000"]
     volumes: ["five-node1:/data"]
 
-  node2:
+  five-node2:
     <<: *node
     container_name: raft-node2
     environment: { <<: *peers, ARCHIPEL_NAME: node2 }
     ports: ["3002:3000"]
     volumes: ["five-node2:/data"]
 
-  node3:
+  five-node3:
     <<: *node
     container_name: raft-node3
     environment: { <<: *peers, ARCHIPEL_NAME: node3 }
     ports: ["3003:3000"]
     volumes: ["five-node3:/data"]
 
-  node4:
+  five-node4:
     <<: *node
     container_name: raft-node4
     environment: { <<: *peers, ARCHIPEL_NAME: node4 }
     ports: ["3004:3000"]
     volumes: ["five-node4:/data"]
 
-  node5:
+  five-node5:
     <<: *node
     container_name: raft-node5
     environment: { <<: *peers, ARCHIPEL_NAME: node5 }

@@ -8,11 +8,14 @@
 # Clients of the killed node reconnect to another one and miss nothing. The older docker-compose has no option --wait:
 # leave it out.
 
+# Only the first node builds the image: parallel builds of one name fail.
+x-build: &build
+  context: ..
+  dockerfile: deploy/Dockerfile
+
 x-node: &node
   image: archipel
-  build:
-    context: ..
-    dockerfile: deploy/Dockerfile
+  pull_policy: never
   command: [node, --dir, /data/node, --listen, 0.0.0.0, --system, chat, --irc-address, "0.0.0.0:6667"]
   restart: unless-stopped
 
@@ -21,6 +24,7 @@ x-peers: &peers
   ARCHIPEL_TRUST_NETWORK: "true"
   ARCHIPEL_PEERS: node1=chat-node1:3000,node2=chat-node2:3000,node3=chat-node3:3000
 
+# All files in this folder are one Compose project, so each service needs a name that no other file uses.
 services:
   balancer:
     image: haproxy:lts-alpine
@@ -30,23 +34,28 @@ services:
     ports: ["3000:3000", "6667:6667"]
     volumes: ["./haproxy-chat.cfg:/etc/haproxy.cfg:ro"]
 
-  node1:
+  chat-node1:
     <<: *node
+    build: *build
     container_name: chat-node1
     environment: { <<: *peers, ARCHIPEL_NAME: node1 }
     volumes: ["chat-node1:/data"]
 
-  node2:
+  chat-node2:
     <<: *node
     container_name: chat-node2
     environment: { <<: *peers, ARCHIPEL_NAME: node2 }
     volumes: ["chat-node2:/data"]
 
-  node3:
+  chat-node3:
     <<: *node
     container_name: chat-node3
     environment: { <<: *peers, ARCHIPEL_NAME: node3 }
     volumes: ["chat-node3:/data"]
+
+networks:
+  default:
+    name: chat-network
 
 volumes:
   chat-node1:

@@ -7,11 +7,14 @@
 #
 # The older docker-compose has no option --wait: leave it out.
 
+# Only the first node builds the image: parallel builds of one name fail.
+x-build: &build
+  context: ..
+  dockerfile: deploy/Dockerfile
+
 x-node: &node
   image: archipel
-  build:
-    context: ..
-    dockerfile: deploy/Dockerfile
+  pull_policy: never
   command: [node, --dir, /data/node, --listen, 0.0.0.0, --system, dynamo]
   restart: unless-stopped
   networks: [dynamo-network]
@@ -24,36 +27,38 @@ x-peers: &peers
     node1=dynamo-node1:3000,node2=dynamo-node2:3000,node3=dynamo-node3:3000,
     node4=dynamo-node4:3000,node5=dynamo-node5:3000
 
+# All files in this folder are one Compose project, so each service needs a name that no other file uses.
 services:
-  node1:
+  dynamo-node1:
     <<: *node
+    build: *build
     container_name: dynamo-node1
     environment: { <<: *peers, ARCHIPEL_NAME: node1 }
     ports: ["3001:3000"]
     volumes: ["dynamo-node1:/data"]
 
-  node2:
+  dynamo-node2:
     <<: *node
     container_name: dynamo-node2
     environment: { <<: *peers, ARCHIPEL_NAME: node2 }
     ports: ["3002:3000"]
     volumes: ["dynamo-node2:/data"]
 
-  node3:
+  dynamo-node3:
     <<: *node
     container_name: dynamo-node3
     environment: { <<: *peers, ARCHIPEL_NAME: node3 }
     ports: ["3003:3000"]
     volumes: ["dynamo-node3:/data"]
 
-  node4:
+  dynamo-node4:
     <<: *node
     container_name: dynamo-node4
     environment: { <<: *peers, ARCHIPEL_NAME: node4 }
     ports: ["3004:3000"]
     volumes: ["dynamo-node4:/data"]
 
-  node5:
+  dynamo-node5:
     <<: *node
     container_name: dynamo-node5
     environment: { <<: *peers, ARCHIPEL_NAME: node5 }

@@ -9,11 +9,14 @@
 #
 #   curl localhost:3000/task -d '{"type": "report", "payload": {"number": 13}}'
 
+# Only one service builds each image: parallel builds of one name fail.
+x-build: &build
+  context: ..
+  dockerfile: deploy/Dockerfile
+
 x-node: &node
   image: archipel
-  build:
-    context: ..
-    dockerfile: deploy/Dockerfile
+  pull_policy: never
   command: [node, --dir, /data/node, --listen, 0.0.0.0, --system, queue]
   restart: unless-stopped
 
@@ -24,19 +27,18 @@ x-peers: &peers
 
 x-client: &client
   image: archipel-examples
-  build:
-    context: ..
-    dockerfile: deploy/Dockerfile
-    target: examples
+  pull_policy: never
   depends_on:
     queue-node1: { condition: service_healthy }
 
 x-queue: &queue
   QUEUE_URL: http://queue-node1:3000,http://queue-node2:3000,http://queue-node3:3000
 
+# All files in this folder are one Compose project, so each service needs a name that no other file uses.
 services:
   queue-node1:
     <<: *node
+    build: *build
     container_name: queue-node1
     environment: { <<: *peers, ARCHIPEL_NAME: node1 }
     ports: ["3000:3000", "3001:3000"]
@@ -58,6 +60,7 @@ services:
 
   producer:
     <<: *client
+    build: { <<: *build, target: examples }
     container_name: producer
     command: [producer]
     environment: { <<: *queue }
@@ -79,6 +82,10 @@ services:
     container_name: worker-3
     command: [worker]
     environment: { <<: *queue, WORKER_ID: worker-3 }
+
+networks:
+  default:
+    name: queue-network
 
 volumes:
   queue-node1:

@@ -9,6 +9,7 @@
 #
 # The older docker-compose has no option --wait: leave it out.
 
+# All files in this folder are one Compose project, so each service needs a name that no other file uses.
 services:
   shop:
     image: archipel
@@ -26,6 +27,10 @@ services:
     restart: unless-stopped
     ports: ["3600:3600"]
     volumes: ["shop:/data"]
+
+networks:
+  default:
+    name: shop-network
 
 volumes:
   shop:

@@ -10,11 +10,14 @@
 #
 # The older docker-compose has no option --wait: leave it out.
 
+# Only the first node builds the image: parallel builds of one name fail.
+x-build: &build
+  context: ..
+  dockerfile: deploy/Dockerfile
+
 x-node: &node
   image: archipel
-  build:
-    context: ..
-    dockerfile: deploy/Dockerfile
+  pull_policy: never
   command: [node, --dir, /data/node, --listen, 0.0.0.0, --system, redis, --redis-address, "0.0.0.0:6379"]
   restart: unless-stopped
   networks: [store-network]
@@ -25,22 +28,24 @@ x-peers: &peers
   ARCHIPEL_TRUST_NETWORK: "true"
   ARCHIPEL_PEERS: node1=store-node1:3000,node2=store-node2:3000,node3=store-node3:3000
 
+# All files in this folder are one Compose project, so each service needs a name that no other file uses.
 services:
-  node1:
+  store-node1:
     <<: *node
+    build: *build
     container_name: store-node1
     environment: { <<: *peers, ARCHIPEL_NAME: node1, ARCHIPEL_REDIS_ADVERTISED: "localhost:6379" }
     ports: ["3001:3000", "6379:6379"]
     volumes: ["store-node1:/data"]
 
-  node2:
+  store-node2:
     <<: *node
     container_name: store-node2
     environment: { <<: *peers, ARCHIPEL_NAME: node2, ARCHIPEL_REDIS_ADVERTISED: "localhost:6380" }
     ports: ["3002:3000", "6380:6379"]
     volumes: ["store-node2:/data"]
 
-  node3:
+  store-node3:
     <<: *node
     container_name: store-node3
     environment: { <<: *peers, ARCHIPEL_NAME: node3, ARCHIPEL_REDIS_ADVERTISED: "localhost:6381" }

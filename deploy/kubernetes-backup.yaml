@@ -27,6 +27,8 @@ spec:
           labels: { app.kubernetes.io/name: archipel-backup }
         spec:
           restartPolicy: Never
+          # Otherwise Kubernetes sets ARCHIPEL_PORT to the address of the Service `archipel`.
+          enableServiceLinks: false
           securityContext:
             runAsNonRoot: true
             runAsUser: 65532

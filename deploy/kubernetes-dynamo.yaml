@@ -66,7 +66,7 @@ metadata:
   labels: &labels
     app.kubernetes.io/name: archipel-dynamo
 spec:
-  # Do not change this number: these three nodes found the cluster, and others join it.
+  # Do not raise this number: these three nodes found the cluster, and others join it.
   replicas: 3
   serviceName: dynamo-nodes
   # All nodes start at once: a node is ready only after another one has responded.
@@ -80,6 +80,8 @@ spec:
       labels: *first
     spec:
       terminationGracePeriodSeconds: 60
+      # Otherwise Kubernetes sets ARCHIPEL_PORT to the address of the Service `archipel`.
+      enableServiceLinks: false
       securityContext:
         runAsNonRoot: true
         runAsUser: 65532
@@ -165,7 +167,8 @@ metadata:
   labels:
     app.kubernetes.io/name: archipel-dynamo
 spec:
-  # The number of nodes in addition to the first three.
+  # The number of nodes in addition to the first three. Change it here and not with `kubectl scale`: the next
+  # `kubectl apply` would undo that, and stop nodes that are members.
   replicas: 0
   serviceName: dynamo-nodes
   podManagementPolicy: OrderedReady
@@ -178,6 +181,8 @@ spec:
       labels: *joiner
     spec:
       terminationGracePeriodSeconds: 60
+      # Otherwise Kubernetes sets ARCHIPEL_PORT to the address of the Service `archipel`.
+      enableServiceLinks: false
       securityContext:
         runAsNonRoot: true
         runAsUser: 65532

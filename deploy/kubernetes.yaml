@@ -66,7 +66,7 @@ metadata:
   labels: &labels
     app.kubernetes.io/name: archipel
 spec:
-  # Do not change this number: these three nodes found the cluster, and others join it.
+  # Do not raise this number: these three nodes found the cluster, and others join it.
   replicas: 3
   serviceName: archipel-nodes
   # All nodes start at once: the first one alone has no majority and would never become ready.
@@ -80,6 +80,8 @@ spec:
       labels: *first
     spec:
       terminationGracePeriodSeconds: 60
+      # Otherwise Kubernetes sets ARCHIPEL_PORT to the address of the Service `archipel`.
+      enableServiceLinks: false
       securityContext:
         runAsNonRoot: true
         runAsUser: 65532
@@ -162,7 +164,8 @@ metadata:
   labels:
     app.kubernetes.io/name: archipel
 spec:
-  # The number of nodes in addition to the first three.
+  # The number of nodes in addition to the first three. Change it here and not with `kubectl scale`: the next
+  # `kubectl apply` would undo that, and stop nodes that are members.
   replicas: 0
   serviceName: archipel-nodes
   podManagementPolicy: OrderedReady
@@ -175,6 +178,8 @@ spec:
       labels: *joiner
     spec:
       terminationGracePeriodSeconds: 60
+      # Otherwise Kubernetes sets ARCHIPEL_PORT to the address of the Service `archipel`.
+      enableServiceLinks: false
       securityContext:
         runAsNonRoot: true
         runAsUser: 65532

@@ -2,6 +2,7 @@
 
 mod groups;
 mod old_names;
+mod service_links;
 #[cfg(test)]
 mod tests;
 
@@ -137,7 +138,7 @@ impl ParsedArguments {
 
 /// clap's description of the program.
 pub(crate) fn command() -> clap::Command {
-    groups::with_groups(old_names::with_old_variables(Arguments::command()))
+    groups::with_groups(service_links::ignore(old_names::with_old_variables(Arguments::command())))
 }
 
 /// Parses the command line, and the configuration file if `archipel node` names one. Exits the process itself for
@@ -159,6 +160,7 @@ pub(crate) fn parse(mut args: Vec<OsString>) -> CommandResult<ParsedArguments> {
         let all_matches = command().try_get_matches_from(all_args);
         matches = all_matches.map_err(|error| config_file::combination_error(path, &error))?;
     }
+    service_links::warn(&matches);
     let parsed = Arguments::from_arg_matches(&matches).unwrap_or_else(|error| error.exit());
     Ok(ParsedArguments { command: parsed.command, matches })
 }

@@ -4,13 +4,18 @@
 //! completions and manual pages leave these out. With `ARCHIPEL_HELP=all`, the help lists them too: that is how a
 //! user looks up an option in an old script, and how the tests of promises see that nothing has been removed.
 
-use std::{env, ffi::OsString};
+use std::{
+    env,
+    ffi::{OsStr, OsString},
+};
 
 use clap::{
     Arg, ArgMatches, Command,
     builder::{PossibleValue, PossibleValuesParser},
 };
 use node::check_unit;
+
+use super::service_links;
 
 /// The current and the old name of environment variables.
 const VARIABLES: [(&str, &str); 5] = [
@@ -36,10 +41,9 @@ fn old_variable(option: &Arg) -> Option<&'static str> {
 
 /// Makes an option read its old environment variable if only that one is set.
 pub(super) fn with_old_variables(command: Command) -> Command {
+    let is_set = |name: &OsStr| env::var_os(name).is_some() && !service_links::is_link(name);
     let command = command.mut_args(|option| match old_variable(&option) {
-        Some(old)
-            if option.get_env().and_then(env::var_os).is_none() && env::var_os(old).is_some() =>
-        {
+        Some(old) if !option.get_env().is_some_and(is_set) && is_set(old.as_ref()) => {
             option.env(old)
         }
         _ => option,

@@ -8,6 +8,7 @@ mod check;
 mod cluster;
 mod commands;
 mod contexts;
+mod deployment;
 mod dht;
 mod doctor;
 mod elections;
