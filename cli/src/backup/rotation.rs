@@ -122,7 +122,7 @@ fn try_rotate(newest: &Path, system: System, origin: Origin, keep: usize) -> io:
     let mut own = Record { origin, number };
     own.write(newest)?;
 
-    let (mut rotation, mut kept, mut first_error) = (Rotation::default(), 1, None);
+    let (mut rotation, mut kept, mut errors) = (Rotation::default(), 1, Vec::new());
     for (record, path) in earlier {
         let Some(record) = record.filter(|record| own.origin.is_same_cluster(&record.origin))
         else {
@@ -142,11 +142,9 @@ fn try_rotate(newest: &Path, system: System, origin: Origin, keep: usize) -> io:
             }
             Err(error) if error.kind() == io::ErrorKind::NotFound => {}
             // One such file must not keep the others until the disk is full.
-            Err(error) => {
-                first_error = first_error.or(Some(format!("{}: {error}", path.display())))
-            }
+            Err(error) => errors.push(format!("{}: {error}", path.display())),
         }
     }
     rotation.deleted.reverse();
-    first_error.map_or(Ok(rotation), |error| Err(io::Error::other(error)))
+    if errors.is_empty() { Ok(rotation) } else { Err(io::Error::other(errors.join("; "))) }
 }
