@@ -189,8 +189,18 @@ impl<'i> Writer<'i> {
         self.begun = Some(existing);
         self.has_earlier_keys = existing == Existing::Replace && self.has_found_keys();
         self.remove_bookmark().await?;
+        self.mark_unfinished().await?;
         let revision = self.read_baseline().await?;
         self.ledger = Ledger::new(OwnRevisions::through(revision), false);
+        Ok(())
+    }
+
+    /// Sets a bookmark before the first key, so that the next import recognizes a partial copy. It does not expire,
+    /// because the keys of a snapshot do not renew it. If the store refuses it, it also refuses those, and says why.
+    async fn mark_unfinished(&mut self) -> CommandResult<()> {
+        let set = vec!["set".into(), self.bookmark.clone(), IN_SNAPSHOT.into()];
+        let replies = self.target.call_all(&[select(BOOKMARK_DATABASE), set]).await?;
+        self.bookmark_text = replies[1].error().is_none().then(|| IN_SNAPSHOT.to_owned());
         Ok(())
     }
 
