@@ -6,7 +6,7 @@ use clap::Args;
 use command::exit::{CommandResult, Exit};
 use front_etcd::EtcdSnapshot;
 use import::RedisImportOptions;
-use node::import::create_first_member;
+use node::{plan, restore::Restore};
 
 use crate::restore::NodeOptionsParser;
 
@@ -18,7 +18,7 @@ use crate::restore::NodeOptionsParser;
 ///
 /// From a snapshot of etcd, a node's data folder is created. The node is a member of a new cluster, which
 /// begins with the data in the snapshot. Keys keep their revisions and history, leases their remaining time, and users
-/// their passwords. Authentication is off until `etcdctl auth enable`.
+/// their passwords. Without --keep-auth, authentication is off until `etcdctl auth enable`.
 ///
 /// Run this for every initial member, with the same file and with the options with which the node will be started. For
 /// a whole cluster on this machine, use `archipel up -- --import FILE`.
@@ -37,6 +37,10 @@ pub(crate) struct ImportOptions {
     /// A dump.rdb of Redis or Valkey, or a snapshot as written by `etcdctl snapshot save`.
     #[arg(required_unless_present_any = ["from", "rdb"], conflicts_with = "from")]
     file: Option<PathBuf>,
+
+    /// Keep authentication on if it was on in the snapshot of etcd.
+    #[arg(long, conflicts_with_all = ["from", "rdb"])]
+    keep_auth: bool,
 
     #[command(flatten)]
     redis: RedisImportOptions,
@@ -59,13 +63,18 @@ pub(crate) fn run(options: &ImportOptions, parse_node_options: NodeOptionsParser
     if let Some(options) = options.of_redis() {
         return import::run(&options);
     }
-    let node = parse_node_options(&options.node_options)?;
+    let mut node = parse_node_options(&options.node_options)?;
+    plan::check(&node)?;
+    node.keep_auth |= options.keep_auth;
     let file = options.file.as_ref().expect("a file or --from is required");
-    let folder = create_first_member(&node, file)?;
+    let restored = Restore::of_snapshot(&node, file)?.finish(&node, 0)?;
     println!(
         "The data of {} is in {}. Start the node with `archipel node` and the same options.",
         node.name,
-        folder.display()
+        restored.folder.display()
     );
+    if let Some(warning) = restored.warning {
+        println!("{warning}");
+    }
     Ok(Exit::Success)
 }

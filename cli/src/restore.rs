@@ -11,7 +11,7 @@ use node::{
     NodeOptions,
     backup::input::Input,
     plan,
-    restore::{bump_of, bump_parser, create_folder, open_checked, set_new_token, warning},
+    restore::{Restore, Restored, bump_of, bump_parser, set_new_token},
 };
 use serde_json::json;
 
@@ -25,15 +25,16 @@ const BUMP_WARNING: &str = "The revisions after this backup will be used again. 
 /// Create a node's data folder from a backup.
 ///
 /// The node is a member of a new cluster of any size, which begins with the data in the backup. A file that is damaged
-/// or truncated is refused.
+/// or truncated is refused. If the command is interrupted, the node does not start until you have repeated it.
 ///
 /// Run this for every initial member, with the same file and with the options with which the node will be started.
-/// Before you start them, make sure that the old cluster is stopped, or at least that no client can reach it.
+/// Before you start them, make sure that the old cluster is stopped, or at least that no client can reach it. A backup
+/// contains no certificates and no file of users, so give the node the security options of the old cluster.
 #[derive(Args, Debug)]
 #[command(after_help = "\
 Examples:
   archipel restore monday.backup --check
-  archipel restore monday.backup --bump 1000000000 -- \\
+  archipel restore monday.backup --bump 1000000000 --keep-auth -- \\
       --config /etc/archipel/node.toml --dir /var/lib/archipel/node
   archipel restore monday.backup -- --name node1 --port 3001 \\
       --peers node2=127.0.0.1:3002,node3=127.0.0.1:3003
@@ -53,6 +54,10 @@ pub(crate) struct RestoreOptions {
     /// for a snapshot of etcd, which is what the key/value store writes to a file.
     #[arg(long, value_name = "COUNT", value_parser = bump_parser())]
     bump: Option<u64>,
+
+    /// Keep authentication on if it was on in a snapshot of etcd. Other backups always keep it.
+    #[arg(long)]
+    keep_auth: bool,
 
     /// Print the result as JSON.
     #[arg(long)]
@@ -79,29 +84,29 @@ pub(crate) fn run(
     }
     let mut node = parse_node_options(&options.node_options)?;
     plan::check(&node)?;
-    let folder = plan::unused_folder(&node)?.display().to_string();
-    let input = open_checked(&node, &options.file)?;
+    node.keep_auth |= options.keep_auth;
+    let restore = Restore::of_backup(&node, &options.file)?;
     let given_bump = options.bump.or(node.restore_bump);
     // Scripts rely on this command to keep the revisions and the history of such a file.
-    let lacks_bump = given_bump.is_none() && matches!(input, Input::Etcd(..));
+    let lacks_bump = given_bump.is_none() && matches!(restore.input, Input::Etcd(..));
     let bump = if lacks_bump { 0 } else { given_bump.unwrap_or_else(|| bump_of(&node)) };
     let mut start_options = String::from("the same options");
-    if let Input::Etcd(snapshot, _) = &input {
+    if let Input::Etcd(snapshot, _) = &restore.input {
         set_new_token(&mut node, snapshot.hash());
         start_options += &format!(
             " and --cluster-token {}, which distinguishes the new cluster from the old one",
             node.cluster_token
         );
     }
-    let summary = create_folder(&node, input, bump)?;
+    let Restored { folder, summary, warning } = restore.finish(&node, bump)?;
+    let folder = folder.display().to_string();
     if lacks_bump {
         eprintln!("{BUMP_WARNING}");
     }
     if options.json {
         let mut json = summary.to_json();
         (json["dir"], json["bump"]) = (json!(folder), json!(bump));
-        (json["clusterToken"], json["warning"]) =
-            (json!(node.cluster_token), json!(warning(&summary)));
+        (json["clusterToken"], json["warning"]) = (json!(node.cluster_token), json!(warning));
         print_json(&json);
         return Ok(Exit::Success);
     }
@@ -117,7 +122,7 @@ pub(crate) fn run(
             "The new cluster skips {bump} numbers. If you restore this file again later, use a higher --bump."
         );
     }
-    if let Some(warning) = warning(&summary) {
+    if let Some(warning) = warning {
         println!("{warning}");
     }
     Ok(Exit::Success)

@@ -8,7 +8,10 @@ use std::{
 use command::exit::{CommandError, CommandResult};
 use front::doctor::{Finding, NodeReport, Severity, is_slow, slow_disk};
 use host::{FolderIdentity, REPLACE_NODE_ADVICE};
-use node::check_folder;
+use node::{
+    check_folder,
+    restore::{UNFINISHED_ADVICE, unfinished_problem},
+};
 
 use super::entry;
 use crate::bench;
@@ -97,6 +100,9 @@ fn check_disk(dir: &Path) -> Option<Finding> {
 
 /// The finding for a folder without a node.
 fn no_node(dir: &Path) -> Finding {
+    if let Some(problem) = unfinished_problem(dir) {
+        return Finding::problem("unfinished-restore", problem, UNFINISHED_ADVICE);
+    }
     let entries = std::fs::read_dir(dir).into_iter().flatten().flatten().map(|entry| entry.path());
     let is_node = |path: &PathBuf| host::read_identity(path).is_ok_and(|found| found.is_some());
     let mut nodes: Vec<PathBuf> = entries.filter(is_node).collect();

@@ -99,30 +99,35 @@ impl EtcdSnapshot {
     /// # Errors
     /// A sentence that says what is wrong with the file.
     pub fn open(path: &Path) -> Result<Self, String> {
-        Self::open_with_progress(path, Box::new(drop))
+        let name = path.display().to_string();
+        let file = File::open(path).map_err(|error| format!("{name} cannot be read: {error}."))?;
+        Self::from_file(&name, file, Box::new(drop))
     }
 
-    /// Like [`EtcdSnapshot::open`], and calls `on_read` with the number of bytes of each read, now and later.
+    /// Like [`EtcdSnapshot::open`], for a file that is open at its start. Calls `on_read` with the number of bytes of
+    /// each read, now and later.
     ///
     /// # Errors
-    /// A sentence that says what is wrong with the file.
-    pub fn open_with_progress(path: &Path, on_read: Box<dyn Fn(usize)>) -> Result<Self, String> {
-        let unreadable = |error| format!("{} cannot be read: {error}.", path.display());
-        let mut file = File::open(path).map_err(unreadable)?;
+    /// A sentence that says what is wrong with the file, which it calls `name`.
+    pub fn from_file(
+        name: &str,
+        mut file: File,
+        on_read: Box<dyn Fn(usize)>,
+    ) -> Result<Self, String> {
+        let unreadable = |error| format!("{name} cannot be read: {error}.");
         let length = file.metadata().map_err(unreadable)?.len();
         let mut start = Vec::new();
         (&mut file).take(TAR_HEADER_BYTES).read_to_end(&mut start).map_err(unreadable)?;
         if let Some((format, tool)) = archive_format(&start) {
             return Err(format!(
-                "{} is a {format} file. Unpack it with `{tool}`, and give the name of the result.",
-                path.display()
+                "{name} is a {format} file. Unpack it with `{tool}`, and give the name of the result."
             ));
         }
         file.rewind().map_err(unreadable)?;
         if length < HASH_BYTES || length % SECTOR_BYTES != HASH_BYTES {
             return Err(format!(
-                "{} does not end with a hash, so it is no complete snapshot. Make one with `etcdctl snapshot save`.",
-                path.display()
+                "{name} does not end with a hash, so it is no complete snapshot. Make one with `etcdctl snapshot \
+                 save`."
             ));
         }
         let bytes = length - HASH_BYTES;
@@ -140,8 +145,7 @@ impl EtcdSnapshot {
         file.read_exact_at(&mut expected, bytes).map_err(unreadable)?;
         if hash.finalize()[..] != expected {
             return Err(format!(
-                "{} is damaged: its contents do not match its hash. Use another copy.",
-                path.display()
+                "{name} is damaged: its contents do not match its hash. Use another copy."
             ));
         }
         Ok(Self { file, bytes, hash: expected, on_read })

@@ -3,14 +3,13 @@
 //! ```text
 //!   options ─▶ config_file ─▶ plan ─▶ run ─▶ status_log, stop
 //!                               ├ join                └ addresses_file ─▶ `archipel doctor --dir`
-//!                               └ import, restore
+//!                               └ restore
 //! ```
 
 pub mod addresses_file;
 pub mod backup;
 pub mod config_file;
 mod config_values;
-pub mod import;
 mod join;
 mod leaderless;
 mod log_lines;
@@ -69,6 +68,9 @@ pub fn run(options: &NodeOptions, matches: &ArgMatches, pages: Pages) -> Command
     let folder = plan::folder(options);
     let read_identity = || host::read_identity(&folder).map_err(|error| start_error(&error));
     let mut identity = read_identity()?;
+    if identity.is_none() {
+        restore::check_finished(options)?;
+    }
     if options.check && identity.is_none() {
         check_spaces(options)?;
     }
@@ -76,10 +78,8 @@ pub fn run(options: &NodeOptions, matches: &ArgMatches, pages: Pages) -> Command
         return check(options, &addresses, identity.as_ref());
     }
     log_lines::init(options.log, options.log_level);
-    if let Some(file) =
-        options.restore.as_ref().filter(|_| identity.is_none() && options.join.is_empty())
-    {
-        restore::before_start(options, file)?;
+    if identity.is_none() {
+        restore::before_start(options)?;
         identity = read_identity()?;
     }
     // The first use of a transparent huge page stops its thread for milliseconds. A node also works if this fails.
@@ -133,8 +133,7 @@ fn check(
         check_folder(&folder, identity).map_err(|error| start_error(&error))?;
         println!("The configuration is valid. The data of {} is in {path}.", identity.name);
     } else {
-        options.import.as_deref().map(import::check_snapshot).transpose()?;
-        options.restore.as_deref().map(|file| restore::check_for(options, file)).transpose()?;
+        restore::check_file(options)?;
         println!("The configuration is valid. The data folder {path} is still empty.");
     }
     Ok(Exit::Success)

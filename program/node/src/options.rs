@@ -146,6 +146,11 @@ pub struct NodeOptions {
     #[arg(long, value_name = "COUNT", value_parser = super::restore::bump_parser(), help_heading = "Identity")]
     pub restore_bump: Option<u64>,
 
+    /// With --restore or --import: keep authentication on if it was on in a snapshot of etcd. Other backups always keep
+    /// it.
+    #[arg(long, help_heading = "Identity")]
+    pub keep_auth: bool,
+
     /// The port for clients (HTTP). Commands such as `archipel kv` find a single node on the default port by
     /// themselves; otherwise they need --cluster.
     #[arg(

@@ -45,7 +45,7 @@ pub(crate) fn folder(options: &NodeOptions) -> PathBuf {
 }
 
 /// The path of the data folder, which must not contain a node yet.
-pub fn unused_folder(options: &NodeOptions) -> CommandResult<PathBuf> {
+pub(crate) fn unused_folder(options: &NodeOptions) -> CommandResult<PathBuf> {
     let folder = folder(options);
     match host::read_identity(&folder).map_err(|error| super::folder_error(&error))? {
         Some(identity) => Err(CommandError::usage(format!(

@@ -1,23 +1,24 @@
 //! Runs a node: recover, listen, serve, stop.
 
-use std::{sync::Arc, time::Duration};
+use std::{path::Path, sync::Arc, time::Duration};
 
 use command::{
     exit::{CommandError, CommandResult, Exit},
     stop_signals::StopSignals,
 };
 use front::{CommonFront, NodeKind, PageFile, server};
-use host::{FolderIdentity, HostConfig, NoticeSink, REPLACE_NODE_ADVICE, StartError, StartMode};
+use host::{FolderIdentity, HostConfig, NoticeSink, REPLACE_NODE_ADVICE, StartError};
 use kernel::FatalError;
 use tokio::{net::TcpListener, sync::watch};
 
 use crate::{
-    addresses_file, import,
+    addresses_file,
     join::Joiner,
     memory::MemoryBudget,
     options::NodeOptions,
     plan::{self, Addresses, StartPlan},
     recording::ClusterReplay,
+    restore,
     security::{self, Security},
     status_log, stop,
     system::StartedNode,
@@ -73,7 +74,9 @@ pub(crate) async fn run(
         .with_cluster_page(pages.cluster)
         .with_replay_page(pages.replay, Arc::new(replay));
     let protected = security::address_to_protect(options, &addresses);
-    let front = if protected.is_some() { front.closed() } else { front };
+    let folder = plan::folder(options);
+    let is_closed = protected.is_some() || restore::must_enable_auth(&folder);
+    let front = if is_closed { front.closed() } else { front };
     let scheme = if security.credentials.is_some() { "https" } else { "http" };
     // A signal that comes while the process begins to listen is lost, so it listens before anybody hears that it runs.
     let stop_signals = stop_signals.map_or_else(StopSignals::listen, Ok)?;
@@ -83,10 +86,10 @@ pub(crate) async fn run(
         options.system,
         addresses.client,
         addresses.peer,
-        plan::folder(options).display()
+        folder.display()
     );
     let front = Arc::new(front);
-    let opening = open_when_authentication_is_on(protected, Arc::clone(&front));
+    let opening = open_when_authentication_is_on(protected, &folder, Arc::clone(&front));
     let joining = join_cluster(joiner, front.node.clone(), addresses);
     let failing = async {
         tokio::select! { it = opening => it, it = joining => it }
@@ -197,17 +200,23 @@ fn listener_failed() -> CommandError {
     )
 }
 
-/// Admits clients once authentication is known to be on. Returns only if it is off.
+/// Admits clients once authentication is known to be on, if the address or a restore requires that. Returns only if it
+/// is off.
 async fn open_when_authentication_is_on(
     protected: Option<(String, &str)>,
+    folder: &Path,
     front: Arc<CommonFront>,
 ) -> CommandError {
-    match protected {
-        Some((protected, advice)) => {
-            security::open_when_authentication_is_on((&protected, advice), &front).await
-        }
-        None => std::future::pending().await,
+    if let Some(node) = front.node.replica().filter(|_| restore::must_enable_auth(folder))
+        && let Err(error) = restore::enable_auth(node, folder).await
+    {
+        return error;
     }
+    if let Some((protected, advice)) = protected {
+        return security::open_when_authentication_is_on((&protected, advice), &front).await;
+    }
+    front.open();
+    std::future::pending().await
 }
 
 /// Makes the node a member of the cluster to join. Returns only if that is impossible.
@@ -233,10 +242,6 @@ fn start(
     let mut config = host_config(options, addresses, plan);
     config.credentials.clone_from(&security.credentials);
     config.traces = traces::start(options)?;
-    if let (Some(file), StartMode::Bootstrap { .. }) = (&options.import, &plan.start_mode) {
-        import::import_snapshot(&config, file)?;
-        config.start_mode = StartMode::Resume;
-    }
     let started =
         (options.system.spec().start)(config, raft_config(options), security.users.clone());
     started.map_err(|error| start_error(&error))
@@ -296,7 +301,8 @@ pub fn folder_error(error: &StartError) -> CommandError {
     if error.exit == Exit::TemporaryFailure { CommandError::usage(error.message) } else { error }
 }
 
-fn fatal_error(error: &FatalError) -> CommandError {
+/// The error of a node that has stopped itself.
+pub(crate) fn fatal_error(error: &FatalError) -> CommandError {
     if matches!(error, FatalError::Corrupt(_) | FatalError::LostAcknowledged { .. }) {
         let message = format!("The node stopped itself: {error}. {REPLACE_NODE_ADVICE}");
         return CommandError::new(Exit::Damaged, message);

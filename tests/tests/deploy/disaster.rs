@@ -71,6 +71,57 @@ fn recover(system: &'static str) {
     assert!(expected.is_empty(), "the page restores twice");
 }
 
+#[test]
+#[ignore = "long: `cargo xtask ci --only pages` runs it"]
+fn the_key_value_store_keeps_its_authentication() {
+    let enable = r#"
+        post() { until curl --fail "192.0.2.1:3000/v3/auth/$1" -d "$2"; do sleep 1; done; }
+        post user/add '{"name":"root","password":"secret"}'
+        post role/add '{"name":"root"}'
+        post user/grant '{"user":"root","role":"root"}'
+        post enable '{}'"#;
+    recover_with_login("kv", "system = \"kv\"", ["", enable]);
+}
+
+#[test]
+#[ignore = "long: `cargo xtask ci --only pages` runs it"]
+fn the_replicated_store_keeps_its_users() {
+    let options = "system = \"redis\"\nusers = \"/mnt/backup/users\"";
+    let add_root = "ARCHIPEL_PASSWORD=secret archipel user add root root --file /mnt/backup/users";
+    recover_with_login(
+        "redis",
+        options,
+        [add_root, "until archipel doctor --cluster 192.0.2.1:3000; do sleep 1; done"],
+    );
+}
+
+/// Follows the page as root. The cluster is protected by `options`, and by commands before and after its first start.
+fn recover_with_login(system: &str, options: &str, [before, after]: [&str; 2]) {
+    let mut hosts = Hosts::new(&format!("disaster-{system}-login"));
+    let host5 = Cluster::new(hosts.client_addresses(5)[4..].to_vec()).with_timeout(TIMEOUT);
+    let runtime = Builder::new_current_thread().enable_all().build().unwrap();
+    hosts.run("host1", before);
+    for step in &steps("hosts.md")[..3] {
+        let Step::Commands { host, text } = step else { unreachable!("the nodes are started") };
+        hosts.run(host, &text.replace("system = \"kv\"", options));
+    }
+    hosts.run("host1", after);
+    for step in steps("disaster.md") {
+        let (host, text) = match step {
+            Step::Commands { host, text } => (host, text),
+            Step::Death { host } => {
+                hosts.kill(&host);
+                continue;
+            }
+        };
+        hosts.run(&host, &format!("export ARCHIPEL_USER=root ARCHIPEL_PASSWORD=secret\n{text}"));
+        if text.contains("until archipel doctor") {
+            let path = if system == "kv" { "/kv/any" } else { "/key/any" };
+            assert_eq!(runtime.block_on(host5.send(&Request::get(path))).unwrap().status, 401);
+        }
+    }
+}
+
 async fn write_forever(system: &str, cluster: Cluster, writes: Writes) {
     let (mut chat, mut pace) = (None, tokio::time::interval(Duration::from_millis(20)));
     pace.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);

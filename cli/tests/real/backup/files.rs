@@ -16,7 +16,7 @@ use crate::real::{
 };
 
 #[test]
-fn a_piped_backup_restores_and_a_damaged_one_leaves_nothing() {
+fn a_piped_backup_restores_and_a_damaged_one_leaves_no_data() {
     let (old, port) = start_node("store", &[]);
     let value = "x".repeat(500_000);
     for number in 0..6 {
@@ -45,8 +45,11 @@ fn a_piped_backup_restores_and_a_damaged_one_leaves_nothing() {
     ] {
         fs::write(&file, input).unwrap();
         restore(&file, system, &[]).expect(2, message);
-        restore("-", system, input).expect(2, message);
         assert!(!dir.exists(), "{message}");
+        restore("-", system, input).expect(2, message);
+        harness::run(&mut new.nodes[0].command()).expect(2, "is unfinished");
+        assert_eq!(fs::read_dir(dir.join("tables")).map_or(0, Iterator::count), 0, "{message}");
+        fs::remove_dir_all(&dir).unwrap();
     }
     restore("-", "redis", &bytes).success();
     restore("-", "redis", &bytes).expect(2, "already contains");

@@ -2,20 +2,32 @@
 
 mod benchmark;
 mod files;
+mod interrupted;
 mod leaderless;
 mod numbers;
+mod origins;
+mod protection;
 mod rotation;
 mod shop;
 
-use std::{fs, path::Path};
+use std::{
+    ffi::OsString,
+    fs,
+    io::{Read, Write},
+    net::TcpStream,
+    path::Path,
+};
 
-use harness::{Cluster, Folder, Process, Up, archipel, free_port, free_ports};
+use harness::{Cluster, Folder, Node, Process, Up, archipel, free_port, free_ports};
 use serde_json::Value;
 
 use crate::real::{
     cluster::{run, start_cluster, start_node},
     http::{post, put_key, read_key, retry},
 };
+
+/// The port of the Redis protocol, relative to the HTTP port.
+const TO_REDIS: u16 = 6379 - 3001;
 
 #[track_caller]
 fn run_ok(args: &[&str]) -> String {
@@ -41,6 +53,20 @@ fn call_with(port: u16, headers: &str, line: &str) -> Value {
     let response = retry(port, method, path, headers, body);
     assert!(response.status < 300, "{line}: {}", response.text);
     response.body
+}
+
+/// The replies to commands of Redis.
+fn redis(port: u16, commands: &[&str]) -> String {
+    let (mut stream, mut replies) =
+        (TcpStream::connect(("127.0.0.1", port)).unwrap(), String::new());
+    stream.write_all(format!("{}\r\nquit\r\n", commands.join("\r\n")).as_bytes()).unwrap();
+    stream.read_to_string(&mut replies).unwrap();
+    replies.strip_suffix("+OK\r\n").unwrap_or(&replies).to_owned()
+}
+
+/// The options with which a node is started.
+fn options_of(node: &Node) -> Vec<OsString> {
+    node.command().get_args().skip_while(|arg| *arg != "node").skip(1).map(OsString::from).collect()
 }
 
 /// Backs up a running cluster into its folder, and returns the file.

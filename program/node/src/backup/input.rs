@@ -3,7 +3,7 @@
 use std::{
     cell::RefCell,
     fs::{self, File},
-    io::{self, IsTerminal, Read},
+    io::{self, IsTerminal, Read, Seek},
     os::fd::AsFd,
     path::Path,
 };
@@ -40,7 +40,8 @@ pub enum Input {
 
 /// True if the backup can be read only once.
 pub(crate) fn is_stream(path: &Path) -> bool {
-    path == Path::new(STANDARD_STREAM) || !path.is_file()
+    path == Path::new(STANDARD_STREAM)
+        || path.metadata().is_ok_and(|it| !it.is_file() && !it.is_dir())
 }
 
 impl Input {
@@ -91,10 +92,15 @@ impl Input {
 
     /// Opens and checks a snapshot of etcd.
     pub fn open_etcd(path: &Path) -> Result<Self, String> {
-        let meter =
-            RefCell::new(Meter::new("Reading", fs::metadata(path).map_or(0, |it| it.len())));
+        let name = path.display().to_string();
+        let file = File::open(path).map_err(|error| unreadable(&name, &error).message)?;
+        Self::read_etcd(&name, file)
+    }
+
+    fn read_etcd(name: &str, file: File) -> Result<Self, String> {
+        let meter = RefCell::new(Meter::new("Reading", file.metadata().map_or(0, |it| it.len())));
         let on_read = Box::new(move |bytes| meter.borrow_mut().add_wrapping(bytes));
-        let snapshot = EtcdSnapshot::open_with_progress(path, on_read)?;
+        let snapshot = EtcdSnapshot::from_file(name, file, on_read)?;
         snapshot.summary().map(|summary| Self::Etcd(snapshot, summary))
     }
 
@@ -155,16 +161,22 @@ impl RowReader {
 /// Copies a snapshot of etcd from a pipe to a temporary file, because it cannot be read in order.
 fn spool(name: &str, mut stream: impl Read) -> Result<Input, String> {
     let path = std::env::temp_dir().join(format!("archipel-restore-{:016x}", host::random_u64()));
-    let shown = path.display().to_string();
-    let file = host::private_options().write(true).create_new(true).open(&path);
-    let snapshot = match file.and_then(|mut file| io::copy(&mut stream, &mut file)) {
-        Ok(_) => Input::open_etcd(&path).map_err(|reason| reason.replace(&shown, name)),
-        Err(error) => Err(format!(
-            "{name} cannot be copied to {shown}: {error}. Set TMPDIR to another folder."
-        )),
+    let mut copy = || -> io::Result<File> {
+        let mut file =
+            host::private_options().read(true).write(true).create_new(true).open(&path)?;
+        // A file without a name is gone when the process ends, even if it is killed.
+        fs::remove_file(&path)?;
+        io::copy(&mut stream, &mut file)?;
+        file.rewind()?;
+        Ok(file)
     };
-    let _ = fs::remove_file(&path);
-    snapshot
+    let file = copy().map_err(|error| {
+        format!(
+            "{name} cannot be copied to {}: {error}. Set TMPDIR to another folder.",
+            path.display()
+        )
+    })?;
+    Input::read_etcd(name, file)
 }
 
 /// Says what a file is that begins with these bytes.

@@ -1,19 +1,31 @@
-//! `archipel restore` and `archipel node --restore`: create the data folder of a first member from a backup.
+//! Creates the data folder of a first member from a backup: `archipel restore`, `archipel import` with a snapshot of
+//! etcd, and the options `--restore` and `--import` of a node. An import is a restore without a bump.
 //!
+//! ```text
+//! mark the folder as unfinished ─▶ check the file ─▶ load the tables ─▶ the host completes the folder ─▶ unmark it
+//! ```
 //! The restored cluster is a new one. Its first members are restored one by one, and must begin with the same tables.
 //! So the result depends only on the file and the options, not on a clock or on chance.
 
 mod load;
+mod marker;
+mod protection;
 
 use std::path::Path;
 
 use clap::builder::RangedU64ValueParser;
-use command::exit::CommandResult;
+use command::exit::{CommandError, CommandResult};
 use xxhash_rust::xxh3::xxh3_64;
 
-use crate::{CLUSTER_TOKEN, NodeOptions, backup::summary::Summary};
+use crate::{CLUSTER_TOKEN, NodeOptions, backup::input::Input, plan};
 
-pub use load::{create_folder, open_checked};
+pub use load::{Restore, Restored};
+use marker::{ENABLE_AUTH, UNFINISHED};
+pub(crate) use protection::{enable_auth, must_enable_auth};
+
+/// What to do about a folder for which [`unfinished_problem`] returns something.
+pub const UNFINISHED_ADVICE: &str = "Unless it is still running, repeat that command: it begins again. To start \
+                                     without its data, empty the folder.";
 
 /// The default bump is a multiple of this.
 const BUMP_STEP: u64 = 1_000_000_000;
@@ -21,29 +33,53 @@ const BUMP_STEP: u64 = 1_000_000_000;
 /// The highest bump. Even after many restores, JSON parsers read all numbers exactly.
 const BUMP_MAX: u64 = 100_000 * BUMP_STEP;
 
-/// The warning for a snapshot of etcd, which lacks the secret that signs tokens.
-const AUTH_WARNING: &str = "Authentication was on and is off now: everybody who reaches the nodes can read and write. \
-                            Turn it on with `etcdctl auth enable` before clients connect.";
-
 /// Parses a bump.
 pub fn bump_parser() -> RangedU64ValueParser {
     (0..=BUMP_MAX).into()
 }
 
-/// `node --restore`: creates the data folder with which the node then starts.
-pub(crate) fn before_start(node: &NodeOptions, file: &Path) -> CommandResult<()> {
-    let bump = bump_of(node);
-    let summary = create_folder(node, open_checked(node, file)?, bump)?;
+/// Says so if a restore or an import has begun in this folder, which contains no node.
+pub fn unfinished_problem(folder: &Path) -> Option<String> {
+    UNFINISHED.is_in(folder).then(|| {
+        format!("A restore or an import into the data folder {} is unfinished.", folder.display())
+    })
+}
+
+/// Refuses to start an empty cluster in a folder that was meant to get data.
+pub(crate) fn check_finished(node: &NodeOptions) -> CommandResult<()> {
+    let gets_data = node.restore.is_some() || node.import.is_some() || !node.join.is_empty();
+    match unfinished_problem(&plan::folder(node)).filter(|_| !gets_data) {
+        Some(problem) => Err(CommandError::usage(format!("{problem} {UNFINISHED_ADVICE}"))),
+        None => Ok(()),
+    }
+}
+
+/// Creates the data of a node that has none yet, if it is started with `--restore` or `--import`.
+pub(crate) fn before_start(node: &NodeOptions) -> CommandResult<()> {
+    let (file, restore, bump) = match (&node.restore, &node.import, node.join.is_empty()) {
+        (Some(file), _, true) => (file, Restore::of_backup(node, file)?, bump_of(node)),
+        (_, Some(file), true) => (file, Restore::of_snapshot(node, file)?, 0),
+        _ => {
+            // An unfinished restore may have left it. If the folder cannot be written, the start says so.
+            let _ = ENABLE_AUTH.remove(&plan::folder(node));
+            return Ok(());
+        }
+    };
+    let Restored { summary, warning, .. } = restore.finish(node, bump)?;
     tracing::info!("Restored {} with a bump of {bump}: {summary}.", file.display());
-    if let Some(warning) = warning(&summary) {
+    if let Some(warning) = warning {
         tracing::warn!("{warning}");
     }
     Ok(())
 }
 
-/// `node --restore --check`: checks that the node could start from this file.
-pub(crate) fn check_for(node: &NodeOptions, file: &Path) -> CommandResult<()> {
-    open_checked(node, file).map(drop)
+/// `node --check`: checks the file of `--restore` or `--import`.
+pub(crate) fn check_file(node: &NodeOptions) -> CommandResult<()> {
+    match (&node.restore, &node.import) {
+        (Some(file), _) => load::open_checked(node, file).map(drop),
+        (_, Some(file)) => Input::open_etcd(file).map(drop).map_err(CommandError::usage),
+        _ => Ok(()),
+    }
 }
 
 /// The bump that follows from a node's options. Clusters with different tokens almost always get different ranges of
@@ -54,11 +90,6 @@ pub fn bump_of(node: &NodeOptions) -> u64 {
         token => 2 + xxh3_64(token.as_bytes()) % 999,
     };
     node.restore_bump.unwrap_or(steps * BUMP_STEP)
-}
-
-/// What the user must be told after a restore of this backup.
-pub fn warning(summary: &Summary) -> Option<&'static str> {
-    matches!(summary, Summary::Etcd(snapshot) if snapshot.was_auth_enabled).then_some(AUTH_WARNING)
 }
 
 /// Gives a cluster from a snapshot of etcd a token of its own, unless the options contain one.
