@@ -15,7 +15,10 @@ mod writer;
 
 use std::{
     collections::BTreeMap,
-    sync::{Arc, atomic::Ordering},
+    sync::{
+        Arc,
+        atomic::{AtomicBool, Ordering},
+    },
     time::Duration,
 };
 
@@ -54,6 +57,8 @@ pub struct StoreService {
     invalidations: Arc<InvalidationTable>,
     reporter: NodeReporter,
     clock: Arc<ClusterClock>,
+    /// True once a view has shown that the store has the wall-clock time.
+    has_wall_clock: AtomicBool,
     reads: SharedReads,
     write_batcher: Arc<Batcher<Arc<Batch>, Bytes>>,
     writer: Writer,
@@ -75,6 +80,7 @@ impl StoreService {
             invalidations: Arc::clone(&writer.invalidations),
             reporter: NodeReporter::default(),
             clock: ClusterClock::start(&node),
+            has_wall_clock: AtomicBool::new(false),
             reads: SharedReads::new(&node),
             write_batcher: writer.batcher(),
             writer,
@@ -116,7 +122,22 @@ impl StoreService {
         &self,
         budget: impl Into<RetryBudget>,
     ) -> Result<ReadView, RequestError> {
-        budget.into().run(self.node.clock(), || self.reads.read()).await.map_err(read_error)
+        let attempt = || async { self.require_wall_clock(self.reads.read().await?) };
+        budget.into().run(self.node.clock(), attempt).await.map_err(read_error)
+    }
+
+    /// Refuses the view of a restored store until its first leader has sent the wall-clock time. It would show the keys
+    /// whose date of expiry has passed since the backup.
+    fn require_wall_clock(&self, view: ReadView) -> Result<ReadView, RequestError> {
+        if !self.has_wall_clock.load(Ordering::Relaxed) {
+            let info = store::store_info(&view).map_err(|_| RequestError::Stopped)?;
+            if info.wall_ms > 0 {
+                self.has_wall_clock.store(true, Ordering::Relaxed);
+            } else if info.keys.iter().any(|count| *count > 0) {
+                return Err(RequestError::Refused(Refusal::NoLeader));
+            }
+        }
+        Ok(view)
     }
 
     /// Executes a client's batch; if it is too large for a log entry, it is sent in chunks. A request that certainly
@@ -200,9 +221,8 @@ impl StoreService {
         budget: impl Into<RetryBudget>,
     ) -> Result<ReadView, RequestError> {
         let budget = budget.into();
-        let read = async || {
-            budget.run(self.node.clock(), || self.node.read(freshness)).await.map_err(read_error)
-        };
+        let attempt = || async { self.require_wall_clock(self.node.read(freshness).await?) };
+        let read = async || budget.run(self.node.clock(), attempt).await.map_err(read_error);
         let index = match freshness {
             Freshness::Linearizable => return self.read_view(budget).await,
             Freshness::MaxStaleness(_) => return read().await,

@@ -1,6 +1,7 @@
 //! Backup and restore of a cluster.
 
 mod benchmark;
+mod expiry;
 mod files;
 mod interrupted;
 mod leaderless;

@@ -1,0 +1,42 @@
+//! What has expired between a backup and its restore cannot be read.
+
+use std::{net::TcpStream, thread};
+
+use harness::{Cluster, Node, free_port, wait_for, wait_until};
+
+use super::{TO_REDIS, redis, run_ok};
+use crate::real::{cluster::start_node, http::retry};
+
+#[test]
+fn no_read_finds_a_key_or_a_field_whose_date_has_passed_since_the_backup() {
+    let (mut old, port) = start_node("store", &[]);
+    let date_ms = host::wall_ms() + 500;
+    let (key, field) =
+        (format!("set key 1 pxat {date_ms}"), format!("hpexpireat hash {date_ms} fields 1 gone"));
+    redis(port + TO_REDIS, &["hset hash gone 1 kept 1", &key, &field]);
+    old.kill_all();
+    let file = old.folder.join("dates.backup").display().to_string();
+    run_ok(&["backup", &file, "--dir", old.nodes[0].folder.to_str().unwrap()]);
+    wait_until("the date passes", || host::wall_ms() > date_ms);
+
+    // The first node cannot be elected alone, so the reads wait for the first moment with a leader.
+    let (mut new, redis_port) = (Cluster::new("expired", 2), free_port());
+    new.connect();
+    new.add_options(&["--system", "store", "--restore", &file]);
+    new.nodes[0].add_options(&["--redis-address", &format!("127.0.0.1:{redis_port}")]);
+    new.nodes.iter_mut().for_each(Node::start);
+    let port = new.nodes[0].client_port;
+    wait_until("the node listens", || TcpStream::connect(("127.0.0.1", redis_port)).is_ok());
+    thread::scope(|scope| {
+        for level in ["strong", "eventual"] {
+            let path = format!("/key/key?consistency={level}");
+            scope.spawn(move || {
+                assert_eq!(retry(port, "GET", &path, "", "").status, 404, "{level}")
+            });
+        }
+        let fields = wait_for("the hash is read", || {
+            Some(redis(redis_port, &["hkeys hash"])).filter(|reply| !reply.starts_with('-'))
+        });
+        assert_eq!(fields, "*1\r\n$4\r\nkept\r\n");
+    });
+}
