@@ -1,7 +1,7 @@
 //! Starts the nodes of a cluster, watches them, and restarts those that end.
 
 use std::{
-    io,
+    fs, io,
     net::{Ipv4Addr, SocketAddrV4, TcpListener},
     sync::Arc,
     time::{Duration, Instant},
@@ -376,11 +376,19 @@ impl Supervisor {
             else {
                 continue;
             };
-            self.folder.record_initialized(&process.name)?;
-            if health.is_voter && self.folder.is_joining(&process.name) {
-                self.folder.record_joining(&process.name, false)?;
+            let name = process.name.clone();
+            // All nodes are restored alike, so the warning of the first one is enough.
+            if index == 0 && !self.folder.is_initialized(&name) {
+                let log = fs::read_to_string(process.log_file()).unwrap_or_default();
+                if let Some(warning) = node::restore::warning_in_log(&log) {
+                    self.event(warning);
+                }
+            }
+            self.folder.record_initialized(&name)?;
+            if health.is_voter && self.folder.is_joining(&name) {
+                self.folder.record_joining(&name, false)?;
                 let part = if self.folder.system().has_leader() { "voter" } else { "member" };
-                self.event(&format!("{} is a {part} again.", process.name));
+                self.event(&format!("{name} is a {part} again."));
             }
         }
         let leader = healths

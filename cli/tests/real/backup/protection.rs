@@ -1,6 +1,6 @@
 //! A restored cluster is protected as the old one was, or the restore warns.
 
-use harness::{Cluster, Node, archipel, wait_until};
+use harness::{Cluster, Node, Up, archipel, free_ports, wait_until};
 use serde_json::Value;
 
 use super::{back_up, call, call_with, options_of, run_ok};
@@ -104,6 +104,15 @@ fn a_restore_names_the_security_options_that_the_node_lacks() {
             assert_eq!(warning("closed", &["--users", &users]), "null");
             let trusting = warning("trusting", &["--trust-network"]);
             assert!(trusting.contains("lack --users, --cacert and --require-client-certs."));
+            let options = ["--restore", &file];
+            let up = Up::start_with(
+                &["--system", system],
+                &old.folder.join("up"),
+                free_ports(1),
+                1,
+                &options,
+            );
+            assert!(up.process.output().contains("lack --users."));
         }
     }
 }

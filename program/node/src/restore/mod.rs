@@ -27,6 +27,9 @@ pub(crate) use protection::{enable_auth, must_enable_auth};
 pub const UNFINISHED_ADVICE: &str = "Unless it is still running, repeat that command: it begins again. To start \
                                      without its data, empty the folder.";
 
+/// Precedes the warning of a restore in a node's log.
+const WARNING_PREFIX: &str = "The restored node may be unprotected. ";
+
 /// The default bump is a multiple of this.
 const BUMP_STEP: u64 = 1_000_000_000;
 
@@ -68,9 +71,14 @@ pub(crate) fn before_start(node: &NodeOptions) -> CommandResult<()> {
     let Restored { summary, warning, .. } = restore.finish(node, bump)?;
     tracing::info!("Restored {} with a bump of {bump}: {summary}.", file.display());
     if let Some(warning) = warning {
-        tracing::warn!("{warning}");
+        tracing::warn!("{WARNING_PREFIX}{warning}");
     }
     Ok(())
+}
+
+/// Finds the warning of `--restore` or `--import` in a node's log, which may be text or JSON.
+pub fn warning_in_log(log: &str) -> Option<&str> {
+    log[log.rfind(WARNING_PREFIX)?..].split(['\n', '"']).next()
 }
 
 /// `node --check`: checks the file of `--restore` or `--import`.
