@@ -17,7 +17,7 @@ use std::{
     collections::BTreeMap,
     sync::{
         Arc,
-        atomic::{AtomicBool, Ordering},
+        atomic::{AtomicU64, Ordering},
     },
     time::Duration,
 };
@@ -57,8 +57,8 @@ pub struct StoreService {
     invalidations: Arc<InvalidationTable>,
     reporter: NodeReporter,
     clock: Arc<ClusterClock>,
-    /// True once a view has shown that the store has the wall-clock time.
-    has_wall_clock: AtomicBool,
+    /// The index of an entry from which on the store has the wall-clock time. A read may still hold an earlier view.
+    wall_clock_since: AtomicU64,
     reads: SharedReads,
     write_batcher: Arc<Batcher<Arc<Batch>, Bytes>>,
     writer: Writer,
@@ -80,7 +80,7 @@ impl StoreService {
             invalidations: Arc::clone(&writer.invalidations),
             reporter: NodeReporter::default(),
             clock: ClusterClock::start(&node),
-            has_wall_clock: AtomicBool::new(false),
+            wall_clock_since: AtomicU64::new(u64::MAX),
             reads: SharedReads::new(&node),
             write_batcher: writer.batcher(),
             writer,
@@ -129,10 +129,11 @@ impl StoreService {
     /// Refuses the view of a restored store until its first leader has sent the wall-clock time. It would show the keys
     /// whose date of expiry has passed since the backup.
     fn require_wall_clock(&self, view: ReadView) -> Result<ReadView, RequestError> {
-        if !self.has_wall_clock.load(Ordering::Relaxed) {
+        let index = view.meta().applied.index.0;
+        if index < self.wall_clock_since.load(Ordering::Relaxed) {
             let info = store::store_info(&view).map_err(|_| RequestError::Stopped)?;
             if info.wall_ms > 0 {
-                self.has_wall_clock.store(true, Ordering::Relaxed);
+                self.wall_clock_since.fetch_min(index, Ordering::Relaxed);
             } else if info.keys.iter().any(|count| *count > 0) {
                 return Err(RequestError::Refused(Refusal::NoLeader));
             }
