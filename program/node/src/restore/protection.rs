@@ -98,10 +98,15 @@ pub(crate) async fn enable_auth(node: &NodeHandle, folder: &Path) -> CommandResu
     Ok(())
 }
 
-/// True once a majority confirms that the secret exists. It stays when an operator turns authentication off, so a
+/// Waits until a majority confirms whether the secret exists. It stays when an operator turns authentication off, so a
 /// member that starts late does not undo that.
 async fn has_had_auth(node: &NodeHandle) -> CommandResult<bool> {
-    let Ok(view) = node.read(Request::Read).await else { return Ok(false) };
+    let view = loop {
+        match node.read(Request::Read).await {
+            Ok(view) => break view,
+            Err(_) => sleep(RETRY_PAUSE).await,
+        }
+    };
     let status = kv::auth::auth_status(&view).map_err(|error| fatal_error(&error))?;
     Ok(!status.key.is_empty())
 }
