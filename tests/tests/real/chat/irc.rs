@@ -3,6 +3,7 @@
 use std::{
     io::{BufRead, BufReader, Write},
     net::TcpStream,
+    time::Instant,
 };
 
 use futures_util::{SinkExt, StreamExt};
@@ -41,14 +42,7 @@ impl IrcClient {
     /// Returns the next line that contains this text.
     #[track_caller]
     pub(super) fn read_line_with(&mut self, text: &str) -> String {
-        loop {
-            let mut line = String::new();
-            assert!(self.0.read_line(&mut line).unwrap() > 0, "gone before {text:?}");
-            self.answer_ping(&line);
-            if line.contains(text) {
-                return line.trim_end().to_owned();
-            }
-        }
+        self.read_until(text).lines().last().unwrap().trim_end().to_owned()
     }
 
     /// Answers a `PING` of the server, by which it learns what the client has read.
@@ -61,8 +55,10 @@ impl IrcClient {
     /// Returns all lines up to and including the first one that contains this text.
     #[track_caller]
     pub(super) fn read_until(&mut self, text: &str) -> String {
-        let mut received = String::new();
+        let (mut received, start) = (String::new(), Instant::now());
         while !received.lines().last().is_some_and(|line| line.contains(text)) {
+            // The server's pings keep the socket from timing out.
+            assert!(start.elapsed() < TIMEOUT, "no line has {text:?}:\n{received}");
             assert!(self.0.read_line(&mut received).unwrap() > 0, "gone before {text:?}");
             let line = received.lines().last().unwrap_or_default().to_owned();
             self.answer_ping(&line);

@@ -46,6 +46,13 @@ fn three_users(test: &str) -> (Cluster, [IrcClient; 3]) {
     let [anna, bo, _] = &mut users;
     anna.read_line_with(":vic!vic@user-vic JOIN");
     bo.read_line_with(":vic!vic@user-vic JOIN");
+    // Each node reports its users a moment after they have joined. Only users who were reported stay when modes change.
+    for user in &mut users {
+        wait_until("all users are reported", || {
+            let list = user.ask("WHO #den");
+            ["user-anna", "user-bo", "user-vic"].iter().all(|host| list.contains(host))
+        });
+    }
     (cluster, users)
 }
 
