@@ -18,6 +18,7 @@ mod learn_labs;
 mod mutants;
 mod origins;
 mod rebinding;
+mod reports;
 mod shop;
 
 use harness::{Process, archipel};
