@@ -1,9 +1,12 @@
 //! `archipel lab new`, `check`, `hint` and `solution`. The labs themselves are tested in `lab/course`.
 
-use std::fs;
+use std::{env, fs, time::Duration};
 
-use harness::{CommandResult, Folder, Process, archipel, run};
-use serde_json::Value;
+use harness::{CommandResult, Folder, Process, archipel, foreign, run, run_within};
+use serde_json::{Value, json};
+
+/// Ends a whole check that hangs.
+const CHECK_TIMEOUT: Duration = Duration::from_secs(600);
 
 /// A learner with a folder and a progress of their own.
 struct Learner(Folder);
@@ -129,4 +132,35 @@ fn a_watched_folder_is_checked_again_when_it_is_saved() {
     assert!(watching.output().contains("FAILED"));
     fs::write(learner.0.join("echo/main.py"), learner.solution("echo")).unwrap();
     watching.wait_for_line("You have solved the lab echo");
+}
+
+/// Solves each lab as a learner does, and checks it with all its scenes and seeds.
+fn check_every_solution(flag: &str, main: &str) {
+    let learner = Learner::new();
+    let path = format!("{}:{}", foreign("node/bin").display(), env::var("PATH").unwrap());
+    for lab in course::labs() {
+        let name = lab.name;
+        learner.run(".", &format!("lab new {name} {flag}")).success();
+        let solution = learner.run(".", &format!("lab solution {name} {flag}")).success();
+        fs::write(learner.0.join(name).join(main), solution).unwrap();
+        let mut check = learner.command(name, "lab check --json");
+        let output = run_within(CHECK_TIMEOUT, check.env("PATH", &path)).success();
+        let grade: Value = serde_json::from_str(&output).unwrap();
+        let seeds = if lab.runs.is_empty() { 0 } else { lab.seeds };
+        assert_eq!(grade["runs"], json!({ "passed": seeds, "total": seeds }), "{grade}");
+        assert_eq!(grade["scenes"]["passed"], lab.all_scenes().len(), "{grade}");
+        assert!(learner.has_solved(name), "{grade}");
+    }
+}
+
+#[test]
+#[ignore = "long: `cargo xtask ci --only course` runs it"]
+fn lab_check_accepts_every_solution_in_python() {
+    check_every_solution("--python", "main.py");
+}
+
+#[test]
+#[ignore = "needs Node: `cargo xtask ci --only course` runs it"]
+fn lab_check_accepts_every_solution_in_typescript() {
+    check_every_solution("--typescript", "main.ts");
 }

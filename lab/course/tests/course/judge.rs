@@ -1,4 +1,5 @@
-//! Judges programs as `archipel lab check` does.
+//! Judges programs by the scenes and runs of `archipel lab check`. A correct program gets one seed for each kind of
+//! run; `cargo xtask ci --only course` checks the solutions with all seeds.
 
 use std::{env, fs, path::PathBuf};
 
