@@ -1,12 +1,12 @@
-//! Long tests, which plain `cargo test` ignores. The filters here divide them among the steps of `cargo xtask ci`. The
-//! step `real` runs those that no other step names, so a new test cannot be forgotten.
+//! Long tests, which plain `cargo test` ignores. The filters here divide them among the steps of the full level, and
+//! each function returns the command of one step. The step `real` runs the tests that no other step names, so a new
+//! test cannot be forgotten.
 
-use std::path::Path;
+use std::{path::Path, process::Command};
 
 use crate::{
     debian, foreign, next_version,
     nextest::{self, NOT_IN_CI, Tests},
-    succeed::succeed,
 };
 
 pub(crate) const FOREIGN: &str =
@@ -14,9 +14,10 @@ pub(crate) const FOREIGN: &str =
 pub(crate) const BROWSER: &str = "(test(/^play::/) & package(archipel))";
 pub(crate) const UPGRADE: &str = "test(a_new_version)";
 /// Tests that start no process.
-const MODELS: &str = "(test(/^(seeds|bugs|images)::/) | binary(tables) \
+const MODELS: &str = "(test(/^(seeds|bugs|images|tables)::/) \
                       | not package(/^archipel(-tests|-host|-bbolt|-book|-programs|-course)?$/))";
 const PAGES: &str = "test(/^deploy::/)";
+const COURSE: &str = "test(lab_check_accepts_every_solution)";
 
 /// The number of tests at a time. Most of them wait for processes.
 pub(crate) const THREADS: u32 = 4;
@@ -35,38 +36,49 @@ pub(crate) fn needs(root: &Path) -> Result<(), String> {
 /// languages.
 ///
 /// # Errors
-/// If a test fails.
-pub(crate) fn real(root: &Path) -> Result<(), String> {
-    let filter =
-        format!("not ({FOREIGN} | {BROWSER} | {UPGRADE} | {PAGES} | {MODELS} | {NOT_IN_CI})");
+/// If the tests cannot be built.
+pub(crate) fn real(root: &Path) -> Result<Command, String> {
+    let filter = format!(
+        "not ({FOREIGN} | {BROWSER} | {UPGRADE} | {PAGES} | {COURSE} | {MODELS} | {NOT_IN_CI})"
+    );
     let mut tests = nextest::command(root, Tests::Ignored, &filter, THREADS)?;
-    succeed(tests.env("ARCHIPEL_IRC_SEEDS", "3"))
+    tests.env("ARCHIPEL_IRC_SEEDS", "3");
+    Ok(tests)
 }
 
 /// Long simulations, the regression corpus, the mutants that are built in, and comparisons with models.
 ///
 /// # Errors
-/// If a test fails.
-pub(crate) fn models(root: &Path) -> Result<(), String> {
+/// If the tests cannot be built.
+pub(crate) fn models(root: &Path) -> Result<Command, String> {
     let mut tests = nextest::command(root, Tests::Ignored, &format!("{MODELS} - {NOT_IN_CI}"), 2)?;
     // At the lowest priority, a test may get no processor for a long time.
-    succeed(tests.args(["--profile", "unhurried"]))
+    tests.args(["--profile", "unhurried"]);
+    Ok(tests)
+}
+
+/// The learner's own check, with all its seeds, on the solutions of all labs.
+///
+/// # Errors
+/// If the tests cannot be built.
+pub(crate) fn course(root: &Path) -> Result<Command, String> {
+    nextest::command(root, Tests::Ignored, COURSE, THREADS)
 }
 
 /// Follows the README, the pages in docs and the course.
 ///
 /// # Errors
-/// If a command on a page does not work.
-pub(crate) fn pages(root: &Path) -> Result<(), String> {
+/// If the tests cannot be built.
+pub(crate) fn pages(root: &Path) -> Result<Command, String> {
     let filter = format!("{PAGES} - {UPGRADE} - {NOT_IN_CI}");
-    succeed(&mut nextest::command(root, Tests::Ignored, &filter, THREADS)?)
+    nextest::command(root, Tests::Ignored, &filter, THREADS)
 }
 
 /// Tests the page about upgrades, and Redis commands of a new version.
 ///
 /// # Errors
-/// If a request fails during the upgrade, or a command on the page does not work.
-pub(crate) fn upgrade(root: &Path) -> Result<(), String> {
+/// If the tests or the next version cannot be built.
+pub(crate) fn upgrade(root: &Path) -> Result<Command, String> {
     next_version::build(root)?;
-    succeed(&mut nextest::command(root, Tests::Ignored, UPGRADE, THREADS)?)
+    nextest::command(root, Tests::Ignored, UPGRADE, THREADS)
 }

@@ -42,10 +42,15 @@ Development tasks of this project.
 
   cargo xtask tidy             check the house rules
   cargo xtask tidy --stats     lengths of files and functions, and assertions, for each crate
-  cargo xtask ci               all checks, side by side: `cargo test`, lints, long tests, third-party clients, the
-                               browser, packages, images, ...; `-- COMMAND` replaces `cargo test`
-  cargo xtask ci --list        these steps
-  cargo xtask ci --only STEP   one of them
+  cargo xtask ci               the quick level of checks, before a merge: lints, `cargo test`, and samples of the long
+                               tests; `-- COMMAND` replaces `cargo test`
+  cargo xtask ci --full        the full level, before a release: all long tests, the released program, its packages
+                               and images, ...
+  cargo xtask ci --list        the steps of both levels
+  cargo xtask ci --only STEP [TEST...]
+                               one step, or some of its tests; `--only real,pages` runs several steps side by side
+  cargo xtask ci --install STEP,STEP
+                               only install the third-party programs that these steps need
   cargo xtask soak             a hundred kills, clients that stay connected for ten minutes, tests that measure time, an
                                upgrade, all known bugs, then the fuzzer and new seeds, whose failures are recorded in
                                lab/bugs/: --hours N, --minutes N, --kills N, --no-trials, --no-zoo
@@ -90,13 +95,7 @@ fn main() -> ExitCode {
     let result = match args.as_slice() {
         ["tidy"] => tidy::check(&root),
         ["tidy", "--stats"] => tidy::print_statistics(&root),
-        ["ci"] => ci::run_all(&root, &["cargo", "test"]),
-        ["ci", "--", tests @ ..] if !tests.is_empty() => ci::run_all(&root, tests),
-        ["ci", "--only", step] => ci::run_one(&root, step),
-        ["ci", "--list"] => {
-            ci::list();
-            Ok(())
-        }
+        ["ci", rest @ ..] => ci::run(&root, rest),
         ["soak", rest @ ..] => soak::plan(rest).and_then(|plan| soak::run(&root, plan)),
         ["fuzz", rest @ ..] => fuzz::plan(rest).and_then(|plan| fuzz::run(&root, &plan)),
         ["zoo", "--carry", commit] => zoo::carry(&root, commit, None),

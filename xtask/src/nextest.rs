@@ -2,6 +2,7 @@
 //! and ends a test that hangs.
 
 use std::{
+    env,
     path::{Path, PathBuf},
     process::Command,
 };
@@ -46,6 +47,8 @@ pub(crate) fn command(
     nextest.args(["--test-threads", &threads.to_string()]);
     nextest.arg("--binaries-metadata").arg(programs).arg("--cargo-metadata").arg(packages);
     nextest.env("ARCHIPEL_PROGRAM", tested_program(root));
+    // Otherwise the tests would keep their data in memory.
+    nextest.env("TMPDIR", env::temp_dir());
     // Python would compile third-party libraries at every start.
     nextest.env_remove("PYTHONDONTWRITEBYTECODE");
     Ok(nextest)

@@ -89,14 +89,15 @@ pub(crate) fn needs(root: &Path) -> Result<(), String> {
     debian::install(&["chromium", "firefox-esr"])
 }
 
-/// Tests the pages of the released program in a real browser.
+/// Returns the command that tests the pages of the released program in a real browser.
 ///
 /// # Errors
-/// If the build or a test fails.
-pub(crate) fn run(root: &Path) -> Result<(), String> {
+/// If a build fails.
+pub(crate) fn tests(root: &Path) -> Result<Command, String> {
     let filter = format!("{BROWSER} - {NOT_IN_CI}");
     let mut tests = nextest::command(root, Tests::Ignored, &filter, BROWSERS)?;
-    succeed(tests.env("ARCHIPEL_PROGRAM", release::program(root)?))
+    tests.env("ARCHIPEL_PROGRAM", release::program(root)?);
+    Ok(tests)
 }
 
 /// Compresses a file with gzip, without its name and time.

@@ -15,7 +15,7 @@ pub(crate) struct SimulatedSystem {
     pub(crate) mutant_letter: char,
     /// The number of seeds that must give the same run in every build.
     same_bytes_seeds: &'static str,
-    /// Seeds that run for every change in addition to those of `tests/tests/seeds.rs`: the first one and their number.
+    /// Seeds that CI runs in addition to those of `tests/tests/seeds.rs`: the first one and their number.
     fixed_seeds: (&'static str, &'static str),
 }
 

@@ -1,54 +1,136 @@
-//! `cargo xtask ci`: everything that must pass before a change is merged. Every run has all steps, and each gets one
-//! try. What gives other results each time belongs to `cargo xtask soak`.
+//! `cargo xtask ci`: the checks, in two levels. The quick level must pass before a change is merged, and the full level
+//! before a release. Each level has the same steps in every run, and each step gets one try. What gives other results
+//! each time belongs to `cargo xtask soak`.
 //!
 //! ```text
-//!   steps      what is checked, and what must end before
-//!   schedule   runs them side by side, so that the compiler uses the time in which tests wait
-//!   summary    the table at the end, and the verdict
+//!   steps      what is checked, at which level, and what must end before
+//!   samples    the long tests of the quick level
 //!   workspace  the steps that are one call of Cargo
+//!   schedule   runs steps side by side, so that the compiler uses the time in which tests wait
+//!   failures   finds the failed tests in the output of a step
+//!   summary    the table at the end, and the verdict
 //! ```
 
+mod failures;
+mod samples;
 mod schedule;
 mod steps;
 mod summary;
 mod workspace;
 
-use std::{path::Path, process};
+use std::{
+    env,
+    path::Path,
+    process::{self, Command},
+};
 
-use steps::{STEPS, Step};
+pub(crate) use steps::sampled_tests;
+use steps::{ADVISORIES, Level, STEPS, Step, TOOLS, Work};
+
+use crate::succeed::succeed;
 
 /// The exit code of a step whose requirements are missing, as in Automake.
 const NOT_RUN: i32 = 77;
 
-/// Runs all steps, with `tests` as the command of the first one. Continues after a failure, so that one run reports
-/// everything.
+const README_TESTS: &[&str] = &["cargo", "test"];
+
+/// Runs `cargo xtask ci` with these arguments.
 ///
 /// # Errors
-/// The names of the steps that failed or could not run.
-pub(crate) fn run_all(root: &Path, tests: &[&str]) -> Result<(), String> {
-    let reports = schedule::run(root, tests)?;
+/// What has failed, or a wrong argument.
+pub(crate) fn run(root: &Path, args: &[&str]) -> Result<(), String> {
+    match args {
+        ["--list"] => {
+            print!("{}", list());
+            Ok(())
+        }
+        ["--install", names] => install(root, &find_all(names)?),
+        ["--only", names] if names.contains(',') => {
+            let mut steps = find_all(names)?;
+            if !steps.iter().any(|step| step.name == TOOLS) {
+                steps.insert(0, find(TOOLS)?);
+            }
+            run_all(root, &steps, README_TESTS)
+        }
+        ["--only", name, tests @ ..] => run_one(root, find(name)?, tests),
+        ["--full", rest @ ..] => {
+            let on_disk = format!("TMPDIR={}", env::temp_dir().display());
+            run_all(root, &Level::Full.steps(), &[&["env", &on_disk], test_command(rest)?].concat())
+        }
+        rest => run_all(root, &Level::Quick.steps(), test_command(rest)?),
+    }
+}
+
+/// The command of the step `test`.
+fn test_command<'a>(args: &'a [&'a str]) -> Result<&'a [&'a str], String> {
+    match args {
+        [] => Ok(README_TESTS),
+        ["--", command @ ..] if !command.is_empty() => Ok(command),
+        _ => Err(format!(
+            "ci does not take `{}`. It takes --full, --list, --only STEP [TEST...] or --only STEP,STEP.",
+            args.join(" ")
+        )),
+    }
+}
+
+/// Runs these steps side by side, and prints their times and failures.
+fn run_all(root: &Path, steps: &[&'static Step], tests: &[&str]) -> Result<(), String> {
+    let reports = schedule::run(root, steps, tests)?;
     print!("{}", summary::table(&reports));
     summary::verdict(&reports)
 }
 
-/// Runs one step, after installing what it needs.
-///
-/// # Errors
-/// Why it failed, or an unknown name.
-pub(crate) fn run_one(root: &Path, name: &str) -> Result<(), String> {
-    let step = find(name)?;
+/// Runs one step, or only the named tests of it, after installing what it needs.
+fn run_one(root: &Path, step: &Step, tests: &[&str]) -> Result<(), String> {
+    let name = step.name;
+    if !tests.is_empty() && matches!(step.work, Work::Check(_)) {
+        return Err(format!("the step `{name}` has no tests: run `cargo xtask ci --only {name}`"));
+    }
     if let Err(message) = (step.needs)(root) {
         eprintln!("{name} cannot run, because a requirement is missing:\n{message}");
         process::exit(NOT_RUN);
     }
-    (step.run)(root)
+    match step.work {
+        Work::Check(check) => check(root),
+        Work::Tests(command) => succeed(only(&mut command(root)?, tests)),
+        Work::Sample(names) => succeed(only(&mut samples::command(root, names)?, tests)),
+    }
 }
 
-/// Prints all steps.
-pub(crate) fn list() {
-    for step in STEPS {
-        println!("{:<12} {}", step.name, step.holds);
+/// Limits a call of `cargo test` or cargo-nextest to the tests with these names, if there are any.
+fn only<'a>(command: &'a mut Command, tests: &[&str]) -> &'a mut Command {
+    if tests.is_empty() {
+        return command;
     }
+    if !command.get_args().any(|arg| arg == "--") {
+        command.arg("--");
+    }
+    command.arg("--exact").args(tests)
+}
+
+/// Installs the requirements of these steps, one after the other, because package managers do not run side by side.
+fn install(root: &Path, steps: &[&Step]) -> Result<(), String> {
+    let required = steps.iter().filter(|step| step.name != ADVISORIES);
+    let missing = |step: &&Step| Some(format!("{}: {}", step.name, (step.needs)(root).err()?));
+    let errors: Vec<String> = required.filter_map(missing).collect();
+    if errors.is_empty() { Ok(()) } else { Err(errors.join("\n")) }
+}
+
+/// A line for each step, with its levels.
+fn list() -> String {
+    let line = |step: &Step| {
+        let [quick, full] = [(Level::Quick, "quick"), (Level::Full, "full")]
+            .map(|(level, name)| if step.levels.contains(&level) { name } else { "" });
+        format!("{:<12} {quick:<5} {full:<4}  {}\n", step.name, step.holds)
+    };
+    STEPS.iter().map(line).collect()
+}
+
+fn find_all(names: &str) -> Result<Vec<&'static Step>, String> {
+    let names: Vec<&str> =
+        names.split(',').map(str::trim).filter(|name| !name.is_empty()).collect();
+    names.iter().try_for_each(|name| find(name).map(drop))?;
+    Ok(STEPS.iter().filter(|step| names.contains(&step.name)).collect())
 }
 
 fn find(name: &str) -> Result<&'static Step, String> {
@@ -60,13 +142,38 @@ fn find(name: &str) -> Result<&'static Step, String> {
 
 #[cfg(test)]
 mod tests {
-    use std::path::Path;
+    use std::{path::Path, process::Command};
 
-    use super::run_one;
+    use super::{only, run};
+
+    fn error(args: &[&str]) -> String {
+        run(Path::new("."), args).expect_err("the arguments are wrong")
+    }
 
     #[test]
     fn an_unknown_step_is_answered_with_those_there_are() {
-        let error = run_one(Path::new("."), "formt").expect_err("there is no such step");
-        assert!(error.contains("format, tidy"), "{error}");
+        for names in ["formt", "tidy,formt"] {
+            let error = error(&["--only", names]);
+            assert!(error.contains("`formt`") && error.contains("format, tidy"), "{error}");
+        }
+    }
+
+    #[test]
+    fn wrong_arguments_start_no_run() {
+        assert!(error(&["--ful"]).contains("It takes --full"));
+        assert!(error(&["--full", "real"]).contains("does not take `real`"));
+        assert!(error(&["--only", "format", "tidy"]).contains("has no tests"));
+    }
+
+    #[test]
+    fn names_of_tests_follow_one_separator() {
+        let line = |args: &[&str], tests: &[&str]| {
+            let mut command = Command::new("cargo");
+            let args = only(command.args(args), tests).get_args();
+            args.map(|arg| arg.to_string_lossy()).collect::<Vec<_>>().join(" ")
+        };
+        assert_eq!(line(&["test"], &[]), "test");
+        assert_eq!(line(&["test"], &["a::b"]), "test -- --exact a::b");
+        assert_eq!(line(&["test", "--", "--ignored"], &["a"]), "test -- --ignored --exact a");
     }
 }

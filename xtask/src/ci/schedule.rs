@@ -1,5 +1,8 @@
-//! Runs the steps side by side. Each is a process of its own, with the priority of its lane. Its output goes to a file
+//! Runs steps side by side. Each is a process of its own, with the priority of its lane. Its output goes to a file
 //! below `target/ci`, and is printed when it has ended.
+//!
+//! If one of the first steps does not pass, the run ends with them. After any other failure it continues, so that one
+//! run reports everything.
 
 use std::{
     env,
@@ -14,126 +17,176 @@ use std::{
 
 use super::{
     NOT_RUN,
-    steps::{STEPS, Step, TEST},
+    failures::failed_tests,
+    steps::{Lane, Step, TEST, TOOLS},
     summary::{Outcome, Report},
 };
 use crate::once;
 
-/// Runs all steps, and returns their reports in the order in which they ended.
+/// Runs these steps, and returns their reports in the order in which they ended. `tests` is the command of the step
+/// `test`.
 ///
 /// # Errors
 /// If the folder for their output cannot be created.
-pub(super) fn run(root: &Path, tests: &[&str]) -> Result<Vec<Report>, String> {
+pub(super) fn run(
+    root: &Path,
+    steps: &[&'static Step],
+    tests: &[&str],
+) -> Result<Vec<Report>, String> {
     let folder = crate::target_folder(root).join("ci");
     let _ = fs::remove_dir_all(&folder);
     fs::create_dir_all(&folder).map_err(|error| format!("{}: {error}", folder.display()))?;
     let log = |step: &Step| folder.join(format!("{}.log", step.name));
     println!("The output of running steps is in {}.", folder.display());
     let start = Instant::now();
-    let mut schedule = Schedule::default();
+    let mut schedule = Schedule::new(steps);
     let mut reports = Vec::new();
     let (sender, receiver) = mpsc::channel();
     thread::scope(|scope| {
-        while reports.len() < STEPS.len() {
+        loop {
             while let Some(step) = schedule.begin_next() {
-                println!("== {} begins after {} s", step.name, start.elapsed().as_secs());
+                let began = start.elapsed();
+                println!("== {} begins after {} s", step.name, began.as_secs());
                 let (sender, log, folder) = (sender.clone(), log(step), &folder);
                 scope.spawn(move || {
-                    let began = start.elapsed();
-                    let outcome = outcome(execute(root, step, tests, folder, &log));
-                    let report = Report { name: step.name, outcome, began, ended: start.elapsed() };
-                    sender.send((step, report)).expect("the schedule waits for every step");
+                    let status = command(step, steps, tests)
+                        .and_then(|command| execute(command, root, folder, &log));
+                    sender.send((step, began, status)).expect("the schedule waits for every step");
                 });
             }
-            let (step, report) = receiver.recv().expect("the schedule has a sender");
-            println!("\n== {}: {}", step.name, step.holds);
-            print!("{}", String::from_utf8_lossy(&fs::read(log(step)).unwrap_or_default()));
-            println!("== {}: {}", step.name, report.outcome);
-            schedule.ended.push(step.name);
-            reports.push(report);
+            if schedule.running.is_empty() {
+                break;
+            }
+            let (step, began, status) = receiver.recv().expect("the schedule has a sender");
+            let output = fs::read(log(step)).unwrap_or_default();
+            let output = String::from_utf8_lossy(&output);
+            let outcome = outcome(status, &output);
+            println!("\n== {}: {}\n{output}== {}: {outcome}", step.name, step.holds, step.name);
+            schedule.end(step, outcome == Outcome::Passed);
+            reports.push(Report { name: step.name, outcome, began, ended: start.elapsed() });
         }
     });
+    let now = start.elapsed();
+    let skipped = |step: &&Step| Report {
+        name: step.name,
+        outcome: Outcome::Skipped,
+        began: now,
+        ended: now,
+    };
+    reports.extend(schedule.waiting.iter().map(skipped));
     Ok(reports)
 }
 
-fn execute(
-    root: &Path,
-    step: &Step,
-    tests: &[&str],
-    folder: &Path,
-    log: &Path,
-) -> io::Result<ExitStatus> {
+/// The command that runs `step` as one of `steps`.
+fn command(step: &Step, steps: &[&Step], tests: &[&str]) -> io::Result<Command> {
     let mut command = Command::new("nice");
     command.args(["-n", step.lane.niceness()]);
+    let names: Vec<&str> = steps.iter().map(|step| step.name).collect();
+    match step.name {
+        TEST => command.args(tests),
+        TOOLS => command.arg(env::current_exe()?).args(["ci", "--install", &names.join(",")]),
+        name => command.arg(env::current_exe()?).args(["ci", "--only", name]),
+    };
     if step.name == TEST {
-        crate::without_package_variables(command.args(tests));
-    } else {
-        command.arg(env::current_exe()?).args(["ci", "--only", step.name]);
+        crate::without_package_variables(&mut command);
     }
+    Ok(command)
+}
+
+fn execute(mut command: Command, root: &Path, folder: &Path, log: &Path) -> io::Result<ExitStatus> {
     let log = File::create(log)?;
     command.env(once::RUN_FOLDER, folder).current_dir(root);
     command.stdin(Stdio::null()).stdout(log.try_clone()?).stderr(log).status()
 }
 
-fn outcome(status: io::Result<ExitStatus>) -> Outcome {
+fn outcome(status: io::Result<ExitStatus>, output: &str) -> Outcome {
     match status {
         Ok(status) if status.success() => Outcome::Passed,
-        Ok(status) if status.code() != Some(NOT_RUN) => Outcome::Failed,
-        Ok(_) => Outcome::NotRun,
+        Ok(status) if status.code() == Some(NOT_RUN) => Outcome::NotRun,
+        Ok(_) => Outcome::Failed(failed_tests(output)),
         Err(error) => {
             println!("A step did not start: {error}");
-            Outcome::Failed
+            Outcome::Failed([].into())
         }
     }
 }
 
-/// Which steps have begun and ended.
-#[derive(Default)]
+/// The steps that have not ended.
 struct Schedule {
-    begun: Vec<&'static str>,
-    ended: Vec<&'static str>,
+    waiting: Vec<&'static Step>,
+    running: Vec<&'static Step>,
+    has_first_failed: bool,
 }
 
 impl Schedule {
+    fn new(steps: &[&'static Step]) -> Self {
+        Self { waiting: steps.to_vec(), running: Vec::new(), has_first_failed: false }
+    }
+
     /// The first step that waits for no other, and whose lane has room.
     fn begin_next(&mut self) -> Option<&'static Step> {
-        let is_running =
-            |step: &&Step| self.begun.contains(&step.name) && !self.ended.contains(&step.name);
+        let unfinished = || self.waiting.iter().chain(&self.running);
+        let have_first_passed =
+            !self.has_first_failed && unfinished().all(|step| step.lane != Lane::First);
         let can_begin = |step: &&Step| {
-            let in_lane = STEPS.iter().filter(is_running).filter(|other| other.lane == step.lane);
-            !self.begun.contains(&step.name)
-                && step.after.iter().all(|name| self.ended.contains(name))
-                && in_lane.count() < step.lane.width()
+            let in_lane = self.running.iter().filter(|other| other.lane == step.lane).count();
+            (have_first_passed || step.lane == Lane::First || step.name == TOOLS)
+                && unfinished().all(|other| !step.after.contains(&other.name))
+                && in_lane < Lane::WIDTH
         };
-        let step = STEPS.iter().find(can_begin)?;
-        self.begun.push(step.name);
+        let step = self.waiting.remove(self.waiting.iter().position(can_begin)?);
+        self.running.push(step);
         Some(step)
+    }
+
+    fn end(&mut self, step: &Step, has_passed: bool) {
+        self.running.retain(|other| other.name != step.name);
+        self.has_first_failed |= step.lane == Lane::First && !has_passed;
     }
 }
 
 #[cfg(test)]
 mod tests {
-    use std::{collections::VecDeque, iter};
+    use super::{Lane, Schedule, Step};
+    use crate::ci::steps::Level;
 
-    use super::{STEPS, Schedule, Step};
+    /// Ends one running step after the other, and returns their names in that order.
+    fn run(steps: &[&'static Step], failing: &str) -> Vec<&'static str> {
+        let mut schedule = Schedule::new(steps);
+        let mut ended = Vec::new();
+        loop {
+            while let Some(step) = schedule.begin_next() {
+                let is_present = |name: &&&str| steps.iter().any(|other| other.name == **name);
+                assert!(step.after.iter().filter(is_present).all(|name| ended.contains(name)));
+                let in_lane = schedule.running.iter().filter(|other| other.lane == step.lane);
+                assert!(in_lane.count() <= Lane::WIDTH, "{}", step.name);
+            }
+            let Some(&step) = schedule.running.first() else { return ended };
+            schedule.end(step, step.name != failing);
+            ended.push(step.name);
+        }
+    }
+
+    fn sorted(mut names: Vec<&str>) -> Vec<&str> {
+        names.sort_unstable();
+        names
+    }
 
     #[test]
     fn every_step_runs_once_after_those_that_it_names_and_within_its_lane() {
-        let mut schedule = Schedule::default();
-        let mut running: VecDeque<&Step> = VecDeque::new();
-        loop {
-            running.extend(iter::from_fn(|| schedule.begin_next()));
-            for step in &running {
-                assert!(step.after.iter().all(|name| schedule.ended.contains(name)));
-                let in_lane = running.iter().filter(|other| other.lane == step.lane).count();
-                assert!(in_lane <= step.lane.width(), "{}", step.name);
-            }
-            let Some(step) = running.pop_front() else { break };
-            schedule.ended.push(step.name);
+        for steps in [Level::Quick.steps(), Level::Full.steps()] {
+            let names = sorted(steps.iter().map(|step| step.name).collect());
+            assert_eq!(sorted(run(&steps, "")), names);
+            assert_eq!(sorted(run(&steps, "test")), names);
         }
-        let mut names: Vec<&str> = STEPS.iter().map(|step| step.name).collect();
-        names.sort_unstable();
-        schedule.ended.sort_unstable();
-        assert_eq!(schedule.ended, names);
+    }
+
+    #[test]
+    fn linters_come_first_and_a_finding_of_theirs_ends_the_run() {
+        let first = ["format", "lints", "scripts", "tidy", "tools"];
+        for steps in [Level::Quick.steps(), Level::Full.steps()] {
+            assert_eq!(sorted(run(&steps, "")[..first.len()].to_vec()), first);
+            assert_eq!(sorted(run(&steps, "format")), first);
+        }
     }
 }

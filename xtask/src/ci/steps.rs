@@ -1,8 +1,8 @@
 //! The steps of `cargo xtask ci`. Each one also works alone: it installs and builds what it needs.
 
-use std::path::Path;
+use std::{path::Path, process::Command};
 
-use super::workspace;
+use super::{samples, workspace};
 use crate::{
     bom, book, compose, foreign, kubernetes, long, next_version, nextest, package, packages, play,
     protocol, release, scripts, simulate, tidy,
@@ -10,6 +10,8 @@ use crate::{
 
 /// The step that runs the README's test command.
 pub(super) const TEST: &str = "test";
+/// The step that installs what the other steps of a run need. Alone, it installs what any step needs.
+pub(super) const TOOLS: &str = "tools";
 /// The only step that may be left out, because it needs the internet.
 pub(super) const ADVISORIES: &str = "advisories";
 
@@ -20,17 +22,46 @@ pub(super) struct Step {
     pub(super) name: &'static str,
     /// What is true if it passes.
     pub(super) holds: &'static str,
+    pub(super) levels: &'static [Level],
     pub(super) lane: Lane,
-    /// Steps that must have ended before it begins, because it uses what they install or build.
+    /// Steps that must have ended before it begins, if the run has them, because it uses what they install or build.
     pub(super) after: &'static [&'static str],
     /// Installs its requirements.
     pub(super) needs: Action,
-    pub(super) run: Action,
+    pub(super) work: Work,
+}
+
+/// How much a run checks.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Level {
+    /// Before a merge. It compiles the workspace twice: for clippy and for the tests.
+    Quick,
+    /// Before a release. It runs all tests, so it needs no samples of them.
+    Full,
+}
+
+impl Level {
+    pub(super) fn steps(self) -> Vec<&'static Step> {
+        STEPS.iter().filter(|step| step.levels.contains(&self)).collect()
+    }
+}
+
+/// What a step does.
+#[derive(Clone, Copy)]
+pub(super) enum Work {
+    /// Calls a function.
+    Check(Action),
+    /// Runs the command that a function returns: `cargo test` or cargo-nextest, so that one test can be selected.
+    Tests(fn(&Path) -> Result<Command, String>),
+    /// Runs the ignored tests with these names.
+    Sample(&'static [&'static str]),
 }
 
 /// How a step shares the processors.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Lane {
+    /// It finds a mistake within minutes. Only `tools` begins before these steps have passed.
+    First,
     /// It starts clusters and mostly waits for them. They get a processor whenever they need one.
     Clusters,
     /// It installs or builds something that other steps wait for.
@@ -40,95 +71,146 @@ pub(super) enum Lane {
 }
 
 impl Lane {
-    /// The number of its steps that run at a time.
-    pub(super) const fn width(self) -> usize {
-        2
-    }
+    /// The number of steps that run at a time in each lane.
+    pub(super) const WIDTH: usize = 2;
 
     /// The argument for `nice`.
     pub(super) const fn niceness(self) -> &'static str {
         match self {
-            Self::Clusters => "0",
+            Self::First | Self::Clusters => "0",
             Self::Builds => "2",
             Self::Idle => "19",
         }
     }
 }
 
-use Lane::{Builds, Clusters, Idle};
+use Lane::{Builds, Clusters, First, Idle};
+use Work::{Check, Sample, Tests};
+
+const BOTH: &[Level] = &[Level::Quick, Level::Full];
+const QUICK: &[Level] = &[Level::Quick];
+const FULL: &[Level] = &[Level::Full];
 
 /// All steps. In each lane, the first one that can begin does.
 #[rustfmt::skip]
 pub(super) const STEPS: &[Step] = &[
-    Step { name: TEST, holds: "the specification, the simulator and real clusters",
-        lane: Clusters, after: &[], needs: nothing, run: workspace::test },
-    Step { name: "tools", holds: "all third-party programs are installed",
-        lane: Builds, after: &[], needs: nothing, run: install_tools },
+    Step { name: "lints", holds: "clippy reports nothing, also in tests",
+        levels: BOTH, lane: First, after: &[], needs: nothing, work: Check(workspace::lints) },
+    Step { name: "format", holds: "the code is formatted",
+        levels: BOTH, lane: First, after: &[], needs: nothing, work: Check(workspace::format) },
+    Step { name: "tidy", holds: "the house rules, and every patch of the zoo applies",
+        levels: BOTH, lane: First, after: &[], needs: nothing, work: Check(tidy::check) },
+    Step { name: "scripts", holds: "linters and type checkers report nothing in Python, TypeScript and JavaScript",
+        levels: BOTH, lane: First, after: &[TOOLS], needs: scripts::needs, work: Check(scripts::check) },
+    Step { name: TOOLS, holds: "third-party programs are installed",
+        levels: BOTH, lane: Builds, after: &[], needs: nothing, work: Check(install_all) },
+    Step { name: TEST, holds: "the specification, the simulator, real clusters, and the promises to earlier releases",
+        levels: BOTH, lane: Clusters, after: &[], needs: nothing, work: Tests(workspace::test) },
+    Step { name: "chores", holds: "the tests of xtask and of the benchmarks",
+        levels: BOTH, lane: Idle, after: &[TEST, TOOLS, "upgrade"], needs: scripts::needs,
+        work: Tests(workspace::chores) },
+
+    Step { name: "labs", holds: "the solution of every lab passes and its starter fails, in both languages",
+        levels: QUICK, lane: Clusters, after: &[TEST, TOOLS], needs: samples::needs_node, work: Sample(samples::LABS) },
+    Step { name: "faults", holds: "no system loses anything when nodes are killed under load, cut off or damaged",
+        levels: QUICK, lane: Clusters, after: &[TEST, TOOLS], needs: samples::needs_clients,
+        work: Sample(samples::FAULTS) },
+    Step { name: "interop", holds: "a third-party client of each protocol works",
+        levels: QUICK, lane: Clusters, after: &[TEST, TOOLS], needs: samples::needs_clients,
+        work: Sample(samples::INTEROP) },
+    Step { name: "browser", holds: "a page of each kind works in a browser",
+        levels: QUICK, lane: Clusters, after: &[TEST, TOOLS], needs: samples::needs_browser,
+        work: Sample(samples::BROWSER) },
+    Step { name: "simulations", holds: "the bugs that the simulator has found stay fixed, and some long models hold",
+        levels: QUICK, lane: Idle, after: &[TEST, TOOLS], needs: nextest::needs, work: Sample(samples::SIMULATIONS) },
+
     Step { name: "clients", holds: "third-party clients in Rust are built",
-        lane: Builds, after: &["tools"], needs: foreign::install, run: foreign::build_clients },
+        levels: FULL, lane: Builds, after: &[TOOLS], needs: foreign::install, work: Check(foreign::build_clients) },
     Step { name: "wasm", holds: "the simulated cluster is built for browsers, and is small enough",
-        lane: Builds, after: &["tools"], needs: play::needs_target, run: |root| play::modules(root).map(drop) },
+        levels: FULL, lane: Builds, after: &[TOOLS], needs: play::needs_target,
+        work: Check(|root| play::modules(root).map(drop)) },
     Step { name: "release", holds: "the program that users get is built",
-        lane: Builds, after: &["wasm"], needs: release::needs, run: |root| release::program(root).map(drop) },
+        levels: FULL, lane: Builds, after: &[TOOLS, "wasm"], needs: release::needs,
+        work: Check(|root| release::program(root).map(drop)) },
     Step { name: "next", holds: "a next version of the program is built",
-        lane: Builds, after: &[TEST], needs: nothing, run: next_version::build },
+        levels: FULL, lane: Builds, after: &[TEST, TOOLS], needs: nextest::needs, work: Check(next_version::build) },
 
     Step { name: "foreign", holds: "third-party clients work, and we respond like etcd, Redis and beanstalkd",
-        lane: Clusters, after: &[TEST, "clients"], needs: foreign::install, run: foreign::run_quickly },
+        levels: FULL, lane: Clusters, after: &[TEST, TOOLS, "clients"], needs: foreign::install,
+        work: Tests(foreign::short_tests) },
     // Chromium aborts its requests when a network interface comes or goes, as those of containers do.
     Step { name: "play", holds: "all pages work in a browser, and its runs are those of `archipel sim`",
-        lane: Clusters, after: &[TEST, "release", "compose"], needs: play::needs, run: play::run },
+        levels: FULL, lane: Clusters, after: &[TEST, TOOLS, "release", "compose"], needs: play::needs,
+        work: Tests(play::tests) },
     Step { name: "real", holds: "the long tests, with kills, cuts and bad disks, and the examples in all languages",
-        lane: Clusters, after: &[TEST, "tools"], needs: long::needs, run: long::real },
+        levels: FULL, lane: Clusters, after: &[TEST, TOOLS], needs: long::needs, work: Tests(long::real) },
     Step { name: "compose", holds: "the image and the compose files work, and pass the course's exercises",
-        lane: Clusters, after: &[TEST, "release"], needs: compose::needs, run: compose::run_here },
+        levels: FULL, lane: Clusters, after: &[TEST, TOOLS, "release", "browser"], needs: compose::needs,
+        work: Check(compose::run_here) },
     Step { name: "pages", holds: "every command in the documentation and the course works",
-        lane: Clusters, after: &[TEST, "tools"], needs: long::needs, run: long::pages },
+        levels: FULL, lane: Clusters, after: &[TEST, TOOLS], needs: long::needs, work: Tests(long::pages) },
     Step { name: "upgrade", holds: "an upgrade to a next version fails no request",
-        lane: Clusters, after: &["next", "tools"], needs: nextest::needs, run: long::upgrade },
+        levels: FULL, lane: Clusters, after: &["next", TOOLS], needs: nextest::needs, work: Tests(long::upgrade) },
+    Step { name: "course", holds: "`archipel lab check` accepts the solution of every lab, in both languages",
+        levels: FULL, lane: Clusters, after: &[TEST, TOOLS], needs: samples::needs_node, work: Tests(long::course) },
     Step { name: "package", holds: "the archive, the Debian package and `cargo install` give a program that works",
-        lane: Clusters, after: &[TEST, "release"], needs: package::needs, run: package::check },
+        levels: FULL, lane: Clusters, after: &[TEST, TOOLS, "release"], needs: package::needs,
+        work: Check(package::check) },
 
-    Step { name: "format", holds: "the code is formatted",
-        lane: Builds, after: &[], needs: nothing, run: workspace::format },
-    Step { name: "tidy", holds: "the house rules, and every patch of the zoo applies",
-        lane: Builds, after: &[], needs: nothing, run: tidy::check },
     Step { name: "models", holds: "long simulations and models find no bug, and every built-in mutant is caught",
-        lane: Idle, after: &[TEST, "tools"], needs: nextest::needs, run: long::models },
-    Step { name: "lints", holds: "clippy reports nothing, also in tests",
-        lane: Idle, after: &["upgrade"], needs: nothing, run: workspace::lints },
+        levels: FULL, lane: Idle, after: &[TEST, TOOLS], needs: nextest::needs, work: Tests(long::models) },
     Step { name: "seeds", holds: "fixed seeds find no bug, and give the same runs in two builds",
-        lane: Idle, after: &[TEST, "release"], needs: release::needs, run: simulate::seeds },
+        levels: FULL, lane: Idle, after: &[TEST, TOOLS, "release"], needs: release::needs,
+        work: Check(simulate::seeds) },
     Step { name: "docs", holds: "every link in the API documentation works",
-        lane: Idle, after: &["lints"], needs: nothing, run: workspace::docs },
-    Step { name: "chores", holds: "the tests of xtask and of the benchmarks",
-        lane: Idle, after: &["upgrade"], needs: scripts::needs, run: workspace::chores },
+        levels: FULL, lane: Idle, after: &["upgrade"], needs: nothing, work: Check(workspace::docs) },
     Step { name: "bare-metal", holds: "the core builds without an operating system",
-        lane: Idle, after: &["upgrade"], needs: workspace::needs_bare_metal, run: workspace::bare_metal },
+        levels: FULL, lane: Idle, after: &[TOOLS, "upgrade"], needs: workspace::needs_bare_metal,
+        work: Check(workspace::bare_metal) },
     Step { name: "book", holds: "mdBook builds the course, without a dead link",
-        lane: Idle, after: &[TEST, "tools"], needs: book::install, run: book::run },
-    Step { name: "scripts", holds: "linters and type checkers report nothing in Python, TypeScript and JavaScript",
-        lane: Idle, after: &["tools"], needs: scripts::needs, run: scripts::check },
+        levels: FULL, lane: Idle, after: &[TEST, TOOLS], needs: book::install, work: Check(book::run) },
     Step { name: "packages", holds: "licences, versions and sources of third-party packages follow deny.toml",
-        lane: Idle, after: &["tools"], needs: packages::needs, run: packages::check },
+        levels: FULL, lane: Idle, after: &[TOOLS], needs: packages::needs, work: Check(packages::check) },
     Step { name: ADVISORIES, holds: "third-party packages have no known vulnerabilities",
-        lane: Idle, after: &["tools"], needs: packages::needs_advisories, run: packages::check_advisories },
+        levels: FULL, lane: Idle, after: &[TOOLS], needs: packages::needs_advisories,
+        work: Check(packages::check_advisories) },
     Step { name: "bom", holds: "the bill of materials is a valid CycloneDX document",
-        lane: Idle, after: &["tools"], needs: bom::needs, run: bom::check },
+        levels: FULL, lane: Idle, after: &[TOOLS], needs: bom::needs, work: Check(bom::check) },
     Step { name: "kubernetes", holds: "the manifests for Kubernetes are valid",
-        lane: Idle, after: &["tools"], needs: kubernetes::needs, run: kubernetes::check },
+        levels: FULL, lane: Idle, after: &[TOOLS], needs: kubernetes::needs, work: Check(kubernetes::check) },
     Step { name: "protocol", holds: "the generated Rust for etcd's messages is up to date",
-        lane: Idle, after: &["clients"], needs: nothing, run: protocol::check },
+        levels: FULL, lane: Idle, after: &[TOOLS, "clients"], needs: nothing, work: Check(protocol::check) },
 ];
+
+/// The names of the test functions that the samples select.
+pub(crate) fn sampled_tests() -> impl Iterator<Item = &'static str> {
+    STEPS.iter().flat_map(|step| if let Sample(names) = step.work { names } else { &[] }).copied()
+}
 
 fn nothing(_: &Path) -> Result<(), String> {
     Ok(())
 }
 
-/// Installs the requirements of all steps, one after the other, because package managers do not run side by side.
-fn install_tools(root: &Path) -> Result<(), String> {
-    let required = STEPS.iter().filter(|step| step.name != ADVISORIES);
-    let missing = |step: &Step| Some(format!("{}: {}", step.name, (step.needs)(root).err()?));
-    let errors: Vec<String> = required.filter_map(missing).collect();
-    if errors.is_empty() { Ok(()) } else { Err(errors.join("\n")) }
+fn install_all(root: &Path) -> Result<(), String> {
+    super::install(root, &STEPS.iter().collect::<Vec<&Step>>())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::{Level, STEPS, Sample};
+
+    #[test]
+    fn steps_wait_only_for_steps_that_exist() {
+        for name in STEPS.iter().flat_map(|step| step.after) {
+            assert!(STEPS.iter().any(|step| step.name == *name), "{name}");
+        }
+    }
+
+    #[test]
+    fn the_full_level_leaves_out_only_samples() {
+        for step in STEPS {
+            let is_sample = matches!(step.work, Sample(_));
+            assert_ne!(step.levels.contains(&Level::Full), is_sample, "{}", step.name);
+        }
+    }
 }

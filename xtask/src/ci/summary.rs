@@ -1,30 +1,34 @@
 //! The results of all steps.
 
-use std::{fmt, time::Duration};
+use std::{collections::BTreeSet, fmt, time::Duration};
 
 use super::steps::ADVISORIES;
 
 /// How a step has ended.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum Outcome {
     Passed,
-    Failed,
+    /// The step has failed, in these tests if it has any.
+    Failed(BTreeSet<String>),
     /// A requirement is missing.
     NotRun,
+    /// One of the first steps has failed, so this one did not begin.
+    Skipped,
 }
 
 impl fmt::Display for Outcome {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         formatter.write_str(match self {
             Self::Passed => "ok",
-            Self::Failed => "FAILED",
+            Self::Failed(_) => "FAILED",
             Self::NotRun => "NOT RUN",
+            Self::Skipped => "skipped",
         })
     }
 }
 
 /// A step that has ended. Its times count from the beginning of the run.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Debug)]
 pub(super) struct Report {
     pub(super) name: &'static str,
     pub(super) outcome: Outcome,
@@ -46,20 +50,30 @@ pub(super) fn table(reports: &[Report]) -> String {
 /// A run passes if all steps have run and passed. Only the advisories may be left out.
 ///
 /// # Errors
-/// The other steps.
+/// Each failure, with the command that repeats it alone.
 pub(super) fn verdict(reports: &[Report]) -> Result<(), String> {
-    let is_accepted = |report: &Report| match report.outcome {
-        Outcome::Passed => true,
-        Outcome::Failed => false,
-        Outcome::NotRun => report.name == ADVISORIES,
+    let failures: Vec<String> = reports.iter().flat_map(failures).collect();
+    if failures.is_empty() { Ok(()) } else { Err(format!("\n{}", failures.join("\n"))) }
+}
+
+fn failures(Report { name, outcome, .. }: &Report) -> Vec<String> {
+    let step = format!("cargo xtask ci --only {name}");
+    let repeat_test = |test: &String| {
+        // The name of an example in the documentation contains spaces, and rustdoc cannot select it.
+        let is_example = test.contains(' ');
+        let command = if is_example { "cargo test --doc".into() } else { format!("{step} {test}") };
+        format!("The test {test} has failed. Repeat it with:\n    {command}")
     };
-    let names = reports.iter().filter(|report| !is_accepted(report)).map(|report| report.name);
-    match names.collect::<Vec<&str>>().as_slice() {
-        [] => Ok(()),
-        names => Err(format!(
-            "These steps did not pass: {}. `cargo xtask ci --only STEP` runs one of them.",
-            names.join(", ")
-        )),
+    match outcome {
+        Outcome::Passed | Outcome::Skipped => Vec::new(),
+        Outcome::NotRun if *name == ADVISORIES => Vec::new(),
+        Outcome::NotRun => {
+            vec![format!("The step {name} could not run. See why with:\n    {step}")]
+        }
+        Outcome::Failed(tests) if tests.is_empty() => {
+            vec![format!("The step {name} has failed. Repeat it with:\n    {step}")]
+        }
+        Outcome::Failed(tests) => tests.iter().map(repeat_test).collect(),
     }
 }
 
@@ -73,18 +87,41 @@ mod tests {
         Report { name, outcome, began: Duration::from_secs(5), ended: Duration::from_secs(130) }
     }
 
+    fn failed(tests: &[&str]) -> Outcome {
+        Outcome::Failed(tests.iter().map(|test| (*test).to_owned()).collect())
+    }
+
     #[test]
     fn a_step_that_could_not_run_fails_the_run_unless_it_needs_the_internet() {
-        let passed = report("format", Outcome::Passed);
-        assert_eq!(verdict(&[passed, report("advisories", Outcome::NotRun)]), Ok(()));
-        assert!(verdict(&[passed, report("advisories", Outcome::Failed)]).is_err());
-        let error = verdict(&[passed, report("compose", Outcome::NotRun)]).expect_err("it fails");
-        assert!(error.starts_with("These steps did not pass: compose."), "{error}");
+        let beside_format =
+            |name, outcome| verdict(&[report("format", Outcome::Passed), report(name, outcome)]);
+        assert_eq!(beside_format("advisories", Outcome::NotRun), Ok(()));
+        assert!(beside_format("advisories", failed(&[])).is_err());
+        let error = beside_format("compose", Outcome::NotRun).expect_err("it fails");
+        assert!(error.contains("The step compose could not run."), "{error}");
+    }
+
+    #[test]
+    fn a_failure_names_the_test_and_the_command_that_repeats_it() {
+        let reports = [
+            report("tidy", failed(&[])),
+            report("real", failed(&["real::up::starts"])),
+            report("test", failed(&["client/src/lib.rs - (line 5)"])),
+        ];
+        let error = verdict(&reports).expect_err("it fails");
+        let commands: Vec<&str> =
+            error.lines().filter_map(|line| line.strip_prefix("    ")).collect();
+        let expected = [
+            "cargo xtask ci --only tidy",
+            "cargo xtask ci --only real real::up::starts",
+            "cargo test --doc",
+        ];
+        assert_eq!(commands, expected);
     }
 
     #[test]
     fn the_table_has_a_line_for_each_step() {
-        let text = table(&[report("docs", Outcome::Failed)]);
+        let text = table(&[report("docs", failed(&[]))]);
         assert!(text.ends_with("\ndocs           0:05   2:10   2:05  FAILED\n"), "{text}");
     }
 }

@@ -7,8 +7,10 @@ use crate::{rustup, succeed::succeed, tidy};
 /// A target without an operating system.
 const BARE_METAL: &str = "x86_64-unknown-none";
 
-pub(super) fn test(root: &Path) -> Result<(), String> {
-    succeed(cargo(root).arg("test"))
+pub(super) fn test(root: &Path) -> Result<Command, String> {
+    let mut command = cargo(root);
+    command.arg("test");
+    Ok(command)
 }
 
 pub(super) fn format(root: &Path) -> Result<(), String> {
@@ -21,11 +23,11 @@ pub(super) fn lints(root: &Path) -> Result<(), String> {
 
 /// Tests the two programs that are no default members. With `--workspace`, their dependencies have the features with
 /// which `cargo test` has built them.
-pub(super) fn chores(root: &Path) -> Result<(), String> {
-    let programs = ["--bin", "xtask", "--bin", "archipel-versus"];
-    succeed(
-        cargo(root).args(["test", "--workspace"]).args(programs).args(["--", "--include-ignored"]),
-    )
+pub(super) fn chores(root: &Path) -> Result<Command, String> {
+    let mut command = test(root)?;
+    command.args(["--workspace", "--bin", "xtask", "--bin", "archipel-versus"]);
+    command.args(["--", "--include-ignored"]);
+    Ok(command)
 }
 
 pub(super) fn docs(root: &Path) -> Result<(), String> {

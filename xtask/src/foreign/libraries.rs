@@ -65,13 +65,24 @@ const ENVIRONMENTS: [(&str, &[&str]); 11] = [
 /// # Errors
 /// If a library cannot be installed.
 pub(super) fn install(root: &Path) -> Result<(), String> {
-    for (name, packages) in ENVIRONMENTS {
-        python::install(root, name, packages)?;
-    }
-    link_node(&python::folder(root, "node"))?;
+    install_environments(root, &ENVIRONMENTS.map(|(name, _)| name))?;
     python::unpack_sources(root, ETCD3_SOURCES)?;
     python::unpack_sources(root, REDIS_SOURCES)?;
     sources_of_redis(root)
+}
+
+/// Installs the environments with these names, if they are missing.
+///
+/// # Errors
+/// If a library cannot be installed.
+pub(crate) fn install_environments(root: &Path, names: &[&str]) -> Result<(), String> {
+    for (name, packages) in ENVIRONMENTS.iter().filter(|(name, _)| names.contains(name)) {
+        let environment = python::install(root, name, packages)?;
+        if *packages == NODE {
+            link_node(&environment)?;
+        }
+    }
+    Ok(())
 }
 
 /// Makes `bin/node` Node itself, which the package keeps among its modules.

@@ -7,9 +7,9 @@
 
 mod libraries;
 
-use std::path::Path;
+use std::{path::Path, process::Command};
 
-pub(crate) use libraries::{build_clients, cargo_outside};
+pub(crate) use libraries::{build_clients, cargo_outside, install_environments};
 
 use crate::{
     conda, debian,
@@ -100,12 +100,12 @@ pub(crate) fn install(root: &Path) -> Result<(), String> {
     libraries::install(root)
 }
 
-/// The shorter run for every change.
+/// Returns the command of the shorter run, which is a step of CI.
 ///
 /// # Errors
-/// As [`run`].
-pub(crate) fn run_quickly(root: &Path) -> Result<(), String> {
-    plan(&["--quick"]).and_then(|plan| run(root, &plan))
+/// If a build fails.
+pub(crate) fn short_tests(root: &Path) -> Result<Command, String> {
+    tests(root, &plan(&["--quick"])?)
 }
 
 /// Installs what is missing and runs the tests.
@@ -114,6 +114,10 @@ pub(crate) fn run_quickly(root: &Path) -> Result<(), String> {
 /// If something cannot be installed, or a test fails.
 pub(crate) fn run(root: &Path, plan: &Plan) -> Result<(), String> {
     install(root)?;
+    succeed(&mut tests(root, plan)?)
+}
+
+fn tests(root: &Path, plan: &Plan) -> Result<Command, String> {
     build_clients(root)?;
     println!("foreign: {} seeds and third-party clients, against {}", plan.seeds, plan.against);
     let chosen = match (plan.against.as_str(), plan.is_long) {
@@ -132,7 +136,7 @@ pub(crate) fn run(root: &Path, plan: &Plan) -> Result<(), String> {
     if plan.is_long {
         tests.env("ARCHIPEL_LONG", "1");
     }
-    succeed(&mut tests)
+    Ok(tests)
 }
 
 #[cfg(test)]

@@ -6,6 +6,7 @@ mod disabled_tests;
 mod links;
 mod prose;
 mod references;
+mod samples;
 mod scripts;
 mod shape;
 mod text;
@@ -23,6 +24,7 @@ pub(crate) fn all(repository: &Repository, workspace: &Workspace) -> Vec<Finding
     findings.extend(references::check(repository));
     findings.extend(links::check(repository));
     findings.extend(disabled_tests::check(repository));
+    findings.extend(samples::check(repository, crate::ci::sampled_tests()));
     for file in &repository.files {
         findings.extend(one_file(file, &repository.root));
     }

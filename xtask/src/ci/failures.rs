@@ -1,0 +1,61 @@
+//! Finds the names of failed tests in the output of `cargo test` and cargo-nextest.
+
+use std::collections::BTreeSet;
+
+/// The beginnings of the states that cargo-nextest gives a test that has not passed.
+const NEXTEST_FAILURES: [&str; 4] = ["FAIL", "TIMEOUT", "SIG", "ABORT"];
+
+/// The failed tests, each once.
+pub(super) fn failed_tests(output: &str) -> BTreeSet<String> {
+    let output = without_colours(output);
+    output.lines().filter_map(failed_test).map(str::to_owned).collect()
+}
+
+/// Reads `test NAME ... FAILED`, or `FAIL [ 0.1s] (1/9) PROGRAM NAME`.
+fn failed_test(line: &str) -> Option<&str> {
+    if let Some(rest) = line.strip_prefix("test ") {
+        let name = rest.strip_suffix(" ... FAILED")?;
+        return Some(name.strip_suffix(" - should panic").unwrap_or(name));
+    }
+    let (state, rest) = line.trim_start().split_once(" [")?;
+    let (_, test) = rest.split_once("s] ")?;
+    let has_failed = NEXTEST_FAILURES.iter().any(|failure| state.starts_with(failure));
+    test.split_whitespace().last().filter(|_| has_failed)
+}
+
+/// Removes escape sequences such as `ESC [ 1 ; 31 m`.
+fn without_colours(text: &str) -> String {
+    let mut parts = text.split('\x1b');
+    let first = parts.next().unwrap_or_default();
+    let others = parts.map(|part| part.split_once('m').map_or(part, |(_, rest)| rest));
+    [first].into_iter().chain(others).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::failed_tests;
+
+    fn names(output: &str) -> Vec<String> {
+        failed_tests(output).into_iter().collect()
+    }
+
+    #[test]
+    fn the_failures_of_cargo_test_are_found() {
+        let output = "test a::passes ... ok\ntest a::fails ... FAILED\ntest b - should panic ... FAILED\n\
+                      test c ... ignored, long\ntest result: FAILED. 1 passed; 2 failed\n";
+        assert_eq!(names(output), ["a::fails", "b"]);
+    }
+
+    #[test]
+    fn the_failures_of_nextest_are_found_once_and_through_colours() {
+        let failed = "\x1b[31;1m        FAIL\x1b[0m [   0.012s] (2/4) \x1b[35;1marchipel::program\x1b[0m \
+                      \x1b[36mreal::up\x1b[0m\x1b[36m::\x1b[0m\x1b[34;1mstarts\x1b[0m\n";
+        let others = "        PASS [   1.000s] (1/4) archipel::program real::passes\n\
+                      \x20       SLOW [>120.000s] (───) archipel::program real::is_slow\n\
+                      \x20    TIMEOUT [1440.002s] (3/4) archipel::program real::hangs\n\
+                      \x20    SIGABRT [   0.300s] (4/4) archipel-kv aborts\n\
+                      \x20   test printed_by_a_child ... FAILED\n";
+        let output = [failed, others, failed].concat();
+        assert_eq!(names(&output), ["aborts", "real::hangs", "real::up::starts"]);
+    }
+}

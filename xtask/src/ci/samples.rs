@@ -1,0 +1,107 @@
+//! The long tests of the quick level, by the names of their functions. They run with the program that `cargo test` has
+//! built. A test belongs here if it protects much for its seconds: the whole level has half an hour on two cores.
+
+use std::{path::Path, process::Command};
+
+use crate::{
+    debian, foreign,
+    long::THREADS,
+    nextest::{self, Tests},
+};
+
+pub(super) const LABS: &[&str] = &[
+    // Each lab has these two tests.
+    "only_the_solution_passes_in_python",
+    "only_the_solution_passes_in_typescript",
+    // The solutions of Maelstrom's workloads, and the virtual time in which all programs run
+    "each_solution_passes_under_all_faults",
+    "python_waits_in_virtual_time_in_every_style",
+];
+
+pub(super) const FAULTS: &[&str] = &[
+    // Kills under load: the key/value store, the queue, the replicated store, the chat, the shop and its bank, the
+    // store without a leader, and the hash table's peers.
+    "no_acknowledged_write_is_lost_and_no_read_is_stale_after_kills",
+    "nothing_is_lost_or_held_twice_while_leaders_die",
+    "celery_does_all_tasks_while_the_leader_is_killed",
+    "every_user_sees_every_message_once_and_in_one_order_while_nodes_are_killed",
+    "nobody_is_charged_twice_while_nodes_are_killed",
+    "no_acknowledged_item_is_lost_from_a_cart_after_kills",
+    "a_fetch_continues_when_a_peer_dies",
+    // What all systems on Raft share: partitions, damaged files, snapshots and changes of members.
+    "the_majority_serves_and_the_minority_refuses_and_later_catches_up",
+    "a_torn_write_at_the_end_is_cut_off_and_nothing_is_lost",
+    "a_damaged_node_comes_back_as_a_new_member_and_nothing_is_lost",
+    "a_node_that_lagged_far_behind_gets_a_snapshot_and_the_log_stays_small",
+    "a_fourth_node_joins_and_the_leader_leaves_while_clients_write",
+];
+
+pub(super) const INTEROP: &[&str] = &[
+    // etcdctl
+    "keys_can_be_put_read_and_deleted",
+    "a_watch_delivers_history_before_new_events",
+    "a_lock_is_held_by_one_and_goes_to_the_next",
+    // Redis, beanstalkd, IRC and BitTorrent
+    "the_python_package_redis",
+    "the_python_package_greenstalk",
+    "the_program_ii_works_unchanged",
+    "aria2_contacts_the_announced_peer_and_its_announcement_is_found",
+    // HTTP and WebSockets, from Python and Node
+    "producers_and_workers_of_all_languages_share_their_tasks",
+    "the_typescript_bot_replies",
+];
+
+/// Without the modules for browsers, the program runs the simulated cluster itself, as after `cargo install`.
+pub(super) const BROWSER: &[&str] = &[
+    // The book, its figures and its labs
+    "answers_are_graded_and_stay_in_the_browser",
+    "a_reader_breaks_a_cluster_with_a_bug",
+    "in_the_page_each_starter_fails_by_its_rule_and_each_solution_passes",
+    // The player, with a simulated cluster and with a learner's program
+    "single_keys_inject_and_repair_faults",
+    "a_learner_sees_log_and_state_and_breaks_the_program_with_a_partition",
+    // The pages of a running cluster, of the chat and of the shop
+    "a_key_is_found_changed_and_deleted",
+    "messages_can_be_edited_deleted_and_found",
+    "a_customer_finds_an_order_again_whose_response_was_lost",
+    // The files that `archipel sim` and `archipel check` write
+    "the_page_of_a_simulated_run_steps_through_its_events",
+    "the_page_of_a_history_shows_the_operation_that_no_order_explains",
+];
+
+pub(super) const SIMULATIONS: &[&str] = &[
+    // The saved findings of the simulator
+    "fixed_bugs_stay_fixed_and_their_runs_still_exercise_them",
+    // Tests that compute for some seconds, during which `cargo test` would leave other processors idle
+    "a_message_is_received_after_it_was_sent",
+    "a_node_decides_for_the_reasons_that_readers_are_given",
+    "a_finding_without_conditions_shrinks_to_a_minimal_scenario",
+    "a_measured_cluster_does_fifty_operations_a_second",
+    "executing_a_retry_again_is_found",
+    "an_overwritten_page_is_reported_as_corrupt_or_has_no_effect",
+    "a_vote_request_that_does_not_wait_for_the_disk_loses_an_acknowledged_entry",
+    "a_response_is_bounded",
+    "a_node_that_breaks_the_protocol_is_named",
+];
+
+/// Returns the command that runs the ignored tests with these names.
+pub(super) fn command(root: &Path, names: &[&str]) -> Result<Command, String> {
+    let filter = format!("test(/(^|::)({})$/)", names.join("|"));
+    nextest::command(root, Tests::Ignored, &filter, THREADS)
+}
+
+pub(super) fn needs_node(root: &Path) -> Result<(), String> {
+    nextest::needs(root)?;
+    foreign::install_environments(root, &["node"])
+}
+
+pub(super) fn needs_clients(root: &Path) -> Result<(), String> {
+    needs_node(root)?;
+    debian::install(&["aria2", "etcd-client", "ii"])?;
+    foreign::install_environments(root, &["python-beanstalkd", "python-redis"])
+}
+
+pub(super) fn needs_browser(root: &Path) -> Result<(), String> {
+    nextest::needs(root)?;
+    debian::install(&["chromium"])
+}

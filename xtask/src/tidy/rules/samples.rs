@@ -1,0 +1,39 @@
+//! The quick level of CI selects long tests by name. A test that is renamed would silently leave it.
+
+use crate::tidy::{finding::Finding, has_word, repository::Repository};
+
+const SAMPLES: &str = "xtask/src/ci/samples.rs";
+
+/// The names that no other Rust file contains.
+pub(super) fn check<'a>(
+    repository: &Repository,
+    names: impl Iterator<Item = &'a str>,
+) -> Vec<Finding> {
+    let others = repository.files.iter().filter(|file| file.rust.is_some() && file.path != SAMPLES);
+    let texts: Vec<&str> = others.filter_map(|file| file.text.as_deref()).collect();
+    let list = repository.text(SAMPLES).unwrap_or_default();
+    let finding = |name: &str| {
+        let line = list.lines().position(|line| has_word(line, name)).unwrap_or_default();
+        let message = format!("no test is called `{name}`: write its new name, or choose another");
+        Finding::new(SAMPLES, line + 1, message)
+    };
+    names.filter(|name| !texts.iter().any(|text| has_word(text, name))).map(finding).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::{Repository, SAMPLES, check};
+    use crate::tidy::repository::File;
+
+    #[test]
+    fn a_sample_of_a_renamed_test_is_found() {
+        let files = [
+            ("tests/a.rs", "fn it_works() {}\nfn it_holds_now() {}\n"),
+            (SAMPLES, "\"it_works\",\n\"it_holds\",\n"),
+        ];
+        let files = files.map(|(path, text)| File::new(path, text.into())).into();
+        let findings =
+            check(&Repository::of_files("", files), ["it_works", "it_holds"].into_iter());
+        assert_eq!(findings.iter().map(|finding| finding.line).collect::<Vec<usize>>(), [2]);
+    }
+}
