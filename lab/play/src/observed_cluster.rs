@@ -394,6 +394,7 @@ mod tests {
 
     /// The runs contain faults of all kinds.
     #[test]
+    #[ignore = "long: `cargo xtask ci --only models` runs it"]
     fn a_node_decides_for_the_reasons_that_readers_are_given() {
         let mut decisions = 0;
         for seed in 0..60 {

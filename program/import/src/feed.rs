@@ -168,8 +168,10 @@ mod tests {
     fn bytes_come_out_as_they_went_in() {
         let feed = Feed::new(&std::env::temp_dir());
         let (mut buffer, mut written, mut read) = (BytesMut::new(), 0_u64, 0_u64);
+        let period: Vec<u8> = (0..251).collect();
         let chunk = |start: u64, length: u64| {
-            (start..start + length).map(|byte| (byte % 251) as u8).collect::<Vec<u8>>()
+            let (start, length) = ((start % 251) as usize, usize::try_from(length).unwrap());
+            period.repeat(length / 251 + 2)[start..start + length].to_vec()
         };
         while read < 2 * FILE_BYTES + 5 {
             for length in [FILE_BYTES / 3, 7, 1] {

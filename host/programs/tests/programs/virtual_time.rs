@@ -57,6 +57,7 @@ fn check_styles(interpreter: &Path, file: &str, styles: &str) {
 }
 
 #[test]
+#[ignore = "long: `cargo xtask ci --only real` runs it"]
 fn python_waits_in_virtual_time_in_every_style() {
     pythons().iter().for_each(|python| check_styles(python, "styles.py", PYTHON_STYLES));
 }

@@ -70,6 +70,7 @@ fn assert_solution_passes(workload: WorkloadKind, seed_count: u64) {
 }
 
 #[test]
+#[ignore = "long: `cargo xtask ci --only real` runs it"]
 fn each_solution_passes_under_all_faults() {
     // The solutions of the course's own workloads are tested with their labs.
     use WorkloadKind::{

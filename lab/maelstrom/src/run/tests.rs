@@ -265,6 +265,7 @@ fn a_failure_shrinks_to_one_request_and_one_fault_and_shows_the_lost_message() {
 }
 
 #[test]
+#[ignore = "long: `cargo xtask ci --only models` runs it"]
 fn a_node_that_breaks_the_protocol_is_named() {
     for (style, kind, text) in [
         (Style::Mute, "no-init", "n0 has not answered `init`"),

@@ -111,6 +111,7 @@ fn sendings_by_content(
 
 /// Nodes crash, restart and join, and messages are lost, copied and reordered.
 #[test]
+#[ignore = "long: `cargo xtask ci --only models` runs it"]
 fn a_message_is_received_after_it_was_sent() {
     let (mut checked, mut lost, mut restarts) = (0, 0, 0);
     for seed in 0..40 {

@@ -55,6 +55,7 @@ fn the_callback_can_end_a_search() {
 }
 
 #[test]
+#[ignore = "long: `cargo xtask ci --only models` runs it"]
 fn a_measured_cluster_does_fifty_operations_a_second() {
     // A few runs are not enough: in some of them the leader is cut off for a long time.
     let mut counters = Counters::default();
@@ -68,6 +69,7 @@ fn a_measured_cluster_does_fifty_operations_a_second() {
 }
 
 #[test]
+#[ignore = "long: `cargo xtask ci --only models` runs it"]
 fn a_finding_without_conditions_shrinks_to_a_minimal_scenario() {
     // No client gets a response within a millisecond, so each run finds a cluster without progress.
     let scenario: Scenario =

@@ -152,7 +152,7 @@ fn lessons_show_their_code_in_python_and_typescript() {
 
 #[test]
 fn mdbook_loads_every_widget() {
-    let settings = include_str!("../book.toml");
+    let settings = include_str!("../../book.toml");
     for name in site_files().iter().filter(|name| name.starts_with("page/widgets/")) {
         assert!(settings.contains(&format!("\"{name}\"")), "add {name} to book.toml");
     }
