@@ -33,6 +33,8 @@ const NOT_LISTED_ATTEMPTS: u32 = 10;
 /// How long such a node waits between two attempts. Somebody may add it again.
 const NOT_LISTED_PAUSE: Duration = Duration::from_secs(10);
 
+const IS_VOTER: &str = "This node has caught up and is a voter now.";
+
 /// Adds this node to a cluster.
 #[derive(Debug)]
 pub(crate) struct Joiner {
@@ -49,7 +51,9 @@ pub(crate) struct Joiner {
 /// The state of the node in the cluster that it joins.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum JoinState {
-    /// It is a voter, or a learner that stays one.
+    /// The node was a voter before this step.
+    Voter,
+    /// It has become a voter, or is a learner that stays one.
     Done,
     /// It has been added, but is not a voter yet.
     InProgress,
@@ -120,7 +124,12 @@ impl Joiner {
         let (mut has_logged_wait, mut not_listed) = (false, 0);
         loop {
             match self.advance(node, addresses).await {
-                Ok(JoinState::Done) => return Ok(()),
+                // The response to its promotion may have been lost.
+                Ok(JoinState::Voter) if has_logged_wait => {
+                    tracing::info!("{IS_VOTER}");
+                    return Ok(());
+                }
+                Ok(JoinState::Voter | JoinState::Done) => return Ok(()),
                 Ok(JoinState::InProgress) => not_listed = 0,
                 Ok(JoinState::NotListed) => {
                     not_listed += 1;
@@ -188,7 +197,7 @@ impl Joiner {
             self.record_joined();
         }
         match part {
-            Some("voter") => Ok(JoinState::Done),
+            Some("voter") => Ok(JoinState::Voter),
             Some("learner") if self.stays_learner => Ok(JoinState::Done),
             Some("learner") => self.promote(&id, members).await.map(|()| JoinState::Done),
             Some(_) => Ok(JoinState::InProgress),
@@ -247,7 +256,7 @@ impl Joiner {
     async fn promote(&self, id: &str, members: &[ListedMember]) -> CommandResult<()> {
         let body = Promotion { replacing: self.find_replaced(id, members)? };
         self.send("POST", &format!("/members/{id}/promote"), &to_json(&body)).await?;
-        tracing::info!("This node has caught up and is a voter now.");
+        tracing::info!("{IS_VOTER}");
         Ok(())
     }
 
