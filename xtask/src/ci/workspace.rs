@@ -18,7 +18,15 @@ pub(super) fn format(root: &Path) -> Result<(), String> {
 }
 
 pub(super) fn lints(root: &Path) -> Result<(), String> {
-    succeed(cargo(root).args(["clippy", "--workspace", "--all-targets", "--", "-D", "warnings"]))
+    succeed(cargo(root).args([
+        "clippy",
+        "--workspace",
+        "--all-targets",
+        "--keep-going",
+        "--",
+        "-D",
+        "warnings",
+    ]))
 }
 
 /// Tests the two programs that are no default members. With `--workspace`, their dependencies have the features with

@@ -31,7 +31,7 @@ fn no_read_finds_a_key_or_a_field_whose_date_has_passed_since_the_backup() {
         for level in ["strong", "eventual"] {
             let path = format!("/key/key?consistency={level}");
             scope.spawn(move || {
-                assert_eq!(retry(port, "GET", &path, "", "").status, 404, "{level}")
+                assert_eq!(retry(port, "GET", &path, "", "").status, 404, "{level}");
             });
         }
         let fields = wait_for("the hash is read", || {

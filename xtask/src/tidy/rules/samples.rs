@@ -4,17 +4,19 @@ use crate::tidy::{finding::Finding, has_word, repository::Repository};
 
 const SAMPLES: &str = "xtask/src/ci/samples.rs";
 
-/// The names that no other Rust file contains.
+/// The names that no Rust file with ignored tests contains.
 pub(super) fn check<'a>(
     repository: &Repository,
     names: impl Iterator<Item = &'a str>,
 ) -> Vec<Finding> {
-    let others = repository.files.iter().filter(|file| file.rust.is_some() && file.path != SAMPLES);
-    let texts: Vec<&str> = others.filter_map(|file| file.text.as_deref()).collect();
+    let sources = repository.files.iter().filter(|file| file.rust.is_some());
+    let texts = sources.filter_map(|file| file.text.as_deref());
+    let texts: Vec<&str> = texts.filter(|text| text.contains("#[ignore")).collect();
     let list = repository.text(SAMPLES).unwrap_or_default();
     let finding = |name: &str| {
         let line = list.lines().position(|line| has_word(line, name)).unwrap_or_default();
-        let message = format!("no test is called `{name}`: write its new name, or choose another");
+        let message =
+            format!("no ignored test is called `{name}`: write its new name, or choose another");
         Finding::new(SAMPLES, line + 1, message)
     };
     names.filter(|name| !texts.iter().any(|text| has_word(text, name))).map(finding).collect()
@@ -28,7 +30,7 @@ mod tests {
     #[test]
     fn a_sample_of_a_renamed_test_is_found() {
         let files = [
-            ("tests/a.rs", "fn it_works() {}\nfn it_holds_now() {}\n"),
+            ("tests/a.rs", "#[ignore]\nfn it_works() {}\nfn it_holds_now() {}\n"),
             (SAMPLES, "\"it_works\",\n\"it_holds\",\n"),
         ];
         let files = files.map(|(path, text)| File::new(path, text.into())).into();
