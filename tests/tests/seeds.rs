@@ -106,23 +106,27 @@ fn queues_keep_their_promises_and_runs_are_deterministic() {
     expect_all_exercised(&check_promises(SystemKind::Queue, &QUEUE_SEEDS, &QUEUE_REPEATED_SEEDS));
 }
 
-/// The systems whose other seeds take too long for `cargo test`.
+/// The other seeds take too long for `cargo test`.
 #[test]
 fn a_few_seeds_find_nothing_and_runs_are_deterministic() {
-    for system in [SystemKind::Kv, SystemKind::Queue, SystemKind::Dht, SystemKind::Dynamo] {
-        let count = if system == SystemKind::Dht { 1 } else { 8 };
+    use SystemKind::{Chat, Dht, Dynamo, Kv, Market, Queue, Store};
+    for (system, count) in
+        [(Kv, 8), (Queue, 8), (Dynamo, 8), (Dht, 1), (Store, 2), (Chat, 2), (Market, 2)]
+    {
         let counters = check_promises(system, &(0..count), &(0..1)).counters;
         assert!(counters.reads > 0 && counters.writes > 0, "{system:?} counts no operations");
     }
 }
 
 #[test]
+#[ignore = "long: `cargo xtask ci --only models` runs it"]
 fn stores_keep_their_promises_and_runs_are_deterministic() {
     let totals = check_promises(SystemKind::Store, &STORE_SEEDS, &STORE_REPEATED_SEEDS);
     assert!(totals.counters.faults > 0 && totals.counters.lost > 0);
 }
 
 #[test]
+#[ignore = "long: `cargo xtask ci --only models` runs it"]
 fn chats_keep_their_promises_and_runs_are_deterministic() {
     let totals = check_promises(SystemKind::Chat, &CHAT_SEEDS, &CHAT_REPEATED_SEEDS);
     // So few seeds do not include every fault, but they include every user action.
@@ -133,6 +137,7 @@ fn chats_keep_their_promises_and_runs_are_deterministic() {
 }
 
 #[test]
+#[ignore = "long: `cargo xtask ci --only models` runs it"]
 fn shop_and_bank_agree_and_runs_are_deterministic() {
     let totals = check_promises(SystemKind::Market, &MARKET_SEEDS, &MARKET_REPEATED_SEEDS);
     for (name, count) in totals.all_counters().iter().filter(|(name, _)| name.starts_with("orders"))

@@ -13,8 +13,11 @@ pub(super) const LABS: &[&str] = &[
     // Each lab has these two tests.
     "only_the_solution_passes_in_python",
     "only_the_solution_passes_in_typescript",
-    // The solutions of Maelstrom's workloads, and the virtual time in which all programs run
+    // Right and wrong solutions of Maelstrom's workloads, and the virtual time in which all programs run
     "each_solution_passes_under_all_faults",
+    "wrong_logs_are_caught",
+    "wrong_list_transactions_are_caught",
+    "wrong_register_transactions_are_caught",
     "python_waits_in_virtual_time_in_every_style",
 ];
 
@@ -72,7 +75,13 @@ pub(super) const BROWSER: &[&str] = &[
 pub(super) const SIMULATIONS: &[&str] = &[
     // The saved findings of the simulator
     "fixed_bugs_stay_fixed_and_their_runs_still_exercise_them",
-    // Tests that compute for some seconds, during which `cargo test` would leave other processors idle
+    // Tests that compute for some seconds, which `cargo test` leaves out to stay within ten minutes
+    "stores_keep_their_promises_and_runs_are_deterministic",
+    "chats_keep_their_promises_and_runs_are_deterministic",
+    "shop_and_bank_agree_and_runs_are_deterministic",
+    "clients_of_the_queue_put_and_take_tasks",
+    "clients_of_the_chat_post_and_read_messages",
+    "clients_of_the_shop_fill_baskets_and_pay",
     "a_message_is_received_after_it_was_sent",
     "a_node_decides_for_the_reasons_that_readers_are_given",
     "a_finding_without_conditions_shrinks_to_a_minimal_scenario",

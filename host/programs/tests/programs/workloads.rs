@@ -251,6 +251,7 @@ fn wrong_stores_are_caught() {
 }
 
 #[test]
+#[ignore = "long: `cargo xtask ci --only real` runs it"]
 fn wrong_logs_are_caught() {
     let options = options(WorkloadKind::Kafka, &[]);
     let no_retry = (r#"reply["body"]["type"] == "cas_ok""#, "True");
@@ -267,6 +268,7 @@ fn wrong_logs_are_caught() {
 }
 
 #[test]
+#[ignore = "long: `cargo xtask ci --only real` runs it"]
 fn wrong_register_transactions_are_caught() {
     let mut options = options(WorkloadKind::TxnRwRegister, &[]);
     let first_write = (
@@ -284,6 +286,7 @@ fn wrong_register_transactions_are_caught() {
 }
 
 #[test]
+#[ignore = "long: `cargo xtask ci --only real` runs it"]
 fn wrong_list_transactions_are_caught() {
     let options = options(WorkloadKind::TxnListAppend, &[]);
     let local_reads = (
