@@ -16,7 +16,7 @@ use std::{
 use rustix::fs::{StatVfsMountFlags, statvfs};
 
 const MEMORY: &str = "/dev/shm";
-/// The free space that [`MEMORY`] needs. The tests that run at one time use less than half of it.
+/// The free space that [`MEMORY`] needs for the tests that run at one time.
 const MEMORY_BYTES_MIN: u64 = 4 << 30;
 
 /// The folder that contains all temporary folders.
