@@ -4,7 +4,7 @@
 use std::{env, fs, path::Path};
 
 /// Where it is built, from this folder. For a release, `ARCHIPEL_PLAY_MODULES` names another.
-const BUILT: &str = "../lab/play/built";
+const BUILT: &str = "../simulator/player/built";
 
 fn main() {
     println!("cargo::rerun-if-env-changed=ARCHIPEL_PLAY_MODULES");

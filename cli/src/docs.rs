@@ -126,7 +126,7 @@ mod tests {
                 }
             }
         };
-        for folder in ["src", "../lab/worlds/src/scenario"] {
+        for folder in ["src", "../simulator/clusters/src/scenario"] {
             for_each_source(&Path::new(env!("CARGO_MANIFEST_DIR")).join(folder), &mut check);
         }
         assert!(references > 5, "{references}");

@@ -6,9 +6,9 @@ use command::{
     exit::{CommandError, CommandResult, Exit},
     table::{Table, print_json},
 };
-use course::{Lab, labs};
-use maelstrom::translate;
+use labs::{Lab, labs};
 use serde_json::json;
+use tester::translate;
 
 use crate::{course_progress::CourseProgress, learn};
 

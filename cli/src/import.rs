@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 
 use clap::Args;
 use command::exit::{CommandResult, Exit};
-use front_etcd::EtcdSnapshot;
+use etcd::EtcdSnapshot;
 use import::RedisImportOptions;
 use node::{plan, restore::Restore};
 

@@ -4,8 +4,8 @@
 use std::{collections::BTreeSet, fs, path::Path};
 
 use clap::CommandFactory;
+use clusters::SystemKind;
 use node::system::{ALL, System};
-use worlds::SystemKind;
 
 use crate::arguments::Arguments;
 
@@ -34,7 +34,7 @@ const WITHOUT_HTTP: &[(&str, &str)] = &[("dht", "its nodes have no HTTP interfac
 const LAYERS: &[Layer] = &[
     Layer {
         name: "node",
-        place: "program/node/src/system/mod.rs",
+        place: "cli/node/src/system/mod.rs",
         has_row: |system, _| system.parse::<System>().is_ok(),
         exceptions: &[("dht", "it has no log, and `archipel dht` runs its nodes")],
     },
@@ -49,19 +49,19 @@ const LAYERS: &[Layer] = &[
     },
     Layer {
         name: "simulated cluster",
-        place: "lab/worlds/src/scenario/system_kind.rs",
+        place: "simulator/clusters/src/scenario/system_kind.rs",
         has_row: |system, _| system.parse::<SystemKind>().is_ok(),
         exceptions: SIMULATED_AS_SHOP,
     },
     Layer {
         name: "entry in `archipel play`",
-        place: "lab/play/src/player.rs",
-        has_row: |system, _| play::SYSTEMS.contains(&system),
+        place: "simulator/player/src/player.rs",
+        has_row: |system, _| player::SYSTEMS.contains(&system),
         exceptions: SIMULATED_AS_MARKET,
     },
     Layer {
         name: "name in each language of `archipel play`",
-        place: "lab/play/page/texts.js",
+        place: "simulator/player/page/texts.js",
         has_row: |system, text| {
             let mut lists = text.split("systems: {").skip(1).filter_map(|it| it.split('}').next());
             lists.all(|names| names.contains(&format!("{system}: \"")))

@@ -9,7 +9,7 @@ use std::{
 use book::{Language, example_programs, site_file, site_files};
 use clap::Args;
 use command::exit::{CommandError, CommandResult, Exit};
-use course::CheckSession;
+use labs::CheckSession;
 use node::session_thread::Session;
 
 use crate::play::{self, Runs, ServedFile, Site};
@@ -52,7 +52,7 @@ pub(crate) struct LearnOptions {
 /// What a figure or a lab asks for, if the program was built without WebAssembly.
 #[derive(Default)]
 struct BookSession {
-    figure: ::play::PlaySession,
+    figure: ::player::PlaySession,
     lab: CheckSession,
 }
 

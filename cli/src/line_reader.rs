@@ -7,7 +7,7 @@ use std::{
     time::Duration,
 };
 
-use front::text_encoding::{self, LineError};
+use framework::text_encoding::{self, LineError};
 
 /// How many lines are read ahead.
 const AHEAD_MAX: usize = 1024;

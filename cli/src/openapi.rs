@@ -20,6 +20,6 @@ pub(crate) struct OpenapiOptions {
 
 /// Prints the document.
 pub(crate) fn run(options: &OpenapiOptions) -> CommandResult {
-    println!("{:#}", front::route::document(options.system.spec().api));
+    println!("{:#}", framework::route::document(options.system.spec().api));
     Ok(Exit::Success)
 }

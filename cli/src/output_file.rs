@@ -27,11 +27,11 @@ impl OutputFile {
         } else {
             let part = path.with_added_extension("part");
             let sink =
-                host::private_options().write(true).create(true).truncate(false).open(&part)?;
+                host_io::private_options().write(true).create(true).truncate(false).open(&part)?;
             if matches!(sink.try_lock(), Err(TryLockError::WouldBlock)) {
                 return Err(io::Error::other("another process is writing it"));
             }
-            host::make_private(&part)?;
+            host_io::make_private(&part)?;
             sink.set_len(0)?;
             (sink, Some(part))
         };

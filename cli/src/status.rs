@@ -16,7 +16,7 @@ use command::{
     status::{request_all, role},
     table::{Table, escape_line, print_json, terminal_width},
 };
-use front::doctor::{LEADERLESS_ROLE, NodeReport};
+use framework::doctor::{LEADERLESS_ROLE, NodeReport};
 use serde_json::{Value, json};
 use tokio::time::interval;
 

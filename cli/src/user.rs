@@ -9,7 +9,7 @@ use std::{
 
 use clap::{Args, Subcommand};
 use command::exit::{CommandError, CommandResult, Exit};
-use front::{
+use framework::{
     access::{Users, items_of_line},
     text_encoding,
 };
@@ -182,7 +182,7 @@ fn credential(options: &AddOptions) -> CommandResult<String> {
             "Put the password into the environment variable ARCHIPEL_PASSWORD, or use --certificate.",
         )
     })?;
-    let hash = front::access::hash_password(&password)
+    let hash = framework::access::hash_password(&password)
         .map_err(|reason| CommandError::usage(format!("{reason}.")))?;
     Ok(String::from_utf8_lossy(&hash).into_owned())
 }
@@ -197,7 +197,7 @@ fn read(file: &Path) -> CommandResult<Vec<String>> {
             Ok(text.lines().map(str::to_owned).collect())
         }
         Err(error) if error.kind() == io::ErrorKind::NotFound => {
-            let key = u128::from_le_bytes(host::random_secret());
+            let key = u128::from_le_bytes(host_io::random_secret());
             Ok(vec![HEADER.trim_end().to_owned(), format!("key {key:032x}")])
         }
         Err(error) => Err(read_error(error.to_string())),

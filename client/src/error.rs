@@ -16,7 +16,7 @@ pub enum Error {
     Refused {
         /// The HTTP status.
         status: u16,
-        /// An error code for programs, such as `full` or `not_held`; `fronts/front/src/error.rs` lists them.
+        /// An error code for programs, such as `full` or `not_held`; `servers/framework/src/error.rs` lists them.
         code: String,
         /// A sentence for people.
         message: String,

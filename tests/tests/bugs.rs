@@ -1,17 +1,17 @@
-//! The regression corpus: bugs that were found once must not return. `lab/bugs/README.md` explains it.
+//! The regression corpus: bugs that were found once must not return. `simulator/regressions/README.md` explains it.
 
 use std::{
     fs,
     path::{Path, PathBuf},
 };
 
-use worlds::{Bug, BugKind, Scenario, SearchTotals};
+use clusters::{Bug, BugKind, Scenario, SearchTotals};
 
 /// The number of additional runs for each bug, with other random choices.
 const OTHER_SEEDS: u64 = 5;
 
 fn base() -> Vec<(PathBuf, Bug)> {
-    let folder = concat!(env!("CARGO_MANIFEST_DIR"), "/../lab/bugs");
+    let folder = concat!(env!("CARGO_MANIFEST_DIR"), "/../simulator/regressions");
     let entries = fs::read_dir(folder).expect("the corpus is part of the repository");
     let paths = entries.map(|entry| entry.expect("the folder can be read").path());
     let mut paths: Vec<PathBuf> =

@@ -1,11 +1,11 @@
 //! A replica that is restored from its image behaves exactly like the original: simulations in which every node is
 //! repeatedly replaced by its image have the same events as those without.
 
-use kernel::{Bytes, Effects, Image, Input, Instant, Node, NodeId, ReadView, Rng, Session};
-use sim::{
+use clusters::{KvCluster, RaftNode};
+use engine::{
     Boot, ClientRequest, OperatorChange, RegisterCall, Registers, Settings, SimulatedSystem, run,
 };
-use worlds::{KvCluster, RaftNode};
+use kernel::{Bytes, Effects, Image, Input, Instant, Node, NodeId, ReadView, Rng, Session};
 
 type Replica = <KvCluster as SimulatedSystem>::Node;
 type Message = <Replica as Node>::Message;
@@ -118,7 +118,7 @@ impl SimulatedSystem for RestoredFromImage {
         &self,
         call: &RegisterCall,
         response: Bytes,
-    ) -> Result<check::OpOutput, String> {
+    ) -> Result<checker::OpOutput, String> {
         self.plain.decode_response(call, response)
     }
 

@@ -3,7 +3,7 @@
 
 use std::ops::Range;
 
-use worlds::{Scenario, Search, SearchTotals, SystemKind};
+use clusters::{Scenario, Search, SearchTotals, SystemKind};
 
 /// The seeds of the key/value store, and those that run twice.
 const SEEDS: Range<u64> = 0..120;

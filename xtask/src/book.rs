@@ -37,7 +37,10 @@ pub(crate) fn run(root: &Path) -> Result<(), String> {
     let site = crate::target_folder(root).join("book");
     for (language, title) in LANGUAGES {
         let mut mdbook = std::process::Command::new(python::folder(root, "mdbook/bin/mdbook"));
-        mdbook.args(["build", "book", "--dest-dir"]).arg(site.join(language)).current_dir(root);
+        mdbook
+            .args(["build", "course/book", "--dest-dir"])
+            .arg(site.join(language))
+            .current_dir(root);
         mdbook.env("MDBOOK_BOOK__SRC", language).env("MDBOOK_BOOK__LANGUAGE", language);
         mdbook.env("MDBOOK_PREPROCESSOR__ARCHIPEL__COMMAND", &preprocessor);
         succeed(mdbook.env("MDBOOK_BOOK__TITLE", title))?;

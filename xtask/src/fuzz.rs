@@ -1,8 +1,8 @@
-//! `cargo xtask fuzz`: runs libFuzzer on the targets in `lab/fuzz`. It generates inputs and measures which code they
+//! `cargo xtask fuzz`: runs libFuzzer on the targets in `tests/fuzz`. It generates inputs and measures which code they
 //! reach.
 //!
 //! ```text
-//! lab/fuzz/libfuzzer ─instrumented─▶ program ─┬─ lab/fuzz/corpus/NAME      seeds and earlier findings: read
+//! tests/fuzz/libfuzzer ─instrumented─▶ program ─┬─ tests/fuzz/corpus/NAME      seeds and earlier findings: read
 //!                           FUZZ_TARGET=NAME  ├─ target/fuzz/corpus/NAME   what reached new code: read and written
 //!                                             └─ target/fuzz/found/        new findings
 //! ```
@@ -111,9 +111,9 @@ pub(crate) fn run(root: &Path, plan: &Plan) -> Result<(), String> {
     if found.is_empty() { Ok(()) } else { Err(found.join("\n")) }
 }
 
-/// The names of all targets. A test of `lab/fuzz` checks that they are those of the folders in its corpus.
+/// The names of all targets. A test of `tests/fuzz` checks that they are those of the folders in its corpus.
 fn targets(root: &Path) -> Result<Vec<String>, String> {
-    let folder = root.join("lab/fuzz/corpus");
+    let folder = root.join("tests/fuzz/corpus");
     let entries =
         fs::read_dir(&folder).map_err(|error| format!("{}: {error}", folder.display()))?;
     let paths = entries.filter_map(|entry| Some(entry.ok()?.path()));
@@ -131,12 +131,12 @@ fn build(root: &Path) -> Result<PathBuf, String> {
     let built = crate::cargo()
         .args(["build", "--quiet", "--target", &machine, "--target-dir"])
         .arg(&target)
-        .current_dir(root.join("lab/fuzz/libfuzzer"))
+        .current_dir(root.join("tests/fuzz/libfuzzer"))
         .env("RUSTFLAGS", WATCHED)
         .status()
         .map_err(|error| format!("cargo did not start: {error}"))?;
     if !built.success() {
-        return Err("the targets in lab/fuzz/ could not be built".into());
+        return Err("the targets in tests/fuzz/ could not be built".into());
     }
     Ok(target.join(machine).join("debug/archipel-libfuzzer"))
 }
@@ -163,7 +163,7 @@ fn fuzz(root: &Path, program: &Path, name: &str, seconds: u64) -> Result<(), Str
         fs::create_dir_all(folder).map_err(|error| format!("{}: {error}", folder.display()))?;
     }
     let ran = command(program, name)
-        .args([&corpus, &root.join("lab/fuzz/corpus").join(name)])
+        .args([&corpus, &root.join("tests/fuzz/corpus").join(name)])
         .arg(format!("-max_total_time={seconds}"))
         .arg(format!("-artifact_prefix={}/{name}-", found.display()))
         .output()

@@ -18,10 +18,10 @@ use crate::{
 const TARGET: &str = "wasm32-unknown-unknown";
 
 /// A package outside the workspace, with its own lock file.
-const PACKAGE: &str = "lab/play/module";
+const PACKAGE: &str = "simulator/player/module";
 
 /// The folder from which `cli/build.rs` reads, unless `ARCHIPEL_PLAY_MODULES` names another.
-const BUILT: &str = "lab/play/built";
+const BUILT: &str = "simulator/player/built";
 
 /// The modules, each with its features and its maximum compressed size in bytes.
 const MODULES: [(&str, &[&str], usize); 3] = [
@@ -62,7 +62,7 @@ fn build_modules(root: &Path, target: &Path) -> Result<(), String> {
         let mut cargo = crate::cargo();
         cargo.args(["build", "--locked", "--release", "--target", TARGET]).args(features);
         succeed(cargo.current_dir(root.join(PACKAGE)).env("CARGO_TARGET_DIR", target))?;
-        let packed = pack(&target.join(TARGET).join("release/archipel_play_module.wasm"))?;
+        let packed = pack(&target.join(TARGET).join("release/archipel_player_module.wasm"))?;
         println!("{:>6} KiB  {name}", packed.len() / 1024);
         if packed.len() > bytes_max {
             return Err(format!("{name} should not have more than {bytes_max} bytes"));

@@ -5,7 +5,7 @@ use std::{fs, path::Path};
 use crate::{foreign, succeed::succeed};
 
 /// The crate for the generated messages.
-const MESSAGES: &str = "fronts/etcd/messages";
+const MESSAGES: &str = "servers/etcd/messages";
 
 /// Generates the files.
 ///

@@ -11,7 +11,7 @@ use crate::{nextest, release};
 pub(crate) struct SimulatedSystem {
     /// The name for `--system`.
     pub(crate) name: &'static str,
-    /// The first letter of its mutants in `lab/zoo/`.
+    /// The first letter of its mutants in `simulator/mutants/patches/`.
     pub(crate) mutant_letter: char,
     /// The number of seeds that must give the same run in every build.
     same_bytes_seeds: &'static str,

@@ -136,7 +136,8 @@ fn fresh_seeds(root: &Path, at_most: Duration) -> Result<Summary, String> {
         }
         let time = format!("{}m", left.as_secs().div_ceil(60).max(1));
         let args = ["--fresh", "--search-time", &time, "--max-failures", "10", "--json"];
-        let filed = [&scenario[..], &args[..], &["--save-regressions", "lab/bugs"]].concat();
+        let filed =
+            [&scenario[..], &args[..], &["--save-regressions", "simulator/regressions"]].concat();
         let output = simulate(root, &program, &filed)?;
         summary.add(&String::from_utf8_lossy(&output.stdout))?;
         println!("soak: {} s: {summary}", started.elapsed().as_secs());

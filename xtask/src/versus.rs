@@ -1,12 +1,12 @@
 //! `cargo xtask versus` and its variants: builds our program, installs the others, and runs benchmarks.
 //!
-//! The benchmarks are a separate program, `archipel-versus`, because they need gRPC, which xtask should not.
+//! The benchmarks are a separate program, `archipel-compare`, because they need gRPC, which xtask should not.
 
 use std::{env, path::Path, process::Command};
 
 use crate::{conda, debian, python, succeed::succeed};
 
-/// Prints one table of all systems beside their peers; `archipel-versus all --help` explains the arguments.
+/// Prints one table of all systems beside their peers; `archipel-compare all --help` explains the arguments.
 ///
 /// # Errors
 /// As for [`etcd`].
@@ -15,7 +15,7 @@ pub(crate) fn all(root: &Path, args: &[&str]) -> Result<(), String> {
     run_beside_redis(root, &["all", "--etcd", &newest_etcd(root)?], args)
 }
 
-/// Runs `versus etcd` with these arguments; `archipel-versus --help` explains them.
+/// Runs `versus etcd` with these arguments; `archipel-compare --help` explains them.
 ///
 /// # Errors
 /// If a build fails, or a benchmark returns wrong data.
@@ -33,7 +33,7 @@ fn newest_etcd(root: &Path) -> Result<String, String> {
     Ok(program.to_string_lossy().into_owned())
 }
 
-/// Runs `versus queue` with these arguments; `archipel-versus queue --help` explains them.
+/// Runs `versus queue` with these arguments; `archipel-compare queue --help` explains them.
 ///
 /// # Errors
 /// As for [`etcd`].
@@ -45,7 +45,7 @@ pub(crate) fn queue(root: &Path, args: &[&str]) -> Result<(), String> {
     run(root, &["queue", "--nats", &nats.to_string_lossy()], args)
 }
 
-/// Runs `versus redis` with these arguments; `archipel-versus store --help` explains them.
+/// Runs `versus redis` with these arguments; `archipel-compare store --help` explains them.
 ///
 /// # Errors
 /// As for [`etcd`].
@@ -53,7 +53,7 @@ pub(crate) fn redis(root: &Path, args: &[&str]) -> Result<(), String> {
     run_beside_redis(root, &["store"], args)
 }
 
-/// Runs `versus chat` with these arguments; `archipel-versus chat --help` explains them.
+/// Runs `versus chat` with these arguments; `archipel-compare chat --help` explains them.
 ///
 /// # Errors
 /// As for [`etcd`].
@@ -62,7 +62,7 @@ pub(crate) fn chat(root: &Path, args: &[&str]) -> Result<(), String> {
     run(root, &["chat"], args)
 }
 
-/// Runs `versus growth` with these arguments; `archipel-versus growth --help` explains them.
+/// Runs `versus growth` with these arguments; `archipel-compare growth --help` explains them.
 ///
 /// # Errors
 /// As for [`etcd`].
@@ -85,13 +85,13 @@ fn run(root: &Path, what: &[&str], arguments: &[&str]) -> Result<(), String> {
 /// Builds both programs, and returns the command that measures `what`.
 fn build(root: &Path, what: &[&str]) -> Result<Command, String> {
     // The benchmarks use the release build that users get.
-    for built in [["--package", "archipel-versus"], ["--bin", "archipel"]] {
+    for built in [["--package", "archipel-compare"], ["--bin", "archipel"]] {
         let mut cargo = crate::cargo();
         succeed(cargo.args(["build", "--release", "--quiet"]).args(built).current_dir(root))?;
     }
     let folder = crate::target_folder(root).join("release");
     let archipel = folder.join("archipel");
-    let mut versus = Command::new(folder.join("archipel-versus"));
+    let mut versus = Command::new(folder.join("archipel-compare"));
     versus.args(what).arg("--archipel").arg(archipel).current_dir(root);
     Ok(versus)
 }

@@ -4,7 +4,7 @@ use std::{io::Write, time::Duration};
 
 use client::Login;
 use command::exit::{CommandError, CommandResult, Exit};
-use etcd::etcdserverpb::{
+use etcd_messages::etcdserverpb::{
     AuthenticateRequest, RangeRequest, SnapshotRequest, auth_client::AuthClient,
     kv_client::KvClient, maintenance_client::MaintenanceClient,
 };

@@ -12,7 +12,7 @@ use std::{
 };
 
 use command::exit::{CommandError, CommandResult};
-use host::{
+use host_io::{
     FolderIdentity, HostConfig, StartError, StartMode, StoppedNode,
     backup::{BackupEncoder, BackupHeader, Row, TableRows},
 };
@@ -39,7 +39,7 @@ pub(super) fn back_up(options: &BackupOptions) -> CommandResult<FinishedBackup> 
     let configs: Vec<HostConfig> = folders.iter().zip(&identities).map(config).collect();
     let origin = Origin {
         cluster: format!("{:032x}", identities[0].cluster.0),
-        disks: folders.iter().flat_map(|folder| front::backup::disk_ids(folder)).collect(),
+        disks: folders.iter().flat_map(|folder| framework::backup::disk_ids(folder)).collect(),
     };
     let mut output = options.open_output(system)?;
     if !system.has_leader() {
@@ -53,8 +53,7 @@ pub(super) fn back_up(options: &BackupOptions) -> CommandResult<FinishedBackup> 
     }
     let stopped = read_stopped(system, &configs)?;
     let (file, summary) = if options.writes_etcd_snapshot(system) {
-        front_etcd::save_snapshot(&stopped.view, &mut output)
-            .map_err(|error| output.error(&error))?;
+        etcd::save_snapshot(&stopped.view, &mut output).map_err(|error| output.error(&error))?;
         output.finish_etcd_snapshot()?
     } else {
         let header = BackupHeader::of_view(system.name(), &stopped.view).map_err(tables_error)?;
@@ -118,7 +117,7 @@ fn tables_error(error: FatalError) -> CommandError {
 
 fn read_identity(folder: &Path) -> CommandResult<FolderIdentity> {
     let path = folder.display();
-    let identity = host::read_identity(folder).map_err(|error| folder_error(&error))?;
+    let identity = host_io::read_identity(folder).map_err(|error| folder_error(&error))?;
     identity.ok_or_else(|| {
         CommandError::usage(format!(
             "There is no node's data in {path}. Give the data folder of a node with --dir."

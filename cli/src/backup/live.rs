@@ -1,4 +1,4 @@
-//! A backup from a running cluster, over the routes of [`front::backup`].
+//! A backup from a running cluster, over the routes of [`framework::backup`].
 
 use std::{
     cmp::Reverse,
@@ -141,7 +141,7 @@ impl Node<'_> {
 
     /// Begins a backup in the common format, and returns its path.
     async fn begin(self, is_stale: bool) -> CommandResult<(String, BegunBackup)> {
-        let path = format!("/backups/{:016x}", host::random_u64());
+        let path = format!("/backups/{:016x}", host_io::random_u64());
         let begin = format!("{path}?stale={is_stale}");
         let (begun, _) = self.send(&Request { method: "PUT", path: &begin, body: "" }).await?;
         Ok((path, api::read(&begun.body)))

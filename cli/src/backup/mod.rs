@@ -4,8 +4,8 @@
 //! a running node                 live.rs, etcd_snapshot.rs ─┬▶ output.rs: FILE.part ─▶ check ─▶ FILE ─▶ rotation.rs
 //! the folders of stopped nodes   folders.rs ────────────────┘             or standard output
 //! ```
-//! All systems use the format of [`host::backup`]. Only a file of the key/value store is a snapshot in etcd's format,
-//! so that `etcdctl` and etcd can read it too.
+//! All systems use the format of [`host_io::backup`]. Only a file of the key/value store is a snapshot in etcd's
+//! format, so that `etcdctl` and etcd can read it too.
 
 mod etcd_snapshot;
 mod folders;

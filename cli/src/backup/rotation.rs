@@ -58,7 +58,7 @@ impl Record {
 
 /// The path for a backup that begins now.
 pub(super) fn next_file(folder: &Path, system: System) -> PathBuf {
-    folder.join(file_name(system, host::wall_ms()))
+    folder.join(file_name(system, host_io::wall_ms()))
 }
 
 /// Names sort by time. They have no colons, which some file systems refuse.

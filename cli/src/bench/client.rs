@@ -3,8 +3,8 @@
 use std::{io, sync::Arc, time::Duration};
 
 use client::{ConnectOptions, Connection, Request, Response};
-use closed_loop::ClosedLoop;
 use kernel::Rng;
+use load::ClosedLoop;
 use tokio::time::{sleep, timeout};
 
 use super::kv::Operation;

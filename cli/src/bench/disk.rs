@@ -8,9 +8,9 @@ use std::{
     time::{Duration, Instant},
 };
 
-use closed_loop::empty_histogram;
 use command::exit::{CommandError, CommandResult};
 use hdrhistogram::Histogram;
+use load::empty_histogram;
 
 /// The size of each write in bytes: a small entry with its frame fits into one sector.
 const WRITE_BYTES: usize = 512;

@@ -111,7 +111,7 @@ pub(super) async fn run(options: &KvBenchOptions) -> CommandResult {
     let cluster = options.cluster.cluster()?;
     let nodes = Nodes::find(&cluster).await?;
     let workload = Workload {
-        prefix: format!("bench-{:08x}-", host::random_u64() >> 32),
+        prefix: format!("bench-{:08x}-", host_io::random_u64() >> 32),
         keys: options.keys,
         value: "x".repeat(options.value_bytes as usize),
         entry: cluster.connect_options().clone(),

@@ -74,7 +74,7 @@ mod tests {
     use crate::bench::kv::Operation;
 
     fn step(operation: Operation, clients: u32, microseconds: u64) -> StepRow {
-        let mut measured = closed_loop::Measurement::new(Duration::from_secs(1));
+        let mut measured = load::Measurement::new(Duration::from_secs(1));
         measured.latencies.record_n(microseconds, 100).unwrap();
         StepRow { operation, clients, measured, processor_times: Vec::new() }
     }

@@ -2,9 +2,9 @@
 
 use std::thread;
 
-use closed_loop::{Measurement, empty_histogram};
 use command::table::Table;
 use hdrhistogram::Histogram;
+use load::{Measurement, empty_histogram};
 use serde_json::{Value, json};
 
 use super::{kv::Operation, processor::ProcessorTimes};

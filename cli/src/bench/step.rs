@@ -3,9 +3,9 @@
 use std::{sync::Arc, time::Duration};
 
 use client::{Connection, Response};
-use closed_loop::{ClosedLoop, Measurement};
 use command::exit::{CommandError, CommandResult, Exit};
 use kernel::Rng;
+use load::{ClosedLoop, Measurement};
 use tokio::task::LocalSet;
 
 use super::{

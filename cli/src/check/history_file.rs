@@ -7,11 +7,11 @@ use std::{
     path::Path,
 };
 
-use ::check::{Event, EventKind, History, OpInput, Process};
+use ::checker::{Event, EventKind, History, OpInput, Process};
 use command::exit::{CommandError, CommandResult, Exit};
-use front::text_encoding;
+use framework::text_encoding;
 
-use super::line::{self, Lines};
+use parsers::history_line::{self, Lines};
 
 /// The longest line of a history, in bytes.
 const LINE_BYTES_MAX: u64 = 16 << 20;
@@ -118,7 +118,7 @@ pub(crate) fn write(history: &History, mut out: impl Write) -> io::Result<()> {
         if let EventKind::Invoke { op, .. } = &event.kind {
             inputs.insert(event.process, op);
         }
-        writeln!(out, "{}", line::text(event, inputs.get(&event.process).copied()))?;
+        writeln!(out, "{}", history_line::text(event, inputs.get(&event.process).copied()))?;
     }
     out.flush()
 }

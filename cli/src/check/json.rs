@@ -1,6 +1,6 @@
 //! The results as JSON.
 
-use ::check::{Consistency, ConsistencyReport, ModelResult, Operation};
+use ::checker::{Consistency, ConsistencyReport, ModelResult, Operation};
 use serde_json::{Value, json};
 
 use super::{describe, history_file::RecordedHistory, report};

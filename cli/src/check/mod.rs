@@ -1,10 +1,8 @@
 //! `archipel check`: checks which consistency models a history satisfies.
 
 mod describe;
-mod exact;
 pub(crate) mod history_file;
 mod json;
-mod line;
 mod page;
 mod report;
 
@@ -14,7 +12,7 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use ::check::{Consistency, ConsistencyReport, Limits, ModelResult};
+use ::checker::{Consistency, ConsistencyReport, Limits, ModelResult};
 use clap::Args;
 use command::exit::{CommandError, CommandResult, Exit};
 

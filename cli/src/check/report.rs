@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use ::check::{Consistency, ConsistencyReport, Evidence, ModelResult, UndecidedReason};
+use ::checker::{Consistency, ConsistencyReport, Evidence, ModelResult, UndecidedReason};
 use command::table::Table;
 
 use super::{describe, history_file::RecordedHistory};

@@ -8,7 +8,7 @@ use command::{
     stop_signals::StopSignals,
 };
 use dht::{Dht, Outcome, Request};
-use host::DatagramHost;
+use host_io::DatagramHost;
 use kernel::{Endpoint, Wire as _};
 use torrent::join::{DEFAULT_PORT, JoinOptions, start_node};
 

@@ -3,7 +3,7 @@
 use clap::Args;
 use command::exit::{CommandError, CommandResult, Exit};
 use dht::{Item, Outcome, Request, StoreRefusal, item::public_key};
-use host::{DatagramResponse, random_secret};
+use host_io::{DatagramResponse, random_secret};
 use kernel::Wire as _;
 use torrent::{
     join::{JoinOptions, LOOKUP_TIMEOUT, any_port, no_node_error, start_node},

@@ -12,7 +12,7 @@ use command::{
     table::Table,
 };
 use dht::{Dht, Id, table::K};
-use host::DatagramHost;
+use host_io::DatagramHost;
 use kernel::Endpoint;
 use torrent::join::{DEFAULT_PORT, JoinOptions, start_node};
 

@@ -3,14 +3,14 @@
 use std::path::Path;
 
 use command::exit::{CommandError, CommandResult, Exit};
-use front::doctor::{Finding, NodeReport};
-use host::{FatalEntry, HostConfig, StartMode};
+use framework::doctor::{Finding, NodeReport};
+use host_io::{FatalEntry, HostConfig, StartMode};
 use node::folder_error;
 
 /// Checks whether the node of this folder stopped at an entry and has not applied it since.
 pub(super) fn check(dir: &Path) -> Option<Finding> {
     // If the folder cannot be read, `folder::check` reports that.
-    let fatal = host::fatal_entry(dir).ok().flatten()?;
+    let fatal = host_io::fatal_entry(dir).ok().flatten()?;
     Some(stopped_at_entry(&dir.display().to_string(), &fatal))
 }
 
@@ -57,11 +57,11 @@ pub(super) fn refuse(dir: &Path, index: u64, reports: &[NodeReport]) -> CommandR
         ))
     };
     let identity =
-        host::read_identity(dir).map_err(|error| folder_error(&error))?.ok_or_else(not_found)?;
-    let fatal = host::fatal_entry(dir).map_err(|error| folder_error(&error))?;
+        host_io::read_identity(dir).map_err(|error| folder_error(&error))?.ok_or_else(not_found)?;
+    let fatal = host_io::fatal_entry(dir).map_err(|error| folder_error(&error))?;
     fatal.filter(|fatal| fatal.id.index.0 == index).ok_or_else(not_found)?;
     let config = HostConfig::new(dir, identity.node, StartMode::Resume);
-    host::refuse_fatal_entry(&config)
+    host_io::refuse_fatal_entry(&config)
         .map_err(|error| folder_error(&error))?
         .ok_or_else(not_found)?;
     println!(

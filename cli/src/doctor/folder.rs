@@ -6,8 +6,8 @@ use std::{
 };
 
 use command::exit::{CommandError, CommandResult};
-use front::doctor::{Finding, NodeReport, Severity, is_slow, slow_disk};
-use host::{FolderIdentity, REPLACE_NODE_ADVICE};
+use framework::doctor::{Finding, NodeReport, Severity, is_slow, slow_disk};
+use host_io::{FolderIdentity, REPLACE_NODE_ADVICE};
 use node::{
     check_folder,
     restore::{UNFINISHED_ADVICE, unfinished_problem},
@@ -30,7 +30,7 @@ pub(super) fn check(
         )));
     }
     let mut findings = Vec::new();
-    let result = host::read_identity(dir).and_then(|identity| match identity {
+    let result = host_io::read_identity(dir).and_then(|identity| match identity {
         Some(identity) => {
             findings.extend(is_unknown.then(|| unknown_cluster(dir)));
             findings.extend(other_cluster(&path, &identity, reports));
@@ -50,7 +50,7 @@ pub(super) fn check(
         });
     }
     findings.extend(entry::check(dir));
-    let leftovers = host::find_orphaned_files(dir).map_err(|error| {
+    let leftovers = host_io::find_orphaned_files(dir).map_err(|error| {
         CommandError::usage(format!("The folder {path} cannot be read: {error}."))
     })?;
     if !leftovers.damaged_tables.is_empty() {
@@ -104,7 +104,7 @@ fn no_node(dir: &Path) -> Finding {
         return Finding::problem("unfinished-restore", problem, UNFINISHED_ADVICE);
     }
     let entries = std::fs::read_dir(dir).into_iter().flatten().flatten().map(|entry| entry.path());
-    let is_node = |path: &PathBuf| host::read_identity(path).is_ok_and(|found| found.is_some());
+    let is_node = |path: &PathBuf| host_io::read_identity(path).is_ok_and(|found| found.is_some());
     let mut nodes: Vec<PathBuf> = entries.filter(is_node).collect();
     nodes.sort();
     let advice = if nodes.is_empty() {

@@ -1,7 +1,7 @@
 //! `archipel doctor`: finds out what is wrong with a cluster, and says what to do.
 //!
 //! ```text
-//! node_report: status and clock of each node ─▶ front::doctor: the checks of them ─┬▶ findings ─▶ exit code
+//! node_report: status and clock of each node ─▶ framework::doctor: the checks of them ─┬▶ findings ─▶ exit code
 //!                          folder, entry: the data of a node on this machine ──────┘
 //! ```
 
@@ -18,7 +18,7 @@ use command::{
     exit::{CommandResult, Exit},
     table::{escape_lines, print_json},
 };
-use front::doctor::{Finding, NodeReport, Severity, check, check_replicated, reference};
+use framework::doctor::{Finding, NodeReport, Severity, check, check_replicated, reference};
 use node::addresses_file;
 use serde_json::json;
 use tokio::time::sleep;

@@ -11,13 +11,13 @@ use std::{
 
 use clap::Args;
 use client::{Cluster, Request};
-use closed_loop::{ClosedLoop, Measurement};
 use command::{
     duration::{self, MINUTE, SECOND},
     exit::{CommandError, CommandResult, Exit},
     progress::Progress,
     table::{Table, print_json},
 };
+use load::{ClosedLoop, Measurement};
 use serde_json::{Value, json};
 use supervisor::own_nodes::{NODES, OwnNodes, SYSTEMS, by_system, start_error, with_folder};
 use tokio::{task::JoinSet, time::Instant};
@@ -96,7 +96,7 @@ async fn measure_all(options: &MeasureOptions, folder: &Path) -> CommandResult<V
             |what: &str| progress.show_step(step, SYSTEMS.len(), &format!("{system}, {what}"));
         show("with a slow node");
         let linked = folder.join(format!("{system}-linked"));
-        host::create_private_folder(&linked).map_err(start_error)?;
+        host_io::create_private_folder(&linked).map_err(start_error)?;
         let nodes = OwnNodes::start(system, &linked, |_, _| true).await?;
         let slow = nodes.leader().await.unwrap_or_default();
         let others = (0..NODES).filter(|node| *node != slow).map(|node| nodes.address(node));

@@ -10,7 +10,7 @@ use command::{
     stop_signals::StopSignals,
     table::print_json,
 };
-use etcd::{
+use etcd_messages::{
     etcdserverpb::{
         LeaseGrantRequest, LeaseGrantResponse, LeaseKeepAliveRequest, LeaseKeepAliveResponse,
         LeaseRevokeRequest,

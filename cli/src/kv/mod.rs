@@ -8,7 +8,6 @@ mod lock;
 mod put;
 mod supervise;
 mod txn;
-mod txn_format;
 mod watch;
 
 use api::kv::Expected;

@@ -1,4 +1,4 @@
-//! `archipel kv txn`: runs a transaction from standard input. `txn_format.rs` parses it.
+//! `archipel kv txn`: runs a transaction from standard input.
 
 use std::io::{Read, stdin};
 
@@ -9,10 +9,12 @@ use command::{
     exit::{CommandError, CommandResult, Exit},
     table::print_json,
 };
-use etcd::etcdserverpb::{ResponseOp, TxnResponse, response_op::Response};
-use front::text_encoding;
+use etcd_messages::etcdserverpb::{ResponseOp, TxnResponse, response_op::Response};
+use framework::text_encoding;
 
-use super::{bytes, txn_format::transaction};
+use parsers::txn_format::transaction;
+
+use super::bytes;
 
 /// Run a transaction: check conditions, and then change several keys in one step.
 #[derive(Args, Debug)]

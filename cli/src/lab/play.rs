@@ -7,9 +7,9 @@ use command::{
     exit::{CommandError, CommandResult},
     progress::Progress,
 };
-use maelstrom::{options::Options, playback::LabSession, report::Report};
 use node::session_thread::Session;
-use play::address_hash;
+use player::address_hash;
+use tester::{options::Options, playback::LabSession, report::Report};
 
 use super::{
     run_options::{RunOptions, Setup},

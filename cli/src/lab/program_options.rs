@@ -7,7 +7,7 @@ use command::{
     exit::{CommandError, CommandResult},
     table::escape_line,
 };
-use programs::{Program, TimeWish};
+use runner::{Program, TimeWish};
 
 /// The program under test.
 #[derive(Args, Clone, Debug)]
@@ -48,7 +48,7 @@ impl ProgramOptions {
 
 /// True if the programs run in virtual time. If they cannot, a notice on standard error says why.
 pub(crate) fn choose_time(programs: &[Program], wish: TimeWish) -> bool {
-    let time = programs::choose_time(programs, wish);
+    let time = runner::choose_time(programs, wish);
     if let Some(notice) = &time.notice {
         eprintln!("{}", escape_line(notice));
     }

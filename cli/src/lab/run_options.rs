@@ -5,14 +5,14 @@ use std::{collections::BTreeSet, str::FromStr};
 
 use clap::Args;
 use command::exit::{CommandError, CommandResult};
-use maelstrom::{
+use runner::{Program, TimeWish};
+use tester::{
     MILLISECOND_NS, SECOND_NS,
     action::Action,
     options::{ConsistencyModel, LatencyDistribution, Nemesis, Options, Selection, Topology},
     run::Run,
     workloads::WorkloadKind,
 };
-use programs::{Program, TimeWish};
 
 use super::program_options::{ProgramOptions, choose_time, split_words};
 
@@ -134,7 +134,7 @@ impl RunOptions {
             _ => TimeWish::Automatic,
         };
         if self.takes_turns {
-            programs::let_take_turns(&mut programs);
+            runner::let_take_turns(&mut programs);
         }
         options.is_real_time = !choose_time(&programs, wish);
         if options.is_real_time && options.nemeses.remove(&Nemesis::Clock) {
@@ -146,7 +146,7 @@ impl RunOptions {
         Ok(Setup {
             options,
             programs,
-            seed: self.seed.unwrap_or_else(|| host::random_u64() % 1_000_000),
+            seed: self.seed.unwrap_or_else(|| host_io::random_u64() % 1_000_000),
         })
     }
 
@@ -234,7 +234,7 @@ fn parse_duration<const UNIT_NS: u64>(text: &str) -> Result<u64, String> {
     let units = text.parse::<f64>().ok().filter(|units| units.is_finite() && *units >= 0.0);
     units
         .map(|units| (units * UNIT_NS as f64).round() as u64)
-        .or_else(|| front::parse_time::parse_duration(text).ok()?.checked_mul(MILLISECOND_NS))
+        .or_else(|| framework::parse_time::parse_duration(text).ok()?.checked_mul(MILLISECOND_NS))
         .ok_or_else(|| {
             "write a number, such as 10 or 0.5, or a duration, such as 500ms or 2m".into()
         })

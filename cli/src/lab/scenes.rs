@@ -5,14 +5,14 @@ use command::{
     exit::{CommandError, CommandResult, Exit},
     table::{Table, escape_line, escape_lines, print_json},
 };
-use maelstrom::{
+use runner::{Lockstep, Paced, TimeWish};
+use serde_json::{Value, json};
+use tester::{
     explain::format_time,
     language::Language,
     scenes::{Event, Outcome, SUITES, Scene, Stop, Suite},
     turn::Nodes,
 };
-use programs::{Lockstep, Paced, TimeWish};
-use serde_json::{Value, json};
 
 use super::program_options::{ProgramOptions, choose_time};
 

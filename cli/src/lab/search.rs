@@ -13,7 +13,8 @@ use command::{
     exit::{CommandError, CommandResult},
     progress::Progress,
 };
-use maelstrom::{
+use runner::{Lockstep, Program};
+use tester::{
     SECOND_NS,
     explain::format_time,
     options::{Options, Selection},
@@ -23,7 +24,6 @@ use maelstrom::{
     trace::SentMessage,
     turn::Nodes,
 };
-use programs::{Lockstep, Program};
 
 use super::run_options::Setup;
 
@@ -75,7 +75,7 @@ impl Runner {
     ) -> Result<Option<Report>, String> {
         let mut run = Run::new(options, seed)?;
         if options.is_real_time {
-            return Ok(Some(programs::run_in_real_time(run, &self.programs)));
+            return Ok(Some(runner::run_in_real_time(run, &self.programs)));
         }
         let nodes = match &mut self.lockstep {
             Some(nodes) => nodes,

@@ -13,10 +13,10 @@ use command::{
     exit::{CommandError, CommandResult, Exit},
     stop_signals::StopSignals,
 };
-use front::origin::Origins;
-use front_lab::{Config, ServeError};
+use framework::origin::Origins;
 use node::{OriginOptions, PEER_PORT_OFFSET, Peer, init_plain_log};
-use programs::Program;
+use runner::Program;
+use serve::{Config, ServeError};
 
 /// The port for clients, unless an option names another one.
 const DEFAULT_PORT: u16 = 3001;
@@ -119,7 +119,7 @@ pub(crate) async fn run(options: &ServeOptions) -> CommandResult {
         let signal = signals.next().await;
         tracing::info!("The node stops after {}.", signal.name());
     };
-    front_lab::serve(config, stop).await.map_err(|error| match &error {
+    serve::serve(config, stop).await.map_err(|error| match &error {
         ServeError::Listen { error: cause, .. } | ServeError::Folder { error: cause, .. } => {
             CommandError::from_io_error(cause, error.to_string())
         }
@@ -147,7 +147,7 @@ fn configure(options: &ServeOptions) -> CommandResult<Config> {
         }
     };
     let address = listen_address(options, own.as_ref())?;
-    let as_peer = |Peer { name, host, peer_port, .. }| front_lab::Peer {
+    let as_peer = |Peer { name, host, peer_port, .. }| serve::Peer {
         name,
         address: format!("{host}:{peer_port}"),
     };
@@ -164,12 +164,12 @@ fn configure(options: &ServeOptions) -> CommandResult<Config> {
         client_address: SocketAddr::new(address, client_port),
         peer_address: SocketAddr::new(address, peer_port),
         request_types: options.request_types.clone(),
-        limits: front::Limits {
-            connections_max: front::raise_open_files(options.max_connections),
+        limits: framework::Limits {
+            connections_max: framework::raise_open_files(options.max_connections),
             client_timeout: options.client_timeout,
             request_timeout: options.request_timeout,
             requests_per_second_max: options.requests_per_second,
-            ..front::Limits::default()
+            ..framework::Limits::default()
         },
         origins: Origins::new(&allowed),
         program_timeout: PROGRAM_TIMEOUT,

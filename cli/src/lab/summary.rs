@@ -1,13 +1,13 @@
 //! [`Summary`]: the result of `archipel lab test`, for people and as JSON. Its caller escapes the text.
 
-use maelstrom::{
+use serde_json::{Map, Value, json};
+use tester::{
     MILLISECOND_NS,
     history::Outcome as RequestOutcome,
     report::{Failure, Report},
     trace::Event,
     verdict::Figure,
 };
-use serde_json::{Map, Value, json};
 
 use super::{
     run_options::RunOptions,

@@ -8,7 +8,7 @@ use command::{
     progress::Progress,
     table::{escape_line, escape_lines, print_json},
 };
-use maelstrom::{explain::format_time, report::Report, trace::Event};
+use tester::{explain::format_time, report::Report, trace::Event};
 
 use super::{run_options::RunOptions, search::Search, summary::Summary};
 

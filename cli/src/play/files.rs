@@ -2,9 +2,9 @@
 
 use std::sync::LazyLock;
 
-use front::PageFile;
+use framework::PageFile;
 use node::Pages;
-use play::ModuleNames;
+use player::ModuleNames;
 
 use super::serve::ServedFile;
 
@@ -43,7 +43,7 @@ static CLUSTER_PAGE: LazyLock<Vec<PageFile>> = LazyLock::new(|| {
 });
 
 fn text_files(modules: Option<ModuleNames<'static>>) -> impl Iterator<Item = PageFile> {
-    play::page_files(modules).into_iter().map(|file| PageFile {
+    player::page_files(modules).into_iter().map(|file| PageFile {
         name: file.name,
         content_type: file.content_type,
         bytes: file.text.into_owned().leak().as_bytes(),

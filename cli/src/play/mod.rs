@@ -25,9 +25,9 @@ use command::{
     exit::{CommandError, CommandResult, Exit},
     table::escape_line,
 };
-use front::PageFile;
+use framework::PageFile;
 use node::recording::{self, CollectedRecordings};
-use play::address_hash;
+use player::address_hash;
 
 use crate::sim::{ScenarioOptions, print_mutants};
 
@@ -205,7 +205,7 @@ pub(crate) fn serve_and_open(
     let listener = TcpListener::bind(("127.0.0.1", port)).map_err(|error| {
         CommandError::usage(format!(
             "Port {port}, set by --port, cannot be used: {error}. {}",
-            host::listen_advice(&error)
+            host_io::listen_advice(&error)
         ))
     })?;
     let page = announce(listener.local_addr().map_or(port, |address| address.port()));

@@ -2,7 +2,7 @@
 //! own.
 //!
 //! ```text
-//!   tab ── POST /run/ID ──▶ Runs ──▶ the tab's thread: play::PlaySession ──▶ response
+//!   tab ── POST /run/ID ──▶ Runs ──▶ the tab's thread: player::PlaySession ──▶ response
 //! ```
 
 use std::{
@@ -13,7 +13,7 @@ use std::{
 };
 
 use node::session_thread::{Session, SessionThread, store_panic_location};
-use play::{PlaySession, Recording};
+use player::{PlaySession, Recording};
 
 /// The most tabs with a run. Another one closes the run that was used least recently.
 const RUNS_MAX: usize = 16;

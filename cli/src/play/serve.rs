@@ -5,7 +5,7 @@ use std::{convert::Infallible, net::TcpListener, sync::Arc};
 
 use bytes::Bytes;
 use command::exit::{CommandError, CommandResult, Exit};
-use front::PageFile;
+use framework::PageFile;
 use http_body_util::{BodyExt, Full, Limited};
 use hyper::{
     HeaderMap, Method, Request, Response, StatusCode,
@@ -150,7 +150,7 @@ fn respond(
 mod tests {
     use std::net::TcpListener;
 
-    use front::PageFile;
+    use framework::PageFile;
     use tokio::{
         io::{AsyncReadExt, AsyncWriteExt},
         net::TcpStream,

@@ -17,7 +17,7 @@ use command::{
     progress::Progress,
     table::{escape_line, print_json},
 };
-use front::{parse_time, text_encoding};
+use framework::{parse_time, text_encoding};
 use serde_json::{Map, Value};
 
 use super::display;

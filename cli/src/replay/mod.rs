@@ -11,7 +11,7 @@ use std::{collections::VecDeque, path::PathBuf};
 
 use clap::Args;
 use command::exit::{CommandError, CommandResult, Exit};
-use host::LastInputs;
+use host_io::LastInputs;
 use raft::Raft;
 
 use player::Player;

@@ -7,7 +7,7 @@ use std::{
     vec::IntoIter,
 };
 
-use host::LastInputs;
+use host_io::LastInputs;
 use kernel::{Effect, FatalError, Input, Instant, Node, PeerId, PersistNumber};
 use raft::{Message, Raft, Request, print::Printer};
 
@@ -50,7 +50,7 @@ pub(super) struct BrokenInvariant {
 impl Player {
     pub(super) fn new(recording: LastInputs<Raft>) -> Self {
         let LastInputs { recorded_node, broken_invariant, inputs_before, node, inputs } = recording;
-        let printer = play::printer_for(&recorded_node.system);
+        let printer = player::printer_for(&recorded_node.system);
         Self {
             me: recorded_node.me,
             recorded: broken_invariant,

@@ -6,8 +6,8 @@ use std::{
     process::Command,
 };
 
+use clusters::{Bug, FoundBug, Scenario};
 use command::exit::{CommandError, CommandResult};
-use worlds::{Bug, FoundBug, Scenario};
 
 /// Adds a failure to the corpus, unless it has an open bug like it. Returns the path of the new file.
 pub(super) fn add_bug(
@@ -67,8 +67,8 @@ fn commit(corpus: &Path) -> String {
 #[cfg(test)]
 mod tests {
     use super::add_bug;
+    use clusters::{Bug, BugKind, FoundBug, Scenario};
     use std::fs;
-    use worlds::{Bug, BugKind, FoundBug, Scenario};
 
     #[test]
     fn a_failure_is_added_once() {

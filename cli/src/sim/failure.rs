@@ -2,8 +2,10 @@
 
 use std::path::PathBuf;
 
+use clusters::{
+    BugKind, FinishedRun, FoundBug, RunOutcome, RunSize, Scenario, ShrinkResult, shrink,
+};
 use command::{exit::CommandResult, progress::Progress};
-use worlds::{BugKind, FinishedRun, FoundBug, RunOutcome, RunSize, Scenario, ShrinkResult, shrink};
 
 use super::{bugs, command, files, options::SimOptions, print_line, summary::grouped};
 

@@ -8,11 +8,11 @@ use std::{
     rc::Rc,
 };
 
-use command::exit::{CommandError, CommandResult};
-use sim::{Observer, TraceEvent};
-use worlds::{
+use clusters::{
     ClientHistory, FinishedRun, RunOutcome, Scenario, page::PageRecorder, trace::TraceWriter,
 };
+use command::exit::{CommandError, CommandResult};
+use engine::{Observer, TraceEvent};
 
 use super::command;
 use crate::check::history_file;

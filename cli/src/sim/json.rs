@@ -5,9 +5,9 @@
 
 use std::convert::identity;
 
+use clusters::{FinishedRun, RunSize, Search, SearchTotals, former_counter_name};
+use engine::Tally;
 use serde_json::{Map, Value, json};
-use sim::Tally;
-use worlds::{FinishedRun, RunSize, Search, SearchTotals, former_counter_name};
 
 use super::{command, failure::ReportedFailure, summary};
 

@@ -48,21 +48,21 @@ pub(crate) fn run(options: &SimOptions) -> CommandResult {
 }
 
 /// The exit code for a kind of failure.
-const fn exit(kind: worlds::BugKind) -> Exit {
+const fn exit(kind: clusters::BugKind) -> Exit {
     match kind {
-        worlds::BugKind::Safety | worlds::BugKind::Assertion => Exit::SafetyViolation,
-        worlds::BugKind::Liveness => Exit::LivenessViolation,
-        worlds::BugKind::Simulator | worlds::BugKind::Endless => Exit::SimulatorError,
+        clusters::BugKind::Safety | clusters::BugKind::Assertion => Exit::SafetyViolation,
+        clusters::BugKind::Liveness => Exit::LivenessViolation,
+        clusters::BugKind::Simulator | clusters::BugKind::Endless => Exit::SimulatorError,
     }
 }
 
 /// The command that repeats a scenario.
-fn command(scenario: &worlds::Scenario) -> String {
+fn command(scenario: &clusters::Scenario) -> String {
     format!("archipel sim {scenario}")
 }
 
 /// Describes the known bug in the code of a scenario, if it has one.
-fn print_mutant(scenario: &worlds::Scenario) {
+fn print_mutant(scenario: &clusters::Scenario) {
     if let Some(mutant) = scenario.mutant {
         print_line(format_args!("The code has the bug {}: {}", mutant.name, mutant.description[0]));
     }

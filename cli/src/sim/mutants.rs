@@ -1,6 +1,6 @@
 //! Lists the mutants: known bugs that the code of a simulated cluster can contain.
 
-use worlds::{MUTANTS, Mutant};
+use clusters::{MUTANTS, Mutant};
 
 use super::print_line;
 

@@ -3,8 +3,8 @@
 use std::{path::PathBuf, time::Duration};
 
 use clap::Args;
-use sim::Fault;
-use worlds::{ScenarioError, parse_duration};
+use clusters::{ScenarioError, parse_duration};
+use engine::Fault;
 
 use super::scenario_options::ScenarioOptions;
 

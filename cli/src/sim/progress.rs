@@ -5,8 +5,8 @@ use std::{
     time::Duration,
 };
 
+use clusters::{Search, SearchTotals};
 use command::progress::Progress;
-use worlds::{Search, SearchTotals};
 
 use super::summary;
 

@@ -3,8 +3,8 @@
 use std::sync::LazyLock;
 
 use clap::{Arg, ArgAction, ArgMatches, Args, Command, FromArgMatches};
+use clusters::{OVERRIDES, OptionSpec, Scenario, ScenarioError, ValueKind, scenario_options};
 use command::exit::{CommandError, CommandResult};
-use worlds::{OVERRIDES, OptionSpec, Scenario, ScenarioError, ValueKind, scenario_options};
 
 /// The options that most people need. They have a heading of their own, and `archipel play --help` lists no others.
 const COMMON: [&str; 7] = ["seed", "system", "mutant", "no-faults", "actions", "nodes", "clients"];

@@ -5,8 +5,8 @@ use std::{
     time::{SystemTime, UNIX_EPOCH},
 };
 
+use clusters::{BugKind, FinishedRun, Search, SearchTotals};
 use command::exit::{CommandResult, Exit};
-use worlds::{BugKind, FinishedRun, Search, SearchTotals};
 
 use super::{
     exit, failure::ReportedFailure, json, options::SimOptions, print_line, print_mutant,

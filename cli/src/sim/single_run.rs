@@ -2,9 +2,9 @@
 
 use std::{fs, io, path::Path};
 
+use clusters::{Bug, FinishedRun, Scenario};
 use command::exit::{CommandError, CommandResult, Exit};
-use front::text_encoding;
-use worlds::{Bug, FinishedRun, Scenario};
+use framework::text_encoding;
 
 use super::{
     command, exit,

@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use clap::Args;
+use clusters::speed::{Speed, measure};
 use command::{
     duration::{self, HOUR, SECOND},
     exit::{CommandError, CommandResult, Exit},
@@ -10,7 +11,6 @@ use command::{
     table::Table,
 };
 use serde_json::{Value, json};
-use worlds::speed::{Speed, measure};
 
 use super::{options::SimOptions, print_line};
 

@@ -1,8 +1,8 @@
 //! Prints the counters of a run, as a summary or as a table: injected faults, their effects, and what the clients saw.
 
+use clusters::SearchTotals;
 use command::table::Table;
-use sim::{Counters, Tally};
-use worlds::SearchTotals;
+use engine::{Counters, Tally};
 
 use super::print_line;
 
@@ -159,7 +159,7 @@ fn digits(number: u64) -> usize {
 #[cfg(test)]
 mod tests {
     use super::{CLIENTS, FAULTS, INJECTED, faults, grouped};
-    use sim::Counters;
+    use engine::Counters;
 
     #[test]
     fn each_name_is_the_name_of_a_counter() {

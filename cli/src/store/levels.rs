@@ -11,7 +11,7 @@ use command::{
     progress::Progress,
     table::{Table, print_json},
 };
-use front::level::ReadConsistency;
+use framework::level::ReadConsistency;
 use serde_json::{Value, json};
 
 use super::{

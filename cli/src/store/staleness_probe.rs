@@ -6,11 +6,11 @@ use std::{
 };
 
 use client::{Cluster, Connection, Request, Response, encode};
-use closed_loop::{ClosedLoop, Measurement};
 use command::{
     exit::{CommandError, CommandResult, Exit},
     status,
 };
+use load::{ClosedLoop, Measurement};
 use serde_json::Value;
 use tokio::time::sleep;
 
@@ -117,7 +117,7 @@ pub(super) async fn exchange(
 impl StalenessProbe {
     /// Creates a probe with a random key.
     pub(super) fn new() -> Self {
-        let key = format!("level-{:08x}", host::random_u64() >> 32);
+        let key = format!("level-{:08x}", host_io::random_u64() >> 32);
         Self { key, written_at: RefCell::default() }
     }
 

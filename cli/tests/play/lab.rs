@@ -32,7 +32,7 @@ fn step_until(browser: &mut Browser, condition: &str) {
 }
 
 fn examples() -> std::path::PathBuf {
-    Path::new(env!("CARGO_MANIFEST_DIR")).join("../examples/lab")
+    Path::new(env!("CARGO_MANIFEST_DIR")).join("../course/examples")
 }
 
 #[test]

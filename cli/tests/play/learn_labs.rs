@@ -1,7 +1,7 @@
 //! The labs that run in the book's page, in a real browser.
 
-use course::{Version, labs};
-use maelstrom::language::Language;
+use labs::{Version, labs};
+use tester::language::Language;
 
 use crate::play::{browser::Browser, learn::Course};
 

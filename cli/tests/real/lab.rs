@@ -6,7 +6,11 @@ use harness::{CommandResult, Folder, archipel, command, program, run};
 use serde_json::Value;
 
 fn example(name: &str) -> String {
-    Path::new(env!("CARGO_MANIFEST_DIR")).join("../examples/lab").join(name).display().to_string()
+    Path::new(env!("CARGO_MANIFEST_DIR"))
+        .join("../course/examples")
+        .join(name)
+        .display()
+        .to_string()
 }
 
 /// `archipel lab test` with these options, which contain no spaces.

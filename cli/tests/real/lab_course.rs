@@ -1,4 +1,4 @@
-//! `archipel lab new`, `check`, `hint` and `solution`. The labs themselves are tested in `lab/course`.
+//! `archipel lab new`, `check`, `hint` and `solution`. The labs themselves are tested in `course/labs`.
 
 use std::{env, fs, time::Duration};
 
@@ -138,7 +138,7 @@ fn a_watched_folder_is_checked_again_when_it_is_saved() {
 fn check_every_solution(flag: &str, main: &str) {
     let learner = Learner::new();
     let path = format!("{}:{}", foreign("node/bin").display(), env::var("PATH").unwrap());
-    for lab in course::labs() {
+    for lab in labs::labs() {
         let name = lab.name;
         learner.run(".", &format!("lab new {name} {flag}")).success();
         let solution = learner.run(".", &format!("lab solution {name} {flag}")).success();

@@ -1,4 +1,4 @@
-//! `archipel lab scenes`: output and exit codes. The scenes themselves are tested in `host/programs`.
+//! `archipel lab scenes`: output and exit codes. The scenes themselves are tested in `course/runner`.
 
 use std::{fs, path::Path};
 
@@ -15,7 +15,7 @@ fn scenes(args: &[&str]) -> (i32, String) {
 
 /// Writes the example's Raft with one change into the folder, and returns its path.
 fn raft(folder: &Folder, old: &str, new: &str) -> String {
-    let examples = Path::new(env!("CARGO_MANIFEST_DIR")).join("../examples/lab");
+    let examples = Path::new(env!("CARGO_MANIFEST_DIR")).join("../course/examples");
     let text = fs::read_to_string(examples.join("raft.py")).unwrap();
     assert!(text.contains(old));
     fs::copy(examples.join("node.py"), folder.join("node.py")).unwrap();

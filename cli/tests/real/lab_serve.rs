@@ -1,4 +1,4 @@
-//! `archipel lab serve` and `archipel lab compose`. The tests of `fronts/lab` cover the protocols.
+//! `archipel lab serve` and `archipel lab compose`. The tests of `course/serve` cover the protocols.
 
 use std::{fs, path::Path};
 
@@ -7,8 +7,8 @@ use serde_json::json;
 
 use super::http::{post, retry};
 
-const PROBE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../fronts/lab/tests/served/probe.py");
-const RAFT: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../examples/lab/raft.py");
+const PROBE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../course/serve/tests/served/probe.py");
+const RAFT: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../course/examples/raft.py");
 
 fn serve(folder: &Path, options: &[&str], program: &str) -> Process {
     let mut command = archipel();

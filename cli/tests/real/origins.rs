@@ -155,7 +155,7 @@ fn authentication_replaces_the_host_check_but_not_the_origin_check() {
 }
 
 #[test]
-fn no_front_serves_cross_origin_pages() {
+fn no_server_serves_cross_origin_pages() {
     for entry in ENTRY_POINTS {
         let (_node, port) = entry.start(&[]);
         let is_heard = |text: String| {
@@ -163,19 +163,19 @@ fn no_front_serves_cross_origin_pages() {
             let _ = stream.write_all(text.as_bytes());
             entry.count_responses(&mut stream, 1, TIMEOUT) > 0
         };
-        assert!(is_heard(entry.request("")), "{}", entry.front);
+        assert!(is_heard(entry.request("")), "{}", entry.server);
         if entry.offset == 0 {
             assert!(
                 !is_heard(entry.request(&format!("connection: close\r\n{EVIL}"))),
                 "{}",
-                entry.front
+                entry.server
             );
             continue;
         }
         // The body of a page's request may contain commands.
         for begin in ["POST / HTTP/1.1", "GET / HTTP/1.1\r\nHost: localhost"] {
             let text = format!("{begin}\r\ncontent-length: 99\r\n\r\n{}", entry.request(""));
-            assert!(!is_heard(text), "{}: {begin}", entry.front);
+            assert!(!is_heard(text), "{}: {begin}", entry.server);
         }
     }
 }

@@ -8,7 +8,7 @@ use std::{
 };
 
 use harness::{Folder, wait_until};
-use host::{FlightRecorder, RecordedNode};
+use host_io::{FlightRecorder, RecordedNode};
 use kernel::{
     ClusterTime, EntryId, HardState, Incarnation, Index, Input, Instant, Member, Membership, Node,
     NodeId, PeerId, Term,

@@ -1,4 +1,4 @@
-//! Clients that wait, listen or watch get nothing more after their permission is revoked, on every front.
+//! Clients that wait, listen or watch get nothing more after their permission is revoked, on every server.
 
 use std::{
     io::{BufRead, BufReader, Read, Write},

@@ -1,4 +1,4 @@
-//! Users on every front: their permissions, and that no secret is revealed.
+//! Users on every server: their permissions, and that no secret is revealed.
 
 use std::{
     fs,

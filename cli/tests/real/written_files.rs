@@ -4,7 +4,7 @@ use std::{ffi::OsStr, fs, os::unix::ffi::OsStrExt as _, path::Path};
 
 use base64::{Engine as _, prelude::BASE64_STANDARD};
 use bytes::Bytes;
-use front::access::{Access, Users};
+use framework::access::{Access, Users};
 use harness::{Folder, Node, archipel};
 use kernel::Rng;
 
@@ -133,5 +133,5 @@ fn the_name_of_a_node_reads_back_from_its_data_folder() {
     node.name.clone_from(&name);
     node.start();
     node.wait_until_ready();
-    assert_eq!(host::read_identity(&node.folder).unwrap().unwrap().name, name);
+    assert_eq!(host_io::read_identity(&node.folder).unwrap().unwrap().name, name);
 }

@@ -15,11 +15,11 @@ use archipel_kernel::{
 
 type Map = BTreeMap<Bytes, Bytes>;
 
-/// A durable base that is a map.
+/// A durable storage that is a map.
 #[derive(Debug, Clone, Default)]
-struct MapBase(Arc<Map>);
+struct MapStorage(Arc<Map>);
 
-impl DurableView for MapBase {
+impl DurableView for MapStorage {
     fn get(&self, key: &[u8]) -> Result<Option<Bytes>, FatalError> {
         Ok(self.0.get(key).cloned())
     }
@@ -36,7 +36,7 @@ impl DurableView for MapBase {
     }
 }
 
-impl MapBase {
+impl MapStorage {
     fn with(&self, flush: &Flush) -> Self {
         let mut map = Map::clone(&self.0);
         for write in flush.changes.iter() {
@@ -57,19 +57,19 @@ struct TablesTest {
     rng: Rng,
     tables: Tables,
     model: Map,
-    durable: (MapBase, TablesMeta, Map),
+    durable: (MapStorage, TablesMeta, Map),
     flushing: Option<(Flush, Map)>,
     views: Vec<(ReadView, Map)>,
 }
 
 impl TablesTest {
     fn new(seed: u64) -> Self {
-        let base = MapBase::default();
+        let storage = MapStorage::default();
         Self {
             rng: Rng::new(seed),
-            tables: tables(&base, TablesMeta::default()),
+            tables: tables(&storage, TablesMeta::default()),
             model: Map::new(),
-            durable: (base, TablesMeta::default(), Map::new()),
+            durable: (storage, TablesMeta::default(), Map::new()),
             flushing: None,
             views: Vec::new(),
         }
@@ -160,16 +160,16 @@ impl TablesTest {
 
     fn finish_flush(&mut self) {
         if let Some((flush, model)) = self.flushing.take() {
-            let base = self.durable.0.with(&flush);
-            self.tables.finish_flush(Arc::new(base.clone()));
-            self.durable = (base, flush.meta, model);
+            let storage = self.durable.0.with(&flush);
+            self.tables.finish_flush(Arc::new(storage.clone()));
+            self.durable = (storage, flush.meta, model);
         }
     }
 
     /// Restores the last finished flush.
     fn crash(&mut self) {
-        let (base, meta, model) = self.durable.clone();
-        self.tables = tables(&base, meta);
+        let (storage, meta, model) = self.durable.clone();
+        self.tables = tables(&storage, meta);
         self.model = model;
         self.flushing = None;
     }
@@ -214,8 +214,8 @@ impl TablesTest {
     }
 }
 
-fn tables(base: &MapBase, meta: TablesMeta) -> Tables {
-    let mut tables = Tables::new(Arc::new(base.clone()), meta);
+fn tables(storage: &MapStorage, meta: TablesMeta) -> Tables {
+    let mut tables = Tables::new(Arc::new(storage.clone()), meta);
     tables.pin(&[PINNED]).expect("a map can be read");
     tables
 }
@@ -248,16 +248,16 @@ fn tables_behave_like_a_map_through_freezes_flushes_and_crashes() {
     }
 }
 
-/// Counts the pairs that scans have requested from the base.
+/// Counts the pairs that scans have requested from the storage.
 #[derive(Debug, Default)]
-struct CountingBase {
-    base: MapBase,
+struct CountingStorage {
+    storage: MapStorage,
     requested_rows: Mutex<usize>,
 }
 
-impl DurableView for CountingBase {
+impl DurableView for CountingStorage {
     fn get(&self, key: &[u8]) -> Result<Option<Bytes>, FatalError> {
-        self.base.get(key)
+        self.storage.get(key)
     }
 
     fn scan(
@@ -267,23 +267,23 @@ impl DurableView for CountingBase {
         limit: usize,
     ) -> Result<Vec<(Bytes, Bytes)>, FatalError> {
         *self.requested_rows.lock().expect("one thread") += limit;
-        self.base.scan(from, to, limit)
+        self.storage.scan(from, to, limit)
     }
 }
 
 #[test]
-fn a_short_scan_reads_few_rows_of_a_large_base() {
+fn a_short_scan_reads_few_rows_of_a_large_storage() {
     let pairs =
         (0..10_000u32).map(|number| (full_key(TableId(16), &number.to_be_bytes()), Bytes::new()));
-    let base = Arc::new(CountingBase {
-        base: MapBase(Arc::new(pairs.collect())),
+    let storage = Arc::new(CountingStorage {
+        storage: MapStorage(Arc::new(pairs.collect())),
         requested_rows: Mutex::default(),
     });
-    let tables = Tables::new(Arc::clone(&base) as Arc<dyn DurableView>, TablesMeta::default());
+    let tables = Tables::new(Arc::clone(&storage) as Arc<dyn DurableView>, TablesMeta::default());
     let rows = tables.scan(TableId(16), &[], None, 10).expect("a map can be read");
     assert_eq!(rows.len(), 10);
     assert!(
-        *base.requested_rows.lock().expect("one thread") <= 20,
+        *storage.requested_rows.lock().expect("one thread") <= 20,
         "a scan of 10 pairs reads about 10"
     );
 }
@@ -291,7 +291,7 @@ fn a_short_scan_reads_few_rows_of_a_large_base() {
 #[test]
 fn an_entry_cannot_exceed_its_work_limit() {
     const TABLE: TableId = TableId(16);
-    let mut tables = Tables::new(Arc::new(MapBase::default()), TablesMeta::default());
+    let mut tables = Tables::new(Arc::new(MapStorage::default()), TablesMeta::default());
     for key in 0..100 {
         tables.put(TABLE, &[key], &[0; 10]).expect("there is no bound");
     }
@@ -329,7 +329,7 @@ fn an_entry_cannot_exceed_its_work_limit() {
 #[test]
 #[should_panic(expected = "entries are applied in order")]
 fn an_entry_is_not_applied_twice() {
-    let mut tables = Tables::new(Arc::new(MapBase::default()), TablesMeta::default());
+    let mut tables = Tables::new(Arc::new(MapStorage::default()), TablesMeta::default());
     tables.advance(EntryId::new(Term(1), Index(1)), ClusterTime(0));
     tables.advance(EntryId::new(Term(1), Index(1)), ClusterTime(0));
 }

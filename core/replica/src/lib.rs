@@ -11,7 +11,7 @@ pub mod formats;
 pub mod freshness;
 pub mod log_writer;
 #[cfg(test)]
-mod map_base;
+mod map_storage;
 mod request_error;
 pub mod sessions;
 pub mod snapshot;

@@ -336,26 +336,26 @@ mod tests {
         LIFETIME, RESPONSE_BYTES_MAX, Sessions, StoredResponse, decode_expiry, row,
         session_of_user, slot_key,
     };
-    use crate::map_base::MapBase;
+    use crate::map_storage::MapStorage;
 
     #[test]
     fn an_expiry_does_not_read_the_clients_that_have_expired_before() {
         const CLIENTS: u64 = 1_000;
-        let open = |base: &MapBase| Tables::new(base.read_view(), TablesMeta::default());
-        let mut tables = open(&MapBase::default());
+        let open = |storage: &MapStorage| Tables::new(storage.read_view(), TablesMeta::default());
+        let mut tables = open(&MapStorage::default());
         let mut sessions = Sessions::rebuild(&tables.read_view()).unwrap();
         for number in 0..CLIENTS {
             let session = Session::new(ClientId(number.into()), 1);
             sessions.record(session, (None, ClusterTime(number)), &mut tables).unwrap();
         }
-        let base = MapBase::of(&tables.read_view());
-        let mut tables = open(&base);
+        let storage = MapStorage::of(&tables.read_view());
+        let mut tables = open(&storage);
         for number in 0..CLIENTS {
             sessions.expire(ClusterTime(number).after(LIFETIME), &mut tables).unwrap();
         }
-        let scans = base.scans.load(Ordering::Relaxed);
+        let scans = storage.scans.load(Ordering::Relaxed);
         assert!(scans < 10 * CLIENTS, "{scans} scans");
-        assert!(MapBase::of(&tables.read_view()).pairs.is_empty(), "all clients have expired");
+        assert!(MapStorage::of(&tables.read_view()).pairs.is_empty(), "all clients have expired");
     }
 
     /// Lines may be added here, but never changed.

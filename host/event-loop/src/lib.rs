@@ -26,7 +26,7 @@ use std::{
     task::{Poll, Waker},
 };
 
-use host::{Handle, Hosted, ReactorThread};
+use host_io::{Handle, Hosted, ReactorThread};
 use tokio::sync::{oneshot, watch};
 
 pub use context::{

@@ -13,7 +13,7 @@ use std::{
     time::{Duration, Instant},
 };
 
-use host::{Reactor, ReadySocket};
+use host_io::{Reactor, ReadySocket};
 use kernel::Budget;
 use tokio::runtime;
 

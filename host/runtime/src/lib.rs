@@ -18,7 +18,7 @@ pub use supervise::supervise;
 use supervise::supervise_in_thread;
 
 /// A handle to a node that replicates a log.
-pub type NodeHandle = host::Handle<Raft>;
+pub type NodeHandle = host_io::Handle<Raft>;
 
 /// The machine's monotonic clock, with the timers of the caller's executor.
 #[derive(Debug)]
@@ -104,7 +104,7 @@ impl Runtime for HostRuntime {
     }
 
     fn wall_ms(&self) -> u64 {
-        host::wall_ms()
+        host_io::wall_ms()
     }
 
     fn yield_now(&self) -> BoxFuture<'static, ()> {

@@ -38,7 +38,7 @@ pub struct Change {
     pub previous: Option<Item>,
     /// Its share of the memory for changes.
     pub permit: Option<Permit>,
-    /// The change as a front has encoded it, without and with the previous pair.
+    /// The change as a server has encoded it, without and with the previous pair.
     pub encoded: [OnceLock<Bytes>; 2],
 }
 

@@ -2,7 +2,7 @@
 //!
 //! Small changes need no permit. The hub keeps one copy of a large change for all watches that want it. If there is no
 //! memory for that, their streams read it themselves, after the changes before it, and each waits for memory. A client
-//! that reads nothing while others wait is soon disconnected by its front.
+//! that reads nothing while others wait is soon disconnected by its server.
 
 use std::sync::Arc;
 

@@ -40,7 +40,7 @@ enum Work {
     CheckProgress,
 }
 
-/// The watches of one client. Its front passes the client's requests on, and the results of [`Self::next_work`] to
+/// The watches of one client. Its server passes the client's requests on, and the results of [`Self::next_work`] to
 /// [`Self::perform`]. After an error it drops the stream.
 #[derive(Debug)]
 pub struct WatchStream<'c, C> {

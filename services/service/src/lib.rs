@@ -2,7 +2,7 @@
 //! change.
 //!
 //! ```text
-//!   a front, or a simulated client ─▶ service ─▶ LocalNode ─▶ Runtime ─┬▶ the host: tokio, the real clock
+//!   a server, or a simulated client ─▶ service ─▶ LocalNode ─▶ Runtime ─┬▶ the host: tokio, the real clock
 //!                                                                      └▶ the simulator: one thread, one seed
 //! ```
 //! Services are async code without I/O. They get their node, the time and their tasks from a [`Runtime`], and use only

@@ -1,4 +1,4 @@
-//! [`RetryBudget`]: the retry policy of all services and fronts.
+//! [`RetryBudget`]: the retry policy of all services and servers.
 //!
 //! A request is repeated only if it was certainly not executed, or if it takes effect once however often it is sent.
 //! It is not repeated after its time limit, or after its client has disconnected: a client that gives up retries on

@@ -1,5 +1,5 @@
-//! What IRC shows of rooms and users, read directly from a read view. The fronts check before whether the user who asks
-//! may see the room.
+//! What IRC shows of rooms and users, read directly from a read view. The servers check before whether the user who
+//! asks may see the room.
 
 use alloc::{format, vec::Vec};
 

@@ -69,7 +69,7 @@ pub enum Command {
     },
     /// Grants a lease.
     Grant {
-        /// Its id, chosen by the client or by the front.
+        /// Its id, chosen by the client or by the server.
         lease: LeaseId,
         /// How long it lasts, in seconds.
         seconds: u64,
@@ -126,7 +126,7 @@ pub enum Expect {
 }
 
 impl Command {
-    /// Checks the command against the limits of the HTTP interface. A front does this before it proposes the command,
+    /// Checks the command against the limits of the HTTP interface. A server does this before it proposes the command,
     /// and the state machine does it again.
     ///
     /// # Errors

@@ -9,7 +9,7 @@ use crate::{
     transaction::OPERATIONS_MAX,
 };
 
-/// Why a command or query of etcd's interface was refused. Each front translates it to the errors of its protocol.
+/// Why a command or query of etcd's interface was refused. Each server translates it to the errors of its protocol.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Failure {
     /// A put wants to keep the value or the lease of a key that does not exist.

@@ -4,7 +4,7 @@ use core::fmt;
 
 use kernel::DecodeError;
 
-/// Why a command changed nothing. Each front translates it to the errors of its protocol.
+/// Why a command changed nothing. Each server translates it to the errors of its protocol.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Failure {
     /// There is no such task, or it has been deleted.

@@ -1,4 +1,4 @@
-//! What the fronts read besides running commands: the state of keys, and counters of the whole store.
+//! What the servers read besides running commands: the state of keys, and counters of the whole store.
 
 use alloc::vec::Vec;
 

@@ -3,7 +3,7 @@
 use std::{collections::BTreeMap, env, ops::Deref, path::PathBuf, process::Command};
 
 use client::{Entry, Request};
-use etcd::etcdserverpb::{RangeRequest, kv_client::KvClient};
+use etcd_messages::etcdserverpb::{RangeRequest, kv_client::KvClient};
 use harness::{
     Folder, Node, Process, TIMEOUT, archipel, command, require_program, run, wait_until,
 };

@@ -2,7 +2,7 @@
 
 use std::fs;
 
-use etcd::etcdserverpb::{PutRequest, kv_client::KvClient};
+use etcd_messages::etcdserverpb::{PutRequest, kv_client::KvClient};
 use harness::{Process, command, free_port, require_program, wait_for};
 use serde_json::{Value, json};
 use tonic::transport::Endpoint;

@@ -10,7 +10,7 @@ use std::{
     time::{Duration, Instant},
 };
 
-use etcd::etcdserverpb::{
+use etcd_messages::etcdserverpb::{
     LeaseGrantRequest, LeaseKeepAliveRequest, LeaseLeasesRequest, lease_client::LeaseClient,
 };
 use harness::{wait_for, wait_until};

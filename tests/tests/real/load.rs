@@ -9,7 +9,7 @@ use std::{
     time::{Duration, Instant},
 };
 
-use check::{EventKind, OpInput, OpOutput, Process};
+use checker::{EventKind, OpInput, OpOutput, Process};
 use harness::{wait_for, wait_until};
 use kernel::Rng;
 use serde_json::{Value, json};

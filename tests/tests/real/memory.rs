@@ -8,7 +8,7 @@ use std::{
 };
 
 use bytes::Bytes;
-use etcd::etcdserverpb::{
+use etcd_messages::etcdserverpb::{
     PutRequest, RangeRequest, WatchCreateRequest, WatchRequest, WatchResponse, kv_client::KvClient,
     watch_client::WatchClient, watch_request::RequestUnion,
 };

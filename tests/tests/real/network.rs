@@ -5,7 +5,7 @@
 
 use std::{collections::BTreeMap, time::Duration};
 
-use links::Link;
+use fault_proxy::Link;
 
 /// The links between all nodes of a cluster, by the indexes of sender and receiver.
 #[derive(Debug)]

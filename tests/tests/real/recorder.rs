@@ -11,7 +11,7 @@ use std::{
     time::Instant,
 };
 
-use check::{Event, EventKind, History, Limits, OpInput, OpOutput, Process, Verdict};
+use checker::{Event, EventKind, History, Limits, OpInput, OpOutput, Process, Verdict};
 
 /// Counts how operations ended.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -100,7 +100,7 @@ impl Recorder {
     /// written to `folder`.
     pub(crate) fn judge(&self, folder: &Path) -> Tally {
         let history = self.history();
-        match check::check_linearizability(&history, Limits::default()) {
+        match checker::check_linearizability(&history, Limits::default()) {
             Verdict::Linearizable => {}
             Verdict::NotLinearizable(witness) => {
                 let file = folder.join("history.txt");
@@ -124,7 +124,7 @@ impl Recorder {
 mod tests {
     use std::panic::catch_unwind;
 
-    use check::{EventKind, OpInput, OpOutput};
+    use checker::{EventKind, OpInput, OpOutput};
     use harness::Folder;
 
     use super::Recorder;

@@ -33,7 +33,7 @@ pub(super) fn lints(root: &Path) -> Result<(), String> {
 /// which `cargo test` has built them.
 pub(super) fn chores(root: &Path) -> Result<Command, String> {
     let mut command = test(root)?;
-    command.args(["--workspace", "--bin", "xtask", "--bin", "archipel-versus"]);
+    command.args(["--workspace", "--bin", "xtask", "--bin", "archipel-compare"]);
     command.args(["--", "--include-ignored"]);
     Ok(command)
 }

@@ -27,7 +27,8 @@ pub(crate) fn check(root: &Path) -> Result<(), String> {
     let repository = Repository::read(root)?;
     let workspace = Workspace::read(root)?;
     let mut findings = rules::all(&repository, &workspace);
-    findings.extend(crate::zoo::check(root, repository.text("lab/zoo/README.md")));
+    findings
+        .extend(crate::zoo::check(root, repository.text("simulator/mutants/patches/README.md")));
     findings.sort();
     findings.dedup();
     for finding in &findings {

@@ -10,7 +10,7 @@ use crate::files::source_files;
 
 /// Crates that are `no_std`, in addition to all of `core/` and `systems/`. The compiler ensures that they use no
 /// operating system.
-const CORE_CRATES: &[&str] = &["fronts/etcd/bbolt", "lab/check", "lab/sim"];
+const CORE_CRATES: &[&str] = &["servers/etcd/bbolt", "simulator/checker", "simulator/engine"];
 
 /// The folders and files inside a crate. The path before the first of them is the crate's folder.
 const INSIDE_A_CRATE: &[&str] = &["src", "build", "tests", "benches", "targets", "corpus", "proto"];
@@ -183,7 +183,7 @@ mod tests {
         assert!(file("systems/kv/src/lib.rs", "").is_core());
         assert!(file("core/raft/src/node.rs", "").is_core());
         assert!(!file("core/raft/tests/scripts.rs", "").is_core());
-        assert!(!file("host/host/src/lib.rs", "").is_core());
+        assert!(!file("host/io/src/lib.rs", "").is_core());
     }
 
     #[test]
@@ -191,7 +191,7 @@ mod tests {
         for (path, folder) in [
             ("core/raft/src/node.rs", Some("core/raft")),
             ("core/raft/Cargo.toml", Some("core/raft")),
-            ("fronts/etcd/bbolt/tests/files/main.rs", Some("fronts/etcd/bbolt")),
+            ("servers/etcd/bbolt/tests/files/main.rs", Some("servers/etcd/bbolt")),
             ("tests/tests/real/main.rs", Some("tests")),
             ("Cargo.toml", None),
         ] {

@@ -6,9 +6,9 @@ use super::{mutant::Mutant, workspace};
 use crate::tidy::Finding;
 
 /// The table of all mistakes.
-const TABLE: &str = "lab/zoo/README.md";
+const TABLE: &str = "simulator/mutants/patches/README.md";
 
-/// The violations in the folder `lab/zoo/` of the repository at `root`.
+/// The violations in the folder `simulator/mutants/patches/` of the repository at `root`.
 pub(crate) fn check(root: &Path, table: Option<&str>) -> Vec<Finding> {
     let Some(table) = table else {
         return Vec::new();
@@ -20,7 +20,7 @@ pub(crate) fn check(root: &Path, table: Option<&str>) -> Vec<Finding> {
 }
 
 fn breach(root: &Path, mutant: &Mutant, table: &str) -> Option<Finding> {
-    let path = format!("lab/zoo/{}.patch", mutant.name);
+    let path = format!("simulator/mutants/patches/{}.patch", mutant.name);
     let finding = |message: String| Some(Finding::new(&path, 1, message));
     let Some(number) = mutant.number() else {
         return finding("a mutant is named after its mistake: `b08_vote_before_durable`".into());

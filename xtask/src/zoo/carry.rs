@@ -148,7 +148,8 @@ impl Carrier<'_> {
 
 /// All patches that must apply to the code.
 fn patches(root: &Path) -> Result<Vec<PathBuf>, String> {
-    let folder = fs::read_dir(root.join("lab/zoo")).map_err(|error| error.to_string())?;
+    let folder =
+        fs::read_dir(root.join("simulator/mutants/patches")).map_err(|error| error.to_string())?;
     let files = folder.filter_map(Result::ok).map(|file| file.path());
     let mut patches: Vec<PathBuf> =
         files.filter(|path| path.extension().is_some_and(|end| end == "patch")).collect();
@@ -260,7 +261,7 @@ mod tests {
         write("code.rs", &code("", "luck"));
         let bug = "It is sent before it is saved.\nCaught by: asserts.\ndiff --git a/code.rs b/code.rs\n--- a/code.rs\n\
                    +++ b/code.rs\n@@ -2,4 +2,3 @@\n     begin();\n-    save(luck);\n     send(luck);\n }\n";
-        write("lab/zoo/b01_x.patch", bug);
+        write("simulator/mutants/patches/b01_x.patch", bug);
         run(&["init", "-q"]);
         run(&["add", "."]);
         run(&["-c", "user.name=a", "-c", "user.email=a@example.com", "commit", "-qm", "Begin"]);
@@ -269,7 +270,8 @@ mod tests {
         run(&["add", "."]);
         write("names", "luck\trng\n");
         carry(&folder, "HEAD", Some(folder.join("names").to_str().unwrap())).unwrap();
-        let carried = fs::read_to_string(folder.join("lab/zoo/b01_x.patch")).unwrap();
+        let carried =
+            fs::read_to_string(folder.join("simulator/mutants/patches/b01_x.patch")).unwrap();
         assert!(
             carried.starts_with("It is sent before it is saved.\nCaught by: asserts.\ndiff "),
             "{carried}"

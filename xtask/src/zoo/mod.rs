@@ -143,7 +143,9 @@ fn chosen(root: &Path, plan: &Plan) -> Result<Vec<Subject>, String> {
         let matching = all.iter().filter(|one| one.matches_name(name));
         chosen.extend(matching.cloned().map(Subject::Mutant));
         if chosen.len() == before {
-            return Err(format!("the mutant `{name}` does not exist: see `ls lab/zoo/*.patch`."));
+            return Err(format!(
+                "the mutant `{name}` does not exist: see `ls simulator/mutants/patches/*.patch`."
+            ));
         }
     }
     Ok(chosen)

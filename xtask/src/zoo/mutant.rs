@@ -14,12 +14,12 @@ pub(crate) struct Mutant {
 }
 
 impl Mutant {
-    /// All mutants in `lab/zoo/`, sorted by name.
+    /// All mutants in `simulator/mutants/patches/`, sorted by name.
     ///
     /// # Errors
     /// If the folder or a file cannot be read.
     pub(crate) fn all(root: &Path) -> Result<Vec<Self>, String> {
-        let folder = root.join("lab/zoo");
+        let folder = root.join("simulator/mutants/patches");
         let unreadable = |error| format!("{} cannot be read: {error}", folder.display());
         let mut mutants = Vec::new();
         for file in fs::read_dir(&folder).map_err(unreadable)? {

@@ -12,7 +12,7 @@ use super::mutant::Mutant;
 use crate::tidy::{Repository, Workspace};
 
 /// The crate with the simulator and its clusters.
-const RUNNER: &str = "lab/worlds";
+const RUNNER: &str = "simulator/clusters";
 
 /// The runner's manifest. The runner is a crate beside the others and uses the same packages.
 const MANIFEST: &str = "\
@@ -22,14 +22,16 @@ version = \"0.0.0\"
 edition.workspace = true
 
 [dependencies]
-worlds.workspace = true
-sim.workspace = true
+clusters.workspace = true
+engine.workspace = true
 ";
 
 /// The list of the mutants that a run can contain. In the copy it is empty, because a patch that is applied to the code
 /// cannot be applied again.
-const MUTANT_LIST: (&str, &str) =
-    ("lab/mutants/src/list.rs", "use super::Mutant;\n\npub const MUTANTS: &[Mutant] = &[];\n");
+const MUTANT_LIST: (&str, &str) = (
+    "simulator/mutants/src/list.rs",
+    "use super::Mutant;\n\npub const MUTANTS: &[Mutant] = &[];\n",
+);
 
 /// Most mutants are caught in less time than their build takes, so a small change must compile little again.
 const PROFILE: &str = "
@@ -80,7 +82,7 @@ impl MutantWorkspace {
         files.insert("Cargo.toml".to_owned(), manifest + PROFILE);
         files.insert(MUTANT_LIST.0.to_owned(), MUTANT_LIST.1.to_owned());
         files.insert("runner/Cargo.toml".to_owned(), MANIFEST.to_owned());
-        files.insert("runner/src/main.rs".to_owned(), read("lab/zoo/runner.rs")?);
+        files.insert("runner/src/main.rs".to_owned(), read("simulator/mutants/patches/runner.rs")?);
         Ok(Self { folder: target.join("zoo"), files })
     }
 
@@ -274,10 +276,11 @@ mod tests {
 
     #[test]
     fn a_file_that_is_included_from_another_crate_is_found() {
-        let text = r#"include_str!("page.js"), include_str!("../../../fronts/front/base.css")"#;
+        let text =
+            r#"include_str!("page.js"), include_str!("../../../servers/framework/base.css")"#;
         assert_eq!(
-            super::included_from_root("lab/worlds/src/lib.rs", text),
-            ["fronts/front/base.css"]
+            super::included_from_root("simulator/clusters/src/lib.rs", text),
+            ["servers/framework/base.css"]
         );
     }
 }

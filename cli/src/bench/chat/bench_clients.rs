@@ -63,7 +63,7 @@ impl Shared {
 
 impl BenchClients {
     pub(super) fn new(protocol: ChatProtocol, addresses: Vec<SocketAddr>, room: Rc<Room>) -> Self {
-        let mut rng = Rng::new(host::random_u64());
+        let mut rng = Rng::new(host_io::random_u64());
         // Some servers allow only nine characters in a nickname.
         let letters = (0..3).filter_map(|_| rng.pick(b"abcdefghijklmnopqrstuvwxyz").copied());
         let run = letters.map(char::from).collect();

@@ -116,7 +116,7 @@ pub(super) async fn run(options: &ChatBenchOptions) -> CommandResult {
         let message = "--room cannot be greater than --clients.";
         return Err(CommandError::usage(message));
     }
-    let _ = front::raise_open_files(options.clients + options.publishers);
+    let _ = framework::raise_open_files(options.clients + options.publishers);
     let (tasks, mut signals) = (LocalSet::new(), StopSignals::listen()?);
     let report = tokio::select! {
         report = tasks.run_until(measure(options)) => report?,
@@ -141,7 +141,8 @@ async fn measure(options: &ChatBenchOptions) -> CommandResult<Report> {
         CommandError::new(Exit::Unavailable, message)
     };
     let (first, last) = (addresses[0], *addresses.last().expect("there is an address"));
-    let room = Rc::new(Room::new(&format!("bench-{:06x}", host::random_u64() >> 40), options.room));
+    let room =
+        Rc::new(Room::new(&format!("bench-{:06x}", host_io::random_u64() >> 40), options.room));
     let mut bench_clients = BenchClients::new(protocol, addresses.clone(), Rc::clone(&room));
 
     let (before, started) = (memory::of_listener(first), Instant::now());

@@ -5,8 +5,8 @@ use std::{
     rc::Rc,
 };
 
-use closed_loop::empty_histogram;
 use hdrhistogram::Histogram;
+use load::empty_histogram;
 use tokio::{sync::Notify, time::Instant};
 
 /// A message starts with this; its number follows.

@@ -2,11 +2,11 @@
 
 mod timeline;
 
-use ::check::{
+use ::checker::{
     Consistency, ConsistencyReport, Counterexample, ModelResult, OpEnd, OpInput, Operation,
 };
 
-use worlds::page::BASE_STYLE;
+use clusters::page::BASE_STYLE;
 
 use super::{describe, history_file::RecordedHistory, report};
 
@@ -91,7 +91,7 @@ fn prefix_table(recorded: &RecordedHistory, witness: &Counterexample) -> String 
 
 /// The value of the key after an operation that took effect.
 fn value_after(state: Option<Vec<u8>>, operation: &Operation) -> Option<Vec<u8>> {
-    let is_mismatch = matches!(operation.end, OpEnd::Ok(_, ::check::OpOutput::Mismatch));
+    let is_mismatch = matches!(operation.end, OpEnd::Ok(_, ::checker::OpOutput::Mismatch));
     match &operation.input.op {
         OpInput::Write(value) => Some(value.clone()),
         OpInput::CompareAndSet { expected, new } if !is_mismatch && *expected == state => {
@@ -150,7 +150,7 @@ fn escape(text: &str) -> String {
 
 #[cfg(test)]
 mod tests {
-    use ::check::{
+    use ::checker::{
         ConsistencyReport, Event, EventKind, History, Limits, OpInput, OpOutput, Process,
     };
 

@@ -7,7 +7,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use ::check::{Counterexample, Evidence, OpEnd, Operation, Process};
+use ::checker::{Counterexample, Evidence, OpEnd, Operation, Process};
 
 use super::escape;
 use crate::check::{describe, history_file::RecordedHistory};

@@ -12,11 +12,11 @@ mod report;
 use std::{path::PathBuf, time::Duration};
 
 use clap::{Args, value_parser};
+use clusters::dht::Experiment;
 use command::{
     duration::{self, MINUTE},
     exit::{CommandError, CommandResult, Exit},
 };
-use worlds::dht::Experiment;
 
 use super::svg_file;
 

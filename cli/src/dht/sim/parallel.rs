@@ -9,8 +9,8 @@ use std::{
     time::Duration,
 };
 
+use clusters::dht::{Experiment, ExperimentResult};
 use command::progress::Progress;
-use worlds::dht::{Experiment, ExperimentResult};
 
 /// How often the progress is updated.
 const PROGRESS_INTERVAL: Duration = Duration::from_millis(200);

@@ -1,6 +1,6 @@
 //! Plots the results as SVG, one chart for each metric, over the number of nodes.
 
-use worlds::dht::{Experiment, ExperimentResult};
+use clusters::dht::{Experiment, ExperimentResult};
 
 use super::report::{Row, expected_hops, found_percent, mean};
 use command::plot::{self, Axis, Line, Panel, Point};
@@ -59,7 +59,7 @@ fn panel((title, scale_start, metrics): Chart, rows: &[Row]) -> Panel {
 
 #[cfg(test)]
 mod tests {
-    use worlds::dht::Experiment;
+    use clusters::dht::Experiment;
 
     use super::{CHARTS, draw};
 

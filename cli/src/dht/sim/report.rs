@@ -1,8 +1,8 @@
 //! The results as a table and as JSON.
 
+use clusters::dht::{Experiment, ExperimentResult};
 use command::table::Table;
 use serde_json::{Value, json};
-use worlds::dht::{Experiment, ExperimentResult};
 
 /// An experiment with its results.
 pub(super) type Row = (Experiment, ExperimentResult);

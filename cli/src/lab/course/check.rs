@@ -16,10 +16,10 @@ use command::{
     progress::Progress,
     table::{escape_line, escape_lines, print_json},
 };
-use course::{CodeLanguage, Lab};
-use maelstrom::{language::Language, options::Options, translate};
-use programs::{Program, TimeWish};
+use labs::{CodeLanguage, Lab};
+use runner::{Program, TimeWish};
 use serde_json::{Value, json};
+use tester::{language::Language, options::Options, translate};
 
 use super::{
     LanguageOption, folder,

@@ -13,9 +13,9 @@ use std::{
 };
 
 use command::exit::{CommandError, CommandResult};
-use course::{CodeLanguage, Lab, Version};
-use maelstrom::{language::Language, translate};
-use programs::Program;
+use labs::{CodeLanguage, Lab, Version};
+use runner::Program;
+use tester::{language::Language, translate};
 
 use super::find_lab;
 

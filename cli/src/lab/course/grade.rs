@@ -6,15 +6,15 @@ use command::{
     exit::{CommandError, CommandResult, Exit},
     progress::Progress,
 };
-use course::Lab;
-use maelstrom::{
+use labs::Lab;
+use runner::{Lockstep, Paced, Program};
+use tester::{
     language::Language,
     options::Nemesis,
     report::Report,
     scenes::{Outcome, Scene, Stop},
     turn::Nodes,
 };
-use programs::{Lockstep, Paced, Program};
 
 use crate::lab::{
     run_options::Setup,

@@ -17,8 +17,8 @@ use command::{
     exit::{CommandError, CommandResult},
     table::escape_line,
 };
-use course::Lab;
-use maelstrom::{language::Language, translate};
+use labs::Lab;
+use tester::{language::Language, translate};
 
 use crate::learn;
 
@@ -38,9 +38,9 @@ impl LanguageOption {
 
 /// The lab with this name or number.
 fn find_lab(name: &str, language: Language) -> CommandResult<&'static Lab> {
-    let by_number = || course::labs().nth(name.parse::<usize>().ok()?.checked_sub(1)?);
+    let by_number = || labs::labs().nth(name.parse::<usize>().ok()?.checked_sub(1)?);
     Lab::named(name).or_else(by_number).ok_or_else(|| {
-        let names = course::labs().map(|lab| lab.name).collect::<Vec<_>>().join(", ");
+        let names = labs::labs().map(|lab| lab.name).collect::<Vec<_>>().join(", ");
         let name = escape_line(name);
         CommandError::usage(translate!(
             language,

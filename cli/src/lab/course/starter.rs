@@ -12,8 +12,8 @@ use command::{
     exit::{CommandError, CommandResult, Exit},
     table::escape_line,
 };
-use course::{CodeLanguage, Lab, Version};
-use maelstrom::{language::Language, translate};
+use labs::{CodeLanguage, Lab, Version};
+use tester::{language::Language, translate};
 
 use super::{LanguageOption, find_lab, folder};
 use crate::{course_progress::CourseProgress, lab::program_options::quote};

@@ -1,12 +1,12 @@
 //! The result of a check, for people and as JSON. The caller escapes the text.
 
 use command::exit::Exit;
-use maelstrom::{
+use serde_json::{Value, json};
+use tester::{
     language::Language,
     scenes::{Outcome, Scene},
     translate,
 };
-use serde_json::{Value, json};
 
 use super::grade::{Check, Grade};
 use crate::lab::search::Repetition;
@@ -113,7 +113,7 @@ pub(super) fn next_steps(check: &Check, flag: &str) -> String {
         "You have solved the lab {name}.\nCompare with our code:  archipel learn {page}",
         "Vous avez réussi le TP {name}.\nComparer avec notre code :  archipel learn {page}"
     );
-    match course::labs().nth(check.lab.number()).map(|next| next.name) {
+    match labs::labs().nth(check.lab.number()).map(|next| next.name) {
         Some(next) => translate!(
             language,
             "{solved}\nThe next lab:           cd ..; archipel lab new {next} {flag}",

@@ -10,14 +10,14 @@ use crate::real::{cluster::start_node, http::retry};
 #[test]
 fn no_read_finds_a_key_or_a_field_whose_date_has_passed_since_the_backup() {
     let (mut old, port) = start_node("store", &[]);
-    let date_ms = host::wall_ms() + 500;
+    let date_ms = host_io::wall_ms() + 500;
     let (key, field) =
         (format!("set key 1 pxat {date_ms}"), format!("hpexpireat hash {date_ms} fields 1 gone"));
     redis(port + TO_REDIS, &["hset hash gone 1 kept 1", &key, &field]);
     old.kill_all();
     let file = old.folder.join("dates.backup").display().to_string();
     run_ok(&["backup", &file, "--dir", old.nodes[0].folder.to_str().unwrap()]);
-    wait_until("the date passes", || host::wall_ms() > date_ms);
+    wait_until("the date passes", || host_io::wall_ms() > date_ms);
 
     // The first node cannot be elected alone, so the reads wait for the first moment with a leader.
     let (mut new, redis_port) = (Cluster::new("expired", 2), free_port());

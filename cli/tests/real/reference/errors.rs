@@ -1,5 +1,5 @@
-//! The page of the error codes. The codes, their statuses and the APIs that have them come from the code of the fronts;
-//! their meanings are in `examples/errors.txt`.
+//! The page of the error codes. The codes, their statuses and the APIs that have them come from the code of the
+//! servers; their meanings are in `examples/errors.txt`.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -11,17 +11,17 @@ use hyper::StatusCode;
 use super::{literals_after, read, sources, table};
 
 /// The folders of the code that creates errors, and the name of their API on the page.
-const FRONTS: [(&str, &str); 10] = [
-    ("front/src", "all"),
+const SERVERS: [(&str, &str); 10] = [
+    ("framework/src", "all"),
     ("http-kv/src", "kv"),
     ("http-queue/src", "queue"),
     ("http-store/src", "store"),
     ("http-chat/src", "chat"),
-    ("bindings/src/chat", "chat"),
+    ("system-access/src/chat", "chat"),
     ("http-shop/src", "shop"),
     ("http-bank/src", "bank"),
     ("http-dynamo/src", "dynamo"),
-    ("lab/src", "lab"),
+    ("../course/serve/src", "lab"),
 ];
 
 /// The calls whose next argument is an error code, and the status that they imply.
@@ -35,7 +35,7 @@ const CONSTRUCTORS: [(&str, u16); 6] = [
 ];
 
 /// The error codes in a folder, with their statuses.
-fn codes(front: &str) -> Vec<(String, u16)> {
+fn codes(server: &str) -> Vec<(String, u16)> {
     let mut prefixes: Vec<(String, u16)> =
         CONSTRUCTORS.iter().map(|&(call, status)| (call.to_owned(), status)).collect();
     for status in 400..600 {
@@ -44,7 +44,7 @@ fn codes(front: &str) -> Vec<(String, u16)> {
             prefixes.push((format!("StatusCode::{constant},"), status));
         }
     }
-    let code = sources(&Path::new("fronts").join(front)).concat();
+    let code = sources(&Path::new("servers").join(server)).concat();
     let mut codes = Vec::new();
     for (prefix, status) in prefixes.iter().filter(|(prefix, _)| code.contains(prefix)) {
         codes.extend(literals_after(&code, prefix).into_iter().map(|code| (code, *status)));
@@ -59,8 +59,8 @@ fn codes(front: &str) -> Vec<(String, u16)> {
 /// A table of all codes, by status.
 pub(super) fn page() -> String {
     let mut found: BTreeMap<(u16, String), Vec<&str>> = BTreeMap::new();
-    for (front, api) in FRONTS {
-        for (code, status) in codes(front) {
+    for (server, api) in SERVERS {
+        for (code, status) in codes(server) {
             let apis = found.entry((status, code)).or_default();
             if !apis.contains(&api) && !apis.contains(&"all") {
                 apis.push(api);

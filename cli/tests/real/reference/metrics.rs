@@ -55,7 +55,7 @@ fn labels(line: &str, metric: &str) -> Vec<String> {
 /// Fails if the code defines a metric that no node has shown.
 fn check_complete(shown: &BTreeSet<&str>) {
     let mut missing = Vec::new();
-    for code in sources(Path::new("fronts")) {
+    for code in sources(Path::new("servers")) {
         for call in ["page.counter(", "page.gauge(", "page.describe("] {
             missing.extend(literals_after(&code, call));
         }

@@ -48,7 +48,7 @@ pub(super) fn page(port: u16) -> String {
 
 /// Fails if the code has a type of message, or reads a field, that the page does not mention.
 fn check_complete(page: &str) {
-    let code = sources(Path::new("fronts/http-chat/src/websocket")).concat();
+    let code = sources(Path::new("servers/http-chat/src/websocket")).concat();
     let mut names: BTreeSet<String> = MESSAGE_TYPES.iter().map(|&kind| kind.to_owned()).collect();
     for prefix in ["(message,", "send_json(", "reply("] {
         names.extend(literals_after(&code, prefix));

@@ -22,7 +22,7 @@ pub(crate) struct IrcClient(BufReader<TcpStream>);
 
 impl IrcClient {
     pub(crate) fn connect(port: u16) -> Self {
-        let entry = ENTRY_POINTS.iter().find(|entry| entry.front == "irc").unwrap();
+        let entry = ENTRY_POINTS.iter().find(|entry| entry.server == "irc").unwrap();
         let stream = TcpStream::connect(("127.0.0.1", port + entry.offset)).unwrap();
         stream.set_read_timeout(Some(TIMEOUT)).unwrap();
         Self(BufReader::new(stream))

@@ -75,7 +75,7 @@ fn each_route_has_a_row() {
 }
 
 #[test]
-fn each_system_each_front_and_each_port_has_a_row() {
+fn each_system_each_server_and_each_port_has_a_row() {
     let help = run(&["openapi", "-h"]).stdout;
     let help = help.split_whitespace().collect::<Vec<_>>().join(" ");
     let (_, systems) = help.split_once("possible values: ").unwrap();
@@ -84,20 +84,22 @@ fn each_system_each_front_and_each_port_has_a_row() {
     systems.retain(|system| !["redis", "shop+bank"].contains(system));
     assert_eq!(systems, SYSTEMS.iter().map(|(system, _)| *system).collect::<Vec<_>>());
 
-    let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("../fronts");
-    let fronts = fs::read_dir(folder).unwrap().map(|front| front.unwrap().file_name());
-    let fronts = fronts
-        .map(|front| front.into_string().unwrap())
-        .filter(|it| it != "front" && it != "bindings");
+    let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("../servers");
+    let servers = fs::read_dir(folder).unwrap().map(|server| server.unwrap().file_name());
+    let servers = servers
+        .map(|server| server.into_string().unwrap())
+        .filter(|it| it != "framework" && it != "system-access")
+        // The server of a learner's program is `course/serve`.
+        .chain(["lab".to_owned()]);
     assert_eq!(
-        fronts.collect::<BTreeSet<_>>(),
-        ENTRY_POINTS.iter().map(|entry| entry.front.to_owned()).collect()
+        servers.collect::<BTreeSet<_>>(),
+        ENTRY_POINTS.iter().map(|entry| entry.server.to_owned()).collect()
     );
 
     let help = run(&["node", "--help"]).stdout;
     let args = help.split_whitespace().filter(|it| it.starts_with("--"));
     let ports: BTreeSet<&str> = args.filter_map(|it| it[2..].strip_suffix("-address")).collect();
-    let own = ENTRY_POINTS.iter().filter(|entry| entry.offset > 0).map(|entry| entry.front);
+    let own = ENTRY_POINTS.iter().filter(|entry| entry.offset > 0).map(|entry| entry.server);
     assert_eq!(ports, own.collect());
 }
 
@@ -159,7 +161,7 @@ fn the_rate_limit_holds_at_each_entry_point() {
         // A burst of ten, and one more for each tenth of a second that has begun.
         let allowed = 11 + usize::try_from(start.elapsed().as_millis() / 100).unwrap();
         let is_right = if entry.is_rate_limited { served <= allowed } else { served == REQUESTS };
-        assert!(is_right, "{}: {served} requests are served", entry.front);
+        assert!(is_right, "{}: {served} requests are served", entry.server);
     };
     // The checks only wait, so they run together.
     thread::scope(|scope| {
@@ -180,7 +182,7 @@ fn the_limit_of_connections_holds_at_each_entry_point() {
             let _ = stream.write_all(entry.request("").as_bytes());
             served += entry.count_responses(stream, 1, TIMEOUT);
         }
-        assert!((10..=16).contains(&served), "{}: {served} clients are served", entry.front);
+        assert!((10..=16).contains(&served), "{}: {served} clients are served", entry.server);
     }
 }
 
@@ -205,7 +207,7 @@ fn the_key_value_store_enforces_the_access_table() {
     let callers = [String::new(), auth_header("eve", PASSWORD), auth_header("ann", PASSWORD), root];
     check(port, "kv", &callers, || unreachable!("the store has no tasks"));
 
-    let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("../fronts/etcd/messages/proto");
+    let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("../servers/etcd/messages/proto");
     let files = fs::read_dir(folder).unwrap().map(|file| file.unwrap().path());
     let text: String = files.map(|file| fs::read_to_string(file).unwrap()).collect();
     let args = text.split_whitespace().filter(|arg| arg.starts_with("/v3/"));
@@ -252,7 +254,7 @@ fn the_work_queue_enforces_the_access_table() {
     let verb = |command: &str| command.split(' ').next().unwrap().to_owned();
     let known = COMMAND_NAMES.iter().map(|(name, _)| verb(name)).filter(|name| !name.is_empty());
     assert_eq!(known.collect::<BTreeSet<_>>(), OF_BEANSTALKD.iter().map(|it| verb(it)).collect());
-    let beanstalkd = ENTRY_POINTS.iter().find(|entry| entry.front == "beanstalkd").unwrap();
+    let beanstalkd = ENTRY_POINTS.iter().find(|entry| entry.server == "beanstalkd").unwrap();
     for command in OF_BEANSTALKD {
         let mut stream = TcpStream::connect(("127.0.0.1", port + beanstalkd.offset)).unwrap();
         let _ = stream.write_all(format!("{command}\r\n").as_bytes());

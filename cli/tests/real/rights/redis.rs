@@ -50,7 +50,7 @@ const SPECIAL: &[(&str, &str)] = &[
 
 /// Logs in, runs commands and returns all replies.
 pub(super) fn replies(port: u16, (name, password): (&str, &str), commands: &str) -> String {
-    let entry = ENTRY_POINTS.iter().find(|entry| entry.front == "redis").unwrap();
+    let entry = ENTRY_POINTS.iter().find(|entry| entry.server == "redis").unwrap();
     let mut stream = TcpStream::connect(("127.0.0.1", port + entry.offset)).unwrap();
     stream.set_read_timeout(Some(TIMEOUT)).unwrap();
     let requests = format!("AUTH {name} {password}\r\n{commands}\r\nQUIT\r\n");
@@ -62,7 +62,7 @@ pub(super) fn replies(port: u16, (name, password): (&str, &str), commands: &str)
 
 /// The outcome of a command as a letter of the table.
 fn outcome_of(port: u16, (name, password): (&str, &str), command: &str) -> char {
-    let entry = ENTRY_POINTS.iter().find(|entry| entry.front == "redis").unwrap();
+    let entry = ENTRY_POINTS.iter().find(|entry| entry.server == "redis").unwrap();
     let mut stream = TcpStream::connect(("127.0.0.1", port + entry.offset)).unwrap();
     stream.set_read_timeout(Some(TIMEOUT)).unwrap();
     let login = if name.is_empty() { String::new() } else { format!("AUTH {name} {password}\r\n") };

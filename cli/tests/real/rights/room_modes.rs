@@ -93,7 +93,7 @@ fn log_in(port: u16, name: &str) -> WebSocketClient {
 
 #[test]
 #[ignore = "long: `cargo xtask ci --only real` runs it"]
-fn each_mode_of_a_room_holds_at_each_front() {
+fn each_mode_of_a_room_holds_at_each_server() {
     let (_node, port, mut owner) = start();
     let modes = IrcClient::connect(port).send("NICK new\r\nUSER x");
     let modes = modes.split("CHANMODES=").nth(1).unwrap().split(' ').next().unwrap();

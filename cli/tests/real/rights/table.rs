@@ -7,10 +7,10 @@
 //! what each is told:       y  may do that    w  must say who it is    n  may not
 //! ```
 
-/// An entry point of a node: a crate in the folder `fronts`.
+/// An entry point of a node: a crate in the folder `servers`.
 pub(crate) struct EntryPoint {
     /// The crate's folder.
-    pub(crate) front: &'static str,
+    pub(crate) server: &'static str,
     /// A system that has it, or `lab` for `archipel lab serve`, which has no users.
     pub(crate) system: &'static str,
     /// The difference between its port and the HTTP port in `archipel up`. A shared HTTP port refuses cross-origin
@@ -24,9 +24,13 @@ pub(crate) struct EntryPoint {
     pub(crate) is_rate_limited: bool,
 }
 
-const fn http(front: &'static str, system: &'static str, request_line: &'static str) -> EntryPoint {
+const fn http(
+    server: &'static str,
+    system: &'static str,
+    request_line: &'static str,
+) -> EntryPoint {
     EntryPoint {
-        front,
+        server,
         system,
         offset: 0,
         request_line,
@@ -48,7 +52,7 @@ pub(crate) const ENTRY_POINTS: &[EntryPoint] = &[
     http("cluster-page", "kv", "GET /cluster/"),
     http("lab", "lab", "POST /echo"),
     EntryPoint {
-        front: "beanstalkd",
+        server: "beanstalkd",
         system: "queue",
         offset: 8299,
         request_line: "list-tubes",
@@ -56,7 +60,7 @@ pub(crate) const ENTRY_POINTS: &[EntryPoint] = &[
         is_rate_limited: true,
     },
     EntryPoint {
-        front: "redis",
+        server: "redis",
         system: "store",
         offset: 3378,
         request_line: "ECHO heard",
@@ -64,7 +68,7 @@ pub(crate) const ENTRY_POINTS: &[EntryPoint] = &[
         is_rate_limited: true,
     },
     EntryPoint {
-        front: "irc",
+        server: "irc",
         system: "chat",
         offset: 3666,
         request_line: "PING heard",

@@ -1,7 +1,7 @@
 //! [`LastRead`]: the last value that was found below the active writes.
 //!
-//! Most commands read a key and then write it, and a write needs the old value for the digest. Without this, the base
-//! would be searched twice.
+//! Most commands read a key and then write it, and a write needs the old value for the digest. Without this, the
+//! storage would be searched twice.
 
 use alloc::{borrow::ToOwned, vec::Vec};
 use core::cell::RefCell;

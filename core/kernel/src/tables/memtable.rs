@@ -25,7 +25,7 @@ pub struct Flush {
     pub meta: TablesMeta,
     /// The value of [`Tables::growth_bytes`](crate::Tables::growth_bytes) after the flush.
     pub growth_bytes: i64,
-    /// The table that the base may store in sorted runs: [`StateMachine::HASHED`](crate::StateMachine::HASHED).
+    /// The table that the storage may store in sorted runs: [`StateMachine::HASHED`](crate::StateMachine::HASHED).
     pub hashed_table: Option<TableId>,
 }
 

@@ -17,7 +17,7 @@ pub(super) struct Layers<'a> {
     pub(super) active: &'a MemTable,
     pub(super) frozen: Option<&'a MemTable>,
     pub(super) pinned: &'a MemTable,
-    pub(super) base: &'a Arc<dyn DurableView>,
+    pub(super) storage: &'a Arc<dyn DurableView>,
 }
 
 impl Layers<'_> {
@@ -33,7 +33,7 @@ impl Layers<'_> {
         match self.older_write(key) {
             Some(write) => Ok(write.shared_value()),
             None if self.pinned.contains_table(table_of(key)) => Ok(None),
-            None => self.base.get(key),
+            None => self.storage.get(key),
         }
     }
 
@@ -57,7 +57,7 @@ impl Layers<'_> {
         Ok(match self.older_write(key) {
             Some(write) => with(write.value()),
             None if self.pinned.contains_table(table_of(key)) => with(None),
-            None => with(self.base.get(key)?.as_deref()),
+            None => with(self.storage.get(key)?.as_deref()),
         })
     }
 
@@ -97,13 +97,13 @@ fn scan_full(
     if first >= end {
         return Ok(rows);
     }
-    let mut base = BasePages::new(view.base, (first, end), limit);
+    let mut storage = BasePages::new(view.storage, (first, end), limit);
     let mut active = view.active.range(first, end).peekable();
     let mut frozen = view.frozen.into_iter().flat_map(|layer| layer.range(first, end)).peekable();
     let mut base_head = None;
     while rows.len() < limit {
         if base_head.is_none() {
-            base_head = base.next(budget)?;
+            base_head = storage.next(budget)?;
         }
         let layers = [active.peek(), frozen.peek()];
         let newest_write = layers.into_iter().flatten().copied().min_by_key(|write| write.key());
@@ -135,9 +135,9 @@ fn take_matching<'a>(
     layer.next_if(|write| write.key() == key).map(Write::shared_value)
 }
 
-/// Reads the pairs of the base in pages.
+/// Reads the pairs of the storage in pages.
 struct BasePages<'a> {
-    base: &'a Arc<dyn DurableView>,
+    storage: &'a Arc<dyn DurableView>,
     first: &'a [u8],
     end: &'a [u8],
     length: usize,
@@ -149,13 +149,13 @@ struct BasePages<'a> {
 
 impl<'a> BasePages<'a> {
     fn new(
-        base: &'a Arc<dyn DurableView>,
+        storage: &'a Arc<dyn DurableView>,
         (first, end): (&'a [u8], &'a [u8]),
         limit: usize,
     ) -> Self {
         let length = limit.clamp(1, 1024);
         let page = Vec::new().into_iter();
-        Self { base, first, end, length, page, next: None, is_last: false }
+        Self { storage, first, end, length, page, next: None, is_last: false }
     }
 
     fn next(&mut self, budget: &Budget) -> Result<Option<(Bytes, Bytes)>, FatalError> {
@@ -163,7 +163,7 @@ impl<'a> BasePages<'a> {
             let from = self.next.as_deref().unwrap_or(self.first);
             // A page that is cut short for its bytes exhausts the budget, so it is not taken for the last one.
             let bytes_max = budget.bytes_left(COPIED_BYTES_PER_UNIT);
-            let page = self.base.scan_within((from, self.end), self.length, bytes_max)?;
+            let page = self.storage.scan_within((from, self.end), self.length, bytes_max)?;
             let bytes = page.iter().map(|(key, value)| key.len() + value.len()).sum();
             budget.spend(SEARCH_COST + page.len() as u64 + copy_cost(bytes))?;
             self.is_last = page.len() < self.length;

@@ -1,12 +1,12 @@
-//! The ordered tables that contain the state of every system: recent writes in memory over a durable base.
+//! The ordered tables that contain the state of every system: recent writes in memory over a durable storage.
 //!
 //! ```text
 //!   active   writes since the last freeze            in memory, a persistent tree
-//!   frozen   writes that are being flushed           in memory, until they are in the base
-//!   base     everything older                        a file on a host; in the simulator a map or a file
-//!   pinned   a copy of the small tables in the base  in memory, because almost every entry reads them
+//!   frozen   writes that are being flushed           in memory, until they are in the storage
+//!   storage     everything older                        a file on a host; in the simulator a map or a file
+//!   pinned   a copy of the small tables in the storage  in memory, because almost every entry reads them
 //! ```
-//! Writes never wait for the base. From time to time, the active writes are frozen and stored in the base, in one
+//! Writes never wait for the storage. From time to time, the active writes are frozen and stored in the storage, in one
 //! transaction with the [`TablesMeta`]. After a crash, the tables are those of the last finished flush, and the log
 //! contains the entries since then.
 //!
@@ -75,7 +75,7 @@ pub struct TablesMeta {
     pub digest: u128,
 }
 
-/// A read-only view of the durable base, for any thread. A full key is the number of the table, then the key.
+/// A read-only view of the durable storage, for any thread. A full key is the number of the table, then the key.
 pub trait DurableView: Send + Sync + Debug {
     /// The value of `key`.
     ///
@@ -110,7 +110,7 @@ pub struct Tables {
     active: MemTable,
     frozen: Option<MemTable>,
     pinned: MemTable,
-    base: Arc<dyn DurableView>,
+    storage: Arc<dyn DurableView>,
     /// Shared with read views until it changes.
     meta: Arc<TablesMeta>,
     /// See [`Tables::growth_bytes`].
@@ -131,16 +131,16 @@ pub struct Savepoint {
 }
 
 impl Tables {
-    /// Tables over a `base` with the metadata `meta`.
+    /// Tables over a `storage` with the metadata `meta`.
     #[must_use]
-    pub fn new(base: Arc<dyn DurableView>, meta: TablesMeta) -> Self {
+    pub fn new(storage: Arc<dyn DurableView>, meta: TablesMeta) -> Self {
         let (active, pinned) = (MemTable::default(), MemTable::default());
         let (undo, work) = (UndoLog::default(), Meter::default());
         Self {
             active,
             frozen: None,
             pinned,
-            base,
+            storage,
             meta: Arc::new(meta),
             growth_bytes: 0,
             undo,
@@ -153,13 +153,13 @@ impl Tables {
     /// Keeps a copy of these small tables in memory.
     ///
     /// # Errors
-    /// A [`FatalError`] if the base cannot be read.
+    /// A [`FatalError`] if the storage cannot be read.
     pub fn pin(&mut self, tables: &[TableId]) -> Result<(), FatalError> {
         self.pinned = MemTable::default();
         for table in tables {
             self.pinned.add_table(table.0);
             let (first, end) = (full_key(*table, &[]), merge::table_end(*table));
-            for (key, value) in self.base.scan(&first, &end, usize::MAX)? {
+            for (key, value) in self.storage.scan(&first, &end, usize::MAX)? {
                 self.pinned.set(&key, Write::put(&key, &value));
             }
         }
@@ -175,7 +175,8 @@ impl Tables {
     /// The value of `key`.
     ///
     /// # Errors
-    /// A [`FatalError`] if the base cannot be read, or [`FatalError::TooMuchWork`]. This holds for all functions below.
+    /// A [`FatalError`] if the storage cannot be read, or [`FatalError::TooMuchWork`]. This holds for all functions
+    /// below.
     pub fn get(&self, table: TableId, key: &[u8]) -> Result<Option<Bytes>, FatalError> {
         let value = with_full_key(table, key, |full_key| match self.active.get(full_key) {
             Some(write) => Ok(write.shared_value()),
@@ -188,7 +189,7 @@ impl Tables {
     /// Calls `with` with the value of `key`, without copying the value.
     ///
     /// # Errors
-    /// A [`FatalError`] if the base cannot be read.
+    /// A [`FatalError`] if the storage cannot be read.
     pub fn with_value<T>(
         &self,
         table: TableId,
@@ -215,7 +216,7 @@ impl Tables {
     /// Sets `key` to `value`.
     ///
     /// # Errors
-    /// A [`FatalError`] if the base cannot be read. The digest needs the old value.
+    /// A [`FatalError`] if the storage cannot be read. The digest needs the old value.
     pub fn put(&mut self, table: TableId, key: &[u8], value: &[u8]) -> Result<(), FatalError> {
         self.work.write(value.len())?;
         self.budget.reserve(write_cost(key.len() + value.len()))?;
@@ -279,7 +280,7 @@ impl Tables {
     /// Deletes `key`. Returns false if it did not exist.
     ///
     /// # Errors
-    /// A [`FatalError`] if the base cannot be read.
+    /// A [`FatalError`] if the storage cannot be read.
     pub fn delete(&mut self, table: TableId, key: &[u8]) -> Result<bool, FatalError> {
         self.count_read(key, 0)?;
         with_full_key(table, key, |full_key| {
@@ -301,7 +302,7 @@ impl Tables {
     /// The first `limit` pairs with `from <= key < to`, ascending. Without `to`, up to the end of the table.
     ///
     /// # Errors
-    /// A [`FatalError`] if the base cannot be read.
+    /// A [`FatalError`] if the storage cannot be read.
     pub fn scan(
         &self,
         table: TableId,
@@ -320,9 +321,9 @@ impl Tables {
     #[must_use]
     pub fn read_view(&self) -> ReadView {
         let (active, frozen) = (self.active.clone(), self.frozen.clone());
-        let (pinned, base) = (self.pinned.clone(), Arc::clone(&self.base));
+        let (pinned, storage) = (self.pinned.clone(), Arc::clone(&self.storage));
         let (meta, budget) = (Arc::clone(&self.meta), Budget::default());
-        ReadView { active, frozen, pinned, base, meta, budget }
+        ReadView { active, frozen, pinned, storage, meta, budget }
     }
 
     /// Lets all operations spend this budget too, until [`Tables::remove_work_limit`].
@@ -405,7 +406,7 @@ impl Tables {
     /// Undoes all writes since `savepoint`, which must be of the current entry. Later savepoints can no longer be used.
     ///
     /// # Errors
-    /// A [`FatalError`] if the base cannot be read.
+    /// A [`FatalError`] if the storage cannot be read.
     pub fn rollback_to(&mut self, savepoint: Savepoint) -> Result<(), FatalError> {
         while let Some(step) = self.undo.pop(savepoint.position) {
             match step {
@@ -464,7 +465,7 @@ impl Tables {
         self.frozen.is_some()
     }
 
-    /// Starts a flush: freezes the active writes and returns them, to be stored in the base in one transaction.
+    /// Starts a flush: freezes the active writes and returns them, to be stored in the storage in one transaction.
     ///
     /// # Panics
     /// If a flush is in progress.
@@ -478,19 +479,19 @@ impl Tables {
         Flush { changes, meta, growth_bytes: self.growth_bytes, hashed_table: None }
     }
 
-    /// Ends a flush. `base` is the durable base that contains it.
+    /// Ends a flush. `storage` is the durable storage that contains it.
     ///
     /// # Panics
     /// If no flush is in progress.
-    pub fn finish_flush(&mut self, base: Arc<dyn DurableView>) {
+    pub fn finish_flush(&mut self, storage: Arc<dyn DurableView>) {
         let flushed = self.frozen.take().expect("a flush is in progress");
         self.pinned.update_from(&flushed);
-        self.base = base;
+        self.storage = storage;
     }
 
     const fn layers(&self) -> merge::Layers<'_> {
-        let Self { active, frozen, pinned, base, .. } = self;
-        merge::Layers { active, frozen: frozen.as_ref(), pinned, base }
+        let Self { active, frozen, pinned, storage, .. } = self;
+        merge::Layers { active, frozen: frozen.as_ref(), pinned, storage }
     }
 }
 
@@ -511,7 +512,7 @@ pub fn prefix_end(prefix: &[u8]) -> Option<Vec<u8>> {
     Some(end)
 }
 
-/// The key in the base: the number of the table, then the key.
+/// The key in the storage: the number of the table, then the key.
 #[must_use]
 pub fn full_key(table: TableId, key: &[u8]) -> Bytes {
     let mut bytes = Vec::with_capacity(1 + key.len());

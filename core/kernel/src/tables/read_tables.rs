@@ -15,13 +15,13 @@ pub trait ReadTables {
     /// The value of a key.
     ///
     /// # Errors
-    /// A [`FatalError`] if the base cannot be read.
+    /// A [`FatalError`] if the storage cannot be read.
     fn get(&self, table: TableId, key: &[u8]) -> Result<Option<Bytes>, FatalError>;
 
     /// Calls `with` with the value of a key, without copying the value.
     ///
     /// # Errors
-    /// A [`FatalError`] if the base cannot be read.
+    /// A [`FatalError`] if the storage cannot be read.
     fn with_value<T>(
         &self,
         table: TableId,
@@ -32,7 +32,7 @@ pub trait ReadTables {
     /// The first `limit` pairs with `from <= key < to`, ascending. Without `to`, up to the end of the table.
     ///
     /// # Errors
-    /// A [`FatalError`] if the base cannot be read.
+    /// A [`FatalError`] if the storage cannot be read.
     fn scan(
         &self,
         table: TableId,
@@ -110,7 +110,7 @@ impl ReadTables for ReadView {
 /// Calls `take` for each row with `from <= key < to`, ascending. Without `to`, up to the end of the table.
 ///
 /// # Errors
-/// A [`FatalError`] if the base cannot be read, or the error of `take`.
+/// A [`FatalError`] if the storage cannot be read, or the error of `take`.
 pub fn each_row<E: From<FatalError>>(
     view: &impl ReadTables,
     table: TableId,

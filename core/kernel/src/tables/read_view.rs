@@ -13,7 +13,7 @@ pub struct ReadView {
     pub(super) active: MemTable,
     pub(super) frozen: Option<MemTable>,
     pub(super) pinned: MemTable,
-    pub(super) base: Arc<dyn DurableView>,
+    pub(super) storage: Arc<dyn DurableView>,
     pub(super) meta: Arc<TablesMeta>,
     pub(super) budget: Budget,
 }
@@ -47,7 +47,7 @@ impl ReadView {
     /// The value of `key`.
     ///
     /// # Errors
-    /// A [`FatalError`] if the base cannot be read.
+    /// A [`FatalError`] if the storage cannot be read.
     pub fn get(&self, table: TableId, key: &[u8]) -> Result<Option<Bytes>, FatalError> {
         let value = with_full_key(table, key, |full_key| self.layers().get(full_key))?;
         self.budget.read(key.len() + value.as_ref().map_or(0, Bytes::len))?;
@@ -57,7 +57,7 @@ impl ReadView {
     /// Calls `with` with the value of `key`, without copying the value.
     ///
     /// # Errors
-    /// A [`FatalError`] if the base cannot be read.
+    /// A [`FatalError`] if the storage cannot be read.
     pub fn with_value<T>(
         &self,
         table: TableId,
@@ -74,7 +74,7 @@ impl ReadView {
     /// The first `limit` pairs with `from <= key < to`, ascending. Without `to`, up to the end of the table.
     ///
     /// # Errors
-    /// A [`FatalError`] if the base cannot be read.
+    /// A [`FatalError`] if the storage cannot be read.
     pub fn scan(
         &self,
         table: TableId,
@@ -91,7 +91,7 @@ impl ReadView {
     }
 
     const fn layers(&self) -> merge::Layers<'_> {
-        let Self { active, frozen, pinned, base, .. } = self;
-        merge::Layers { active, frozen: frozen.as_ref(), pinned, base }
+        let Self { active, frozen, pinned, storage, .. } = self;
+        merge::Layers { active, frozen: frozen.as_ref(), pinned, storage }
     }
 }

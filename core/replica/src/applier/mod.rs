@@ -5,7 +5,7 @@
 //!                          ─▶ ReadReady             for reads that waited for this index
 //!                          ─▶ Applied               for the node
 //!   Effect::AllowFlush ─▶ allow_flush
-//!                       flush ─▶ to the base ─▶ finish_flush ─▶ Applied
+//!                       flush ─▶ to the storage ─▶ finish_flush ─▶ Applied
 //!   Effect::InstallSnapshot ─▶ install ─▶ ReadReady, Applied
 //! ```
 //! The durable tables are never ahead of the durable log. Writes are frozen when there are enough of them, but flushed
@@ -39,7 +39,7 @@ use crate::{
 pub use short::{SHORT_WORK_MAX, ShortLimits, ShortProgress};
 use work_limit::WorkLimit;
 
-/// Since this format the base may have sorted runs. Until then, a node can go back to a version without them.
+/// Since this format the storage may have sorted runs. Until then, a node can go back to a version without them.
 const HAS_SORTED_RUNS: FormatVersion = FormatVersion(12);
 
 /// The default of [`Applier::set_flush_bytes`].
@@ -252,7 +252,7 @@ impl<S: StateMachine> Applier<S> {
         self.flush_limit = self.flush_limit.max(through);
     }
 
-    /// Starts a flush, to be stored in the base in one transaction and then reported to [`Applier::finish_flush`].
+    /// Starts a flush, to be stored in the storage in one transaction and then reported to [`Applier::finish_flush`].
     /// `None` while there are too few writes (unless `force` is set and there are any), while a flush is in progress,
     /// or while the log is not durable that far.
     pub fn flush(&mut self, force: bool) -> Option<Flush> {
@@ -282,22 +282,26 @@ impl<S: StateMachine> Applier<S> {
         self.waiting_flush.is_some()
     }
 
-    /// Ends a flush. `base` is the durable base that contains it.
+    /// Ends a flush. `storage` is the durable storage that contains it.
     ///
     /// # Panics
     /// If no flush is in progress.
-    pub fn finish_flush(&mut self, base: Arc<dyn DurableView>, outputs: &mut Vec<ApplierOutput>) {
+    pub fn finish_flush(
+        &mut self,
+        storage: Arc<dyn DurableView>,
+        outputs: &mut Vec<ApplierOutput>,
+    ) {
         let through = self.flushing.take().expect("a flush is in progress");
         assert!(through > self.durable, "the durable index only increases");
         assert!(through <= self.flush_limit, "the durable tables are not ahead of the durable log");
         assert!(through <= self.applied().index, "only applied entries are flushed");
         self.durable = through;
-        self.tables.finish_flush(base);
+        self.tables.finish_flush(storage);
         self.view = None;
         outputs.push(self.applied_output());
     }
 
-    /// Replaces the tables by a snapshot, which is durable in `base`. A flush in progress belongs to the previous
+    /// Replaces the tables by a snapshot, which is durable in `storage`. A flush in progress belongs to the previous
     /// generation: let it end without reporting it. Requests whose entries are part of the snapshot get no response
     /// here.
     ///
@@ -305,7 +309,7 @@ impl<S: StateMachine> Applier<S> {
     /// A [`FatalError`] if the snapshot is older than the tables, or the state machine cannot be rebuilt.
     pub fn install(
         &mut self,
-        base: Arc<dyn DurableView>,
+        storage: Arc<dyn DurableView>,
         meta: &SnapshotMeta,
         outputs: &mut Vec<ApplierOutput>,
     ) -> Result<(), FatalError> {
@@ -326,7 +330,7 @@ impl<S: StateMachine> Applier<S> {
             };
             applier.durable = meta.applied.index;
             applier.flush_limit = applier.flush_limit.max(applier.durable);
-            applier.tables = Tables::new(base, meta);
+            applier.tables = Tables::new(storage, meta);
             applier.entry_bytes = 0;
             applier.waiting_flush = None;
             applier.flushing = None;

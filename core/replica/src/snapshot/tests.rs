@@ -16,7 +16,7 @@ use kernel::{
 use super::{
     Chunk, ReceiverEffect, SenderEffect, SnapshotMessage, SnapshotReceiver, SnapshotSender,
 };
-use crate::map_base::MapBase;
+use crate::map_storage::MapStorage;
 
 const RECEIVER: NodeId = NodeId(9);
 
@@ -26,8 +26,8 @@ fn peer(node: NodeId, incarnation: u64) -> PeerId {
 
 /// Tables with pairs in several tables, after `applied` entries.
 fn tables(rng: &mut Rng, applied: u64) -> ReadView {
-    let base = MapBase::default();
-    let mut tables = Tables::new(base.read_view(), TablesMeta::default());
+    let storage = MapStorage::default();
+    let mut tables = Tables::new(storage.read_view(), TablesMeta::default());
     for index in 1..=applied {
         let key = [u8::try_from(rng.below(200)).expect("small"), 0];
         let length = usize::try_from(rng.below(90)).expect("short");
@@ -244,7 +244,7 @@ impl Simulation {
         for (finished, _, pairs) in &self.disk.finished {
             let sent = self.views.values().find(|view| meta(view) == *finished);
             let sent = sent.expect("what was finished was sent");
-            assert_eq!(*pairs, MapBase::of(sent).pairs);
+            assert_eq!(*pairs, MapStorage::of(sent).pairs);
         }
     }
 }
@@ -289,20 +289,20 @@ fn stream(view: &ReadView, chunk_bytes_max: usize) -> Vec<SnapshotMessage> {
     }
     assert_eq!(disk.finished.len(), 1);
     assert_eq!(disk.finished[0].1, Generation(4));
-    assert_eq!(disk.finished[0].2, MapBase::of(view).pairs);
+    assert_eq!(disk.finished[0].2, MapStorage::of(view).pairs);
     sent
 }
 
 #[test]
 fn tables_without_a_pair_are_one_chunk() {
-    let empty = Tables::new(MapBase::default().read_view(), TablesMeta::default()).read_view();
+    let empty = Tables::new(MapStorage::default().read_view(), TablesMeta::default()).read_view();
     assert_eq!(stream(&empty, 1000).len(), 1);
 }
 
 #[test]
 fn a_chunk_keeps_its_limit_unless_one_pair_is_larger() {
     let view = tables(&mut Rng::new(5), 300);
-    let pairs = MapBase::of(&view).pairs.len();
+    let pairs = MapStorage::of(&view).pairs.len();
     assert_eq!(stream(&view, 1).len(), pairs);
     for message in stream(&view, 500) {
         let SnapshotMessage::Chunk { body, .. } = message else { panic!("a sender sends chunks") };

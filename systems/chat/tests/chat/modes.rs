@@ -10,7 +10,7 @@ use chat::{
     names::LOBBY,
 };
 use kernel::{ClientId, Incarnation, NodeId, Wire};
-use single::SingleReplica;
+use standalone::SingleReplica;
 
 const ROOM: Bytes = Bytes::from_static(b"den");
 

@@ -2,7 +2,7 @@
 
 use chat::{ChatMachine, Command, EDITS_SINCE, Model, Query, Response};
 use kernel::{Bytes, EntryKind, FatalError, FormatVersion, Wire};
-use single::SingleReplica;
+use standalone::SingleReplica;
 
 /// The state machine with its tables, and the model that executes the same commands.
 pub(crate) struct Store {

@@ -32,7 +32,7 @@ pub(crate) const KINDS: RangeInclusive<u8> = 10..=20;
 pub enum AuthChange {
     /// Turns authentication on.
     Enable {
-        /// The secret with which all members sign tokens. A front has generated it.
+        /// The secret with which all members sign tokens. A server has generated it.
         key: Bytes,
     },
     /// Turns authentication off.

@@ -41,7 +41,7 @@ pub const ROOT: &str = "root";
 /// The user on whose behalf a request runs.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Caller {
-    /// The auth revision at which the front authenticated the user.
+    /// The auth revision at which the server authenticated the user.
     pub auth_revision: u64,
     /// The user's name.
     pub user: String,
@@ -78,7 +78,7 @@ pub enum Access {
     ReadWrite,
 }
 
-/// What a front needs to authenticate its clients.
+/// What a server needs to authenticate its clients.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct AuthStatus {
     /// True if authentication is on.
@@ -105,7 +105,7 @@ impl User {
     }
 }
 
-/// What a front needs to authenticate its clients.
+/// What a server needs to authenticate its clients.
 ///
 /// # Errors
 /// A [`FatalError`] if the tables cannot be read.

@@ -12,7 +12,7 @@ pub const OPERATIONS_MAX: usize = 128;
 
 impl Transaction {
     /// Checks that no key is empty, that there are not too many operations, and that no key is put twice, or both put
-    /// and deleted. A front does this before it proposes the transaction, and the state machine does it again.
+    /// and deleted. A server does this before it proposes the transaction, and the state machine does it again.
     ///
     /// # Errors
     /// The rule that is broken.

@@ -195,11 +195,11 @@ fn a_watch_from_any_revision_delivers_every_change() {
             let limit = 1 + usize::try_from(generator.rng.below(5)).expect("a small number");
             let (mut delivered, mut next) = (BTreeMap::new(), from);
             while next <= model.revision {
-                let page = events_since(&view, next, limit).expect("the base can be read");
+                let page = events_since(&view, next, limit).expect("the storage can be read");
                 assert!(page.next_revision > next, "a page has an end");
                 next = page.next_revision;
                 for event in page.events {
-                    let previous = event.previous(&view).expect("the base can be read");
+                    let previous = event.previous(&view).expect("the storage can be read");
                     let change = (event.item.mod_revision, event.item.key.clone());
                     assert!(
                         delivered
@@ -264,7 +264,7 @@ fn an_exported_store_can_be_imported() {
             assert_eq!(hash(&copied, at), hash(&view, at), "seed {seed}, revision {at}");
         }
         let from = model.compact_revision.unwrap_or(1) + 1;
-        let events = |view| events_since(view, from, 1000).expect("the base can be read");
+        let events = |view| events_since(view, from, 1000).expect("the storage can be read");
         assert_eq!(events(&copied), events(&view), "seed {seed}, from {from}");
         assert_eq!(users(&copied), users(&view), "seed {seed}");
         assert_eq!(roles(&copied), roles(&view), "seed {seed}");

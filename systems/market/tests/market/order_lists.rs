@@ -3,7 +3,7 @@
 use kernel::{Bytes, EntryKind, FormatVersion, Rng, Wire};
 use market::OutboxMarket;
 use shop::{Animal, Card, Checkout, Command, ExpectedBasket, OrderId, OrderState, Response};
-use single::SingleReplica;
+use standalone::SingleReplica;
 
 /// One name begins with another, which must not mix their orders.
 const NAMES: [&str; 4] = ["ann", "anna", "ann\0", "bob"];

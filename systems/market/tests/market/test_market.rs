@@ -2,7 +2,7 @@
 
 use kernel::{Bytes, EntryKind, FormatVersion, StateMachine};
 use market::Market;
-use single::SingleReplica;
+use standalone::SingleReplica;
 
 /// The state machine, its tables and its clock.
 pub(crate) struct TestMarket<const IS_ATOMIC: bool>(pub(crate) SingleReplica<Market<IS_ATOMIC>>);

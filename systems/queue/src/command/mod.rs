@@ -249,7 +249,7 @@ pub enum KickSource {
 }
 
 impl Command {
-    /// Checks the command against the limits. A front does this before it proposes the command, and the state machine
+    /// Checks the command against the limits. A server does this before it proposes the command, and the state machine
     /// does it again.
     ///
     /// # Errors

@@ -258,7 +258,7 @@ fn check_keys(
 #[cfg(test)]
 mod tests {
     use kernel::{Bytes, FormatVersion, Wire};
-    use single::SingleReplica;
+    use standalone::SingleReplica;
 
     use crate::{Command, Put, QueueMachine, Schedule, TaskAttributes};
 

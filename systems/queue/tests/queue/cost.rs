@@ -79,7 +79,7 @@ fn large_entries_are_far_below_the_bound() {
     assert!(tick.max(purge) < WORK_MAX / 1000, "{tick} for a tick, {purge} for a purge");
 }
 
-/// A busy queue leaves deleted rows at its front until the next flush, which must not slow it down. This test measures
+/// A busy queue leaves deleted rows at its server until the next flush, which must not slow it down. This test measures
 /// time, so it runs only on request: `cargo test --release -- --ignored`.
 #[test]
 #[ignore = "measures time: `cargo xtask soak` runs it"]

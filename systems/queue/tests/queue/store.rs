@@ -5,7 +5,7 @@ use std::ops::{Deref, DerefMut};
 use bytes::Bytes;
 use kernel::{FatalError, FormatVersion, Wire};
 use queue::{Command, Query, QueueMachine, Response};
-use single::SingleReplica;
+use standalone::SingleReplica;
 
 /// A state machine with its tables. Each command is applied at once, as if a cluster had committed it.
 pub(crate) struct Store(SingleReplica<QueueMachine>);
@@ -60,7 +60,7 @@ impl Store {
 
     pub(crate) fn check(&self) {
         self.0.check();
-        self.machine.check_all(&self.read_view()).expect("the base can be read");
+        self.machine.check_all(&self.read_view()).expect("the storage can be read");
     }
 }
 

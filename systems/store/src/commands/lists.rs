@@ -149,7 +149,7 @@ pub(super) fn parse_pop_count(
     }
 }
 
-/// `BLPOP` and `BRPOP`, which do not wait here: they pop from the first list that is not empty. The front waits and
+/// `BLPOP` and `BRPOP`, which do not wait here: they pop from the first list that is not empty. The server waits and
 /// tries again.
 pub(super) fn bpop(context: &mut CommandContext<'_, '_>) -> CommandResult {
     let end = if is(&context.args[0], "blpop") { ListEnd::Left } else { ListEnd::Right };

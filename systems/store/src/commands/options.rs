@@ -212,7 +212,7 @@ pub(super) mod tests {
     }
 
     #[test]
-    fn a_front_knows_which_format_a_command_needs() {
+    fn a_server_knows_which_format_a_command_needs() {
         let format = |line: &'static str| {
             let args: Vec<Bytes> = line.split(' ').map(Bytes::from).collect();
             lookup_command(&args[0]).unwrap().required_format(&args)

@@ -15,8 +15,8 @@ const NS_PER_SECOND: u64 = 1_000_000_000;
 /// The longest time for which an import keeps expired keys.
 const IMPORT_SECONDS_MAX: i64 = 86_400;
 
-/// The front executes this command. It reaches the store only in a malformed batch.
-pub(super) fn handled_by_front(_: &mut CommandContext<'_, '_>) -> CommandResult {
+/// The server executes this command. It reaches the store only in a malformed batch.
+pub(super) fn handled_by_server(_: &mut CommandContext<'_, '_>) -> CommandResult {
     refuse("ERR This command is not allowed from script")
 }
 
@@ -110,7 +110,7 @@ pub(super) fn unwatch(context: &mut CommandContext<'_, '_>) -> CommandResult {
     Ok(())
 }
 
-/// `PUBLISH` and `SPUBLISH`. Until nodes report their subscribers, the front replaces the 0 by the number of its own.
+/// `PUBLISH` and `SPUBLISH`. Until nodes report their subscribers, the server replaces the 0 by the number of its own.
 pub(super) fn publish(context: &mut CommandContext<'_, '_>) -> CommandResult {
     let (channel, payload) = (&context.args[1], &context.args[2]);
     let (tables, now) = (&mut context.keyspace.tables, context.keyspace.now.cluster_time);

@@ -8,7 +8,7 @@ use kernel::FormatVersion;
 use super::{
     access::{KeyAccess, RequiredAccess},
     key_positions::{KeyPositions, NONE, find_read_option},
-    server::handled_by_front,
+    server::handled_by_server,
 };
 use crate::context::{CommandContext, CommandError, CommandResult, parse_integer};
 
@@ -60,18 +60,18 @@ pub enum TimeoutArgument {
 
 /// The rest of a row in the table.
 impl CommandSpec {
-    /// A command without flags and keys that the front executes.
+    /// A command without flags and keys that the server executes.
     pub(super) const fn new(name: &'static str, arity: i32, since: FormatVersion) -> Self {
         Self {
             name,
             arity,
-            flags: Self::BY_FRONT,
+            flags: Self::BY_SERVER,
             keys: (0, 0, 0),
             positions: NONE,
             access: RequiredAccess::Nothing,
             connection: &[],
             since,
-            run: handled_by_front,
+            run: handled_by_server,
         }
     }
 
@@ -101,7 +101,7 @@ impl CommandSpec {
         mut self,
         run: fn(&mut CommandContext<'_, '_>) -> CommandResult,
     ) -> Self {
-        self.flags &= !Self::BY_FRONT;
+        self.flags &= !Self::BY_SERVER;
         self.run = run;
         self
     }
@@ -132,8 +132,8 @@ impl CommandSpec {
     pub const NONDETERMINISTIC: u16 = 1 << 10;
     /// `no_auth`: clients can use it before they authenticate.
     pub const NO_AUTH: u16 = 1 << 11;
-    /// The front executes it, because it is about a connection or a node.
-    pub const BY_FRONT: u16 = 1 << 12;
+    /// The server executes it, because it is about a connection or a node.
+    pub const BY_SERVER: u16 = 1 << 12;
     /// It runs a script, which can use keys that are not among its arguments.
     pub const RUNS_SCRIPT: u16 = 1 << 13;
 
@@ -143,10 +143,10 @@ impl CommandSpec {
         self.flags & flags != 0
     }
 
-    /// True if the store executes it, and not the front.
+    /// True if the store executes it, and not the server.
     #[must_use]
     pub const fn runs_in_store(&self) -> bool {
-        !self.has(Self::BY_FRONT)
+        !self.has(Self::BY_SERVER)
     }
 
     /// True if this number of arguments is valid, including the name.

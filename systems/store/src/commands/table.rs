@@ -87,7 +87,7 @@ macro_rules! command_table {
 /// - `connection`: what the connection does besides running the command.
 /// - `keys`: which arguments are keys, and what the command does with them. This decides who may use it.
 /// - `since`: the format version that introduced the command. Without it the command exists since the first one.
-/// - `run`: the function that executes it in the store. Without one the front executes it.
+/// - `run`: the function that executes it in the store. Without one the server executes it.
 ///
 /// To add a command, add its row and its function. Its `since` is the format version that comes
 /// after the latest release; raise [`FormatVersion::LATEST`] to it.

@@ -3,7 +3,7 @@
 use std::ops::{Deref, DerefMut};
 
 use kernel::{Bytes, ClusterTime, FormatVersion, Wire};
-use single::SingleReplica;
+use standalone::SingleReplica;
 use store::{
     Batch, Command, CommandArgs, Reply, RespItem, StoreMachine, WatchedKey, model::ModelReply,
 };

@@ -2,7 +2,7 @@
 
 use std::time::{Duration, Instant};
 
-use etcd::etcdserverpb::{PutRequest, RangeRequest, kv_client::KvClient};
+use etcd_messages::etcdserverpb::{PutRequest, RangeRequest, kv_client::KvClient};
 use harness::wait_for;
 use tonic::{Code, transport::Endpoint};
 

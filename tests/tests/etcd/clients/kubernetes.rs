@@ -2,7 +2,7 @@
 //! from etcd's `client/v3/kubernetes`.
 
 use bytes::Bytes;
-use etcd::{
+use etcd_messages::{
     etcdserverpb::{
         CompactionRequest, Compare, LeaseGrantRequest, PutRequest, RangeRequest, RangeResponse,
         RequestOp, StatusRequest, TxnRequest, TxnResponse, WatchCreateRequest,
@@ -146,7 +146,7 @@ fn objects_are_created_updated_and_deleted_at_the_revision_that_was_read() {
         assert!(updated.succeeded && revision(&updated) == revision(&created) + 1);
         let delete = || {
             let key = Bytes::from_static(b"/registry/pods/default/web");
-            Request::RequestDeleteRange(etcd::etcdserverpb::DeleteRangeRequest {
+            Request::RequestDeleteRange(etcd_messages::etcdserverpb::DeleteRangeRequest {
                 key,
                 ..Default::default()
             })

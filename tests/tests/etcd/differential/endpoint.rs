@@ -2,7 +2,7 @@
 
 use std::time::{Duration, Instant};
 
-use etcd::etcdserverpb::{
+use etcd_messages::etcdserverpb::{
     CompactionRequest, HashKvRequest, LeaseGrantRequest, LeaseGrantResponse, LeaseKeepAliveRequest,
     LeaseLeasesRequest, LeaseRevokeRequest, LeaseTimeToLiveRequest, PutRequest, RangeRequest,
     kv_client::KvClient, lease_client::LeaseClient, maintenance_client::MaintenanceClient,

@@ -1,7 +1,7 @@
 //! Faulty servers for testing the comparison: some operations are changed slightly on the second server. Each flaw must
 //! be detected, otherwise the comparison would also miss such a bug of ours.
 
-use etcd::etcdserverpb::compare::{CompareResult, TargetUnion};
+use etcd_messages::etcdserverpb::compare::{CompareResult, TargetUnion};
 
 use super::operation::Operation;
 

@@ -6,7 +6,7 @@
 
 use std::collections::BTreeSet;
 
-use etcd::etcdserverpb::{RangeRequest, TxnRequest, request_op::Request};
+use etcd_messages::etcdserverpb::{RangeRequest, TxnRequest, request_op::Request};
 
 use super::{operation::Operation, response::ComparableResponse};
 

@@ -7,7 +7,7 @@
 //!   -1   the next one  -2   the one after that     ...
 //! ```
 
-use etcd::etcdserverpb::{
+use etcd_messages::etcdserverpb::{
     Compare, DeleteRangeRequest, PutRequest, RangeRequest, RequestOp, TxnRequest,
     WatchCreateRequest, compare, request_op,
 };

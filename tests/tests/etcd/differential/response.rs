@@ -2,7 +2,7 @@
 
 use std::fmt::Debug;
 
-use etcd::etcdserverpb::{LeaseLeasesResponse, LeaseTimeToLiveResponse, ResponseHeader};
+use etcd_messages::etcdserverpb::{LeaseLeasesResponse, LeaseTimeToLiveResponse, ResponseHeader};
 use tonic::{Response, Status};
 
 use super::text::format_message;

@@ -1,7 +1,9 @@
 //! Short handwritten scripts for cases that take too long or too much memory for random operations.
 
 use bytes::Bytes;
-use etcd::etcdserverpb::{DeleteRangeRequest, PutRequest, RangeRequest, WatchCreateRequest};
+use etcd_messages::etcdserverpb::{
+    DeleteRangeRequest, PutRequest, RangeRequest, WatchCreateRequest,
+};
 
 use super::{
     operation::Operation,

@@ -10,7 +10,7 @@ use std::{
 };
 
 use bytes::Bytes;
-use etcd::{
+use etcd_messages::{
     etcdserverpb::{
         WatchCancelRequest, WatchCreateRequest, WatchProgressRequest, WatchRequest, WatchResponse,
         watch_client::WatchClient, watch_request::RequestUnion,

@@ -3,7 +3,7 @@
 use std::{io::Write, net::TcpStream};
 
 use bytes::Bytes;
-use etcd::etcdserverpb::{
+use etcd_messages::etcdserverpb::{
     LeaseGrantRequest, LeaseGrantResponse, LeaseKeepAliveRequest, LeaseKeepAliveResponse,
     WatchResponse,
 };

@@ -5,7 +5,7 @@ use std::{
     net::TcpStream,
 };
 
-use etcd::{
+use etcd_messages::{
     etcdserverpb::{LeaseGrantRequest, LeaseTimeToLiveRequest},
     v3lockpb::LockRequest,
 };

@@ -5,7 +5,7 @@ use std::pin::pin;
 
 use bytes::Bytes;
 use client::Request;
-use etcd::etcdserverpb::{RangeRequest, RangeResponse, RequestOp, TxnRequest, request_op};
+use etcd_messages::etcdserverpb::{RangeRequest, RangeResponse, RequestOp, TxnRequest, request_op};
 use futures_util::future::{join, join_all};
 use harness::TIMEOUT;
 use tonic::Code;

@@ -5,7 +5,7 @@ mod deadlines;
 mod memory;
 
 use bytes::Bytes;
-use etcd::etcdserverpb::{
+use etcd_messages::etcdserverpb::{
     PutRequest, RangeRequest, RangeResponse, StatusRequest, StatusResponse, WatchCreateRequest,
     WatchRequest, watch_request::RequestUnion,
 };

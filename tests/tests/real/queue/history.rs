@@ -8,7 +8,7 @@ use std::{
     time::Instant,
 };
 
-use check::{
+use checker::{
     Process,
     queue::{
         Delivery, Event, Guarantees, OpEnd, QueueHistory, QueueInput, QueueOutput, Retry,

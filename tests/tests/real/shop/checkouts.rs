@@ -7,7 +7,7 @@ use std::{
     time::{Duration, Instant},
 };
 
-use check::accounting::{OrderStatus, check_accounts};
+use checker::accounting::{OrderStatus, check_accounts};
 use harness::{holds_for, wait_for, wait_until};
 use serde_json::{Value, json};
 

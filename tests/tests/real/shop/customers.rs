@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use check::accounting::check_accounts;
+use checker::accounting::check_accounts;
 use harness::{wait_for, wait_until};
 use serde_json::{Value, json};
 

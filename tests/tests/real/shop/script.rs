@@ -2,7 +2,7 @@
 
 use std::{collections::BTreeMap, error::Error, thread};
 
-use check::accounting::{self, OrderStatus};
+use checker::accounting::{self, OrderStatus};
 use harness::wait_for;
 use serde_json::{Value, json};
 

@@ -2,7 +2,7 @@
 
 use std::{fs, path::Path};
 
-use check::accounting::{AccountRecords, Card, Order, OrderStatus, Payment};
+use checker::accounting::{AccountRecords, Card, Order, OrderStatus, Payment};
 use harness::{Folder, Process, free_ports, wait_for};
 use serde_json::{Value, json};
 

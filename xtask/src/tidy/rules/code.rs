@@ -185,7 +185,7 @@ mod tests {
     }
 
     const CORE: &str = "core/raft/src/node.rs";
-    const EDGE: &str = "host/host/src/disk.rs";
+    const EDGE: &str = "host/io/src/disk.rs";
 
     #[test]
     fn unfinished_code_is_found_in_tests_too() {

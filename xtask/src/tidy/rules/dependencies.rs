@@ -1,19 +1,34 @@
 //! Checks dependencies between our crates, and on third-party packages.
 //!
-//! ARCHITECTURE.md lists the dependencies between crates, which must match the manifests. docs/packages.md gives the
-//! reasons for each third-party package. Dependencies must also point to a lower layer; the layers are defined here, so
-//! that a change of the document cannot alter them.
+//! Dependencies point down: to an earlier group in [`GROUPS`], and within a group to a lower layer. The order is
+//! defined here, so that a change of ARCHITECTURE.md cannot alter it. docs/packages.md gives the reasons for each
+//! third-party package.
 
 use std::collections::BTreeSet;
 
 use crate::tidy::{
     finding::Finding,
-    manifest::{Crate, Dependency, Workspace},
+    manifest::{Crate, Workspace},
     markdown::{quoted, table},
     repository::{Repository, is_core_crate},
 };
 
 const MAP: &str = "ARCHITECTURE.md";
+/// The top folders. A crate may build on those before its own.
+const GROUPS: [&str; 12] = [
+    "core",
+    "systems",
+    "services",
+    "host",
+    "client",
+    "servers",
+    "simulator",
+    "course",
+    "bench",
+    "cli",
+    "tests",
+    "xtask",
+];
 const PACKAGES: &str = "docs/packages.md";
 /// Packages that the shipped code of core crates may use: small, `no_std`, and with few dependencies.
 const CORE_PACKAGES: &[&str] = &["bytes", "xxhash-rust"];
@@ -30,59 +45,90 @@ const CORE_PACKAGES_OF_ONE: &[(&str, &str)] = &[
 
 /// The violations in the workspace.
 pub(super) fn check(repository: &Repository, workspace: &Workspace) -> Vec<Finding> {
-    let map = repository.text(MAP).unwrap_or_default();
     let mut findings = Vec::new();
     for member in &workspace.crates {
         findings.extend(downward(member));
+        findings.extend(portable_course(member, workspace));
         findings.extend(core_packages(member));
         findings.extend(lints(repository, member));
     }
-    findings.extend(drawn_edges(map, workspace));
+    findings.extend(drawn_order(repository.text(MAP).unwrap_or_default()));
     findings.extend(explained_packages(repository.text(PACKAGES).unwrap_or_default(), workspace));
     findings
 }
 
-/// The layer of a crate. Dependencies go from a higher to a lower layer, so crates of the same layer never depend on
-/// each other.
-fn height(folder: &str) -> u8 {
+fn group(folder: &str) -> &str {
+    folder.split('/').next().unwrap_or(folder)
+}
+
+/// The layer of a crate within its group. Crates of the same layer never depend on each other: no system on another, no
+/// protocol on another.
+fn layer(folder: &str) -> u8 {
     match folder {
-        "core/kernel" | "lab/check" | "systems/store/lua" | "systems/store/rdb" => 0,
-        "fronts/etcd/bbolt" | "fronts/etcd/messages" | "host/tls" | "program/links" => 0,
-        "client/api" | "client/resp" | "program/closed-loop" => 0,
-        "core/log" | "client" | "lab/single" | "lab/maelstrom" => 1,
-        // The market puts shop and bank into one log.
-        "core/replica" | "host/base" | "systems/shop" | "systems/bank" => 2,
-        "core/raft" | "lab/sim" | "host/host" | "host/programs" => 3,
-        system if system.starts_with("systems/") => 3,
-        // It copies the sources of Raft, and shares its messages.
-        "lab/mutants" => 4,
-        "services/service" | "host/event-loop" | "lab/course" => 4,
-        service if service.starts_with("services/") => 5,
-        "host/runtime" => 5,
-        "fronts/front" => 6,
-        "fronts/bindings" | "lab/worlds" | "program/command" => 7,
-        front if front.starts_with("fronts/") => 8,
-        "lab/play" | "lab/fuzz" => 8,
-        "program/import" | "program/torrent" | "program/node" | "book" => 9,
-        "program/supervisor" => 10,
-        "program/shop-demo" => 11,
-        "cli" => 12,
-        "tests" | "lab/versus" => 13,
-        _ => 0,
+        "core/kernel" | "systems/store/lua" | "systems/store/rdb" | "systems/shop"
+        | "systems/bank" => 0,
+        "services/service" | "host/tls" | "host/storage" | "client/api" | "client/resp" => 0,
+        "servers/etcd/bbolt" | "servers/etcd/messages" | "simulator/player/excerpt" => 0,
+        "simulator/checker" | "course/tester" | "bench/load" | "cli/command"
+        | "cli/fault-proxy" => 0,
+        "core/log" | "host/io" | "servers/framework" | "course/runner" | "tests/harness" => 1,
+        "servers/system-access" | "host/event-loop" | "simulator/engine" | "simulator/mutants" => 2,
+        "course/labs" => 2,
+        "simulator/player" | "cli/supervisor" => 4,
+        "cli/shop-demo" => 5,
+        "cli" => 6,
+        _ => 3,
     }
 }
 
+/// The crates that `member` is built from. Its tests may use any, such as the checker for a system's histories.
+fn built_from(member: &Crate) -> impl Iterator<Item = &str> {
+    let shipped = member.dependencies.iter().filter(|line| line.is_ours && !line.is_for_tests);
+    shipped.map(|line| line.name.as_str())
+}
+
 fn downward(member: &Crate) -> Vec<Finding> {
-    // The harness depends on none of our crates, and the tests of any crate may use it.
-    let is_layered =
-        |dependency: &&Dependency| dependency.is_ours && dependency.name != "tests/harness";
-    let ours = member.dependencies.iter().filter(is_layered);
-    let upward = ours.filter(|dependency| height(&dependency.name) >= height(&member.folder));
+    let place = |folder| (GROUPS.iter().position(|name| *name == group(folder)), layer(folder));
+    let folder = member.folder.as_str();
+    let finding = |message| Finding::new(&manifest_of(member), 1, message);
+    if !GROUPS.contains(&group(folder)) {
+        return vec![finding(format!("`{folder}` is in no group: move it into one of {GROUPS:?}"))];
+    }
+    let is_system_on_raft =
+        |name| group(folder) == "systems" && group(name) == "core" && name != "core/kernel";
+    let upward =
+        built_from(member).filter(|name| place(name) >= place(folder) || is_system_on_raft(name));
     upward
-        .map(|dependency| {
+        .map(|name| {
+            finding(format!(
+                "`{folder}` must not depend on `{name}`, which is not below it: use both from a higher crate"
+            ))
+        })
+        .collect()
+}
+
+/// The course is also built for systems on which the servers do not run, so only `course/serve` may use them or the
+/// host. The simulator's use of `host/storage` does no harm: that crate opens no file itself.
+fn portable_course(member: &Crate, workspace: &Workspace) -> Vec<Finding> {
+    if group(&member.folder) != "course" || member.folder == "course/serve" {
+        return Vec::new();
+    }
+    let (mut used, mut unread) = (BTreeSet::new(), vec![member]);
+    while let Some(user) = unread.pop() {
+        let is_harmless =
+            |name: &&str| *name == "host/storage" && group(&user.folder) == "simulator";
+        for name in built_from(user).filter(|name| !is_harmless(name)) {
+            if used.insert(name) {
+                unread.extend(workspace.crates.iter().find(|other| other.folder == name));
+            }
+        }
+    }
+    used.into_iter()
+        .filter(|name| matches!(group(name), "host" | "servers"))
+        .map(|name| {
             let message = format!(
-                "`{}` must not depend on `{}`, which is not in a lower layer: use both from a higher crate",
-                member.folder, dependency.name
+                "`{}` is built from `{name}`: only `course/serve` and the command line may tie the course to that",
+                member.folder
             );
             Finding::new(&manifest_of(member), 1, message)
         })
@@ -118,56 +164,11 @@ fn lints(repository: &Repository, member: &Crate) -> Option<Finding> {
         .then(|| Finding::new(&manifest_of(member), 1, message))
 }
 
-/// Compares the table of crates in ARCHITECTURE.md with the manifests.
-fn drawn_edges(map: &str, workspace: &Workspace) -> Vec<Finding> {
-    let Some(rows) = table(map, "crate") else {
-        return vec![Finding::new(
-            MAP,
-            1,
-            "no table of crates: add one with the dependencies between them",
-        )];
-    };
-    let mut findings = Vec::new();
-    for member in &workspace.crates {
-        let Some((line, cells)) =
-            rows.iter().find(|(_, cells)| quoted(&cells[0]) == [&member.folder])
-        else {
-            let message = format!("`{}` has no row in the table of crates: add it", member.folder);
-            findings.push(Finding::new(MAP, 1, message));
-            continue;
-        };
-        let drawn = |column: usize| -> BTreeSet<&str> {
-            cells.get(column).map(|cell| quoted(cell).into_iter().collect()).unwrap_or_default()
-        };
-        let shipped = edges(member, false);
-        let for_tests: BTreeSet<&str> = edges(member, true).difference(&shipped).copied().collect();
-        findings.extend(difference(*line, &member.folder, &drawn(1), &shipped));
-        findings.extend(difference(*line, &member.folder, &drawn(2), &for_tests));
-    }
-    findings
-}
-
-fn edges(member: &Crate, for_tests: bool) -> BTreeSet<&str> {
-    let lines = member.dependencies.iter();
-    let chosen = lines.filter(|line| line.is_ours && line.is_for_tests == for_tests);
-    chosen.map(|line| line.name.as_str()).collect()
-}
-
-fn difference(
-    line: usize,
-    folder: &str,
-    drawn: &BTreeSet<&str>,
-    real: &BTreeSet<&str>,
-) -> Vec<Finding> {
-    let added = real.difference(drawn).map(|name| {
-        format!("`{folder}` depends on `{name}`, which is not in the table: add it or remove the dependency")
-    });
-    let missing = drawn.difference(real).map(|name| {
-        format!(
-            "the table says that `{folder}` depends on `{name}`, but the manifest does not: remove it there"
-        )
-    });
-    added.chain(missing).map(|message| Finding::new(MAP, line, message)).collect()
+/// ARCHITECTURE.md states the order of the groups.
+fn drawn_order(map: &str) -> Option<Finding> {
+    let order = GROUPS.join(" < ");
+    (!map.contains(&order))
+        .then(|| Finding::new(MAP, 1, format!("the order of the groups is missing: add `{order}`")))
 }
 
 /// Compares the table of third-party packages with the manifests.
@@ -212,10 +213,7 @@ mod tests {
     const MAP: &str = "\
 # Map
 
-| crate | builds on | its tests also use |
-|---|---|---|
-| `core/kernel` | nothing | nothing |
-| `core/raft` | `core/kernel` | `lab/check` |
+core < systems < services < host < client < servers < simulator < course < bench < cli < tests < xtask
 
 | package | what for | why this one | drop it when |
 |---|---|---|---|
@@ -253,7 +251,7 @@ mod tests {
     }
 
     fn raft() -> Crate {
-        member("core/raft", &[("core/kernel", true, false), ("lab/check", true, true)])
+        member("core/raft", &[("core/kernel", true, false), ("simulator/checker", true, true)])
     }
 
     #[test]
@@ -262,33 +260,43 @@ mod tests {
     }
 
     #[test]
-    fn missing_and_extra_edges_are_found() {
-        let raft = member("core/raft", &[("core/log", true, false), ("lab/check", true, true)]);
-        let found = messages(MAP, vec![kernel(), raft]);
-        assert!(
-            found[0].contains("`core/raft` depends on `core/log`, which is not in the table"),
-            "{found:?}"
-        );
-        assert!(
-            found[1].contains("`core/raft` depends on `core/kernel`, but the manifest"),
-            "{found:?}"
-        );
+    fn the_map_has_the_order_of_the_groups() {
+        let found = messages(&MAP.replace("host < client", "client < host"), vec![kernel()]);
+        assert!(found[0].contains("the order of the groups is missing"), "{found:?}");
     }
 
     #[test]
-    fn a_crate_missing_from_the_map_is_found() {
-        let found = messages(MAP, vec![kernel(), raft(), member("systems/queue", &[])]);
-        assert!(found[0].contains("`systems/queue` has no row"), "{found:?}");
+    fn a_crate_builds_only_on_earlier_groups_and_lower_layers() {
+        for (user, used) in [
+            ("core/raft", "host/io"),
+            ("servers/redis", "simulator/checker"),
+            ("servers/redis", "servers/irc"),
+            ("systems/kv", "core/raft"),
+        ] {
+            let found = messages(MAP, vec![kernel(), member(user, &[(used, true, false)])]);
+            assert!(
+                found[0].contains(&format!("`{user}` must not depend on `{used}`")),
+                "{found:?}"
+            );
+        }
+        let found = messages(MAP, vec![kernel(), member("lab/sim", &[])]);
+        assert!(found[0].contains("is in no group"), "{found:?}");
     }
 
     #[test]
-    fn an_upward_edge_is_refused_even_if_it_is_in_the_map() {
-        let map =
-            MAP.replace("`core/kernel` | `lab/check`", "`core/kernel` `host/host` | `lab/check`");
-        let lines =
-            [("core/kernel", true, false), ("host/host", true, false), ("lab/check", true, true)];
-        let found = messages(&map, vec![kernel(), member("core/raft", &lines)]);
-        assert!(found[0].contains("`core/raft` must not depend on `host/host`"), "{found:?}");
+    fn only_serve_ties_the_course_to_the_host() {
+        let found = |user, used| {
+            let player = member("simulator/player", &[(used, true, false)]);
+            messages(
+                MAP,
+                vec![kernel(), player, member(user, &[("simulator/player", true, false)])],
+            )
+        };
+        assert!(
+            found("course/book", "host/io")[0].contains("`course/book` is built from `host/io`")
+        );
+        assert_eq!(found("course/serve", "host/io"), [""; 0]);
+        assert_eq!(found("course/book", "host/storage"), [""; 0]);
     }
 
     #[test]

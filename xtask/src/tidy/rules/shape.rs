@@ -98,9 +98,9 @@ mod tests {
     #[test]
     fn a_source_begins_with_a_module_comment() {
         assert!(
-            messages("host/host/src/a.rs", "use b;\n//! Late.\n")[0].contains("begins with `//!`")
+            messages("host/io/src/a.rs", "use b;\n//! Late.\n")[0].contains("begins with `//!`")
         );
-        assert!(is_clean("host/host/src/a.rs", "//! What it is.\nuse b;\n"));
+        assert!(is_clean("host/io/src/a.rs", "//! What it is.\nuse b;\n"));
     }
 
     #[test]
@@ -110,15 +110,15 @@ mod tests {
         );
         assert!(is_clean("core/raft/src/lib.rs", "//! Raft.\n#![no_std]\n"));
         assert!(is_clean("core/raft/src/node.rs", "//! A module.\n"));
-        assert!(is_clean("host/host/src/lib.rs", "//! The host.\n"));
+        assert!(is_clean("host/io/src/lib.rs", "//! The host.\n"));
     }
 
     #[test]
     fn a_file_has_a_limit_that_counts_neither_comments_nor_tests() {
         let code = "a();\n".repeat(600);
         let rest = "\n// why\n#[cfg(test)]\nmod tests {\n    a();\n}\n";
-        assert!(is_clean("host/host/src/a.rs", &format!("//! A.\n{code}{rest}")));
-        let found = messages("host/host/src/a.rs", &format!("//! A.\n{code}b();\n"));
+        assert!(is_clean("host/io/src/a.rs", &format!("//! A.\n{code}{rest}")));
+        let found = messages("host/io/src/a.rs", &format!("//! A.\n{code}b();\n"));
         assert!(found[0].starts_with("1: 601 lines of code"), "{found:?}");
     }
 
@@ -126,15 +126,14 @@ mod tests {
     fn a_function_has_a_limit_that_does_not_count_comments() {
         let body =
             |count: usize| format!("//! A.\nfn f() {{\n// why\n\n{}}}\n", "a();\n".repeat(count));
-        assert!(is_clean("host/host/src/a.rs", &body(68)));
-        let found = messages("host/host/src/a.rs", &body(69));
+        assert!(is_clean("host/io/src/a.rs", &body(68)));
+        let found = messages("host/io/src/a.rs", &body(69));
         assert!(found[0].starts_with("2: `f` has 71 lines"), "{found:?}");
     }
 
     #[test]
     fn module_names_are_specific() {
-        let found =
-            messages("host/host/src/a.rs", "//! A.\nmod disk;\nmod utils;\nmod helpers {}\n");
+        let found = messages("host/io/src/a.rs", "//! A.\nmod disk;\nmod utils;\nmod helpers {}\n");
         assert_eq!(found.len(), 2);
         assert!(found[0].starts_with("3: `utils` is too general"), "{found:?}");
     }

@@ -51,7 +51,7 @@ fn may_be_wide(file: &File, line: &str) -> bool {
     let extension = file.path.rsplit('.').next();
     let is_generated = file.is_golden()
         || matches!(extension, Some("lock" | "svg"))
-        || file.path.starts_with("lab/fuzz/corpus/")
+        || file.path.starts_with("tests/fuzz/corpus/")
         || file.path.starts_with("tests/promises/recorded/");
     let is_row = extension == Some("md") && line.trim_start().starts_with('|');
     // An insert on a page of the course must be one line.

@@ -9,12 +9,12 @@ const HARNESS: &str = "tests/harness/";
 const SLEEPS: &[(&str, usize)] = &[
     ("cli/tests/play/cluster.rs", 1),
     ("client/src/attempts.rs", 1),
-    ("fronts/etcd/src/http2/tests/mod.rs", 1),
-    ("fronts/front/src/head_timeout.rs", 2),
+    ("servers/etcd/src/http2/tests/mod.rs", 1),
+    ("servers/framework/src/head_timeout.rs", 2),
     // It tests the timers themselves.
     ("host/event-loop/src/tests.rs", 3),
-    ("lab/worlds/src/stopwatch.rs", 1),
-    ("program/supervisor/src/controls/clients/experience.rs", 1),
+    ("simulator/clusters/src/stopwatch.rs", 1),
+    ("cli/supervisor/src/controls/clients/experience.rs", 1),
     // It only defines a virtual clock.
     ("services/service/src/retry_budget.rs", 1),
     ("tests/tests/deploy/load.rs", 1),

@@ -13,28 +13,28 @@ use super::{
 };
 use crate::{
     formats,
-    map_base::MapBase,
+    map_storage::MapStorage,
     sessions::{EXPIRIES, SESSIONS, WINDOW},
 };
 
 #[test]
 fn only_the_incarnation_that_sent_the_request_gets_the_response() {
-    let mut base = MapBase::default();
-    let mut first = applier(peer(1), &base);
+    let mut storage = MapStorage::default();
+    let mut first = applier(peer(1), &storage);
     assert_eq!(
         apply(&mut first, &[Entry::new(head(1), &[7, 5])]),
         ["1: command 1, sum 5", "applied 1, durable 0"]
     );
     first.allow_flush(Index(1));
-    assert_eq!(complete_flush(&mut first, &mut base), ["applied 1, durable 1"]);
+    assert_eq!(complete_flush(&mut first, &mut storage), ["applied 1, durable 1"]);
 
-    let mut second = applier(peer(2), &base);
+    let mut second = applier(peer(2), &storage);
     assert_eq!(apply(&mut second, &[Entry::new(head(2), &[7, 5])]), ["applied 2, durable 1"]);
 }
 
 #[test]
 fn the_response_to_a_membership_change_is_the_id_of_its_entry() {
-    let mut applier = applier(peer(1), &MapBase::default());
+    let mut applier = applier(peer(1), &MapStorage::default());
     let members = [(NodeId(4), Member::default())].into();
     let membership = Membership::of_voters(members);
     let configuration = EntryHead { kind: EntryKind::Configuration, ..head(1) };
@@ -70,7 +70,7 @@ fn announce(
 #[test]
 fn the_group_does_not_write_formats_that_a_member_cannot_read() {
     let newer = FormatVersion(FormatVersion::LATEST.0 + 1);
-    let mut applier = applier(peer(1), &MapBase::default());
+    let mut applier = applier(peer(1), &MapStorage::default());
     announce(&mut applier, &[(2, newer)]).expect("the other one may run a later version");
     let view = applier.read_view().expect("the applier has not failed");
     assert_eq!(formats::group_format(&view), Ok(FormatVersion::FIRST));
@@ -80,7 +80,7 @@ fn the_group_does_not_write_formats_that_a_member_cannot_read() {
 #[test]
 fn a_build_that_cannot_read_what_the_group_writes_stops() {
     let format = FormatVersion(FormatVersion::LATEST.0 + 1);
-    let mut applier = applier(peer(1), &MapBase::default());
+    let mut applier = applier(peer(1), &MapStorage::default());
     let fault = announce(&mut applier, &[(2, format), (1, format)]);
     assert_eq!(
         fault,
@@ -91,7 +91,7 @@ fn a_build_that_cannot_read_what_the_group_writes_stops() {
 
 #[test]
 fn an_entry_out_of_order_stops_the_replica_before_it_is_applied() {
-    let mut applier = applier(peer(1), &MapBase::default());
+    let mut applier = applier(peer(1), &MapStorage::default());
     let good = Entry::new(head(1), &[7, 5]);
     let unordered = Entry::new(head(3), &[7, 5]);
     let mut outputs = Vec::new();
@@ -108,7 +108,7 @@ fn terms_and_cluster_time_never_go_back() {
         EntryHead { id: EntryId::new(Term(1), Index(2)), ..head(2) },
         EntryHead { id: EntryId::new(Term(2), Index(2)), cluster_time: ClusterTime(0), ..head(2) },
     ] {
-        let mut applier = applier(peer(1), &MapBase::default());
+        let mut applier = applier(peer(1), &MapStorage::default());
         apply(&mut applier, core::slice::from_ref(&first));
         assert!(applier.apply(&[Entry::new(second, &[])], &mut Vec::new()).is_err());
     }
@@ -116,7 +116,7 @@ fn terms_and_cluster_time_never_go_back() {
 
 #[test]
 fn after_a_fatal_error_nothing_is_answered_read_or_flushed() {
-    let mut applier = applier(peer(1), &MapBase::default());
+    let mut applier = applier(peer(1), &MapStorage::default());
     applier.allow_flush(Index(9));
     let mut outputs = Vec::new();
     let fault = applier.apply(&[Entry::new(head(1), &POISON)], &mut outputs).expect_err("poison");
@@ -129,7 +129,7 @@ fn after_a_fatal_error_nothing_is_answered_read_or_flushed() {
 
 #[test]
 fn a_read_waits_for_its_index_and_its_view_never_changes() {
-    let mut applier = applier(peer(1), &MapBase::default());
+    let mut applier = applier(peer(1), &MapStorage::default());
     let mut outputs = Vec::new();
     for (ticket, index) in [(11, 2), (12, 0), (13, 1)] {
         applier
@@ -150,24 +150,24 @@ fn a_read_waits_for_its_index_and_its_view_never_changes() {
 
 #[test]
 fn the_tables_are_never_durable_further_than_the_log() {
-    let mut base = MapBase::default();
-    let mut applier = applier(peer(1), &base);
+    let mut storage = MapStorage::default();
+    let mut applier = applier(peer(1), &storage);
     applier.set_flush_bytes(1);
     apply(&mut applier, &[Entry::new(head(1), &[7, 5])]);
     assert!(applier.flush(false).is_none(), "the log is durable up to 0");
     // The frozen flush waits for the log, but not for later entries.
     apply(&mut applier, &[Entry::new(head(2), &[7, 5])]);
     applier.allow_flush(Index(1));
-    assert_eq!(complete_flush(&mut applier, &mut base), ["applied 2, durable 1"]);
-    assert_eq!(base.meta.applied.index, Index(1));
+    assert_eq!(complete_flush(&mut applier, &mut storage), ["applied 2, durable 1"]);
+    assert_eq!(storage.meta.applied.index, Index(1));
     applier.allow_flush(Index(2));
-    assert_eq!(complete_flush(&mut applier, &mut base), ["applied 2, durable 2"]);
+    assert_eq!(complete_flush(&mut applier, &mut storage), ["applied 2, durable 2"]);
     assert!(applier.flush(true).is_none(), "nothing is new");
 }
 
 #[test]
 fn entries_that_write_nothing_also_cause_a_flush() {
-    let mut applier = applier(peer(1), &MapBase::default());
+    let mut applier = applier(peer(1), &MapStorage::default());
     applier.set_flush_bytes(64);
     let ticks = (1..=8).map(|index| {
         Entry::new(EntryHead { kind: EntryKind::Tick, origin: None, ..head(index) }, &[])
@@ -179,45 +179,48 @@ fn entries_that_write_nothing_also_cause_a_flush() {
 
 #[test]
 fn a_repeat_takes_effect_once_also_after_a_restart_and_a_snapshot() {
-    let mut base = MapBase::default();
-    let mut first = applier(peer(1), &base);
+    let mut storage = MapStorage::default();
+    let mut first = applier(peer(1), &storage);
     apply(&mut first, &[Entry::new(in_session(1, 3, 10), &[7, 5])]);
     let repeat = Entry::new(in_session(2, 3, 10), &[7, 5]);
     assert_eq!(apply(&mut first, &[repeat]), ["2: command 1, sum 5", "applied 2, durable 0"]);
     first.allow_flush(Index(2));
-    complete_flush(&mut first, &mut base);
+    complete_flush(&mut first, &mut storage);
 
-    let mut restarted = applier(peer(1), &base);
+    let mut restarted = applier(peer(1), &storage);
     let repeat = [Entry::new(in_session(3, 3, 10), &[7, 5])];
     assert_eq!(apply(&mut restarted, &repeat)[0], "3: command 1, sum 5");
 
-    let mut installed = applier(peer(1), &MapBase::default());
+    let mut installed = applier(peer(1), &MapStorage::default());
     let meta = SnapshotMeta {
-        last: base.meta.applied,
-        cluster_time: base.meta.cluster_time,
-        membership: (*base.meta.membership).clone(),
-        digest: base.meta.digest,
+        last: storage.meta.applied,
+        cluster_time: storage.meta.cluster_time,
+        membership: (*storage.meta.membership).clone(),
+        digest: storage.meta.digest,
     };
     let mut outputs = Vec::new();
     installed.read(Ticket(9), Index(2), &mut outputs).expect("the applier has not failed");
-    installed.install(base.read_view(), &meta, &mut outputs).expect("the snapshot is ahead");
+    installed.install(storage.read_view(), &meta, &mut outputs).expect("the snapshot is ahead");
     assert_eq!(describe(&outputs), ["9: reads at 2@1", "applied 2, durable 2"]);
     assert_eq!(apply(&mut installed, &repeat)[0], "3: command 1, sum 5");
     assert_eq!(installed.digest(), restarted.digest());
-    assert!(installed.install(base.read_view(), &meta, &mut outputs).is_err(), "it is behind now");
+    assert!(
+        installed.install(storage.read_view(), &meta, &mut outputs).is_err(),
+        "it is behind now"
+    );
 }
 
 #[test]
 fn a_snapshot_discards_the_flush_of_the_previous_generation() {
-    let mut source = applier(peer(2), &MapBase::default());
+    let mut source = applier(peer(2), &MapStorage::default());
     let entries = [Entry::new(head(1), &[7, 5]), Entry::new(head(2), &[7, 5])];
     apply(&mut source, &entries);
-    let ahead = MapBase::of(&source.read_view().expect("the applier has not failed"));
+    let ahead = MapStorage::of(&source.read_view().expect("the applier has not failed"));
     let TablesMeta { applied, cluster_time, membership, digest } = ahead.meta.clone();
     let meta =
         SnapshotMeta { last: applied, cluster_time, membership: (*membership).clone(), digest };
     for log_is_durable in [false, true] {
-        let mut applier = applier(peer(1), &MapBase::default());
+        let mut applier = applier(peer(1), &MapStorage::default());
         apply(&mut applier, &entries[..1]);
         applier.allow_flush(Index(u64::from(log_is_durable)));
         assert_eq!(applier.flush(true).is_some(), log_is_durable);
@@ -229,7 +232,7 @@ fn a_snapshot_discards_the_flush_of_the_previous_generation() {
 
 #[test]
 fn repeats_from_before_the_window_are_not_executed_again() {
-    let mut applier = applier(peer(1), &MapBase::default());
+    let mut applier = applier(peer(1), &MapStorage::default());
     let count = WINDOW + 1;
     for index in 1..=count {
         let head = EntryHead { cluster_time: ClusterTime(1), ..in_session(index, 3, index) };
@@ -251,7 +254,7 @@ fn repeats_from_before_the_window_are_not_executed_again() {
 
 #[test]
 fn a_reused_idempotency_key_is_refused() {
-    let mut applier = applier(peer(1), &MapBase::default());
+    let mut applier = applier(peer(1), &MapStorage::default());
     let mut apply_with = |index, fingerprint, addend| {
         let head = in_session(index, 3, 10);
         let session = head.session.map(|session| Session { fingerprint, ..session });
@@ -275,7 +278,7 @@ fn a_reused_idempotency_key_is_refused() {
 
 #[test]
 fn a_stored_response_without_a_fingerprint_matches_any_request() {
-    let mut applier = applier(peer(1), &MapBase::default());
+    let mut applier = applier(peer(1), &MapStorage::default());
     apply(&mut applier, &[Entry::new(in_session(1, 3, 10), &[7, 5])]);
     let head = in_session(2, 3, 10);
     let session = head.session.map(|session| Session { fingerprint: Some(1), ..session });
@@ -285,7 +288,7 @@ fn a_stored_response_without_a_fingerprint_matches_any_request() {
 
 #[test]
 fn a_client_is_forgotten_an_hour_after_its_last_command() {
-    let mut applier = applier(peer(1), &MapBase::default());
+    let mut applier = applier(peer(1), &MapStorage::default());
     let at = |index, minute, client, serial| {
         let head = EntryHead { cluster_time: minutes(minute), ..in_session(index, client, serial) };
         vec![Entry::new(head, &[7, 1])]
@@ -309,7 +312,7 @@ fn a_client_is_forgotten_an_hour_after_its_last_command() {
 
 #[test]
 fn a_command_without_a_session_costs_no_row() {
-    let mut applier = applier(peer(1), &MapBase::default());
+    let mut applier = applier(peer(1), &MapStorage::default());
     apply(&mut applier, &[Entry::new(head(1), &[7, 5])]);
     let view = applier.read_view().expect("the applier has not failed");
     assert_eq!(view.scan(SESSIONS, &[], None, 1), Ok(vec![]));
@@ -319,8 +322,8 @@ fn a_command_without_a_session_costs_no_row() {
 #[test]
 fn an_entry_that_exceeds_its_work_limit_is_rolled_back_and_refused() {
     const TOO_MUCH: &str = "the request reads or writes more rows than one request may";
-    let mut base = base_of(FormatVersion::LATEST);
-    let mut applier = applier(peer(1), &base);
+    let mut storage = base_of(FormatVersion::LATEST);
+    let mut applier = applier(peer(1), &storage);
     applier.allow_flush(Index(9));
     apply(&mut applier, &[Entry::new(head(1), &[7, 5])]);
     let before = (applier.digest(), applier.growth_bytes(), applier.machine().count);
@@ -332,7 +335,7 @@ fn an_entry_that_exceeds_its_work_limit_is_rolled_back_and_refused() {
     // A retry is refused like the first attempt, without being executed.
     let refused = apply(&mut applier, &[Entry::new(in_session(3, 3, 10), &OVERSIZED)]);
     assert_eq!(refused[0], format!("3: {TOO_MUCH}"));
-    complete_flush(&mut applier, &mut base);
+    complete_flush(&mut applier, &mut storage);
     let repeat = Entry::new(in_session(4, 3, 10), &[7, 1]);
     assert_eq!(apply(&mut applier, &[repeat])[0], format!("4: {TOO_MUCH}"));
     let next = Entry::new(in_session(5, 3, 11), &[7, 1]);
@@ -341,10 +344,10 @@ fn an_entry_that_exceeds_its_work_limit_is_rolled_back_and_refused() {
 
 #[test]
 fn the_work_limit_holds_as_soon_as_the_group_writes_its_format() {
-    let mut running = applier(peer(1), &MapBase::default());
+    let mut running = applier(peer(1), &MapStorage::default());
     let latest = FormatVersion::LATEST;
     announce(&mut running, &[(1, latest), (2, latest)]).expect("this build reads the format");
-    let mut restarted = applier(peer(1), &MapBase::default());
+    let mut restarted = applier(peer(1), &MapStorage::default());
     announce(&mut restarted, &[(1, latest), (2, latest)]).expect("this build reads the format");
     restarted.replace_machine(Adder::default()).expect("the tables can be read");
     let oversized = [Entry::new(head(4), &OVERSIZED)];
@@ -356,7 +359,7 @@ fn the_work_limit_holds_as_soon_as_the_group_writes_its_format() {
 
 #[test]
 fn an_entry_that_stops_every_replica_can_be_refused_without_applying_it() {
-    let mut applier = applier(peer(1), &MapBase::default());
+    let mut applier = applier(peer(1), &MapStorage::default());
     applier.refuse(vec![EntryId::new(Term(1), Index(1))]);
     let entries = [Entry::new(head(1), &POISON), Entry::new(head(2), &[7, 5])];
     let outputs = apply(&mut applier, &entries);

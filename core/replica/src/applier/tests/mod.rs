@@ -15,7 +15,7 @@ use kernel::{
 };
 
 use super::{Applier, ApplierOutput};
-use crate::map_base::MapBase;
+use crate::map_storage::MapStorage;
 
 const SUMS: TableId = TableId(16);
 const COUNT: TableId = TableId(17);
@@ -110,16 +110,16 @@ fn minutes(count: u64) -> ClusterTime {
 }
 
 /// The tables of a group that writes `format`.
-fn base_of(format: FormatVersion) -> MapBase {
+fn base_of(format: FormatVersion) -> MapStorage {
     let (key, row) = (full_key(FORMATS, &[]), format.to_bytes());
-    let mut base = MapBase::default();
-    base.meta.digest = pair_hash(&key, &row);
-    base.pairs.insert(key, row);
-    base
+    let mut storage = MapStorage::default();
+    storage.meta.digest = pair_hash(&key, &row);
+    storage.pairs.insert(key, row);
+    storage
 }
 
-fn applier(me: PeerId, base: &MapBase) -> Applier<Adder> {
-    let tables = Tables::new(base.read_view(), base.meta.clone());
+fn applier(me: PeerId, storage: &MapStorage) -> Applier<Adder> {
+    let tables = Tables::new(storage.read_view(), storage.meta.clone());
     Applier::new(me, Adder::default(), tables).expect("memory can be read")
 }
 
@@ -152,10 +152,13 @@ fn describe(outputs: &[ApplierOutput]) -> Vec<alloc::string::String> {
 }
 
 /// Executes a flush.
-fn complete_flush(applier: &mut Applier<Adder>, base: &mut MapBase) -> Vec<alloc::string::String> {
+fn complete_flush(
+    applier: &mut Applier<Adder>,
+    storage: &mut MapStorage,
+) -> Vec<alloc::string::String> {
     let flush = applier.flush(true).expect("something is to be flushed");
-    base.apply_flush(&flush);
+    storage.apply_flush(&flush);
     let mut outputs = Vec::new();
-    applier.finish_flush(Arc::clone(&base.read_view()), &mut outputs);
+    applier.finish_flush(Arc::clone(&storage.read_view()), &mut outputs);
     describe(&outputs)
 }

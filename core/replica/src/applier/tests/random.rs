@@ -17,7 +17,7 @@ use super::{
     number, peer, response_bytes,
 };
 use crate::{
-    map_base::MapBase,
+    map_storage::MapStorage,
     sessions::{LIFETIME, WINDOW},
 };
 
@@ -100,16 +100,16 @@ struct Simulation {
     expected: BTreeMap<Ticket, Expected>,
     incarnation: u64,
     applier: Applier<Adder>,
-    base: MapBase,
+    storage: MapStorage,
     in_flight: Option<Flush>,
     waiting: BTreeSet<Ticket>,
 }
 
 impl Simulation {
     fn new(seed: u64) -> Self {
-        let base = base_of(FormatVersion::LATEST);
+        let storage = base_of(FormatVersion::LATEST);
         let work_limit = WorkLimit { small_one_in: seed.is_multiple_of(2).then_some(3) };
-        let mut applier = applier(peer(1), &base);
+        let mut applier = applier(peer(1), &storage);
         applier.set_flush_bytes(2000);
         applier.set_small_work_limits(work_limit.small_one_in);
         Self {
@@ -119,7 +119,7 @@ impl Simulation {
             expected: BTreeMap::new(),
             incarnation: 1,
             applier,
-            base,
+            storage,
             in_flight: None,
             waiting: BTreeSet::new(),
         }
@@ -136,7 +136,7 @@ impl Simulation {
             9 => self.fall_behind_and_install(),
             _ => self.commit(),
         }
-        assert!(self.base.meta.applied.index <= self.applier.applied().index);
+        assert!(self.storage.meta.applied.index <= self.applier.applied().index);
     }
 
     /// Commits and applies new entries.
@@ -236,7 +236,7 @@ impl Simulation {
                 ApplierOutput::ReadReady { ticket, .. } => assert!(self.waiting.remove(&ticket)),
                 ApplierOutput::Applied { index, durable, .. } => {
                     assert_eq!(index, self.applier.applied().index);
-                    assert_eq!(durable, self.base.meta.applied.index);
+                    assert_eq!(durable, self.storage.meta.applied.index);
                 }
             }
         }
@@ -268,9 +268,9 @@ impl Simulation {
 
     fn finish_flush(&mut self) {
         if let Some(flush) = self.in_flight.take() {
-            self.base.apply_flush(&flush);
+            self.storage.apply_flush(&flush);
             let mut outputs = Vec::new();
-            self.applier.finish_flush(self.base.read_view(), &mut outputs);
+            self.applier.finish_flush(self.storage.read_view(), &mut outputs);
             self.take(outputs);
         }
     }
@@ -278,7 +278,7 @@ impl Simulation {
     /// Restores the last finished flush. A flush in progress may have become durable or not.
     fn crash(&mut self) {
         if let Some(flush) = self.in_flight.take().filter(|_| self.rng.ratio(1, 2)) {
-            self.base.apply_flush(&flush);
+            self.storage.apply_flush(&flush);
         }
         self.restart();
         self.catch_up();
@@ -287,7 +287,7 @@ impl Simulation {
     fn restart(&mut self) {
         self.incarnation += 1;
         self.waiting.clear();
-        self.applier = applier(peer(self.incarnation), &self.base);
+        self.applier = applier(peer(self.incarnation), &self.storage);
         self.applier.set_flush_bytes(2000);
         self.applier.set_small_work_limits(self.model.work_limit.small_one_in);
     }
@@ -300,8 +300,8 @@ impl Simulation {
 
     /// Restarts the replica from its disk, and installs a snapshot of what it had in memory before.
     fn fall_behind_and_install(&mut self) {
-        let ahead = MapBase::of(&self.applier.read_view().expect("the applier has not failed"));
-        if ahead.meta.applied == self.base.meta.applied {
+        let ahead = MapStorage::of(&self.applier.read_view().expect("the applier has not failed"));
+        if ahead.meta.applied == self.storage.meta.applied {
             return;
         }
         self.in_flight = None;
@@ -312,9 +312,9 @@ impl Simulation {
             membership: (*ahead.meta.membership).clone(),
             digest: ahead.meta.digest,
         };
-        self.base = ahead;
+        self.storage = ahead;
         let mut outputs = Vec::new();
-        self.applier.install(self.base.read_view(), &meta, &mut outputs).expect("it is ahead");
+        self.applier.install(self.storage.read_view(), &meta, &mut outputs).expect("it is ahead");
         self.take(outputs);
     }
 
@@ -327,8 +327,8 @@ impl Simulation {
         let mut outputs = Vec::new();
         self.applier.apply(&[], &mut outputs).expect("the applier has not failed");
         let view = self.applier.read_view().expect("the applier has not failed");
-        let pairs = MapBase::of(&view).pairs;
-        assert_eq!(pairs, MapBase::of(&scratch.read_view().expect("memory can be read")).pairs);
+        let pairs = MapStorage::of(&view).pairs;
+        assert_eq!(pairs, MapStorage::of(&scratch.read_view().expect("memory can be read")).pairs);
         let digest = pairs.iter().map(|(key, value)| pair_hash(key, value));
         assert_eq!(digest.fold(0, u128::wrapping_add), self.applier.digest());
         for key in 0..6 {
@@ -347,8 +347,8 @@ fn the_tables_depend_only_on_the_log() {
             simulation.step();
         }
         simulation.check();
-        let tables = Tables::new(simulation.base.read_view(), simulation.base.meta.clone());
-        assert_eq!(tables.meta().digest, simulation.base.meta.digest, "seed {seed}");
+        let tables = Tables::new(simulation.storage.read_view(), simulation.storage.meta.clone());
+        assert_eq!(tables.meta().digest, simulation.storage.meta.digest, "seed {seed}");
     }
 }
 

@@ -4,7 +4,7 @@
 //! ends a line; `''` is an empty argument. A line that begins with `~` must differ: the comment above it explains why
 //! ours differs on purpose. `raise ALARM` is a command that etcdctl lacks.
 
-use etcd::etcdserverpb::{
+use etcd_messages::etcdserverpb::{
     AlarmRequest, AlarmType, alarm_request::AlarmAction, maintenance_client::MaintenanceClient,
 };
 use tonic::transport::Endpoint;

@@ -5,7 +5,7 @@ mod transactions;
 mod watches;
 
 use bytes::Bytes;
-use etcd::etcdserverpb::PutRequest;
+use etcd_messages::etcdserverpb::PutRequest;
 use kernel::Rng;
 
 use super::operation::Operation;

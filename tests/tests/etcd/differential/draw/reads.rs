@@ -1,6 +1,6 @@
 //! Ranges for reads and deletions.
 
-use etcd::etcdserverpb::{DeleteRangeRequest, RangeRequest};
+use etcd_messages::etcdserverpb::{DeleteRangeRequest, RangeRequest};
 
 use super::Generator;
 

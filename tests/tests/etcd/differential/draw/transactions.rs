@@ -1,7 +1,7 @@
 //! Transactions, including nested ones.
 
 use bytes::Bytes;
-use etcd::etcdserverpb::{
+use etcd_messages::etcdserverpb::{
     Compare, RangeRequest, RequestOp, TxnRequest, compare::TargetUnion, request_op::Request,
 };
 

@@ -1,6 +1,6 @@
 //! Creates and cancels watches and requests their progress, on a few streams.
 
-use etcd::etcdserverpb::WatchCreateRequest;
+use etcd_messages::etcdserverpb::WatchCreateRequest;
 
 use super::Generator;
 use crate::etcd::differential::{operation::Operation, stream::STREAMS};

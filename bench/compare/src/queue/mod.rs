@@ -1,0 +1,45 @@
+//! `archipel-compare queue`: compares work queues on the same disk, with the same tasks. Each task is flushed before it
+//! is acknowledged.
+//!
+//! ```text
+//!   plan ──▶ rounds ──▶ engine    the queues: beanstalkd, Redis, NATS, ours with one node and with three
+//!               │  └──▶ worker    connections of this process: put a task, take one, complete it
+//!               ▼
+//!            outcome ──▶ table, JSON
+//! ```
+
+mod beanstalk;
+mod engine;
+mod nats;
+mod outcome;
+mod plan;
+mod redis;
+mod rounds;
+mod worker;
+
+use engine::EngineKind;
+
+use crate::summary::Row;
+
+/// Measures ours and beanstalkd, as the arguments ask for, for the table of all systems.
+///
+/// # Errors
+/// As for [`run`].
+pub(crate) fn rows(args: &[String]) -> Result<Vec<Row>, String> {
+    Ok(rounds::run(&plan::read(args)?)?.rows([EngineKind::One, EngineKind::Beanstalkd]))
+}
+
+/// Measures what the arguments ask for.
+///
+/// # Errors
+/// If an argument is wrong or a queue cannot be measured.
+pub(crate) fn run(args: &[String]) -> Result<(), String> {
+    let plan = plan::read(args)?;
+    let outcome = rounds::run(&plan)?;
+    if plan.json {
+        println!("{}", outcome.json());
+    } else {
+        print!("{}", outcome.table());
+    }
+    Ok(())
+}

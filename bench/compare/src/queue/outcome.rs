@@ -1,0 +1,172 @@
+//! The results, as a table that fits a terminal and as JSON.
+
+use std::time::Duration;
+
+use load::Measurement;
+use serde_json::{Value, json};
+
+use super::{engine::EngineKind, plan::Plan};
+use crate::summary::{Row, Speed};
+
+/// The backlog that is compared with the large one.
+const SMALL_BACKLOG: u64 = 1000;
+
+/// The number of connections, and how many tasks are in the queue.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct Load {
+    pub(crate) connections: usize,
+    pub(crate) backlog: u64,
+}
+
+impl Load {
+    /// The loads on a queue without other tasks.
+    pub(crate) fn without_backlog() -> impl Iterator<Item = Self> {
+        [1, 16, 64].into_iter().map(|connections| Self { connections, backlog: 0 })
+    }
+
+    /// The loads on a queue with a small and a large backlog.
+    pub(crate) fn with_backlogs(large_backlog: u64) -> impl Iterator<Item = Self> {
+        [SMALL_BACKLOG.min(large_backlog), large_backlog]
+            .into_iter()
+            .map(|backlog| Self { connections: 16, backlog })
+    }
+
+    fn name(self) -> String {
+        match (self.connections, self.backlog) {
+            (1, 0) => "1 connection".to_owned(),
+            (connections, 0) => format!("{connections} connections"),
+            (connections, backlog) => format!("{connections}, backlog {backlog}"),
+        }
+    }
+}
+
+/// The work that was done under a load.
+#[derive(Clone, Debug)]
+pub(crate) struct Work {
+    /// Each task counts as one request.
+    pub(crate) tasks: Measurement,
+    /// How often the disk was flushed, by any process.
+    pub(crate) flushes: u64,
+    /// The CPU time of the queue's processes.
+    pub(crate) cpu_time: Duration,
+}
+
+/// The result of one load on one queue, over all rounds.
+#[derive(Clone, Debug)]
+struct Measured {
+    load: Load,
+    work: Work,
+}
+
+impl Measured {
+    fn rate(&self) -> f64 {
+        self.work.tasks.per_second()
+    }
+
+    fn latency_ms(&self, quantile: f64) -> f64 {
+        self.work.tasks.latency_ms(quantile)
+    }
+
+    fn flushes_per_task(&self) -> f64 {
+        self.work.flushes as f64 / self.work.tasks.latencies.len().max(1) as f64
+    }
+}
+
+/// The results of all queues.
+#[derive(Clone, Debug)]
+pub(crate) struct Outcome {
+    kinds: Vec<EngineKind>,
+    measured: Vec<Vec<Measured>>,
+}
+
+impl Outcome {
+    pub(crate) fn new(plan: &Plan) -> Self {
+        let measured = vec![Vec::new(); plan.contestants.len()];
+        Self { kinds: plan.contestants.clone(), measured }
+    }
+
+    /// Adds the work of a queue under a load.
+    pub(crate) fn add(&mut self, index: usize, load: Load, work: &Work) {
+        let loads = &mut self.measured[index];
+        match loads.iter_mut().find(|previous| previous.load == load) {
+            Some(Measured { work: previous, .. }) => {
+                previous.tasks.add(&work.tasks);
+                previous.flushes += work.flushes;
+                previous.cpu_time += work.cpu_time;
+            }
+            None => loads.push(Measured { load, work: work.clone() }),
+        }
+    }
+
+    /// All loads, measured on ours and on a peer.
+    pub(crate) fn rows(&self, [ours, peer]: [EngineKind; 2]) -> Vec<Row> {
+        let loads = |kind| {
+            let index = self.kinds.iter().position(|other| *other == kind);
+            index.map_or(&[][..], |index| &self.measured[index])
+        };
+        let speed = |measured: &Measured| Speed {
+            per_second: measured.rate(),
+            p99_ms: measured.latency_ms(0.99),
+            cpu_us: measured.work.cpu_time.as_secs_f64() * 1e6
+                / measured.work.tasks.latencies.len().max(1) as f64,
+        };
+        let row = |(ours, theirs): (&Measured, &Measured)| Row {
+            system: "queue",
+            peer: peer.name(),
+            load: ours.load.name(),
+            ours: speed(ours),
+            theirs: speed(theirs),
+        };
+        loads(ours).iter().zip(loads(peer)).map(row).collect()
+    }
+
+    /// One line for each measure, one column for each queue.
+    pub(crate) fn table(&self) -> String {
+        let mut text = String::from(
+            "tasks put, taken and completed, one after the other on each connection\n",
+        );
+        text.push_str(&format!("{:<26}", ""));
+        for kind in &self.kinds {
+            text.push_str(&format!("{:>12}", kind.name()));
+        }
+        text.push('\n');
+        let loads = self.measured.first().map_or(0, Vec::len);
+        for index in 0..loads {
+            let name = self.measured[0][index].load.name();
+            self.line(&mut text, &format!("{name} /s"), index, Measured::rate);
+            self.line(&mut text, "    p50, ms", index, |one| one.latency_ms(0.5));
+            self.line(&mut text, "    p99, ms", index, |one| one.latency_ms(0.99));
+            self.line(&mut text, "    flushes a task", index, Measured::flushes_per_task);
+        }
+        for kind in &self.kinds {
+            text.push_str(&format!("{}: {}\n", kind.name(), kind.settings()));
+        }
+        text
+    }
+
+    fn line(&self, text: &mut String, name: &str, index: usize, value: impl Fn(&Measured) -> f64) {
+        text.push_str(&format!("{name:<26}"));
+        for measured in &self.measured {
+            text.push_str(&format!("{:>12.2}", value(&measured[index])));
+        }
+        text.push('\n');
+    }
+
+    pub(crate) fn json(&self) -> Value {
+        let measure = |measured: &Measured| {
+            json!({
+                "connections": measured.load.connections, "backlog": measured.load.backlog,
+                "tasks_per_second": measured.rate(),
+                "p50_ms": measured.latency_ms(0.5), "p99_ms": measured.latency_ms(0.99),
+                "flushes_per_task": measured.flushes_per_task(),
+            })
+        };
+        let engines = self.kinds.iter().zip(&self.measured).map(|(kind, loads)| {
+            json!({
+                "engine": kind.name(), "settings": kind.settings(),
+                "loads": loads.iter().map(measure).collect::<Vec<_>>(),
+            })
+        });
+        Value::Array(engines.collect())
+    }
+}

@@ -1,1 +1,0 @@
-../../examples/lab/node.py

@@ -1,0 +1,77 @@
+//! Requests the status of nodes, and reads it.
+
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    time::Duration,
+};
+
+use api::node::NodeStatus;
+use client::{Cluster, Request};
+use framework::doctor::NodeReport;
+use serde_json::Value;
+
+/// How long one node may take to respond.
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(1);
+
+/// Requests the status of the given nodes and of all members that they know. The status is null if a node does not
+/// respond.
+pub async fn request_all(cluster: &Cluster) -> Vec<NodeReport> {
+    let mut to_visit: Vec<String> = cluster.addresses().to_vec();
+    let mut visited = BTreeSet::new();
+    let mut nodes = Vec::new();
+    while let Some(address) = to_visit.pop() {
+        if !visited.insert(address.clone()) {
+            continue;
+        }
+        let report = NodeReport::of(request_status(cluster, &address).await);
+        to_visit.extend(report.members().iter().map(|member| member.client_address.clone()));
+        nodes.push(NodeReport { address, ..report });
+    }
+    // An address that no member has and at which nothing responds is only one of the default addresses.
+    let members = nodes.iter().flat_map(NodeReport::members);
+    let members = BTreeMap::from_iter(members.map(|it| (it.client_address.clone(), it.id.clone())));
+    let responding = BTreeSet::from_iter(nodes.iter().map(|node| node.status.node.id.clone()));
+    // A member may respond at a local address and not at the one it advertises, which is reachable only from elsewhere.
+    // It is not listed a second time as missing.
+    nodes.retain(|node| {
+        node.responded()
+            || members.is_empty()
+            || members.get(&node.address).is_some_and(|member| !responding.contains(member))
+    });
+    // A node that also responds at an address that it does not advertise, such as localhost, is listed once.
+    nodes.sort_by_key(|node| members.get(&node.address) != Some(&node.status.node.id));
+    let mut listed = BTreeSet::new();
+    nodes.retain(|it| {
+        !it.responded() || listed.insert((it.status.node.id.clone(), it.status.node.process_id))
+    });
+    nodes.sort_by_key(|node| (!node.responded(), node.name().to_owned(), node.address.clone()));
+    nodes
+}
+
+/// Requests the status of the node at `address`. It is null if the node does not respond.
+pub async fn request_status(cluster: &Cluster, address: &str) -> Value {
+    request_status_within(cluster, address, REQUEST_TIMEOUT).await
+}
+
+/// Like [`request_status`], with another timeout.
+pub async fn request_status_within(cluster: &Cluster, address: &str, timeout: Duration) -> Value {
+    match cluster.send_to(address, &Request::get("/status"), timeout).await {
+        Ok(reply) if reply.status == 200 => reply.body,
+        _ => Value::Null,
+    }
+}
+
+/// A node's part in the membership (voter, learner, ...) as the node itself knows it.
+pub fn part(status: &NodeStatus) -> Option<&str> {
+    status.members.iter().find(|it| it.id == status.node.id).map(|own| own.part.as_str())
+}
+
+/// The role for display: a follower without a vote is shown as a learner, and a removed node as no member.
+pub fn role(status: &NodeStatus) -> String {
+    let role = match (status.role.as_str(), part(status)) {
+        ("follower", Some("learner")) => "learner",
+        ("follower" | "pre-candidate", None) if !status.members.is_empty() => "not a member",
+        (role, _) => role,
+    };
+    role.to_owned()
+}

@@ -1,0 +1,190 @@
+//! [`Feed`]: what has arrived from the source and waits to be copied.
+//!
+//! The source must never wait for the target: it would keep all changes in memory, and disconnect at its limit
+//! (`client-output-buffer-limit replica`). So everything is written to temporary files at once, and read from there.
+
+use std::{
+    cell::RefCell,
+    collections::VecDeque,
+    fs::{self, File},
+    hash::{BuildHasher, RandomState},
+    io,
+    ops::Range,
+    os::unix::fs::FileExt,
+    path::{Path, PathBuf},
+    process,
+};
+
+use bytes::BytesMut;
+use command::exit::{CommandError, CommandResult};
+use tokio::sync::Notify;
+
+/// The size of a file. Each is removed as soon as it is read.
+const FILE_BYTES: u64 = 64 << 20;
+
+/// How many bytes are read from a file at once.
+const READ_BYTES: usize = 1 << 20;
+
+/// A queue of bytes in files.
+#[derive(Debug)]
+pub(crate) struct Feed {
+    folder: PathBuf,
+    files: RefCell<Files>,
+    changed: Notify,
+}
+
+#[derive(Debug, Default)]
+struct Files {
+    /// Each with its length.
+    files: VecDeque<(File, u64)>,
+    /// How much of the first file was read.
+    start: u64,
+    /// How many bytes wait.
+    waiting: u64,
+}
+
+impl Feed {
+    pub(crate) fn new(folder: &Path) -> Self {
+        Self { folder: folder.to_owned(), files: RefCell::default(), changed: Notify::new() }
+    }
+
+    /// A feed with the content of a file, to which nothing is pushed.
+    pub(crate) fn of_file(file: File) -> io::Result<Self> {
+        let (feed, length) = (Self::new(Path::new("")), file.metadata()?.len());
+        feed.files.replace(Files { files: [(file, length)].into(), start: 0, waiting: length });
+        Ok(feed)
+    }
+
+    /// How many bytes wait.
+    pub(crate) fn waiting(&self) -> u64 {
+        self.files.borrow().waiting
+    }
+
+    /// Adds bytes.
+    pub(crate) fn push(&self, bytes: &[u8]) -> CommandResult<()> {
+        let mut files = self.files.borrow_mut();
+        let result = files.push(&self.folder, bytes);
+        result.map_err(|error| {
+            let message = format!(
+                "{} bytes that wait to be copied cannot be written to {}: {error}. Choose a folder with more space \
+                 with --buffer-dir.",
+                files.waiting,
+                self.folder.display()
+            );
+            CommandError::from_io_error(&error, message)
+        })?;
+        self.changed.notify_one();
+        Ok(())
+    }
+
+    /// Moves the next bytes into `buffer`, and waits for them if there are none.
+    pub(crate) async fn read(&self, buffer: &mut BytesMut) -> CommandResult<()> {
+        while !self.read_now(buffer)? {
+            self.changed.notified().await;
+        }
+        Ok(())
+    }
+
+    /// Moves the next bytes into `buffer`. Returns false if there are none.
+    pub(crate) fn read_now(&self, buffer: &mut BytesMut) -> CommandResult<bool> {
+        let length = self.peek(0..self.waiting(), buffer)?;
+        self.discard(length);
+        Ok(length > 0)
+    }
+
+    /// Copies the first bytes of a range of those that wait into `buffer`. Returns how many.
+    pub(crate) fn peek(&self, range: Range<u64>, buffer: &mut BytesMut) -> CommandResult<u64> {
+        let files = self.files.borrow();
+        let mut offset = files.start + range.start;
+        for (file, end) in &files.files {
+            if offset < *end {
+                let length = (end - offset).min(range.end - range.start);
+                let (old, length) =
+                    (buffer.len(), usize::try_from(length).unwrap_or(usize::MAX).min(READ_BYTES));
+                buffer.resize(old + length, 0);
+                file.read_exact_at(&mut buffer[old..], offset).map_err(|error| {
+                    CommandError::from_io_error(
+                        &error,
+                        format!("A file that is being copied cannot be read: {error}."),
+                    )
+                })?;
+                return Ok(length as u64);
+            }
+            offset -= end;
+        }
+        Ok(0)
+    }
+
+    /// Removes the first bytes.
+    pub(crate) fn discard(&self, length: u64) {
+        let Files { files, start, waiting } = &mut *self.files.borrow_mut();
+        *waiting -= length;
+        *start += length;
+        while files.len() > 1 && *start >= FILE_BYTES {
+            files.pop_front();
+            *start -= FILE_BYTES;
+        }
+        // The only file is used again from its beginning.
+        if let (0, Some((_, end))) = (*waiting, files.front_mut()) {
+            (*start, *end) = (0, 0);
+        }
+    }
+}
+
+impl Files {
+    fn push(&mut self, folder: &Path, mut bytes: &[u8]) -> io::Result<()> {
+        while !bytes.is_empty() {
+            if self.files.back().is_none_or(|(_, end)| *end == FILE_BYTES) {
+                self.files.push_back((create_unnamed_file(folder)?, 0));
+            }
+            let (file, end) = self.files.back_mut().expect("it was just added");
+            let room = usize::try_from(FILE_BYTES - *end).unwrap_or(usize::MAX);
+            let (now, later) = bytes.split_at(bytes.len().min(room));
+            file.write_all_at(now, *end)?;
+            *end += now.len() as u64;
+            self.waiting += now.len() as u64;
+            bytes = later;
+        }
+        Ok(())
+    }
+}
+
+/// Creates a file without a name, so that nothing remains of it whatever happens.
+pub(crate) fn create_unnamed_file(folder: &Path) -> io::Result<File> {
+    let path =
+        folder.join(format!("archipel-import-{:x}", RandomState::new().hash_one(process::id())));
+    let file = host_io::private_options().read(true).write(true).create_new(true).open(&path)?;
+    fs::remove_file(&path)?;
+    Ok(file)
+}
+
+#[cfg(test)]
+mod tests {
+    use bytes::BytesMut;
+
+    use super::{FILE_BYTES, Feed};
+
+    #[test]
+    fn bytes_come_out_as_they_went_in() {
+        let feed = Feed::new(&std::env::temp_dir());
+        let (mut buffer, mut written, mut read) = (BytesMut::new(), 0_u64, 0_u64);
+        let period: Vec<u8> = (0..251).collect();
+        let chunk = |start: u64, length: u64| {
+            let (start, length) = ((start % 251) as usize, usize::try_from(length).unwrap());
+            period.repeat(length / 251 + 2)[start..start + length].to_vec()
+        };
+        while read < 2 * FILE_BYTES + 5 {
+            for length in [FILE_BYTES / 3, 7, 1] {
+                feed.push(&chunk(written, length)).unwrap();
+                written += length;
+            }
+            while feed.waiting() > FILE_BYTES / 2 || written > FILE_BYTES && feed.waiting() > 0 {
+                buffer.clear();
+                assert!(feed.read_now(&mut buffer).unwrap());
+                assert!(buffer[..] == chunk(read, buffer.len() as u64), "at byte {read}");
+                read += buffer.len() as u64;
+            }
+        }
+        assert_eq!((read, feed.read_now(&mut buffer).unwrap()), (written, false));
+    }
+}

@@ -1,0 +1,173 @@
+//! `archipel import`: copies a live Redis, all shards of a Redis Cluster, or RDB files into a running replicated store.
+//!
+//! ```text
+//!   source ─snapshot, changes▶ replica ─▶ feed ─┬▶ snapshot ─┬▶ writer ─▶ store
+//!      ▲                          │             └▶ changes ──┘    │         ▲
+//!      ├──── acknowledgements ────┘                             ledger      │
+//!      └──────────────────────── comparison ────────────────────────────────┘
+//! ```
+//! The program connects as a replica, so the source sends a snapshot and then each change. The position in the changes
+//! is stored on the target with them, so an interrupted import continues where it was, and no change is copied twice.
+//! While the import runs, the target keeps keys that have expired: a change that is on its way may set a later date.
+//!
+//! The store is not changed before everything is read and checked. What clients write on the store is never undone:
+//! the ledger tells their keys from those of the import.
+
+mod change;
+mod changes;
+mod comparison;
+mod connection;
+mod content;
+mod feed;
+mod file;
+mod large_value;
+mod ledger;
+mod libraries;
+mod live;
+mod options;
+mod records;
+mod replica;
+mod report;
+mod scan;
+mod server;
+mod session;
+mod shards;
+mod snapshot;
+mod source;
+mod stale;
+mod target;
+mod translation;
+mod value;
+mod writer;
+
+use command::{block_on, exit::CommandResult};
+use futures_util::future::try_join_all;
+
+pub use self::{
+    connection::{Connection, SnapshotEnd},
+    options::RedisImportOptions,
+    server::Server,
+};
+use self::{
+    live::{LiveCopy, LiveSource},
+    records::Snapshot,
+    report::Report,
+    session::{Session, with_state},
+    snapshot::SnapshotCopy,
+    source::SourceInfo,
+    stale::StaleKeys,
+    target::Target,
+    writer::Writer,
+};
+
+/// Copies the data that the options name, and prints a report.
+pub fn run(options: &RedisImportOptions) -> CommandResult {
+    block_on(import(options))
+}
+
+async fn import(options: &RedisImportOptions) -> CommandResult {
+    let (report, store) = (Report::new(options.json), options.target()?);
+    let result = if options.rdb.is_empty() {
+        import_servers(options, &report, &store).await
+    } else {
+        import_files(options, &report, store).await
+    };
+    report.show_status("");
+    result
+}
+
+/// Copies a server or all shards of its cluster, until the clients have switched.
+async fn import_servers(
+    options: &RedisImportOptions,
+    report: &Report,
+    store: &[Server],
+) -> CommandResult {
+    let (server, only_database) = options.source()?;
+    let name = only_database
+        .map_or_else(|| server.address.clone(), |only| format!("{}/{only}", server.address));
+    let sources = find_sources(&server, only_database, options.one_shard).await;
+    let sources = sources.map_err(|error| with_state(&error, None))?;
+    let writers = sources.iter().map(|source| {
+        // The name of a shard's bookmark has no address, because any node can fail.
+        let name = source
+            .shard
+            .as_ref()
+            .map_or_else(|| name.clone(), |shard| format!("slot-{}", shard.slots[0].start()));
+        let mut writer = Writer::new(Target::new(store.to_vec()), &name, report, &source.stale);
+        writer.is_one_shard = options.one_shard || source.shard.is_some();
+        writer
+    });
+    let session = &Session::new(options, report, writers.collect());
+    let copy_all = async {
+        let positions =
+            try_join_all(session.writers.iter().map(|writer| session.inspect_store(writer)))
+                .await?;
+        if positions.iter().any(Option::is_some) && positions.contains(&None) {
+            return Err(session.cannot_resume("not every shard has a position").await);
+        }
+        let copies = sources.iter().zip(&session.writers).zip(positions).map(
+            async |((source, writer), position)| {
+                session.between_writes(LiveCopy { session, source, writer }.run(position)).await
+            },
+        );
+        try_join_all(copies).await.map(drop)
+    };
+    session.run(copy_all).await
+}
+
+/// The server itself, or the masters of its cluster in the order of their slots.
+async fn find_sources(
+    server: &Server,
+    only_database: Option<u64>,
+    is_one_shard: bool,
+) -> CommandResult<Vec<LiveSource>> {
+    let source = |address: String, shard| LiveSource {
+        server: Server { address, ..server.clone() },
+        only_database,
+        shard,
+        stale: StaleKeys::default(),
+    };
+    if is_one_shard || !SourceInfo::read(server).await?.is_cluster {
+        return Ok(vec![source(server.address.clone(), None)]);
+    }
+    let mut shards = shards::read(server).await?;
+    shards.sort_by_key(|shard| *shard.slots[0].start());
+    let are_several = shards.len() > 1;
+    Ok(shards
+        .into_iter()
+        .map(|shard| source(shard.address.clone(), are_several.then_some(shard)))
+        .collect())
+}
+
+async fn import_files(
+    options: &RedisImportOptions,
+    report: &Report,
+    store: Vec<Server>,
+) -> CommandResult {
+    let files = options.rdb.iter().map(|path| file::open(path, &options.buffer_dir(), report));
+    let (files, stale) = (files.collect::<CommandResult<Vec<_>>>()?, StaleKeys::default());
+    let writer = Writer::new(Target::new(store), &format!("file:{}", files[0].0), report, &stale);
+    let session = Session::new(options, report, vec![writer]);
+    let (writer, expired_before_ms) = (&session.writers[0], host_io::wall_ms());
+    let copies = files.iter().map(|(name, feed)| SnapshotCopy {
+        snapshot: Snapshot { feed, bytes: feed.waiting(), name, is_file: true },
+        options,
+        report,
+        writer,
+        only_database: None,
+        expired_before_ms,
+    });
+    let copy_all = async {
+        for copy in copies.clone() {
+            copy.check().await?;
+        }
+        session.inspect_store(writer).await?;
+        if session.begin(writer).await? {
+            for copy in copies {
+                copy.copy().await?;
+            }
+        }
+        Ok(())
+    };
+    session.run(copy_all).await
+}

@@ -1,0 +1,148 @@
+//! [`ClusterReplay`]: replays the recordings of a node's cluster for the page that the node serves.
+
+use std::{
+    sync::{Arc, Mutex, MutexGuard, PoisonError},
+    time::Duration,
+};
+
+use api::controls::PageError;
+use api::node::ReplayRequest;
+use client::{Cluster, ConnectOptions};
+use command::cluster::node_entry;
+use framework::{BoxFuture, NodeServer, ReplayService, api_request::ApiRequest, error::ApiError};
+use kernel::NodeId;
+use player::PlaySession;
+use tls::Credentials;
+use tokio::task::spawn_blocking;
+
+use super::{CollectedRecordings, MemberAddress, members_of};
+use crate::session_thread::SessionThread;
+
+/// A replay ends after so long without a request: the browser may have crashed.
+const IDLE_TIMEOUT: Duration = Duration::from_secs(600);
+
+/// Replays recordings for one viewer at a time, in a thread of low priority.
+#[derive(Debug, Default)]
+pub(crate) struct ClusterReplay {
+    credentials: Option<Arc<Credentials>>,
+    viewer: Mutex<Option<Viewer>>,
+    /// Held while recordings are collected, so that they are in memory once.
+    turn: tokio::sync::Mutex<()>,
+}
+
+#[derive(Debug)]
+struct Viewer {
+    id: String,
+    session: SessionThread,
+}
+
+impl ClusterReplay {
+    /// Uses the node's certificate to ask the other members, if the cluster has certificates.
+    pub(crate) fn new(credentials: Option<Arc<Credentials>>) -> Self {
+        Self { credentials, ..Self::default() }
+    }
+
+    fn viewer(&self) -> MutexGuard<'_, Option<Viewer>> {
+        self.viewer.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    fn session_of(&self, id: &str) -> Option<SessionThread> {
+        self.viewer().as_ref().filter(|viewer| viewer.id == id).map(|viewer| viewer.session.clone())
+    }
+
+    /// Collects the recordings and begins to replay them.
+    async fn open(
+        &self,
+        server: &NodeServer,
+        id: &str,
+        request: &ApiRequest,
+    ) -> Result<(), String> {
+        let _turn = self.turn.lock().await;
+        if self.session_of(id).is_some() {
+            return Ok(());
+        }
+        *self.viewer() = None;
+        let collected = self.collect(server, request).await?;
+        // Decoding some megabytes here would delay the node's other clients.
+        let decoded = spawn_blocking(|| collected.decode()).await.expect("decoding does not panic");
+        let recording = decoded.map_err(|error| error.message)?;
+        let make_session = || {
+            host_io::lower_priority();
+            PlaySession::with_recording(recording)
+        };
+        let session = SessionThread::start(|| Box::new(make_session()), IDLE_TIMEOUT);
+        *self.viewer() = Some(Viewer { id: id.to_owned(), session });
+        Ok(())
+    }
+
+    /// Gets the recordings of all members. The others see the credential of the viewer.
+    async fn collect(
+        &self,
+        server: &NodeServer,
+        request: &ApiRequest,
+    ) -> Result<CollectedRecordings, String> {
+        let me: NodeId = server.node.me().node;
+        let (own, others): (Vec<MemberAddress>, Vec<MemberAddress>) =
+            members_of(&server.node.status().membership)
+                .into_iter()
+                .partition(|member| member.id == me);
+        let entry = self.entry(request)?;
+        let request_others = async {
+            if others.is_empty() {
+                return CollectedRecordings::default();
+            }
+            let addresses = others.iter().map(|member| member.address.clone()).collect();
+            CollectedRecordings::request(
+                &Cluster::new(addresses).with_connect_options(entry),
+                others,
+            )
+            .await
+        };
+        // All recordings must end at about the same time. Under load they cover only seconds, so one that is taken
+        // after the others have arrived shares few events with them.
+        let (mut collected, bytes) = tokio::join!(request_others, server.node.last_inputs());
+        let bytes = bytes.map_err(|_| "This node stops, so it has no recording.".to_owned())?;
+        let (name, address) = (server.name.clone(), String::new());
+        let own = own.into_iter().next().unwrap_or(MemberAddress { id: me, name, address });
+        collected.add(own, bytes);
+        Ok(collected)
+    }
+
+    fn entry(&self, request: &ApiRequest) -> Result<ConnectOptions, String> {
+        let config = self.credentials.as_ref().map(|credentials| credentials.for_dialing());
+        let entry = node_entry(config);
+        match request.headers.get("authorization").and_then(|value| value.to_str().ok()) {
+            Some(value) => entry.with_authorization(value).map_err(|error| error.to_string()),
+            None => Ok(entry),
+        }
+    }
+}
+
+impl ReplayService for ClusterReplay {
+    fn respond<'a>(
+        &'a self,
+        server: &'a NodeServer,
+        viewer: &'a str,
+        request: &'a ApiRequest,
+    ) -> BoxFuture<'a, Result<String, ApiError>> {
+        Box::pin(async move {
+            let text = String::from_utf8_lossy(&request.body).into_owned();
+            if request.parse::<ReplayRequest>()?.ask == "recording"
+                && let Err(error) = self.open(server, viewer, request).await
+            {
+                return Ok(PageError::json(&error));
+            }
+            Ok(match self.session_of(viewer) {
+                Some(session) => session.respond(text).await,
+                None => PageError::json(
+                    "this replay has ended, because a node has one viewer at a time; reload the page to \
+                     see the latest events",
+                ),
+            })
+        })
+    }
+
+    fn close(&self, viewer: &str) {
+        self.viewer().take_if(|current| current.id == viewer);
+    }
+}

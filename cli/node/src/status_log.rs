@@ -1,0 +1,113 @@
+//! Logs changes of a node's status: leader, term, members, a full disk.
+
+use std::{sync::Arc, time::Duration};
+
+use framework::{LeaderlessNode, NodeKind};
+use kernel::{NodeId, Role, Term};
+use raft::Status;
+use tokio::time::sleep;
+
+/// How often to read the status.
+const POLL_INTERVAL: Duration = Duration::from_millis(50);
+
+/// The status as it was logged last.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+struct LoggedState {
+    leader: Option<NodeId>,
+    term: Term,
+    is_candidate: bool,
+    members: Vec<NodeId>,
+    disk_full: bool,
+    uncertain: bool,
+}
+
+/// Logs each change, for as long as the node runs.
+pub(crate) async fn log_changes(node: NodeKind) {
+    let node = match node {
+        NodeKind::Replica(node) => node,
+        NodeKind::Leaderless(node) => return log_suspicions(node).await,
+    };
+    let mut old = LoggedState::default();
+    while !node.is_stopped() {
+        let status = node.status();
+        let new = LoggedState::of(&status);
+        log_difference(&old, &new, &status);
+        old = new;
+        sleep(POLL_INTERVAL).await;
+    }
+}
+
+/// The same for a node of a system without a leader: which other nodes respond.
+async fn log_suspicions(node: Arc<dyn LeaderlessNode>) {
+    let mut old = Vec::new();
+    while !node.is_stopped() {
+        if let Some(exclusion) = node.exclusion() {
+            tracing::error!("{} {}", exclusion.problem("This node"), exclusion.advice());
+            while !node.is_stopped() && node.exclusion() == Some(exclusion) {
+                sleep(POLL_INTERVAL).await;
+            }
+        }
+        let (new, membership) = (node.suspected(), node.membership());
+        let name = |node: &NodeId| framework::members::member_name(&membership, *node);
+        for node in new.iter().filter(|node| !old.contains(*node)) {
+            tracing::warn!("{} does not respond. Other nodes stand in for it.", name(node));
+        }
+        for node in old.iter().filter(|node| !new.contains(*node)) {
+            tracing::info!("{} responds again.", name(node));
+        }
+        old = new;
+        sleep(POLL_INTERVAL).await;
+    }
+}
+
+impl LoggedState {
+    fn of(status: &Status) -> Self {
+        Self {
+            leader: status.leader,
+            term: status.term,
+            is_candidate: matches!(status.role, Role::Candidate | Role::PreCandidate),
+            members: status.membership.members.keys().copied().collect(),
+            disk_full: status.disk_full,
+            uncertain: status.uncertain,
+        }
+    }
+}
+
+fn log_difference(old: &LoggedState, new: &LoggedState, status: &Status) {
+    let term = new.term;
+    let name = |node: NodeId| {
+        let member = status.membership.members.get(&node);
+        member.map_or_else(|| node.to_string(), |member| member.name.clone())
+    };
+    if new.leader != old.leader || new.leader.is_some() && new.term != old.term {
+        match new.leader {
+            Some(leader) if leader == status.me.node => {
+                tracing::info!("This node is now the leader, in term {term}.");
+            }
+            Some(leader) => tracing::info!("{} is now the leader, in term {term}.", name(leader)),
+            None => tracing::info!("This node knows of no leader."),
+        }
+    }
+    if new.is_candidate && !old.is_candidate {
+        tracing::info!("This node has lost contact with the leader and starts an election.");
+    }
+    if new.members != old.members {
+        let names: Vec<String> = new.members.iter().map(|node| name(*node)).collect();
+        tracing::info!("The members are {}.", names.join(", "));
+    }
+    match (old.disk_full, new.disk_full) {
+        (false, true) => tracing::warn!(
+            "The disk is full. Writes are refused until there is free space; reads and elections go on."
+        ),
+        (true, false) => tracing::info!("The disk has free space again; writes are accepted."),
+        _ => {}
+    }
+    match (old.uncertain, new.uncertain) {
+        (false, true) => tracing::warn!(
+            "Acknowledged entries may be missing at the end of this node's log. It does not vote until it has caught \
+             up."
+        ),
+        (true, false) => tracing::info!("This node has caught up and votes again."),
+        _ => {}
+    }
+}

@@ -1,0 +1,36 @@
+//! The file `controls` in the folder of a running cluster. With it, `archipel fault` finds the controls.
+
+use std::{
+    fs,
+    io::{self, Write},
+    path::{Path, PathBuf},
+};
+
+use super::Access;
+
+const FILE: &str = "controls";
+
+/// The file, which is removed with this value.
+#[derive(Debug)]
+pub struct AccessFile(PathBuf);
+
+impl AccessFile {
+    /// Writes the file, so that only this user can read it.
+    pub(super) fn create(folder: &Path, access: &Access) -> io::Result<Self> {
+        let path = folder.join(FILE);
+        writeln!(host_io::create_private_file(&path)?, "{access}")?;
+        Ok(Self(path))
+    }
+
+    /// The access to the controls of the cluster in `folder`; `None` if it is not running.
+    pub fn read(folder: &Path) -> Option<Access> {
+        fs::read_to_string(folder.join(FILE)).ok()?.parse().ok()
+    }
+}
+
+impl Drop for AccessFile {
+    fn drop(&mut self) {
+        // If it stays, the controls do not respond, and commands say so.
+        let _ = fs::remove_file(&self.0);
+    }
+}

@@ -1,0 +1,125 @@
+//! Lets the connections between the nodes pass through this process, once somebody wants to cut a link. For that, the
+//! nodes restart one after the other, and the cluster serves clients meanwhile.
+
+use std::{
+    collections::VecDeque,
+    time::{Duration, Instant},
+};
+
+use api::node::Transfer;
+use client::{Cluster, Request};
+use framework::{Exclusion, doctor::LEADERLESS_ROLE};
+
+use crate::{controls::ActionRequest, supervisor::Supervisor};
+
+/// How long the first leader may take to lead again after the restarts.
+const TRANSFER_TIMEOUT: Duration = Duration::from_secs(2);
+
+/// How long the next restart waits for a node that does not serve clients, for example because all others are stopped.
+const RESTART_TIMEOUT: Duration = Duration::from_secs(30);
+
+/// The restart of all nodes.
+#[derive(Debug)]
+pub(crate) struct LinksSwitch {
+    /// The nodes that have not restarted yet. The leader is the last one.
+    left: VecDeque<usize>,
+    /// The node that is restarting, and its old process, and since when.
+    restarting: Option<(usize, Option<u32>, Instant)>,
+    /// The name of the leader, which leads again at the end: people choose a link by the roles that they see.
+    leader: Option<String>,
+    /// What is carried out afterwards.
+    action_requests: Vec<ActionRequest>,
+}
+
+impl Supervisor {
+    /// Carries out an action, at once or after the nodes have restarted for it.
+    pub(crate) fn handle_action_request(&mut self, request: ActionRequest) {
+        let needs_forwarding = request.action.kind.needs_forwarding() && self.processes.len() > 1;
+        if needs_forwarding && let Some(switch) = &mut self.links_switch {
+            switch.action_requests.push(request);
+            return;
+        }
+        let result = match self.processes.iter().find(|process| process.is_paused()) {
+            _ if !needs_forwarding || self.forwards_links => self.carry_out(&request.action),
+            Some(paused) => Err(format!(
+                "{} is paused. Continue it first: the nodes must restart once before links can be cut.",
+                paused.name
+            )),
+            None => return self.begin_links_switch(request),
+        };
+        self.show();
+        // The sender may have gone.
+        let _ = request.response.send(result);
+    }
+
+    fn begin_links_switch(&mut self, request: ActionRequest) {
+        self.event("The nodes restart one after the other, so that their links can be cut.");
+        self.forwards_links = true;
+        let leader = self.leader.as_ref().map(|(name, _)| name.clone());
+        let mut left: Vec<usize> = (0..self.processes.len()).collect();
+        left.sort_by_key(|node| Some(&self.processes[*node].name) == leader.as_ref());
+        let (left, action_requests) = (left.into(), vec![request]);
+        self.links_switch = Some(LinksSwitch { left, restarting: None, leader, action_requests });
+    }
+
+    /// True if a node has ended because it restarts for its links.
+    pub(crate) fn is_restarting_for_links(&self, node: usize) -> bool {
+        let restarting = self.links_switch.as_ref().and_then(|switch| switch.restarting);
+        restarting.is_some_and(|(restarting, ..)| restarting == node)
+            && !self.processes[node].is_held()
+    }
+
+    /// Restarts the next node once the last one serves clients again.
+    pub(crate) async fn advance_links_switch(&mut self) {
+        let Some(mut switch) = self.links_switch.take() else {
+            return;
+        };
+        let is_awaited = |(node, old, since): (usize, Option<u32>, Instant)| {
+            let has_ended = self.processes[node].process_id() != old;
+            !self.is_back(node, old) && (!has_ended || since.elapsed() < RESTART_TIMEOUT)
+        };
+        if switch.restarting.is_some_and(is_awaited) {
+            self.links_switch = Some(switch);
+            return;
+        }
+        // A stopped node gets the right ports when it is started.
+        let running = |node: &usize| self.processes[*node].process_id().is_some();
+        while switch.left.front().is_some_and(|node| !running(node)) {
+            switch.left.pop_front();
+        }
+        if let Some(node) = switch.left.pop_front() {
+            switch.restarting = Some((node, self.processes[node].process_id(), Instant::now()));
+            self.processes[node].request_stop();
+            self.links_switch = Some(switch);
+            return;
+        }
+        if let Some(leader) = switch.leader {
+            self.transfer_leadership(&leader).await;
+        }
+        for request in switch.action_requests {
+            self.handle_action_request(request);
+        }
+    }
+
+    /// True if a node serves clients in a new process, never will, or was stopped by somebody.
+    fn is_back(&self, node: usize, old: Option<u32>) -> bool {
+        let process = &self.processes[node];
+        let health = self.healths[node].as_ref().filter(|_| process.process_id() != old);
+        let serves = health.is_some_and(|health| match &*health.role {
+            "leader" | LEADERLESS_ROLE => true,
+            "follower" => self.leader.is_some(),
+            role => role == "not a member" || Exclusion::of_role(role).is_some(),
+        });
+        serves || process.is_held()
+    }
+
+    /// Asks the cluster for another leader. If it has users, this process may not do that, and the leader stays.
+    async fn transfer_leadership(&self, to: &str) {
+        let addresses = (0..self.processes.len()).map(|node| self.address(node)).collect();
+        let entry = self.certificates.as_ref().map(|it| it.entry.clone()).unwrap_or_default();
+        let cluster =
+            Cluster::new(addresses).with_connect_options(entry).with_timeout(TRANSFER_TIMEOUT);
+        let body = api::to_json(&Transfer { to: Some(to.to_owned()) });
+        let _ = cluster.send(&Request::post("/leader/transfer", &body)).await;
+    }
+}

@@ -1,0 +1,190 @@
+//! Replaces the inserts of a page, such as `{{#question last-seat}}`, by Markdown and HTML.
+
+use std::borrow::Cow;
+
+use player::address_hash;
+
+use crate::{
+    Answers, Choice, Exercise, Language, Question, Task, Translated, code, exercises, file,
+    glossary, labs,
+    markdown::{escape, keep_punctuation, render_inline},
+    questions,
+};
+
+/// The controls of a cluster in which the reader causes faults.
+const ALL_CONTROLS: &str = "play,step,time,faults,break";
+
+/// Replaces the inserts of a page. `up` leads from the page to the folder that contains `play/`.
+///
+/// # Errors
+/// The first insert that does not exist.
+pub fn expand(page: &str, language: Language, up: &str) -> Result<String, String> {
+    let mut expanded = String::with_capacity(page.len());
+    let mut is_code = false;
+    // Links such as `play:#story=election` lead to a page of `archipel play`.
+    let page = page.replace("](play:", &format!("]({up}play/index.html"));
+    for line in page.lines() {
+        match line.strip_prefix("{{#").and_then(|rest| rest.strip_suffix("}}")) {
+            Some(insert) => {
+                let html = expand_insert(insert, language, up);
+                expanded.push_str(&html.map_err(|error| format!("{line}: {error}"))?);
+            }
+            None => {
+                is_code ^= line.starts_with("```");
+                let is_french_text = language == Language::French && !is_code;
+                let text = if is_french_text {
+                    keep_punctuation(line).into()
+                } else {
+                    Cow::Borrowed(line)
+                };
+                expanded.push_str(&text);
+            }
+        }
+        expanded.push('\n');
+    }
+    Ok(expanded)
+}
+
+fn expand_insert(insert: &str, language: Language, up: &str) -> Result<String, String> {
+    let (kind, name) = insert.split_once(' ').unwrap_or((insert, ""));
+    match kind {
+        "figure" => Ok(figure(name, language, up)),
+        "widget" => {
+            file(&format!("page/widgets/{name}.js")).ok_or("there is no such widget")?;
+            Ok(format!("<div class=\"widget\" data-widget=\"{name}\"></div>"))
+        }
+        "code" => code::excerpts(name, language),
+        "glossary" => glossary::markdown(language),
+        "lab" | "solution" => {
+            let lab = ::labs::Lab::named(name).ok_or("there is no such lab")?;
+            Ok(if kind == "lab" {
+                labs::start(lab, language, up)
+            } else {
+                labs::solution(lab, language)
+            })
+        }
+        "program" => code::program(name, language),
+        "question" => {
+            let question = questions().iter().find(|question| question.id == name);
+            question_form(question.ok_or("there is no such question")?, language, up)
+        }
+        "exercise" => {
+            let exercise = exercises().iter().find(|exercise| exercise.id == name);
+            exercise_section(exercise.ok_or("there is no such exercise")?, language, up)
+        }
+        _ => Err("there is no such kind of insert".to_owned()),
+    }
+}
+
+/// A cluster. The script of the page adds the language and the theme, and loads it.
+fn figure(parameters: &str, language: Language, up: &str) -> String {
+    let title = language.choose(["A simulated cluster", "Un cluster simulé"]);
+    let source = escape(&format!("{up}play/figure.html#{parameters}"));
+    format!(
+        "<div class=\"cluster\"><iframe data-src=\"{source}\" title=\"{title}\"></iframe></div>"
+    )
+}
+
+fn question_form(question: &Question, language: Language, up: &str) -> Result<String, String> {
+    let Question { id, asks, why, answers, .. } = question;
+    let form = form(id, answers, (asks, why), language)?;
+    let Answers::Run(run, _) = answers else {
+        return Ok(form);
+    };
+    // After the answer, the reader can watch the run.
+    let link = escape(&format!("{up}play/index.html#{}", run.figure(run.at_ms)));
+    Ok(form.replacen("<form ", &format!("<form data-run=\"{link}\" "), 1))
+}
+
+/// Renders a text of a question or an exercise.
+fn inline(text: &Translated, language: Language) -> String {
+    match language {
+        Language::English => render_inline(&text.english),
+        Language::French => render_inline(&keep_punctuation(&text.french)),
+    }
+}
+
+/// A form with the answers. The script of the page grades them.
+fn form(
+    id: &str,
+    answers: &Answers,
+    (asks, why): (&Translated, &Translated),
+    language: Language,
+) -> Result<String, String> {
+    let [asks, why] = [asks, why].map(|text| inline(text, language));
+    let check = language.choose(["Check", "Vérifier"]);
+    let (key, fields) = match answers {
+        Answers::Short(accepts) => {
+            let label = language.choose(["Your answer", "Votre réponse"]);
+            let field = format!(
+                "<input type=\"text\" name=\"answer\" aria-label=\"{label}\" autocomplete=\"off\">"
+            );
+            (format!("data-accepts=\"{}\"", escape(&accepts.join("|"))), field)
+        }
+        Answers::Choices(_) | Answers::Run(..) => {
+            let right = answers.right_choice()?;
+            let label = |(index, choice): &(usize, &Choice)| {
+                let text = inline(&choice.text, language);
+                let misconception =
+                    choice.misconception.as_ref().map(|text| inline(text, language));
+                format!(
+                    "<label><input type=\"radio\" name=\"answer\" value=\"{index}\"> <span>{text}</span>\
+                     <template>{}</template></label>",
+                    misconception.unwrap_or_default()
+                )
+            };
+            let fields = answers.shuffled(id).iter().map(label).collect();
+            (format!("data-right=\"{right}\""), fields)
+        }
+    };
+    Ok(format!(
+        "<form class=\"question\" id=\"{id}\" {key}><fieldset><legend>{asks}</legend>{fields}</fieldset>\
+         <button>{check}</button><div class=\"feedback\" role=\"status\"><p class=\"why\" hidden>{why}</p></div></form>"
+    ))
+}
+
+fn exercise_section(exercise: &Exercise, language: Language, up: &str) -> Result<String, String> {
+    let Exercise { id, title, asks, why, task, view, .. } = exercise;
+    let label = language.choose(["Exercise", "Exercice"]);
+    let title = format!("<p class=\"title\">{label}: {}</p>", inline(title, language));
+    let title =
+        if language == Language::French { title.replacen(':', "\u{a0}:", 1) } else { title };
+    let view = view.as_ref().map_or_else(String::new, |view| format!("&view={view}"));
+    let content = match task {
+        Task::Predict(answers) => {
+            let form = form(id, answers, (asks, why), language)?;
+            match answers {
+                Answers::Run(run, _) => {
+                    let cluster = figure(
+                        &format!("{}{view}&controls=", run.figure(run.from_ms)),
+                        language,
+                        up,
+                    );
+                    let until = format!("<form data-until=\"{}\" ", run.at_ms);
+                    format!("{cluster}{}", form.replacen("<form ", &until, 1))
+                }
+                _ => form,
+            }
+        }
+        Task::Break { scenario, from_ms, hint, .. } => {
+            let hash = address_hash(scenario);
+            let parameters = format!("{hash}&at={from_ms}{view}&controls={ALL_CONTROLS}");
+            let [hint_label, check] =
+                [["Hint", "Indice"], ["Check this run", "Vérifier cette exécution"]]
+                    .map(|text| language.choose(text));
+            format!(
+                "<p>{}</p>{}<p><button type=\"button\" class=\"check\">{check}</button></p>\
+                 <div class=\"feedback\" role=\"status\"><p class=\"why\" hidden>{}</p></div>\
+                 <details><summary>{hint_label}</summary><p>{}</p></details>",
+                inline(asks, language),
+                figure(&parameters, language, up),
+                inline(why, language),
+                inline(hint, language)
+            )
+        }
+    };
+    let kind = if matches!(task, Task::Break { .. }) { "break" } else { "predict" };
+    Ok(format!(
+        "<section class=\"exercise {kind}\" data-exercise=\"{id}\">{title}{content}</section>"
+    ))
+}

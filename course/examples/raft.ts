@@ -1,0 +1,1 @@
+../labs/solutions/raft.ts

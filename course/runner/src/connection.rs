@@ -1,0 +1,433 @@
+//! [`Connection`]: the pipes of one node. It never blocks, cuts the output into lines, and enforces the limits.
+
+use std::{
+    collections::VecDeque,
+    fs::File,
+    io::{ErrorKind, Read, Write},
+    mem,
+    os::{fd::OwnedFd, unix::process::ExitStatusExt},
+    process::{Command, ExitStatus},
+    time::{Duration, Instant},
+};
+
+use rustix::{
+    event::{PollFd, PollFlags, Timespec, poll},
+    io::{ioctl_fionbio, ioctl_fionread},
+};
+use serde_json::Value;
+use tester::{
+    language::Language,
+    message::{LAB, Message},
+    translate,
+    turn::{Misbehaviour, Output},
+};
+
+use crate::{
+    limits::{Allowance, CHECK_INTERVAL, Limits},
+    process::Process,
+    program::Program,
+    usage::{Stall, Usage},
+};
+
+const READ_BYTES: usize = 64 << 10;
+const LOG_END_LINES: usize = 10;
+const LOG_LINE_CHARACTERS_MAX: usize = 2_000;
+const QUOTE_CHARACTERS_MAX: usize = 120;
+
+/// A stream that a node writes.
+#[derive(Debug)]
+struct Stream {
+    /// `None` once the node has closed it.
+    pipe: Option<File>,
+    name: [&'static str; 2],
+    buffer: Vec<u8>,
+    /// Where the next line begins, and how far there is no line break after that.
+    line_start: usize,
+    searched: usize,
+    allowance: Allowance,
+}
+
+impl Stream {
+    fn new(pipe: OwnedFd, name: [&'static str; 2], limits: &Limits) -> Self {
+        let (pipe, allowance) = (Some(without_blocking(pipe)), Allowance::new(limits.burst_bytes));
+        Self { pipe, name, buffer: Vec::new(), line_start: 0, searched: 0, allowance }
+    }
+
+    /// Reads once, and returns the number of bytes.
+    fn read(&mut self, scratch: &mut [u8]) -> usize {
+        self.buffer.drain(..self.line_start);
+        self.searched -= mem::take(&mut self.line_start);
+        match self.pipe.as_mut().map(|pipe| pipe.read(scratch)) {
+            Some(Ok(count @ 1..)) => {
+                self.buffer.extend_from_slice(&scratch[..count]);
+                return count;
+            }
+            Some(Err(error))
+                if matches!(error.kind(), ErrorKind::WouldBlock | ErrorKind::Interrupted) => {}
+            _ => self.pipe = None,
+        }
+        0
+    }
+
+    fn next_line(&mut self) -> Option<Vec<u8>> {
+        let Some(offset) = self.buffer[self.searched..].iter().position(|byte| *byte == b'\n')
+        else {
+            self.searched = self.buffer.len();
+            return None;
+        };
+        let line = self.buffer[self.line_start..self.searched + offset].to_vec();
+        self.searched += offset + 1;
+        self.line_start = self.searched;
+        Some(line)
+    }
+
+    /// What follows the last line that was taken.
+    fn rest(&self) -> &[u8] {
+        &self.buffer[self.line_start..]
+    }
+
+    fn take_rest(&mut self) -> Vec<u8> {
+        self.searched = self.line_start;
+        self.buffer.split_off(self.line_start)
+    }
+
+    /// Says what is wrong if the stream has written too much.
+    fn charge(&mut self, bytes: u64, limits: &Limits, language: Language) -> Option<String> {
+        let (name, length) = (language.choose(self.name), self.rest().len() as u64);
+        if length > limits.burst_bytes / 2 {
+            let size = size_text(limits.burst_bytes / 2);
+            return Some(translate!(
+                language,
+                "has written more than {size} to {name} without a line break.",
+                "a écrit plus de {size} sur {name} sans retour à la ligne."
+            ));
+        }
+        (!self.allowance.spend(bytes))
+            .then(|| {
+translate!(
+                language,
+                "floods {name}: it writes far more than its input explains. Does it print in a loop?",
+                "inonde {name} : il écrit bien plus que ses entrées ne l'expliquent. Affiche-t-il en boucle ?"
+            )})
+    }
+}
+
+fn without_blocking(pipe: OwnedFd) -> File {
+    ioctl_fionbio(&pipe, true).expect("a pipe can be made non-blocking");
+    File::from(pipe)
+}
+
+/// A running node.
+#[derive(Debug)]
+pub(crate) struct Connection {
+    pub(crate) process: Process,
+    pub(crate) limits: Limits,
+    pub(crate) language: Language,
+    node: usize,
+    stdin: Option<File>,
+    unsent: VecDeque<u8>,
+    sent_bytes: u64,
+    stdout: Stream,
+    stderr: Stream,
+    scratch: Vec<u8>,
+    output: Output,
+    time_ns: u64,
+    last_input: Option<String>,
+    log_end: VecDeque<String>,
+}
+
+impl Connection {
+    /// Starts a node of `program` with this command.
+    pub(crate) fn open(
+        node: usize,
+        program: &Program,
+        mut command: Command,
+    ) -> Result<Self, Misbehaviour> {
+        // Many images set this variable. It would hide a missing flush, which then shows on another machine.
+        command.env_remove("PYTHONUNBUFFERED");
+        let (process, pipes) = Process::spawn(command, program.workspace()).map_err(|error| {
+            let sentence = format!("n{node} cannot be started with `{}`: {error}.", program.name());
+            Misbehaviour { node, kind: "exit", sentence, last_input: None, log_end: Vec::new() }
+        })?;
+        Ok(Self {
+            process,
+            limits: program.limits,
+            language: program.explains_in,
+            node,
+            stdin: Some(without_blocking(pipes.stdin.into())),
+            unsent: VecDeque::new(),
+            sent_bytes: 0,
+            stdout: Stream::new(
+                pipes.stdout.into(),
+                ["standard output", "la sortie standard"],
+                &program.limits,
+            ),
+            stderr: Stream::new(
+                pipes.stderr.into(),
+                ["standard error", "la sortie d'erreur"],
+                &program.limits,
+            ),
+            scratch: vec![0; READ_BYTES],
+            output: Output::default(),
+            time_ns: 0,
+            last_input: None,
+            log_end: VecDeque::new(),
+        })
+    }
+
+    /// Tells the time of the run, which allows the node more output.
+    pub(crate) fn set_time(&mut self, now_ns: u64) {
+        let elapsed_ns = now_ns.saturating_sub(mem::replace(&mut self.time_ns, now_ns));
+        self.stdout.allowance.add_time(elapsed_ns);
+        self.stderr.allowance.add_time(elapsed_ns);
+    }
+
+    /// Writes a line, or queues it if the pipe is full. `message` is the message that it holds.
+    pub(crate) fn send(&mut self, line: &str, message: Option<String>) {
+        if let Some(message) = message {
+            self.stdout.allowance.add_input(message.len());
+            self.stderr.allowance.add_input(message.len());
+            self.last_input = Some(message);
+        }
+        self.unsent.extend(line.as_bytes());
+        self.unsent.push_back(b'\n');
+        self.write_unsent();
+    }
+
+    pub(crate) fn write_unsent(&mut self) {
+        let Some(stdin) = self.stdin.as_mut().filter(|_| !self.unsent.is_empty()) else { return };
+        match stdin.write(self.unsent.make_contiguous()) {
+            Ok(count) => {
+                self.unsent.drain(..count);
+                self.sent_bytes += count as u64;
+            }
+            Err(error)
+                if matches!(error.kind(), ErrorKind::WouldBlock | ErrorKind::Interrupted) => {}
+            Err(_) => self.stdin = None,
+        }
+    }
+
+    pub(crate) fn close_stdin(&mut self) {
+        self.stdin = None;
+    }
+
+    /// How many bytes the node has read, and whether more wait for it.
+    pub(crate) fn input_progress(&self) -> (u64, bool) {
+        let in_pipe = self.stdin.as_ref().and_then(|stdin| ioctl_fionread(stdin).ok()).unwrap_or(0);
+        (self.sent_bytes.saturating_sub(in_pipe), in_pipe > 0 || !self.unsent.is_empty())
+    }
+
+    /// The pipes for which it is worth waiting.
+    pub(crate) fn poll_fds(&self) -> impl Iterator<Item = PollFd<'_>> {
+        let stdin = self.stdin.as_ref().filter(|_| !self.unsent.is_empty());
+        let readable = [&self.stdout.pipe, &self.stderr.pipe].into_iter().flatten();
+        let readable = readable.map(|pipe| PollFd::new(pipe, PollFlags::IN));
+        readable.chain(stdin.map(|pipe| PollFd::new(pipe, PollFlags::OUT)))
+    }
+
+    /// Waits until a pipe is ready, or for `timeout`.
+    pub(crate) fn wait(&self, timeout: Duration) {
+        wait_for_any(&mut self.poll_fds().collect::<Vec<_>>(), timeout);
+    }
+
+    /// Lets a node that has failed go on for `limit` of its own time, or until it exits or writes a line to standard
+    /// output. Returns that line.
+    pub(crate) fn await_line(&mut self, limit: Duration) -> Option<Vec<u8>> {
+        let (mut stall, mut checked_at) = (Stall::default(), Instant::now());
+        while !self.is_stdout_closed() && stall.beyond(limit).is_none() {
+            self.wait(CHECK_INTERVAL);
+            self.read_log().ok()?;
+            if let Some(line) = self.read_lines().ok()?.into_iter().next() {
+                return Some(line);
+            }
+            if checked_at.elapsed() >= CHECK_INTERVAL {
+                let usage = Usage::of(&self.process);
+                self.check(&usage).ok()?;
+                stall.extend(&usage);
+                checked_at = Instant::now();
+            }
+        }
+        None
+    }
+
+    /// Reads once from standard output, and returns its complete lines.
+    pub(crate) fn read_lines(&mut self) -> Result<Vec<Vec<u8>>, Misbehaviour> {
+        let bytes = self.stdout.read(&mut self.scratch) as u64;
+        let lines: Vec<_> = std::iter::from_fn(|| self.stdout.next_line()).collect();
+        match self.stdout.charge(
+            bytes + Allowance::LINE_BYTES * lines.len() as u64,
+            &self.limits,
+            self.language,
+        ) {
+            Some(excess) => Err(self.blame("flood", &excess)),
+            None => Ok(lines),
+        }
+    }
+
+    /// Reads what standard error holds now.
+    pub(crate) fn read_log(&mut self) -> Result<(), Misbehaviour> {
+        let bytes = self.collect_log();
+        match self.stderr.charge(bytes, &self.limits, self.language) {
+            Some(excess) => Err(self.blame("flood", &excess)),
+            None => Ok(()),
+        }
+    }
+
+    /// Returns the cost of what was read. One read empties a pipe of the usual size.
+    fn collect_log(&mut self) -> u64 {
+        let mut bytes = self.stderr.read(&mut self.scratch) as u64;
+        while let Some(line) = self.stderr.next_line() {
+            bytes += Allowance::LINE_BYTES;
+            self.add_log_line(&line);
+        }
+        bytes
+    }
+
+    /// Takes a line of standard error that has no line break yet for a complete one.
+    pub(crate) fn finish_log_line(&mut self) {
+        if !self.stderr.rest().is_empty() {
+            let line = self.stderr.take_rest();
+            self.add_log_line(&line);
+        }
+    }
+
+    fn add_log_line(&mut self, line: &[u8]) {
+        let line = shorten(line.strip_suffix(b"\r").unwrap_or(line), LOG_LINE_CHARACTERS_MAX);
+        if self.log_end.len() == LOG_END_LINES {
+            self.log_end.pop_front();
+        }
+        self.log_end.push_back(line.clone());
+        self.output.log.push(line);
+    }
+
+    /// Adds a line of standard output to the node's output. Returns the body if it is an `idle` message.
+    pub(crate) fn accept(&mut self, line: &[u8]) -> Result<Option<Value>, Misbehaviour> {
+        let mut message = Message::parse(line)
+            .map_err(|error| self.blame("bad-line", &error.blame(&quote(line), self.language)))?;
+        match (message.dest == LAB, message.kind()) {
+            (false, _) => self.output.messages.push(message),
+            (true, "show") => self.output.shown = Some(message.body["state"].take()),
+            (true, "idle") => return Ok(Some(message.body)),
+            (true, _) => {
+                let text = format!(
+                    "has written `{}`, but `lab` takes only `show` and `idle`.",
+                    quote(line)
+                );
+                return Err(self.blame("bad-line", &text));
+            }
+        }
+        Ok(None)
+    }
+
+    pub(crate) fn take_output(&mut self) -> Output {
+        mem::take(&mut self.output)
+    }
+
+    /// What the node has written to standard output after its last line break.
+    pub(crate) fn unfinished_line(&self) -> &[u8] {
+        self.stdout.rest()
+    }
+
+    pub(crate) const fn is_stdout_closed(&self) -> bool {
+        self.stdout.pipe.is_none()
+    }
+
+    /// Fails if the node has exited, or uses too much.
+    pub(crate) fn check(&mut self, usage: &Usage) -> Result<(), Misbehaviour> {
+        if let Some((kind, text)) = usage.excess(&self.limits) {
+            return Err(self.blame(kind, &text));
+        }
+        let has_unread_output =
+            self.stdout.pipe.as_ref().is_some_and(|pipe| ioctl_fionread(pipe).unwrap_or(0) > 0);
+        match self.process.exit_status() {
+            Some(status) if !has_unread_output => Err(self.blame_exit(status)),
+            _ => Ok(()),
+        }
+    }
+
+    /// Fails if the node has exited. A process closes its pipes a moment before that.
+    pub(crate) fn check_exit(&mut self) -> Result<(), Misbehaviour> {
+        self.process.exit_status().map_or(Ok(()), |status| Err(self.blame_exit(status)))
+    }
+
+    fn blame_exit(&mut self, status: ExitStatus) -> Misbehaviour {
+        let language = self.language;
+        let how = match (status.code(), status.signal().unwrap_or_default()) {
+            (Some(code), _) => translate!(
+                language,
+                "has exited with the code {code}",
+                "s'est terminé avec le code {code}"
+            ),
+            (None, signal) => translate!(
+                language,
+                "was ended by signal {signal}",
+                "a été arrêté par le signal {signal}"
+            ),
+        };
+        let text = translate!(
+            language,
+            "{how}. A node must run until its standard input ends.",
+            "{how}. Un nœud doit tourner jusqu'à la fin de son entrée standard."
+        );
+        self.blame("exit", &text)
+    }
+
+    pub(crate) fn blame_missing_flush(&mut self, line: &[u8]) -> Misbehaviour {
+        let line = quote(line);
+        let text = translate!(
+            self.language,
+            "has written `{line}`, but has not flushed it. Flush standard output after each message.",
+            "a écrit `{line}`, mais n'a pas vidé son tampon. Videz la sortie standard (`flush`) après chaque message."
+        );
+        self.blame("no-flush", &text)
+    }
+
+    pub(crate) fn blame_missing_line_break(&mut self, text: &[u8]) -> Misbehaviour {
+        let line = quote(text);
+        let text = translate!(
+            self.language,
+            "has written `{line}` without a line break. Each message must end with one.",
+            "a écrit `{line}` sans retour à la ligne. Chaque message doit finir par un retour à la ligne."
+        );
+        self.blame("bad-line", &text)
+    }
+
+    /// Describes a misbehaviour. The node's name is put before `predicate`.
+    pub(crate) fn blame(&mut self, kind: &'static str, predicate: &str) -> Misbehaviour {
+        self.collect_log();
+        self.finish_log_line();
+        Misbehaviour {
+            node: self.node,
+            kind,
+            sentence: format!("n{} {predicate}", self.node),
+            last_input: self.last_input.clone(),
+            log_end: self.log_end.iter().cloned().collect(),
+        }
+    }
+}
+
+/// Waits until one of the pipes is ready, or for `timeout`. A signal can end the wait early.
+pub(crate) fn wait_for_any(pipes: &mut [PollFd<'_>], timeout: Duration) {
+    let timeout =
+        Timespec::try_from(timeout).expect("no wait is longer than the interval between checks");
+    let _ = poll(pipes, Some(&timeout));
+}
+
+/// The beginning of a line, for a sentence.
+pub(crate) fn quote(line: &[u8]) -> String {
+    shorten(line, QUOTE_CHARACTERS_MAX)
+}
+
+fn shorten(line: &[u8], characters_max: usize) -> String {
+    let mut text =
+        String::from_utf8_lossy(&line[..line.len().min(4 * characters_max + 4)]).into_owned();
+    if let Some((end, _)) = text.char_indices().nth(characters_max) {
+        text.truncate(end);
+        text.push('…');
+    }
+    text
+}
+
+pub(crate) fn size_text(bytes: u64) -> String {
+    if bytes >= 1 << 20 { format!("{} MiB", bytes >> 20) } else { format!("{} KiB", bytes >> 10) }
+}

@@ -1,0 +1,214 @@
+//! [`Interpreter`]: a Python or Node that has been asked for its version, and whether the shim loads in it.
+
+use std::{
+    env,
+    ffi::{OsStr, OsString},
+    io::Read,
+    ops::RangeInclusive,
+    path::{Path, PathBuf},
+    process::{Command, Stdio},
+    sync::{Arc, OnceLock},
+};
+
+use rustix::event::{PollFd, PollFlags, Timespec, poll};
+use tester::turn::Clock;
+
+use crate::{process::Process, workspace::Workspace};
+
+/// The shims use private names of the interpreters, so they are loaded only into versions that they were tested with.
+const PYTHON_VERSIONS: RangeInclusive<(u32, u32)> = (3, 7)..=(3, 15);
+const NODE_VERSIONS: RangeInclusive<(u32, u32)> = (14, 18)..=(26, u32::MAX);
+
+/// Each probe prints the version, the path of the executable, and `ready` if the shim loads. The one for Python leaves
+/// out the current folder, whose files could hide modules of the standard library.
+const PYTHON_PROBE: &str = "import sys; sys.path[:] = filter(None, sys.path); print('%d.%d' % sys.version_info[:2]); \
+                            print(sys.executable); import archipel_shim.probe; print('ready')";
+const NODE_PROBE: &str =
+    "console.log([process.versions.node, process.execPath, 'ready'].join('\\n'))";
+const PROBE_TIMEOUT: Timespec = Timespec { tv_sec: 60, tv_nsec: 0 };
+const PROBE_BYTES_MAX: usize = 1 << 16;
+
+/// A language that has a shim.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Language {
+    Python,
+    Node,
+}
+
+impl Language {
+    /// The language of an executable such as `/usr/bin/python3.12`.
+    pub(crate) fn of_executable(path: &Path) -> Option<Self> {
+        let name = path.file_name()?.to_str()?;
+        match name
+            .trim_end_matches(|character: char| character.is_ascii_digit() || character == '.')
+        {
+            "python" | "pypy" => Some(Self::Python),
+            "node" | "nodejs" => Some(Self::Node),
+            _ => None,
+        }
+    }
+
+    /// The number of arguments that are options of the interpreter, and come before the script.
+    pub(crate) fn count_options(self, arguments: &[OsString]) -> usize {
+        let (with_value, last): (&[&str], &[&str]) = match self {
+            Self::Python => (&["-W", "-X"], &["-c", "-m"]),
+            Self::Node => (&["-r", "--require", "--import", "--loader"], &["-e", "--eval", "-p"]),
+        };
+        let mut count = 0;
+        while let Some(option) = arguments.get(count).and_then(|argument| argument.to_str()) {
+            if !option.starts_with('-') || last.contains(&option) {
+                break;
+            }
+            count += 1 + usize::from(with_value.contains(&option));
+        }
+        count.min(arguments.len())
+    }
+}
+
+/// An interpreter that has answered the probe.
+#[derive(Clone, Debug)]
+pub(crate) struct Interpreter {
+    pub(crate) language: Language,
+    /// The major and the minor version.
+    pub(crate) version: (u32, u32),
+    /// The executable itself. A version manager's wrapper is slow, and chooses by the current folder.
+    pub(crate) executable: PathBuf,
+    loads_shim: bool,
+}
+
+impl Interpreter {
+    /// Runs the interpreter once. Returns `None` if it does not behave like one.
+    pub(crate) fn probe(
+        language: Language,
+        executable: &Path,
+        options: &[OsString],
+        workspace: &Arc<Workspace>,
+    ) -> Option<Self> {
+        let mut command = Command::new(executable);
+        match language {
+            Language::Python => {
+                command
+                    .args(options)
+                    .args(["-c", PYTHON_PROBE])
+                    .env_remove("PYTHONDONTWRITEBYTECODE");
+                prepend_python_path(&mut command, &workspace.shims().join("python"));
+            }
+            Language::Node => {
+                command.args(["-e", NODE_PROBE]);
+            }
+        }
+        command.current_dir(env::current_dir().ok()?);
+        let output = output_of(command, workspace)?;
+        let mut lines = output.lines();
+        let mut numbers = lines.next()?.split('.').map(|number| number.parse().ok());
+        let version = (numbers.next()??, numbers.next()??);
+        let executable = Some(PathBuf::from(lines.next()?)).filter(|path| path.is_file())?;
+        Some(Self { language, version, executable, loads_shim: lines.next() == Some("ready") })
+    }
+
+    /// Why this interpreter cannot have virtual time, as a clause.
+    pub(crate) fn obstacle(&self) -> Option<String> {
+        let (major, minor) = self.version;
+        let (name, versions, known) = match self.language {
+            Language::Python => ("Python", PYTHON_VERSIONS, "3.7 to 3.15"),
+            Language::Node => ("Node", NODE_VERSIONS, "14.18 to 26"),
+        };
+        if !versions.contains(&self.version) {
+            Some(format!("it uses {name} {major}.{minor}, and virtual time needs {name} {known}"))
+        } else if self.loads_shim {
+            None
+        } else {
+            Some(
+                "its interpreter is not CPython, or has one of the options -E, -I and -S"
+                    .to_owned(),
+            )
+        }
+    }
+
+    /// The command that runs the interpreter with its shim. The program's arguments must follow.
+    pub(crate) fn command_with_shim(
+        &self,
+        workspace: &Workspace,
+        seed: u64,
+        clock: Clock,
+    ) -> Command {
+        let mut command = match self.language {
+            Language::Python => without_address_randomization(&self.executable),
+            Language::Node => Command::new(&self.executable),
+        };
+        let Clock { monotonic_ns, wall_ns } = clock;
+        command.env("ARCHIPEL_LAB_SHIM", format!("{seed} {monotonic_ns} {wall_ns}"));
+        match self.language {
+            Language::Python => {
+                command.env("PYTHONHASHSEED", (seed >> 32 ^ seed & 0xffff_ffff).to_string());
+                command.env("PYTHONDONTWRITEBYTECODE", "1");
+                prepend_python_path(&mut command, &workspace.shims().join("python"));
+            }
+            Language::Node => {
+                command.arg("--require").arg(workspace.shims().join("node/shim.cjs"));
+            }
+        }
+        command
+    }
+}
+
+/// Lets Python look for modules in `folder` first.
+fn prepend_python_path(command: &mut Command, folder: &Path) {
+    set_python_path(command, [folder.to_owned()].into_iter().chain(python_path(command)).collect());
+}
+
+/// Lets Python look for modules in `folder` last.
+pub(crate) fn append_python_path(command: &mut Command, folder: &Path) {
+    set_python_path(command, python_path(command).into_iter().chain([folder.to_owned()]).collect());
+}
+
+/// The folders are made absolute, because the program runs in another one.
+fn python_path(command: &Command) -> Vec<PathBuf> {
+    let own =
+        command.get_envs().find(|(name, _)| *name == "PYTHONPATH").and_then(|(_, value)| value);
+    let value = own.map(OsStr::to_owned).or_else(|| env::var_os("PYTHONPATH")).unwrap_or_default();
+    env::split_paths(&value).filter_map(|folder| std::path::absolute(folder).ok()).collect()
+}
+
+fn set_python_path(command: &mut Command, folders: Vec<PathBuf>) {
+    if let Ok(value) = env::join_paths(folders) {
+        command.env("PYTHONPATH", value);
+    }
+}
+
+/// Python orders a set of objects by their addresses. Containers often forbid turning their randomization off.
+fn without_address_randomization(executable: &Path) -> Command {
+    static IS_POSSIBLE: OnceLock<bool> = OnceLock::new();
+    let setarch = || {
+        let mut command = Command::new("setarch");
+        command.arg("-R");
+        command
+    };
+    let is_possible = || {
+        let mut trial = setarch();
+        trial.arg("true").stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::null());
+        trial.status().is_ok_and(|status| status.success())
+    };
+    if !*IS_POSSIBLE.get_or_init(is_possible) {
+        return Command::new(executable);
+    }
+    let mut command = setarch();
+    command.arg(executable);
+    command
+}
+
+fn output_of(command: Command, workspace: &Arc<Workspace>) -> Option<String> {
+    let (_process, mut pipes) = Process::spawn(command, workspace).ok()?;
+    drop(pipes.stdin);
+    let (mut output, mut buffer) = (Vec::new(), [0; 4096]);
+    while output.len() < PROBE_BYTES_MAX {
+        if poll(&mut [PollFd::new(&pipes.stdout, PollFlags::IN)], Some(&PROBE_TIMEOUT)) == Ok(0) {
+            return None;
+        }
+        match pipes.stdout.read(&mut buffer).ok()? {
+            0 => break,
+            count => output.extend_from_slice(&buffer[..count]),
+        }
+    }
+    String::from_utf8(output).ok()
+}

@@ -1,0 +1,276 @@
+//! [`Lockstep`]: processes that take turns in virtual time.
+//!
+//! The lab writes one line for each turn, and reads until the node says that it is idle. A program that takes turns by
+//! itself uses messages for that; a shim uses shorter lines, which `shims/python/archipel_shim/channel.py` describes.
+//!
+//! ```text
+//!   {"src": "lab", "dest": "n0", "body": {"type": "turn", "now": NS, "wall": NS, "message": MESSAGE or null}}
+//!   {"src": "n0", "dest": "lab", "body": {"type": "idle", "wake": NS or null}}
+//! ```
+
+use std::time::{Duration, Instant};
+
+use rustix::process::Signal;
+use serde_json::Value;
+use tester::{
+    MILLISECOND_NS,
+    message::Message,
+    translate,
+    turn::{Clock, Misbehaviour, Nodes, Output},
+};
+
+use crate::{
+    connection::{Connection, quote},
+    interpreter::Language,
+    limits::CHECK_INTERVAL,
+    program::{Program, let_take_turns},
+    usage::{Stall, Usage},
+};
+
+/// Begins what a shim tells the lab. JSON never contains this byte.
+const SHIM_MARK: u8 = 0x1e;
+/// How long a Python program that hangs gets to write its stack.
+const STACK_TIMEOUT: Duration = Duration::from_millis(200);
+/// How long a line may stay without its end, in virtual time. The shim for Python allows as much for a flush.
+const UNFINISHED_NS_MAX: u64 = 900 * MILLISECOND_NS;
+
+/// The nodes of a cluster in virtual time. It can be used for many runs.
+#[derive(Debug)]
+pub struct Lockstep {
+    programs: Vec<Program>,
+    nodes: Vec<Option<Node>>,
+}
+
+#[derive(Debug)]
+struct Node {
+    connection: Connection,
+    shim: Option<Language>,
+    turn_count: u64,
+    message_count: u64,
+    /// The wall time of its turns since it was last measured. Measuring is too slow for every turn.
+    unchecked: Duration,
+    now_ns: u64,
+    /// The beginning of a line that an earlier turn has written, and when its end is due.
+    unfinished: Option<(Vec<u8>, u64)>,
+}
+
+impl Lockstep {
+    /// Takes one program for each node. Those that have no shim must take turns by themselves.
+    ///
+    /// # Errors
+    /// If there is no program.
+    pub fn new(programs: Vec<Program>) -> Result<Self, String> {
+        if programs.is_empty() {
+            return Err("A cluster needs at least one program.".to_owned());
+        }
+        Ok(Self { nodes: programs.iter().map(|_| None).collect(), programs })
+    }
+
+    /// Like [`Self::new`], after [`let_take_turns`].
+    ///
+    /// # Errors
+    /// If there is no program.
+    pub fn taking_turns(mut programs: Vec<Program>) -> Result<Self, String> {
+        let_take_turns(&mut programs);
+        Self::new(programs)
+    }
+}
+
+impl Nodes for Lockstep {
+    fn start(&mut self, node: usize, seed: u64, clock: Clock) -> Result<(), Misbehaviour> {
+        self.kill(node);
+        let program = &self.programs[node];
+        let with_shim = program.command_with_shim(seed, clock);
+        let shim = program.language().filter(|_| with_shim.is_some());
+        let command = with_shim.unwrap_or_else(|| {
+            let mut command = program.command_in_real_time();
+            command.env("ARCHIPEL_LAB_TURNS", "1").env("ARCHIPEL_LAB_SEED", seed.to_string());
+            command
+        });
+        let connection = Connection::open(node, program, command)?;
+        self.nodes[node] = Some(Node {
+            connection,
+            shim,
+            turn_count: 0,
+            message_count: 0,
+            unchecked: Duration::ZERO,
+            now_ns: clock.monotonic_ns,
+            unfinished: None,
+        });
+        Ok(())
+    }
+
+    fn turn(
+        &mut self,
+        node: usize,
+        clock: Clock,
+        message: Option<&Message>,
+    ) -> Result<Output, Misbehaviour> {
+        let running = self.nodes[node].as_mut().expect("only a node that was started gets a turn");
+        running.begin_turn(node, clock, message);
+        // A node that has misbehaved must not go on filling the memory.
+        running.finish_turn().inspect_err(|_| running.connection.process.signal(Signal::KILL))
+    }
+
+    fn kill(&mut self, node: usize) {
+        self.nodes[node] = None;
+    }
+}
+
+impl Node {
+    fn begin_turn(&mut self, node: usize, clock: Clock, message: Option<&Message>) {
+        let Clock { monotonic_ns, wall_ns } = clock;
+        let message = message.map(|message| message.to_line(self.message_count));
+        self.message_count += u64::from(message.is_some());
+        self.turn_count += 1;
+        self.now_ns = monotonic_ns;
+        let line = if self.shim.is_some() {
+            format!("{monotonic_ns} {wall_ns} {}", message.as_deref().unwrap_or_default())
+        } else {
+            let message = message.as_deref().unwrap_or("null");
+            let body = format!(
+                r#"{{"type":"turn","now":{monotonic_ns},"wall":{wall_ns},"message":{message}}}"#
+            );
+            format!(r#"{{"src":"lab","dest":"n{node}","body":{body}}}"#)
+        };
+        self.connection.set_time(monotonic_ns);
+        self.connection.send(&line, message);
+    }
+
+    fn finish_turn(&mut self) -> Result<Output, Misbehaviour> {
+        let mut stall = Stall::default();
+        loop {
+            let began_at = Instant::now();
+            let is_closed = self.connection.is_stdout_closed();
+            self.connection.wait(if is_closed { Duration::from_millis(1) } else { CHECK_INTERVAL });
+            self.connection.write_unsent();
+            let mut end = None;
+            for line in self.connection.read_lines()? {
+                if end.is_some() {
+                    let text = format!("has written `{}` after its turn had ended.", quote(&line));
+                    return Err(self.connection.blame("bad-line", &text));
+                }
+                end = self.handle_line(&line)?;
+            }
+            // The log is read second, so it is complete if the turn has ended.
+            self.connection.read_log()?;
+            self.unchecked += began_at.elapsed();
+            if self.unchecked >= CHECK_INTERVAL {
+                self.check(&mut stall, end.is_some())?;
+            }
+            if let Some(Idle { wake_ns }) = end {
+                self.connection.finish_log_line();
+                return Ok(Output { wake_ns, ..self.connection.take_output() });
+            }
+            if self.connection.is_stdout_closed() {
+                self.connection.check_exit()?;
+            }
+        }
+    }
+
+    fn handle_line(&mut self, line: &[u8]) -> Result<Option<Idle>, Misbehaviour> {
+        if self.shim.is_none() {
+            let idle = self.connection.accept(line)?;
+            return idle.map(|body| self.handle_idle(&body["wake"])).transpose();
+        }
+        let Some(mark) = line.iter().rposition(|byte| *byte == SHIM_MARK) else {
+            match self.unfinished.take() {
+                Some((beginning, _)) => self.connection.accept(&[&beginning, line].concat())?,
+                None => self.connection.accept(line)?,
+            };
+            return Ok(None);
+        };
+        if mark > 0 {
+            let due_ns = self.now_ns + UNFINISHED_NS_MAX;
+            self.unfinished.get_or_insert((Vec::new(), due_ns)).0.extend_from_slice(&line[..mark]);
+        }
+        let idle = self.handle_shim_line(&line[mark..])?;
+        let Some((beginning, due_ns)) = &self.unfinished else { return Ok(Some(idle)) };
+        // No further message comes before the reply to `init`, so only a timer could still end the line.
+        if self.now_ns >= *due_ns || (self.turn_count == 1 && idle.wake_ns.is_none()) {
+            return Err(self.connection.blame_missing_line_break(beginning));
+        }
+        Ok(Some(Idle {
+            wake_ns: Some(idle.wake_ns.map_or(*due_ns, |wake_ns| wake_ns.min(*due_ns))),
+        }))
+    }
+
+    fn handle_shim_line(&mut self, line: &[u8]) -> Result<Idle, Misbehaviour> {
+        let text = &line[1..];
+        if let Some(unflushed) = text.strip_prefix(b"!no-flush ") {
+            let (beginning, _) = self.unfinished.take().unwrap_or_default();
+            return Err(self.connection.blame_missing_flush(&[&beginning, unflushed].concat()));
+        }
+        if let Some(function) = text.strip_prefix(b"!fork ") {
+            let text = format!(
+                "has called `{}`, but what that starts cannot run in virtual time. Do not fork, or use --real-time.",
+                quote(function)
+            );
+            return Err(self.connection.blame("fork", &text));
+        }
+        match String::from_utf8_lossy(text).parse() {
+            Ok(wake_ns) => Ok(Idle { wake_ns: Some(wake_ns) }),
+            Err(_) if text == b"-" => Ok(Idle { wake_ns: None }),
+            Err(_) => {
+                Err(self.connection.accept(line).expect_err("JSON does not contain the mark"))
+            }
+        }
+    }
+
+    fn handle_idle(&mut self, wake: &Value) -> Result<Idle, Misbehaviour> {
+        if wake.is_null() || wake.is_u64() {
+            return Ok(Idle { wake_ns: wake.as_u64() });
+        }
+        let wake = quote(wake.to_string().as_bytes());
+        let text = format!(
+            "has sent `idle` with the `wake` {wake}. It must be whole nanoseconds, or null."
+        );
+        Err(self.connection.blame("bad-line", &text))
+    }
+
+    fn check(&mut self, stall: &mut Stall, has_turn_ended: bool) -> Result<(), Misbehaviour> {
+        let usage = Usage::of(&self.connection.process);
+        self.unchecked = Duration::ZERO;
+        self.connection.check(&usage)?;
+        stall.extend(&usage);
+        let limit = self.connection.limits.stall * if self.turn_count == 1 { 2 } else { 1 };
+        match stall.beyond(limit) {
+            Some(what) if !has_turn_ended => Err(self.blame_hang(&what, stall.computing >= limit)),
+            _ => Ok(()),
+        }
+    }
+
+    fn blame_hang(&mut self, what: &str, is_computing: bool) -> Misbehaviour {
+        if self.shim == Some(Language::Python) {
+            self.connection.process.signal(Signal::USR2);
+            self.connection.await_line(STACK_TIMEOUT);
+        }
+        let advice = match (self.shim, is_computing) {
+            (Some(_), true) => [
+                "Look for an endless loop. If the loop waits for another thread, use --real-time.",
+                "Cherchez une boucle infinie. Si elle attend un autre thread, utilisez --real-time.",
+            ],
+            (Some(_), false) => [
+                "It waits for something that has no virtual time, such as a socket: use --real-time.",
+                "Il attend quelque chose qui n'a pas de temps virtuel, comme un socket : utilisez --real-time.",
+            ],
+            (None, _) => [
+                "It must end each turn with an `idle` message to `lab`, and flush it.",
+                "Il doit finir chaque tour par un message `idle` à `lab`, et vider son tampon.",
+            ],
+        };
+        let language = self.connection.language;
+        let advice = language.choose(advice);
+        let text = translate!(
+            language,
+            "hangs: it {what} without ending its turn. {advice}",
+            "est bloqué : il ne finit pas son tour. {advice}"
+        );
+        self.connection.blame("hang", &text)
+    }
+}
+
+/// The end of a turn.
+struct Idle {
+    wake_ns: Option<u64>,
+}

@@ -1,0 +1,318 @@
+//! [`Program`]: a command from the terminal, with its file and its interpreter found; and [`choose_time`].
+
+use std::{
+    env,
+    ffi::{OsStr, OsString},
+    fs::{self, File},
+    io::Read,
+    os::unix::{ffi::OsStrExt, fs::PermissionsExt},
+    path::{self, Path, PathBuf},
+    process::Command,
+    sync::Arc,
+};
+
+use tester::turn::Clock;
+
+use crate::{
+    interpreter::{Interpreter, Language, append_python_path},
+    limits::Limits,
+    workspace::Workspace,
+};
+
+/// The first version of Node that runs TypeScript, and the first that needs no option for it.
+const NODE_STRIPS_TYPES: (u32, u32) = (22, 6);
+const NODE_STRIPS_TYPES_BY_DEFAULT: (u32, u32) = (23, 6);
+
+/// A program that can be started as a node. Its clones share a temporary folder, which goes with the last of them.
+#[derive(Clone, Debug)]
+pub struct Program {
+    /// What each of its nodes may use.
+    pub limits: Limits,
+    /// The language in which its misbehaviour is described.
+    pub explains_in: tester::language::Language,
+    /// The command as it was typed.
+    name: String,
+    executable: PathBuf,
+    arguments: Vec<OsString>,
+    interpreter: Option<Interpreter>,
+    takes_turns: bool,
+    workspace: Arc<Workspace>,
+}
+
+impl Program {
+    /// Finds the file that a command names, and its interpreter: by the command, the line `#!`, or the extension.
+    ///
+    /// # Errors
+    /// A sentence that says what is missing.
+    pub fn new(command: Vec<OsString>) -> Result<Self, String> {
+        let name = command.join(OsStr::new(" ")).to_string_lossy().into_owned();
+        let (first, arguments) =
+            command.split_first().ok_or("The command of the program is empty.")?;
+        let file = find_file(first)?;
+        let (executable, mut all) = match interpreter_of(&file)? {
+            Some((interpreter, options)) => (interpreter, [options, vec![file.into()]].concat()),
+            None => (file, Vec::new()),
+        };
+        all.extend_from_slice(arguments);
+        let workspace = Workspace::shared().map_err(|error| {
+            format!("The lab cannot create its folder in {}: {error}.", env::temp_dir().display())
+        })?;
+        let limits = Limits::default();
+        let mut program = Self {
+            limits,
+            explains_in: tester::language::Language::English,
+            name,
+            executable,
+            arguments: all,
+            interpreter: None,
+            takes_turns: false,
+            workspace,
+        };
+        program.arguments.iter_mut().for_each(make_absolute_if_path);
+        if let Some(language) = Language::of_executable(&program.executable) {
+            program.inspect_interpreter(language)?;
+        }
+        Ok(program)
+    }
+
+    /// Writes files with these names into a temporary folder. The first one is the program.
+    ///
+    /// # Errors
+    /// A sentence that says why they cannot be written, or what is missing.
+    pub fn from_files(files: &[(&str, &[u8])]) -> Result<Self, String> {
+        let cannot_write =
+            |error| format!("The lab cannot write to {}: {error}.", env::temp_dir().display());
+        let workspace = Workspace::shared().map_err(cannot_write)?;
+        let folder = workspace.create_working_folder().map_err(cannot_write)?;
+        for (name, bytes) in files {
+            fs::write(folder.join(name), bytes).map_err(cannot_write)?;
+        }
+        Self::new(files.iter().take(1).map(|(name, _)| folder.join(name).into()).collect())
+    }
+
+    /// The major and minor version of its interpreter, if that is Python or Node.
+    #[must_use]
+    pub fn interpreter_version(&self) -> Option<(u32, u32)> {
+        self.interpreter.as_ref().map(|interpreter| interpreter.version)
+    }
+
+    fn inspect_interpreter(&mut self, language: Language) -> Result<(), String> {
+        let (options, rest) = self.arguments.split_at(language.count_options(&self.arguments));
+        // A compiled program may be called `node` too.
+        let Some(script) = rest.first().map(PathBuf::from) else { return Ok(()) };
+        let is_code = script.as_os_str().as_bytes().starts_with(b"-");
+        self.interpreter = Interpreter::probe(language, &self.executable, options, &self.workspace);
+        let Some(interpreter) = &self.interpreter else { return Ok(()) };
+        self.executable.clone_from(&interpreter.executable);
+        if is_code {
+            return Ok(());
+        }
+        if !script.exists() && !script.with_extension("js").exists() {
+            return Err(format!("The file {} does not exist.", script.display()));
+        }
+        let position = options.len();
+        self.arguments[position] =
+            path::absolute(&script).unwrap_or_else(|_| script.clone()).into();
+        let is_typescript = matches!(extension(&script), "ts" | "mts" | "cts");
+        if language == Language::Python || !is_typescript || position > 0 {
+            return Ok(());
+        }
+        let (major, minor) = interpreter.version;
+        if interpreter.version < NODE_STRIPS_TYPES {
+            return Err(format!(
+                "Node {major}.{minor} cannot run TypeScript. Install Node 22.6 or later, or compile {} to JavaScript.",
+                script.display()
+            ));
+        }
+        if interpreter.version < NODE_STRIPS_TYPES_BY_DEFAULT {
+            self.arguments
+                .splice(..0, ["--experimental-strip-types".into(), "--no-warnings".into()]);
+        }
+        Ok(())
+    }
+
+    /// Why the lab cannot give it virtual time, as a clause.
+    pub(crate) fn obstacle(&self) -> Option<String> {
+        match &self.interpreter {
+            Some(interpreter) => interpreter.obstacle(),
+            None => Some("it is not started by Python or Node".to_owned()),
+        }
+    }
+
+    pub(crate) fn language(&self) -> Option<Language> {
+        self.interpreter.as_ref().map(|interpreter| interpreter.language)
+    }
+
+    pub(crate) const fn workspace(&self) -> &Arc<Workspace> {
+        &self.workspace
+    }
+
+    pub(crate) fn name(&self) -> &str {
+        &self.name
+    }
+
+    pub(crate) fn command_in_real_time(&self) -> Command {
+        self.with_arguments(Command::new(&self.executable))
+    }
+
+    /// The command for virtual time through a shim, if the interpreter has one.
+    pub(crate) fn command_with_shim(&self, seed: u64, clock: Clock) -> Option<Command> {
+        let interpreter =
+            self.interpreter.as_ref().filter(|_| !self.takes_turns && self.obstacle().is_none())?;
+        Some(self.with_arguments(interpreter.command_with_shim(&self.workspace, seed, clock)))
+    }
+
+    fn with_arguments(&self, mut command: Command) -> Command {
+        command.args(&self.arguments);
+        // `python -m` looks in the current folder, which is another one for the node.
+        let position = Language::Python.count_options(&self.arguments);
+        let runs_module = self.arguments.get(position).is_some_and(|argument| argument == "-m");
+        if self.language() == Some(Language::Python) && runs_module {
+            append_python_path(&mut command, &env::current_dir().unwrap_or_default());
+        }
+        command
+    }
+}
+
+/// Finds a file as Maelstrom does, in the current folder, or else as a shell does.
+fn find_file(name: &OsStr) -> Result<PathBuf, String> {
+    let path = Path::new(name);
+    if path.is_file() {
+        return path::absolute(path)
+            .map_err(|error| format!("{} cannot be found: {error}.", path.display()));
+    }
+    find_on_path(path).ok_or_else(|| match path.is_dir() {
+        true => format!("{} is a folder. Name the file of the program.", path.display()),
+        false if name.as_bytes().contains(&b' ') => {
+            format!(
+                "The program {0} does not exist. If that is a command, write it last: `-- {0}`.",
+                path.display()
+            )
+        }
+        false => format!("The program {} does not exist.", path.display()),
+    })
+}
+
+fn find_on_path(name: &Path) -> Option<PathBuf> {
+    if name.as_os_str().as_bytes().contains(&b'/') {
+        return path::absolute(name).ok().filter(|path| is_executable(path));
+    }
+    let folders = env::var_os("PATH").unwrap_or_default();
+    let path = env::split_paths(&folders)
+        .map(|folder| folder.join(name))
+        .find(|path| is_executable(path))?;
+    path::absolute(path).ok()
+}
+
+fn is_executable(path: &Path) -> bool {
+    fs::metadata(path).is_ok_and(|file| file.is_file() && file.permissions().mode() & 0o111 != 0)
+}
+
+fn extension(path: &Path) -> &str {
+    path.extension().and_then(OsStr::to_str).unwrap_or_default()
+}
+
+/// The interpreter of a script with its options, or `None` if the file is executed as it is.
+fn interpreter_of(file: &Path) -> Result<Option<(PathBuf, Vec<OsString>)>, String> {
+    let mut head = Vec::new();
+    let _ = File::open(file).and_then(|file| file.take(512).read_to_end(&mut head));
+    let head = String::from_utf8_lossy(&head);
+    let line = head
+        .trim_start_matches('\u{feff}')
+        .lines()
+        .next()
+        .and_then(|line| line.strip_prefix("#!"))
+        .unwrap_or_default();
+    let mut words: Vec<&str> = line.split_whitespace().collect();
+    if words.first().is_some_and(|word| word.ends_with("/env")) {
+        let skipped = 1 + usize::from(words.get(1) == Some(&"-S"));
+        // With variables or other options, `env` itself is the interpreter.
+        if words.get(skipped).is_some_and(|word| !word.starts_with('-') && !word.contains('=')) {
+            words.drain(..skipped);
+        }
+    }
+    if words.is_empty() {
+        words.push(match extension(file) {
+            "py" => "python3",
+            "js" | "mjs" | "cjs" | "ts" | "mts" | "cts" => "node",
+            _ if is_executable(file) => return Ok(None),
+            _ => {
+                let file = file.display();
+                return Err(format!(
+                    "{file} is not executable. Compile it, or name its interpreter in a line `#!`."
+                ));
+            }
+        });
+    } else if Language::of_executable(file).is_some()
+        && Language::of_executable(Path::new(words[0])).is_none()
+    {
+        // It is a version manager's wrapper around the interpreter.
+        return Ok(None);
+    }
+    let named = Path::new(words[0]);
+    // A script from another machine may name a path that this one does not have.
+    let substitute = Language::of_executable(named).map(|language| match language {
+        Language::Python => Path::new("python3"),
+        Language::Node => Path::new("node"),
+    });
+    let interpreter = find_on_path(named).or_else(|| find_on_path(substitute?));
+    let interpreter = interpreter.ok_or_else(|| {
+        format!("{} needs the interpreter {}, which is not installed.", file.display(), words[0])
+    })?;
+    Ok(Some((interpreter, words[1..].iter().map(OsString::from).collect())))
+}
+
+/// A node runs in an empty folder, so an argument that names a file in the current one must name it in full. A bare
+/// word is left alone, since it may only happen to be the name of a file.
+fn make_absolute_if_path(argument: &mut OsString) {
+    let bytes = argument.as_bytes();
+    let value_start =
+        bytes.iter().position(|byte| *byte == b'=').filter(|_| bytes.starts_with(b"-"));
+    let (option, value) = bytes.split_at(value_start.map_or(0, |position| position + 1));
+    let path = Path::new(OsStr::from_bytes(value));
+    let looks_like_path = value.contains(&b'/') || value.contains(&b'.');
+    if let Some(path) = path::absolute(path).ok().filter(|path| looks_like_path && path.exists()) {
+        *argument = [OsStr::from_bytes(option), path.as_os_str()].join(OsStr::new(""));
+    }
+}
+
+/// The kind of time that the user has asked for.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum TimeWish {
+    /// Virtual time if all programs have a shim, and real time otherwise.
+    Automatic,
+    /// Real time.
+    RealTime,
+    /// Virtual time, because the programs take turns by themselves. See [`let_take_turns`].
+    TakesTurns,
+}
+
+/// The kind of time in which programs run.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Time {
+    /// False for real time.
+    pub is_virtual: bool,
+    /// Why the programs run in real time, although the user has not asked for it.
+    pub notice: Option<String>,
+}
+
+/// Chooses virtual time where it is possible and wanted.
+#[must_use]
+pub fn choose_time(programs: &[Program], wish: TimeWish) -> Time {
+    if wish != TimeWish::Automatic {
+        return Time { is_virtual: wish == TimeWish::TakesTurns, notice: None };
+    }
+    let notice = programs.iter().find_map(|program| {
+        let (name, obstacle) = (&program.name, program.obstacle()?);
+        Some(format!("`{name}` runs in real time, because {obstacle}. A seed does not repeat such a run exactly."))
+    });
+    Time { is_virtual: notice.is_none(), notice }
+}
+
+/// Records that the user has said that programs take turns by themselves. In a mixed cluster, that is said of those
+/// without a shim. If all could have one, it is said of all, and they run without it.
+pub fn let_take_turns(programs: &mut [Program]) {
+    if programs.iter().all(|program| program.obstacle().is_none()) {
+        programs.iter_mut().for_each(|program| program.takes_turns = true);
+    }
+}

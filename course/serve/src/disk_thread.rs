@@ -1,0 +1,68 @@
+//! The thread that serves the program's requests to `disk`. Flushes that wait together share one flush of the file.
+
+use std::io;
+
+use serde_json::json;
+use tester::{
+    disk::{self, Disk, DiskReply},
+    message::Message,
+};
+use tokio::sync::mpsc;
+
+use crate::{ServeError, disk_file::DiskFile, router::Router};
+
+/// The number of requests that may wait. Beyond that, the program's output is not read.
+pub(crate) const REQUESTS_MAX: usize = 256;
+
+/// Serves requests until their sender is dropped. After an error of the system it is unknown what the file holds, so
+/// the node must stop.
+pub(crate) fn run(
+    mut file: DiskFile,
+    mut requests: mpsc::Receiver<Message>,
+    router: &Router,
+) -> Result<(), ServeError> {
+    let mut batch = Vec::new();
+    while requests.blocking_recv_many(&mut batch, REQUESTS_MAX) > 0 {
+        serve_batch(&mut file, &batch, router)
+            .map_err(|error| ServeError::Disk { path: file.path.clone(), error })?;
+        batch.clear();
+    }
+    Ok(())
+}
+
+fn serve_batch(file: &mut DiskFile, batch: &[Message], router: &Router) -> io::Result<()> {
+    let mut flushes = Vec::new();
+    for request in batch {
+        match (request.kind(), request.body.get("record")) {
+            ("append", Some(record)) => file.append(record.to_string().as_bytes())?,
+            ("flush", _) => flushes.push(request.reply(json!({ "type": "flush_ok" }))),
+            ("load", _) => reply(router, load_reply(file, request, router)?)?,
+            // The simulated disk words the errors, so that both say the same.
+            _ => {
+                if let DiskReply::Now(error) = Disk::default().handle(request) {
+                    reply(router, router.line_of(&error))?;
+                }
+            }
+        }
+    }
+    if !flushes.is_empty() {
+        file.flush()?;
+    }
+    flushes.iter().try_for_each(|message| reply(router, router.line_of(message)))
+}
+
+/// The line of `load_ok`. The records are copied as text, because their parsed form needs many times the memory.
+fn load_reply(file: &DiskFile, request: &Message, router: &Router) -> io::Result<Vec<u8>> {
+    let body = request.reply(json!({ "type": "load_ok" })).body;
+    let line = router.line_of(&Message::new(disk::NAME, &request.src, body));
+    let unclosed = line.strip_suffix(b"}}\n").expect("a line ends with its body");
+    Ok([unclosed, br#","records":"#, &file.load()?, b"}}\n"].concat())
+}
+
+fn reply(router: &Router, line: Vec<u8>) -> io::Result<()> {
+    if router.give_disk_reply(line) {
+        Ok(())
+    } else {
+        Err(io::Error::other("the program does not read its replies"))
+    }
+}

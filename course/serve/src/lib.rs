@@ -1,0 +1,177 @@
+//! Serves a program of the lab: peers over TCP, a real disk, HTTP and WebSocket. `docs/lab-serve.md` is the manual.
+//!
+//! ```text
+//!   clients ◀─▶ http, websocket ◀─┐
+//!                                 ├─▶ router ◀─▶ process ◀─ standard streams ─▶ the program
+//!   peers   ◀─▶ peers ◀───────────┘     ▲           │
+//!                                       └─ disk_thread ◀─▶ disk_file
+//! ```
+//! The program runs in real time, without a shim. Clients and peers are served once it has answered `init`.
+
+mod disk_file;
+mod disk_thread;
+mod error;
+mod http;
+mod peers;
+mod process;
+mod queue;
+mod request;
+mod router;
+mod websocket;
+
+use std::{
+    collections::BTreeSet, net::SocketAddr, path::PathBuf, pin::pin, sync::Arc, time::Duration,
+};
+
+pub use error::ServeError;
+use framework::{
+    Limits,
+    memory::MemoryPool,
+    origin::Origins,
+    standalone::{Handler, StandaloneServer},
+};
+use runner::Program;
+use tester::{disk, message::LAB};
+use tokio::{
+    net::TcpListener,
+    sync::{mpsc, oneshot, watch},
+    task::{JoinSet, spawn_blocking},
+};
+
+use disk_file::DiskFile;
+use queue::{LineReceiver, line_queue};
+use router::{Link, Router, SERVICES};
+
+/// The longest name of a node, in bytes.
+const NAME_BYTES_MAX: usize = 64;
+
+/// Another node of the cluster.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Peer {
+    /// Its name.
+    pub name: String,
+    /// The `host:port` at which it listens for other nodes.
+    pub address: String,
+}
+
+/// What a node runs, and where.
+#[derive(Debug)]
+pub struct Config {
+    /// The program.
+    pub program: Program,
+    /// The name of this node.
+    pub name: String,
+    /// The other nodes.
+    pub peers: Vec<Peer>,
+    /// The folder for the disk.
+    pub folder: PathBuf,
+    /// Where clients connect.
+    pub client_address: SocketAddr,
+    /// Where other nodes connect. A node without peers does not listen there.
+    pub peer_address: SocketAddr,
+    /// The types of the requests that clients may send; empty for all.
+    pub request_types: Vec<String>,
+    /// The limits for clients.
+    pub limits: Limits,
+    /// The host names and the origins of pages that are allowed.
+    pub origins: Origins,
+    /// How long the program may take to answer `init`, and to read from its full input.
+    pub program_timeout: Duration,
+}
+
+/// Runs a node until `stop` is ready. The program ends with it.
+///
+/// # Errors
+/// A [`ServeError`] if the node cannot start, if the program ends or breaks the protocol, or if the disk fails.
+pub async fn serve(config: Config, stop: impl Future<Output = ()>) -> Result<(), ServeError> {
+    check_names(&config.name, &config.peers).map_err(ServeError::Names)?;
+    let client_listener = listen(config.client_address)?;
+    let peer_listener =
+        (!config.peers.is_empty()).then(|| listen(config.peer_address)).transpose()?;
+    let file = DiskFile::open(&config.folder, &config.name)?;
+
+    let (input, lines) = line_queue();
+    let (links, outgoing): (_, Vec<_>) = config.peers.iter().map(link_to).unzip();
+    let memory = MemoryPool::new(config.limits.responses_bytes_max);
+    let types = config.request_types.clone();
+    let router = Arc::new(Router::new(&config.name, links, types, input, Arc::clone(&memory)));
+    let (disk_requests, requests) = mpsc::channel(disk_thread::REQUESTS_MAX);
+    let disk_router = Arc::clone(&router);
+    let disk = spawn_blocking(move || disk_thread::run(file, requests, &disk_router));
+    let (stop_clients, clients_stop) = watch::channel(false);
+    let (mut peer_tasks, mut http_task) = (JoinSet::new(), None);
+
+    let (ready, is_ready) = oneshot::channel();
+    let open_ports = async {
+        if is_ready.await.is_ok() {
+            for (peer, queue) in outgoing {
+                peer_tasks.spawn(peers::send_to(peer, queue, Arc::clone(&router)));
+            }
+            if let Some(listener) = peer_listener {
+                peer_tasks.spawn(peers::receive_from_all(listener, Arc::clone(&router)));
+            }
+            let server = http_server(&config, &router, memory);
+            http_task = Some(tokio::spawn(server.serve(client_listener, clients_stop)));
+            tracing::info!("{} is ready at http://{}.", config.name, config.client_address);
+        }
+        std::future::pending().await
+    };
+    let result = tokio::select! {
+        biased;
+        () = pin!(stop) => Ok(()),
+        result = process::run(&config, &router, (lines, disk_requests), ready) => result,
+        result = open_ports => result,
+    };
+
+    stop_clients.send_replace(true);
+    router.disconnect_clients();
+    peer_tasks.shutdown().await;
+    if let Some(task) = http_task {
+        task.await.expect("the server does not panic");
+    }
+    disk.await.expect("the disk's thread does not panic").and(result)
+}
+
+fn listen(address: SocketAddr) -> Result<TcpListener, ServeError> {
+    framework::server::listen(&address.to_string())
+        .map_err(|error| ServeError::Listen { address, error })
+}
+
+fn link_to(peer: &Peer) -> ((String, Link), (Peer, LineReceiver)) {
+    let (queue, lines) = line_queue();
+    ((peer.name.clone(), Link { queue, is_connected: false.into() }), (peer.clone(), lines))
+}
+
+fn http_server(config: &Config, router: &Arc<Router>, memory: Arc<MemoryPool>) -> StandaloneServer {
+    let (router, timeout) = (Arc::clone(router), config.limits.request_timeout);
+    let handler: Handler = Box::new(move |head, body, client| {
+        let limits = (timeout, Arc::clone(&memory));
+        Box::pin(http::respond(Arc::clone(&router), (head, body, client), limits))
+    });
+    StandaloneServer::new(config.limits.clone(), config.origins.clone(), handler)
+}
+
+fn check_names(own: &str, peers: &[Peer]) -> Result<(), String> {
+    let mut seen = BTreeSet::new();
+    for name in peers.iter().map(|peer| peer.name.as_str()).chain([own]) {
+        let is_plain =
+            name.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"-_.".contains(&byte));
+        let problem = if !is_plain || name.len() > NAME_BYTES_MAX {
+            "a name has up to 64 letters, digits, dots, hyphens and underscores"
+        } else if !name.starts_with(|first: char| first.is_ascii_alphanumeric()) {
+            "a name begins with a letter or a digit"
+        } else if name.starts_with('c') {
+            "names that begin with c belong to clients"
+        } else if name == LAB || name == disk::NAME || SERVICES.contains(&name) {
+            "that is the name of a service"
+        } else if !seen.insert(name) {
+            "another node has this name"
+        } else {
+            continue;
+        };
+        return Err(format!(
+            "A node cannot be called {name:?}: {problem}. Use names such as n0, n1 and n2."
+        ));
+    }
+    Ok(())
+}

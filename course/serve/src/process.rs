@@ -1,0 +1,241 @@
+//! Starts the program, serves its standard streams, and finds out when it misbehaves.
+
+use std::{
+    collections::VecDeque,
+    io,
+    os::unix::process::ExitStatusExt,
+    pin::pin,
+    sync::{Arc, Mutex},
+    time::Duration,
+};
+
+use bytes::Bytes;
+use runner::{Limits, Pipes, Process};
+use tester::{
+    disk,
+    message::{Message, init_body},
+    turn::Misbehaviour,
+};
+use tokio::{
+    io::{AsyncWriteExt, BufReader},
+    net::unix::pipe,
+    sync::{mpsc, oneshot},
+    time::{sleep, timeout},
+};
+
+use crate::{
+    Config, ServeError,
+    queue::{LINE_BYTES_MAX, Line, LineReceiver, read_line},
+    router::{Router, lock},
+};
+
+/// How often the program's processes are examined.
+const CHECK_INTERVAL: Duration = Duration::from_millis(250);
+/// How long the end of the log may take to arrive after the program was killed.
+const LOG_END_TIMEOUT: Duration = Duration::from_secs(5);
+const LOG_END_LINES: usize = 10;
+/// A longer line of the log is split.
+const LOG_LINE_BYTES_MAX: usize = 4 << 10;
+const QUOTE_BYTES_MAX: usize = 300;
+
+/// The kind of a misbehaviour, and its sentence without the name of the node.
+type Fault = (&'static str, String);
+
+/// Runs the program until it misbehaves, or until the disk's thread has ended. `ready` fires after `init_ok`.
+pub(crate) async fn run(
+    config: &Config,
+    router: &Arc<Router>,
+    (input, disk): (LineReceiver, mpsc::Sender<Message>),
+    ready: oneshot::Sender<()>,
+) -> Result<(), ServeError> {
+    let (last_input, log_end) = (Mutex::new(None::<Bytes>), Mutex::new(VecDeque::new()));
+    let blame = |(kind, predicate): Fault| {
+        ServeError::Program(Misbehaviour {
+            node: router.names.iter().position(|name| *name == router.name).unwrap_or_default(),
+            kind,
+            sentence: format!("{} {predicate}", router.name),
+            last_input: lock(&last_input).as_deref().map(quote),
+            log_end: lock(&log_end).drain(..).collect(),
+        })
+    };
+    // The program is killed before its pipes are closed, or it would log errors about them.
+    let ((mut stdin, mut stdout, stderr), mut process) =
+        start(config).map_err(|error| blame(("exit", format!("cannot be started: {error}."))))?;
+    let mut log = pin!(copy_log(stderr, &router.name, &log_end));
+    let mut has_log_ended = false;
+    let keep_logging = async {
+        (&mut log).await;
+        has_log_ended = true;
+        std::future::pending().await
+    };
+    let fault = tokio::select! {
+        () = disk.closed() => return Ok(()),
+        fault = read_output(&mut stdout, router, &disk, config.program_timeout) => fault,
+        fault = write_input(&mut stdin, input, &last_input, config.program_timeout) => fault,
+        fault = watch(&mut process, &config.program.limits) => fault,
+        fault = initialize(router, ready, config.program_timeout) => fault,
+        fault = keep_logging => fault,
+    };
+    drop(process);
+    if !has_log_ended {
+        let _ = timeout(LOG_END_TIMEOUT, log).await;
+    }
+    Err(blame(fault))
+}
+
+fn start(config: &Config) -> io::Result<((pipe::Sender, pipe::Receiver, pipe::Receiver), Process)> {
+    let (process, Pipes { stdin, stdout, stderr }) = Process::start(&config.program)?;
+    let stdin = pipe::Sender::from_owned_fd(stdin.into())?;
+    let stdout = pipe::Receiver::from_owned_fd(stdout.into())?;
+    Ok(((stdin, stdout, pipe::Receiver::from_owned_fd(stderr.into())?), process))
+}
+
+/// Sends `init`, and fires `ready` when the program has answered it.
+async fn initialize(router: &Arc<Router>, ready: oneshot::Sender<()>, limit: Duration) -> Fault {
+    let mut client = router.connect(true);
+    let mut init = init_body(&router.name, &router.names);
+    init["msg_id"] = 1.into();
+    client.send(init);
+    let Ok(Some(reply)) = timeout(limit, client.bodies.next()).await else {
+        let advice =
+            "Reply with `init_ok` and `in_reply_to`, and flush standard output after each message.";
+        return ("no-flush", format!("has not answered `init` within {limit:?}. {advice}"));
+    };
+    let body: serde_json::Value = serde_json::from_slice(&reply).unwrap_or_default();
+    if body["type"] != "init_ok" {
+        return (
+            "bad-line",
+            format!("has answered `init` with `{}`, not with `init_ok`.", quote(&reply)),
+        );
+    }
+    let _ = ready.send(());
+    std::future::pending().await
+}
+
+async fn read_output(
+    stdout: &mut pipe::Receiver,
+    router: &Router,
+    disk: &mpsc::Sender<Message>,
+    limit: Duration,
+) -> Fault {
+    let mut stdout = BufReader::new(stdout);
+    loop {
+        let line = match read_line(&mut stdout, LINE_BYTES_MAX).await {
+            Ok(Line::Whole(line)) => line,
+            Ok(Line::TooLong(_)) => {
+                let size = LINE_BYTES_MAX >> 20;
+                return (
+                    "flood",
+                    format!("has written more than {size} MiB without a line break."),
+                );
+            }
+            Ok(Line::End(_)) | Err(_) => {
+                // Most likely the program is exiting, and `watch` will report its exit code first.
+                sleep(limit).await;
+                return ("exit", "has closed its standard output.".to_owned());
+            }
+        };
+        match Message::parse(&line) {
+            Ok(message) if message.dest == disk::NAME => {
+                // If the disk has failed, `run` is about to end.
+                let _ = disk.send(message).await;
+            }
+            Ok(message) => router.route_from_program(message),
+            Err(error) => {
+                let advice =
+                    "Write one message to a line there, and everything else to standard error.";
+                let line = quote(&line);
+                return (
+                    "bad-line",
+                    format!("has written `{line}` to standard output, but {error}. {advice}"),
+                );
+            }
+        }
+    }
+}
+
+async fn write_input(
+    stdin: &mut pipe::Sender,
+    mut input: LineReceiver,
+    last_input: &Mutex<Option<Bytes>>,
+    limit: Duration,
+) -> Fault {
+    loop {
+        let line = input.next().await.expect("the router keeps the sender");
+        let mut rest = &line[..];
+        while !rest.is_empty() {
+            match timeout(limit, stdin.write(rest)).await {
+                Ok(Ok(count)) => rest = &rest[count..],
+                Ok(Err(_)) => {
+                    sleep(limit).await;
+                    return ("exit", "has closed its standard input.".to_owned());
+                }
+                Err(_) => {
+                    return (
+                        "hang",
+                        format!("has not read its input for {limit:?}. Does a handler block?"),
+                    );
+                }
+            }
+        }
+        *lock(last_input) = Some(line);
+    }
+}
+
+/// Waits until the program has exited, or uses too much.
+async fn watch(process: &mut Process, limits: &Limits) -> Fault {
+    loop {
+        sleep(CHECK_INTERVAL).await;
+        if let Some(status) = process.exit_status() {
+            let how = match status.code() {
+                Some(code) => format!("has exited with the code {code}"),
+                None => format!("was ended by signal {}", status.signal().unwrap_or_default()),
+            };
+            return ("exit", format!("{how}. A node must run until its standard input ends."));
+        }
+        if let Some(fault) = process.excess(limits) {
+            return fault;
+        }
+    }
+}
+
+/// Logs the lines of standard error, and keeps the last ones.
+async fn copy_log(stderr: pipe::Receiver, node: &str, log_end: &Mutex<VecDeque<String>>) {
+    let mut stderr = BufReader::new(stderr);
+    loop {
+        let line = match read_line(&mut stderr, LOG_LINE_BYTES_MAX).await {
+            Ok(Line::End(line)) if line.is_empty() => return,
+            Ok(Line::Whole(line) | Line::TooLong(line) | Line::End(line)) => line,
+            Err(_) => return,
+        };
+        let line = String::from_utf8_lossy(line.trim_ascii_end()).into_owned();
+        tracing::info!("{node}: {line}");
+        let mut log_end = lock(log_end);
+        if log_end.len() == LOG_END_LINES {
+            log_end.pop_front();
+        }
+        log_end.push_back(line);
+    }
+}
+
+/// The beginning of a line, for a sentence.
+fn quote(line: &[u8]) -> String {
+    let line = line.trim_ascii_end();
+    let start = String::from_utf8_lossy(&line[..line.len().min(QUOTE_BYTES_MAX)]);
+    if line.len() > QUOTE_BYTES_MAX { format!("{start}…") } else { start.into_owned() }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::{Duration, Mutex, pipe, write_input};
+    use crate::queue::line_queue;
+
+    #[tokio::test]
+    async fn a_program_that_leaves_its_full_input_unread_hangs() {
+        let ((mut stdin, _unread), (sender, input)) = (pipe::pipe().unwrap(), line_queue());
+        assert!(sender.offer(vec![b'x'; 2 << 20].into(), 1));
+        let fault =
+            write_input(&mut stdin, input, &Mutex::default(), Duration::from_millis(1)).await;
+        assert_eq!(fault.0, "hang");
+    }
+}

@@ -1,0 +1,57 @@
+//! Checks the body that a client wants to send to the program, over HTTP or WebSocket.
+
+use framework::{body::VALUE_BYTES_MAX, error::ApiError};
+use hyper::StatusCode;
+use serde_json::Value;
+
+/// A program wraps a client's value in its messages and records, and these may be only 128 levels deep.
+const DEPTH_MAX: usize = 64;
+
+/// Parses the JSON of a client.
+pub(crate) fn parse(bytes: &[u8]) -> Result<Value, ApiError> {
+    if bytes.len() > VALUE_BYTES_MAX {
+        let message = format!("A request may have {VALUE_BYTES_MAX} bytes.");
+        return Err(ApiError::too_large("body_too_large", message));
+    }
+    let value = serde_json::from_slice(bytes).map_err(|error| {
+        ApiError::bad_request("not_json", format!("The body is not valid JSON: {error}."))
+    })?;
+    if depth(&value) > DEPTH_MAX {
+        let message = format!("The body may be nested {DEPTH_MAX} levels deep.");
+        return Err(ApiError::bad_request("bad_value", message));
+    }
+    Ok(value)
+}
+
+fn depth(value: &Value) -> usize {
+    match value {
+        Value::Array(items) => 1 + items.iter().map(depth).max().unwrap_or(0),
+        Value::Object(fields) => 1 + fields.values().map(depth).max().unwrap_or(0),
+        _ => 0,
+    }
+}
+
+/// Refuses what is not a request. With `init` a client could rename the node, and with `in_reply_to` it could answer in
+/// place of the disk or a peer. If `allowed_types` is empty, all other types are allowed.
+pub(crate) fn check(body: &Value, allowed_types: &[String]) -> Result<(), ApiError> {
+    let problem = match body["type"].as_str() {
+        None => "A request is a JSON object with a `type`.",
+        Some("init") => "Only the server sends `init`.",
+        Some(kind) if !allowed_types.is_empty() && !allowed_types.iter().any(|it| it == kind) => {
+            let message =
+                format!("This node takes only these requests: {}.", allowed_types.join(", "));
+            return Err(ApiError::new(StatusCode::FORBIDDEN, "bad_type", message));
+        }
+        _ if body.get("in_reply_to").is_some() => "A request cannot have `in_reply_to`.",
+        _ if body.get("msg_id").is_some_and(|id| !id.is_u64()) => {
+            "`msg_id` must be a whole number."
+        }
+        _ => return Ok(()),
+    };
+    Err(ApiError::bad_request("bad_field", problem))
+}
+
+/// The error for a request that found the program's queue full.
+pub(crate) fn busy() -> ApiError {
+    ApiError::unavailable("busy", "Too many messages are waiting for the program. Try again soon.")
+}

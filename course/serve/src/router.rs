@@ -1,0 +1,326 @@
+//! [`Router`]: passes each message on to the program, a peer or a client.
+//!
+//! A client's name has the form `cNUMBER-START-NODE`. `START` is random for each start of the node, so a name is never
+//! used again, even if the node loses its folder. `NODE` tells every node where to send a message for this client.
+
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    sync::{
+        Arc, Mutex, MutexGuard, PoisonError,
+        atomic::{AtomicBool, AtomicU64, Ordering},
+    },
+};
+
+use bytes::Bytes;
+use framework::memory::MemoryPool;
+use serde_json::{Map, Value, json};
+use tester::message::{LAB, Message, abbreviate};
+
+use crate::queue::{LineReceiver, LineSender, line_queue};
+
+/// If this many bytes wait for the program, requests are refused and peers' messages are dropped.
+const INPUT_BYTES_MAX: usize = 16 << 20;
+/// The disk's replies are never dropped. If this many bytes wait for the program, the node stops instead.
+const DISK_REPLY_BYTES_MAX: usize = 1 << 30;
+/// If this many bytes wait for a peer, further messages to it are dropped.
+const PEER_BYTES_MAX: usize = 16 << 20;
+/// If this many bytes wait for a client, it is disconnected.
+const CLIENT_BYTES_MAX: usize = 4 << 20;
+/// The number of different warnings about the program's messages that are logged.
+const WARNINGS_MAX: usize = 32;
+
+/// Maelstrom's services, which exist only in tests.
+pub(crate) const SERVICES: [&str; 4] = ["lin-kv", "seq-kv", "lww-kv", "lin-tso"];
+/// Maelstrom's error code for a receiver that does not exist.
+const NODE_NOT_FOUND: i64 = 1;
+
+/// The way to one peer.
+#[derive(Debug)]
+pub(crate) struct Link {
+    pub(crate) queue: LineSender,
+    pub(crate) is_connected: AtomicBool,
+}
+
+/// The queues of one node.
+#[derive(Debug)]
+pub(crate) struct Router {
+    pub(crate) name: String,
+    /// The names of all nodes, in the order in which `init` lists them.
+    pub(crate) names: Vec<String>,
+    pub(crate) links: BTreeMap<String, Link>,
+    /// The types that clients may send; empty for all.
+    pub(crate) request_types: Vec<String>,
+    input: LineSender,
+    clients: Mutex<BTreeMap<String, ClientQueue>>,
+    response_memory: Arc<MemoryPool>,
+    start: u64,
+    client_count: AtomicU64,
+    message_count: AtomicU64,
+    /// The `state` of the last `show` message.
+    shown: Mutex<Value>,
+    warnings: Mutex<BTreeSet<String>>,
+}
+
+#[derive(Debug)]
+struct ClientQueue {
+    queue: LineSender,
+    /// A client of HTTP gets only the reply to its request, whose `msg_id` is 1.
+    wants_one_reply: bool,
+}
+
+/// A connected client. Its name ends when it is dropped.
+#[derive(Debug)]
+pub(crate) struct Client {
+    name: String,
+    pub(crate) router: Arc<Router>,
+    /// The bodies of the messages for it. The queue ends if the client is too slow, or the node stops.
+    pub(crate) bodies: LineReceiver,
+}
+
+impl Router {
+    /// A router for the node `name`.
+    pub(crate) fn new(
+        name: &str,
+        links: BTreeMap<String, Link>,
+        request_types: Vec<String>,
+        input: LineSender,
+        response_memory: Arc<MemoryPool>,
+    ) -> Self {
+        let mut names: Vec<String> = links.keys().cloned().chain([name.to_owned()]).collect();
+        // All nodes get the same order, in which n2 comes before n10.
+        names.sort_by_key(|name| (name.len(), name.clone()));
+        Self {
+            name: name.to_owned(),
+            names,
+            links,
+            request_types,
+            input,
+            clients: Mutex::default(),
+            response_memory,
+            start: host_io::random_u64(),
+            client_count: AtomicU64::new(0),
+            message_count: AtomicU64::new(0),
+            shown: Mutex::default(),
+            warnings: Mutex::default(),
+        }
+    }
+
+    /// A client with a new name.
+    pub(crate) fn connect(self: &Arc<Self>, wants_one_reply: bool) -> Client {
+        let number = self.client_count.fetch_add(1, Ordering::Relaxed);
+        let name = format!("c{number}-{:016x}-{}", self.start, self.name);
+        let (queue, bodies) = line_queue();
+        lock(&self.clients).insert(name.clone(), ClientQueue { queue, wants_one_reply });
+        Client { name, router: Arc::clone(self), bodies }
+    }
+
+    /// Ends the queues of all clients.
+    pub(crate) fn disconnect_clients(&self) {
+        lock(&self.clients).clear();
+    }
+
+    /// A message as a numbered line, with its line break.
+    pub(crate) fn line_of(&self, message: &Message) -> Vec<u8> {
+        let line = message.to_line(self.message_count.fetch_add(1, Ordering::Relaxed));
+        (line + "\n").into_bytes()
+    }
+
+    /// Queues a line of the disk for the program; false if the program has long stopped reading.
+    pub(crate) fn give_disk_reply(&self, line: Vec<u8>) -> bool {
+        self.input.offer(line.into(), DISK_REPLY_BYTES_MAX)
+    }
+
+    /// Routes a message of the program, unless it is for the disk.
+    pub(crate) fn route_from_program(&self, mut message: Message) {
+        if message.dest == LAB {
+            if message.kind() == "show" {
+                *lock(&self.shown) = message.body["state"].take();
+            }
+        } else if self.node_of(&message.src).is_none() {
+            let src = abbreviate(&json!(message.src), 80);
+            self.warn(format!("Messages from {src} are dropped: no node or client has this name."));
+        } else {
+            match self.node_of(&message.dest).map(|node| self.links.get(node)) {
+                Some(Some(link)) => {
+                    link.queue.offer(self.line_of(&message).into(), PEER_BYTES_MAX);
+                }
+                Some(None) => self.deliver(&message),
+                None => self.refuse(&message),
+            }
+        }
+    }
+
+    /// Routes a message of a peer. It is never sent on, and cannot pass for a reply of the disk.
+    pub(crate) fn route_from_peer(&self, message: &Message) {
+        if self.node_of(&message.src).is_some() && self.node_of(&message.dest) == Some(&self.name) {
+            self.deliver(message);
+        }
+    }
+
+    /// What `GET /status` shows.
+    pub(crate) fn status(&self) -> Value {
+        let peers = self.links.iter().map(|(name, link)| {
+            (name.clone(), json!({ "connected": link.is_connected.load(Ordering::Relaxed) }))
+        });
+        let peers: Map<String, Value> = peers.collect();
+        json!({ "node": self.name, "peers": peers, "state": *lock(&self.shown) })
+    }
+
+    /// Logs a warning, unless it has been logged before.
+    pub(crate) fn warn(&self, sentence: String) {
+        let mut warnings = lock(&self.warnings);
+        if warnings.len() < WARNINGS_MAX && !warnings.contains(&sentence) {
+            tracing::warn!("{sentence}");
+            warnings.insert(sentence);
+        }
+    }
+
+    /// The node that has this name, or the client of this name.
+    fn node_of(&self, name: &str) -> Option<&String> {
+        let node = if name.starts_with('c') { name.splitn(3, '-').nth(2)? } else { name };
+        self.names.iter().find(|known| *known == node)
+    }
+
+    /// Queues a message for the program; false if too much is waiting for it.
+    fn give(&self, message: &Message) -> bool {
+        self.input.offer(self.line_of(message).into(), INPUT_BYTES_MAX)
+    }
+
+    /// Delivers a message to this node or to one of its clients. A client that has left gets nothing.
+    fn deliver(&self, message: &Message) {
+        if message.dest == self.name {
+            if !self.give(message) {
+                self.warn(
+                    "The program reads too slowly, so messages to it are dropped.".to_owned(),
+                );
+            }
+            return;
+        }
+        let mut clients = lock(&self.clients);
+        let Some(client) = clients.get(&message.dest) else { return };
+        if client.wants_one_reply && message.in_reply_to() != Some(1) {
+            return;
+        }
+        let body = Bytes::from(message.body.to_string());
+        let mut permit = self.response_memory.permit(0);
+        // The result of a request is sent in any case, because the request cannot be repeated.
+        let has_memory = permit.resize(body.len()) || client.wants_one_reply;
+        let is_queued = has_memory && client.queue.offer(permit.attach_to(body), CLIENT_BYTES_MAX);
+        if !is_queued || client.wants_one_reply {
+            clients.remove(&message.dest);
+        }
+    }
+
+    /// Answers a request to a receiver that does not exist, so that the program does not wait for it.
+    fn refuse(&self, message: &Message) {
+        let dest = abbreviate(&json!(message.dest), 80);
+        let reason = if SERVICES.contains(&message.dest.as_str()) {
+            format!(
+                "{dest} exists only in `archipel lab test`; a served program has its peers and `disk`"
+            )
+        } else {
+            format!("no node, client or service has the name {dest}")
+        };
+        self.warn(format!("The program's message cannot be delivered: {reason}."));
+        if message.body.get("msg_id").is_some() && message.body.get("in_reply_to").is_none() {
+            self.route_from_service(&message.error(NODE_NOT_FOUND, &reason));
+        }
+    }
+
+    /// Delivers a reply to the sender of a request, who may be a client of another node.
+    fn route_from_service(&self, reply: &Message) {
+        match self.node_of(&reply.dest).and_then(|node| self.links.get(node)) {
+            Some(link) => {
+                let reply = Message { src: self.name.clone(), ..reply.clone() };
+                link.queue.offer(self.line_of(&reply).into(), PEER_BYTES_MAX);
+            }
+            None => self.deliver(reply),
+        }
+    }
+}
+
+impl Client {
+    /// Sends a message to the program; false if too much is waiting for it.
+    pub(crate) fn send(&self, body: Value) -> bool {
+        self.router.give(&Message::new(&self.name, &self.router.name, body))
+    }
+}
+
+impl Drop for Client {
+    fn drop(&mut self) {
+        lock(&self.router.clients).remove(&self.name);
+    }
+}
+
+/// No update of these values can be left half done.
+pub(crate) fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+    mutex.lock().unwrap_or_else(PoisonError::into_inner)
+}
+
+#[cfg(test)]
+mod tests {
+    use std::sync::Arc;
+
+    use super::{
+        CLIENT_BYTES_MAX, LineReceiver, Link, MemoryPool, Message, Router, json, line_queue,
+    };
+
+    /// The router of `n0`, the input of its program, and its queue for the peer `n-1`.
+    fn router() -> (Arc<Router>, LineReceiver, LineReceiver) {
+        let ((input, program), (queue, peer)) = (line_queue(), line_queue());
+        let links = [("n-1".to_owned(), Link { queue, is_connected: false.into() })];
+        (
+            Arc::new(Router::new("n0", links.into(), Vec::new(), input, MemoryPool::new(64 << 20))),
+            program,
+            peer,
+        )
+    }
+
+    #[test]
+    fn client_names_differ_between_clients_and_between_starts() {
+        let (first, second) = (router().0, router().0);
+        let names = [&first, &first, &second].map(|router| router.connect(true).name.clone());
+        assert!(names[0] != names[1] && names[0] != names[2], "{names:?}");
+    }
+
+    #[test]
+    fn a_message_for_a_client_goes_to_its_node() {
+        let (router, program, peer) = router();
+        router.route_from_program(Message::new("n0", "c7-00ff-n-1", json!({})));
+        assert!(program.is_empty() && !peer.is_empty());
+    }
+
+    #[test]
+    fn a_peer_can_neither_speak_for_the_disk_nor_have_messages_sent_on() {
+        let (router, program, peer) = router();
+        for (src, dest) in [("disk", "n0"), ("n-1", "disk"), ("n-1", "n-1"), ("n9", "n0")] {
+            router.route_from_peer(&Message::new(src, dest, json!({})));
+        }
+        assert!(program.is_empty() && peer.is_empty());
+        router.route_from_peer(&Message::new("c7-00ff-n-1", "n0", json!({})));
+        assert!(!program.is_empty());
+    }
+
+    #[tokio::test]
+    async fn a_client_that_does_not_read_is_disconnected_without_a_gap() {
+        let (router, ..) = router();
+        let mut client = router.connect(false);
+        let push =
+            Message::new("n0", &client.name, json!({ "text": "x".repeat(CLIENT_BYTES_MAX) }));
+        router.route_from_program(push.clone());
+        router.route_from_program(push.clone());
+        assert!(client.bodies.next().await.is_some());
+        router.route_from_program(push);
+        assert_eq!(client.bodies.next().await, None);
+    }
+
+    #[test]
+    fn requests_are_refused_while_the_program_does_not_read() {
+        let (router, mut program, _) = router();
+        let client = router.connect(true);
+        let send = || client.send(json!({ "text": "x".repeat(1 << 20) }));
+        assert_eq!((0..20).filter(|_| send()).count(), 16);
+        program.clear();
+        assert!(send());
+    }
+}

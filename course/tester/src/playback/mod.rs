@@ -1,0 +1,209 @@
+//! [`LabSession`]: responds to the page of `archipel play` with a run of the lab. `simulator/player/src/session.rs`
+//! lists the requests.
+//!
+//! ```text
+//!   URL ── seed and actions ──▶ a whole run ──▶ Report ──▶ Timeline ──▶ what is drawn, at any step
+//! ```
+//! A request can choose nothing but the seed and the actions. An action makes a new run, from the beginning.
+
+mod sentences;
+mod timeline;
+mod view;
+
+use std::{fmt, sync::Arc};
+
+use serde_json::{Value, json};
+
+use self::timeline::{Importance, Timeline};
+use crate::{action::Action, options::Options, report::Report, trace::Event};
+
+/// The most actions of a run.
+const ACTIONS_MAX: usize = 2_000;
+
+/// Runs the programs with these options and this seed, or says why it cannot.
+pub type RunPrograms = Box<dyn FnMut(&Options, u64) -> Result<Arc<Report>, String>>;
+/// The command line that repeats a run.
+pub type CommandLine = Box<dyn Fn(&Options, u64) -> String>;
+
+/// One page, with the run that it has opened.
+pub struct LabSession {
+    options: Options,
+    seed: u64,
+    run_programs: RunPrograms,
+    command_line: CommandLine,
+    timeline: Option<Timeline>,
+}
+
+impl fmt::Debug for LabSession {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(formatter, "LabSession({})", Self::scenario(&self.options, self.seed))
+    }
+}
+
+impl LabSession {
+    /// A session for runs with these options. The seed is used if the page names none.
+    #[must_use]
+    pub fn new(
+        options: Options,
+        seed: u64,
+        run_programs: RunPrograms,
+        command_line: CommandLine,
+    ) -> Self {
+        Self { options, seed, run_programs, command_line, timeline: None }
+    }
+
+    /// What the address of the page says about a run: `--seed 7 --actions 500:kill:n1`.
+    #[must_use]
+    pub fn scenario(options: &Options, seed: u64) -> String {
+        let actions: Vec<String> = options.actions.iter().map(Action::to_string).collect();
+        let option = if actions.is_empty() { "" } else { " --actions " };
+        format!("--seed {seed}{option}{}", actions.join(","))
+    }
+
+    /// Handles a request and returns the response, both in JSON.
+    #[must_use]
+    pub fn respond(&mut self, request: &str) -> String {
+        let request = serde_json::from_str(request).unwrap_or(Value::Null);
+        self.handle(&request).unwrap_or_else(|error| json!({ "error": error })).to_string()
+    }
+
+    fn handle(&mut self, request: &Value) -> Result<Value, String> {
+        let ask = request["ask"].as_str().unwrap_or_default();
+        match ask {
+            "open" => return self.open(request["scenario"].as_str().unwrap_or_default()),
+            "mutants" => return Ok(json!({ "mutants": [] })),
+            _ => {}
+        }
+        let timeline = self.timeline.as_ref().ok_or("no run is open")?;
+        let report = &timeline.report;
+        let found = report.failure.is_some().then(|| report.explain());
+        match ask {
+            "run" => Ok(json!({
+                "isThere": true,
+                "isOver": true,
+                "now": view::to_us(report.duration_ns),
+                "steps": report.trace.steps.len(),
+                "found": found,
+            })),
+            "whole" => Ok(json!({
+                "hash": format!("{:016x}", report.hash),
+                "command": (self.command_line)(&report.options, report.seed),
+                "found": found.or_else(|| report.undecided.clone()),
+                "differs": null,
+            })),
+            "moment" => Ok(view::moment(timeline, requested_step(timeline, request)?)),
+            "next" => {
+                let (before, after) = neighbours(timeline, request, 1)?;
+                Ok(
+                    json!({ "step": if request["by"] == -1 { before.first() } else { after.first() } }),
+                )
+            }
+            "told" => {
+                let count = request["count"].as_u64().unwrap_or_default().min(1_000) as usize;
+                let (before, after) = neighbours(timeline, request, count)?;
+                let steps = before
+                    .into_iter()
+                    .rev()
+                    .chain([requested_step(timeline, request)?])
+                    .chain(after);
+                Ok(
+                    json!({ "steps": steps.map(|step| view::summary(timeline, step)).collect::<Vec<_>>() }),
+                )
+            }
+            "action" => add_actions(timeline, request),
+            _ => Err("the lab has no such request".to_owned()),
+        }
+    }
+
+    fn open(&mut self, scenario: &str) -> Result<Value, String> {
+        let (mut options, mut seed) =
+            (Options { actions: Vec::new(), ..self.options.clone() }, self.seed);
+        for pair in scenario.split_whitespace().collect::<Vec<_>>().chunks(2) {
+            match pair {
+                ["--seed", text] => seed = text.parse().map_err(|_| "the seed must be a number")?,
+                ["--actions", text] => {
+                    options.actions = text.split(',').map(str::parse).collect::<Result<_, _>>()?;
+                }
+                _ => return Err("a link can only choose the seed and the actions".to_owned()),
+            }
+        }
+        if options.actions.len() > ACTIONS_MAX {
+            return Err(format!("a run has at most {ACTIONS_MAX} actions"));
+        }
+        let report = (self.run_programs)(&options, seed)?;
+        let about = json!({
+            "scenario": Self::scenario(&report.options, report.seed),
+            "system": "lab",
+            "mutant": null,
+            "nodes": report.options.node_count,
+            "clients": report.options.concurrency.min(view::CLIENTS_MAX),
+            "end": view::to_us(report.duration_ns),
+            "isRealTime": report.options.is_real_time,
+        });
+        self.timeline = Some(Timeline::new(report));
+        Ok(about)
+    }
+}
+
+/// The step with the requested number, or the last one up to the requested moment.
+fn requested_step(timeline: &Timeline, request: &Value) -> Result<usize, String> {
+    let steps = &timeline.report.trace.steps;
+    match request["us"].as_f64() {
+        Some(us) => Ok(steps
+            .partition_point(|step| step.at_ns <= (us * 1_000.0).round() as u64)
+            .saturating_sub(1)),
+        None => {
+            let step = request["step"].as_u64().and_then(|step| usize::try_from(step).ok());
+            step.filter(|step| *step < steps.len())
+                .ok_or_else(|| "there is no such step".to_owned())
+        }
+    }
+}
+
+/// Up to `count` steps before and after the requested one that are important enough, the nearest first.
+fn neighbours(
+    timeline: &Timeline,
+    request: &Value,
+    count: usize,
+) -> Result<(Vec<usize>, Vec<usize>), String> {
+    let step = requested_step(timeline, request)?;
+    let least = request["weight"].as_u64().unwrap_or(Importance::Notable as u64);
+    let is_important = |step: &usize| timeline.importance[*step] as u64 >= least;
+    let after = (step + 1..timeline.importance.len()).filter(is_important).take(count).collect();
+    Ok(((0..step).rev().filter(is_important).take(count).collect(), after))
+}
+
+/// The scenario with actions right after a step. Later actions are dropped: they were meant for another course of
+/// events.
+fn add_actions(timeline: &Timeline, request: &Value) -> Result<Value, String> {
+    let report = &timeline.report;
+    let step = requested_step(timeline, request)?;
+    if report.options.is_real_time {
+        return Err("a run in real time can only be watched".to_owned());
+    }
+    if report.trace.steps.iter().any(|step| matches!(step.event, Event::Story(_))) {
+        return Ok(json!({ "refusal": "a scene follows its script" }));
+    }
+    if report.trace.steps[..=step].iter().any(|step| step.event == Event::TimeLimit) {
+        return Ok(json!({ "refusal": "all faults end at the time limit" }));
+    }
+    let at_ns = report.trace.steps[step].at_ns + 1;
+    let mut options = report.options.clone();
+    options.actions.retain(|action| action.at_ns <= at_ns);
+    for text in request["action"].as_str().unwrap_or_default().split(',') {
+        options.actions.extend(translate(text)?.map(|action| Action { at_ns, ..action }));
+    }
+    Ok(json!({ "scenario": LabSession::scenario(&options, report.seed), "at": view::to_us(at_ns) }))
+}
+
+/// Translates an action of the page, such as `kill:1` or `heal:0-2`. The lab's disks need no repair.
+fn translate(text: &str) -> Result<Option<Action>, String> {
+    let (verb, target) = text.split_once(':').ok_or("an action needs a target")?;
+    let names = format!("n{}", target.replace('-', "-n").replace("to", "ton"));
+    let text = match verb {
+        "repair-disk" => return Ok(None),
+        "drop" => format!("0:drop:{target}"),
+        _ => format!("0:{verb}:{names}"),
+    };
+    text.parse().map(Some)
+}

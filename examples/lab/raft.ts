@@ -1,1 +1,0 @@
-../../book/labs/raft.ts

@@ -1,0 +1,520 @@
+//! The applier thread applies committed entries, sends their responses and provides read views. Short work is done by
+//! the consensus thread itself while this one is idle, see `short_work.rs`.
+
+use std::{
+    panic::{AssertUnwindSafe, catch_unwind, resume_unwind},
+    sync::{Arc, Mutex, atomic::Ordering},
+    time::{Duration, Instant, SystemTime},
+};
+
+use ::storage::DatabaseFile;
+use kernel::{
+    Budget, Bytes, ClusterTime, Entry, FatalError, Generation, Index, Node, NodeId, QueryId,
+    ReadView, SnapshotMeta, StateMachine, Ticket,
+};
+use replica::{Applier, ApplierOutput, SHORT_WORK_MAX, ShortLimits};
+
+use crate::{
+    config::Limits,
+    database::{FileDatabase, FlushOutcome, FlushWork},
+    fatal_entry::{FatalEntry, clear_fatal_entry, fatal_entry},
+    inbox::Event,
+    mailbox::lock,
+    running::broken_invariant,
+    shared::Shared,
+    snapshot_thread::SnapshotWork,
+    write_delay::write_delay,
+};
+
+/// Work for the applier thread, done in the order in which it arrives.
+#[derive(Debug)]
+pub(crate) enum ApplierWork {
+    /// Apply these entries.
+    Apply(Vec<Entry>),
+    /// Flushes may include writes up to this entry.
+    MayFlush(Index),
+    /// Read once this entry has been applied.
+    Read { ticket: Ticket, index: Index },
+    /// Read what is applied now.
+    ReadLocal { ticket: Ticket },
+    /// Answer a query of the node from what is applied now.
+    Query { id: QueryId, query: Bytes },
+    /// Send a snapshot of what is applied now.
+    SendSnapshot { to: NodeId },
+    /// Switch to a received snapshot.
+    Install { meta: SnapshotMeta, generation: Generation },
+    /// The log durably names this generation, so older ones can be deleted.
+    GenerationDurable(Generation),
+    /// A flush has finished. Its outcome is in the queue `flushed`.
+    FlushEnded,
+    /// Rewrite the database file without unused space. The next flush does it, and starts at once.
+    Rewrite,
+}
+
+/// How many minimum-size flushes of writes may collect while another flush runs.
+const BACKLOG_FLUSHES: u64 = 4;
+
+/// Writes are delayed as if a flush took at least this long.
+const FLUSH_TIME_MIN: Duration = Duration::from_millis(500);
+
+/// The longest wait for a flush before the thread checks whether the node stops.
+const FLUSH_POLL: Duration = Duration::from_secs(1);
+
+/// Progress is reported to the consensus thread at once after this many bytes of entries. It must be less than the
+/// bytes that the consensus thread sends without hearing of progress.
+const REPORT_BYTES: u64 = 1 << 20;
+
+/// The consensus thread applies entries itself if together they have at most this many bytes.
+const SHORT_BYTES_MAX: u64 = 256 << 10;
+
+/// How long a clean stop waits for a flush. Service managers kill a process that takes 10 seconds to stop.
+const STOP_WAIT: Duration = Duration::from_secs(5);
+/// How often it checks meanwhile whether the disk is full.
+const STOP_POLL: Duration = Duration::from_millis(50);
+
+/// The state of the applier thread.
+pub(crate) struct ApplierThread<N: Node, S> {
+    pub(crate) shared: Arc<Shared<N>>,
+    pub(crate) applier: Applier<S>,
+    /// The current generation of the tables.
+    pub(crate) database: Arc<FileDatabase>,
+    /// The next flush also rewrites the file.
+    pub(crate) should_rewrite: bool,
+    /// When the last flush began.
+    pub(crate) flush_start: Instant,
+    pub(crate) outputs: Vec<ApplierOutput>,
+    pub(crate) last_report: LastReport,
+    /// The entry at which an earlier process stopped, until this one has applied it.
+    pub(crate) fatal_index: Option<Index>,
+    /// The panic of an entry that another thread has applied. The applier is not used any more.
+    pub(crate) panic: Option<FatalError>,
+}
+
+/// The last report that woke the consensus thread.
+#[derive(Debug, Default)]
+pub(crate) struct LastReport {
+    durable: Index,
+    next_deadline: Option<ClusterTime>,
+    /// Bytes of entries applied since then.
+    bytes_applied: u64,
+}
+
+impl LastReport {
+    /// True if the consensus thread must be woken. Applied entries alone can wait.
+    fn must_report(
+        &self,
+        durable: Index,
+        next_deadline: Option<ClusterTime>,
+        now: ClusterTime,
+    ) -> bool {
+        let is_due = next_deadline.is_some_and(|deadline| deadline <= now);
+        let has_changed = (durable, next_deadline) != (self.durable, self.next_deadline);
+        is_due || has_changed || self.bytes_applied >= REPORT_BYTES
+    }
+}
+
+/// Runs the applier's thread.
+pub(crate) fn run<N: Node, S: StateMachine>(
+    shared: &Shared<N>,
+    applier: &Mutex<ApplierThread<N, S>>,
+) {
+    if let Err(error) = run_until_closed(shared, applier) {
+        shared.inbox.push(Event::Fail(error));
+        // The consensus thread fails all requests that wait for the tables.
+        shared.queues.applier.close();
+    }
+    shared.queues.flushes.close();
+    shared.queues.snapshots.close();
+}
+
+fn run_until_closed<N: Node, S: StateMachine>(
+    shared: &Shared<N>,
+    applier: &Mutex<ApplierThread<N, S>>,
+) -> Result<(), FatalError> {
+    let mut work = Vec::new();
+    while shared.queues.applier.take(&mut work) {
+        let mut applier = lock(applier);
+        for item in work.drain(..) {
+            if shared.has_failed.load(Ordering::Acquire) {
+                return Ok(());
+            }
+            applier.execute(item)?;
+        }
+        applier.begin_flush(false);
+        applier.deliver_outputs();
+    }
+    if shared.has_failed.load(Ordering::Acquire) { Ok(()) } else { lock(applier).flush_all() }
+}
+
+impl<N: Node, S: StateMachine> ApplierThread<N, S> {
+    /// Reads what an earlier process has left.
+    pub(crate) fn prepare(&mut self) {
+        self.update_flush_bytes();
+        let fatal = fatal_entry(self.shared.layout.root()).ok().flatten();
+        self.fatal_index = fatal.map(|fatal| fatal.id.index);
+    }
+
+    /// True if another thread may use the applier: its own has nothing to do, and the disk responds.
+    pub(crate) fn may_perform_short(&self) -> bool {
+        self.shared.queues.applier.is_receiver_idle()
+            && self.fatal_index.is_none()
+            && self.panic.is_none()
+            && !self.is_flush_behind()
+            && !self.shared.has_failed.load(Ordering::Acquire)
+            && self.shared.log_disk.is_responsive(self.shared.clock)
+    }
+
+    /// Does the first items of `work` that fit into `budget`, and removes them.
+    pub(crate) fn perform_short(&mut self, work: &mut Vec<ApplierWork>, budget: &Budget) {
+        let mut count = 0;
+        while let Some(item) = work.get_mut(count)
+            && self.is_done_shortly(item, budget)
+        {
+            count += 1;
+        }
+        work.drain(..count);
+        self.begin_flush(false);
+        self.deliver_outputs();
+    }
+
+    /// Does an item if it is short. Errors are left to the applier's thread, which finds the same one.
+    fn is_done_shortly(&mut self, work: &mut ApplierWork, budget: &Budget) -> bool {
+        match work {
+            ApplierWork::Apply(entries) => self.apply_short(entries, budget),
+            ApplierWork::MayFlush(through) => {
+                self.applier.allow_flush(*through);
+                true
+            }
+            ApplierWork::Read { ticket, index } => {
+                self.applier.read(*ticket, *index, &mut self.outputs).is_ok()
+            }
+            _ => false,
+        }
+    }
+
+    /// Applies entries up to the first one that is too long, and removes them. True if nothing is left for the
+    /// applier's thread.
+    fn apply_short(&mut self, entries: &mut Vec<Entry>, budget: &Budget) -> bool {
+        // Long entries come in series, and the work of an attempt that is rolled back is lost.
+        if bytes_of(entries) > SHORT_BYTES_MAX || self.applier.was_last_entry_long() {
+            return false;
+        }
+        let start = self.shared.traces.is_some().then(SystemTime::now);
+        let limits = ShortLimits { work_max: SHORT_WORK_MAX, budget };
+        let apply = || self.applier.apply_short(entries, limits, &mut self.outputs);
+        let progress = match catch_unwind(AssertUnwindSafe(apply)) {
+            Ok(Ok(progress)) => progress,
+            Ok(Err(_)) => return false,
+            Err(payload) => {
+                self.panic = Some(broken_invariant(&*payload));
+                return false;
+            }
+        };
+        self.record_applied(&entries[..progress.applied], start);
+        entries.drain(..progress.applied);
+        progress.is_complete
+    }
+
+    /// A view of what is applied now; nothing after an error.
+    pub(crate) fn current_view(&mut self) -> Option<ReadView> {
+        if self.panic.is_some() { None } else { self.applier.read_view().ok() }
+    }
+
+    fn execute(&mut self, work: ApplierWork) -> Result<(), FatalError> {
+        if let Some(panic) = &self.panic {
+            if let ApplierWork::Apply(entries) = &work {
+                self.record_fatal_entry(entries, panic);
+            }
+            return Err(panic.clone());
+        }
+        match work {
+            ApplierWork::Apply(entries) => self.apply(&entries),
+            ApplierWork::MayFlush(through) => {
+                self.applier.allow_flush(through);
+                Ok(())
+            }
+            ApplierWork::Read { ticket, index } => {
+                self.applier.read(ticket, index, &mut self.outputs)
+            }
+            ApplierWork::ReadLocal { ticket } => {
+                let view = self.applier.read_view()?;
+                self.shared.tickets.read_view(ticket, view);
+                Ok(())
+            }
+            ApplierWork::Query { id, query } => {
+                let result = S::query(&self.applier.read_view()?, query)?;
+                self.shared.inbox.push(Event::Queried { id, result });
+                Ok(())
+            }
+            ApplierWork::SendSnapshot { to } => {
+                let view = self.applier.read_view()?;
+                self.shared.queues.snapshots.push(SnapshotWork::Send { to, view });
+                Ok(())
+            }
+            ApplierWork::Install { meta, generation } => self.install(&meta, generation),
+            ApplierWork::GenerationDurable(generation) => {
+                self.shared.generations.retire_before(generation);
+                Ok(())
+            }
+            ApplierWork::FlushEnded => {
+                let mut flushed = Vec::new();
+                self.shared.queues.flushed.take_now(&mut flushed);
+                self.finish_flushes(flushed)
+            }
+            ApplierWork::Rewrite => {
+                self.should_rewrite = true;
+                Ok(())
+            }
+        }
+    }
+
+    fn apply(&mut self, entries: &[Entry]) -> Result<(), FatalError> {
+        let start = self.shared.traces.is_some().then(SystemTime::now);
+        let bytes_before = self.applier.active_bytes();
+        let result = self.try_apply(entries);
+        self.record_applied(entries, start);
+        // Responses are sent after each batch of entries, not after the whole queue.
+        self.deliver_outputs();
+        result?;
+        self.begin_flush(false);
+        self.delay_writes(bytes_before)?;
+        self.stall_writes()
+    }
+
+    /// Counts entries that were applied since `start`.
+    fn record_applied(&mut self, entries: &[Entry], start: Option<SystemTime>) {
+        let bytes = bytes_of(entries);
+        self.last_report.bytes_applied += bytes;
+        if let Some((traces, start)) = self.shared.traces.as_ref().zip(start) {
+            traces.report_applied(entries, start);
+        }
+        self.shared.metrics.apply_queue_bytes.sub(bytes);
+        self.shared.metrics.entries_applied.add(entries.len() as u64);
+    }
+
+    /// Applies entries. If one fails, records which one.
+    fn try_apply(&mut self, entries: &[Entry]) -> Result<(), FatalError> {
+        let apply = || self.applier.apply(entries, &mut self.outputs);
+        let result = match catch_unwind(AssertUnwindSafe(apply)) {
+            Ok(result) => result,
+            Err(payload) => {
+                self.record_fatal_entry(entries, &broken_invariant(&*payload));
+                resume_unwind(payload)
+            }
+        };
+        match &result {
+            Err(error) => self.record_fatal_entry(entries, error),
+            Ok(())
+                if self.fatal_index.is_some_and(|index| index <= self.applier.applied().index) =>
+            {
+                self.fatal_index = None;
+                clear_fatal_entry(&self.shared.layout);
+            }
+            Ok(()) => {}
+        }
+        result
+    }
+
+    /// Records the entry that cannot be applied, because every restart will stop at it again.
+    fn record_fatal_entry(&self, entries: &[Entry], error: &FatalError) {
+        let next = self.applier.applied().index.next();
+        let entry = entries.iter().find(|entry| entry.index() == next);
+        // Errors of the disk, and entries of a newer version, are not caused by the entry itself.
+        let is_caused_by_entry =
+            !matches!(error, FatalError::Storage(_) | FatalError::NewerFormat { .. });
+        let Some(entry) = entry.filter(|_| is_caused_by_entry) else {
+            return;
+        };
+        let fatal = FatalEntry::new::<S>(entry, &error.to_string());
+        let (id, what, folder) =
+            (fatal.id, &fatal.description, self.shared.layout.root().display());
+        let advice = match fatal.write(&self.shared.layout) {
+            Ok(()) => format!("`archipel doctor --dir {folder}` explains how to recover"),
+            Err(error) => format!("this cannot be recorded in {folder}: {error}"),
+        };
+        self.shared.notices.send(&format!("Entry {id}, {what}, cannot be applied; {advice}."));
+    }
+
+    fn install(&mut self, meta: &SnapshotMeta, generation: Generation) -> Result<(), FatalError> {
+        let database = self.shared.generations.get(generation);
+        self.applier.install(database.begin_read()?, meta, &mut self.outputs)?;
+        self.database = database;
+        self.update_flush_bytes();
+        self.deliver_outputs();
+        self.shared.inbox.push(Event::SnapshotInstalled { index: meta.last.index });
+        Ok(())
+    }
+
+    fn finish_flushes(&mut self, flushed: Vec<FlushOutcome>) -> Result<(), FatalError> {
+        for FlushOutcome { database, result } in flushed {
+            let (view, new_database) = result?;
+            // If a snapshot has replaced this generation meanwhile, its flushes no longer matter.
+            if Arc::ptr_eq(&database, &self.database) {
+                self.applier.finish_flush(view, &mut self.outputs);
+                self.database = new_database;
+                self.update_flush_bytes();
+            }
+        }
+        Ok(())
+    }
+
+    /// Sets how many bytes of writes collect before the next flush.
+    fn update_flush_bytes(&mut self) {
+        let file = self.database.file();
+        // A small disk might never have enough space for a large flush.
+        let bytes = flush_threshold(file.bytes().min(file.free_bytes() / 8), &self.shared.limits);
+        self.applier.set_flush_bytes(bytes);
+    }
+
+    fn begin_flush(&mut self, force: bool) {
+        if let Some(flush) = self.applier.flush(force || self.should_rewrite) {
+            let (database, rewrite) =
+                (Arc::clone(&self.database), std::mem::take(&mut self.should_rewrite));
+            self.shared.queues.flushes.push(FlushWork { database, flush, rewrite });
+            self.flush_start = Instant::now();
+        }
+        self.shared.has_held_flush.store(self.applier.has_waiting_flush(), Ordering::Relaxed);
+    }
+
+    /// Write delay: while the flush is behind, waits in proportion to what was written since `bytes_before`.
+    fn delay_writes(&mut self, bytes_before: u64) -> Result<(), FatalError> {
+        if !self.is_flush_behind() || self.shared.queues.applier.is_closed() {
+            return Ok(());
+        }
+        let written_bytes = self.applier.active_bytes().saturating_sub(bytes_before);
+        let room_bytes = backlog_bytes_max(&self.shared.limits).saturating_sub(bytes_before);
+        let last_flush = Duration::from_millis(self.shared.metrics.table_flush_ms_last.get());
+        let flush_time = last_flush.max(self.flush_start.elapsed()).max(FLUSH_TIME_MIN);
+        let delay = write_delay(written_bytes, room_bytes, flush_time);
+        self.finish_flushes_within(delay.min(FLUSH_POLL))
+    }
+
+    /// Write stall: waits while writes collect faster than they can be flushed. Memory stays bounded, the applier's
+    /// queue grows, and new requests are refused.
+    fn stall_writes(&mut self) -> Result<(), FatalError> {
+        while self.must_stall_writes() && !self.shared.queues.applier.closes_within(Duration::ZERO)
+        {
+            self.finish_flushes_within(FLUSH_POLL)?;
+        }
+        Ok(())
+    }
+
+    /// Waits for the end of a flush, at most for `wait`.
+    fn finish_flushes_within(&mut self, wait: Duration) -> Result<(), FatalError> {
+        let mut flushed = Vec::new();
+        self.shared.queues.flushed.take_within(&mut flushed, wait);
+        self.finish_flushes(flushed)
+    }
+
+    /// True while half of the writes that may collect wait for a flush.
+    fn is_flush_behind(&self) -> bool {
+        self.applier.is_flushing()
+            && self.applier.active_bytes() > backlog_bytes_max(&self.shared.limits) / 2
+    }
+
+    /// True while more writes wait for a flush than may collect.
+    fn must_stall_writes(&self) -> bool {
+        self.applier.is_flushing()
+            && self.applier.active_bytes() > backlog_bytes_max(&self.shared.limits)
+    }
+
+    /// Sends responses and progress reports.
+    fn deliver_outputs(&mut self) {
+        let used = self.database.bytes_after(self.applier.growth_bytes());
+        self.shared.metrics.tables_used_bytes.set(used.unwrap_or(u64::MAX));
+        self.shared.metrics.is_flush_behind.set(u64::from(self.is_flush_behind()));
+        for output in self.outputs.drain(..) {
+            match output {
+                ApplierOutput::Response { ticket, response } => {
+                    self.shared.tickets.respond(ticket, response);
+                }
+                ApplierOutput::Forgotten { ticket } => self.shared.tickets.forgotten(ticket),
+                ApplierOutput::KeyReused { ticket } => self.shared.tickets.key_reused(ticket),
+                ApplierOutput::Refused { ticket, refusal } => {
+                    self.shared.tickets.refused(ticket, refusal);
+                }
+                ApplierOutput::ReadReady { ticket, view } => {
+                    self.shared.tickets.read_view(ticket, view);
+                }
+                ApplierOutput::Applied { index, durable, next_deadline } => {
+                    self.shared.metrics.applied_index.set(index.0);
+                    self.shared.metrics.durable_index.set(durable.0);
+                    self.shared.published.set_applied(index);
+                    let event = Event::Applied { index, durable, next_deadline };
+                    if self.last_report.must_report(
+                        durable,
+                        next_deadline,
+                        self.applier.cluster_time(),
+                    ) {
+                        self.last_report = LastReport { durable, next_deadline, bytes_applied: 0 };
+                        self.shared.inbox.push(event);
+                    } else {
+                        self.shared.inbox.push_quietly(event);
+                    }
+                }
+            }
+        }
+    }
+
+    /// Flushes everything that may be flushed, for a clean stop.
+    fn flush_all(&mut self) -> Result<(), FatalError> {
+        loop {
+            self.begin_flush(true);
+            if !self.applier.is_flushing() {
+                return Ok(());
+            }
+            let flushed = self.wait_for_last_flush();
+            if flushed.is_empty() {
+                return Ok(());
+            }
+            self.finish_flushes(flushed)?;
+        }
+    }
+
+    /// Waits for a flush. Returns nothing if the disk is full or too slow. Nothing is lost then, because the log
+    /// contains everything.
+    fn wait_for_last_flush(&self) -> Vec<FlushOutcome> {
+        let start = Instant::now();
+        let mut flushed = Vec::new();
+        while flushed.is_empty()
+            && start.elapsed() < STOP_WAIT
+            && self.shared.metrics.tables_lack_space.get() == 0
+        {
+            self.shared.queues.flushed.take_within(&mut flushed, STOP_POLL);
+        }
+        flushed
+    }
+}
+
+/// Bytes of writes to collect for a flush: as many as the tables have, within the limits. A flush writes whole pages,
+/// and in larger tables fewer of the changed keys share a page.
+fn flush_threshold(tables_bytes: u64, limits: &Limits) -> u64 {
+    tables_bytes.min(limits.flush_bytes_max).max(limits.flush_bytes)
+}
+
+/// Bytes of writes that may collect while a flush runs.
+fn backlog_bytes_max(limits: &Limits) -> u64 {
+    (BACKLOG_FLUSHES * limits.flush_bytes).max(2 * limits.flush_bytes_max)
+}
+
+/// The size of entries that wait to be applied.
+pub(crate) fn bytes_of(entries: &[Entry]) -> u64 {
+    entries.iter().map(Entry::size).sum()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::{Limits, backlog_bytes_max, flush_threshold};
+
+    #[test]
+    fn larger_tables_are_flushed_in_larger_batches_within_the_limits() {
+        let limits = Limits { flush_bytes: 10, flush_bytes_max: 30, ..Limits::default() };
+        assert_eq!([0, 20, 1000].map(|bytes| flush_threshold(bytes, &limits)), [10, 20, 30]);
+        assert_eq!(backlog_bytes_max(&limits), 60);
+        let bounded = Limits { flush_bytes: 10, flush_bytes_max: 10, ..limits };
+        assert_eq!((flush_threshold(1000, &bounded), backlog_bytes_max(&bounded)), (10, 40));
+        // `flush_bytes` wins if it is larger than `flush_bytes_max`.
+        let large = Limits { flush_bytes: 1000, ..bounded };
+        assert_eq!(flush_threshold(0, &large), 1000);
+    }
+}

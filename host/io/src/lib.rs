@@ -1,0 +1,106 @@
+//! Runs any [`Node`](kernel::Node) on a real machine, with disk, sockets, clock and threads.
+//!
+//! ```text
+//!   servers ──request──▶ ┌───────────────────┐ ◀──▶ sockets to the other nodes
+//!          ◀─response─  │ consensus thread  │
+//!                       │ Node::handle      │ ──persist──▶ log thread ──▶ segments of the log
+//!                       └───────────────────┘ ◀─durable──  segment thread (creates and deletes them)
+//!                          │ apply    ▲ applied
+//!                          ▼          │
+//!                       applier thread ──flush──▶ flush thread ──▶ database of the tables
+//!                          └──▶ responses, read views     snapshot thread (transfers between nodes)
+//!                                         verify thread (checks the database in the background)
+//! ```
+//! Threads pass whole queues to each other, with one wake-up per batch. The consensus thread never writes to a disk. It
+//! applies short entries itself (`short_work.rs`), and serves clients that need nothing else (`reactor.rs`),
+//! within one budget for each turn (`turn.rs`).
+//!
+//! This crate contains no consensus rules: the node's effects say which writes must be durable before a message may be
+//! sent, and the [`DurabilityGate`](replica::DurabilityGate) enforces it.
+//!
+//! [`DatagramHost`] runs nodes that have no log and communicate by datagrams.
+//!
+//! Use [`start()`] to start a node, and its [`Handle`] to send requests.
+
+mod applier_thread;
+pub mod backup;
+mod blocking_tasks;
+mod busy_poll;
+mod clock;
+mod config;
+mod consensus_thread;
+mod database;
+mod datagram;
+mod disk;
+mod entropy;
+mod fatal_entry;
+mod folder;
+mod generations;
+mod handle;
+mod host_parts;
+mod identity;
+mod inbox;
+mod joining;
+mod last_inputs;
+mod latencies;
+mod log_thread;
+mod mailbox;
+mod metrics;
+mod orphaned_files;
+mod paced_sync;
+mod private_files;
+mod reactor;
+mod recover;
+mod running;
+#[cfg(test)]
+mod scratch;
+mod segment_thread;
+mod shared;
+mod short_work;
+mod snapshot_thread;
+mod start;
+mod start_error;
+mod stopped_node;
+mod tickets;
+mod timing;
+mod traces;
+mod transport;
+mod turn;
+mod write_delay;
+
+pub use ::storage::catches_panics;
+pub use clock::wall_ms;
+pub use config::{HostConfig, Limits, NoticeSink, StartMode};
+pub use datagram::{DatagramHost, DatagramResponse, DatagramSocket};
+pub use entropy::{random_client_id, random_cluster_id, random_secret, random_u64};
+pub use fatal_entry::{FatalEntry, fatal_entry, refuse_fatal_entry};
+pub use folder::{known_disks, read_identity};
+pub use handle::Handle;
+pub use identity::FolderIdentity;
+pub use joining::{may_ask_to_join, record_joined};
+pub use last_inputs::{FlightRecorder, LastInputs, LastInputsError, RecordedNode};
+pub use latencies::LatencyCounts;
+pub use metrics::{HostMetrics, Quantiles};
+pub use orphaned_files::{OrphanedFiles, find_orphaned_files};
+pub use private_files::{
+    create_private_file, create_private_folder, make_private, private_options,
+};
+pub use reactor::{Reactor, ReactorThread, ReadySocket};
+pub use recover::InitialTables;
+pub use replica::{
+    Freshness, RequestError, formats,
+    sessions::{LIFETIME as SESSION_LIFETIME, session_of_user, stored_response},
+};
+pub use running::{Running, lower_priority};
+pub use start::{Boot, Hosted, create_with_tables, start};
+pub use start_error::{REPLACE_NODE_ADVICE, StartError, is_transient, listen_advice};
+pub use stopped_node::{StoppedNode, check_folder, read_stopped_nodes};
+pub use timing::{Times, Timing};
+pub use traces::{
+    Span, TraceContext, TracedWork, Traces, current_trace_context, with_trace_context,
+};
+pub use transport::fuzzing;
+pub use transport::{ANOTHER_DISK, LinkState, LinkStatus, PeerCounts};
+
+/// The only consensus group that a host runs so far.
+pub(crate) const GROUP: kernel::GroupId = kernel::GroupId(1);

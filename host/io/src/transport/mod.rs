@@ -1,0 +1,569 @@
+//! TCP connections between nodes, one for each direction: each node opens the connections over which it sends, and
+//! receives over those that the others have opened.
+//!
+//! ```text
+//! sender                       receiver
+//!   handshake ───────────────▶            identity of the sender, and of the intended receiver
+//!             ◀─────────────── handshake  identity of the receiver, and why it refuses, if it does
+//!   frame frame frame ───────▶            many in each write
+//! ```
+//! The consensus thread polls all connections, and none of them ever blocks it. Messages may be lost. Those that arrive
+//! are complete, and in order within a connection.
+
+mod frame;
+pub mod fuzzing;
+mod handshake;
+mod incoming;
+mod known_peers;
+mod link_status;
+mod outgoing;
+mod peer_metrics;
+mod stream;
+
+#[cfg(test)]
+mod tests;
+#[cfg(test)]
+mod tls_tests;
+
+use std::{
+    collections::{BTreeMap, BTreeSet, VecDeque},
+    io,
+    net::SocketAddr,
+    sync::{Arc, Mutex},
+    time::Duration,
+};
+
+use bytes::Bytes;
+use kernel::{Instant, Membership, NodeId, PeerId, Rng, Role, Wire};
+use mio::{Interest, Registry, Token, event::Event, net::TcpListener};
+use tls::Credentials;
+
+use crate::{
+    config::{Limits, NoticeSink},
+    mailbox::lock,
+    metrics::Metrics,
+};
+use incoming::Incoming;
+use outgoing::{Outgoing, Progress};
+
+pub(crate) use frame::group_payload;
+use handshake::Handshake;
+pub(crate) use handshake::NodeIdentity;
+pub use known_peers::ANOTHER_DISK;
+pub(crate) use known_peers::KnownPeers;
+pub use link_status::{LinkState, LinkStatus};
+pub use peer_metrics::PeerCounts;
+pub(crate) use peer_metrics::PeerMetrics;
+
+/// The token with which other threads wake the consensus thread.
+pub(crate) const WAKER: Token = Token(0);
+const LISTENER: Token = Token(1);
+const FIRST_CONNECTION: usize = 2;
+
+/// How long another node may take to identify itself.
+const HANDSHAKE_MAX: Duration = Duration::from_secs(5);
+
+/// How long to wait before accepting again when the system has run out of file descriptors.
+const ACCEPT_RETRY: Duration = Duration::from_millis(100);
+
+/// The response to a node that does not use TLS where it is required.
+const TLS_REQUIRED: &str = "it requires TLS between nodes. Give this node a certificate, too.";
+
+/// How many notices are remembered, so that each is sent only once.
+const REPORTED_MAX: usize = 1024;
+
+/// A payload from another node.
+#[derive(Debug)]
+pub(crate) struct Received {
+    pub(crate) from: PeerId,
+    /// The connection, which is closed if the payload is invalid.
+    pub(crate) connection: Token,
+    pub(crate) payload: Bytes,
+}
+
+/// Work of the transport that may block, so it must run on another thread.
+#[derive(Debug)]
+pub(crate) enum BlockingTask {
+    /// Look up the host name of a node.
+    Resolve { node: NodeId, address: String },
+    /// Write the known disk ids to a file.
+    RememberPeers(String),
+}
+
+/// The limits of the transport.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct TransportLimits {
+    pub(crate) frame_bytes_max: u32,
+    pub(crate) queue_bytes_max: usize,
+    pub(crate) incoming_max: usize,
+}
+
+impl TransportLimits {
+    pub(crate) const fn of(limits: &Limits) -> Self {
+        Self {
+            frame_bytes_max: limits.frame_bytes_max,
+            queue_bytes_max: limits.peer_queue_bytes_max,
+            incoming_max: limits.incoming_max,
+        }
+    }
+}
+
+/// All connections of a node.
+pub(crate) struct Transport {
+    registry: Registry,
+    listener: TcpListener,
+    identity: NodeIdentity,
+    /// Certificates, if connections between nodes use TLS.
+    credentials: Option<Arc<Credentials>>,
+    limits: TransportLimits,
+    known_peers: KnownPeers,
+    members: BTreeSet<NodeId>,
+    addresses: BTreeMap<NodeId, String>,
+    outgoing: BTreeMap<NodeId, Outgoing>,
+    incoming: BTreeMap<Token, Incoming>,
+    next_token: usize,
+    tokens: BTreeMap<Token, NodeId>,
+    rng: Rng,
+    accept_at: Option<Instant>,
+    reported: BTreeSet<String>,
+    /// Connections that may have unread data.
+    unread: BTreeSet<Token>,
+    received: VecDeque<Received>,
+    unreachable: BTreeSet<NodeId>,
+    tasks: Vec<BlockingTask>,
+    /// Nodes whose host name is being looked up. A lookup can take minutes, and there is one at a time for each node.
+    lookups: BTreeSet<NodeId>,
+    links: Arc<Mutex<Vec<LinkStatus>>>,
+    metrics: Arc<Metrics>,
+    notices: NoticeSink,
+}
+
+impl Transport {
+    pub(crate) fn new(
+        registry: Registry,
+        mut listener: TcpListener,
+        identity: NodeIdentity,
+        known_peers: KnownPeers,
+        limits: TransportLimits,
+        (metrics, notices, seed): (Arc<Metrics>, NoticeSink, u64),
+    ) -> io::Result<Self> {
+        registry.register(&mut listener, LISTENER, Interest::READABLE)?;
+        Ok(Self {
+            registry,
+            listener,
+            identity,
+            credentials: None,
+            limits,
+            known_peers,
+            members: BTreeSet::new(),
+            addresses: BTreeMap::new(),
+            outgoing: BTreeMap::new(),
+            incoming: BTreeMap::new(),
+            next_token: FIRST_CONNECTION,
+            tokens: BTreeMap::new(),
+            rng: Rng::new(seed),
+            accept_at: None,
+            reported: BTreeSet::new(),
+            unread: BTreeSet::new(),
+            received: VecDeque::new(),
+            unreachable: BTreeSet::new(),
+            tasks: Vec::new(),
+            lookups: BTreeSet::new(),
+            links: Arc::default(),
+            metrics,
+            notices,
+        })
+    }
+
+    /// Uses TLS for all connections between nodes if there are credentials.
+    pub(crate) fn with_credentials(self, credentials: Option<Arc<Credentials>>) -> Self {
+        Self { credentials, ..self }
+    }
+
+    /// The status of all links. Other threads can read it.
+    pub(crate) fn links(&self) -> Arc<Mutex<Vec<LinkStatus>>> {
+        Arc::clone(&self.links)
+    }
+
+    /// Sets the members. The node opens connections to them and to nobody else.
+    pub(crate) fn members(&mut self, membership: &Membership, now: Instant) {
+        let me = self.identity.node;
+        self.members = membership.members.keys().copied().filter(|node| *node != me).collect();
+        for (node, member) in &membership.members {
+            if *node == me || member.peer_address.is_empty() {
+                continue;
+            }
+            if member.disk.0 != 0 && self.known_peers.set_disk(*node, member.disk) {
+                self.tasks.push(BlockingTask::RememberPeers(self.known_peers.encode()));
+            }
+            self.set_address(*node, &member.peer_address);
+        }
+        let members = &self.members;
+        self.outgoing.retain(|node, link| members.contains(node) || link.is_open());
+        let outgoing = &self.outgoing;
+        self.tokens.retain(|_, node| outgoing.contains_key(node));
+        self.tick(now);
+    }
+
+    /// Sets the address of `node`.
+    fn set_address(&mut self, node: NodeId, address: &str) {
+        if self.addresses.get(&node).is_none_or(|old| old != address) {
+            self.addresses.insert(node, String::from(address));
+            self.lookups.remove(&node);
+            if let Some(link) = self.outgoing.remove(&node) {
+                self.tokens.remove(&link.token());
+            }
+        }
+        let credentials = &self.credentials;
+        let link = || Outgoing::new(node, address, credentials.clone());
+        self.outgoing.entry(node).or_insert_with(link);
+    }
+
+    /// Queues a message. The next [`flush`](Self::flush) sends it, unless it is dropped.
+    pub(crate) fn send(&mut self, to: NodeId, message: &impl Wire) {
+        let limits = self.limits;
+        if !self.outgoing.contains_key(&to)
+            && let Some(address) = self.addresses.get(&to)
+        {
+            self.outgoing.insert(to, Outgoing::new(to, address, self.credentials.clone()));
+        }
+        let link = self.outgoing.get_mut(&to);
+        let queued = link.is_some_and(|link| link.send(message, limits));
+        if queued {
+            self.metrics.messages_out.add(1);
+        } else {
+            self.metrics.messages_dropped.add(1);
+            self.metrics.peers.record_dropped(to, 1);
+            if self.outgoing.get_mut(&to).is_none_or(Outgoing::begins_to_drop) {
+                self.unreachable.insert(to);
+            }
+        }
+    }
+
+    /// Writes all queued messages, many of them with one system call.
+    pub(crate) fn flush(&mut self, now: Instant) {
+        let nodes: Vec<NodeId> = self
+            .outgoing
+            .iter()
+            .filter(|(_, link)| link.has_to_write())
+            .map(|(node, _)| *node)
+            .collect();
+        for node in nodes {
+            self.metrics.peers.record_sent(node, now);
+            self.advance(node, now);
+        }
+    }
+
+    /// Handles an event of a socket.
+    pub(crate) fn ready(&mut self, event: &Event, now: Instant) {
+        let token = event.token();
+        if token == LISTENER {
+            self.accept(now);
+        } else if let Some(node) = self.tokens.get(&token).copied() {
+            if let Some(link) = self.outgoing.get_mut(&node).filter(|link| link.token() == token) {
+                link.ready(event.is_readable(), event.is_writable());
+                self.advance(node, now);
+            }
+        } else {
+            self.unread.insert(token);
+        }
+    }
+
+    /// Reads a bounded amount from each connection; true if there is more.
+    pub(crate) fn receive(&mut self, now: Instant) -> bool {
+        for token in std::mem::take(&mut self.unread) {
+            self.read(token, now);
+        }
+        !self.unread.is_empty()
+    }
+
+    /// The next received payload.
+    pub(crate) fn next_received(&mut self) -> Option<Received> {
+        self.received.pop_front()
+    }
+
+    /// The peers that have become unreachable since the last call.
+    pub(crate) fn take_unreachable(&mut self) -> BTreeSet<NodeId> {
+        std::mem::take(&mut self.unreachable)
+    }
+
+    pub(crate) fn take_tasks(&mut self) -> Vec<BlockingTask> {
+        std::mem::take(&mut self.tasks)
+    }
+
+    /// When [`tick`](Self::tick) must be called next.
+    pub(crate) fn deadline(&self) -> Option<Instant> {
+        let outgoing = self.outgoing.values().filter_map(Outgoing::deadline);
+        let incoming = self.incoming.values().filter_map(Incoming::deadline);
+        outgoing.chain(incoming).chain(self.accept_at).min()
+    }
+
+    /// Reconnects links whose backoff is over, and closes connections that took too long.
+    pub(crate) fn tick(&mut self, now: Instant) {
+        if self.accept_at.is_some_and(|at| at <= now) {
+            self.accept(now);
+        }
+        let overdue = |link: &Incoming| link.deadline().is_some_and(|deadline| deadline <= now);
+        let overdue: Vec<Token> = self
+            .incoming
+            .iter()
+            .filter(|(_, link)| overdue(link))
+            .map(|(token, _)| *token)
+            .collect();
+        for token in overdue {
+            self.drop_incoming(token);
+        }
+        let due: Vec<NodeId> = self
+            .outgoing
+            .iter()
+            .filter(|(_, link)| link.deadline().is_some_and(|deadline| deadline <= now))
+            .map(|(node, _)| *node)
+            .collect();
+        for node in due {
+            self.advance(node, now);
+        }
+    }
+
+    /// Handles the result of a DNS lookup.
+    pub(crate) fn resolved(&mut self, node: NodeId, addresses: Vec<SocketAddr>, now: Instant) {
+        self.lookups.remove(&node);
+        let Some(mut link) = self.outgoing.remove(&node) else {
+            return;
+        };
+        if !addresses.is_empty() {
+            link.resolved(addresses);
+        } else if link.is_resolving() {
+            self.link_failed(&mut link, now);
+        }
+        self.outgoing.insert(node, link);
+    }
+
+    /// Closes a connection that sent an invalid payload.
+    pub(crate) fn reject(&mut self, connection: Token, reason: &str) {
+        self.metrics.frames_damaged.add(1);
+        let name = self.incoming.get(&connection).map_or_else(String::new, |link| {
+            link.peer().map_or_else(
+                || link.address().ip().to_string(),
+                |peer| format!("node {}", peer.node),
+            )
+        });
+        self.report_once(format!("A connection from {name} was closed: it sent {reason}."));
+        self.drop_incoming(connection);
+    }
+
+    /// Advances the state of the link to `node` as far as possible.
+    fn advance(&mut self, node: NodeId, now: Instant) {
+        let Some(mut link) = self.outgoing.remove(&node) else {
+            return;
+        };
+        let is_needed = self.members.contains(&node) || link.has_to_write();
+        match link.advance(now, &self.identity, is_needed) {
+            Progress::None => {}
+            Progress::Unneeded => {
+                self.tokens.remove(&link.token());
+                return;
+            }
+            Progress::Dial(address) => self.dial(&mut link, address, now),
+            Progress::Resolve(address) => {
+                if self.lookups.insert(node) {
+                    self.tasks.push(BlockingTask::Resolve { node, address });
+                }
+            }
+            Progress::Accepted(identity) => {
+                match self.known_peers.check(&self.identity, &identity, Some(node)) {
+                    Ok(is_new) => self.link_accepted(&mut link, is_new),
+                    Err(reason) => self.link_refused(&mut link, reason, now),
+                }
+                // The link can now write the queued messages.
+                link.advance(now, &self.identity, is_needed);
+            }
+            Progress::Refused(reason) => self.link_refused(&mut link, reason, now),
+            Progress::Failed => self.link_failed(&mut link, now),
+        }
+        self.metrics.message_bytes_out.add(link.take_bytes_written());
+        let has_changed = link.take_changed();
+        self.outgoing.insert(node, link);
+        if has_changed {
+            self.publish();
+        }
+    }
+
+    fn dial(&mut self, link: &mut Outgoing, address: SocketAddr, now: Instant) {
+        self.tokens.remove(&link.token());
+        let token = self.new_token();
+        self.tokens.insert(token, link.node());
+        if link.dial(&self.registry, token, address, now).is_err() {
+            self.link_failed(link, now);
+        }
+    }
+
+    fn link_accepted(&mut self, link: &mut Outgoing, is_new: bool) {
+        link.open();
+        if is_new {
+            self.tasks.push(BlockingTask::RememberPeers(self.known_peers.encode()));
+        }
+    }
+
+    fn link_refused(&mut self, link: &mut Outgoing, reason: String, now: Instant) {
+        self.metrics.peers_refused.add(1);
+        self.report_once(format!("No connection to node {}: {reason}", link.node()));
+        link.refuse(reason);
+        self.link_failed(link, now);
+    }
+
+    fn link_failed(&mut self, link: &mut Outgoing, now: Instant) {
+        let jitter = self.rng.below(1 << 20);
+        let dropped = link.fail(now, jitter);
+        self.metrics.messages_dropped.add(dropped);
+        self.metrics.peers.record_dropped(link.node(), dropped);
+        self.unreachable.insert(link.node());
+    }
+
+    fn accept(&mut self, now: Instant) {
+        self.accept_at = None;
+        loop {
+            let accepted = match self.listener.accept() {
+                Ok(accepted) => accepted,
+                Err(error) if error.kind() == io::ErrorKind::WouldBlock => return,
+                Err(error) if error.kind() == io::ErrorKind::ConnectionAborted => continue,
+                Err(_) => {
+                    self.accept_at = Some(now.after(ACCEPT_RETRY));
+                    return;
+                }
+            };
+            if self.incoming.len() >= self.limits.incoming_max {
+                self.report_once(String::from(
+                    "A connection was refused: too many others are open at the address for nodes.",
+                ));
+                continue;
+            }
+            let token = self.new_token();
+            let deadline = now.after(HANDSHAKE_MAX);
+            let config = self.credentials.as_ref().map(|credentials| credentials.for_nodes());
+            if let Ok(link) = Incoming::new(accepted, config, &self.registry, token, deadline) {
+                self.incoming.insert(token, link);
+            }
+        }
+    }
+
+    /// Reads a bounded amount from a connection.
+    fn read(&mut self, token: Token, now: Instant) {
+        let Some(mut link) = self.incoming.remove(&token) else {
+            return;
+        };
+        let mut payloads = Vec::new();
+        let result = link.read(self.limits.frame_bytes_max, &mut payloads);
+        if let Some(handshake) = link.take_handshake()
+            && !self.accept_handshake(&mut link, &handshake, now)
+        {
+            return;
+        }
+        // Frames are ignored until the handshake has been accepted.
+        if let Some(from) = link.peer() {
+            self.metrics.messages_in.add(payloads.len() as u64);
+            if !payloads.is_empty() {
+                let leads = self.metrics.role_info().role == Role::Leader;
+                self.metrics.peers.record_received(from.node, now, leads);
+            }
+            for payload in payloads {
+                self.metrics.message_bytes_in.add(payload.len() as u64);
+                self.received.push_back(Received { from, connection: token, payload });
+            }
+        }
+        self.incoming.insert(token, link);
+        match result {
+            Ok(false) => {}
+            Ok(true) => {
+                self.unread.insert(token);
+            }
+            Err(incoming::End::Closed) => self.drop_incoming(token),
+            Err(incoming::End::InvalidData(reason)) => self.reject(token, reason),
+            Err(incoming::End::Untrusted(reason)) => self.refuse_connection(token, &reason),
+        }
+    }
+
+    /// Closes a connection that is not accepted.
+    fn refuse_connection(&mut self, connection: Token, reason: &str) {
+        let Some(mut link) = self.incoming.remove(&connection) else {
+            return;
+        };
+        link.refuse_plaintext(&self.identity, TLS_REQUIRED);
+        self.metrics.peers_refused.add(1);
+        let address = link.address().ip();
+        self.report_once(format!("A connection from {address} was refused: {reason}."));
+    }
+
+    /// Answers a handshake; false if the connection is refused.
+    fn accept_handshake(
+        &mut self,
+        link: &mut Incoming,
+        handshake: &Handshake,
+        now: Instant,
+    ) -> bool {
+        let peer = &handshake.identity;
+        let result = self.check_handshake(handshake);
+        let refusal = result.as_ref().err().map_or("", String::as_str);
+        link.respond(&self.identity, peer, refusal);
+        let is_new = match result {
+            Ok(is_new) => is_new,
+            Err(reason) => {
+                self.metrics.peers_refused.add(1);
+                let address = link.address().ip();
+                self.report_once(format!("A connection from {address} was refused: {reason}"));
+                return false;
+            }
+        };
+        if is_new {
+            self.tasks.push(BlockingTask::RememberPeers(self.known_peers.encode()));
+        }
+        let from = PeerId { node: peer.node, incarnation: peer.incarnation };
+        // A node uses its newest connection. An older one may be stuck in a broken network.
+        self.incoming.retain(|_, other| other.peer().is_none_or(|peer| peer.node != from.node));
+        link.open(from);
+        if !self.members.contains(&from.node) && !peer.address.is_empty() {
+            self.set_address(from.node, &peer.address);
+        }
+        if let Some(outgoing) = self.outgoing.get_mut(&from.node) {
+            // The other node is running, so there is no reason to wait for the backoff.
+            outgoing.reconnect_now(now);
+        }
+        true
+    }
+
+    fn check_handshake(&mut self, handshake: &Handshake) -> Result<bool, String> {
+        let me = &self.identity;
+        let result = self.known_peers.check(me, &handshake.identity, None)?;
+        if handshake.to != me.node {
+            let (from, to) = (handshake.identity.node, handshake.to);
+            return Err(format!(
+                "node {from} expects node {to} at {}, which is node {}. Check the addresses.",
+                me.address, me.node
+            ));
+        }
+        Ok(result)
+    }
+
+    fn drop_incoming(&mut self, token: Token) {
+        self.incoming.remove(&token);
+    }
+
+    fn new_token(&mut self) -> Token {
+        let token = Token(self.next_token);
+        self.next_token += 1;
+        token
+    }
+
+    /// Sends a notice unless it has been sent before.
+    fn report_once(&mut self, sentence: String) {
+        if self.reported.len() < REPORTED_MAX && !self.reported.contains(&sentence) {
+            self.notices.send(&sentence);
+            self.reported.insert(sentence);
+        }
+    }
+
+    /// Publishes the status of all links.
+    fn publish(&self) {
+        let links = self.outgoing.values().map(Outgoing::status).collect();
+        *lock(&self.links) = links;
+    }
+}

@@ -1,0 +1,138 @@
+//! The services Election and Lock. A lock is an election whose candidates have no value.
+
+use ::etcd_messages::{
+    v3electionpb::{
+        CampaignRequest, CampaignResponse, LeaderKey, LeaderRequest, LeaderResponse,
+        ProclaimRequest, ProclaimResponse, ResignRequest, ResignResponse,
+    },
+    v3lockpb::{LockRequest, LockResponse, UnlockRequest, UnlockResponse},
+};
+use ::kv::{Command, Delete, Item, KeyRange, LeaseId, Operation, Query, Response};
+use bytes::Bytes;
+use kv_service::{CandidateKey, CandidateLease, ElectionClient, Elections};
+use system_access::kv::random_lease_id;
+use tokio::sync::mpsc;
+use tokio_stream::wrappers::ReceiverStream;
+use tonic::Status;
+
+use super::{EtcdService, convert, errors, lease, streaming::Responses};
+
+/// The time to live of the lease of a candidate that names none, in seconds.
+const LEASE_SECONDS: i64 = 60;
+
+impl EtcdService {
+    pub(crate) async fn lock(&self, request: LockRequest) -> Result<LockResponse, Status> {
+        let (revision, holder) = self.win(&request.name, request.lease, Bytes::new()).await?;
+        Ok(LockResponse { header: self.header(revision), key: holder.key })
+    }
+
+    pub(crate) async fn unlock(&self, request: UnlockRequest) -> Result<UnlockResponse, Status> {
+        let delete = Delete { keys: KeyRange::One(request.key), return_previous: false };
+        let (revision, _) = self.execute_txn(Operation::Delete(delete).into_transaction()).await?;
+        Ok(UnlockResponse { header: self.header(revision) })
+    }
+
+    pub(crate) async fn campaign(
+        &self,
+        request: CampaignRequest,
+    ) -> Result<CampaignResponse, Status> {
+        let CampaignRequest { name, lease, value } = request;
+        let (revision, CandidateKey { key, created, lease }) =
+            self.win(&name, lease, value).await?;
+        let leader = Some(LeaderKey { name, key, rev: created, lease: lease.0 });
+        Ok(CampaignResponse { header: self.header(revision), leader })
+    }
+
+    pub(crate) async fn proclaim(
+        &self,
+        request: ProclaimRequest,
+    ) -> Result<ProclaimResponse, Status> {
+        let (revision, result) =
+            self.execute_txn(candidate_key(request.leader)?.put(request.value)).await?;
+        if !result.succeeded {
+            return Err(Status::unknown("election: not leader"));
+        }
+        Ok(ProclaimResponse { header: self.header(revision) })
+    }
+
+    pub(crate) async fn leader(&self, request: LeaderRequest) -> Result<LeaderResponse, Status> {
+        let (revision, leader) = Elections::leader(self, &request.name).await?;
+        Ok(self.leader_response((
+            revision,
+            leader.ok_or_else(|| Status::unknown("election: no leader"))?,
+        )))
+    }
+
+    /// Sends the leader now, and again whenever it changes or proclaims another value.
+    pub(crate) async fn observe(
+        &self,
+        request: LeaderRequest,
+    ) -> Result<Responses<LeaderResponse>, Status> {
+        let (etcd, (responses, outgoing)) = (self.clone(), mpsc::channel(16));
+        tokio::spawn(async move {
+            let mut known = None;
+            loop {
+                let next = tokio::select! {
+                    next = etcd.elections.next_leader(&etcd, &request.name, known.as_ref()) => next,
+                    () = responses.closed() => return,
+                };
+                known = next.as_ref().ok().map(|(_, leader)| leader.clone());
+                let response = next.map(|next| etcd.leader_response(next));
+                if responses.send(response).await.is_err() || known.is_none() {
+                    return;
+                }
+            }
+        });
+        Ok(Box::pin(ReceiverStream::new(outgoing)))
+    }
+
+    pub(crate) async fn resign(&self, request: ResignRequest) -> Result<ResignResponse, Status> {
+        let (revision, _) = self.execute_txn(candidate_key(request.leader)?.delete()).await?;
+        Ok(ResignResponse { header: self.header(revision) })
+    }
+
+    /// Waits until the client is the first candidate. If it names no lease, one is granted.
+    async fn win(
+        &self,
+        name: &[u8],
+        lease: i64,
+        value: Bytes,
+    ) -> Result<(u64, CandidateKey), Status> {
+        let id = match lease {
+            0 => self.grant(random_lease_id(), LEASE_SECONDS).await?.0,
+            id => LeaseId(id),
+        };
+        let lease = CandidateLease { id, is_renewed_here: lease == 0 };
+        self.elections.campaign(self, name, lease, value).await?.ok_or_else(lease::not_found)
+    }
+
+    fn leader_response(&self, (revision, leader): (u64, Item)) -> LeaderResponse {
+        LeaderResponse { header: self.header(revision), kv: Some(convert::key_value(leader)) }
+    }
+}
+
+impl ElectionClient for EtcdService {
+    type Error = Status;
+
+    async fn write(&self, command: Command) -> Result<Response, Status> {
+        self.execute(command).await
+    }
+
+    async fn read(&self, query: Query, is_stale: bool) -> Result<Response, Status> {
+        self.run_query(query, is_stale).await
+    }
+
+    async fn wait_until_writable(&self) -> Result<(), Status> {
+        self.wait_for_leader().await
+    }
+
+    fn stopped() -> Status {
+        errors::read_error(host_io::RequestError::Stopped)
+    }
+}
+
+fn candidate_key(leader: Option<LeaderKey>) -> Result<CandidateKey, Status> {
+    let LeaderKey { key, rev, lease, .. } =
+        leader.ok_or_else(|| Status::invalid_argument("\"leader\" field must be provided"))?;
+    Ok(CandidateKey { key, created: rev, lease: LeaseId(lease) })
+}

@@ -1,0 +1,119 @@
+//! The JSON gateway: etcd's services over HTTP/1.1 and JSON, under `/v3/`.
+//!
+//! ```text
+//!   HTTP ─▶ call ─▶ a method of the services ─┬▶ response     one message
+//!            └ parse: JSON to messages        ├▶ json_lines   a line for each message of a stream
+//!                                             └▶ error
+//! ```
+//! The gateway only translates; the methods are the same as over gRPC. Its oddities are those of etcd's own gateway,
+//! and clients live with them: a stream sends no HTTP status before its first message, an invalid request on a stream
+//! is a server error, and everything after the first object of a unary request is ignored. The tests show what etcd 3.4
+//! does.
+
+pub(crate) mod call;
+mod error;
+mod json_lines;
+mod parse;
+mod response;
+
+#[cfg(test)]
+mod tests;
+
+use std::pin::pin;
+
+use bytes::Bytes;
+use framework::{
+    access::token_by_password, api_request::session_of, body, error::ApiError, fingerprint,
+};
+use hyper::{
+    Request, Response, StatusCode,
+    body::Incoming,
+    header::{AUTHORIZATION, HeaderValue},
+    http::request::Parts,
+};
+use tokio::time::Instant;
+use tonic::{Status, body::Body};
+
+use super::{EtcdService, MESSAGE_BYTES_MAX, methods::Method};
+
+/// The longest body, in bytes: the largest message in base64, with some space for field names.
+const BODY_BYTES_MAX: usize = 2 * MESSAGE_BYTES_MAX;
+
+/// The first bytes of a connection whose client calls the gateway.
+pub(crate) const FIRST_BYTES: &[u8] = b"POST /v3/";
+
+/// True if `path` belongs to the gateway.
+pub(crate) fn is_gateway_path(path: &str) -> bool {
+    path.starts_with("/v3/")
+}
+
+impl EtcdService {
+    /// Responds to a request to the gateway.
+    pub(crate) async fn respond_json(&self, request: Request<Incoming>) -> Response<Body> {
+        let (mut head, incoming) = request.into_parts();
+        let node_server = &self.node_server;
+        let deadline = Instant::now() + node_server.limits.client_timeout;
+        let response = async {
+            let body =
+                body::receive(&head.headers, incoming, deadline, &node_server.request_memory)
+                    .await?;
+            let etcd = self.for_http_request(&mut head, &body.bytes).await?;
+            Ok(route(&head, &body.bytes, |method| etcd.call_with_json(method, body.bytes.clone()))
+                .await)
+        };
+        let refuse = |error: ApiError| error.into_api_response().into_response().map(Body::new);
+        let response = response.await.unwrap_or_else(refuse);
+        node_server.traffic.count(response.status());
+        response
+    }
+
+    /// A stream may take any time until its first message, so only the client's own deadline applies.
+    async fn call_with_json(&self, method: &Method, body: Bytes) -> Result<Response<Body>, Status> {
+        let (_, handle) = method.gateway.expect("the method has a path in the gateway");
+        self.check_leader()?;
+        self.deadline.limit(pin!(handle(self, body))).await
+    }
+
+    /// The services for an HTTP client. Like everywhere on this port it may authenticate with a password, and name a
+    /// session with an idempotency key. etcd's own gateway has neither.
+    async fn for_http_request(&self, head: &mut Parts, body: &[u8]) -> Result<Self, ApiError> {
+        let (path, headers) = (head.uri.path(), &mut head.headers);
+        // Other requests are not repeated in a session, and may contain a password.
+        let session = session_of(headers)?.filter(|_| path.starts_with("/v3/kv/"));
+        let fingerprint = || fingerprint::fingerprint_of(&[path], body);
+        let session = session
+            .map(|session| fingerprint::with_fingerprint(&self.node_server, session, fingerprint));
+        let credentials = headers.get(AUTHORIZATION).and_then(|value| value.to_str().ok());
+        if let Some(credentials) =
+            credentials.filter(|value| value.to_ascii_lowercase().starts_with("basic "))
+            && let Some(token) =
+                token_by_password(&self.node_server, &self.client, credentials).await?
+        {
+            let token = HeaderValue::from_str(&token).expect("a token is ASCII");
+            headers.insert(AUTHORIZATION, token);
+        }
+        Ok(Self { session, ..self.clone().for_request(headers) })
+    }
+}
+
+/// Responds with the result of `call` for the method that the request names.
+async fn route<Fut>(
+    head: &Parts,
+    body: &[u8],
+    call: impl FnOnce(&'static Method) -> Fut,
+) -> Response<Body>
+where
+    Fut: Future<Output = Result<Response<Body>, Status>>,
+{
+    match (head.method.as_str(), Method::find_in_gateway(head.uri.path())) {
+        ("OPTIONS", _) => response::preflight(),
+        _ if body.len() > BODY_BYTES_MAX => {
+            error::into_response(Status::resource_exhausted(format!(
+                "the body is longer than {BODY_BYTES_MAX} bytes; a message may have {MESSAGE_BYTES_MAX}"
+            )))
+        }
+        ("POST", Some(method)) => call(method).await.unwrap_or_else(error::into_response),
+        (_, Some(_)) => response::from_text(StatusCode::METHOD_NOT_ALLOWED, "Method Not Allowed\n"),
+        (_, None) => response::from_text(StatusCode::NOT_FOUND, "Not Found\n"),
+    }
+}

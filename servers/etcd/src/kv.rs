@@ -1,0 +1,165 @@
+//! The service KV: reads, writes, transactions and compactions.
+
+use ::etcd_messages::etcdserverpb::{
+    CompactionRequest, CompactionResponse, DeleteRangeRequest, DeleteRangeResponse, PutRequest,
+    PutResponse, RangeRequest, RangeResponse, TxnRequest, TxnResponse,
+};
+use ::kv::{
+    Command, OpResultKind, Operation, Query, Response as KvResponse, Transaction, TxnResult,
+};
+use prost::Message;
+use tonic::Status;
+
+use super::{
+    EtcdService, MESSAGE_BYTES_MAX, REQUEST_BYTES_MAX, convert, errors, unexpected_response,
+};
+
+impl EtcdService {
+    pub(crate) async fn range(&self, request: RangeRequest) -> Result<RangeResponse, Status> {
+        let serializable = request.serializable;
+        let query = Query::Range(convert::range(request)?);
+        match self.run_query(query, serializable).await? {
+            KvResponse::Range { revision, found } => {
+                Ok(convert::range_response(found, self.header(revision)))
+            }
+            response => Err(unexpected_response(&response)),
+        }
+    }
+
+    pub(crate) async fn put(&self, request: PutRequest) -> Result<PutResponse, Status> {
+        let request = check_size(request)?;
+        let put = Operation::Put(convert::put(request)?);
+        match only_reply(self.execute_client_txn(put.into_transaction()).await?)? {
+            (revision, OpResultKind::Put(previous)) => Ok(PutResponse {
+                header: self.header(revision),
+                prev_kv: previous.map(convert::key_value),
+            }),
+            (_, reply) => Err(errors::internal_error(&format!("no reply to a put: {reply:?}"))),
+        }
+    }
+
+    pub(crate) async fn delete_range(
+        &self,
+        request: DeleteRangeRequest,
+    ) -> Result<DeleteRangeResponse, Status> {
+        let delete = Operation::Delete(convert::delete(check_size(request)?)?);
+        match only_reply(self.execute_client_txn(delete.into_transaction()).await?)? {
+            (revision, OpResultKind::Deleted { count, previous }) => Ok(DeleteRangeResponse {
+                header: self.header(revision),
+                deleted: count.cast_signed(),
+                prev_kvs: previous.into_iter().map(convert::key_value).collect(),
+            }),
+            (_, reply) => {
+                Err(errors::internal_error(&format!("no reply to a deletion: {reply:?}")))
+            }
+        }
+    }
+
+    pub(crate) async fn txn(&self, request: TxnRequest) -> Result<TxnResponse, Status> {
+        let request = check_size(request)?;
+        let serializable = is_serializable(&request);
+        let transaction = convert::transaction(request)?;
+        transaction.check().map_err(errors::store_error)?;
+        let (revision, replies) = if transaction.writes() {
+            self.execute_client_txn(transaction).await?
+        } else {
+            txn_result(self.run_query(Query::ReadTxn(transaction), serializable).await?)?
+        };
+        Ok(convert::txn_response(replies, self.header(revision)))
+    }
+
+    pub(crate) async fn compact(
+        &self,
+        request: CompactionRequest,
+    ) -> Result<CompactionResponse, Status> {
+        let CompactionRequest { revision, physical } = request;
+        let Ok(revision) = u64::try_from(revision) else {
+            return Err(Status::out_of_range(errors::COMPACTED));
+        };
+        // Without a caller, the store would take the command for one of the member itself.
+        self.check_permission(&self.read_view(false).await?, Query::CheckRoot)?;
+        match self.execute(Command::Compact { revision }).await? {
+            KvResponse::Revision(revision) => {
+                if physical {
+                    self.wait_until_compacted().await?;
+                }
+                Ok(CompactionResponse { header: self.header(revision) })
+            }
+            response => Err(unexpected_response(&response)),
+        }
+    }
+
+    /// Executes a client's own transaction, in its session, if it has one.
+    async fn execute_client_txn(
+        &self,
+        transaction: Transaction,
+    ) -> Result<(u64, TxnResult), Status> {
+        let (command, budget) = (Command::Txn(transaction), self.node_server.retry_budget());
+        txn_result(self.execute_with(command, self.session, budget).await?)
+    }
+
+    pub(super) async fn execute_txn(
+        &self,
+        transaction: Transaction,
+    ) -> Result<(u64, TxnResult), Status> {
+        txn_result(self.execute(Command::Txn(transaction)).await?)
+    }
+
+    /// Waits until this node has deleted all compacted revisions.
+    async fn wait_until_compacted(&self) -> Result<(), Status> {
+        let mut applied = self.node_server.node.applied();
+        while ::kv::is_compacting(&self.read_view(true).await?)
+            .map_err(|error| errors::fatal_error(&error))?
+        {
+            applied
+                .changed()
+                .await
+                .map_err(|_| Status::unavailable("etcdserver: server stopped"))?;
+        }
+        Ok(())
+    }
+}
+
+/// The store's revision, and the reply to the only operation.
+fn only_reply((revision, replies): (u64, TxnResult)) -> Result<(u64, OpResultKind), Status> {
+    let reply = replies.results.into_iter().next();
+    let reply = reply.ok_or_else(|| errors::internal_error("no reply to an operation"))?;
+    Ok((revision, reply.kind))
+}
+
+fn txn_result(response: KvResponse) -> Result<(u64, TxnResult), Status> {
+    match response {
+        KvResponse::Txn { revision, result } => Ok((revision, result)),
+        response => Err(unexpected_response(&response)),
+    }
+}
+
+/// Checks the size of a request.
+fn check_size<M: Message>(request: M) -> Result<M, Status> {
+    let bytes = request.encoded_len();
+    if bytes > MESSAGE_BYTES_MAX {
+        return Err(errors::message_too_large(bytes, MESSAGE_BYTES_MAX));
+    }
+    if bytes > REQUEST_BYTES_MAX {
+        return Err(errors::request_too_large());
+    }
+    Ok(request)
+}
+
+/// True if no branch of a transaction writes.
+pub(super) fn is_read_only(request: &TxnRequest) -> bool {
+    use ::etcd_messages::etcdserverpb::request_op::Request;
+    request.success.iter().chain(&request.failure).all(|operation| match &operation.request {
+        Some(Request::RequestRange(_)) => true,
+        Some(Request::RequestTxn(nested)) => is_read_only(nested),
+        _ => false,
+    })
+}
+
+/// True if all reads of a transaction are serializable, so that a node may answer from its own tables.
+fn is_serializable(request: &TxnRequest) -> bool {
+    use ::etcd_messages::etcdserverpb::request_op::Request;
+    request.success.iter().chain(&request.failure).all(|operation| {
+        matches!(&operation.request, Some(Request::RequestRange(range)) if range.serializable)
+    })
+}

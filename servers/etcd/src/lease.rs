@@ -1,0 +1,258 @@
+//! The service Lease: granting, renewing and revoking leases.
+
+use std::future::ready;
+
+use ::etcd_messages::etcdserverpb::{
+    LeaseGrantRequest, LeaseGrantResponse, LeaseKeepAliveRequest, LeaseKeepAliveResponse,
+    LeaseLeasesRequest, LeaseLeasesResponse, LeaseRevokeRequest, LeaseRevokeResponse, LeaseStatus,
+    LeaseTimeToLiveRequest, LeaseTimeToLiveResponse,
+};
+use ::kv::{
+    Command, KEEP_ALIVE_MANY_FORMAT, KEEP_ALIVE_MANY_MAX, LeaseId, Query, Response as KvResponse,
+};
+use framework::server::sleep_until_deadline;
+use service::RetryBudget;
+use system_access::kv::random_lease_id;
+use tokio::{
+    sync::mpsc,
+    time::{Duration, Instant},
+};
+use tokio_stream::wrappers::ReceiverStream;
+use tonic::{Code, Status, Streaming};
+
+use super::{Deadline, EtcdService, errors, streaming::Responses, unexpected_response};
+
+/// The most responses that wait for a client.
+const RESPONSES_WAITING_MAX: usize = 16;
+
+/// How long the renewals of a client with many leases are collected for a batch.
+const BATCH_WINDOW: Duration = Duration::from_millis(100);
+
+/// For how many request timeouts a batch of renewals is retried.
+const RETRIED_TIMEOUTS: u32 = 3;
+
+impl EtcdService {
+    pub(crate) async fn lease_grant(
+        &self,
+        request: LeaseGrantRequest,
+    ) -> Result<LeaseGrantResponse, Status> {
+        let LeaseGrantRequest { ttl, id } = request;
+        let lease = if id == 0 { random_lease_id() } else { LeaseId(id) };
+        let (lease, seconds, revision) = self.grant(lease, ttl).await?;
+        Ok(LeaseGrantResponse {
+            header: self.header(revision),
+            id: lease.0,
+            ttl: seconds,
+            error: String::new(),
+        })
+    }
+
+    pub(crate) async fn lease_revoke(
+        &self,
+        request: LeaseRevokeRequest,
+    ) -> Result<LeaseRevokeResponse, Status> {
+        let lease = LeaseId(request.id);
+        match self.execute(Command::Revoke { lease }).await? {
+            KvResponse::Revision(revision) => {
+                Ok(LeaseRevokeResponse { header: self.header(revision) })
+            }
+            response => Err(unexpected_response(&response)),
+        }
+    }
+
+    pub(crate) fn lease_keep_alive(
+        &self,
+        request: Streaming<LeaseKeepAliveRequest>,
+    ) -> Responses<LeaseKeepAliveResponse> {
+        let (responses, outgoing) = mpsc::channel(RESPONSES_WAITING_MAX);
+        tokio::spawn(self.clone().serve_keep_alive(request, responses));
+        Box::pin(ReceiverStream::new(outgoing))
+    }
+
+    pub(crate) async fn lease_time_to_live(
+        &self,
+        request: LeaseTimeToLiveRequest,
+    ) -> Result<LeaseTimeToLiveResponse, Status> {
+        let LeaseTimeToLiveRequest { id, keys: with_keys } = request;
+        let command = Command::TimeLeft { lease: LeaseId(id), with_keys };
+        match self.execute(command).await? {
+            KvResponse::TimeLeft { seconds, granted, keys, revision } => {
+                Ok(LeaseTimeToLiveResponse {
+                    header: self.header(revision),
+                    id,
+                    ttl: seconds,
+                    granted_ttl: granted.cast_signed(),
+                    keys,
+                })
+            }
+            response => Err(unexpected_response(&response)),
+        }
+    }
+
+    pub(crate) async fn lease_leases(
+        &self,
+        _: LeaseLeasesRequest,
+    ) -> Result<LeaseLeasesResponse, Status> {
+        match self.run_query(Query::Leases, false).await? {
+            KvResponse::Leases { revision, leases } => Ok(LeaseLeasesResponse {
+                header: self.header(revision),
+                leases: leases.into_iter().map(|lease| LeaseStatus { id: lease.0 }).collect(),
+            }),
+            response => Err(unexpected_response(&response)),
+        }
+    }
+
+    /// Grants a lease. Returns its id, its time to live in seconds, and the store's revision.
+    pub(super) async fn grant(
+        &self,
+        lease: LeaseId,
+        ttl: i64,
+    ) -> Result<(LeaseId, i64, u64), Status> {
+        let command = Command::Grant { lease, seconds: u64::try_from(ttl).unwrap_or(0) };
+        match self.execute(command).await? {
+            KvResponse::Granted { lease, seconds, revision } => {
+                Ok((lease, seconds.cast_signed(), revision))
+            }
+            response => Err(unexpected_response(&response)),
+        }
+    }
+
+    /// Responds to each request of a stream, until the client disconnects, a renewal fails, or there is no leader and
+    /// the client requires one. Requests that arrive together are renewed as a batch.
+    async fn serve_keep_alive(
+        self,
+        mut requests: Streaming<LeaseKeepAliveRequest>,
+        responses: mpsc::Sender<Result<LeaseKeepAliveResponse, Status>>,
+    ) {
+        let leader_lost = self.leader_lost();
+        tokio::pin!(leader_lost);
+        // The rate limit has counted the first request with the stream.
+        let (mut is_first, mut is_batching) = (true, false);
+        loop {
+            let mut leases = Vec::new();
+            let renewed = tokio::select! {
+                gathered = self.collect_requests(&mut requests, &mut leases, (is_batching, &mut is_first)) => {
+                    match gathered {
+                        Ok(true) if leases.is_empty() => return,
+                        Err(status) if leases.is_empty() => Err(status),
+                        // If the stream has ended or failed, the next read says so again.
+                        _ => self.keep_alive_many(&leases).await,
+                    }
+                }
+                status = leader_lost.as_mut() => Err(status),
+                () = responses.closed() => return,
+            };
+            is_batching = leases.len() > 1;
+            match renewed {
+                Ok(renewed) => {
+                    for response in renewed {
+                        if responses.send(Ok(response)).await.is_err() {
+                            return;
+                        }
+                    }
+                }
+                Err(status) => return drop(responses.send(Err(status)).await),
+            }
+        }
+    }
+
+    /// Collects the leases of all requests that have arrived, at least one. If the client renews many, it waits for
+    /// more for a moment, unless the client is above its rate limit. True if the stream has ended.
+    async fn collect_requests(
+        &self,
+        requests: &mut Streaming<LeaseKeepAliveRequest>,
+        leases: &mut Vec<LeaseId>,
+        (is_batching, is_first): (bool, &mut bool),
+    ) -> Result<bool, Status> {
+        let mut deadline = None;
+        while leases.len() < KEEP_ALIVE_MANY_MAX {
+            let request = tokio::select! {
+                biased;
+                request = requests.message() => request?,
+                // Even a timer that is due now would delay the renewal until the next millisecond.
+                () = ready(()), if !is_batching && !leases.is_empty() => return Ok(false),
+                () = sleep_until_deadline(deadline) => return Ok(false),
+            };
+            let Some(request) = request else {
+                return Ok(true);
+            };
+            leases.push(LeaseId(request.id));
+            if !std::mem::take(is_first) && self.client.throttle().await {
+                return Ok(false);
+            }
+            deadline.get_or_insert_with(|| Instant::now() + BATCH_WINDOW);
+        }
+        Ok(false)
+    }
+
+    /// Renews leases with one command, if all members support it and the caller may renew all of them.
+    async fn keep_alive_many(
+        &self,
+        leases: &[LeaseId],
+    ) -> Result<Vec<LeaseKeepAliveResponse>, Status> {
+        if leases.len() > 1 && self.node_server.written_format() >= KEEP_ALIVE_MANY_FORMAT {
+            let budget =
+                RetryBudget::from(RETRIED_TIMEOUTS * self.node_server.limits.request_timeout);
+            let command = Command::KeepAliveMany { leases: leases.to_vec() };
+            // The batch need not be dropped at the deadline of its stream, so it waits for a leader in the node.
+            let etcd = Self { deadline: Deadline::default(), ..self.clone() };
+            match etcd.execute_with(command, None, budget.idempotent(true)).await {
+                Ok(KvResponse::KeptAlive { revision, seconds }) => {
+                    let renewed = leases.iter().zip(seconds);
+                    let renewed = renewed.map(|(lease, seconds)| {
+                        self.keep_alive_response(*lease, seconds, revision)
+                    });
+                    return Ok(renewed.collect());
+                }
+                Ok(response) => return Err(unexpected_response(&response)),
+                Err(status) if is_permission_error(&status) => {}
+                // One by one they would take longer than they live.
+                Err(status) => return Err(status),
+            }
+        }
+        // If the caller may not renew all of them, the separate renewals show which one is refused.
+        let mut renewed = Vec::with_capacity(leases.len());
+        for lease in leases {
+            renewed.push(self.keep_alive(*lease).await?);
+        }
+        Ok(renewed)
+    }
+
+    fn keep_alive_response(
+        &self,
+        lease: LeaseId,
+        seconds: u64,
+        revision: u64,
+    ) -> LeaseKeepAliveResponse {
+        let header = self.header(revision);
+        LeaseKeepAliveResponse { header, id: lease.0, ttl: seconds.cast_signed() }
+    }
+
+    async fn keep_alive(&self, lease: LeaseId) -> Result<LeaseKeepAliveResponse, Status> {
+        let budget = self.node_server.retry_budget();
+        if self.node_server.written_format() >= KEEP_ALIVE_MANY_FORMAT
+            && self.node_server.node.status().leader.is_some()
+            && host_io::current_trace_context().is_none()
+            && self.caller().await?.is_none()
+            && let Some(renewal) =
+                self.renewals.renew(lease, budget).await.map_err(errors::write_error)?
+        {
+            return Ok(self.keep_alive_response(lease, renewal.seconds, renewal.revision));
+        }
+        match self.execute(Command::KeepAlive { lease }).await? {
+            KvResponse::Granted { lease, seconds, revision } => {
+                Ok(self.keep_alive_response(lease, seconds, revision))
+            }
+            response => Err(unexpected_response(&response)),
+        }
+    }
+}
+
+fn is_permission_error(status: &Status) -> bool {
+    matches!(status.code(), Code::PermissionDenied | Code::Unauthenticated | Code::InvalidArgument)
+}
+
+/// The lease has expired or was revoked.
+pub(super) fn not_found() -> Status {
+    errors::store_error(::kv::Failure::LeaseNotFound)
+}

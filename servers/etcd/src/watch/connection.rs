@@ -1,0 +1,167 @@
+//! [`Connection`]: translates between etcd's messages and a [`WatchStream`].
+
+use std::{pin::pin, sync::Arc, time::Duration};
+
+use etcd_messages::etcdserverpb::{WatchRequest, watch_request::RequestUnion};
+use kernel::ReadView;
+use kv::{KeyRange, Query};
+use kv_service::{Change, StreamEnd, WatchClient, WatchResponse, WatchStream};
+use service::RequestFailure;
+use tokio::{
+    sync::mpsc,
+    time::{Instant, interval_at},
+};
+use tonic::{Status, Streaming};
+
+use super::{
+    requests::{is_empty, watch_spec},
+    response_body::{Demand, PendingResponse, encoded},
+};
+use crate::{EtcdService, errors};
+
+/// How often a watch gets a progress notification if it has no events.
+const PROGRESS_INTERVAL: Duration = Duration::from_secs(600);
+
+/// The size above which a response is split, if the client allows it, in bytes.
+const FRAGMENT_BYTES_MAX: usize = 2 << 20;
+
+/// The watch id in responses that belong to no single watch: a refused one, and the progress of all.
+const NO_WATCH: i64 = -1;
+
+/// The client of a watch stream.
+pub(super) struct Connection {
+    pub(super) etcd: EtcdService,
+    pub(super) responses: mpsc::Sender<Result<PendingResponse, Status>>,
+    pub(super) demand: Arc<Demand>,
+}
+
+impl Connection {
+    /// Serves the stream until the client disconnects.
+    pub(super) async fn serve(self, requests: Streaming<WatchRequest>) {
+        let status = match self.run(requests).await {
+            Ok(status) => status,
+            Err(StreamEnd::Disconnected) => return,
+            Err(StreamEnd::Failed(RequestFailure::Request(error))) => errors::read_error(error),
+            Err(StreamEnd::Failed(RequestFailure::Fatal(error))) => errors::fatal_error(&error),
+        };
+        // The client may have just disconnected.
+        let _ = self.responses.send(Err(status)).await;
+    }
+
+    /// Returns the status with which the stream ends.
+    async fn run(&self, mut requests: Streaming<WatchRequest>) -> Result<Status, StreamEnd> {
+        let mut stream = WatchStream::new(&self.etcd.watch_hub, self);
+        let mut progress = interval_at(Instant::now() + PROGRESS_INTERVAL, PROGRESS_INTERVAL);
+        let (mut is_reading, mut is_first) = (true, true);
+        let mut leader_lost = pin!(self.etcd.leader_lost());
+        loop {
+            tokio::select! {
+                request = requests.message(), if is_reading => match request {
+                    Ok(Some(request)) => {
+                        // The rate limit has counted the first request with the stream.
+                        if !std::mem::take(&mut is_first) {
+                            self.etcd.client.throttle().await;
+                        }
+                        pass_on(request, &mut stream).await?;
+                    }
+                    // A client that sends no more requests still gets events.
+                    Ok(None) => is_reading = false,
+                    Err(status) => return Ok(status),
+                },
+                work = stream.next_work() => stream.perform(work).await?,
+                _ = progress.tick() => stream.send_periodic_progress().await?,
+                status = &mut leader_lost => return Ok(status),
+                () = self.closed() => return Err(StreamEnd::Disconnected),
+            }
+        }
+    }
+
+    async fn queue(&self, response: PendingResponse) -> Result<(), StreamEnd> {
+        self.demand.reset();
+        self.responses.send(Ok(response)).await.map_err(|_| StreamEnd::Disconnected)
+    }
+}
+
+async fn pass_on(
+    request: WatchRequest,
+    stream: &mut WatchStream<'_, Connection>,
+) -> Result<(), StreamEnd> {
+    match request.request_union {
+        Some(RequestUnion::CreateRequest(request)) if is_empty(&request) => {
+            stream.refuse("mvcc: watcher range is empty").await
+        }
+        Some(RequestUnion::CreateRequest(request)) => stream.create(watch_spec(request)).await,
+        Some(RequestUnion::CancelRequest(request)) => stream.cancel(request.watch_id).await,
+        Some(RequestUnion::ProgressRequest(_)) => stream.request_progress().await,
+        None => Ok(()),
+    }
+}
+
+impl WatchClient for Connection {
+    fn check_permission(&self, view: &ReadView, keys: &KeyRange) -> Result<(), String> {
+        let checked = self.etcd.check_permission(view, Query::CheckWatch(keys.clone()));
+        checked.map(drop).map_err(|status| errors::rpc_error_text(&status))
+    }
+
+    async fn send(&self, revision: u64, response: WatchResponse<'_>) -> Result<(), StreamEnd> {
+        let mut pending = PendingResponse::default();
+        let message = &mut pending.response;
+        message.header = self.etcd.header(revision);
+        match response {
+            WatchResponse::Created(watch) => (message.watch_id, message.created) = (watch, true),
+            WatchResponse::Refused(reason) => {
+                (message.watch_id, message.created, message.canceled) = (NO_WATCH, true, true);
+                message.cancel_reason = reason.to_owned();
+            }
+            WatchResponse::Progress(watch) => message.watch_id = watch.unwrap_or(NO_WATCH),
+            WatchResponse::Canceled(watch, reason) => {
+                (message.watch_id, message.canceled) = (watch, true);
+                message.cancel_reason = reason.unwrap_or_default();
+            }
+            WatchResponse::Compacted { watch, revision } => {
+                (message.watch_id, message.compact_revision) = (watch, revision);
+                // As in etcd, it is false if the compaction was at revision 0.
+                message.canceled = revision != 0;
+            }
+            WatchResponse::Changes(spec, changes, permit) => {
+                let with_previous = spec.wants_previous;
+                let mut parts =
+                    if spec.may_split { split(changes, with_previous) } else { vec![changes] };
+                (message.watch_id, pending.with_previous) = (spec.id, with_previous);
+                (pending.changes, pending.permit) = (parts.pop().unwrap_or_default(), permit);
+                for changes in parts {
+                    let mut response = message.clone();
+                    response.fragment = true;
+                    self.queue(PendingResponse { response, changes, with_previous, permit: None })
+                        .await?;
+                }
+            }
+        }
+        self.queue(pending).await
+    }
+
+    async fn wait_for_demand(&self) {
+        self.demand.wait().await;
+    }
+
+    async fn closed(&self) {
+        self.responses.closed().await;
+    }
+}
+
+/// Splits changes into parts below the size limit, each with at least one change.
+fn split(changes: Vec<Arc<Change>>, with_previous: bool) -> Vec<Vec<Arc<Change>>> {
+    let mut parts = Vec::new();
+    let (mut part, mut bytes) = (Vec::new(), 0);
+    for change in changes {
+        let length = encoded(&change, with_previous).len();
+        if bytes + length > FRAGMENT_BYTES_MAX && !part.is_empty() {
+            parts.push(std::mem::take(&mut part));
+            bytes = 0;
+        }
+        bytes += length;
+        part.push(change);
+    }
+    parts.push(part);
+    parts
+}

@@ -1,0 +1,92 @@
+//! [`Download`]: a backup in progress. A task of its own reads it, so a request that is cancelled loses no rows.
+
+use std::time::Duration;
+
+use bytes::Bytes;
+use host_io::backup::BackupEncoder;
+use tokio::{
+    sync::{mpsc, oneshot},
+    time::timeout,
+};
+
+use super::{BackupSource, NewBackup, no_such_backup};
+use crate::error::ApiError;
+
+/// A backup ends after this time without a request: while it lasts, the database cannot reuse the space of old rows.
+const IDLE_TIMEOUT: Duration = Duration::from_secs(600);
+
+/// The longest part.
+const PART_BYTES_MAX: usize = 2 << 20;
+
+type PartRequest = (u64, oneshot::Sender<Result<Bytes, ApiError>>);
+
+/// A handle to a backup in progress, which ends with the last handle.
+#[derive(Clone, Debug)]
+pub(super) struct Download(mpsc::Sender<PartRequest>);
+
+impl Download {
+    pub(super) fn start(backup: NewBackup) -> Self {
+        let (sender, mut requests) = mpsc::channel::<PartRequest>(1);
+        let (encoder, part) = BackupEncoder::begin(&backup.header);
+        let mut parts = Parts {
+            source: backup.source,
+            encoder: Some(encoder),
+            number: 0,
+            part,
+            rest: Bytes::new(),
+        };
+        tokio::spawn(async move {
+            while let Ok(Some((number, reply))) = timeout(IDLE_TIMEOUT, requests.recv()).await {
+                let _ = reply.send(parts.read(number).await);
+            }
+        });
+        Self(sender)
+    }
+
+    /// The part with this number.
+    pub(super) async fn part(&self, number: u64) -> Result<Bytes, ApiError> {
+        let (reply, part) = oneshot::channel();
+        self.0.send((number, reply)).await.map_err(|_| no_such_backup())?;
+        part.await.map_err(|_| no_such_backup())?
+    }
+}
+
+/// Cuts a backup into parts.
+struct Parts {
+    source: Box<dyn BackupSource>,
+    /// `None` after the end.
+    encoder: Option<BackupEncoder>,
+    /// The number of `part`.
+    number: u64,
+    part: Bytes,
+    /// What is encoded already, and follows `part`.
+    rest: Bytes,
+}
+
+impl Parts {
+    async fn read(&mut self, number: u64) -> Result<Bytes, ApiError> {
+        if number == self.number + 1 {
+            if self.rest.is_empty() {
+                self.rest = self.next_frame().await?;
+            }
+            self.part = self.rest.split_to(self.rest.len().min(PART_BYTES_MAX));
+            self.number = number;
+        }
+        if number != self.number {
+            let (last, next) = (self.number, self.number + 1);
+            let message =
+                format!("Parts are read in order. Ask for part {last} or {next}, not {number}.");
+            return Err(ApiError::bad_request("bad_query", message));
+        }
+        Ok(self.part.clone())
+    }
+
+    async fn next_frame(&mut self) -> Result<Bytes, ApiError> {
+        if let Some(encoder) = &mut self.encoder
+            && let Some(rows) = self.source.next_page().await?
+        {
+            return Ok(encoder.rows(&rows));
+        }
+        Ok(self.encoder.take().map(BackupEncoder::end).unwrap_or_default())
+    }
+}

@@ -1,0 +1,92 @@
+//! The routes for backups, which the nodes of all systems have.
+
+use std::{sync::Arc, time::Duration};
+
+use api::node::{BackupPartQuery, BackupQuery, BegunBackup, Empty};
+
+use crate::{
+    access,
+    api_request::ApiRequest,
+    error::ApiError,
+    node_server::CommonServer,
+    response::ApiResponse,
+    route::{self, BodySpec, ResponseSpec, Route, RouteMethod},
+    system::BoxFuture,
+};
+
+/// How much longer than other requests a part may take: a store without a leader may wait for replicas twice.
+const PART_WAIT: Duration = Duration::from_secs(3);
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Action {
+    Begin,
+    ReadPart,
+    End,
+    Record,
+}
+
+impl route::Action<Arc<CommonServer>> for Action {
+    fn respond<'a>(
+        &'static self,
+        server: &'a Arc<CommonServer>,
+        request: &'a ApiRequest,
+    ) -> BoxFuture<'a, Result<ApiResponse, ApiError>> {
+        Box::pin(async move {
+            access::require_existing_root(server, "backup").await?;
+            match self {
+                Self::Begin => super::begin(server, request).await,
+                Self::ReadPart => super::read_part(server, request).await,
+                Self::End => Ok(super::end(server, request)),
+                Self::Record => {
+                    server.last_backup.record().await;
+                    Ok(ApiResponse::ok(&Empty {}))
+                }
+            }
+        })
+    }
+
+    fn wait_time(&self, _: &ApiRequest) -> Result<Duration, ApiError> {
+        Ok(if *self == Self::ReadPart { PART_WAIT } else { Duration::ZERO })
+    }
+
+    fn requires_root(&self) -> bool {
+        true
+    }
+
+    fn depends_on_format(&self) -> bool {
+        false
+    }
+
+    fn has_session(&self) -> bool {
+        false
+    }
+}
+
+/// The routes for backups.
+pub(crate) const ROUTES: &[Route] = &[
+    Route::new(
+        RouteMethod::Put,
+        "/backups/{name}",
+        &Action::Begin,
+        "Begin a backup, as `archipel backup` does",
+    )
+    .query::<BackupQuery>()
+    .returns::<BegunBackup>(),
+    Route::get(
+        "/backups/{name}",
+        &Action::ReadPart,
+        "Read a part of a backup; an empty part follows the last one",
+    )
+    .query::<BackupPartQuery>()
+    .responses(&[ResponseSpec::new(200, BodySpec::Bytes)])
+    .refusals(&[404]),
+    Route::new(RouteMethod::Delete, "/backups/{name}", &Action::End, "End a backup")
+        .returns::<Empty>(),
+    Route::new(
+        RouteMethod::Post,
+        "/last-backup",
+        &Action::Record,
+        "Record that a backup was stored, for the metric",
+    )
+    .returns::<Empty>(),
+];

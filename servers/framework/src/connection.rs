@@ -1,0 +1,298 @@
+//! Serves one connection of a client, from its first byte to its last.
+
+use std::{
+    convert::Infallible,
+    future::poll_fn,
+    pin::Pin,
+    sync::{
+        Arc, Mutex, PoisonError,
+        atomic::{AtomicU64, Ordering},
+    },
+    time::Duration,
+};
+
+use bytes::Bytes;
+pub use event_loop::stream::set_idle_timeouts;
+use http_body_util::{Either, Full};
+use hyper::{
+    Request, Response, StatusCode,
+    body::Incoming,
+    header::{HeaderName, HeaderValue},
+    server::conn::http1,
+    service::service_fn,
+};
+use hyper_util::rt::TokioIo;
+use tokio::{
+    io::AsyncWriteExt,
+    net::TcpStream,
+    sync::watch,
+    task::yield_now,
+    time::{sleep, timeout},
+};
+
+use crate::{
+    client_info::ClientInfo,
+    error::ApiError,
+    handshake::{self, AcceptedConnection},
+    head_timeout::{CountingStream, HeadTimer},
+    limits::Limits,
+    node_server::{CommonServer, Traffic},
+    origin::check_origin,
+    outcome,
+    rate_limiter::RateLimiter,
+    server::wait_for_stop,
+    shared_port::{ProtocolUpgrade, SharedPortProtocol, StreamedBody},
+    stream::{Stream, socket},
+};
+
+/// Size limit of a request's head in bytes.
+const HEAD_BYTES_MAX: usize = 64 << 10;
+
+/// The connection preface of HTTP/2, which no HTTP/1.1 request begins with (RFC 9113, section 3.4).
+const HTTP2_PREFACE: [u8; 14] = *b"PRI * HTTP/2.0";
+
+/// How long to wait for the rest of the preface.
+const PEEK_INTERVAL: Duration = Duration::from_millis(1);
+
+/// Serves `stream` until the client disconnects or is too slow, or `stop` becomes true.
+pub(crate) async fn serve(
+    stream: TcpStream,
+    server: &Arc<CommonServer>,
+    other_protocol: Option<&Arc<dyn SharedPortProtocol>>,
+    mut stop: watch::Receiver<bool>,
+) {
+    let received = tokio::select! {
+        received = timeout(server.limits.client_timeout, receive(stream, server, other_protocol)) => received,
+        () = wait_for_stop(&mut stop) => return,
+    };
+    let Ok(Some((accepted, version))) = received else {
+        return;
+    };
+    let _ = socket(&accepted.stream).set_nodelay(true);
+    set_idle_timeouts(socket(&accepted.stream), server.limits.client_timeout);
+    // Boxed, so that a connection needs little memory before its first byte arrives.
+    match version {
+        HttpVersion::Http1 { may_half_close } => {
+            let may_half_close = may_half_close && server.api.may_half_close;
+            Box::pin(converse(accepted, may_half_close, (server, other_protocol), stop)).await;
+        }
+        HttpVersion::Http2 => {
+            // Until the server is open, the connection is closed and the client tries again.
+            if let Some(other_protocol) = other_protocol.filter(|_| server.is_open()) {
+                other_protocol.serve_http2(accepted, stop).await;
+            }
+        }
+    }
+}
+
+/// Accepts a client; `None` if it disconnects or is refused.
+async fn receive(
+    stream: TcpStream,
+    server: &CommonServer,
+    other_protocol: Option<&Arc<dyn SharedPortProtocol>>,
+) -> Option<(AcceptedConnection, HttpVersion)> {
+    let Some(credentials) = &server.credentials else {
+        let version = detect_version(&stream, other_protocol).await?;
+        let address = stream.peer_addr().ok().map(|address| address.ip());
+        let rate_limiter = address.and_then(|address| server.rate_limiter_of(address));
+        let client = Arc::new(ClientInfo { address, certificate: None, rate_limiter });
+        let stream = Stream::Left(stream);
+        return Some((AcceptedConnection { stream, client, wants_http2: false }, version));
+    };
+    let error = ApiError::bad_request(
+        "tls_only",
+        "This port speaks TLS only. Use https, and the option --cacert for archipel.",
+    );
+    let accepted =
+        Box::pin(handshake::accept_tls(stream, server, credentials, &error_bytes(error))).await?;
+    // With TLS, a client cannot close only its sending side.
+    let http1 = HttpVersion::Http1 { may_half_close: false };
+    let version = if accepted.wants_http2 { HttpVersion::Http2 } else { http1 };
+    Some((accepted, version))
+}
+
+/// The version of HTTP that a client uses.
+enum HttpVersion {
+    Http1 {
+        /// The client may close its sending side and still receive. Not for clients of the other protocol.
+        may_half_close: bool,
+    },
+    Http2,
+}
+
+/// Detects the version by the first bytes; `None` if the client disconnects. Peeks at the data, because a socket may be
+/// reported as readable without any.
+async fn detect_version(
+    stream: &TcpStream,
+    other_protocol: Option<&Arc<dyn SharedPortProtocol>>,
+) -> Option<HttpVersion> {
+    let mut first_bytes = [0; HTTP2_PREFACE.len()];
+    loop {
+        let count = stream.peek(&mut first_bytes).await.ok().filter(|count| *count > 0)?;
+        if first_bytes[..count] != HTTP2_PREFACE[..count] {
+            let is_for = |other_protocol: &Arc<dyn SharedPortProtocol>| {
+                first_bytes.starts_with(other_protocol.first_bytes())
+            };
+            let may_half_close = !other_protocol.is_some_and(is_for);
+            return Some(HttpVersion::Http1 { may_half_close });
+        }
+        if count == first_bytes.len() {
+            return Some(HttpVersion::Http2);
+        }
+        // The rest of the preface is on its way.
+        sleep(PEEK_INTERVAL).await;
+    }
+}
+
+async fn converse(
+    AcceptedConnection { stream, client, .. }: AcceptedConnection,
+    may_half_close: bool,
+    (server, other_protocol): (&Arc<CommonServer>, Option<&Arc<dyn SharedPortProtocol>>),
+    stop: watch::Receiver<bool>,
+) {
+    let client = &client;
+    let respond = |request| {
+        let handle = move |request| respond(request, server, other_protocol, client);
+        check_origin(server, request, Either::Left, handle)
+    };
+    let limits = (&server.limits, &server.traffic);
+    serve_http1((stream, client), may_half_close, limits, respond, stop).await;
+}
+
+/// Serves HTTP/1.1 within the limits for rate, size and time. `respond` must check the origin of each request.
+pub(crate) async fn serve_http1<F>(
+    (stream, client): (Stream, &ClientInfo),
+    may_half_close: bool,
+    (limits, traffic): (&Limits, &Traffic),
+    respond: impl Fn(Request<Incoming>) -> F,
+    mut stop: watch::Receiver<bool>,
+) where
+    F: Future<Output = Result<Response<Either<Full<Bytes>, StreamedBody>>, Infallible>>,
+{
+    let upgrade = Mutex::new(None);
+    let stream = CountingStream::new(stream);
+    let (bytes_read, read_at_last_request) = (stream.bytes_read(), AtomicU64::new(0));
+    // Boxed, so that an idle connection keeps no memory for a request.
+    let service = service_fn(|request: Request<Incoming>| {
+        let (respond, upgrade) = (&respond, &upgrade);
+        let bytes_read = bytes_read.load(Ordering::Relaxed);
+        let is_pipelined = read_at_last_request.swap(bytes_read, Ordering::Relaxed) == bytes_read;
+        Box::pin(async move {
+            // Otherwise the runtime would serve about a thousand of them before it polls other sockets and timers.
+            if is_pipelined {
+                yield_now().await;
+            }
+            if let Some(Err(wait)) = client.rate_limiter.as_deref().map(RateLimiter::try_acquire) {
+                traffic.count(StatusCode::TOO_MANY_REQUESTS);
+                return Ok(too_many_requests(wait)
+                    .into_api_response()
+                    .into_response()
+                    .map(Either::Left));
+            }
+            if head_bytes(&request) > HEAD_BYTES_MAX {
+                traffic.count(StatusCode::REQUEST_HEADER_FIELDS_TOO_LARGE);
+                return Ok(head_too_large().into_api_response().into_response().map(Either::Left));
+            }
+            let Ok(mut response) = respond(request).await;
+            if let Some(new_upgrade) = response.extensions_mut().remove::<ProtocolUpgrade>() {
+                *upgrade.lock().unwrap_or_else(PoisonError::into_inner) = new_upgrade.take();
+            }
+            Ok::<_, Infallible>(response)
+        })
+    });
+    let mut connection = http1::Builder::new()
+        .timer(HeadTimer(stream.bytes_read()))
+        .header_read_timeout(limits.client_timeout)
+        .half_close(may_half_close)
+        .max_buf_size(HEAD_BYTES_MAX)
+        .serve_connection(TokioIo::new(stream), service);
+    let result = tokio::select! {
+        result = poll_fn(|context| connection.poll_without_shutdown(context)) => Some(result),
+        () = wait_for_stop(&mut stop) => None,
+    };
+    let result = match result {
+        Some(result) => result,
+        None => {
+            Pin::new(&mut connection).graceful_shutdown();
+            poll_fn(|context| connection.poll_without_shutdown(context)).await
+        }
+    };
+    let parts = connection.into_parts();
+    let mut stream = parts.io.into_inner().into_inner();
+    let continue_upgraded = upgrade.lock().unwrap_or_else(PoisonError::into_inner).take();
+    if let Some(continue_upgraded) = continue_upgraded.filter(|_| result.is_ok()) {
+        return continue_upgraded(stream, parts.read_buf, stop).await;
+    }
+    let has_timed_out = result.is_err_and(|error| error.is_timeout());
+    if has_timed_out && !parts.read_buf.is_empty() {
+        let error = head_too_slow();
+        let _ = timeout(limits.client_timeout, stream.write_all(&error_bytes(error))).await;
+    }
+    let _ = stream.shutdown().await;
+}
+
+fn head_too_slow() -> ApiError {
+    let message =
+        "The head of the request did not arrive in time. Send it again over a faster connection.";
+    ApiError::new(StatusCode::REQUEST_TIMEOUT, "too_slow", message)
+}
+
+/// The error for clients that exceed their rate limit.
+pub fn too_many_requests(wait: Duration) -> ApiError {
+    let message = "Too many requests. Wait before you send the next one.";
+    let seconds = u32::try_from(wait.as_secs()).unwrap_or(u32::MAX).saturating_add(1);
+    ApiError::new(StatusCode::TOO_MANY_REQUESTS, "too_fast", message).retry_after(seconds)
+}
+
+/// The size of a request's head in bytes. The buffer of the connection limits it only roughly, to twice the maximum.
+fn head_bytes<B>(request: &Request<B>) -> usize {
+    const SEPARATORS: usize = ": \r\n".len();
+    let target = request.uri().path_and_query().map_or(0, |target| target.as_str().len());
+    let header =
+        |(name, value): (&HeaderName, &HeaderValue)| name.as_str().len() + value.len() + SEPARATORS;
+    target + request.headers().iter().map(header).sum::<usize>()
+}
+
+/// The error for a request whose path and headers are too long.
+pub fn head_too_large() -> ApiError {
+    let message = format!(
+        "The path and the headers of a request may have {} KiB together. Send a shorter path, or fewer cookies.",
+        HEAD_BYTES_MAX >> 10
+    );
+    ApiError::new(StatusCode::REQUEST_HEADER_FIELDS_TOO_LARGE, "head_too_large", message)
+}
+
+/// Answers one request, either by the other protocol or by this API.
+async fn respond(
+    request: Request<Incoming>,
+    server: &Arc<CommonServer>,
+    other_protocol: Option<&Arc<dyn SharedPortProtocol>>,
+    client: &Arc<ClientInfo>,
+) -> Result<Response<Either<Full<Bytes>, StreamedBody>>, Infallible> {
+    if let Some(other_protocol) =
+        other_protocol.filter(|other_protocol| other_protocol.serves_path(request.uri().path()))
+    {
+        if !server.is_open() {
+            return Ok(outcome::not_open().into_api_response().into_response().map(Either::Left));
+        }
+        return Ok(other_protocol.respond(request, client).await.map(Either::Right));
+    }
+    Ok(server.respond(request, Arc::clone(client)).await?.map(Either::Left))
+}
+
+/// Encodes an error as a complete HTTP response, for clients that have not sent a valid request.
+pub(crate) fn error_bytes(error: ApiError) -> Vec<u8> {
+    let response = error.closing_connection().into_api_response().into_response();
+    let mut bytes = format!("HTTP/1.1 {}\r\n", response.status()).into_bytes();
+    for (name, value) in response.headers() {
+        bytes.extend_from_slice(name.as_str().as_bytes());
+        bytes.extend_from_slice(b": ");
+        bytes.extend_from_slice(value.as_bytes());
+        bytes.extend_from_slice(b"\r\n");
+    }
+    let (_, body) = response.into_parts();
+    let body = body.into_inner().unwrap_or_default();
+    bytes.extend_from_slice(format!("content-length: {}\r\n\r\n", body.len()).as_bytes());
+    bytes.extend_from_slice(&body);
+    bytes
+}

@@ -1,0 +1,87 @@
+//! `GET /health` and `GET /ready`: health checks for process supervisors and load balancers.
+
+use std::time::Duration;
+
+use api::node::{Health, Ready};
+use kernel::FatalError;
+use raft::Request;
+use tokio::time::timeout;
+
+use crate::{
+    Exclusion,
+    error::ApiError,
+    members::member_name,
+    node_handle::{LeaderlessNode, NodeHandle, NodeKind},
+    node_server::CommonServer,
+    outcome,
+    response::ApiResponse,
+};
+
+/// Time limit of a health check.
+pub(super) const PROBE_TIMEOUT: Duration = Duration::from_secs(2);
+/// etcd's reason for a node that knows no leader.
+const NO_LEADER: &str = "RAFT NO LEADER";
+/// The reason of a node without a leader that still reads its tables.
+const STARTING: &str = "STARTING";
+
+/// The process is alive and its node has not stopped. The status is 200 even without a leader, since a restart would
+/// not help; the body then gives the reason.
+pub(crate) fn health(server: &CommonServer) -> Result<ApiResponse, ApiError> {
+    if server.node.is_stopped() {
+        return Err(outcome::storage_error(&FatalError::Storage(
+            "the node has stopped".to_owned(),
+        )));
+    }
+    Ok(ApiResponse::ok(&body(server, unavailable_reason(server))))
+}
+
+/// Why the node cannot serve requests; empty if it can.
+pub(super) fn unavailable_reason(server: &CommonServer) -> &'static str {
+    match &server.node {
+        NodeKind::Replica(node) if node.status().leader.is_none() => NO_LEADER,
+        NodeKind::Leaderless(node) if !node.is_ready() => match node.exclusion() {
+            Some(Exclusion::Removed) => "REMOVED",
+            Some(Exclusion::OldCopy) => "OLD COPY",
+            None => STARTING,
+        },
+        _ => "",
+    }
+}
+
+/// The body of `GET /health`: healthy unless there is a reason. `health` and `reason` are the fields of etcd.
+pub(super) fn body(server: &CommonServer, reason: &str) -> Health {
+    let is_healthy = reason.is_empty();
+    Health {
+        healthy: is_healthy,
+        health: is_healthy.to_string(),
+        reason: Some(reason.to_owned()),
+        uptime_seconds: server.started.elapsed().as_secs(),
+    }
+}
+
+/// The node knows a leader and can perform a linearizable read. In a system without a leader, the node has started.
+pub(crate) async fn ready(server: &CommonServer) -> Result<ApiResponse, ApiError> {
+    match &server.node {
+        NodeKind::Replica(node) => replica_ready(node).await,
+        NodeKind::Leaderless(node) => leaderless_ready(&**node),
+    }
+}
+
+fn leaderless_ready(node: &dyn LeaderlessNode) -> Result<ApiResponse, ApiError> {
+    if let Some(exclusion) = node.exclusion() {
+        return Err(outcome::excluded(exclusion));
+    }
+    let starting = || ApiError::unavailable("starting", "The node is starting. Try again soon.");
+    match node.is_ready() {
+        true => Ok(ApiResponse::ok(&Ready { ready: true, leader: None })),
+        false => Err(starting()),
+    }
+}
+
+async fn replica_ready(node: &NodeHandle) -> Result<ApiResponse, ApiError> {
+    let read = timeout(PROBE_TIMEOUT, node.read(Request::Read)).await;
+    read.map_err(|_| outcome::timeout_error(false))?.map_err(outcome::read_error)?;
+    let status = node.status();
+    let leader = status.leader.map(|leader| member_name(&status.membership, leader));
+    Ok(ApiResponse::ok(&Ready { ready: true, leader }))
+}

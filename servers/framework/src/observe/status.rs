@@ -1,0 +1,109 @@
+//! `GET /status`: the state of a node and its cluster.
+
+use api::node::{
+    Formats, KnownLeader, KnownMember, ListedMember, LogRange, Machine, NodeStatus, Process,
+};
+use host_io::{LinkState, LinkStatus};
+use kernel::{FormatVersion, NodeId, PeerId};
+
+use crate::{
+    members::{member_json, member_name},
+    node_server::{CommonServer, NodeServer},
+    response::ApiResponse,
+};
+
+/// The state of the node and its cluster. A leader adds the progress of the other members.
+pub(crate) fn status(server: &NodeServer) -> ApiResponse {
+    let status = server.node.status();
+    let membership = &status.membership;
+    let leader = status.leader.map(|leader| {
+        let address = membership.members.get(&leader).map(|member| &member.client_address);
+        KnownLeader {
+            id: leader.to_string(),
+            name: member_name(membership, leader),
+            client_address: address.cloned(),
+        }
+    });
+    let links = server.node.links();
+    let member = |node: &NodeId| {
+        let ListedMember { id, name, part, peer_address, client_address } =
+            member_json(membership, *node);
+        let peer = status.peers.get(node);
+        KnownMember {
+            id,
+            name,
+            part,
+            peer_address,
+            client_address,
+            matched: peer.map(|peer| peer.matched.0),
+            replication: peer.map(|peer| peer.state.into()),
+            active: peer.map(|peer| peer.recently_active),
+            ..link_json(*node, &links)
+        }
+    };
+    ApiResponse::ok(&NodeStatus {
+        node: node_json(server, status.me),
+        format: Formats {
+            reads: FormatVersion::LATEST.0.into(),
+            writes: server.written_format().0.into(),
+        },
+        system: server.api.system.into(),
+        cluster: format!("{:032x}", server.cluster.0),
+        role: status.role.name().into(),
+        term: status.term.0,
+        leader,
+        commit: status.commit.0,
+        applied: status.applied.0,
+        log: LogRange { base: status.base.0, last: status.last.0, durable: status.durable.0 },
+        waiting: status.waiting,
+        uncertain: status.uncertain,
+        disk_full: status.disk_full,
+        joint: membership.is_joint(),
+        members: membership.members.keys().map(member).collect(),
+        machine: machine_json(server),
+    })
+}
+
+/// The fields of a member that say how this node is connected to it.
+#[must_use]
+pub fn link_json(node: NodeId, links: &[LinkStatus]) -> KnownMember {
+    let Some(link) = links.iter().find(|link| link.node == node) else {
+        return KnownMember::default();
+    };
+    let (state, refusal) = match &link.state {
+        LinkState::Connected => ("connected", None),
+        LinkState::Connecting => ("connecting", None),
+        LinkState::Down => ("down", None),
+        LinkState::Refused(reason) => ("refused", Some(reason.clone())),
+    };
+    let silent_ms = link.silent_for.map(|time| u64::try_from(time.as_millis()).unwrap_or(u64::MAX));
+    KnownMember { link: Some(state.into()), refusal, silent_ms, ..KnownMember::default() }
+}
+
+/// The process that responds.
+#[must_use]
+pub fn node_json(server: &CommonServer, me: PeerId) -> Process {
+    Process {
+        id: me.node.to_string(),
+        name: server.name.clone(),
+        incarnation: me.incarnation.0,
+        process_id: std::process::id().into(),
+        uptime_seconds: server.started.elapsed().as_secs(),
+        version: env!("CARGO_PKG_VERSION").into(),
+    }
+}
+
+/// The node's environment: clock, free disk space, expiry of its certificate and duration of log flushes.
+#[must_use]
+pub fn machine_json(server: &CommonServer) -> Machine {
+    let host = server.node.metrics();
+    let certificate = server.credentials.as_ref().map(|credentials| credentials.own_certificate());
+    Machine {
+        wall_ms: host_io::wall_ms(),
+        room_bytes: server.node.free_disk_bytes(),
+        tables_lack_room: host.tables_lack_space,
+        certificate_ends_ms: certificate.map(|certificate| certificate.expires_s * 1000),
+        flushes: host.fsync_us.count,
+        flush_microseconds_p99: host.fsync_us.p99,
+    }
+}

@@ -1,0 +1,105 @@
+//! [`StandaloneServer`]: an HTTP server without a node behind it. It has the same limits and origin checks as a
+//! [`CommonServer`](crate::CommonServer), but no routes, users or TLS.
+
+use std::{convert::Infallible, sync::Arc};
+
+use bytes::Bytes;
+use http_body_util::Either;
+use hyper::{Request, body::Incoming, http::request::Parts};
+use tokio::{
+    net::{TcpListener, TcpStream},
+    sync::{Semaphore, watch},
+    time::Instant,
+};
+
+use crate::{
+    body,
+    client_info::ClientInfo,
+    connection::{serve_http1, set_idle_timeouts},
+    error::ApiError,
+    limits::Limits,
+    memory::MemoryPool,
+    node_server::Traffic,
+    origin::Origins,
+    rate_limiter::RateLimiters,
+    response::ApiResponse,
+    server::{REFUSALS_MAX, accept_until_stopped, refuse_with_reason, too_many_connections},
+    stream::Stream,
+    system::BoxFuture,
+};
+
+/// Responds to a request that has passed all checks, given its head, its body and its client.
+pub type Handler = Box<
+    dyn Fn(Parts, Bytes, Arc<ClientInfo>) -> BoxFuture<'static, Result<ApiResponse, ApiError>>
+        + Send
+        + Sync,
+>;
+
+/// An HTTP/1.1 server.
+pub struct StandaloneServer {
+    limits: Limits,
+    origins: Origins,
+    handler: Handler,
+    request_memory: Arc<MemoryPool>,
+    rate_limiters: RateLimiters,
+    traffic: Traffic,
+}
+
+impl StandaloneServer {
+    /// A server whose `handler` changes nothing for a `GET`, because any page can link to it.
+    #[must_use]
+    pub fn new(limits: Limits, origins: Origins, handler: Handler) -> Self {
+        let request_memory = MemoryPool::new(limits.bodies_bytes_max);
+        let (rate_limiters, traffic) = Default::default();
+        Self { limits, origins, handler, request_memory, rate_limiters, traffic }
+    }
+
+    /// Serves clients until `stop` becomes true or its sender is dropped, and then lets running requests finish.
+    pub async fn serve(self, listener: TcpListener, stop: watch::Receiver<bool>) {
+        let slots = Arc::new(Semaphore::new(self.limits.connections_max as usize));
+        let refusal_slots = Arc::new(Semaphore::new(REFUSALS_MAX));
+        let (server, refusal) = (Arc::new(self), too_many_connections());
+        let accept = |stream, stop: &watch::Receiver<bool>| {
+            let Ok(slot) = Arc::clone(&slots).try_acquire_owned() else {
+                return refuse_with_reason(stream, &refusal, &refusal_slots);
+            };
+            let (server, stop) = (Arc::clone(&server), stop.clone());
+            tokio::spawn(async move {
+                server.converse(stream, stop).await;
+                drop(slot);
+            });
+        };
+        accept_until_stopped(listener, (&slots, &server.limits), stop, accept).await;
+    }
+
+    async fn converse(&self, stream: TcpStream, stop: watch::Receiver<bool>) {
+        let (Ok(own), Ok(other)) = (stream.local_addr(), stream.peer_addr()) else { return };
+        let _ = stream.set_nodelay(true);
+        set_idle_timeouts(&stream, self.limits.client_timeout);
+        let per_second = self.limits.requests_per_second_max;
+        let rate_limiter = per_second.map(|rate| self.rate_limiters.limiter_of(other.ip(), rate));
+        let client = ClientInfo { address: Some(other.ip()), certificate: None, rate_limiter };
+        let (client, own) = (&Arc::new(client), &own.to_string());
+        let respond = |request: Request<Incoming>| async move {
+            let (head, body) = request.into_parts();
+            let handle = |head| async move {
+                self.handle(head, body, client).await.unwrap_or_else(ApiError::into_api_response)
+            };
+            let response = self.origins.check_and_handle(head, own, handle).await;
+            Ok::<_, Infallible>(response.map(Either::Left))
+        };
+        let limits = (&self.limits, &self.traffic);
+        serve_http1((Stream::Left(stream), client), true, limits, respond, stop).await;
+    }
+
+    async fn handle(
+        &self,
+        head: Parts,
+        body: Incoming,
+        client: &Arc<ClientInfo>,
+    ) -> Result<ApiResponse, ApiError> {
+        let deadline = Instant::now() + self.limits.client_timeout;
+        let body = body::receive(&head.headers, body, deadline, &self.request_memory).await?;
+        (self.handler)(head, body.bytes.clone(), Arc::clone(client)).await
+    }
+}

@@ -1,0 +1,356 @@
+//! Sends the events of the client's rooms as IRC messages.
+
+use bytes::Bytes;
+use chat::{
+    ChatMessage, MessageKind, MessageStep, PresenceStatus, UserAction, names::direct_room_users,
+};
+use chat_service::{Disconnect, EncodedMessage, RoomEvent, SubscriptionEvent};
+use framework::error::ApiError;
+
+use crate::client::{Client, ServeResult, source, text, trailing};
+
+impl Client {
+    /// Sends events to the client, and all others that are queued by then.
+    pub(crate) async fn handle_events(&mut self, event: SubscriptionEvent) -> ServeResult {
+        let mut next = Some(event);
+        while let Some(event) = next {
+            match event {
+                SubscriptionEvent::Events(batch) => {
+                    for event in batch.iter() {
+                        // On an error the client is disconnected. It reads what it missed after it has reconnected.
+                        self.handle_event(event).await.map_err(|_| Disconnect::Lost)?;
+                        // Events that arrived together are sent together, up to this size.
+                        if self.connection.is_buffer_full() {
+                            self.connection.flush().await?;
+                        }
+                    }
+                }
+                SubscriptionEvent::Lagged => self.catch_up().await.map_err(|_| Disconnect::Lost)?,
+                SubscriptionEvent::PasswordChanged => {
+                    if let Err(error) = self.session.recheck_password().await {
+                        self.connection.put_line(&format!("ERROR :{}", error.message()));
+                        return Err(Disconnect::Lost);
+                    }
+                }
+            }
+            next = self.session.subscription.try_next();
+        }
+        Ok(())
+    }
+
+    async fn handle_event(&mut self, event: &RoomEvent) -> Result<(), ApiError> {
+        let room = event.room();
+        match event {
+            RoomEvent::Message { epoch, number, message, encoded, .. } => {
+                match self.session.subscription.advance_cursor(room, *epoch, *number) {
+                    MessageStep::Duplicate => {}
+                    MessageStep::MissingBefore => self.read_missed(room).await?,
+                    MessageStep::Show => {
+                        let is_own = message.user.eq_ignore_ascii_case(&self.session.user);
+                        let partner =
+                            if is_own { Box::pin(self.partner_name(room)).await } else { None };
+                        self.send_new_message(
+                            room,
+                            (*epoch, *number),
+                            message,
+                            encoded,
+                            partner.as_deref(),
+                        );
+                    }
+                }
+            }
+            RoomEvent::Opened { .. } => {}
+            // The event was already queued when the client left the room.
+            _ if !self.session.subscription.receives(room) => {}
+            RoomEvent::Presence { users, .. } => {
+                for (user, status, _) in users {
+                    self.send_presence_change(room, user, *status).await?;
+                }
+            }
+            RoomEvent::Action { user, action, .. } => self.handle_action(room, user, action),
+            RoomEvent::Typing { user, is_typing, .. } => {
+                let is_own = user.eq_ignore_ascii_case(&self.session.user);
+                if self.capabilities.has("message-tags") && !is_own {
+                    let state = if *is_typing { "active" } else { "done" };
+                    let target = if direct_room_users(room).is_some() {
+                        self.nick()
+                    } else {
+                        self.target(room)
+                    };
+                    self.connection
+                        .put_line(&format!("@+typing={state} {} TAGMSG {target}", source(user)));
+                }
+            }
+            RoomEvent::SettingsChanged { .. } => self.refresh_channel(room).await?,
+        }
+        Ok(())
+    }
+
+    /// Sends a new message.
+    fn send_new_message(
+        &mut self,
+        room: &Bytes,
+        position: (u64, u64),
+        message: &ChatMessage,
+        encoded: &EncodedMessage,
+        partner: Option<&str>,
+    ) {
+        if self.mark_sent(room, position.1, message) {
+            let lines_of_variant = &encoded.other_protocol[self.capabilities.variant()];
+            let format = || self.format_message(room, position, message, None, partner);
+            // The users of a direct conversation see different names for it.
+            let is_direct = direct_room_users(room).is_some();
+            let lines = if is_direct { &format() } else { lines_of_variant.get_or_init(format) };
+            self.connection.put_encoded(lines);
+        }
+        if message.kind == MessageKind::Kick {
+            if message.kicks(&self.session.user) {
+                self.leave_channel(room);
+            } else if let Some(channel) = self.channels.get_mut(room) {
+                channel.people.remove(&message.subject);
+            }
+        }
+    }
+
+    /// Notes that a message is sent to the client. Returns false if the client already displays it.
+    fn mark_sent(&mut self, room: &Bytes, number: u64, message: &ChatMessage) -> bool {
+        // Only for nicknames with a password it is stored what they have read.
+        if self.session.subscription.has_password() {
+            match self.unread_positions.get_mut(room) {
+                Some(position) => *position = number,
+                None => drop(self.unread_positions.insert(room.clone(), number)),
+            }
+        }
+        let is_own_echo =
+            !self.own_messages.is_empty() && self.own_messages.remove(&(room.clone(), number));
+        let is_own = message.user.eq_ignore_ascii_case(&self.session.user);
+        let is_to_self = direct_room_users(room).is_some_and(|(one, other)| one == other);
+        // Without `echo-message`, clients take their own direct message from another connection for one from the other
+        // user.
+        let would_confuse = is_own && direct_room_users(room).is_some();
+        !is_own_echo && !would_confuse || is_to_self || self.capabilities.has("echo-message")
+    }
+
+    /// Like [`Client::send_history`], but leaves the room if the client was kicked meanwhile.
+    async fn read_missed(&mut self, room: &Bytes) -> Result<(), ApiError> {
+        if self.send_history(room).await? {
+            self.remove_from_channel(room, "You were kicked");
+        }
+        Ok(())
+    }
+
+    /// Sends the next messages of a room until none is missing. Returns true if one of them says that the client was
+    /// kicked.
+    pub(crate) async fn send_history(&mut self, room: &Bytes) -> Result<bool, ApiError> {
+        let (mut batch, mut was_kicked) = (None, false);
+        let target = self.displayed_target(room).await;
+        loop {
+            let page = self.session.read_next(room).await?;
+            if page.messages.is_empty() {
+                break;
+            }
+            if batch.is_none() {
+                batch = Some(self.begin_batch("chathistory", &target));
+            }
+            for (number, message) in &page.messages {
+                was_kicked |= message.kicks(&self.session.user);
+                if self.mark_sent(room, *number, message) {
+                    let lines = self.format_message(
+                        room,
+                        (page.epoch, *number),
+                        message,
+                        batch.as_deref(),
+                        Some(&target),
+                    );
+                    self.connection.put_encoded(&lines);
+                }
+            }
+            // A long history is sent in parts.
+            if self.connection.is_buffer_full() {
+                self.connection.flush().await?;
+            }
+        }
+        if let Some(batch) = batch {
+            self.end_batch(&batch);
+        }
+        Ok(was_kicked)
+    }
+
+    /// Begins an IRCv3 batch. Clients without the capability `batch` only get the messages in it.
+    pub(crate) fn begin_batch(&mut self, kind: &str, target: &str) -> String {
+        self.batch_count += 1;
+        let batch = format!("b{}", self.batch_count);
+        if self.capabilities.has("batch") {
+            let target = if target.is_empty() { String::new() } else { format!(" {target}") };
+            self.connection
+                .put_line(&format!(":{} BATCH +{batch} {kind}{target}", self.server_name));
+        }
+        batch
+    }
+
+    pub(crate) fn end_batch(&mut self, batch: &str) {
+        if self.capabilities.has("batch") {
+            self.connection.put_line(&format!(":{} BATCH -{batch}", self.server_name));
+        }
+    }
+
+    /// Sends what a user has done. Changes of presence follow, for other clients, and this one ignores them then.
+    fn handle_action(&mut self, room: &Bytes, user: &Bytes, action: &UserAction) {
+        let is_own = user.eq_ignore_ascii_case(&self.session.user);
+        match action {
+            UserAction::Left { .. } if is_own => {}
+            UserAction::Left { reason, has_quit: true } => self.send_quit(user, &text(reason)),
+            UserAction::Left { reason, has_quit: false } => {
+                self.send_part(room, user, &text(reason));
+            }
+            UserAction::Renamed(new_user) => {
+                let is_new_own = new_user.eq_ignore_ascii_case(&self.session.user);
+                let mut is_known = false;
+                // Other connections of the client's user keep their nickname.
+                for channel in self.channels.values_mut().filter(|_| !is_own || is_new_own) {
+                    if channel.people.rename(user, new_user) {
+                        is_known = true;
+                        for nicks in [&mut channel.operators, &mut channel.voices] {
+                            if nicks.set(user, false) {
+                                nicks.set(new_user, true);
+                            }
+                        }
+                    }
+                }
+                if is_known && !is_new_own {
+                    self.connection.put_line(&format!("{} NICK :{}", source(user), text(new_user)));
+                }
+            }
+            UserAction::ChangedModes(modes) => self.send_changed_modes(room, user, modes),
+            UserAction::Invited { target, room } => {
+                if target.eq_ignore_ascii_case(&self.session.user) {
+                    let line = format!("{} INVITE {} #{}", source(user), self.nick(), text(room));
+                    self.connection.put_line(&line);
+                }
+            }
+            UserAction::Sent(message) => self.receive_unstored(room, user, message),
+        }
+    }
+
+    /// Tells the client that a user has disconnected, unless it knows that already.
+    fn send_quit(&mut self, user: &Bytes, reason: &str) {
+        let mut was_known = false;
+        for channel in self.channels.values_mut() {
+            was_known |= channel.people.remove(user).is_some();
+        }
+        if was_known {
+            self.connection.put_line(&format!("{} QUIT :{reason}", source(user)));
+        }
+    }
+
+    /// Tells the client that a user has left a channel, unless it knows that already.
+    fn send_part(&mut self, room: &Bytes, user: &Bytes, reason: &str) {
+        let target = self.target(room);
+        if let Some(channel) = self.channels.get_mut(room)
+            && channel.people.remove(user).is_some()
+        {
+            let line = format!("{} PART {target}{}", source(user), trailing(reason));
+            self.connection.put_line(&line);
+        }
+    }
+
+    async fn send_presence_change(
+        &mut self,
+        room: &Bytes,
+        user: &Bytes,
+        status: Option<PresenceStatus>,
+    ) -> Result<(), ApiError> {
+        let target = self.target(room);
+        let is_own = user.eq_ignore_ascii_case(&self.session.user);
+        let Some(channel) = self.channels.get_mut(room).filter(|_| !is_own) else {
+            return Ok(());
+        };
+        let Some(status) = status else {
+            // Users of other protocols give no reason, and neither do those of a node that has failed.
+            if channel.people.has(user) {
+                match self.find_user(&text(user)).await? {
+                    Some(_) => self.send_part(room, user, ""),
+                    None => self.send_quit(user, "Connection closed"),
+                }
+            }
+            return Ok(());
+        };
+        let previous = channel.people.insert(user, status);
+        let source_prefix = source(user);
+        if previous.is_none() {
+            self.connection.put_line(&format!("{source_prefix} JOIN {target}"));
+        }
+        let has_changed = status != previous.unwrap_or(PresenceStatus::Online);
+        if has_changed && self.capabilities.has("away-notify") {
+            let away_message = match status {
+                PresenceStatus::Online => String::new(),
+                PresenceStatus::Away => match self.read_profile(user).await?.away_message {
+                    away_message if away_message.is_empty() => " :Away".to_owned(),
+                    away_message => format!(" :{}", text(&away_message)),
+                },
+            };
+            self.connection.put_line(&format!("{source_prefix} AWAY{away_message}"));
+        }
+        Ok(())
+    }
+
+    /// Sends what the client missed while its queue was full.
+    async fn catch_up(&mut self) -> Result<(), ApiError> {
+        for room in self.session.subscription.rooms_to_catch_up() {
+            // The client may have lost access to the room meanwhile.
+            self.refresh_channel(&room).await?;
+            self.read_missed(&room).await?;
+            if !self.channels.contains_key(&room) {
+                continue;
+            }
+            let current = self.read_members(&room).await?;
+            let previous = self.channels[&room].people.clone();
+            for (user, _) in previous.iter().filter(|(user, _)| !current.has(user)) {
+                self.send_presence_change(&room, user, None).await?;
+            }
+            for (user, status) in current.iter() {
+                self.send_presence_change(&room, user, Some(*status)).await?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Tells the client that it was removed from a channel, where no `KICK` message exists.
+    pub(crate) fn remove_from_channel(&mut self, room: &Bytes, reason: &str) {
+        let line =
+            format!(":{} KICK {} {} :{reason}", self.server_name, self.target(room), self.nick());
+        self.connection.put_line(&line);
+        self.leave_channel(room);
+    }
+
+    /// Sends changes of a channel's mode and of its operators, or removes the client if it may not be there any more.
+    async fn refresh_channel(&mut self, room: &Bytes) -> Result<(), ApiError> {
+        if !self.channels.contains_key(room) {
+            return Ok(());
+        }
+        let (target, server_name) = (self.target(room), self.server_name.clone());
+        let details = match self.session.local_room_details(room).await {
+            Ok(details) => details,
+            Err(error) if matches!(error.code(), "banned" | "private" | "key") => {
+                self.remove_from_channel(room, error.message());
+                return Ok(());
+            }
+            Err(error) => return Err(error),
+        };
+        let operators = self.read_operators(room).await?;
+        let Some(channel) = self.channels.get_mut(room) else {
+            return Ok(());
+        };
+        let mut modes = Vec::new();
+        if std::mem::replace(&mut channel.is_private, details.is_private) != details.is_private {
+            modes.push(if details.is_private { "+i" } else { "-i" }.to_owned());
+        }
+        let previous = std::mem::replace(&mut channel.operators, operators.clone()).0;
+        modes.extend(previous.difference(&operators.0).map(|name| format!("-o {}", text(name))));
+        modes.extend(operators.0.difference(&previous).map(|name| format!("+o {}", text(name))));
+        for mode in modes {
+            self.connection.put_line(&format!(":{server_name} MODE {target} {mode}"));
+        }
+        Ok(())
+    }
+}

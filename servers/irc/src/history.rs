@@ -1,0 +1,261 @@
+//! `CHATHISTORY` (IRCv3): earlier messages by id or by time.
+
+use bytes::Bytes;
+use chat::{ChatMessage, Query, Response, names::direct_room_users, query::HistoryRange};
+use framework::error::ApiError;
+
+use crate::{
+    client::{Client, middle_parameter, parse_channel, text},
+    message::Message,
+    registration::HISTORY_MAX,
+    server_time,
+};
+
+/// Messages of a room with their numbers.
+type Messages = Vec<(u64, ChatMessage)>;
+
+/// The code and the text of an error.
+type HistoryError = (&'static str, &'static str);
+
+impl Client {
+    pub(crate) async fn chat_history(&mut self, message: &Message) -> Result<(), ApiError> {
+        let subcommand = message.param(0).unwrap_or_default().to_ascii_uppercase();
+        let (target, params) = (message.param(1).unwrap_or_default(), message.params.as_slice());
+        if subcommand == "TARGETS" {
+            return self.send_targets(message).await;
+        }
+        let room = match parse_channel(target) {
+            Some(room) => room,
+            None if target.starts_with('#') || target.is_empty() => {
+                self.reply_failure(
+                    &subcommand,
+                    target,
+                    ("INVALID_TARGET", "There is no such channel"),
+                );
+                return Ok(());
+            }
+            None => self.room_of_target(target),
+        };
+        let limit = params.last().and_then(|limit| limit.parse().ok()).unwrap_or(HISTORY_MAX);
+        let limit = limit.clamp(1, HISTORY_MAX) as usize;
+        if self.session.room_details(&room).await.is_err()
+            || self.session.check_secrecy(&room).await.is_err()
+        {
+            // A direct conversation that nobody has begun has no messages.
+            if direct_room_users(&room).is_some() {
+                self.send_messages(&room, 0, &Vec::new()).await;
+            } else {
+                self.reply_failure(
+                    &subcommand,
+                    target,
+                    ("INVALID_TARGET", "That channel cannot be read"),
+                );
+            }
+            return Ok(());
+        }
+        let from = params.get(2).map_or("", String::as_str);
+        let to = params.get(3).map_or("", String::as_str);
+        match self.find_messages(&room, (&subcommand, from, to), limit).await? {
+            Ok((epoch, lines)) => self.send_messages(&room, epoch, &lines).await,
+            Err(wrong) => self.reply_failure(&subcommand, target, wrong),
+        }
+        Ok(())
+    }
+
+    fn reply_failure(&mut self, subcommand: &str, target: &str, (code, reason): HistoryError) {
+        let line = format!(
+            "FAIL CHATHISTORY {code} {} {} :{reason}",
+            middle_parameter(subcommand),
+            middle_parameter(target)
+        );
+        self.connection.put_line(&line);
+    }
+
+    async fn find_messages(
+        &self,
+        room: &Bytes,
+        (subcommand, from, to): (&str, &str, &str),
+        limit: usize,
+    ) -> Result<Result<(u64, Messages), HistoryError>, ApiError> {
+        let invalid_reference = ("INVALID_PARAMS", "Use msgid= or timestamp=, then a limit");
+        if subcommand == "LATEST" && from == "*" {
+            return Ok(Ok(self
+                .collect_messages(room, HistoryRange::Before(u64::MAX), 0..u64::MAX, limit)
+                .await?));
+        }
+        let Some((before, after)) = self.resolve_reference(room, from).await? else {
+            return Ok(Err(invalid_reference));
+        };
+        Ok(Ok(match subcommand {
+            "BEFORE" => {
+                self.collect_messages(room, HistoryRange::Before(before), 0..u64::MAX, limit)
+                    .await?
+            }
+            "AFTER" => {
+                self.collect_messages(room, HistoryRange::After(after), 0..u64::MAX, limit).await?
+            }
+            "LATEST" => {
+                self.collect_messages(
+                    room,
+                    HistoryRange::Before(u64::MAX),
+                    after + 1..u64::MAX,
+                    limit,
+                )
+                .await?
+            }
+            "AROUND" => {
+                let (epoch, mut lines) = self
+                    .collect_messages(room, HistoryRange::Before(before), 0..u64::MAX, limit / 2)
+                    .await?;
+                let rest = limit - lines.len();
+                lines.extend(
+                    self.collect_messages(room, HistoryRange::After(before - 1), 0..u64::MAX, rest)
+                        .await?
+                        .1,
+                );
+                (epoch, lines)
+            }
+            "BETWEEN" => {
+                let Some((end, other_after)) = self.resolve_reference(room, to).await? else {
+                    return Ok(Err(invalid_reference));
+                };
+                if before <= end {
+                    self.collect_messages(room, HistoryRange::After(after), 0..end, limit).await?
+                } else {
+                    self.collect_messages(
+                        room,
+                        HistoryRange::Before(before),
+                        other_after + 1..u64::MAX,
+                        limit,
+                    )
+                    .await?
+                }
+            }
+            _ => return Ok(Err(("INVALID_PARAMS", "Unknown command"))),
+        }))
+    }
+
+    /// Resolves a message id or a time. Messages with a number below the first result are before it, those above the
+    /// second are after it.
+    async fn resolve_reference(
+        &self,
+        room: &Bytes,
+        reference: &str,
+    ) -> Result<Option<(u64, u64)>, ApiError> {
+        if let Some(id) = reference.strip_prefix("msgid=") {
+            let number = self.message_number(room, id).await;
+            return Ok((number > 0).then_some((number, number)));
+        }
+        let Some(time_ms) = reference.strip_prefix("timestamp=").and_then(server_time::parse)
+        else {
+            return Ok(None);
+        };
+        let (first, next) = (
+            self.first_message_since(room, time_ms).await?,
+            self.first_message_since(room, time_ms + 1).await?,
+        );
+        Ok(Some((first, next - 1)))
+    }
+
+    /// The number of the first message at or after a time.
+    async fn first_message_since(&self, room: &Bytes, time_ms: u64) -> Result<u64, ApiError> {
+        let (room, user) = (room.clone(), self.session.user.clone());
+        match self
+            .session
+            .service
+            .query_local(&Query::MessageAtTime { room, user, time_ms })
+            .await?
+        {
+            Response::Number(number) => Ok(number),
+            _ => Ok(1),
+        }
+    }
+
+    /// Collects up to `limit` messages from as many pages as necessary. Changes of topic and kicks are left out.
+    async fn collect_messages(
+        &self,
+        room: &Bytes,
+        mut range: HistoryRange,
+        numbers: std::ops::Range<u64>,
+        limit: usize,
+    ) -> Result<(u64, Messages), ApiError> {
+        let mut found = Messages::new();
+        loop {
+            let page = self.session.read_messages(room, range, HISTORY_MAX).await?;
+            let (Some((first, _)), Some((last, _))) = (page.messages.first(), page.messages.last())
+            else {
+                return Ok((page.epoch, found));
+            };
+            let is_backward = matches!(range, HistoryRange::Before(_));
+            let is_done =
+                if is_backward { *first <= numbers.start } else { *last + 1 >= numbers.end };
+            range =
+                if is_backward { HistoryRange::Before(*first) } else { HistoryRange::After(*last) };
+            let messages = page.messages.into_iter();
+            let messages: Messages = messages
+                .filter(|(number, message)| numbers.contains(number) && message.kind.is_from_user())
+                .collect();
+            if is_backward {
+                found.splice(0..0, messages);
+                found.drain(..found.len().saturating_sub(limit));
+            } else {
+                found.extend(messages);
+                found.truncate(limit);
+            }
+            if is_done || found.len() == limit {
+                return Ok((page.epoch, found));
+            }
+        }
+    }
+
+    async fn send_messages(&mut self, room: &Bytes, epoch: u64, messages: &Messages) {
+        let target = self.displayed_target(room).await;
+        let batch = self.begin_batch("chathistory", &target);
+        for (number, message) in messages {
+            let messages =
+                self.format_message(room, (epoch, *number), message, Some(&batch), Some(&target));
+            self.connection.put_encoded(&messages);
+        }
+        self.end_batch(&batch);
+    }
+
+    /// `CHATHISTORY TARGETS`: the channels and users whose last message was posted between two times.
+    async fn send_targets(&mut self, message: &Message) -> Result<(), ApiError> {
+        let time =
+            |index| message.param(index)?.strip_prefix("timestamp=").and_then(server_time::parse);
+        let (Some(start), Some(end)) = (time(1), time(2)) else {
+            self.reply_failure("TARGETS", "*", ("INVALID_PARAMS", "Use two times with timestamp="));
+            return Ok(());
+        };
+        let limit = message.param(3).and_then(|limit| limit.parse().ok()).unwrap_or(HISTORY_MAX);
+        let mut rooms: Vec<Bytes> = self.channels.keys().cloned().collect();
+        let query = Query::DirectPartners { user: self.session.user.clone() };
+        if let Response::Names(names) = self.session.service.query(&query).await? {
+            rooms.extend(names.iter().map(|name| self.room_of_target(&text(name))));
+        }
+        let mut found = Vec::new();
+        for room in rooms {
+            let page = self.session.read_messages(&room, HistoryRange::Before(u64::MAX), 1).await;
+            if let Some((_, line)) = page.ok().as_ref().and_then(|page| page.messages.last())
+                && start.min(end) < line.time_ms
+                && line.time_ms < start.max(end)
+            {
+                found.push((line.time_ms, self.displayed_target(&room).await));
+            }
+        }
+        found.sort();
+        let batch = self.begin_batch("draft/chathistory-targets", "");
+        let tag =
+            if self.capabilities.has("batch") { format!("@batch={batch} ") } else { String::new() };
+        for (time_ms, target) in found.iter().take(limit as usize) {
+            let line = format!(
+                "{tag}:{} CHATHISTORY TARGETS {target} {}",
+                self.server_name,
+                server_time::format(*time_ms)
+            );
+            self.connection.put_line(&line);
+        }
+        self.end_batch(&batch);
+        Ok(())
+    }
+}

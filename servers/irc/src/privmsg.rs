@@ -1,0 +1,274 @@
+//! `PRIVMSG`, `NOTICE` and `TAGMSG`, and the format of messages that are sent to clients.
+
+use bytes::Bytes;
+use chat::{
+    ChatMessage, FIELD_BYTES_MAX, Flag, MessageKind, PresenceStatus, UnstoredCommand,
+    UnstoredMessage, channel, names::direct_room_users,
+};
+use framework::error::ApiError;
+use system_access::chat::errors::storage_error;
+use system_access::chat::{epoch_id, message_id, pack_fields, unpack_fields};
+use tokio::time::sleep;
+
+use crate::{
+    client::{Client, middle_parameter, source, text},
+    line_stream::with_line_end,
+    message::{LINE_BYTES, Message, escape_tag, split_lines},
+    server_time,
+};
+
+/// The most recipients of a message.
+pub(crate) const TARGETS_MAX: usize = 20;
+
+/// Surrounds the requests and responses of clients to each other (CTCP).
+const CTCP_DELIMITER: char = '\u{1}';
+const CTCP_ACTION: &str = "\u{1}ACTION ";
+
+impl Client {
+    pub(crate) async fn handle_message(&mut self, message: &Message) -> Result<(), ApiError> {
+        // A `NOTICE` never gets a reply, so that bots do not answer each other forever.
+        let may_reply = message.command != "NOTICE";
+        let Some(targets) = message.param(0) else {
+            if may_reply {
+                self.reply("411", &["No recipient given"]);
+            }
+            return Ok(());
+        };
+        if message.command != "TAGMSG" && message.param(1).is_none() {
+            if may_reply {
+                self.reply("412", &["No text to send"]);
+            }
+            return Ok(());
+        }
+        for (index, target) in targets.split(',').filter(|it| !it.is_empty()).enumerate() {
+            if index == TARGETS_MAX {
+                let reason =
+                    format!("Not sent to this and later recipients: {TARGETS_MAX} are allowed");
+                self.reply("407", &[&middle_parameter(target), &reason]);
+                break;
+            }
+            if let Err(error) = self.send_to(message, target).await {
+                self.reply_error(&message.command, target, &error);
+            }
+        }
+        Ok(())
+    }
+
+    /// Sends a message to one channel or user.
+    async fn send_to(&mut self, message: &Message, target: &str) -> Result<(), ApiError> {
+        let room = self.room_of_target(target);
+        if target.starts_with('#') && !self.channels.contains_key(&room) {
+            self.session.service.node.wait_until_current().await;
+            let is_open = self.session.local_room_details(&room).await.is_ok() && {
+                let view = self.session.service.local_view().await?;
+                let modes = channel::room_modes(&view, &room).map_err(storage_error)?;
+                modes.has(Flag::OpenToOutside)
+            };
+            if !is_open {
+                if message.command != "NOTICE" {
+                    self.reply("404", &[&middle_parameter(target), "You are not in that channel"]);
+                }
+                return Ok(());
+            }
+        }
+        while let Some(wait) = self.session.rate_limit() {
+            sleep(wait).await;
+        }
+        let body = message.param(1).unwrap_or_default();
+        let is_request = body.starts_with(CTCP_DELIMITER) && !body.starts_with(CTCP_ACTION);
+        if message.command == "TAGMSG" || is_request {
+            return self.send_unstored(message, &room, body).await;
+        }
+        let (kind, body) = match body.strip_prefix(CTCP_ACTION) {
+            Some(action) => (MessageKind::Action, action.trim_end_matches(CTCP_DELIMITER)),
+            None if message.command == "NOTICE" => (MessageKind::Notice, body),
+            None => (MessageKind::Message, body),
+        };
+        let replied_id = message.tag("+reply").or_else(|| message.tag("+draft/reply"));
+        let reply_to = match replied_id {
+            Some(replied_id) => self.message_number(&room, replied_id).await,
+            None => 0,
+        };
+        let content = (kind, Bytes::copy_from_slice(body.as_bytes()));
+        let tags = pack_fields(message.client_tags(&["+reply", "+draft/reply", "+typing"]));
+        let (_, number, _) = self.session.post(&room, content, (reply_to, tags), None).await?;
+        // Clients without `echo-message` already display their own message.
+        if !self.capabilities.has("echo-message") {
+            self.own_messages.insert((room, number));
+        }
+        if message.command != "NOTICE"
+            && !target.starts_with('#')
+            && let Some((user, PresenceStatus::Away)) = self.find_user(target).await?
+        {
+            self.reply_away(&text(&user)).await?;
+        }
+        Ok(())
+    }
+
+    /// Sends tags without a text, or a request between programs (CTCP). Neither is stored.
+    async fn send_unstored(
+        &mut self,
+        message: &Message,
+        room: &Bytes,
+        body: &str,
+    ) -> Result<(), ApiError> {
+        let mut tags = message.client_tags(&["+typing"]);
+        let command = match message.command.as_str() {
+            "TAGMSG" => UnstoredCommand::Tags,
+            "NOTICE" => UnstoredCommand::Notice,
+            _ => UnstoredCommand::Message,
+        };
+        if let Some(typing) = message.tag("+typing")
+            && self.session.subscription.has_joined(room)
+        {
+            self.session.service.record_typing(room, &self.session.user, typing == "active");
+        }
+        if command == UnstoredCommand::Tags && tags.is_empty() {
+            return Ok(());
+        }
+        // The tags of an unstored message can be many and have long values, but no long names.
+        if tags.iter().any(|(name, _)| name.len() > FIELD_BYTES_MAX) {
+            tags = pack_fields(tags);
+        }
+        let id = format!("{:016x}", host_io::random_u64());
+        tags.push((Bytes::from_static(b"msgid"), id.into()));
+        let text = Bytes::copy_from_slice(body.as_bytes());
+        self.session.send_unstored(room, UnstoredMessage { command, text, tags }).await
+    }
+
+    /// Sends an unstored message of another user to the client.
+    pub(crate) fn receive_unstored(
+        &mut self,
+        room: &Bytes,
+        user: &Bytes,
+        message: &UnstoredMessage,
+    ) {
+        let is_own = user.eq_ignore_ascii_case(&self.session.user);
+        let (has_tags, has_echo) =
+            (self.capabilities.has("message-tags"), self.capabilities.has("echo-message"));
+        if is_own && !has_echo || message.command == UnstoredCommand::Tags && !has_tags {
+            return;
+        }
+        let target = self.target_for_message(room, is_own);
+        let (command, body) = match message.command {
+            UnstoredCommand::Message => ("PRIVMSG", format!(" :{}", text(&message.text))),
+            UnstoredCommand::Notice => ("NOTICE", format!(" :{}", text(&message.text))),
+            UnstoredCommand::Tags => ("TAGMSG", String::new()),
+        };
+        let mut tags = if has_tags { format_tags(&message.tags) } else { Vec::new() };
+        if self.capabilities.has("server-time") {
+            tags.push(format!("time={}", server_time::format(host_io::wall_ms())));
+        }
+        let tags = join_tags(&tags);
+        self.connection.put_line(&format!("{tags}{} {command} {target}{body}", source(user)));
+    }
+
+    /// To whom a message is addressed, as this client sees it.
+    fn target_for_message(&self, room: &Bytes, is_own: bool) -> String {
+        match direct_room_users(room) {
+            Some(_) if !is_own => self.nick(),
+            _ => self.target(room),
+        }
+    }
+
+    /// The number of the message with this id; 0 if it does not belong to the room.
+    pub(crate) async fn message_number(&self, room: &Bytes, id: &str) -> u64 {
+        let details = self.session.room_details(room).await;
+        let epoch = details.map_or(0, |details| details.epoch);
+        let (epoch_part, number) = id.rsplit_once('-').unwrap_or_default();
+        // The id of a message that was split has the number of the part behind a dot.
+        let number = number.split('.').next().unwrap_or_default();
+        if epoch_part == epoch_id(self.session.server.cluster, epoch) {
+            number.parse().unwrap_or(0)
+        } else {
+            0
+        }
+    }
+
+    /// Formats a message as one or more lines. `batch` is given for messages from the history. `own_target` is
+    /// the target to show if the client has sent the message itself.
+    pub(crate) fn format_message(
+        &self,
+        room: &Bytes,
+        (epoch, number): (u64, u64),
+        message: &ChatMessage,
+        batch: Option<&str>,
+        own_target: Option<&str>,
+    ) -> String {
+        let is_own = message.user.eq_ignore_ascii_case(&self.session.user);
+        let target = own_target
+            .filter(|_| is_own)
+            .map_or_else(|| self.target_for_message(room, is_own), str::to_owned);
+        let source_prefix = source(&message.user);
+        let (head, tail) = match message.kind {
+            // A message that was deleted before the client has read it is not sent, nor is an edit of it.
+            _ if message.is_deleted() => return String::new(),
+            MessageKind::Edit if message.text.is_empty() => return String::new(),
+            MessageKind::Message | MessageKind::Edit | MessageKind::Deletion => {
+                (format!("{source_prefix} PRIVMSG {target} :"), "")
+            }
+            MessageKind::Notice => (format!("{source_prefix} NOTICE {target} :"), ""),
+            MessageKind::Action => {
+                (format!("{source_prefix} PRIVMSG {target} :{CTCP_ACTION}"), "\u{1}")
+            }
+            MessageKind::Topic | MessageKind::Kick if batch.is_some() => return String::new(),
+            MessageKind::Topic => (format!("{source_prefix} TOPIC {target} :"), ""),
+            MessageKind::Kick => {
+                (format!("{source_prefix} KICK {target} {} :", text(&message.subject)), "")
+            }
+        };
+        let body = text(&message.text).replace(CTCP_DELIMITER, "");
+        // IRC cannot change a message that a client displays, so the change is told in words.
+        let body = match message.kind {
+            MessageKind::Edit => format!("* edited: {body}"),
+            MessageKind::Deletion => "* deleted a message".to_owned(),
+            _ => body,
+        };
+        let cluster = self.session.server.cluster;
+        let mut lines = String::new();
+        let bytes_max = LINE_BYTES - head.len() - tail.len();
+        for (index, part) in split_lines(&body, bytes_max).iter().enumerate() {
+            let mut tags = Vec::new();
+            if let Some(batch) = batch.filter(|_| self.capabilities.has("batch")) {
+                tags.push(format!("batch={batch}"));
+            }
+            if self.capabilities.has("server-time") {
+                tags.push(format!("time={}", server_time::format(message.time_ms)));
+            }
+            if self.capabilities.has("message-tags") {
+                let part = if index == 0 { String::new() } else { format!(".{}", index + 1) };
+                tags.push(format!("msgid={}{part}", message_id(cluster, epoch, number)));
+                if message.reply_to > 0 {
+                    let id = message_id(cluster, epoch, message.reply_to);
+                    // Most clients still use the name that the tag had in the draft.
+                    tags.extend([format!("+reply={id}"), format!("+draft/reply={id}")]);
+                }
+                tags.extend(format_tags(&message.fields));
+            }
+            let tags = join_tags(&tags);
+            lines += &with_line_end(&format!("{tags}{head}{part}{tail}"));
+        }
+        lines
+    }
+}
+
+/// Formats tags that a client has sent, and the id of a message. Other fields of a message are for programs that do not
+/// use IRC.
+fn format_tags(tags: &[(Bytes, Bytes)]) -> Vec<String> {
+    let is_tag = |name: &Bytes| {
+        let is_valid = |byte: &u8| byte.is_ascii_alphanumeric() || b"+-/._".contains(byte);
+        name == "msgid" || name.starts_with(b"+") && name.iter().all(is_valid)
+    };
+    let tags = unpack_fields(tags);
+    let tags = tags.iter().filter(|(name, _)| is_tag(name));
+    tags.map(|(name, value)| match escape_tag(&text(value)) {
+        value if value.is_empty() => text(name),
+        value => format!("{}={value}", text(name)),
+    })
+    .collect()
+}
+
+/// The tags at the beginning of a line.
+fn join_tags(tags: &[String]) -> String {
+    if tags.is_empty() { String::new() } else { format!("@{} ", tags.join(";")) }
+}

@@ -1,0 +1,247 @@
+//! Blocking commands: `BLPOP`, `BLMOVE`, `BZPOPMIN`, `XREAD BLOCK`, `XREADGROUP BLOCK` and others.
+//!
+//! Clients wait in the service. Here a wait also ends by a timeout, by another client, or with the connection.
+
+use std::{io, pin::pin, sync::Arc, time::Duration};
+
+use bytes::Bytes;
+use event_loop::Socket;
+use framework::server::{sleep_until_deadline, wait_for_stop};
+use host_io::RequestError;
+use store::{
+    CommandArgs,
+    commands::{CommandSpec, TimeoutArgument},
+};
+use store_service::{PopOutcome, is_empty_reply};
+use tokio::{
+    sync::watch,
+    time::{Instant, timeout},
+};
+
+use super::{
+    client::{Client, NextStep},
+    clients::Unblock,
+    connection::equals_ignoring_case,
+    decoder::Decoder,
+    disconnect::read_ahead,
+    push::Push,
+    stats::index_of,
+};
+
+const UNBLOCKED: &str = "UNBLOCKED client unblocked via CLIENT UNBLOCK";
+
+/// How long a command may block: `Some(None)` is without a limit, and `None` is not at all.
+fn blocking_timeout(spec: &CommandSpec, args: &[Bytes]) -> Option<Option<Duration>> {
+    let seconds = |arg: &Bytes| {
+        let seconds: f64 = std::str::from_utf8(arg).ok()?.parse().ok()?;
+        let timeout = Duration::try_from_secs_f64(seconds).ok()?;
+        Some((!timeout.is_zero()).then_some(timeout))
+    };
+    match spec.timeout_argument() {
+        TimeoutArgument::AfterBlock => {
+            let ms: u64 = std::str::from_utf8(spec.block_argument(args)?).ok()?.parse().ok()?;
+            Some((ms > 0).then(|| Duration::from_millis(ms)))
+        }
+        TimeoutArgument::First => seconds(&args[1]),
+        TimeoutArgument::Last => seconds(args.last()?),
+    }
+}
+
+/// Why a client stops waiting without a reply.
+enum Interruption {
+    TimedOut,
+    /// Another client has ended the command, or the client may no longer execute it.
+    Error(Vec<u8>),
+    Disconnected,
+}
+
+/// A command that may block, and what can end its wait.
+struct BlockingCall<'a> {
+    spec: &'static CommandSpec,
+    args: Vec<Bytes>,
+    deadline: Option<Instant>,
+    decoder: &'a mut Decoder,
+    socket: &'a Socket,
+    stop: &'a mut watch::Receiver<bool>,
+}
+
+/// The client is disconnected, because it may have lost an item.
+fn unknown_outcome(error: RequestError) -> io::Error {
+    io::Error::other(error.to_string())
+}
+
+impl Client {
+    /// Executes a command that may block. All earlier replies have been sent.
+    pub(super) async fn run_blocking(
+        &mut self,
+        spec: &'static CommandSpec,
+        args: Vec<Bytes>,
+        decoder: &mut Decoder,
+        socket: &Socket,
+        stop: &mut watch::Receiver<bool>,
+    ) -> io::Result<NextStep> {
+        self.publish_state();
+        // Permissions may have changed while those replies were sent.
+        if let Some(text) = self.permission_error(spec, &args) {
+            self.reply.error(&text);
+            return Ok(NextStep::Continue);
+        }
+        let Some(timeout) = blocking_timeout(spec, &args) else {
+            self.pipeline.add(spec, args);
+            return self.execute_pipeline().await.map(|()| NextStep::Continue);
+        };
+        let deadline = timeout.and_then(|timeout| Instant::now().checked_add(timeout));
+        let call = BlockingCall { spec, args, deadline, decoder, socket, stop };
+        let result =
+            if spec.reads_streams() { self.read_streams(call).await } else { self.pop(call).await };
+        self.set_blocked(false);
+        match result? {
+            None => {}
+            Some(Interruption::TimedOut) => self.reply.null_list(),
+            Some(Interruption::Error(text)) => self.reply.error(&text),
+            Some(Interruption::Disconnected) => return Ok(NextStep::Close),
+        }
+        Ok(NextStep::Continue)
+    }
+
+    /// Waits for an item that only this client gets.
+    async fn pop(&mut self, mut call: BlockingCall<'_>) -> io::Result<Option<Interruption>> {
+        let (commands, started) = ([CommandArgs(call.args.clone())], Instant::now());
+        self.track_reads(&commands);
+        self.control.take_unblock();
+        let (command, budget) =
+            ((call.spec, self.batch_of(commands.to_vec())), self.retry_budget());
+        let blocked = match self.server.service.pop(command, budget, &self.control.is_blocked).await
+        {
+            Ok(PopOutcome::Blocked(blocked)) => Some(blocked),
+            Ok(PopOutcome::Reply(reply)) => self.acknowledge(&reply, 1).await.map(|()| None)?,
+            Err(error) => self.reply_error(&error, 1).map(|()| None)?,
+        };
+        let index = u16::try_from(index_of(call.spec)).expect("there are some hundred commands");
+        self.record_commands((&commands, &[index]), started.elapsed(), &self.reply.bytes);
+        let Some(mut blocked) = blocked else { return Ok(None) };
+        let reply = match self.wait_for(blocked.served(), &mut call).await? {
+            Ok(reply) => reply.map_err(unknown_outcome)?,
+            Err(Interruption::Disconnected) => return Ok(Some(Interruption::Disconnected)),
+            // The item may just be on its way.
+            Err(interruption) => match blocked.withdraw().await.map_err(unknown_outcome)? {
+                Some(reply) => reply,
+                None => return Ok(Some(interruption)),
+            },
+        };
+        self.reply.bytes.extend_from_slice(&reply);
+        Ok(None)
+    }
+
+    /// Reads streams again after each of their changes, until there is an entry.
+    async fn read_streams(
+        &mut self,
+        mut call: BlockingCall<'_>,
+    ) -> io::Result<Option<Interruption>> {
+        self.resolve_last_ids(&mut call.args).await?;
+        let (service, keys) = (Arc::clone(&self.server.service), call.spec.source_keys(&call.args));
+        loop {
+            let seen =
+                service.key_revisions(self.database, &keys).await.map_err(unknown_outcome)?;
+            // The command was permitted when it arrived, but may not be any more.
+            if self.have_permissions_changed()
+                && let Some(text) = self.permission_error(call.spec, &call.args)
+            {
+                return Ok(Some(Interruption::Error(text)));
+            }
+            self.pipeline.add(call.spec, call.args.clone());
+            self.execute_pipeline().await?;
+            if !is_empty_reply(&self.reply.bytes) {
+                return Ok(None);
+            }
+            self.reply.bytes.clear();
+            self.set_blocked(true);
+            let guard = service.block_read(self.database, seen);
+            if let Err(interruption) = self.wait_for(guard.woken(), &mut call).await? {
+                return Ok(Some(interruption));
+            }
+        }
+    }
+
+    /// Waits for an event of the service, and sends the client its pushes meanwhile.
+    async fn wait_for<T>(
+        &mut self,
+        event: impl Future<Output = T>,
+        call: &mut BlockingCall<'_>,
+    ) -> io::Result<Result<T, Interruption>> {
+        let mut event = pin!(event);
+        let interruption = loop {
+            let push = tokio::select! {
+                result = &mut event => return Ok(Ok(result)),
+                push = self.next_push() => push,
+                () = sleep_until_deadline(call.deadline) => break Interruption::TimedOut,
+                () = read_ahead(call.decoder, call.socket) => break Interruption::Disconnected,
+                () = wait_for_stop(call.stop) => break Interruption::Disconnected,
+            };
+            match matches!(push, Push::Woken).then(|| self.control.take_unblock()).flatten() {
+                Some(Unblock::Error) => break Interruption::Error(UNBLOCKED.into()),
+                Some(_) => break Interruption::TimedOut,
+                None => {}
+            }
+            if self.write_pushes(push) == NextStep::Close {
+                break Interruption::Disconnected;
+            }
+            self.send(call.decoder, call.socket).await?;
+            if let Some(text) = self.permission_error(call.spec, &call.args) {
+                break Interruption::Error(text);
+            }
+        };
+        Ok(Err(interruption))
+    }
+
+    /// Executes a command that may take forever, as long as the client is connected. After the client has closed its
+    /// side of the connection, the command may go on for the usual timeout, because the client may still read the
+    /// reply.
+    pub(super) async fn respond_while_connected(
+        &mut self,
+        spec: Option<&'static CommandSpec>,
+        args: Vec<Bytes>,
+        decoder: &mut Decoder,
+        socket: &Socket,
+        stop: &mut watch::Receiver<bool>,
+    ) -> io::Result<NextStep> {
+        let time_limit = self.server.node_server.limits.request_timeout;
+        let mut response = pin!(self.respond(spec, args));
+        tokio::select! {
+            then = &mut response => then,
+            () = read_ahead(decoder, socket) => {
+                timeout(time_limit, response).await.unwrap_or(Ok(NextStep::Close))
+            }
+            () = wait_for_stop(stop) => Ok(NextStep::Close),
+        }
+    }
+
+    /// Replaces `$` by the id of the last entry. Otherwise it would mean another entry at each try.
+    async fn resolve_last_ids(&mut self, args: &mut [Bytes]) -> io::Result<()> {
+        let Some(first) = args
+            .iter()
+            .position(|arg| equals_ignoring_case(arg, "streams"))
+            .map(|position| position + 1)
+        else {
+            return Ok(());
+        };
+        let count = (args.len() - first) / 2;
+        if !args[first + count..].iter().any(|arg| &arg[..] == b"$") {
+            return Ok(());
+        }
+        let budget = self.retry_budget();
+        let view = self
+            .server
+            .service
+            .read_view(budget)
+            .await
+            .map_err(|error| io::Error::other(error.to_string()))?;
+        for number in first..first + count {
+            if &args[number + count][..] == b"$" {
+                let last = store::last_stream_id(&view, self.database, &args[number]);
+                args[number + count] = last.map_err(|fault| io::Error::other(fault.to_string()))?;
+            }
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,115 @@
+//! Pushes to clients: published messages and invalidations.
+
+use std::{future::pending, sync::atomic::Ordering};
+
+use framework::access::wait_for_change;
+use store_service::{Invalidation, InvalidationStream, PushedMessage, Subscription};
+
+use super::{
+    client::{Client, NextStep, REPLY_BUFFER_BYTES},
+    clients::Mail,
+};
+
+pub(super) enum Push {
+    /// A published message; nothing if messages were lost.
+    Message(Option<PushedMessage>),
+    Invalidate(Invalidation),
+    /// Another client has sent something.
+    Mail(Mail),
+    /// Another client has ended this one's connection or its blocking command.
+    Woken,
+    /// Users or roles have changed.
+    PermissionsChanged,
+}
+
+impl Client {
+    /// Waits for the next push. Cancel safe.
+    pub(super) async fn next_push(&mut self) -> Push {
+        let message = async {
+            match &mut self.subscription {
+                Some(listener) => listener.next().await,
+                None => pending().await,
+            }
+        };
+        let invalidation = async {
+            match self.tracking.as_mut().and_then(|tracking| tracking.invalidations.as_mut()) {
+                // The stream ends only with the tracking.
+                Some(invalidations) => invalidations.next().await.unwrap_or(Invalidation::All),
+                None => pending().await,
+            }
+        };
+        tokio::select! {
+            message = message => Push::Message(message),
+            invalidation = invalidation => Push::Invalidate(invalidation),
+            Some(mail) = self.mail.recv() => {
+                self.control.mail_count.fetch_sub(1, Ordering::Relaxed);
+                Push::Mail(mail)
+            }
+            () = self.control.wake.notified() => Push::Woken,
+            () = wait_for_change(self.user_changes.as_mut()) => Push::PermissionsChanged,
+        }
+    }
+
+    /// Returns a push that is already in a queue.
+    fn try_next_push(&mut self) -> Option<Push> {
+        if let Some(message) = self.subscription.as_mut().and_then(Subscription::try_next) {
+            return Some(Push::Message(Some(message)));
+        }
+        if let Ok(mail) = self.mail.try_recv() {
+            self.control.mail_count.fetch_sub(1, Ordering::Relaxed);
+            return Some(Push::Mail(mail));
+        }
+        self.invalidations()?.try_next().map(Push::Invalidate)
+    }
+
+    /// Writes the invalidations that have arrived during the client's requests, so that they precede the next reply.
+    pub(super) fn write_queued_invalidations(&mut self) -> NextStep {
+        let Some(invalidations) = self.invalidations() else {
+            return NextStep::Continue;
+        };
+        invalidations.set_idle(true);
+        invalidations
+            .try_next()
+            .map_or(NextStep::Continue, |first| self.write_pushes(Push::Invalidate(first)))
+    }
+
+    /// The client's invalidations, unless they are redirected.
+    pub(super) fn invalidations(&mut self) -> Option<&mut InvalidationStream> {
+        self.tracking.as_mut()?.invalidations.as_mut()
+    }
+
+    /// Writes a push, and all others that are queued by then, so that they are sent together.
+    pub(super) fn write_pushes(&mut self, first: Push) -> NextStep {
+        let mut next_push = Some(first);
+        while let Some(push) = next_push {
+            let have_changed =
+                matches!(push, Push::PermissionsChanged) || self.have_permissions_changed();
+            if have_changed && self.recheck_permissions() == NextStep::Close {
+                return NextStep::Close;
+            }
+            match push {
+                Push::Woken if self.control.is_killed() => return NextStep::Close,
+                Push::PermissionsChanged | Push::Woken => {}
+                Push::Mail(Mail::Monitored(line)) => self.reply.status(&line),
+                Push::Mail(Mail::RedirectionBroken) => self.break_redirection(),
+                Push::Mail(Mail::Invalidation(invalidation)) => {
+                    self.write_invalidation(&self.hide_forbidden_keys(invalidation));
+                }
+                Push::Message(Some(message)) => self.write_message(&message),
+                // The client must reconnect, or it would not notice that messages are missing.
+                Push::Message(None) => return NextStep::Close,
+                Push::Invalidate(invalidation) => {
+                    self.write_own_invalidation(&self.hide_forbidden_keys(invalidation));
+                }
+            }
+            // A subscriber that does not read is disconnected, as in Redis.
+            if self.reserve_reply_memory().is_err() {
+                self.reply.bytes.clear();
+                return NextStep::Close;
+            }
+            let has_room = self.reply.bytes.len() < REPLY_BUFFER_BYTES;
+            next_push = if has_room { self.try_next_push() } else { None };
+        }
+        NextStep::Continue
+    }
+}

@@ -1,0 +1,54 @@
+//! The commands that scripts execute: `MONITOR` shows them, and the keys that they read are tracked for client-side
+//! caching. The store returns them with the replies.
+
+use std::io;
+
+use bytes::Bytes;
+use store::{
+    CommandArgs, NODES_REPORT, ScriptTrace,
+    commands::{CommandSpec, lookup_command},
+};
+
+use super::client::Client;
+
+fn has_flag(args: &[Bytes], flag: u16) -> bool {
+    lookup_command(&args[0]).is_some_and(|spec| spec.has(flag))
+}
+
+impl Client {
+    /// True if the store has to return the commands of the scripts among these ones.
+    pub(super) fn needs_script_trace(&self, calls: &[CommandArgs], is_tracked: bool) -> bool {
+        (is_tracked || self.server.supervision.has_monitors())
+            && calls.iter().any(|CommandArgs(args)| has_flag(args, CommandSpec::RUNS_SCRIPT))
+            && self.server.node_server.written_format() >= NODES_REPORT
+    }
+
+    /// Uses the commands of scripts at the beginning of a response. Returns the replies behind them.
+    pub(super) async fn use_script_trace(
+        &self,
+        response: Bytes,
+        is_tracked: bool,
+    ) -> io::Result<Bytes> {
+        let (trace, replies) = ScriptTrace::split(response)
+            .map_err(|error| io::Error::other(format!("a trace of scripts: {error}")))?;
+        for (database, CommandArgs(args)) in &trace.calls {
+            self.show_script_command(*database, args);
+        }
+        if let Some(tracker) = self.tracker().filter(|_| is_tracked) {
+            let keys_with = |flag| {
+                let calls =
+                    trace.calls.iter().filter(move |(_, CommandArgs(args))| has_flag(args, flag));
+                calls.flat_map(|(database, CommandArgs(args))| {
+                    let keys = lookup_command(&args[0]).map(|spec| spec.keys_in(args));
+                    keys.into_iter().flatten().map(|key| (*database, key.clone()))
+                })
+            };
+            let read = keys_with(CommandSpec::READONLY).collect();
+            // With `NOLOOP` the client needs no invalidations for its own writes.
+            let written = keys_with(CommandSpec::WRITE).filter(|_| self.writer() == 0).collect();
+            let tracked = tracker.track_past_reads(trace.revision, &read, &written).await;
+            tracked.map_err(|error| io::Error::other(error.to_string()))?;
+        }
+        Ok(replies)
+    }
+}

@@ -1,0 +1,205 @@
+//! [`SlowLog`]: the commands of this node that took long (`SLOWLOG`).
+
+use std::{
+    collections::VecDeque,
+    sync::{
+        Mutex, MutexGuard, PoisonError,
+        atomic::{AtomicI64, Ordering},
+    },
+    time::Duration,
+};
+
+use bytes::Bytes;
+use store::{CommandArgs, commands::lookup_command};
+
+use super::{client::Client, info::parse_integer};
+
+/// How many arguments an entry has, and how many bytes of each.
+const LOGGED_MAX: (usize, usize) = (32, 128);
+
+/// The number of entries that `SLOWLOG GET` returns without an argument.
+const DEFAULT_COUNT: i64 = 10;
+
+/// The slow commands of a node, the latest one first.
+#[derive(Debug)]
+pub(super) struct SlowLog {
+    /// `slowlog-log-slower-than`, in microseconds. Nothing is logged if it is negative.
+    pub(super) threshold_us: AtomicI64,
+    /// `slowlog-max-len`
+    pub(super) length_max: AtomicI64,
+    state: Mutex<SlowLogState>,
+}
+
+#[derive(Debug, Default)]
+struct SlowLogState {
+    next_id: i64,
+    entries: VecDeque<SlowCommand>,
+}
+
+#[derive(Clone, Debug)]
+struct SlowCommand {
+    id: i64,
+    /// When it had ended, in seconds since 1970.
+    at_s: u64,
+    took_us: i64,
+    args: Vec<Bytes>,
+    /// The address and the name of the client.
+    client: (String, String),
+}
+
+impl Default for SlowLog {
+    /// With the settings that Redis has by default.
+    fn default() -> Self {
+        Self {
+            threshold_us: AtomicI64::new(10_000),
+            length_max: AtomicI64::new(128),
+            state: Mutex::default(),
+        }
+    }
+}
+
+impl SlowLog {
+    fn state(&self) -> MutexGuard<'_, SlowLogState> {
+        self.state.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    fn is_slow(&self, took: Duration) -> bool {
+        let threshold = u64::try_from(self.threshold_us.load(Ordering::Relaxed));
+        threshold.is_ok_and(|threshold| took >= Duration::from_micros(threshold))
+    }
+
+    fn add(&self, args: &[Bytes], took: Duration, client: (String, String)) {
+        let took_us = i64::try_from(took.as_micros()).unwrap_or(i64::MAX);
+        let mut state = self.state();
+        let (id, at_s, args) = (state.next_id, host_io::wall_ms() / 1000, shorten(args));
+        state.next_id += 1;
+        state.entries.push_front(SlowCommand { id, at_s, took_us, args, client });
+        drop(state);
+        self.trim();
+    }
+
+    /// Deletes the oldest entries if there are too many.
+    pub(super) fn trim(&self) {
+        let length_max = self.length_max.load(Ordering::Relaxed);
+        self.state().entries.truncate(usize::try_from(length_max).unwrap_or(usize::MAX));
+    }
+}
+
+/// A copy of the arguments in which long ones, and many, are replaced by how long they were.
+fn shorten(args: &[Bytes]) -> Vec<Bytes> {
+    let (count_max, bytes_max) = LOGGED_MAX;
+    let shown = if args.len() > count_max { count_max - 1 } else { args.len() };
+    let shorten = |arg: &Bytes| match arg.len().checked_sub(bytes_max) {
+        None | Some(0) => Bytes::copy_from_slice(arg),
+        Some(more) => {
+            [&arg[..bytes_max], format!("... ({more} more bytes)").as_bytes()].concat().into()
+        }
+    };
+    let mut shortened: Vec<Bytes> = args[..shown].iter().map(shorten).collect();
+    if shown < args.len() {
+        shortened.push(format!("... ({} more arguments)", args.len() - shown).into());
+    }
+    shortened
+}
+
+impl Client {
+    /// Counts commands that were executed together, and notes them if they were slow. Each is taken to have needed the
+    /// same time.
+    pub(super) fn record_commands(
+        &self,
+        (calls, indexes): (&[CommandArgs], &[u16]),
+        took: Duration,
+        replies: &[u8],
+    ) {
+        self.server.stats.record(indexes, took, replies);
+        let took = took / u32::try_from(calls.len().max(1)).unwrap_or(u32::MAX);
+        self.record_slowness(calls, took);
+    }
+
+    /// Notes commands that took this long each, if that is slow.
+    pub(super) fn record_slowness(&self, calls: &[CommandArgs], took: Duration) {
+        if self.server.latency.is_slow(took) {
+            for spec in calls.iter().filter_map(|CommandArgs(args)| lookup_command(&args[0])) {
+                self.server.latency.add(spec, took);
+            }
+        }
+        if !self.server.slow_log.is_slow(took) {
+            return;
+        }
+        let entry = self.server.clients().get(&self.number).cloned();
+        let client = entry.map(|entry| (entry.address, entry.name)).unwrap_or_default();
+        for CommandArgs(args) in calls {
+            self.server.slow_log.add(args, took, client.clone());
+        }
+    }
+
+    /// `SLOWLOG`
+    pub(super) fn slowlog(&mut self, args: &[Bytes]) {
+        match (args[1].to_ascii_lowercase().as_slice(), &args[2..]) {
+            (b"len", []) => self.reply.length(self.server.slow_log.state().entries.len() as u64),
+            (b"reset", []) => {
+                self.server.slow_log.state().entries.clear();
+                self.reply.ok();
+            }
+            (b"get", count @ ([] | [_])) => {
+                match count.first().map_or(Some(DEFAULT_COUNT), |count| parse_integer(count)) {
+                    Some(-1) => self.write_slow_commands(usize::MAX),
+                    Some(count @ 0..) => {
+                        self.write_slow_commands(usize::try_from(count).unwrap_or(usize::MAX));
+                    }
+                    _ => {
+                        self.reply.error(b"ERR count should be greater than or equal to -1");
+                    }
+                }
+            }
+            _ => self.unknown_subcommand("SLOWLOG", &args[1]),
+        }
+    }
+
+    fn write_slow_commands(&mut self, count: usize) {
+        let found: Vec<SlowCommand> =
+            self.server.slow_log.state().entries.iter().take(count).cloned().collect();
+        self.reply.list(found.len() as u64);
+        for SlowCommand { id, at_s, took_us, args, client: (address, name) } in found {
+            self.reply.list(6);
+            self.reply.integer(id);
+            self.reply.length(at_s);
+            self.reply.integer(took_us);
+            self.reply.list(args.len() as u64);
+            args.iter().for_each(|arg| self.reply.bulk(arg));
+            self.reply.bulk(address.as_bytes());
+            self.reply.bulk(name.as_bytes());
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::{sync::atomic::Ordering, time::Duration};
+
+    use bytes::Bytes;
+
+    use super::{SlowLog, shorten};
+
+    #[test]
+    fn the_log_keeps_the_latest_commands() {
+        let log = SlowLog::default();
+        assert!(!log.is_slow(Duration::from_millis(9)) && log.is_slow(Duration::from_millis(10)));
+        log.length_max.store(2, Ordering::Relaxed);
+        for name in ["one", "two", "three"] {
+            log.add(&[Bytes::from(name)], Duration::from_millis(20), Default::default());
+        }
+        let entries: Vec<_> = log.state().entries.iter().map(|it| (it.id, it.took_us)).collect();
+        assert_eq!(entries, [(2, 20_000), (1, 20_000)]);
+        log.threshold_us.store(-1, Ordering::Relaxed);
+        assert!(!log.is_slow(Duration::from_secs(100)));
+    }
+
+    #[test]
+    fn long_requests_are_shortened() {
+        let shortened = shorten(&vec![Bytes::from("x".repeat(130)); 40]);
+        assert_eq!(shortened.len(), 32);
+        assert_eq!(shortened[0], format!("{}... (2 more bytes)", "x".repeat(128)));
+        assert_eq!(shortened[31], "... (9 more arguments)");
+    }
+}

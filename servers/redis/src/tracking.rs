@@ -1,0 +1,442 @@
+//! `CLIENT TRACKING`: client-side caching.
+
+use std::{io, sync::Arc};
+
+use bytes::Bytes;
+use store::{
+    CommandArgs, NODES_REPORT, ProtocolVersion,
+    commands::{CommandSpec, lookup_command},
+};
+use store_service::{Invalidation, InvalidationStream, KeyTracker};
+
+use super::{
+    client::Client,
+    clients::{ClientControl, Mail},
+    connection::equals_ignoring_case,
+};
+
+/// The channel on which clients of RESP2 receive invalidations.
+const INVALIDATION_CHANNEL: &[u8] = b"__redis__:invalidate";
+
+/// A client's tracking mode and its invalidations.
+#[derive(Debug)]
+pub(super) struct Tracking {
+    tracker: KeyTracker,
+    /// Nothing if they are redirected.
+    pub(super) invalidations: Option<InvalidationStream>,
+    /// The client that receives the invalidations instead.
+    pub(super) redirect: Option<u64>,
+    /// The prefixes of the tracked keys in broadcasting mode.
+    pub(super) prefixes: Vec<Bytes>,
+    /// Which keys are tracked.
+    mode: TrackingMode,
+    /// The number of the client's batches, if it needs no invalidations for its own writes; 0 otherwise.
+    writer: u64,
+    /// True after `CLIENT CACHING`: the next read is an exception from the mode.
+    pub(super) is_next_read_flipped: bool,
+    /// True if the client that received the invalidations is gone.
+    is_broken: bool,
+}
+
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+enum TrackingMode {
+    /// Keys with certain prefixes, whoever reads them (`BCAST`).
+    Broadcast,
+    #[default]
+    All,
+    /// Keys that are read after `CLIENT CACHING yes`.
+    OptIn,
+    /// Keys that are read, except after `CLIENT CACHING no`.
+    OptOut,
+}
+
+/// The options of `CLIENT TRACKING`.
+#[derive(Default)]
+struct TrackingOptions {
+    redirect: Option<u64>,
+    prefixes: Vec<Bytes>,
+    is_broadcast: bool,
+    is_opt_in: bool,
+    is_opt_out: bool,
+    is_no_loop: bool,
+}
+
+impl TrackingOptions {
+    fn parse(mut rest: &[Bytes]) -> Result<Self, Vec<u8>> {
+        let mut options = Self::default();
+        while let Some((option, after)) = rest.split_first() {
+            rest = after;
+            match (option.to_ascii_lowercase().as_slice(), rest) {
+                (b"bcast", _) => options.is_broadcast = true,
+                (b"optin", _) => options.is_opt_in = true,
+                (b"optout", _) => options.is_opt_out = true,
+                (b"noloop", _) => options.is_no_loop = true,
+                (b"prefix", [prefix, after @ ..]) => {
+                    options.prefixes.push(prefix.clone());
+                    rest = after;
+                }
+                (b"redirect", [id, after @ ..]) => {
+                    if options.redirect.is_some() {
+                        return refuse("A client can only redirect to a single other client");
+                    }
+                    let id = std::str::from_utf8(id).ok().and_then(|text| text.parse().ok());
+                    let Some(id) = id else {
+                        return refuse("value is not an integer or out of range");
+                    };
+                    options.redirect = Some(id);
+                    rest = after;
+                }
+                _ => return refuse("syntax error"),
+            }
+        }
+        Ok(options)
+    }
+
+    fn mode(&self) -> TrackingMode {
+        match () {
+            () if self.is_broadcast => TrackingMode::Broadcast,
+            () if self.is_opt_in => TrackingMode::OptIn,
+            () if self.is_opt_out => TrackingMode::OptOut,
+            () => TrackingMode::All,
+        }
+    }
+
+    /// Checks the options against each other and against the mode that is in force.
+    fn check(&self, current: Option<&Tracking>) -> Result<(), Vec<u8>> {
+        const SWITCH: &str = "before disabling tracking for this client, and then re-enabling it with a different \
+                              mode.";
+        let current = current.map(|tracking| tracking.mode);
+        if !self.prefixes.is_empty() && !self.is_broadcast {
+            return refuse("PREFIX option requires BCAST mode to be enabled");
+        }
+        if current.is_some_and(|mode| (mode == TrackingMode::Broadcast) != self.is_broadcast) {
+            return refuse(&format!("You can't switch BCAST mode on/off {SWITCH}"));
+        }
+        if self.is_broadcast && (self.is_opt_in || self.is_opt_out) {
+            return refuse("OPTIN and OPTOUT are not compatible with BCAST");
+        }
+        if self.is_opt_in && self.is_opt_out {
+            return refuse("You can't specify both OPTIN mode and OPTOUT mode");
+        }
+        if self.is_opt_in && current == Some(TrackingMode::OptOut)
+            || self.is_opt_out && current == Some(TrackingMode::OptIn)
+        {
+            return refuse(&format!("You can't switch OPTIN/OPTOUT mode {SWITCH}"));
+        }
+        Ok(())
+    }
+
+    /// Two prefixes of one client must not overlap, or it would get invalidations twice.
+    fn check_prefixes(&self, current: &[Bytes]) -> Result<(), Vec<u8>> {
+        let text = |prefix: &Bytes| String::from_utf8_lossy(prefix).into_owned();
+        for (index, prefix) in self.prefixes.iter().enumerate() {
+            let overlaps = |other: &&Bytes| other.starts_with(prefix) || prefix.starts_with(other);
+            if let Some(other) = current.iter().filter(|other| *other != prefix).find(overlaps) {
+                return refuse(&format!(
+                    "Prefix '{}' overlaps with an existing prefix '{}'. Prefixes for a single client must not overlap.",
+                    text(prefix),
+                    text(other)
+                ));
+            }
+            if let Some(other) = self.prefixes[index + 1..].iter().find(overlaps) {
+                return refuse(&format!(
+                    "Prefix '{}' overlaps with another provided prefix '{}'. Prefixes for a single client must not \
+                     overlap.",
+                    text(prefix),
+                    text(other)
+                ));
+            }
+        }
+        Ok(())
+    }
+}
+
+fn refuse<T>(text: &str) -> Result<T, Vec<u8>> {
+    Err(format!("ERR {text}").into_bytes())
+}
+
+impl Client {
+    /// `CLIENT TRACKING on|off ...`
+    pub(super) async fn track(&mut self, args: &[Bytes]) -> io::Result<()> {
+        let is_on = match &args[0] {
+            arg if equals_ignoring_case(arg, "on") => true,
+            arg if equals_ignoring_case(arg, "off") => false,
+            _ => {
+                self.reply.error(b"ERR syntax error");
+                return Ok(());
+            }
+        };
+        let options = TrackingOptions::parse(&args[1..]);
+        let options = options.and_then(|options| match is_on {
+            true => options.check(self.tracking.as_ref()).map(|()| options),
+            false => Ok(options),
+        });
+        match options {
+            Err(text) => self.reply.error(&text),
+            Ok(_) if !is_on => {
+                self.end_tracking();
+                self.reply.ok();
+            }
+            Ok(options) => return self.begin_tracking(options).await,
+        }
+        Ok(())
+    }
+
+    async fn begin_tracking(&mut self, mut options: TrackingOptions) -> io::Result<()> {
+        let receiver = match options.redirect.filter(|id| *id > 0) {
+            None => None,
+            Some(id) => match self.receiver_of_invalidations(id) {
+                Some(control) => Some((id, control)),
+                None => {
+                    self.reply.error(b"ERR The client ID you want redirect to does not exist");
+                    return Ok(());
+                }
+            },
+        };
+        let current = self.tracking.as_ref().map_or(&[][..], |tracking| &tracking.prefixes);
+        if let Err(text) = options.check_prefixes(current) {
+            self.reply.error(&text);
+            return Ok(());
+        }
+        let mode = options.mode();
+        let new = options.prefixes.iter().filter(|prefix| !current.contains(prefix)).cloned();
+        let mut prefixes: Vec<Bytes> = current.iter().cloned().chain(new).collect();
+        if mode == TrackingMode::Broadcast && prefixes.is_empty() {
+            prefixes.push(Bytes::new());
+        }
+        options.prefixes.clone_from(&prefixes);
+        if !self.may_read(&prefixes) {
+            self.reply.error(b"NOPERM this user has no permissions to read keys with this prefix");
+            return Ok(());
+        }
+        // Earlier versions do not note who has written a key.
+        let knows_writers = self.server.node_server.written_format() >= NODES_REPORT;
+        let writer =
+            if options.is_no_loop && knows_writers { host_io::random_u64().max(1) } else { 0 };
+        if let Some(tracking) = &mut self.tracking
+            && receiver.as_ref().map(|(id, _)| *id) == tracking.redirect
+            && mode != TrackingMode::Broadcast
+            && (tracking.writer > 0) == (writer > 0)
+        {
+            // The keys that were read so far stay tracked.
+            tracking.mode = mode;
+            self.reply.ok();
+            return Ok(());
+        }
+        let broadcast_prefixes = (mode == TrackingMode::Broadcast).then(|| prefixes.clone());
+        let timeout = self.server.node_server.limits.request_timeout;
+        let tracked = self.server.service.track(broadcast_prefixes, writer, timeout).await;
+        let (tracker, invalidations) = match tracked {
+            Ok(tracked) => tracked,
+            Err(error) => return self.reply_error(&error, 1),
+        };
+        let redirect = receiver.as_ref().map(|(id, _)| *id);
+        let forgets_keys = self.tracker().is_some_and(KeyTracker::has_cached_keys)
+            && mode != TrackingMode::Broadcast;
+        let receiver = receiver.map(|(_, receiver)| receiver);
+        let invalidations = self.redirect(invalidations, receiver, forgets_keys);
+        self.tracking = Some(Tracking {
+            tracker,
+            invalidations,
+            redirect,
+            prefixes,
+            mode,
+            writer,
+            is_next_read_flipped: false,
+            is_broken: false,
+        });
+        self.reply.ok();
+        Ok(())
+    }
+
+    /// Passes invalidations on to their receiver, and returns them if that is this client. If the keys that were read
+    /// so far are no longer tracked, the receiver is told to invalidate everything.
+    fn redirect(
+        &self,
+        invalidations: InvalidationStream,
+        receiver: Option<Arc<ClientControl>>,
+        forgets_keys: bool,
+    ) -> Option<InvalidationStream> {
+        if forgets_keys {
+            let receiver = receiver.as_ref().unwrap_or(&self.control);
+            receiver.send(Mail::Invalidation(Invalidation::All));
+        }
+        let Some(receiver) = receiver else {
+            return Some(invalidations);
+        };
+        tokio::spawn(redirect_invalidations(invalidations, receiver, Arc::clone(&self.control)));
+        None
+    }
+
+    /// The client that is to receive invalidations, which then is served by its own task.
+    fn receiver_of_invalidations(&self, id: u64) -> Option<Arc<ClientControl>> {
+        let control = self.server.clients().get(&id).map(|entry| Arc::clone(&entry.control))?;
+        Some(control)
+    }
+
+    pub(super) fn end_tracking(&mut self) {
+        self.tracking = None;
+    }
+
+    /// The number for batches of this client, by which its own invalidations are recognized.
+    pub(super) fn writer(&self) -> u64 {
+        self.tracking.as_ref().map_or(0, |tracking| tracking.writer)
+    }
+
+    /// `CLIENT TRACKINGINFO`
+    pub(super) fn tracking_info(&mut self) {
+        let mut flags = Vec::new();
+        match &self.tracking {
+            None => flags.push("off"),
+            Some(tracking) => {
+                flags.push("on");
+                let (mode, caching) = match tracking.mode {
+                    TrackingMode::All => (None, None),
+                    TrackingMode::Broadcast => (Some("bcast"), None),
+                    TrackingMode::OptIn => (Some("optin"), Some("caching-yes")),
+                    TrackingMode::OptOut => (Some("optout"), Some("caching-no")),
+                };
+                flags.extend(mode);
+                flags.extend(caching.filter(|_| tracking.is_next_read_flipped));
+                flags.extend((tracking.writer > 0).then_some("noloop"));
+                flags.extend(tracking.is_broken.then_some("broken_redirect"));
+            }
+        }
+        let redirect = self.tracking.as_ref().map(|tracking| tracking.redirect.unwrap_or_default());
+        self.reply.map(3);
+        self.reply.bulk(b"flags");
+        self.reply.set(flags.len() as u64);
+        flags.iter().for_each(|flag| self.reply.bulk(flag.as_bytes()));
+        self.reply.bulk(b"redirect");
+        match redirect {
+            Some(redirect) => self.reply.length(redirect),
+            None => self.reply.integer(-1),
+        }
+        let prefixes = self.tracking.iter().flat_map(|tracking| tracking.prefixes.clone());
+        let prefixes: Vec<Bytes> = prefixes.collect();
+        self.reply.bulk(b"prefixes");
+        self.reply.list(prefixes.len() as u64);
+        prefixes.iter().for_each(|prefix| self.reply.bulk(prefix));
+    }
+
+    /// `CLIENT CACHING yes|no`: whether the keys of the next read are tracked.
+    pub(super) fn caching(&mut self, answer: &[u8]) {
+        const NOT_CHOOSING: &[u8] =
+            b"ERR CLIENT CACHING can be called only when the client is in tracking mode with \
+                                      OPTIN or OPTOUT mode enabled";
+        let Some(tracking) = &mut self.tracking else {
+            return self.reply.error(NOT_CHOOSING);
+        };
+        let (wanted, text): (_, &[u8]) = match () {
+            () if equals_ignoring_case(answer, "yes") => (
+                TrackingMode::OptIn,
+                b"ERR CLIENT CACHING YES is only valid when tracking is enabled in OPTIN mode.",
+            ),
+            () if equals_ignoring_case(answer, "no") => (
+                TrackingMode::OptOut,
+                b"ERR CLIENT CACHING NO is only valid when tracking is enabled in OPTOUT mode.",
+            ),
+            () => return self.reply.error(b"ERR syntax error"),
+        };
+        if tracking.mode != wanted {
+            return self.reply.error(text);
+        }
+        tracking.is_next_read_flipped = true;
+        self.reply.ok();
+    }
+
+    /// Tracks the keys of these commands before they are executed, so that no change is missed. True if the keys that
+    /// their scripts read have to be tracked as well.
+    pub(super) fn track_reads(&mut self, calls: &[CommandArgs]) -> bool {
+        let Some(tracking) = &mut self.tracking else {
+            return false;
+        };
+        let is_flipped = std::mem::take(&mut tracking.is_next_read_flipped);
+        let is_tracked = match tracking.mode {
+            TrackingMode::Broadcast => false,
+            TrackingMode::All => true,
+            TrackingMode::OptIn => is_flipped,
+            TrackingMode::OptOut => !is_flipped,
+        };
+        if is_tracked {
+            // The trace of a script may be incomplete, so all of its keys are tracked.
+            let may_read = CommandSpec::READONLY | CommandSpec::RUNS_SCRIPT;
+            let reads = |command: &&CommandArgs| {
+                lookup_command(&command.0[0]).is_some_and(|spec| spec.has(may_read))
+            };
+            for CommandArgs(args) in calls.iter().filter(reads) {
+                tracking
+                    .tracker
+                    .track_keys(lookup_command(&args[0]).expect("it was found").keys_in(args));
+            }
+        }
+        is_tracked
+    }
+
+    pub(super) fn tracker(&self) -> Option<&KeyTracker> {
+        self.tracking.as_ref().map(|tracking| &tracking.tracker)
+    }
+
+    /// Writes an invalidation of keys that the client has read, each by itself, or of keys with certain prefixes.
+    pub(super) fn write_own_invalidation(&mut self, invalidation: &Invalidation) {
+        let is_broadcast =
+            self.tracking.as_ref().is_some_and(|tracking| tracking.mode == TrackingMode::Broadcast);
+        match invalidation {
+            Invalidation::Keys(keys) if !is_broadcast => {
+                let keys = keys.iter().map(|key| Invalidation::Keys(vec![key.clone()]));
+                keys.for_each(|key| self.write_invalidation(&key));
+            }
+            invalidation => self.write_invalidation(invalidation),
+        }
+    }
+
+    /// Writes an invalidation: a push, or in RESP2 a message for a client that is subscribed to any channel.
+    pub(super) fn write_invalidation(&mut self, invalidation: &Invalidation) {
+        if self.reply.version == ProtocolVersion::Resp3 {
+            self.reply.push(2);
+            self.reply.bulk(b"invalidate");
+        } else if self.subscription.is_some() {
+            self.reply.push(3);
+            self.reply.bulk(b"message");
+            self.reply.bulk(INVALIDATION_CHANNEL);
+        } else {
+            return;
+        }
+        match invalidation {
+            Invalidation::All => self.reply.null(),
+            Invalidation::Keys(keys) => {
+                self.reply.list(keys.len() as u64);
+                keys.iter().for_each(|key| self.reply.bulk(key));
+            }
+        }
+    }
+
+    /// Notes that the client that received the invalidations is gone, and says so in RESP3.
+    pub(super) fn break_redirection(&mut self) {
+        let Some(tracking) = &mut self.tracking else {
+            return;
+        };
+        tracking.is_broken = true;
+        let receiver = tracking.redirect.unwrap_or_default();
+        if self.reply.version == ProtocolVersion::Resp3 {
+            self.reply.push(2);
+            self.reply.bulk(b"tracking-redir-broken");
+            self.reply.length(receiver);
+        }
+    }
+}
+
+/// Passes invalidations on to another client until the tracking ends.
+async fn redirect_invalidations(
+    mut invalidations: InvalidationStream,
+    receiver: Arc<ClientControl>,
+    sender: Arc<ClientControl>,
+) {
+    while let Some(invalidation) = invalidations.next().await {
+        if receiver.mail.is_closed() {
+            sender.send(Mail::RedirectionBroken);
+            return;
+        }
+        receiver.send(Mail::Invalidation(invalidation));
+    }
+}

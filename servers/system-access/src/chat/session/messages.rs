@@ -1,0 +1,179 @@
+//! Posting, editing and searching messages.
+
+use std::time::Duration;
+
+use bytes::Bytes;
+use chat::{
+    Command, EDITS_SINCE, EditMessage, MessageKind, PAGE_MAX, Page, PostMessage, Query, Response,
+    RoomDetails, names::direct_room, query::HistoryRange,
+};
+use framework::{error::ApiError, outcome};
+use http::StatusCode;
+use kernel::Session;
+use tokio::time::Instant;
+
+use super::ChatSession;
+use crate::chat::errors::{into_result, unexpected_response};
+
+/// Rate limit: how many messages a client may post in a burst, and the interval at which it may post more.
+const MESSAGE_BURST_MAX: u32 = 20;
+const MESSAGE_INTERVAL: Duration = Duration::from_millis(100);
+
+/// How many messages one search reads. Then the client gets what was found, and can continue.
+const SEARCHED_MAX: usize = 2 * PAGE_MAX as usize;
+
+impl ChatSession {
+    /// Counts a message against the rate limit. Returns how long the client must wait before it may post the message,
+    /// if it has posted too many.
+    pub fn rate_limit(&mut self) -> Option<Duration> {
+        let now = Instant::now();
+        let ahead = self.next_message_at.saturating_duration_since(now);
+        let wait =
+            ahead.checked_sub(MESSAGE_BURST_MAX * MESSAGE_INTERVAL).filter(|it| !it.is_zero());
+        if wait.is_none() {
+            self.next_message_at = self.next_message_at.max(now) + MESSAGE_INTERVAL;
+        }
+        wait
+    }
+
+    /// Posts a message. It is posted once, however often the request is repeated. Returns the room's epoch, and the
+    /// message's number and time.
+    ///
+    /// # Errors
+    /// If it was not posted, or if the outcome is unknown.
+    pub async fn post(
+        &mut self,
+        room: &Bytes,
+        (kind, text): (MessageKind, Bytes),
+        (reply_to, fields): (u64, Vec<(Bytes, Bytes)>),
+        session: Option<Session>,
+    ) -> Result<(u64, u64, u64), ApiError> {
+        self.check_not_removed(room)?;
+        self.ensure_nick_claimed().await?;
+        let session = session.unwrap_or_else(|| self.next_serial());
+        let post = PostMessage {
+            room: room.clone(),
+            user: self.user.clone(),
+            kind,
+            text,
+            reply_to,
+            fields,
+        };
+        match self.service.execute(&Command::PostMessage(post), Some(session)).await? {
+            Response::Posted { epoch, number, time_ms } => Ok((epoch, number, time_ms)),
+            response => Err(unexpected_response(&response)),
+        }
+    }
+
+    /// Edits one's own message, or deletes it if the text is empty. The result is that of [`ChatSession::post`] for the
+    /// message that records the edit.
+    ///
+    /// # Errors
+    /// If it was not edited, or if the outcome is unknown.
+    pub async fn edit(
+        &mut self,
+        room: &Bytes,
+        (number, text): (u64, Bytes),
+        session: Option<Session>,
+    ) -> Result<(u64, u64, u64), ApiError> {
+        self.require_edits()?;
+        self.check_not_removed(room)?;
+        self.ensure_nick_claimed().await?;
+        let session = session.unwrap_or_else(|| self.next_serial());
+        let edit = EditMessage { room: room.clone(), user: self.user.clone(), number, text };
+        match self.service.execute(&Command::EditMessage(edit), Some(session)).await? {
+            Response::Posted { epoch, number, time_ms } => Ok((epoch, number, time_ms)),
+            response => Err(unexpected_response(&response)),
+        }
+    }
+
+    /// True if all nodes support what [`EDITS_SINCE`] lists.
+    pub(super) fn has_edits(&self) -> bool {
+        self.server.written_format() >= EDITS_SINCE
+    }
+
+    /// Fails until all nodes support what [`EDITS_SINCE`] lists.
+    pub fn require_edits(&self) -> Result<(), ApiError> {
+        if self.has_edits() { Ok(()) } else { Err(earlier_version()) }
+    }
+
+    fn next_serial(&mut self) -> Session {
+        self.serial += 1;
+        Session::new(self.connection_id, self.serial)
+    }
+
+    fn check_not_removed(&self, room: &Bytes) -> Result<(), ApiError> {
+        if self.removed_from.contains(room) {
+            let message = "You were removed from this room. Join it again before you write there.";
+            return Err(ApiError::new(StatusCode::FORBIDDEN, "removed", message));
+        }
+        Ok(())
+    }
+
+    /// Searches the messages before a number for a text, in upper or lower case. The page has at most `limit` of them,
+    /// the newest first. The second value is the number before which the search can be continued, if there is more.
+    ///
+    /// # Errors
+    /// If the client may not read the room.
+    pub async fn search(
+        &self,
+        room: &Bytes,
+        text: &str,
+        mut before: u64,
+        limit: usize,
+    ) -> Result<(Page, Option<u64>), ApiError> {
+        let (text, mut found, mut searched) = (text.to_lowercase(), Vec::new(), 0);
+        loop {
+            let mut page = self.read_messages(room, HistoryRange::Before(before), PAGE_MAX).await?;
+            let messages = std::mem::take(&mut page.messages);
+            searched += messages.len();
+            let Some(&(oldest, _)) = messages.first() else {
+                return Ok((Page { messages: found, ..page }, None));
+            };
+            before = oldest;
+            for (number, message) in messages.into_iter().rev() {
+                let has_text =
+                    || String::from_utf8_lossy(&message.text).to_lowercase().contains(&text);
+                if message.kind.is_from_user() && has_text() {
+                    found.push((number, message));
+                    if found.len() == limit {
+                        return Ok((Page { messages: found, ..page }, Some(number)));
+                    }
+                }
+            }
+            if searched >= SEARCHED_MAX {
+                return Ok((Page { messages: found, ..page }, Some(before)));
+            }
+        }
+    }
+
+    /// The client's direct conversations: the other user, and the data of the room.
+    ///
+    /// # Errors
+    /// If the cluster cannot be read.
+    pub async fn conversations(&self) -> Result<Vec<(Bytes, RoomDetails)>, ApiError> {
+        let user = self.user.clone();
+        let names = match self.service.query(&Query::DirectPartners { user }).await? {
+            Response::Names(names) => names,
+            response => return Err(unexpected_response(&response)),
+        };
+        let view = self.service.local_view().await?;
+        let mut conversations = Vec::new();
+        for name in names {
+            let (room, user) = (direct_room(&name, &self.user), self.user.clone());
+            let response = (Query::Room { room, user }).respond(&view);
+            let response = response.map_err(|fault| outcome::storage_error(&fault))?;
+            if let Response::Room(details) = into_result(response)? {
+                conversations.push((name, *details));
+            }
+        }
+        Ok(conversations)
+    }
+}
+
+/// The error for a request that some nodes do not know yet.
+pub fn earlier_version() -> ApiError {
+    let message = "Some nodes of this cluster run an earlier version that does not support this. Try again when all \
+                   nodes are updated.";
+    ApiError::unavailable("earlier_version", message)
+}

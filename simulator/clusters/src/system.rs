@@ -1,0 +1,103 @@
+//! [`System`]: what differs between the systems that run on Raft in the simulator.
+
+use engine::{ClientRequest, Settings, Workload};
+use kernel::{Bytes, ReadView, Rng, Session, StateMachine};
+use mutants::Mutant;
+use raft::{Request, print::Printer};
+use replica::Freshness;
+
+use crate::caption::Caption;
+
+/// A system on Raft: its state machine, its clients, and the encoding of their requests.
+pub trait System {
+    /// The state machine.
+    type Machine: StateMachine + Default;
+    /// The workload of the clients.
+    type Workload: Workload;
+
+    /// Prints Raft's messages, with the commands of the system as text.
+    const PRINTER: Printer;
+
+    /// A system whose settings are drawn from `seed`.
+    fn draw(seed: u64) -> Self;
+
+    /// A system for a run that people watch: without rare settings and extra requests.
+    #[must_use]
+    fn fault_free(seed: u64) -> Self
+    where
+        Self: Sized,
+    {
+        Self::draw(seed)
+    }
+
+    /// The same system with a known bug. Only systems that have mutants get one.
+    #[must_use]
+    fn with_mutant(self, mutant: &'static Mutant) -> Self
+    where
+        Self: Sized,
+    {
+        panic!("the mutant {} belongs to another system", mutant.name)
+    }
+
+    /// A new state machine.
+    fn new_state_machine(&self) -> Self::Machine {
+        Self::Machine::default()
+    }
+
+    /// The workload, as `settings` say.
+    fn workload(&self, settings: &Settings) -> Self::Workload;
+
+    /// The request for `call`, and for a read its query.
+    fn request_for(
+        &self,
+        call: &<Self::Workload as Workload>::Call,
+        session: Option<Session>,
+    ) -> ClientRequest<Request>;
+
+    /// How fresh the response to a read must be.
+    fn freshness(&self, _call: &<Self::Workload as Workload>::Call) -> Freshness {
+        Freshness::Linearizable
+    }
+
+    /// Decodes the response to `call`.
+    ///
+    /// # Errors
+    /// What is wrong with the response, if `call` cannot get it.
+    fn decode_response(
+        &self,
+        call: &<Self::Workload as Workload>::Call,
+        response: Bytes,
+    ) -> Result<<Self::Workload as Workload>::Response, String>;
+
+    /// What a client does with `call`, for readers. The client is the subject: `reads key1`.
+    fn caption_call(call: &<Self::Workload as Workload>::Call) -> Caption;
+
+    /// What a client learns from the response to `call`, for readers: `done`.
+    fn caption_response(
+        call: &<Self::Workload as Workload>::Call,
+        response: &<Self::Workload as Workload>::Response,
+    ) -> Caption;
+
+    /// A request that is not part of the history.
+    fn unrecorded_request(&self, _rng: &mut Rng) -> Option<Request> {
+        None
+    }
+
+    /// A request that must come before `call` when a scripted action makes it. `view` returns the tables of the node
+    /// that is called, if it runs.
+    fn request_before(
+        &self,
+        _call: &<Self::Workload as Workload>::Call,
+        _view: impl FnOnce() -> Option<ReadView>,
+    ) -> Option<Request> {
+        None
+    }
+
+    /// Checks the tables of a node as a client with a watch sees them.
+    ///
+    /// # Errors
+    /// The violated guarantee of watches.
+    fn check_watch(&mut self, _view: &ReadView) -> Result<(), String> {
+        Ok(())
+    }
+}

@@ -1,0 +1,73 @@
+//! The services of the nodes keep their promises, and their runs can be repeated.
+
+use std::collections::BTreeSet;
+
+use archipel_clusters::Scenario;
+
+/// Runs seeds, and checks that the clients have done all of `counters`.
+fn check(system: &str, seeds: u64, counters: &[&str]) {
+    let mut done = BTreeSet::new();
+    for seed in 0..seeds {
+        let scenario: Scenario = format!("--seed {seed} --system {system} --services")
+            .parse()
+            .expect("the options are valid");
+        let outcome = scenario.run(None);
+        assert_eq!(outcome.bug, None, "archipel sim {scenario}");
+        if seed < 2 {
+            assert_eq!(scenario.run(None).hash, outcome.hash, "{scenario} is not deterministic");
+        }
+        done.extend(outcome.system_counters.into_iter().map(|(name, _)| name));
+    }
+    assert_eq!(done, counters.iter().copied().collect());
+}
+
+#[test]
+fn watches_have_no_gaps_and_a_lock_has_one_holder() {
+    check(
+        "kv",
+        6,
+        &[
+            "compacted_watches",
+            "created_watches",
+            "held_locks",
+            "long_polls",
+            "observed_leaders",
+            "progress_notifications",
+            "renewals",
+            "watched_changes",
+        ],
+    );
+}
+
+#[test]
+fn consumers_are_woken_and_no_task_is_kept_for_one_that_has_left() {
+    check("queue", 6, &["delivered_tasks", "disconnected_consumers", "reserved_tasks"]);
+}
+
+#[test]
+fn blocked_clients_subscribers_and_caches_miss_nothing() {
+    check(
+        "store",
+        6,
+        &[
+            "blocked_pops",
+            "checked_barriers",
+            "claimed_entries",
+            "invalidations",
+            "popped_items",
+            "received_messages",
+            "woken_reads",
+        ],
+    );
+}
+
+#[test]
+fn readers_get_each_message_of_a_room_until_they_are_banned() {
+    check("chat", 6, &["bans", "catch_ups", "checked_barriers", "shown_messages", "visits"]);
+}
+
+#[test]
+fn a_system_without_services_refuses_the_option() {
+    let error = "--seed 1 --system dht --services".parse::<Scenario>().unwrap_err();
+    assert!(error.to_string().contains("needs the system kv, queue, store or chat"), "{error}");
+}

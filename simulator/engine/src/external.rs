@@ -1,0 +1,113 @@
+//! What code outside a [`Simulation`] needs to act as the upper half of its processes: it submits requests, collects
+//! their results, and reads the clocks. The services of a node are simulated in this way.
+
+use alloc::{string::String, vec::Vec};
+
+use kernel::{
+    Bytes, ClusterTime, Index, Instant, Membership, Node, NodeId, PeerId, ReadView, Term, Ticket,
+};
+use replica::RequestError;
+
+use crate::{
+    Finding, SimulatedSystem, Simulation, TraceEvent, event::Event, node_process::PendingRequest,
+};
+
+/// How an external request has ended.
+#[derive(Debug)]
+pub enum ExternalResult {
+    /// It got a response.
+    Response(Bytes),
+    /// It was a read, and may use this view.
+    View(ReadView),
+    /// It was refused, or its outcome is unknown.
+    Failed(RequestError),
+}
+
+/// The state of a process.
+#[derive(Debug)]
+pub struct ProcessStatus<'a> {
+    /// The node, with its incarnation.
+    pub me: PeerId,
+    /// False while it is paused, or about to end because its tables have failed.
+    pub can_run: bool,
+    /// The leader that it knows.
+    pub leader: Option<NodeId>,
+    /// Its term.
+    pub term: Term,
+    /// The members that it knows.
+    pub membership: &'a Membership,
+    /// The last entry that it has applied.
+    pub applied: Index,
+    /// The cluster time of that entry.
+    pub cluster_time: ClusterTime,
+    /// Its monotonic clock.
+    pub now: Instant,
+    /// Its wall clock, in milliseconds since 1970.
+    pub wall_ms: u64,
+}
+
+impl<C: SimulatedSystem> Simulation<C> {
+    /// The state of a node's process; `None` if it is down.
+    pub fn process_status(&self, node: NodeId) -> Option<ProcessStatus<'_>> {
+        let computer = self.computers.get(node)?;
+        let process = computer.process()?;
+        Some(ProcessStatus {
+            me: process.me,
+            can_run: computer.backlog.is_none() && !process.has_failed_tables,
+            leader: process.leader,
+            term: process.term,
+            membership: &process.membership,
+            applied: process.applier.applied().index,
+            cluster_time: process.applier.cluster_time(),
+            now: computer.clock.local(self.now_ns),
+            wall_ms: computer.clock.wall_ms(self.now_ns),
+        })
+    }
+
+    /// Submits a request. [`Simulation::take_external_results`] returns its result with `id`, unless the process ends
+    /// first.
+    ///
+    /// # Errors
+    /// A [`Finding`] if the node violates something.
+    pub fn submit_external(
+        &mut self,
+        node: NodeId,
+        id: u64,
+        request: <C::Node as Node>::Request,
+    ) -> Result<(), Finding> {
+        self.send_request(node, request, PendingRequest::External(id))
+    }
+
+    /// Takes the results of the external requests that have ended at a node.
+    pub fn take_external_results(&mut self, node: NodeId) -> Vec<(u64, ExternalResult)> {
+        self.process_mut(node)
+            .map(|process| core::mem::take(&mut process.external_results))
+            .unwrap_or_default()
+    }
+
+    /// Makes a [`Simulation::step`] end when the clock of a node shows `deadline`.
+    pub fn wake_at(&mut self, node: NodeId, deadline: Instant) {
+        let at_ns = self.computers[node].clock.simulation_ns(deadline);
+        self.events.plan(at_ns.max(self.now_ns), Event::Wake);
+    }
+
+    /// Adds a line about a process to the trace and to the hash of the run.
+    pub fn trace_external(&mut self, node: PeerId, text: String) {
+        self.hash.mix_bytes(text.as_bytes());
+        self.trace(|_| TraceEvent::InputHandled { node, text, is_routine: false });
+    }
+
+    /// Ends a request if it is an external one.
+    pub(crate) fn end_external(
+        &mut self,
+        node: NodeId,
+        ticket: Ticket,
+        result: impl FnOnce() -> ExternalResult,
+    ) {
+        let process = self.running_process(node);
+        if let Some(&PendingRequest::External(id)) = process.requests.get(&ticket) {
+            process.requests.remove(&ticket);
+            process.external_results.push((id, result()));
+        }
+    }
+}

@@ -1,0 +1,256 @@
+//! The trials of a cluster after all faults have ended: a majority must work without the other nodes, and leadership
+//! must reach the node that it is transferred to.
+
+use alloc::{collections::BTreeSet, format, vec, vec::Vec};
+
+use kernel::NodeId;
+
+use crate::{
+    clients::AttemptResult,
+    faults::shuffle,
+    finding::Finding,
+    network::{Link, between},
+    node_process::PendingRequest,
+    observer_feed::FaultDuration,
+    simulated_system::SimulatedSystem,
+    simulation::Simulation,
+    workload::FinalPhase,
+};
+
+const MILLISECOND: u64 = 1_000_000;
+
+/// How long a majority may take to elect a leader and to execute a call.
+const TRIAL_TIMEOUT_NS: u64 = 10_000 * MILLISECOND;
+
+/// How long the leader must then stay the same.
+const STABLE_NS: u64 = 2_000 * MILLISECOND;
+
+/// How long a disk stands still: longer than a trial lasts.
+const STALL_NS: u64 = 30_000 * MILLISECOND;
+
+/// The number of transfers of leadership, and how many attempts may fail.
+const TRANSFERS: u64 = 3;
+const FAILURES_MAX: u64 = 40;
+
+/// The most entries that a voter may lack before leadership is transferred to it.
+const BEHIND_MAX: u64 = 100;
+
+/// The fault of a node in the minority. None of them can win an election.
+#[derive(Clone, Copy, Debug)]
+enum MinorityFault {
+    Down,
+    CutOff,
+    /// The majority does not get its messages.
+    CannotSend,
+    /// It gets no messages from the majority.
+    CannotReceive,
+    Stalled,
+    Paused,
+}
+
+const MINORITY_FAULTS: [MinorityFault; 6] = [
+    MinorityFault::Down,
+    MinorityFault::CutOff,
+    MinorityFault::CannotSend,
+    MinorityFault::CannotReceive,
+    MinorityFault::Stalled,
+    MinorityFault::Paused,
+];
+
+impl<C: SimulatedSystem> Simulation<C> {
+    /// Requires that a majority elects a leader, serves clients and stays stable while all other nodes have faults.
+    pub(crate) fn run_minority_trial(&mut self) -> Result<(), Finding> {
+        self.wait_for_clients()?;
+        let Some(majority) = self.draw_majority() else {
+            self.resume_clients();
+            return Ok(());
+        };
+        self.counters.minority_trials += 1;
+        let minority: Vec<NodeId> =
+            self.alive().into_iter().filter(|node| !majority.contains(node)).collect();
+        self.trial_majority = Some(majority.clone());
+        for node in &minority {
+            self.break_node(*node, &majority);
+        }
+        let mut deadline_ns = self.now_ns + TRIAL_TIMEOUT_NS;
+        self.set_final_calls(FinalPhase::Service);
+        while !self.clients.is_finished() {
+            let answered = self.answered_calls();
+            self.step_before(deadline_ns, "a majority with working links does not serve clients")?;
+            // Each call has its own time: if the majority needs a far node, all calls together take seconds.
+            if self.answered_calls() > answered {
+                deadline_ns = self.now_ns + TRIAL_TIMEOUT_NS;
+            }
+        }
+        // A node whose disk stands still can lead for a while, because the disks of the others suffice.
+        while self.latest_leader().is_none() {
+            self.step_before(deadline_ns, "a majority with working links elects no leader")?;
+        }
+        self.expect_stable_leader()?;
+        self.trial_majority = None;
+        self.recover_from_trial(&minority)
+    }
+
+    const fn answered_calls(&self) -> u64 {
+        self.counters.reads + self.counters.writes + self.counters.mismatches
+    }
+
+    /// Waits until all calls have ended. Clients begin no new ones.
+    pub(crate) fn wait_for_clients(&mut self) -> Result<(), Finding> {
+        let deadline_ns = self.now_ns + self.settings.progress_ns_max;
+        self.clients.final_calls = Some(Vec::new());
+        while !self.clients.is_finished() {
+            self.step_before(deadline_ns, "some calls do not end")?;
+        }
+        Ok(())
+    }
+
+    /// Lets clients begin calls again.
+    pub(crate) fn resume_clients(&mut self) {
+        self.clients.final_calls = None;
+        for client in 0..self.clients.len() {
+            self.plan_client(client);
+        }
+    }
+
+    /// Draws a smallest majority of the voters. `None` if no node can be left out.
+    fn draw_majority(&mut self) -> Option<BTreeSet<NodeId>> {
+        let leader = self.latest_leader().and_then(|leader| self.process(leader))?;
+        let membership = &leader.membership;
+        if membership.is_joint() {
+            return None;
+        }
+        let mut voters: Vec<NodeId> = membership.voters.iter().copied().collect();
+        let majority_len = voters.len() / 2 + 1;
+        shuffle(&mut voters, &mut self.rngs.faults);
+        let is_fit =
+            |node: &NodeId| self.process(*node).is_some() && !self.computers[*node].is_corrupted;
+        let majority: BTreeSet<NodeId> =
+            voters.iter().copied().filter(is_fit).take(majority_len).collect();
+        let others = self.alive().into_iter().filter(|node| !majority.contains(node)).count();
+        (majority.len() == majority_len && others > 0).then_some(majority)
+    }
+
+    fn break_node(&mut self, node: NodeId, majority: &BTreeSet<NodeId>) {
+        let fault = *self.rngs.faults.pick(&MINORITY_FAULTS).expect("some faults");
+        self.trace_fault(
+            "majority check",
+            &[node],
+            FaultDuration::UntilReported,
+            format_args!("{fault:?}"),
+        );
+        let to_majority: Vec<Link> = majority.iter().map(|other| (node, *other)).collect();
+        let from_majority: Vec<Link> = majority.iter().map(|other| (*other, node)).collect();
+        match fault {
+            MinorityFault::Down => self.crash(node),
+            MinorityFault::CutOff => {
+                self.network.cut(&between(&[node], &Vec::from_iter(majority.clone())));
+            }
+            MinorityFault::CannotSend => self.network.cut(&to_majority),
+            MinorityFault::CannotReceive => self.network.cut(&from_majority),
+            MinorityFault::Stalled => self.computer(node).stalled_until_ns = self.now_ns + STALL_NS,
+            MinorityFault::Paused => self.computer(node).backlog = Some(vec![]),
+        }
+    }
+
+    /// Requires that the leader stays the same, since it has no faults.
+    fn expect_stable_leader(&mut self) -> Result<(), Finding> {
+        let leaders = self.counters.leaders;
+        let until_ns = self.now_ns + STABLE_NS;
+        while self.now_ns < until_ns {
+            self.step()?;
+        }
+        if self.counters.leaders == leaders {
+            return Ok(());
+        }
+        Err(Finding::Liveness(format!(
+            "a leader without faults was replaced{}",
+            self.describe_state()
+        )))
+    }
+
+    fn recover_from_trial(&mut self, minority: &[NodeId]) -> Result<(), Finding> {
+        for node in minority {
+            if self.computer(*node).stalled_until_ns > self.now_ns {
+                // Otherwise its current write would still take that long.
+                self.crash(*node);
+            }
+        }
+        self.heal()?;
+        self.resume_clients();
+        let until_ns = self.now_ns + 1_000 * MILLISECOND;
+        while self.now_ns < until_ns {
+            self.step()?;
+        }
+        Ok(())
+    }
+
+    /// Requires that transfers of leadership without faults succeed, even under load.
+    pub(crate) fn run_transfer_trial(&mut self) -> Result<(), Finding> {
+        self.settings.clients.think_ns = 2 * MILLISECOND;
+        let mut failures = 0;
+        let mut done = 0;
+        while done < TRANSFERS {
+            let Some((leader, to)) = self.draw_transfer()? else {
+                return Ok(());
+            };
+            if self.transfer_leadership(leader, to)? {
+                done += 1;
+                continue;
+            }
+            failures += 1;
+            if failures > FAILURES_MAX {
+                return Err(Finding::Liveness(format!(
+                    "leadership cannot be transferred{}",
+                    self.describe_state()
+                )));
+            }
+        }
+        Ok(())
+    }
+
+    /// Draws a transfer: the leader, and a voter that has caught up. `None` if there is no other voter.
+    fn draw_transfer(&mut self) -> Result<Option<(NodeId, NodeId)>, Finding> {
+        let deadline_ns = self.now_ns + self.settings.progress_ns_max;
+        loop {
+            if let Some(leader) = self.latest_leader().and_then(|leader| self.process(leader)) {
+                let (node, membership) = (leader.me.node, &leader.membership);
+                if membership.is_joint() || membership.voters.len() == 1 {
+                    return Ok(None);
+                }
+                let behind = leader.applier.applied().index.0.saturating_sub(BEHIND_MAX);
+                let is_fit = |voter: &NodeId| {
+                    *voter != node
+                        && self
+                            .process(*voter)
+                            .is_some_and(|process| process.applier.applied().index.0 >= behind)
+                };
+                let fit: Vec<NodeId> = membership.voters.iter().copied().filter(is_fit).collect();
+                if let Some(to) = self.rngs.faults.pick(&fit) {
+                    return Ok(Some((node, *to)));
+                }
+            }
+            self.step_before(deadline_ns, "there is no leader, or no voter catches up")?;
+        }
+    }
+
+    /// True if the transfer succeeded. False if it was refused or has an unknown outcome.
+    fn transfer_leadership(&mut self, leader: NodeId, to: NodeId) -> Result<bool, Finding> {
+        let term = self.running_process(leader).term;
+        self.trace_fault("transfer", &[leader], FaultDuration::Momentary, format_args!("to {to}"));
+        self.last_transfer = None;
+        let request = self.system.transfer_request(Some(to));
+        self.send_request(leader, request, PendingRequest::Transfer)?;
+        let deadline_ns = self.now_ns + TRIAL_TIMEOUT_NS;
+        while self.last_transfer.is_none() {
+            self.step_before(deadline_ns, "a transfer of leadership does not end")?;
+        }
+        if !matches!(self.last_transfer.take(), Some(AttemptResult::Answered(_))) {
+            return Ok(false);
+        }
+        while !self.oracle.has_led_after(to, term) {
+            self.step_before(deadline_ns, "leadership was transferred and never arrived")?;
+        }
+        Ok(true)
+    }
+}

@@ -1,0 +1,69 @@
+//! The cluster of the page as WebAssembly. The page writes a request into [`request_buffer`], calls [`handle_request`],
+//! and reads the response from [`response`]; `page/cluster.js` is the other side. With the feature `course`, the
+//! module judges the labs of the book instead.
+//!
+//! This is the only file of the repository with `unsafe` attributes: a function that the page calls by its name must
+//! keep that name, and the compiler cannot check that no other crate uses it. There is no unsafe block.
+
+use std::{cell::RefCell, panic, sync::Once};
+
+#[cfg(feature = "course")]
+use archipel_labs::CheckSession as Session;
+#[cfg(not(feature = "course"))]
+use archipel_player::PlaySession as Session;
+use archipel_player::panic_response;
+
+thread_local! {
+    static SESSION: RefCell<Session> = RefCell::default();
+    static REQUEST: RefCell<Vec<u8>> = const { RefCell::new(Vec::new()) };
+    static RESPONSE: RefCell<String> = const { RefCell::new(String::new()) };
+}
+
+static PANIC_HOOK: Once = Once::new();
+
+/// Stores a panic as the response. It ends the module, and the page reads the response after that.
+fn store_panic_message() {
+    panic::set_hook(Box::new(|panic| {
+        RESPONSE.with(|response| {
+            if let Ok(mut response) = response.try_borrow_mut() {
+                *response = panic_response(panic);
+            }
+        });
+    }));
+}
+
+/// Returns a buffer for a request of `bytes_len` bytes.
+#[expect(unsafe_code, reason = "the page calls it by this name")]
+#[unsafe(no_mangle)]
+pub extern "C" fn request_buffer(bytes_len: usize) -> *mut u8 {
+    PANIC_HOOK.call_once(store_panic_message);
+    REQUEST.with_borrow_mut(|request| {
+        request.clear();
+        request.resize(bytes_len, 0);
+        request.as_mut_ptr()
+    })
+}
+
+/// Handles the request in the buffer. Returns the length of the response in bytes.
+#[expect(unsafe_code, reason = "the page calls it by this name")]
+#[unsafe(no_mangle)]
+pub extern "C" fn handle_request() -> usize {
+    let request = REQUEST.with_borrow(|request| String::from_utf8_lossy(request).into_owned());
+    let response = SESSION.with_borrow_mut(|session| session.respond(&request));
+    RESPONSE.set(response);
+    response_len()
+}
+
+/// The address of the last response.
+#[expect(unsafe_code, reason = "the page calls it by this name")]
+#[unsafe(no_mangle)]
+pub extern "C" fn response() -> *const u8 {
+    RESPONSE.with_borrow(|response| response.as_ptr())
+}
+
+/// The length of the last response in bytes.
+#[expect(unsafe_code, reason = "the page calls it by this name")]
+#[unsafe(no_mangle)]
+pub extern "C" fn response_len() -> usize {
+    RESPONSE.with_borrow(String::len)
+}

@@ -1,0 +1,105 @@
+//! [`Explanation`]: what happened, in a sentence, with the rule behind it and the function that did it.
+
+use clusters::Caption;
+use serde_json::{Value, json};
+
+/// The language of all texts for readers.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(crate) enum Language {
+    #[default]
+    English,
+    French,
+}
+
+impl Language {
+    /// The language with this tag: French for `fr`, English for all others.
+    pub(crate) fn from_tag(tag: &str) -> Self {
+        if tag == "fr" { Self::French } else { Self::English }
+    }
+
+    /// Chooses the text in this language.
+    pub(crate) const fn choose(self, [english, french]: [&str; 2]) -> &str {
+        match self {
+            Self::English => english,
+            Self::French => french,
+        }
+    }
+}
+
+/// How important an event is to a reader.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Importance {
+    /// It happens all the time, such as a heartbeat.
+    #[default]
+    Routine,
+    /// It is part of what the cluster is doing, such as a vote.
+    Notable,
+    /// It changes the course of the run, such as a new leader.
+    TurningPoint,
+}
+
+/// A rule of the protocol, with its source.
+#[derive(Debug)]
+pub(crate) struct Rule {
+    /// `O2` is a row of docs/contract.md, § a section of the Raft paper, and "thesis" Ongaro's dissertation.
+    pub(crate) source: &'static str,
+    pub(crate) text: [&'static str; 2],
+}
+
+/// A sentence with placeholders for names and numbers: `{0}`, `{1}`, ...
+#[derive(Debug)]
+pub(crate) struct Sentence {
+    pub(crate) text: [&'static str; 2],
+    pub(crate) importance: Importance,
+    pub(crate) rule: Option<&'static Rule>,
+    /// The function that did it, such as `core/raft/src/election.rs#on_vote`; empty if no node did it.
+    pub(crate) code: &'static str,
+}
+
+/// A sentence with the values of its placeholders.
+#[derive(Clone, Debug)]
+pub(crate) struct Explanation {
+    pub(crate) sentence: &'static Sentence,
+    values: Vec<String>,
+    captions: Vec<Caption>,
+}
+
+impl Explanation {
+    pub(crate) fn new(sentence: &'static Sentence, values: &[&dyn ToString]) -> Self {
+        // Values of simulated clients end with a dot, and so do sentences.
+        let without_dots = |value: &&dyn ToString| {
+            value.to_string().replace(".,", ",").trim_end_matches('.').to_owned()
+        };
+        let values = values.iter().map(without_dots).collect();
+        Self { sentence, values, captions: Vec::new() }
+    }
+
+    /// Fills the placeholders after those of the values.
+    pub(crate) fn with_captions(self, captions: &[&Caption]) -> Self {
+        Self { captions: captions.iter().copied().cloned().collect(), ..self }
+    }
+
+    /// The sentence with its values.
+    pub(crate) fn text(&self, language: Language) -> String {
+        let mut text = language.choose(self.sentence.text).to_owned();
+        let captions = self.captions.iter().map(|caption| language.choose(caption.texts()));
+        let values = self.values.iter().map(String::as_str);
+        for (index, value) in values.chain(captions).enumerate() {
+            text = text.replace(&format!("{{{index}}}"), value);
+        }
+        text
+    }
+
+    /// The sentence with its rule and its code, for the page.
+    pub(crate) fn to_json(&self, language: Language) -> Value {
+        let rule = self.sentence.rule;
+        let rule =
+            rule.map(|rule| json!({ "source": rule.source, "says": language.choose(rule.text) }));
+        json!({
+            "says": self.text(language),
+            "weight": self.sentence.importance as u8,
+            "rule": rule,
+            "code": self.sentence.code,
+        })
+    }
+}

@@ -1,0 +1,91 @@
+//! What has happened up to a step, for figures that draw more than one moment: the clients' requests and responses, and
+//! the nodes' crashes, roles and votes.
+
+use clusters::Caption;
+use kernel::NodeId;
+use serde_json::{Value, json};
+
+use crate::{client_view::ClientView, explanation::Language, session::to_us, timeline::Timeline};
+
+/// How many of the latest requests are listed.
+const REQUESTS_MAX: usize = 40;
+
+/// The requests of all clients, in the order in which they were sent. A retry is a request of its own.
+#[derive(Debug, Default)]
+pub(crate) struct Requests(Vec<Request>);
+
+#[derive(Debug)]
+struct Request {
+    step: usize,
+    client: usize,
+    node: Option<NodeId>,
+    call: Caption,
+    /// The step at which the operation ended, and the client after it.
+    end: Option<(usize, ClientView)>,
+}
+
+impl Requests {
+    /// Adds the request that a client has just sent.
+    pub(crate) fn begin(&mut self, step: usize, client: usize, view: &ClientView) {
+        if let Some([call, _]) = &view.caption {
+            self.0.push(Request { step, client, node: view.node, call: call.clone(), end: None });
+        }
+    }
+
+    /// Ends the latest open request of a client.
+    pub(crate) fn end(&mut self, step: usize, client: usize, view: &ClientView) {
+        let is_open = |request: &&mut Request| request.client == client && request.end.is_none();
+        if let Some(request) = self.0.iter_mut().rfind(is_open) {
+            request.end = Some((step, view.clone()));
+        }
+    }
+}
+
+/// The latest requests up to a step. Responses that come later are left out.
+pub(crate) fn list_requests(timeline: &Timeline, step: usize, language: Language) -> Value {
+    let requests = &timeline.requests.0;
+    let count = requests.partition_point(|request| request.step <= step);
+    let describe = |request: &Request| {
+        let end = request.end.as_ref().filter(|(ended, _)| *ended <= step);
+        let end = end.and_then(|(ended, view)| {
+            let ((trace, outcome), [_, result]) =
+                view.last_result.as_ref().zip(view.caption.as_ref())?;
+            Some(json!({
+                "at": to_us(timeline.steps[*ended].at_ns),
+                "outcome": outcome,
+                "result": language.choose(result.texts()),
+                "trace": trace,
+            }))
+        });
+        json!({
+            "at": to_us(timeline.steps[request.step].at_ns),
+            "client": request.client,
+            "node": request.node.map(|node| node.0),
+            "call": language.choose(request.call.texts()),
+            "end": end,
+        })
+    };
+    requests[count.saturating_sub(REQUESTS_MAX)..count].iter().map(describe).collect()
+}
+
+/// Each change of a node's process, role, term or vote up to a step, node by node.
+pub(crate) fn list_changes(timeline: &Timeline, step: usize) -> Value {
+    let mut changes = Vec::new();
+    for (track, node) in timeline.nodes.iter().zip(1_u64..) {
+        let mut previous = None;
+        for (since, view) in track.up_to(step) {
+            let current = (view.state, view.role, view.term, view.vote);
+            if previous.replace(current) != Some(current) {
+                changes.push(json!({
+                    "at": to_us(timeline.steps[*since].at_ns),
+                    "node": node,
+                    "state": view.state.name(),
+                    "role": view.role.name(),
+                    "term": view.term.0,
+                    "vote": view.vote.map(|vote| vote.0),
+                }));
+            }
+        }
+    }
+    changes.into()
+}

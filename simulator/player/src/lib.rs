@@ -1,0 +1,52 @@
+//! The cluster of `archipel play`: a simulation that a reader watches one event at a time, forwards and backwards, and
+//! in which the reader causes faults.
+//!
+//! ```text
+//!   page/ ─ request ─▶ PlaySession ─ response ─▶ page/      session: JSON on both sides
+//!                           │
+//!   Scenario ────────▶ Player ──── events ────▶ Timeline    player; timeline: the state at every step
+//!                           │                       │
+//!     Simulation<ObservedCluster<S>>    Explanation ◀────┘       explain, explanation: each step in sentences
+//!                                                           sentences: all sentences, with their rules
+//!     HashTable, LeaderlessStore
+//! ```
+//! - `observed_cluster` runs production nodes and logs their inputs, their effects and the reasons for their decisions;
+//!   `hash_table` and `leaderless` do the same for nodes without Raft.
+//! - `recording` replays the last inputs of a running cluster instead of a scenario.
+//! - `story` has the guided stories with their questions.
+//! - `difference` compares a run that has a known bug with the correct one.
+//! - `violations` describes broken guarantees for readers, and `panics` finds the event at which a program panicked.
+//! - `contents` lists what a node has stored; `source` finds the code of a function.
+//!
+//! The simulation is that of `archipel sim`, and what the reader does is an action of the scenario. An action in the
+//! past creates a new scenario, which runs from its beginning. So the text of a scenario describes the whole run, and
+//! the run has the same event hash in both commands.
+
+mod client_view;
+mod contents;
+mod difference;
+mod explain;
+mod explanation;
+mod hash_table;
+mod history;
+mod leaderless;
+mod observed_cluster;
+mod page;
+mod panics;
+mod player;
+mod recording;
+mod sentences;
+mod session;
+mod source;
+mod split_vote;
+mod story;
+mod timeline;
+mod track;
+mod violations;
+
+pub use page::{ModuleNames, PageFile, address_hash, normalize_actions, page_files};
+pub use panics::panic_response;
+pub use player::{FullRun, Player, SYSTEMS};
+pub use recording::{MissingRecording, NodeRecording, Recording, printer_for};
+pub use session::PlaySession;
+pub use source::{Excerpt, excerpt};

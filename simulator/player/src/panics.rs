@@ -1,0 +1,55 @@
+//! Panics in a program that they end, such as the WebAssembly module of the page. The page starts the module again, and
+//! runs the same scenario up to the event that panicked. So readers see a panic there as they do in a program that
+//! catches it.
+//!
+//! ```text
+//!   panic ─ panic_response ─▶ {"panic": {event, message}} ─▶ page ─ open {scenario, panic} ─▶ KnownPanic
+//! ```
+
+use std::{cell::Cell, panic::PanicHookInfo};
+
+use clusters::describe_panic;
+use engine::{Observer, TraceEvent};
+use serde_json::{Value, json};
+
+thread_local! {
+    /// The number of the event that the simulation handles.
+    static CURRENT_EVENT: Cell<u64> = const { Cell::new(0) };
+}
+
+/// The response to a request that has panicked.
+#[must_use]
+pub fn panic_response(panic: &PanicHookInfo<'_>) -> String {
+    let (event, message) = (CURRENT_EVENT.get(), describe_panic(panic));
+    json!({ "panic": { "event": event, "message": message } }).to_string()
+}
+
+/// A panic in an earlier run of the same scenario.
+#[derive(Clone, Debug)]
+pub(crate) struct KnownPanic {
+    /// The number of the event that panicked.
+    pub(crate) event: u64,
+    pub(crate) message: String,
+}
+
+impl KnownPanic {
+    /// Reads the field of a request. `None` if there was no panic.
+    pub(crate) fn from_json(panic: &Value) -> Option<Self> {
+        let (event, message) = (panic["event"].as_u64()?, panic["message"].as_str()?.to_owned());
+        Some(Self { event, message })
+    }
+}
+
+/// An observer that notes which event is handled.
+pub(crate) struct EventCounter(pub(crate) Box<dyn Observer>);
+
+impl Observer for EventCounter {
+    fn observe(&mut self, at_ns: u64, event: &TraceEvent) {
+        self.0.observe(at_ns, event);
+    }
+
+    fn begin_event(&mut self, number: u64) {
+        CURRENT_EVENT.set(number);
+        self.0.begin_event(number);
+    }
+}

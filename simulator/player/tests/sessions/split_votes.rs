@@ -1,0 +1,47 @@
+//! The button "Cause a split vote" works at any moment.
+
+use std::collections::BTreeSet;
+
+use archipel_player::PlaySession;
+use serde_json::{Value, json};
+
+use crate::captions::request;
+
+/// Opens a scenario, and returns the cluster with its history at a moment in milliseconds.
+fn open_at(session: &mut PlaySession, scenario: &str, at_ms: u64) -> Value {
+    request(session, &json!({ "ask": "open", "scenario": scenario }));
+    request(session, &json!({ "ask": "run", "until": at_ms * 1_000, "events": 1_000_000 }));
+    request(session, &json!({ "ask": "moment", "us": at_ms * 1_000, "history": 0 }))
+}
+
+#[test]
+fn a_term_has_several_candidates_and_no_leader() {
+    let faults = ["", " --actions 400:kill:1", " --actions 400:cut:2,400:pause:1"];
+    for (seed, faults) in (0..15).zip(faults.iter().cycle()) {
+        let (nodes, at_ms) = (2 + seed % 4, 100 + seed * 60);
+        let scenario = format!("--seed {seed} --no-faults --nodes {nodes}{faults}");
+        let mut session = PlaySession::default();
+        let before = open_at(&mut session, &scenario, at_ms);
+        let plan = request(&mut session, &json!({ "ask": "split-vote", "step": before["step"] }));
+        let plan = plan["scenario"].as_str().unwrap_or_else(|| panic!("no plan for {scenario}"));
+        let after = open_at(&mut session, plan, at_ms + 1_500);
+        let changes = after["history"]["changes"].as_array().expect("a list");
+        let count = |role: &str, term: u64| {
+            let new = changes.iter().filter(|change| change["at"].as_f64() > before["at"].as_f64());
+            let matching = new.filter(|change| change["role"] == role && change["term"] == term);
+            matching.map(|change| change["node"].as_u64()).collect::<BTreeSet<_>>().len()
+        };
+        assert!(
+            (1..9).any(|term| count("candidate", term) > 1 && count("leader", term) == 0),
+            "{plan}"
+        );
+    }
+}
+
+#[test]
+fn a_single_node_cannot_split_a_vote() {
+    let mut session = PlaySession::default();
+    let moment = open_at(&mut session, "--seed 7 --no-faults --nodes 1", 500);
+    let plan = request(&mut session, &json!({ "ask": "split-vote", "step": moment["step"] }));
+    assert!(plan["scenario"].is_null(), "{plan}");
+}
