@@ -8,7 +8,7 @@
 //! To add a kind of message, entry, command or row:
 //!
 //! 1. Raise [`FormatVersion::LATEST`] and say there what the format adds.
-//! 2. Write the new kind only once the group has reached that format. A front asks for the group's format
+//! 2. Write the new kind only once the group has reached that format. A server asks for the group's format
 //!    (`written_format`) before it sends something new.
 //! 3. Raise the format in `tests/next-version.patch`, which makes the version after this one for upgrade tests.
 //! 4. Create the data folder that `tests/promises/README.md` describes, so that all later versions must open it.
@@ -51,7 +51,8 @@ impl FormatVersion {
     /// 11. The store has the commands of Redis 7.4 and some of Redis 8, among them hash fields that expire.
     /// 12. The store keeps new keys in sorted runs on disk.
     /// 13. No new bytes, but the store changes a member of a collection with less counted work, and a score in place.
-    pub const LATEST: Self = Self(13);
+    /// 14. The store executes a pipeline of reads, writes and transactions as one entry.
+    pub const LATEST: Self = Self(14);
 
     /// The format that the group writes, according to its tables.
     ///
