@@ -1,4 +1,4 @@
-//! The options of a scenario, from the list in `worlds`.
+//! The options of a scenario, from the list in `clusters`.
 
 use std::sync::LazyLock;
 

@@ -107,7 +107,7 @@ fn json(speed: &Speed) -> Value {
         "cluster_seconds_a_second": speed.cluster_seconds_per_second(),
         "events_a_second": speed.per_second(speed.counters.events),
         "events_a_cluster_second": events_a_cluster_second(speed),
-        "worlds": speed.worlds,
+        "worlds": speed.runs,
         "elapsed_ms": u64::try_from(speed.elapsed.as_millis()).unwrap_or(u64::MAX),
     })
 }

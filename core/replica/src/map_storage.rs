@@ -1,4 +1,4 @@
-//! A durable storage in memory, for the tests of this crate.
+//! Storage in memory, for the tests of this crate.
 
 use alloc::{collections::BTreeMap, sync::Arc, vec::Vec};
 use core::sync::atomic::{AtomicU64, Ordering};

@@ -2,7 +2,7 @@
 //!
 //! ```text
 //!   course/labs/solutions/*.py, *.ts ─▶ source ─▶ a starter, or a solution
-//!   labs/ ─▶ Lab ─▶ scenes, then random runs        `maelstrom` plays and judges both
+//!   labs/ ─▶ Lab ─▶ scenes, then random runs        `tester` plays and judges both
 //!   browser, session                               the first labs in the book's page
 //! ```
 

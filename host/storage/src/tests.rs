@@ -1,4 +1,4 @@
-//! Tests with a file in memory. `host` tests the same code with real files, `worlds` with simulated ones.
+//! Tests with a file in memory. `host_io` tests the same code with real files, `clusters` with simulated ones.
 
 use std::{
     collections::BTreeMap,

@@ -1,8 +1,8 @@
 //! The common part of all servers: connections, authentication, routes, errors, members and metrics.
 //!
 //! ```text
-//!   server ─▶ connection ─┬▶ server ─▶ route ─▶ handler of the system, or common to all ─▶ handle of the node
-//!                         │   └ request, body     └ response, error, outcome
+//!   server ─▶ connection ─┬▶ node_server ─▶ route ─▶ handler of the system, or common to all ─▶ handle of the node
+//!                         │   └ request, body           └ response, error, outcome
 //!                         └▶ shared_port: another protocol on the same port
 //! ```
 //! Each system adds its routes and metrics as an [`HttpApi`], and its state for clients as a [`SystemService`]. Both

@@ -1,4 +1,4 @@
-//! The routes of the store. Those that every node has are in `server`.
+//! The routes of the store. Those that every node has are in `framework`.
 
 use api::dynamo::{
     Bucket, BucketChange, CounterChange, CounterReply, Deletion, DeletionReply, JoiningMember,

@@ -1,4 +1,4 @@
-//! The routes of the key/value store. Those that every node has are in `server`.
+//! The routes of the key/value store. Those that every node has are in `framework`.
 
 use std::time::Duration;
 

@@ -25,7 +25,7 @@ pub struct Speed {
     /// The number of nodes in each cluster.
     pub nodes: u64,
     /// The number of runs.
-    pub worlds: u64,
+    pub runs: u64,
     /// What happened in all runs.
     pub counters: Counters,
     /// How long it took, including setup and the check of the histories. This is CPU time where the system reports it,
@@ -83,15 +83,15 @@ pub fn measure(nodes: u64, at_least: Duration) -> Speed {
     let started = Instant::now();
     let stopwatch = Stopwatch::start();
     let mut counters = Counters::default();
-    let mut worlds = 0;
-    while started.elapsed() < at_least || worlds == 0 {
+    let mut runs = 0;
+    while started.elapsed() < at_least || runs == 0 {
         let cluster = KvCluster::with_defaults();
-        let report = Simulation::new(cluster, settings(nodes, worlds), None).run();
-        let report = report.unwrap_or_else(|finding| panic!("world {worlds}: {finding}"));
+        let report = Simulation::new(cluster, settings(nodes, runs), None).run();
+        let report = report.unwrap_or_else(|finding| panic!("run {runs}: {finding}"));
         counters.add(&report.counters);
-        worlds += 1;
+        runs += 1;
     }
-    Speed { nodes, worlds, counters, elapsed: stopwatch.elapsed() }
+    Speed { nodes, runs, counters, elapsed: stopwatch.elapsed() }
 }
 
 /// Settings with the default timings (a heartbeat every 50 ms), fifty operations a second and every kind of fault.

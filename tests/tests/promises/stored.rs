@@ -85,7 +85,7 @@ fn open_all(kind: &Kind) {
                 packed_file.display()
             )
         });
-        let stored = fs::read_to_string(packed_file.with_extension("json")).expect("it is beside");
+        let stored = expected_responses(format, kind).expect("the first format has them");
         let stored: StoredResponses = serde_json::from_str(&stored).expect("it is JSON");
         assert!(!stored.is_empty(), "a folder that holds nothing shows nothing");
         let folder = Folder::new(&format!("{}-{format}", kind.system));
@@ -102,10 +102,16 @@ fn open_all(kind: &Kind) {
     }
 }
 
-/// The packed folder of a format. Its expected responses are in a JSON file beside it.
+/// The packed folder of a format.
 fn packed_path(format: u16, kind: &Kind) -> PathBuf {
     let stored = PathBuf::from(env!("CARGO_MANIFEST_DIR")).join("promises/stored");
     stored.join(format!("format-{format}")).join(format!("{}.packed", kind.system))
+}
+
+/// The JSON file beside the packed folder. A format has none if its predecessor's would be the same.
+fn expected_responses(format: u16, kind: &Kind) -> Option<String> {
+    let read = |format| fs::read_to_string(packed_path(format, kind).with_extension("json")).ok();
+    (kind.since..=format).rev().find_map(read)
 }
 
 /// Creates the folder for the current format with this build.
@@ -127,7 +133,9 @@ fn create(format: u16, kind: &Kind) {
     fs::create_dir_all(packed_file.parent().expect("it is in a folder")).expect("there is room");
     fs::write(&packed_file, pack(&data)).expect("there is room");
     let stored = serde_json::to_string_pretty(&stored).expect("it is JSON") + "\n";
-    fs::write(packed_file.with_extension("json"), stored).expect("there is room");
+    if expected_responses(format, kind).as_ref() != Some(&stored) {
+        fs::write(packed_file.with_extension("json"), stored).expect("there is room");
+    }
 }
 
 /// A response without fields that differ between nodes or restarts.

@@ -83,13 +83,13 @@ fn command(step: &Step, steps: &[&Step], tests: &[&str]) -> io::Result<Command> 
     command.args(["-n", step.lane.niceness()]);
     let names: Vec<&str> = steps.iter().map(|step| step.name).collect();
     match step.name {
-        TEST => command.args(tests),
+        TEST => {
+            crate::without_package_variables(&mut command);
+            command.args(tests)
+        }
         TOOLS => command.arg(env::current_exe()?).args(["ci", "--install", &names.join(",")]),
         name => command.arg(env::current_exe()?).args(["ci", "--only", name]),
     };
-    if step.name == TEST {
-        crate::without_package_variables(&mut command);
-    }
     Ok(command)
 }
 

@@ -1,10 +1,10 @@
-//! The ordered tables that contain the state of every system: recent writes in memory over a durable storage.
+//! The ordered tables that contain the state of every system: recent writes in memory over durable storage.
 //!
 //! ```text
 //!   active   writes since the last freeze            in memory, a persistent tree
 //!   frozen   writes that are being flushed           in memory, until they are in the storage
-//!   storage     everything older                        a file on a host; in the simulator a map or a file
-//!   pinned   a copy of the small tables in the storage  in memory, because almost every entry reads them
+//!   storage  everything older                        a file on a host; in the simulator a map or a file
+//!   pinned   a copy of the small tables in storage   in memory, because almost every entry reads them
 //! ```
 //! Writes never wait for the storage. From time to time, the active writes are frozen and stored in the storage, in one
 //! transaction with the [`TablesMeta`]. After a crash, the tables are those of the last finished flush, and the log
@@ -131,7 +131,7 @@ pub struct Savepoint {
 }
 
 impl Tables {
-    /// Tables over a `storage` with the metadata `meta`.
+    /// Tables over `storage` with the metadata `meta`.
     #[must_use]
     pub fn new(storage: Arc<dyn DurableView>, meta: TablesMeta) -> Self {
         let (active, pinned) = (MemTable::default(), MemTable::default());

@@ -5,7 +5,7 @@ pub(crate) mod models;
 
 use archipel_checker::{Event, EventKind, History, OpEnd, OpInput, OpOutput, Operation, Process};
 
-/// A random number generator (SplitMix64). `check` has no dependencies, so it is here.
+/// A random number generator (SplitMix64). The checker has no dependencies, so it is here.
 pub(crate) struct TestRng(pub(crate) u64);
 
 impl TestRng {
