@@ -14,7 +14,7 @@ use std::{
 use bytes::BytesMut;
 use kernel::tables::{COPIED_BYTES_PER_UNIT, copy_cost};
 use rustix::{
-    io::Errno,
+    io::{Errno, ioctl_fionread},
     net::{RecvFlags, SendFlags, recv, send},
 };
 use tokio::{
@@ -106,6 +106,16 @@ impl Socket {
     pub async fn shutdown(&self) -> io::Result<()> {
         context::leave().await;
         poll_fn(|task| self.state().tokio_stream()?.poll_shutdown(task)).await
+    }
+
+    /// True if the system has received bytes that are not read yet.
+    #[must_use]
+    pub fn has_unread_bytes(&self) -> bool {
+        match &*self.state() {
+            State::Tokio(stream) => ioctl_fionread(socket(stream)).is_ok_and(|bytes| bytes > 0),
+            State::Loop(stream) => ioctl_fionread(stream).is_ok_and(|bytes| bytes > 0),
+            State::Entering(_) | State::Lost => false,
+        }
     }
 
     /// Lets the system close the connection if the client reads nothing for this long.

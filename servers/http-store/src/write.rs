@@ -162,7 +162,8 @@ pub(super) async fn execute(
         let (on, of) = service.wait_for_disks(entry, usize::MAX, CATCH_UP_TIMEOUT).await;
         if on < of {
             let message = format!("The write succeeded, but only {on} of {of} disks have it yet.");
-            let error = ApiError::new(StatusCode::GATEWAY_TIMEOUT, "not_on_all", message);
+            let error = ApiError::new(StatusCode::GATEWAY_TIMEOUT, "not_on_all", message)
+                .with_revision(entry);
             return Err(error.with(|body| (body.on_disks, body.disks) = (Some(on), Some(of))));
         }
     }

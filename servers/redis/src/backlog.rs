@@ -157,8 +157,7 @@ impl Client {
         decoder: &mut Decoder,
         socket: &Socket,
     ) -> io::Result<()> {
-        let mut refused =
-            std::mem::take(&mut self.pipeline).calls.len() + usize::from(self.has_open_request);
+        let mut refused = self.pipeline.clear() + usize::from(self.has_open_request);
         let mut is_reading = true;
         loop {
             while is_reading {

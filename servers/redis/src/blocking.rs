@@ -6,32 +6,36 @@ use std::{io, pin::pin, sync::Arc, time::Duration};
 
 use bytes::Bytes;
 use event_loop::Socket;
-use framework::server::{sleep_until_deadline, wait_for_stop};
+use framework::{
+    level::WriteConcern,
+    server::{sleep_until_deadline, wait_for_stop},
+};
 use host_io::RequestError;
 use store::{
     CommandArgs,
     commands::{CommandSpec, TimeoutArgument},
 };
-use store_service::{PopOutcome, is_empty_reply};
+use store_service::{ArrivedPop, PopOutcome, is_empty_reply};
 use tokio::{
     sync::watch,
     time::{Instant, timeout},
 };
 
 use super::{
+    arrivals::Arrival,
     client::{Client, NextStep},
     clients::Unblock,
     connection::equals_ignoring_case,
     decoder::Decoder,
     disconnect::read_ahead,
     push::Push,
-    stats::index_of,
+    stats::short_index_of,
 };
 
 const UNBLOCKED: &str = "UNBLOCKED client unblocked via CLIENT UNBLOCK";
 
 /// How long a command may block: `Some(None)` is without a limit, and `None` is not at all.
-fn blocking_timeout(spec: &CommandSpec, args: &[Bytes]) -> Option<Option<Duration>> {
+pub(super) fn blocking_timeout(spec: &CommandSpec, args: &[Bytes]) -> Option<Option<Duration>> {
     let seconds = |arg: &Bytes| {
         let seconds: f64 = std::str::from_utf8(arg).ok()?.parse().ok()?;
         let timeout = Duration::try_from_secs_f64(seconds).ok()?;
@@ -71,6 +75,49 @@ fn unknown_outcome(error: RequestError) -> io::Error {
 }
 
 impl Client {
+    /// Gives a pop its place as soon as it is decoded, unless something may delay its execution: later pops would wait
+    /// for that too.
+    pub(super) fn enqueue_at_once(
+        &mut self,
+        spec: Option<&CommandSpec>,
+        args: &[Bytes],
+        arrival: Option<Arrival>,
+    ) {
+        let is_pop = |spec: &&CommandSpec| {
+            spec.has(CommandSpec::BLOCKING)
+                && spec.has(CommandSpec::WRITE)
+                && self.pipeline.is_empty()
+                && self.reply.bytes.is_empty()
+                && self.level.write != WriteConcern::All
+                && !self.server.supervision.is_active()
+                && self.blocks(spec, args)
+        };
+        if let Some(spec) = spec.filter(is_pop) {
+            let number = arrival.as_ref().map(|arrival| arrival.number);
+            self.arrived_pop = Some(Box::new(self.enqueue(spec, args, number)));
+        }
+        drop(arrival);
+    }
+
+    /// True if a request is a valid command that waits when it finds nothing.
+    pub(super) fn blocks(&self, spec: &CommandSpec, args: &[Bytes]) -> bool {
+        spec.has(CommandSpec::BLOCKING)
+            && self.is_allowed(spec, args)
+            && self.subscriber_error(spec, args).is_none()
+            && blocking_timeout(spec, args).is_some()
+    }
+
+    fn enqueue(
+        &self,
+        spec: &CommandSpec,
+        args: &[Bytes],
+        arrival: Option<u64>,
+    ) -> (ArrivedPop, u64) {
+        let arrival = arrival.unwrap_or_else(|| self.server.arrivals.next_number());
+        let batch = self.batch_of(self.database, vec![CommandArgs(args.to_vec())]);
+        (self.server.service.enqueue_pop((spec, batch), arrival), arrival)
+    }
+
     /// Executes a command that may block. All earlier replies have been sent.
     pub(super) async fn run_blocking(
         &mut self,
@@ -87,8 +134,7 @@ impl Client {
             return Ok(NextStep::Continue);
         }
         let Some(timeout) = blocking_timeout(spec, &args) else {
-            self.pipeline.add(spec, args);
-            return self.execute_pipeline().await.map(|()| NextStep::Continue);
+            return self.execute_alone(spec, args).await.map(|()| NextStep::Continue);
         };
         let deadline = timeout.and_then(|timeout| Instant::now().checked_add(timeout));
         let call = BlockingCall { spec, args, deadline, decoder, socket, stop };
@@ -109,16 +155,27 @@ impl Client {
         let (commands, started) = ([CommandArgs(call.args.clone())], Instant::now());
         self.track_reads(&commands);
         self.control.take_unblock();
-        let (command, budget) =
-            ((call.spec, self.batch_of(commands.to_vec())), self.retry_budget());
-        let blocked = match self.server.service.pop(command, budget, &self.control.is_blocked).await
-        {
+        let (pop, arrival) = match self.arrived_pop.take() {
+            Some(arrived) => *arrived,
+            None => {
+                let batch = self.batch_of(self.database, commands.to_vec());
+                if let Some(text) = self.check_all_disks(&[batch]).await {
+                    return Ok(Some(Interruption::Error(text.into_bytes())));
+                }
+                self.enqueue(call.spec, &call.args, None)
+            }
+        };
+        self.server.arrivals.wait_for_earlier(arrival).await;
+        let blocked = match pop.attempt(self.retry_budget(), &self.control.is_blocked).await {
             Ok(PopOutcome::Blocked(blocked)) => Some(blocked),
-            Ok(PopOutcome::Reply(reply)) => self.acknowledge(&reply, 1).await.map(|()| None)?,
+            Ok(PopOutcome::Reply(reply)) => {
+                self.reply_item(&reply).await;
+                None
+            }
             Err(error) => self.reply_error(&error, 1).map(|()| None)?,
         };
-        let index = u16::try_from(index_of(call.spec)).expect("there are some hundred commands");
-        self.record_commands((&commands, &[index]), started.elapsed(), &self.reply.bytes);
+        let indexes = [short_index_of(call.spec)];
+        self.record_commands((&commands, &indexes), started.elapsed(), &self.reply.bytes);
         let Some(mut blocked) = blocked else { return Ok(None) };
         let reply = match self.wait_for(blocked.served(), &mut call).await? {
             Ok(reply) => reply.map_err(unknown_outcome)?,
@@ -129,8 +186,14 @@ impl Client {
                 None => return Ok(Some(interruption)),
             },
         };
-        self.reply.bytes.extend_from_slice(&reply);
+        self.reply_item(&reply).await;
         Ok(None)
+    }
+
+    /// Adds the reply to a pop. The client gets its item even if a disk is missing that it has asked for.
+    async fn reply_item(&mut self, reply: &[u8]) {
+        self.wait_for_all_disks().await;
+        self.reply.bytes.extend_from_slice(reply);
     }
 
     /// Reads streams again after each of their changes, until there is an entry.
@@ -149,8 +212,7 @@ impl Client {
             {
                 return Ok(Some(Interruption::Error(text)));
             }
-            self.pipeline.add(call.spec, call.args.clone());
-            self.execute_pipeline().await?;
+            self.execute_alone(call.spec, call.args.clone()).await?;
             if !is_empty_reply(&self.reply.bytes) {
                 return Ok(None);
             }

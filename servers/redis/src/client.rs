@@ -24,7 +24,7 @@ use store::{
     CommandArgs, ProtocolVersion, Reply, WatchedKey,
     commands::{CommandSpec, lookup_command},
 };
-use store_service::{ChannelFilter, Subscription};
+use store_service::{ArrivedPop, ChannelFilter, Subscription};
 use tokio::{
     sync::{mpsc, watch},
     time::{Instant, timeout},
@@ -32,14 +32,14 @@ use tokio::{
 
 use super::{
     Server,
+    arrivals::{Arrival, ArrivalWaker},
     backlog::Stall,
     clients::{ClientControl, ClientState, Mail},
     decoder::Decoder,
     disconnect::watch_disconnect,
-    info::is_about_node,
     limits::{ResourceUsage, SMALL_BYTES_MAX},
-    pipeline::Pipeline,
-    stats::index_of,
+    parts::Pipeline,
+    stats::{index_of, short_index_of},
     sync::SyncOptions,
     time_slice::TimeSlice,
     tracking::Tracking,
@@ -48,6 +48,12 @@ use super::{
 
 /// How many bytes are read at a time.
 const READ_BYTES: usize = 16 << 10;
+
+/// Fewer bytes of requests cannot have filled a read, so nothing else had arrived.
+const FULL_READ_BYTES_MIN: u64 = READ_BYTES as u64 / 4;
+
+/// How long a pipeline waits in all for the rest of its last request.
+const PIPELINE_WAIT_MAX: Duration = Duration::from_millis(10);
 
 /// Replies are sent when the buffer has this many bytes.
 pub(super) const REPLY_BUFFER_BYTES: usize = 256 << 10;
@@ -75,7 +81,7 @@ pub(super) struct Client {
     /// The user name in the client's certificate.
     pub(super) certificate_user: Option<String>,
     pub(super) address: Option<IpAddr>,
-    pub(super) transaction: Option<Transaction>,
+    pub(super) transaction: Option<Box<Transaction>>,
     pub(super) watched: Vec<WatchedKey>,
     pub(super) subscription: Option<Subscription>,
     pub(super) filters: BTreeSet<ChannelFilter>,
@@ -86,8 +92,10 @@ pub(super) struct Client {
     pub(super) level: ConsistencyLevel,
     /// The last log entry that the client has seen at another node.
     pub(super) last_seen: Index,
-    /// Requests for keys that are not executed yet.
+    /// Requests that have no reply yet.
     pub(super) pipeline: Pipeline,
+    /// The present request if it is a pop that has its place, with the number of its arrival.
+    pub(super) arrived_pop: Option<Box<(ArrivedPop, u64)>>,
     pub(super) reply: Reply,
     /// Becomes true when the client closes its side of the connection. It may have given up on its requests.
     pub(super) has_disconnected: Arc<AtomicBool>,
@@ -100,13 +108,17 @@ pub(super) struct Client {
     pub(super) mail: mpsc::UnboundedReceiver<Mail>,
     /// The state that `CLIENT LIST` shows.
     pub(super) published: ClientState,
+    /// True if requests in the pipeline may have changed that state.
+    pub(super) has_unpublished_state: bool,
     pub(super) sync: SyncOptions,
     /// True after `MONITOR`.
     pub(super) is_monitor: bool,
     /// True after `CLIENT NO-EVICT on`.
     pub(super) is_protected: bool,
-    /// True while `EXEC` runs commands that must not wait.
+    /// True while commands of a transaction or a pipeline run that must not wait.
     pub(super) is_executing: bool,
+    /// True if such a command has ended the connection.
+    pub(super) is_closing: bool,
     /// True while a request is decoded, but neither in the pipeline nor answered.
     pub(super) has_open_request: bool,
     /// The error for all further requests, if too many have waited.
@@ -167,16 +179,19 @@ impl Client {
             level: ConsistencyLevel::default(),
             last_seen: Index(0),
             pipeline: Pipeline::default(),
+            arrived_pop: None,
             reply: Reply::new(ProtocolVersion::Resp2),
             has_disconnected: Arc::default(),
             reply_mode: ReplyMode::On,
             control,
             mail,
             published: ClientState::default(),
+            has_unpublished_state: false,
             sync: SyncOptions::default(),
             is_monitor: false,
             is_protected: false,
             is_executing: false,
+            is_closing: false,
             has_open_request: false,
             backlog_error: None,
             key_requests: 0,
@@ -238,8 +253,9 @@ impl Client {
         socket: &Socket,
         stop: &mut watch::Receiver<bool>,
     ) -> io::Result<()> {
+        let (waker, mut arrival) = (ArrivalWaker::new(Arc::clone(&self.server.arrivals)), None);
         loop {
-            let mut next_step = self.handle_requests(decoder, socket, stop).await?;
+            let mut next_step = self.handle_requests(arrival.take(), decoder, socket, stop).await?;
             if next_step == NextStep::Continue {
                 next_step = self.write_queued_invalidations();
             }
@@ -280,10 +296,13 @@ impl Client {
             }
             let push = tokio::select! {
                 push = self.next_push() => push,
-                read = socket.read(&mut decoder.received) => match read? {
-                    0 => return Ok(()),
-                    _ => continue,
-                },
+                (read, arrived) = waker.read(socket.read(&mut decoder.received)) => {
+                    arrival = arrived;
+                    if read? == 0 {
+                        return Ok(());
+                    }
+                    continue;
+                }
                 () = sleep_until_deadline(deadline) => break self.reply_too_slow(),
                 () = wait_for_stop(stop) => return Ok(()),
             };
@@ -326,8 +345,9 @@ impl Client {
     async fn drain_pipeline(&mut self, decoder: &mut Decoder, socket: &Socket) -> io::Result<()> {
         self.publish_request_count();
         let mut time_slice = TimeSlice::default();
-        while !self.pipeline.calls.is_empty() {
-            let is_long = self.pipeline.is_long_running;
+        while !self.pipeline.is_empty() {
+            // The applier has a budget of its own for the reads in an entry.
+            let is_long = self.pipeline.is_long_running && !self.pipeline.has_writes;
             if is_long {
                 self.key_requests = 0;
                 event_loop::leave().await;
@@ -335,36 +355,49 @@ impl Client {
             let has_disconnected = Arc::clone(&self.has_disconnected);
             watch_disconnect(pin!(self.execute_pipeline()), &has_disconnected, decoder, socket)
                 .await?;
-            if is_long || !self.pipeline.calls.is_empty() {
+            if is_long || !self.pipeline.is_empty() {
                 event_loop::leave().await;
                 self.send(decoder, socket).await?;
                 time_slice.yield_if_used().await;
             }
         }
+        if std::mem::take(&mut self.has_unpublished_state) && self.state() != self.published {
+            self.key_requests = 0;
+            event_loop::leave().await;
+            self.publish_state();
+        }
         Ok(())
     }
 
-    /// Handles all requests that have arrived. Only a short pipeline for keys stays on an event loop.
+    /// Handles all requests that have arrived. Only a short pipeline stays on an event loop.
     async fn handle_requests(
         &mut self,
+        mut arrival: Option<Arrival>,
         decoder: &mut Decoder,
         socket: &Socket,
         stop: &mut watch::Receiver<bool>,
     ) -> io::Result<NextStep> {
         let mut time_slice = TimeSlice::default();
         loop {
-            self.has_open_request = false;
             if decoder.received.len() >= event_loop::READ_BYTES_MAX {
                 event_loop::leave().await;
             }
             // Other clients may wait for the memory of a backlog.
             self.usage.requests.shrink(self.request_bytes(decoder));
             if self.reply.bytes.len() > REPLY_BUFFER_BYTES {
+                arrival = None;
                 self.send(decoder, socket).await?;
             }
             let args = match decoder.next(self.must_authenticate()) {
                 Ok(Some(args)) => args,
                 Ok(None) => {
+                    arrival = None;
+                    if self.may_extend_pipeline(decoder)
+                        && !*stop.borrow()
+                        && self.read_rest_of_pipeline(decoder, socket).await
+                    {
+                        continue;
+                    }
                     let received_before = decoder.received.len();
                     self.drain_pipeline(decoder, socket).await?;
                     // More requests may have arrived meanwhile.
@@ -379,6 +412,7 @@ impl Client {
                     continue;
                 }
                 Err(problem) => {
+                    drop(arrival);
                     self.drain_pipeline(decoder, socket).await?;
                     self.reply.error(format!("ERR Protocol error: {problem}").as_bytes());
                     return Ok(NextStep::Close);
@@ -387,35 +421,81 @@ impl Client {
             self.has_open_request = true;
             let spec = lookup_command(&args[0]);
             self.record_request(spec, &args);
-            if self.server.supervision.is_active()
-                && self.supervise((spec, &args), decoder, socket, stop).await? == NextStep::Close
-            {
+            self.enqueue_at_once(spec, &args, arrival.take());
+            let request = (spec, args, &mut time_slice);
+            let next_step = self.dispatch(request, decoder, socket, stop).await?;
+            (self.has_open_request, self.arrived_pop) = (false, None);
+            if next_step == NextStep::Close || self.is_closing {
                 return Ok(NextStep::Close);
             }
-            let pipelined = spec.filter(|spec| self.can_pipeline(spec, &args));
-            let fits = pipelined.is_some_and(|spec| self.pipeline.has_room_for(spec, &args));
-            let is_over_rate = self.is_over_rate(spec).await;
-            if is_over_rate || !fits {
-                event_loop::leave().await;
+        }
+    }
+
+    /// Adds a request to the pipeline, or handles it after the pipeline.
+    async fn dispatch(
+        &mut self,
+        (spec, args, time_slice): (Option<&'static CommandSpec>, Vec<Bytes>, &mut TimeSlice),
+        decoder: &mut Decoder,
+        socket: &Socket,
+        stop: &mut watch::Receiver<bool>,
+    ) -> io::Result<NextStep> {
+        if self.server.supervision.is_active() {
+            self.arrived_pop = None;
+            if self.supervise((spec, &args), decoder, socket, stop).await? == NextStep::Close {
+                return Ok(NextStep::Close);
+            }
+        }
+        let is_over_rate = self.is_over_rate(spec).await;
+        let admission = self.admission(spec, &args).filter(|_| !is_over_rate);
+        let bytes = admission.map_or(0, |admission| self.admitted_bytes(admission, &args));
+        if admission.is_none() || !self.pipeline.has_room_for(bytes) {
+            event_loop::leave().await;
+            self.drain_pipeline(decoder, socket).await?;
+        } else if bytes >= event_loop::READ_BYTES_MAX {
+            event_loop::leave().await;
+        }
+        if is_over_rate {
+            self.refuse_over_rate();
+        } else if let Some(admission) = admission {
+            self.admit(admission, args, bytes);
+            (self.key_requests, self.has_open_request) = (self.key_requests + 1, false);
+            if self.pipeline.is_closed {
                 self.drain_pipeline(decoder, socket).await?;
             }
-            if is_over_rate {
-                self.refuse_over_rate();
-                continue;
-            }
-            if let Some(spec) = pipelined {
-                self.pipeline.add(spec, args);
-                (self.key_requests, self.has_open_request) = (self.key_requests + 1, false);
-                if self.tracking.as_ref().is_some_and(|tracking| tracking.is_next_read_flipped) {
-                    self.drain_pipeline(decoder, socket).await?;
-                }
-                continue;
-            }
-            if self.handle_request(spec, args, decoder, socket, stop).await? == NextStep::Close {
-                self.has_open_request = false;
-                return Ok(NextStep::Close);
-            }
+        } else {
+            let next_step = self.handle_request(spec, args, decoder, socket, stop).await?;
+            self.arrived_pop = None;
             time_slice.yield_if_used().await;
+            return Ok(next_step);
+        }
+        Ok(NextStep::Continue)
+    }
+
+    /// True if the last read may have ended within requests that were sent together, and the rest could join them.
+    fn may_extend_pipeline(&self, decoder: &Decoder) -> bool {
+        (!decoder.received.is_empty() || self.uncounted.bytes >= FULL_READ_BYTES_MIN)
+            && !self.pipeline.is_empty()
+            && self.pipeline.has_room_for(decoder.received.len() + decoder.missing_bytes())
+            && self.reply.bytes.len() <= SMALL_BYTES_MAX
+            && !self.control.is_killed()
+    }
+
+    /// Reads what else has arrived, and waits briefly for the rest of a request. False if there is nothing.
+    async fn read_rest_of_pipeline(&mut self, decoder: &mut Decoder, socket: &Socket) -> bool {
+        let is_coming = !decoder.received.is_empty() || socket.has_unread_bytes();
+        if !is_coming && event_loop::is_current()
+            || !self.usage.requests.resize(self.request_bytes(decoder))
+        {
+            return false;
+        }
+        let first_wait = *self.pipeline.waits_since.get_or_insert_with(std::time::Instant::now);
+        decoder.received.reserve(READ_BYTES);
+        tokio::select! {
+            biased;
+            read = socket.read(&mut decoder.received) => matches!(read, Ok(1..)),
+            // That one attempt has found what TLS had buffered.
+            () = std::future::ready(()), if !is_coming => false,
+            () = event_loop::sleep_until(first_wait + PIPELINE_WAIT_MAX) => false,
         }
     }
 
@@ -459,7 +539,7 @@ impl Client {
         }
     }
 
-    /// Handles a request that cannot be pipelined.
+    /// Handles a request that cannot join the pipeline.
     async fn handle_request(
         &mut self,
         spec: Option<&'static CommandSpec>,
@@ -477,20 +557,12 @@ impl Client {
         {
             return self.send_rdb(decoder, socket, stop).await;
         }
-        let blocks = spec.is_some_and(|spec| {
-            spec.has(CommandSpec::BLOCKING)
-                && spec.runs_in_store()
-                && self.is_allowed(spec, &args)
-                && self.subscriber_error(spec, &args).is_none()
-        });
+        let blocks = spec.is_some_and(|spec| self.blocks(spec, &args));
         if blocks {
             self.send(decoder, socket).await?;
         }
         let (begin, started) = (self.reply.bytes.len(), Instant::now());
-        let is_logged = |spec: &&CommandSpec| {
-            !spec.runs_in_store() && !spec.waits_for_replicas() && !UNLOGGED.contains(&spec.name)
-        };
-        let logged = spec.filter(is_logged).map(|_| CommandArgs(args.clone()));
+        let logged = Self::logged_args(spec, &args);
         let then = match spec {
             Some(spec) if blocks => self.run_blocking(spec, args, decoder, socket, stop).await?,
             // `WAIT` and `WAITAOF` may wait for disks forever.
@@ -503,46 +575,36 @@ impl Client {
                     .await?
             }
         };
-        if let Some(spec) = spec.filter(|spec| !spec.runs_in_store()) {
-            let index = u16::try_from(index_of(spec)).expect("there are some hundred commands");
-            self.server.stats.record(&[index], started.elapsed(), &self.reply.bytes[begin..]);
-            self.record_slowness(logged.as_slice(), started.elapsed());
-        }
+        self.record_server_command((spec, logged), started.elapsed(), begin);
         self.publish_state();
         // Confirmations of subscriptions are pushes, which are not suppressed.
         let is_push = |spec: &CommandSpec| spec.changes_subscriptions();
-        if !spec.is_some_and(is_push) || self.reply.bytes.get(begin) == Some(&b'-') {
-            self.apply_reply_mode(begin);
+        if (!spec.is_some_and(is_push) || self.reply.bytes.get(begin) == Some(&b'-'))
+            && self.mutes_next_reply()
+        {
+            self.reply.bytes.truncate(begin);
         }
         Ok(then)
     }
 
-    /// True if a request can be executed together with others: it only needs keys and does not block.
-    pub(super) fn can_pipeline(&self, spec: &CommandSpec, args: &[Bytes]) -> bool {
-        spec.runs_in_store()
-            && !spec.changes_connection()
-            && !is_about_node(spec, args)
-            && self.transaction.is_none()
-            && !spec.has(CommandSpec::BLOCKING | CommandSpec::PUBSUB)
-            && self.reply_mode == ReplyMode::On
-            && (self.subscription.is_none() || self.reply.version == ProtocolVersion::Resp3)
-            && spec.accepts_arg_count(args.len())
-            && self.permission_error(spec, args).is_none()
+    /// The request if it is a command of the server that the slow log notes.
+    pub(super) fn logged_args(spec: Option<&CommandSpec>, args: &[Bytes]) -> Option<CommandArgs> {
+        let is_logged = |spec: &&CommandSpec| {
+            !spec.runs_in_store() && !spec.waits_for_replicas() && !UNLOGGED.contains(&spec.name)
+        };
+        spec.filter(is_logged).map(|_| CommandArgs(args.to_vec()))
     }
 
-    /// Removes replies that the client does not want.
-    fn apply_reply_mode(&mut self, begin: usize) {
-        match self.reply_mode {
-            ReplyMode::On => {}
-            ReplyMode::Off => self.reply.bytes.truncate(begin),
-            ReplyMode::SkipNext => {
-                self.reply.bytes.truncate(begin);
-                self.reply_mode = ReplyMode::On;
-            }
-            ReplyMode::SkipThisAndNext => {
-                self.reply.bytes.truncate(begin);
-                self.reply_mode = ReplyMode::SkipNext;
-            }
+    /// Counts a request if it is a command of the server. Its reply begins at `begin`.
+    pub(super) fn record_server_command(
+        &self,
+        (spec, logged): (Option<&'static CommandSpec>, Option<CommandArgs>),
+        took: Duration,
+        begin: usize,
+    ) {
+        if let Some(spec) = spec.filter(|spec| !spec.runs_in_store()) {
+            self.server.stats.record(&[short_index_of(spec)], took, &self.reply.bytes[begin..]);
+            self.record_slowness(logged.as_slice(), took);
         }
     }
 }

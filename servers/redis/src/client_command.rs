@@ -81,7 +81,7 @@ impl Client {
             database: self.database,
             version: if self.reply.version == ProtocolVersion::Resp2 { 2 } else { 3 },
             subscriptions: kinds.map(count),
-            queued: self.transaction.as_ref().map(|transaction| transaction.calls.len()),
+            queued: self.transaction.as_ref().map(|transaction| transaction.len()),
             watched: self.watched.len(),
             is_monitor: self.is_monitor,
             is_protected: self.is_protected,
@@ -102,7 +102,6 @@ impl Client {
             (b"list", rest) => self.list_clients(rest),
             (b"pause", [ms, mode @ ..]) => self.pause_clients(ms, mode),
             (b"unblock", [id, how @ ..]) => self.unblock_client(id, how),
-            (b"reply", [value]) => self.set_reply_mode(value),
             (b"no-evict" | b"no-touch", [value]) => {
                 switch(value, ("on", "off")).map(|is_on| {
                     // Clients are never disconnected to free memory for keys.
@@ -184,7 +183,7 @@ impl Client {
         self.reply.ok();
     }
 
-    fn set_reply_mode(&mut self, value: &[u8]) -> Result<(), Vec<u8>> {
+    pub(super) fn set_reply_mode(&mut self, value: &[u8]) -> Result<(), Vec<u8>> {
         match () {
             () if equals_ignoring_case(value, "on") => {
                 self.reply_mode = ReplyMode::On;

@@ -16,7 +16,7 @@ use super::{
     clients::ClientEntry,
     command_info::{short_name, subcommand_error, subcommand_in},
     info::is_about_node,
-    transaction::wrong_arity,
+    transaction::{Transaction, wrong_arity},
 };
 
 /// The user name of `AUTH` without one.
@@ -56,22 +56,46 @@ pub(super) fn equals_ignoring_case(arg: &[u8], name: &str) -> bool {
 }
 
 impl Client {
-    /// Handles a request that cannot be pipelined.
+    /// Handles a request that [needs only the connection](Self::needs_only_connection). For an `EXEC` it returns the
+    /// transaction, which has no reply yet.
+    pub(super) fn respond_at_once(
+        &mut self,
+        spec: Option<&'static CommandSpec>,
+        args: Vec<Bytes>,
+    ) -> Option<Box<Transaction>> {
+        if self.transaction.is_some() && !spec.is_some_and(CommandSpec::runs_in_multi) {
+            self.queue(spec, args);
+            return None;
+        }
+        match self.check_request(spec, &args).map(|spec| spec.name) {
+            Err(text) => self.reject(spec, &text),
+            Ok("multi") => self.multi(),
+            Ok("discard") => self.discard(),
+            Ok("exec") => return self.exec(),
+            Ok("select") => self.select(&args[1]),
+            Ok("unwatch") => {
+                self.watched.clear();
+                self.reply.ok();
+            }
+            Ok("client") => {
+                if let Err(text) = self.set_reply_mode(&args[2]) {
+                    self.reply.error(&text);
+                }
+            }
+            Ok(name) => unreachable!("{name} needs more than the connection"),
+        }
+        None
+    }
+
+    /// Handles a request that is no part of the store's step. It is never `EXEC`.
     pub(super) async fn respond(
         &mut self,
         spec: Option<&'static CommandSpec>,
         args: Vec<Bytes>,
     ) -> io::Result<NextStep> {
-        if self.transaction.is_some() && !spec.is_some_and(CommandSpec::runs_in_multi) {
-            self.queue(spec, args);
+        let Some(spec) = spec.filter(|spec| !self.needs_only_connection(spec, &args)) else {
+            self.respond_at_once(spec, args);
             return Ok(NextStep::Continue);
-        }
-        let spec = match self.check_request(spec, &args) {
-            Ok(spec) => spec,
-            Err(text) => {
-                self.reject(spec, &text);
-                return Ok(NextStep::Continue);
-            }
         };
         self.record_subcommand(spec, &args);
         let is_help = subcommand_in(spec, &args).is_some_and(|it| short_name(it) == "help");
@@ -81,23 +105,12 @@ impl Client {
             return Ok(NextStep::Continue);
         }
         match spec.name {
-            "multi" => self.multi(),
-            "discard" => self.discard(),
-            "exec" => {
-                self.check_transaction();
-                return self.exec().await;
-            }
             "watch" => return self.watch(&args[1..]).await,
-            "unwatch" => {
-                self.watched.clear();
-                self.reply.ok();
-            }
             "quit" => {
                 self.reply.ok();
                 return Ok(NextStep::Close);
             }
             "reset" => self.reset(),
-            "select" => self.select(&args[1]),
             "hello" => self.hello(&args[1..]).await?,
             "auth" => {
                 if self.auth(&args[1..]).await? {
@@ -144,7 +157,7 @@ impl Client {
     }
 
     /// Returns the command if it exists, has valid arguments and is allowed now, and an error for the client otherwise.
-    fn check_request(
+    pub(super) fn check_request(
         &self,
         spec: Option<&'static CommandSpec>,
         args: &[Bytes],
@@ -167,21 +180,28 @@ impl Client {
         spec: &'static CommandSpec,
         args: Vec<Bytes>,
     ) -> io::Result<NextStep> {
-        let is_sharded = spec.name == "spublish";
-        let channel = spec.has(CommandSpec::PUBSUB).then(|| args[1].clone());
+        let own = if spec.has(CommandSpec::PUBSUB) {
+            self.unreported_subscribers(spec, &args)
+        } else {
+            0
+        };
         let begin = self.reply.bytes.len();
-        self.pipeline.add(spec, args);
-        self.execute_pipeline().await?;
-        // Right after the start, and in a group with earlier versions, this node's subscribers are not reported yet.
-        if let Some(channel) = channel
-            && !self.server.service.has_reported_subscriptions()
-            && self.reply.bytes.get(begin..) == Some(b":0\r\n")
-        {
+        self.execute_alone(spec, args).await?;
+        if self.reply.bytes.get(begin..) == Some(b":0\r\n") {
             self.reply.bytes.truncate(begin);
-            let own = self.server.service.subscriber_count(&channel, is_sharded);
             self.reply.length(own as u64);
         }
         Ok(NextStep::Continue)
+    }
+
+    /// The receivers of a `PUBLISH` that the store cannot count. Right after the start, and in a group with earlier
+    /// versions, this node's subscribers are not reported yet.
+    pub(super) fn unreported_subscribers(&self, spec: &CommandSpec, args: &[Bytes]) -> usize {
+        let service = &self.server.service;
+        if service.has_reported_subscriptions() {
+            return 0;
+        }
+        service.subscriber_count(&args[1], spec.name == "spublish")
     }
 
     fn select(&mut self, number: &[u8]) {

@@ -2,7 +2,7 @@
 //! whole cluster looks like one Redis server.
 //!
 //! ```text
-//!   bytes ─▶ Decoder ─▶ Client ─┬▶ pipeline     commands for keys: one log entry for all, or one read view
+//!   bytes ─▶ Decoder ─▶ Client ─┬▶ pipeline     all that arrive together: one log entry, or one read view
 //!                               ├▶ blocking     BLPOP and others, which wait in a queue
 //!                               ├▶ pubsub       channels and published messages
 //!                               ├▶ tracking     invalidations for client-side caching
@@ -13,6 +13,9 @@
 //! and the store returns their replies as the bytes that the client reads.
 
 mod acl;
+mod admission;
+mod all_disks;
+mod arrivals;
 mod backlog;
 mod blocking;
 mod client;
@@ -30,6 +33,7 @@ mod latency;
 mod level;
 mod limits;
 mod master;
+mod parts;
 mod permissions;
 mod pipeline;
 mod pubsub;
@@ -43,6 +47,7 @@ mod sync;
 mod time_slice;
 mod tracking;
 mod transaction;
+mod writes;
 
 use std::{
     collections::BTreeMap,
@@ -65,6 +70,7 @@ use tokio::{
     time::timeout,
 };
 
+use arrivals::Arrivals;
 use client::Client;
 use clients::{ClientControl, ClientEntry};
 use info::ExpiryCount;
@@ -128,6 +134,7 @@ struct Server {
     /// Limits long-running reads.
     long_reads: Semaphore,
     next_number: AtomicU64,
+    arrivals: Arc<Arrivals>,
     stats: Stats,
     slow_log: SlowLog,
     latency: LatencyMonitor,
@@ -154,6 +161,7 @@ impl Server {
             started: Instant::now(),
             long_reads: Semaphore::new(LONG_READS_MAX),
             next_number: AtomicU64::new(1),
+            arrivals: Arc::default(),
             stats: Stats::default(),
             slow_log: SlowLog::default(),
             latency: LatencyMonitor::default(),

@@ -5,7 +5,6 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use framework::access::{Access, Users};
-use store::{CommandArgs, commands::lookup_command};
 use store_service::{ChannelFilter, Invalidation};
 use tokio::sync::watch;
 
@@ -86,11 +85,8 @@ impl Client {
         else {
             return;
         };
-        let is_forbidden = |command: &CommandArgs| {
-            lookup_command(&command.0[0])
-                .is_some_and(|spec| self.permission_error(spec, &command.0).is_some())
-        };
-        let has_errors = transaction.calls.iter().any(is_forbidden);
+        let has_errors =
+            transaction.requests().any(|(spec, args)| self.permission_error(spec, args).is_some());
         if let Some(transaction) = &mut self.transaction {
             transaction.has_errors |= has_errors;
         }

@@ -1,27 +1,24 @@
-//! Pipelined commands for keys. Requests that arrive together are executed together: reads share a read view, and with
-//! a write among them they share a log entry.
+//! Executes a [`Pipeline`](super::parts::Pipeline) in one step. Reads share a read view, and with a write among them
+//! all share a log entry (`writes.rs`).
 
-use std::{io, sync::Arc, time::Duration};
+use std::{collections::VecDeque, io, mem, sync::Arc, time::Duration};
 
 use bytes::Bytes;
-use framework::level::WriteConcern;
 use host_io::RequestError;
 use kernel::{Budget, ClusterTime, FatalError, ReadView, Refusal, tables::TURN_WORK_MAX};
 use service::RetryBudget;
 use store::{
-    Batch, CommandArgs, ReadConditions, ReadResult, Reply, ReplyLimits,
+    Batch, CommandArgs, PIPELINE_REPLY_BYTES_MAX, ReadConditions, ReadResult, Reply, ReplyLimits,
     commands::{CommandSpec, lookup_command},
 };
 use tokio::time::{Instant, timeout_at};
 
 use super::{
-    client::{Client, REPLY_BUFFER_BYTES},
+    client::{Client, NextStep, REPLY_BUFFER_BYTES},
     limits::NO_MEMORY_FOR_REPLY,
-    stats::index_of,
+    parts::{Commands, Content, Part},
+    time_slice::TimeSlice,
 };
-
-/// The most requests in a batch, and their total size in bytes.
-const PIPELINE_MAX: (usize, usize) = (1024, 512 << 10);
 
 /// The budget in which long-running reads are tried first, about a millisecond. Most collections and ranges are small.
 const TRIAL_WORK_MAX: u64 = TURN_WORK_MAX / 4;
@@ -32,38 +29,6 @@ const MISS_EVENT_TIMEOUT: Duration = Duration::from_secs(1);
 /// The error for a request that has waited for a majority in vain. Clients retry after it.
 pub(super) const NO_MAJORITY: &str = "LOADING This node cannot reach a majority of the cluster, so nothing was done. \
                                       Try again, or ask another node.";
-
-/// Requests for keys, in the order of their arrival.
-#[derive(Debug, Default)]
-pub(super) struct Pipeline {
-    pub(super) calls: Vec<CommandArgs>,
-    /// The index of each command in the table.
-    pub(super) commands: Vec<u16>,
-    pub(super) bytes: usize,
-    pub(super) has_writes: bool,
-    pub(super) is_long_running: bool,
-}
-
-impl Pipeline {
-    /// True if another request can join the batch. Long-running reads may not share a log entry with others.
-    pub(super) fn has_room_for(&self, spec: &CommandSpec, args: &[Bytes]) -> bool {
-        let bytes = self.bytes + bytes_of(args);
-        let is_long_running = self.is_long_running || spec.has(CommandSpec::LONG_RUNNING);
-        let has_writes = self.has_writes || spec.has(CommandSpec::WRITE);
-        self.calls.is_empty()
-            || self.calls.len() < PIPELINE_MAX.0
-                && bytes < PIPELINE_MAX.1
-                && !(is_long_running && has_writes)
-    }
-
-    pub(super) fn add(&mut self, spec: &'static CommandSpec, args: Vec<Bytes>) {
-        self.commands.push(u16::try_from(index_of(spec)).expect("there are some hundred commands"));
-        self.bytes += bytes_of(&args);
-        self.has_writes |= spec.has(CommandSpec::WRITE);
-        self.is_long_running |= spec.has(CommandSpec::LONG_RUNNING);
-        self.calls.push(CommandArgs(args));
-    }
-}
 
 /// Executes read-only commands until there is no room for more replies. `cluster_time` is the current one.
 fn read_now(
@@ -87,40 +52,140 @@ fn read_now(
     )
 }
 
-fn bytes_of(args: &[Bytes]) -> usize {
-    args.iter().map(|arg| arg.len() + 4).sum()
-}
-
 impl Client {
-    /// Executes the pipeline and writes the replies. If they are long, the rest of the requests waits until they are
-    /// sent.
-    pub(super) async fn execute_pipeline(&mut self) -> io::Result<()> {
-        if self.pipeline.calls.is_empty() {
-            return Ok(());
-        }
-        let Pipeline { calls: commands, commands: indexes, has_writes, is_long_running, .. } =
-            std::mem::take(&mut self.pipeline);
-        if has_writes {
-            let (count, begin, started) = (commands.len(), self.reply.bytes.len(), Instant::now());
-            let batch = self.propose(self.batch_of(commands), count).await?;
-            let replies = &self.reply.bytes[begin..];
-            self.record_commands((&batch.commands, &indexes), started.elapsed(), replies);
-            Ok(())
-        } else {
-            self.read((commands, indexes), is_long_running).await
-        }
+    /// Executes a command of the store while the pipeline is empty.
+    pub(super) async fn execute_alone(
+        &mut self,
+        spec: &'static CommandSpec,
+        args: Vec<Bytes>,
+    ) -> io::Result<()> {
+        self.pipeline.add_command((self.database, false), spec, args);
+        self.execute_pipeline().await
     }
 
-    /// The client's commands as the store executes them.
-    pub(super) fn batch_of(&self, commands: Vec<CommandArgs>) -> Batch {
-        Batch {
-            version: self.reply.version,
-            database: self.database,
-            permissions: self.script_permissions(&commands),
-            commands,
-            writer: self.writer(),
-            ..Batch::default()
+    /// Executes the pipeline and writes the replies. If those of reads are long, the rest of the requests waits until
+    /// they are sent.
+    pub(super) async fn execute_pipeline(&mut self) -> io::Result<()> {
+        if self.pipeline.is_split {
+            self.execute_first_part().await?;
+        } else if self.pipeline.has_writes {
+            let mut parts = mem::take(&mut self.pipeline.parts);
+            self.write_parts(&mut parts).await?;
+            if !self.pipeline.is_split {
+                self.pipeline.parts = parts;
+            }
+        } else {
+            let mut time_slice = TimeSlice::default();
+            while self.read_first_part().await?
+                && !self.pipeline.is_empty()
+                && self.reply.bytes.len() <= REPLY_BUFFER_BYTES
+            {
+                if !event_loop::is_current() {
+                    time_slice.yield_if_used().await;
+                }
+            }
         }
+        if self.pipeline.is_empty() {
+            self.pipeline.clear();
+        }
+        Ok(())
+    }
+
+    /// Executes the first part as a step of its own.
+    async fn execute_first_part(&mut self) -> io::Result<()> {
+        if let Some(part) = self.pipeline.parts.pop_front_if(|part| part.has_writes()) {
+            return self.write_parts(&mut VecDeque::from([part])).await;
+        }
+        self.read_first_part().await?;
+        self.pipeline.release_view();
+        Ok(())
+    }
+
+    /// Executes the first part, which has no writes. False if some of its reads are left.
+    async fn read_first_part(&mut self) -> io::Result<bool> {
+        let Some(part) = self.pipeline.parts.pop_front() else { return Ok(true) };
+        let Part { database, is_muted, content: Content::Commands(commands) } = part else {
+            return self.answer_without_store(part).await.map(|()| true);
+        };
+        let view = match self.pipeline.view.take() {
+            Some(view) => view,
+            None => self.view_for(&commands).await,
+        };
+        let begin = self.reply.bytes.len();
+        let rest = match &view {
+            Ok(view) => self.read_at(view, database, commands).await?,
+            Err(error) => self.reply_error(error, commands.calls.len()).map(|()| None)?,
+        };
+        self.pipeline.view = Some(view);
+        if is_muted {
+            self.reply.bytes.truncate(begin);
+        }
+        let Some(rest) = rest else { return Ok(true) };
+        self.pipeline.parts.push_front(Part {
+            database,
+            is_muted,
+            content: Content::Commands(rest),
+        });
+        Ok(false)
+    }
+
+    /// The view for these reads and those in the pipeline. Their keys are tracked first, so that no change is missed.
+    async fn view_for(&mut self, first: &Commands) -> Result<ReadView, RequestError> {
+        self.track_reads(&first.calls);
+        let later = mem::take(&mut self.pipeline.parts);
+        for part in &later {
+            if let Content::Commands(commands) = &part.content {
+                self.track_reads(&commands.calls);
+            }
+        }
+        self.pipeline.parts = later;
+        let freshness = self.level.read.freshness(self.last_seen);
+        self.server.service.view_as(freshness, self.retry_budget()).await
+    }
+
+    /// Writes the replies to a part for which the store has nothing to do.
+    pub(super) async fn answer_without_store(&mut self, part: Part) -> io::Result<()> {
+        let begin = self.reply.bytes.len();
+        match part.content {
+            Content::Commands(_) => unreachable!("the store executes these"),
+            Content::Replies { bytes, .. } => self.reply.bytes.extend_from_slice(&bytes),
+            Content::Transaction(transaction) => {
+                self.reply.list(0);
+                let executed = (&[][..], Duration::ZERO);
+                self.finish_transaction((transaction, part.database), executed, begin).await?;
+            }
+            // No reply of an entry is sent before all are complete.
+            Content::ServerCommand(..) if begin > 2 * PIPELINE_REPLY_BYTES_MAX => {
+                self.reply.error(NO_MEMORY_FOR_REPLY);
+            }
+            Content::ServerCommand(spec, args) => {
+                let (logged, started) = (Self::logged_args(Some(spec), &args), Instant::now());
+                self.run_server_command((spec, args), part.database).await?;
+                self.record_server_command((Some(spec), logged), started.elapsed(), begin);
+            }
+        }
+        if part.is_muted {
+            self.reply.bytes.truncate(begin);
+        }
+        Ok(())
+    }
+
+    /// Executes a command of the server that was kept back, in the state that the connection had then.
+    pub(super) async fn run_server_command(
+        &mut self,
+        (spec, args): (&'static CommandSpec, Vec<Bytes>),
+        database: u8,
+    ) -> io::Result<()> {
+        event_loop::leave().await;
+        let later_state = (mem::replace(&mut self.database, database), self.transaction.take());
+        self.publish_state();
+        self.is_executing = true;
+        // Boxed, because other requests reach this function through that one.
+        self.is_closing |= Box::pin(self.respond(Some(spec), args)).await? == NextStep::Close;
+        self.is_executing = false;
+        (self.database, self.transaction) = later_state;
+        self.publish_state();
+        Ok(())
     }
 
     /// How long the store may retry the client's request.
@@ -133,91 +198,22 @@ impl Client {
         )
     }
 
-    /// Writes a batch to the log, and returns it. An error is repeated `replies` times.
-    pub(super) async fn propose(
-        &mut self,
-        mut batch: Batch,
-        replies: usize,
-    ) -> io::Result<Arc<Batch>> {
-        let is_tracked = self.track_reads(&batch.commands);
-        batch.traces_scripts = self.needs_script_trace(&batch.commands, is_tracked);
-        let (batch, budget) = (Arc::new(batch), self.retry_budget());
-        let mut response = match self.server.service.write(Arc::clone(&batch), None, budget).await {
-            Ok(response) => response,
-            Err(error) => return self.reply_error(&error, replies).map(|()| batch),
-        };
-        if batch.traces_scripts || response.len() > REPLY_BUFFER_BYTES {
-            event_loop::leave().await;
-        }
-        if batch.traces_scripts {
-            response = self.use_script_trace(response, is_tracked).await?;
-        }
-        self.acknowledge(&response, replies).await.map(|()| batch)
-    }
-
-    /// Adds the replies to a write, once it is on as many disks as the client wants.
-    pub(super) async fn acknowledge(&mut self, response: &[u8], replies: usize) -> io::Result<()> {
-        if self.level.write == WriteConcern::All {
-            let timeout = self.server.node_server.limits.request_timeout;
-            if let Some(text) = self.wait_for_all_disks(timeout).await? {
-                (0..replies).for_each(|_| self.reply.error(text.as_bytes()));
-                return Ok(());
-            }
-        }
-        self.reply.bytes.extend_from_slice(response);
-        Ok(())
-    }
-
-    /// Waits until all disks have the client's last write. Returns an error text if some do not have it in time.
-    async fn wait_for_all_disks(&self, timeout: Duration) -> io::Result<Option<String>> {
-        let (written, total) = self.wait_for_disks(usize::MAX, timeout).await?;
-        Ok((written < total).then(|| {
-            format!("NOTALL The write succeeded, but only {written} of {total} disks have it yet")
-        }))
-    }
-
-    /// Waits until `wanted` disks have all writes of this client. Returns how many have them and how many there are.
-    pub(super) async fn wait_for_disks(
-        &self,
-        wanted: usize,
-        timeout: Duration,
-    ) -> io::Result<(usize, usize)> {
-        let service = &self.server.service;
-        let view =
-            service.local_view().await.map_err(|error| io::Error::other(error.to_string()))?;
-        let last = view.meta().applied.index.0;
-        Ok(service.wait_for_disks(last, wanted, timeout).await)
-    }
-
-    /// Executes reads on one read view.
-    async fn read(
-        &mut self,
-        (calls, commands): (Vec<CommandArgs>, Vec<u16>),
-        is_long_running: bool,
-    ) -> io::Result<()> {
-        self.track_reads(&calls);
-        let budget = self.retry_budget();
-        let freshness = self.level.read.freshness(self.last_seen);
-        match self.server.service.view_as(freshness, budget).await {
-            Ok(view) => self.read_at(view, (calls, commands), is_long_running).await,
-            Err(error) => self.reply_error(&error, calls.len()),
-        }
-    }
-
-    /// Executes reads. If there is no memory for their replies, they wait for it and are executed again.
+    /// Executes reads, and returns those that are left. If there is no memory for their replies, they wait for it and are
+    /// executed again.
     async fn read_at(
         &mut self,
-        view: ReadView,
-        (mut calls, mut commands): (Vec<CommandArgs>, Vec<u16>),
-        is_long_running: bool,
-    ) -> io::Result<()> {
+        view: &ReadView,
+        database: u8,
+        Commands { mut calls, mut indexes }: Commands,
+    ) -> io::Result<Option<Commands>> {
+        let is_long_running = self.pipeline.is_long_running;
         let (begin, mut started) = (self.reply.bytes.len(), Instant::now());
         let deadline = started + self.server.node_server.limits.request_timeout;
         let mut is_on_loop = event_loop::is_current();
         let (result, elapsed) = loop {
             let result;
-            (calls, result) = self.run_reads(&view, calls, is_long_running).await?;
-            if result.executed == 0 && std::mem::take(&mut is_on_loop) {
+            (calls, result) = self.run_reads((view, database), calls, is_long_running).await?;
+            if result.executed == 0 && mem::take(&mut is_on_loop) {
                 continue;
             }
             let elapsed = started.elapsed();
@@ -236,24 +232,23 @@ impl Client {
         };
         let done = result.executed;
         self.server.stats.record_lookups(result.lookups);
-        let executed = (&calls[..done], &commands[..done]);
+        let executed = (&calls[..done], &indexes[..done]);
         self.record_commands(executed, elapsed, &self.reply.bytes[begin..]);
         if result.has_miss_events {
             event_loop::leave().await;
-            self.publish_misses(view, calls[..done].to_vec()).await?;
-        } else if view.is_slow_to_drop() {
-            tokio::task::spawn_blocking(move || drop(view));
+            self.publish_misses((view.clone(), database), calls[..done].to_vec()).await?;
         }
         calls.drain(..done);
-        commands.drain(..done);
-        let bytes = calls.iter().map(|CommandArgs(args)| bytes_of(args)).sum();
-        self.pipeline = Pipeline { calls, commands, bytes, has_writes: false, is_long_running };
-        Ok(())
+        indexes.drain(..done);
+        Ok((!calls.is_empty()).then_some(Commands { calls, indexes }))
     }
 
     /// Publishes the event `keymiss` for reads. Without a leader it is lost, and the reads succeed nevertheless.
-    async fn publish_misses(&self, view: ReadView, reads: Vec<CommandArgs>) -> io::Result<()> {
-        let database = self.database;
+    async fn publish_misses(
+        &self,
+        (view, database): (ReadView, u8),
+        reads: Vec<CommandArgs>,
+    ) -> io::Result<()> {
         let commands =
             tokio::task::spawn_blocking(move || store::miss_events(&view, database, &reads))
                 .await?;
@@ -272,12 +267,12 @@ impl Client {
     /// Writes the replies to the first of these reads, and returns all of the reads.
     async fn run_reads(
         &mut self,
-        view: &ReadView,
+        (view, database): (&ReadView, u8),
         calls: Vec<CommandArgs>,
         is_long_running: bool,
     ) -> io::Result<(Vec<CommandArgs>, ReadResult)> {
-        let (database, room) = (self.database, self.reply_room());
-        let mut reply = std::mem::take(&mut self.reply);
+        let room = self.reply_room();
+        let mut reply = mem::take(&mut self.reply);
         // Long-running reads are executed one by one, so that the rest is skipped if the client disconnects.
         let count = if is_long_running { 1 } else { calls.len() };
         let now = self.server.service.cluster_time();
@@ -323,25 +318,31 @@ impl Client {
     /// Replies with an error. If the outcome is unknown, the connection is closed instead, which clients interpret
     /// correctly.
     pub(super) fn reply_error(&mut self, error: &RequestError, replies: usize) -> io::Result<()> {
-        let text = match error {
-            RequestError::Refused(Refusal::NoLeader | Refusal::LeadershipLost | Refusal::Transferring) => {
-                NO_MAJORITY.to_owned()
-            }
-            RequestError::Refused(Refusal::DiskFull) => {
-                "MISCONF The disk is full, so nothing was written. Reads still work, and writes will when there is \
-                 space."
-                    .to_owned()
-            }
-            RequestError::Refused(Refusal::NotCaughtUp { .. }) => {
-                "LOADING This node has not yet applied what you have seen. Try again, or ask another node.".to_owned()
-            }
-            RequestError::Refused(refusal) => format!("ERR Not done: {refusal}"),
-            RequestError::Unknown => {
-                return Err(io::Error::other("the outcome of the request is unknown"));
-            }
-            error => format!("ERR Not done: {error}"),
-        };
+        let text = error_text(error)?;
         (0..replies).for_each(|_| self.reply.error(text.as_bytes()));
         Ok(())
     }
+}
+
+/// The text of the error for a request that had no effect.
+pub(super) fn error_text(error: &RequestError) -> io::Result<String> {
+    let text = match error {
+        RequestError::Refused(Refusal::NoLeader | Refusal::LeadershipLost | Refusal::Transferring) => {
+            NO_MAJORITY.to_owned()
+        }
+        RequestError::Refused(Refusal::DiskFull) => {
+            "MISCONF The disk is full, so nothing was written. Reads still work, and writes will when there is \
+             space."
+                .to_owned()
+        }
+        RequestError::Refused(Refusal::NotCaughtUp { .. }) => {
+            "LOADING This node has not yet applied what you have seen. Try again, or ask another node.".to_owned()
+        }
+        RequestError::Refused(refusal) => format!("ERR Not done: {refusal}"),
+        RequestError::Unknown => {
+            return Err(io::Error::other("the outcome of the request is unknown"));
+        }
+        error => format!("ERR Not done: {error}"),
+    };
+    Ok(text)
 }

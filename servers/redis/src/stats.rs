@@ -76,6 +76,11 @@ pub(super) fn index_of(spec: &'static CommandSpec) -> usize {
     offset / size_of::<CommandSpec>()
 }
 
+/// The same as a small number, for lists of commands.
+pub(super) fn short_index_of(spec: &'static CommandSpec) -> u16 {
+    u16::try_from(index_of(spec)).expect("there are some hundred commands")
+}
+
 impl Default for Stats {
     fn default() -> Self {
         Self {

@@ -1,15 +1,13 @@
 //! Transactions: `MULTI`, `EXEC`, `DISCARD` and `WATCH`. All commands are executed in one step, or none if a watched
 //! key has changed.
 
-use std::{collections::BTreeSet, io};
+use std::{collections::BTreeSet, io, time::Duration};
 
 use bytes::Bytes;
 use store::{
-    Batch, CommandArgs, RespItem,
+    CommandArgs, RespItem, WatchedKey,
     commands::{CommandSpec, lookup_command},
 };
-
-use tokio::time::Instant;
 
 use super::{
     client::{Client, NextStep},
@@ -17,33 +15,53 @@ use super::{
     connection::parse_database,
     info::is_about_node,
     limits::bytes_of_args,
-    stats::index_of,
+    parts::{Commands, bytes_of},
+    stats::short_index_of,
 };
 
 /// The commands between `MULTI` and `EXEC`.
 #[derive(Debug, Default)]
 pub(super) struct Transaction {
-    pub(super) calls: Vec<CommandArgs>,
+    /// Those of the store.
+    pub(super) commands: Commands,
+    /// Those of the server, each with the number of the store's commands before it.
+    server_commands: Vec<(usize, &'static CommandSpec, Vec<Bytes>)>,
+    /// The keys that were watched at `EXEC`.
+    pub(super) watched: Vec<WatchedKey>,
+    /// The database that it selects last.
+    selected: Option<u8>,
+    /// True if the requests behind `EXEC` depend on whether it is executed.
+    pub(super) affects_later_requests: bool,
     /// True if a command was refused. `EXEC` then executes none of them.
     pub(super) has_errors: bool,
-    /// The memory of the commands, in bytes.
+    /// The memory of the commands, and their size in a log entry, in bytes.
     pub(super) bytes: usize,
+    pub(super) entry_bytes: usize,
 }
 
 /// Commands that cannot be queued.
 const NOT_IN_MULTI: [&str; 4] = ["save", "shutdown", "sync", "psync"];
 
 impl Transaction {
+    /// The number of its commands.
+    pub(super) const fn len(&self) -> usize {
+        self.commands.indexes.len() + self.server_commands.len()
+    }
+
     /// True if a command changes the store or publishes something.
     pub(super) fn has_writes(&self) -> bool {
-        let spec = |command: &CommandArgs| lookup_command(&command.0[0]);
-        self.calls.iter().filter_map(spec).any(|spec| spec.has(CommandSpec::WRITE))
+        self.commands.has(CommandSpec::WRITE)
     }
-}
 
-/// True if the server executes a command, and not the store.
-fn runs_in_server(CommandArgs(args): &CommandArgs) -> bool {
-    lookup_command(&args[0]).is_some_and(|spec| !spec.runs_in_store() || is_about_node(spec, args))
+    pub(super) const fn needs_store(&self) -> bool {
+        !self.commands.indexes.is_empty() || !self.watched.is_empty()
+    }
+
+    /// Its commands, those of the store first.
+    pub(super) fn requests(&self) -> impl Iterator<Item = (&'static CommandSpec, &[Bytes])> {
+        let of_store = self.commands.specs().zip(self.commands.calls.iter().map(|it| &it.0[..]));
+        of_store.chain(self.server_commands.iter().map(|(_, spec, args)| (*spec, &args[..])))
+    }
 }
 
 impl Client {
@@ -59,25 +77,35 @@ impl Client {
                 subcommand_error(spec, &args).or_else(|| self.permission_error(spec, &args))
             }
         };
+        let is_of_server = spec.is_some_and(|it| !it.runs_in_store() || is_about_node(it, &args));
+        let affects_later = is_of_server
+            && error.is_none()
+            && spec
+                .is_some_and(|spec| !spec.waits_for_replicas() && !self.can_run_later(spec, &args));
         let transaction = self.transaction.as_mut().expect("it has begun");
-        match error {
-            Some(text) => {
-                transaction.has_errors = true;
-                self.reply.error(&text);
-            }
-            None => {
-                transaction.bytes += bytes_of_args(&args);
-                transaction.calls.push(CommandArgs(args));
-                self.reply.status("QUEUED");
-            }
+        let (Some(spec), None) = (spec, &error) else {
+            transaction.has_errors = true;
+            return self.reply.error(&error.unwrap_or_default());
+        };
+        transaction.bytes += bytes_of_args(&args);
+        transaction.entry_bytes += bytes_of(&args);
+        if spec.name == "select" {
+            transaction.selected = parse_database(&args[1]).or(transaction.selected);
         }
+        transaction.affects_later_requests |= affects_later || transaction.selected.is_some();
+        if is_of_server {
+            transaction.server_commands.push((transaction.commands.indexes.len(), spec, args));
+        } else {
+            transaction.commands.push(spec, args);
+        }
+        self.reply.status("QUEUED");
     }
 
     pub(super) fn multi(&mut self) {
         if self.transaction.is_some() {
             self.reply.error(b"ERR MULTI calls can not be nested");
         } else {
-            self.transaction = Some(Transaction::default());
+            self.transaction = Some(Box::default());
             self.reply.ok();
         }
     }
@@ -92,87 +120,65 @@ impl Client {
         }
     }
 
-    pub(super) async fn exec(&mut self) -> io::Result<NextStep> {
-        let Some(Transaction { calls: commands, has_errors, .. }) = self.transaction.take() else {
+    /// Ends the transaction, and returns it if it is to be executed.
+    pub(super) fn exec(&mut self) -> Option<Box<Transaction>> {
+        self.check_transaction();
+        let Some(mut transaction) = self.transaction.take() else {
             self.reply.error(b"ERR EXEC without MULTI");
-            return Ok(NextStep::Continue);
+            return None;
         };
-        let watched = std::mem::take(&mut self.watched);
-        if has_errors {
+        transaction.watched = std::mem::take(&mut self.watched);
+        if transaction.has_errors {
             self.reply.error(b"EXECABORT Transaction discarded because of previous errors.");
-            return Ok(NextStep::Continue);
+            return None;
         }
-        let selected_database = |command: &CommandArgs| {
-            lookup_command(&command.0[0]).filter(|spec| spec.changes_connection())?;
-            // The argument of `SELECT`; `UNWATCH` has none.
-            parse_database(command.0.get(1)?)
-        };
-        let database = commands.iter().rev().find_map(selected_database);
-        let (in_front, in_store): (Vec<_>, Vec<_>) =
-            commands.iter().partition(|it| runs_in_server(it));
-        let has_server_commands = !in_front.is_empty();
-        let batch = self.batch_of(in_store.into_iter().cloned().collect());
-        let batch = Batch { is_transaction: true, watched, ..batch };
-        let (begin, started) = (self.reply.bytes.len(), Instant::now());
-        if batch.commands.is_empty() && batch.watched.is_empty() {
-            self.reply.list(0);
-        } else {
-            self.propose(batch, 1).await?;
-        }
-        let reply = &self.reply.bytes[begin..];
-        if !reply.starts_with(b"*") || reply.starts_with(b"*-1") {
-            return Ok(NextStep::Continue);
-        }
-        self.record_transaction(&commands, started, begin);
-        self.database = database.unwrap_or(self.database);
-        if has_server_commands {
-            self.merge_replies(commands, begin).await
-        } else {
-            Ok(NextStep::Continue)
-        }
+        Some(transaction)
     }
 
-    /// Counts the commands of a transaction that the store has executed.
-    fn record_transaction(&self, commands: &[CommandArgs], started: Instant, begin: usize) {
-        let executed: Vec<CommandArgs> =
-            commands.iter().filter(|command| !runs_in_server(command)).cloned().collect();
-        let specs = executed.iter().filter_map(|command| lookup_command(&command.0[0]));
-        let indexes: Vec<u16> = specs
-            .map(|spec| u16::try_from(index_of(spec)).expect("there are some hundred commands"))
-            .collect();
+    /// Completes a transaction that began in a database. The store's reply to its `calls` begins at `begin`.
+    pub(super) async fn finish_transaction(
+        &mut self,
+        (transaction, database): (Box<Transaction>, u8),
+        (calls, took): (&[CommandArgs], Duration),
+        begin: usize,
+    ) -> io::Result<()> {
         let mut replies = &self.reply.bytes[begin..];
-        RespItem::next(&mut replies);
-        self.record_commands((&executed, &indexes), started.elapsed(), replies);
+        let exec = lookup_command(b"exec").expect("the table has this command");
+        self.server.stats.record(&[short_index_of(exec)], took, replies);
+        if !matches!(RespItem::next(&mut replies), RespItem::List(_)) {
+            return Ok(());
+        }
+        self.record_commands((calls, &transaction.commands.indexes), took, replies);
+        self.database = transaction.selected.unwrap_or(self.database);
+        self.has_unpublished_state |= transaction.selected.is_some();
+        if transaction.server_commands.is_empty() {
+            return Ok(());
+        }
+        let database = transaction.selected.unwrap_or(database);
+        Box::pin(self.merge_replies(*transaction, database, begin)).await
     }
 
     /// Executes the commands of a transaction that are about the connection or the node, and puts their replies between
     /// those of the store, which begin at `begin`.
     async fn merge_replies(
         &mut self,
-        commands: Vec<CommandArgs>,
+        transaction: Transaction,
+        database: u8,
         begin: usize,
-    ) -> io::Result<NextStep> {
+    ) -> io::Result<()> {
         let of_store = self.reply.bytes.split_off(begin);
-        let mut rest = &of_store[..];
+        let (mut rest, mut copied) = (&of_store[..], 0);
         RespItem::next(&mut rest);
-        self.reply.list(commands.len() as u64);
-        let mut next_step = NextStep::Continue;
-        self.is_executing = true;
-        for command in commands {
-            if runs_in_server(&command) {
-                let spec = lookup_command(&command.0[0]);
-                // Boxed, because `EXEC` is itself such a command.
-                if Box::pin(self.respond(spec, command.0)).await? == NextStep::Close {
-                    next_step = NextStep::Close;
-                }
-            } else {
-                let before = rest;
-                RespItem::skip(&mut rest);
-                self.reply.bytes.extend_from_slice(&before[..before.len() - rest.len()]);
-            }
+        self.reply.list(transaction.len() as u64);
+        for (position, spec, args) in transaction.server_commands {
+            let before = rest;
+            (std::mem::replace(&mut copied, position)..position)
+                .for_each(|_| RespItem::skip(&mut rest));
+            self.reply.bytes.extend_from_slice(&before[..before.len() - rest.len()]);
+            self.run_server_command((spec, args), database).await?;
         }
-        self.is_executing = false;
-        Ok(next_step)
+        self.reply.bytes.extend_from_slice(rest);
+        Ok(())
     }
 
     pub(super) async fn watch(&mut self, keys: &[Bytes]) -> io::Result<NextStep> {

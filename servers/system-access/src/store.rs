@@ -15,6 +15,7 @@ use store::{
     commands::{CommandSpec, lookup_command},
 };
 use store_service::StoreService;
+pub use store_service::Waiters;
 
 /// The store's part in the server.
 #[derive(Debug)]
@@ -26,10 +27,10 @@ pub struct ReplicatedStore {
 }
 
 impl ReplicatedStore {
-    /// Starts the store's service on `node`.
+    /// Starts the store's service on `node`, whose state machine reports to `waiters`.
     #[must_use]
-    pub fn start(node: LocalNode, users: Option<Arc<Users>>) -> Self {
-        Self { service: StoreService::start(node), users }
+    pub fn start(node: LocalNode, waiters: Arc<Waiters>, users: Option<Arc<Users>>) -> Self {
+        Self { service: StoreService::start(node, waiters), users }
     }
 
     /// The consistency level of a user's requests that do not set one.

@@ -1,16 +1,18 @@
-//! Clients that are blocked in `BLPOP` and similar commands. Each waits for an item that only it receives.
+//! Clients that are blocked in `BLPOP` and similar commands. Each waits for an item that only it receives, and they are
+//! served in the order of their arrival.
 //!
 //! ```text
+//!  a pop arrives ────────────────▶ it gets its place; its first attempt takes nothing that earlier pops wait for
 //!  a push at this node ──────────▶ one log entry: the push, then the pops that wait for its keys, in their order
 //!  an item from another node ────▶ the service sees it in the tables, and submits the pops that can take it
 //! ```
 //! So no other client can see or take an item between the push and a pop that waits at the same node.
 
 use std::{
-    collections::{BTreeMap, BTreeSet, btree_map::Entry},
+    collections::{BTreeMap, BTreeSet},
     sync::{
         Arc, Mutex, MutexGuard, PoisonError,
-        atomic::{AtomicU64, AtomicUsize, Ordering},
+        atomic::{AtomicUsize, Ordering},
     },
 };
 
@@ -18,13 +20,18 @@ use bytes::Bytes;
 use kernel::{FatalError, ReadView};
 use service::RequestError;
 use store::{
-    Batch, CommandArgs,
+    Batch, CommandArgs, WatchedKey,
     commands::{CommandSpec, lookup_command},
 };
-use tokio::sync::{Notify, oneshot};
+use tokio::sync::oneshot;
+
+use super::{
+    Write,
+    wakeups::{DatabaseKey, Wakeups},
+};
 
 /// The most pops that are submitted together.
-const POPS_MAX: usize = 256;
+pub(super) const POPS_MAX: usize = 256;
 
 /// Commands that can add items to a key although they need no memory.
 const MOVES: [&str; 4] = ["rename", "renamenx", "move", "swapdb"];
@@ -32,43 +39,47 @@ const MOVES: [&str; 4] = ["rename", "renamenx", "move", "swapdb"];
 /// How many items such a command or a script is expected to add at most.
 const ITEMS_OF_OTHERS: usize = 16;
 
-type DatabaseKey = (u8, Bytes);
-
 /// The blocked pops of a node.
-#[derive(Debug, Default)]
+#[derive(Debug)]
 pub(super) struct BlockedPops {
     state: Mutex<BlockedState>,
-    next_number: AtomicU64,
-    /// The number of blocked pops. Most writes need to know only that there are none.
-    count: AtomicUsize,
-    /// Wakes the service when the tables may have an item for a pop.
-    pub(super) changed: Notify,
+    /// The number of pops that have made their first attempt. Most writes need to know only that there are none.
+    blocked: AtomicUsize,
+    wakeups: Arc<Wakeups>,
 }
 
 #[derive(Debug, Default)]
 struct BlockedState {
     /// By number, which is the order of their arrival.
     pops: BTreeMap<u64, BlockedPop>,
-    /// The pops that wait for each key.
-    by_key: BTreeMap<DatabaseKey, BTreeSet<u64>>,
+    /// The pops that wait for each key, by what they take from it.
+    by_key: BTreeMap<DatabaseKey, BTreeMap<Source, BTreeSet<u64>>>,
 }
 
 #[derive(Debug)]
 struct BlockedPop {
-    batch: Batch,
+    write: Write,
     keys: Vec<DatabaseKey>,
     source: Source,
     /// How many items it takes at most.
     count: u64,
-    /// True while the pop is in a log entry whose response is not known yet.
-    is_submitted: bool,
-    /// True if the client waits only for that response.
+    stage: Stage,
+    /// True if the client waits only for the response to the entry that has the pop.
     is_withdrawn: bool,
     sender: oneshot::Sender<Result<Bytes, RequestError>>,
 }
 
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Stage {
+    /// Its client executes it for the first time.
+    FirstAttempt,
+    Waiting,
+    /// It is in a log entry whose response is not known yet.
+    Submitted,
+}
+
 /// A pop that was submitted.
-pub(super) type SubmittedPop = (u64, Batch);
+pub(super) type SubmittedPop = (u64, Write);
 
 /// A client's place among the blocked pops. Dropping it gives the place up.
 #[derive(Debug)]
@@ -79,93 +90,83 @@ pub(super) struct PopGuard {
 }
 
 impl BlockedPops {
+    pub(super) fn new(wakeups: Arc<Wakeups>) -> Self {
+        Self { state: Mutex::default(), blocked: AtomicUsize::new(0), wakeups }
+    }
+
     fn state(&self) -> MutexGuard<'_, BlockedState> {
         self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     pub(super) fn len(&self) -> usize {
-        self.count.load(Ordering::Relaxed)
+        self.blocked.load(Ordering::Relaxed)
     }
 
-    /// Blocks a client whose command has found no item. The batch is that command.
-    pub(super) fn add(self: &Arc<Self>, batch: Batch, keys: Vec<Bytes>) -> PopGuard {
-        let number = self.next_number.fetch_add(1, Ordering::Relaxed);
+    /// Gives a pop its place. The write is that one command.
+    pub(super) fn add(
+        self: &Arc<Self>,
+        number: u64,
+        write: Write,
+        keys: Vec<DatabaseKey>,
+    ) -> PopGuard {
         let (sender, receiver) = oneshot::channel();
-        let keys: Vec<_> = keys.into_iter().map(|key| (batch.database, key)).collect();
+        let (source, count) = source_of(&write[0].commands[0]);
         let mut state = self.state();
         for key in &keys {
-            state.by_key.entry(key.clone()).or_default().insert(number);
+            let sources = state.by_key.entry(key.clone()).or_default();
+            sources.entry(source.clone()).or_default().insert(number);
         }
-        let (source, count) = source_of(&batch.commands[0]);
-        let pop = BlockedPop {
-            batch,
-            keys,
-            source,
-            count,
-            is_submitted: false,
-            is_withdrawn: false,
-            sender,
-        };
-        state.pops.insert(number, pop);
-        self.count.store(state.pops.len(), Ordering::Relaxed);
-        drop(state);
-        // An item may have arrived since the command was executed.
-        self.changed.notify_one();
+        let stage = Stage::FirstAttempt;
+        let pop = BlockedPop { write, keys, source, count, stage, is_withdrawn: false, sender };
+        assert!(state.pops.insert(number, pop).is_none(), "each pop has a number of its own");
         PopGuard { pops: Arc::clone(self), number, receiver }
     }
 
-    /// Takes the pops that can get an item from these commands, to submit them in the same entry.
-    pub(super) fn take_served_by<'c>(
+    /// Takes the pops that can get an item from these batches, to submit them in the same entry.
+    pub(super) fn take_served_by<'b>(
         &self,
-        commands: impl Iterator<Item = (u8, &'c [CommandArgs])>,
+        batches: impl Iterator<Item = &'b Batch>,
     ) -> Vec<SubmittedPop> {
         if self.len() == 0 {
             return Vec::new();
         }
         let (mut state, mut taken) = (self.state(), Vec::<SubmittedPop>::new());
-        for (database, commands) in commands {
-            state.take_served_by(database, commands, &mut taken);
-        }
+        batches.for_each(|batch| state.take_served_by(batch, &mut taken));
         // A pop such as BLMOVE can itself serve another one.
         let mut next = 0;
         while next < taken.len() {
-            let batch = taken[next].1.clone();
-            state.take_served_by(batch.database, &batch.commands, &mut taken);
+            let write = Arc::clone(&taken[next].1);
+            state.take_served_by(&write[0], &mut taken);
             next += 1;
         }
         taken
     }
 
-    /// Takes the pops for which the tables have an item.
-    pub(super) fn take_ready(&self, view: &ReadView) -> Result<Vec<SubmittedPop>, FatalError> {
-        let (mut state, mut taken) = (self.state(), Vec::new());
-        let mut left = BTreeMap::<(DatabaseKey, Source), u64>::new();
-        for (number, pop) in &mut state.pops {
-            for key in &pop.keys {
-                let items = match left.entry((key.clone(), pop.source.clone())) {
-                    Entry::Occupied(items) => items.into_mut(),
-                    Entry::Vacant(entry) => {
-                        let items = count_items(view, key, &pop.source)?;
-                        entry.insert(items)
+    /// Takes the pops for which these keys have an item, in their order.
+    pub(super) fn take_ready(
+        &self,
+        view: &ReadView,
+        keys: &[DatabaseKey],
+    ) -> Result<Vec<SubmittedPop>, FatalError> {
+        let mut taken = Vec::new();
+        for key in keys {
+            let BlockedState { pops, by_key } = &mut *self.state();
+            for (source, numbers) in by_key.get(key).into_iter().flatten() {
+                let mut items = count_items(view, key, source)?;
+                for number in numbers {
+                    if items == 0 {
+                        break;
                     }
-                };
-                if *items == 0 {
-                    continue;
+                    let pop = pops.get_mut(number).expect("the index has the pops that exist");
+                    // Items for which a pop is under way are not for others.
+                    if items < u64::MAX {
+                        items = items.saturating_sub(pop.count);
+                    }
+                    taken.extend(pop.take(*number));
                 }
-                // Items for which a pop is under way are not for others.
-                if *items < u64::MAX {
-                    *items = items.saturating_sub(pop.count);
-                }
-                if !pop.is_submitted {
-                    pop.is_submitted = true;
-                    taken.push((*number, pop.batch.clone()));
-                }
-                break;
-            }
-            if taken.len() == POPS_MAX {
-                break;
             }
         }
+        taken.sort_unstable_by_key(|(number, _)| *number);
         Ok(taken)
     }
 
@@ -185,27 +186,56 @@ impl BlockedPops {
             Err(_) => false,
         };
         if is_served || state.pops.get(&number).is_some_and(|pop| pop.is_withdrawn) {
-            if let Some(pop) = state.remove(number).filter(|_| is_served) {
+            if let Some(pop) = self.remove(&mut state, number).filter(|_| is_served) {
                 // The client may have just disconnected.
                 let _ = pop.sender.send(response);
             }
-            self.count.store(state.pops.len(), Ordering::Relaxed);
         } else if let Some(pop) = state.pops.get_mut(&number) {
-            pop.is_submitted = false;
-            drop(state);
-            self.changed.notify_one();
+            pop.stage = Stage::Waiting;
+            self.wakeups.check_keys(&pop.keys);
         }
+    }
+
+    fn remove(&self, state: &mut BlockedState, number: u64) -> Option<BlockedPop> {
+        let pop = state.pops.remove(&number)?;
+        for key in &pop.keys {
+            let Some(sources) = state.by_key.get_mut(key) else { continue };
+            if let Some(numbers) = sources.get_mut(&pop.source) {
+                numbers.remove(&number);
+                if numbers.is_empty() {
+                    sources.remove(&pop.source);
+                }
+            }
+            if sources.is_empty() {
+                state.by_key.remove(key);
+            }
+        }
+        if pop.stage != Stage::FirstAttempt {
+            self.blocked.fetch_sub(1, Ordering::Relaxed);
+            self.wakeups.remove(&pop.keys);
+        }
+        // Items that were kept for it may be left for the next pop.
+        if pop.stage != Stage::Waiting {
+            self.wakeups.check_keys(&pop.keys);
+        }
+        Some(pop)
+    }
+}
+
+impl BlockedPop {
+    /// Takes the pop to submit it, unless it is on its way.
+    fn take(&mut self, number: u64) -> Option<SubmittedPop> {
+        (self.stage == Stage::Waiting).then(|| {
+            self.stage = Stage::Submitted;
+            (number, Arc::clone(&self.write))
+        })
     }
 }
 
 impl BlockedState {
-    fn take_served_by(
-        &mut self,
-        mut database: u8,
-        commands: &[CommandArgs],
-        taken: &mut Vec<SubmittedPop>,
-    ) {
-        for CommandArgs(args) in commands {
+    fn take_served_by(&mut self, batch: &Batch, taken: &mut Vec<SubmittedPop>) {
+        let mut database = batch.database;
+        for CommandArgs(args) in &batch.commands {
             let Some(spec) = lookup_command(&args[0]) else {
                 continue;
             };
@@ -218,7 +248,6 @@ impl BlockedState {
             {
                 continue;
             }
-            let added = added_type(spec.name);
             for key in spec.keys_in(args) {
                 // If there are more items, the service submits further pops when it sees them.
                 let items = if spec.has(CommandSpec::DENY_OOM) {
@@ -226,59 +255,91 @@ impl BlockedState {
                 } else {
                     ITEMS_OF_OTHERS
                 };
-                self.take_for_key(&(database, key.clone()), (&added, items), taken);
+                self.take_for_key(&(database, key.clone()), (spec, items), taken);
             }
         }
     }
 
-    /// Takes the first pops that wait for a key to which items are added, of a type if that is known.
+    /// Takes the first pops that wait for a key to which a command adds items.
     fn take_for_key(
         &mut self,
         key: &DatabaseKey,
-        (added, items): (&Option<Source>, usize),
+        (spec, items): (&CommandSpec, usize),
         taken: &mut Vec<SubmittedPop>,
     ) {
         let Self { pops, by_key } = self;
-        let room = items.min(POPS_MAX - taken.len());
-        let waiting = by_key.get(key).into_iter().flatten();
-        let is_waiting = |number: &&u64| {
-            pops.get(number).is_some_and(|pop| {
-                !pop.is_submitted
-                    && match added {
-                        Some(added) => *added == pop.source,
-                        None => !matches!(pop.source, Source::Group(_)),
-                    }
-            })
+        let is_added = |(source, _): &(&Source, _)| match added_type(spec.name) {
+            Some(added) => added == **source,
+            None => !matches!(source, Source::Group(_)),
         };
-        let numbers: Vec<u64> = waiting.filter(is_waiting).take(room).copied().collect();
-        for number in numbers {
-            let pop = pops.get_mut(&number).expect("it was found above");
-            pop.is_submitted = true;
-            taken.push((number, pop.batch.clone()));
+        for (_, numbers) in by_key.get(key).into_iter().flatten().filter(is_added) {
+            let mut items = items;
+            for number in numbers {
+                if items == 0 || taken.len() == POPS_MAX {
+                    break;
+                }
+                let pop = pops.get_mut(number).expect("the index has the pops that exist");
+                // A pop in its first attempt cannot be submitted again, but later ones must not overtake it.
+                items -= usize::from(pop.stage != Stage::Submitted);
+                taken.extend(pop.take(*number));
+            }
         }
     }
 
-    fn remove(&mut self, number: u64) -> Option<BlockedPop> {
-        let pop = self.pops.remove(&number)?;
-        for key in &pop.keys {
-            if let Some(waiting) = self.by_key.get_mut(key) {
-                waiting.remove(&number);
-                if waiting.is_empty() {
-                    self.by_key.remove(key);
-                }
-            }
-        }
-        Some(pop)
+    /// The pops that have arrived before this one and take the same from one of its keys.
+    fn earlier(&self, number: u64, key: &DatabaseKey) -> impl Iterator<Item = &BlockedPop> {
+        let numbers = &self.by_key[key][&self.pops[&number].source];
+        numbers.range(..number).map(|earlier| &self.pops[earlier])
     }
 }
 
 impl PopGuard {
+    /// True if an earlier pop waits for one of the keys.
+    pub(super) fn has_earlier(&self) -> bool {
+        let state = self.pops.state();
+        let has_earlier = |key| state.earlier(self.number, key).next().is_some();
+        state.pops[&self.number].keys.iter().any(has_earlier)
+    }
+
+    /// The conditions under which the first attempt takes no item that an earlier pop waits for. If one of these keys
+    /// is not as watched, the store replies that there is no item.
+    pub(super) fn conditions(&self, view: &ReadView) -> Result<Vec<WatchedKey>, FatalError> {
+        let (keys, source) = {
+            let state = self.pops.state();
+            (state.pops[&self.number].keys.clone(), state.pops[&self.number].source.clone())
+        };
+        let mut watched = Vec::new();
+        for key in keys {
+            let items = count_items(view, &key, &source)?;
+            let mut wanted = 0_u64;
+            let wants_all = |pop: &BlockedPop| {
+                wanted = wanted.saturating_add(pop.count);
+                wanted >= items
+            };
+            if items == u64::MAX || !self.pops.state().earlier(self.number, &key).any(wants_all) {
+                continue;
+            }
+            // A key that has no items is watched as it is: the attempt then finds its errors, and takes nothing.
+            let revision = if items == 0 { store::key_status(view, key.0, &key.1)?.1 } else { 0 };
+            watched.push(WatchedKey { database: key.0, key: key.1, revision });
+        }
+        Ok(watched)
+    }
+
+    /// Ends the first attempt, which has taken nothing.
+    pub(super) fn block(&self) {
+        let mut state = self.pops.state();
+        let pop = state.pops.get_mut(&self.number).expect("only its guard removes a new pop");
+        pop.stage = Stage::Waiting;
+        self.pops.blocked.fetch_add(1, Ordering::Relaxed);
+        self.pops.wakeups.add(&pop.keys);
+        // An item may have arrived since the command was executed.
+        self.pops.wakeups.check_keys(&pop.keys);
+    }
+
     /// Takes the pop to submit it, unless it is on its way or served.
     pub(super) fn take(&self) -> Option<SubmittedPop> {
-        let mut state = self.pops.state();
-        let pop = state.pops.get_mut(&self.number).filter(|pop| !pop.is_submitted)?;
-        pop.is_submitted = true;
-        Some((self.number, pop.batch.clone()))
+        self.pops.state().pops.get_mut(&self.number)?.take(self.number)
     }
 
     pub(super) async fn served(&mut self) -> Result<Bytes, RequestError> {
@@ -289,8 +350,8 @@ impl PopGuard {
         {
             let mut state = self.pops.state();
             match state.pops.get_mut(&self.number) {
-                Some(pop) if pop.is_submitted => pop.is_withdrawn = true,
-                _ => drop(state.remove(self.number)),
+                Some(pop) if pop.stage == Stage::Submitted => pop.is_withdrawn = true,
+                _ => drop(self.pops.remove(&mut state, self.number)),
             }
         }
         // The sender of a pop that has taken nothing is dropped.
@@ -300,9 +361,7 @@ impl PopGuard {
 
 impl Drop for PopGuard {
     fn drop(&mut self) {
-        let mut state = self.pops.state();
-        state.remove(self.number);
-        self.pops.count.store(state.pops.len(), Ordering::Relaxed);
+        self.pops.remove(&mut self.pops.state(), self.number);
     }
 }
 
@@ -370,35 +429,49 @@ mod tests {
 
     use bytes::Bytes;
     use service::RequestError;
-    use store::{Batch, CommandArgs};
+    use store::{Batch, CommandArgs, commands::lookup_command};
 
-    use super::BlockedPops;
+    use super::{BlockedPops, PopGuard};
 
-    fn command(line: &'static str) -> CommandArgs {
-        CommandArgs(line.split(' ').map(Bytes::from).collect())
+    fn batch(line: &'static str) -> Batch {
+        let command = CommandArgs(line.split(' ').map(Bytes::from).collect());
+        Batch { commands: vec![command], ..Batch::default() }
     }
 
-    fn block(
-        pops: &Arc<BlockedPops>,
-        line: &'static str,
-        keys: &[&'static str],
-    ) -> super::PopGuard {
-        let batch = Batch { commands: vec![command(line)], ..Batch::default() };
-        pops.add(batch, keys.iter().map(|key| Bytes::from(*key)).collect())
+    fn add(pops: &Arc<BlockedPops>, number: u64, line: &'static str) -> PopGuard {
+        let batch = batch(line);
+        let args = &batch.commands[0].0;
+        let keys = lookup_command(&args[0]).unwrap().source_keys(args);
+        pops.add(number, Arc::new(vec![batch]), keys.into_iter().map(|key| (0, key)).collect())
+    }
+
+    fn block(pops: &Arc<BlockedPops>, number: u64, line: &'static str) -> PopGuard {
+        let guard = add(pops, number, line);
+        guard.block();
+        guard
     }
 
     fn taken_by(pops: &BlockedPops, line: &'static str) -> Vec<u64> {
-        let commands = [command(line)];
-        pops.take_served_by([(0, &commands[..])].into_iter()).into_iter().map(|pop| pop.0).collect()
+        pops.take_served_by([batch(line)].iter()).into_iter().map(|pop| pop.0).collect()
+    }
+
+    #[test]
+    fn a_pop_in_its_first_attempt_is_not_overtaken() {
+        let pops = Arc::new(BlockedPops::new(Arc::default()));
+        let second = block(&pops, 2, "blpop a 0");
+        let first = add(&pops, 1, "blpop a 0");
+        assert!(second.has_earlier() && !first.has_earlier());
+        assert!(taken_by(&pops, "rpush a 1").is_empty());
+        assert_eq!(taken_by(&pops, "rpush a 1 2"), [2]);
     }
 
     #[test]
     fn a_push_takes_the_pops_that_wait_for_its_key_in_their_order() {
-        let pops = Arc::<BlockedPops>::default();
-        let mut first = block(&pops, "blpop a b 0", &["a", "b"]);
-        let _second = block(&pops, "blmove b c left left 0", &["b"]);
-        let _third = block(&pops, "blpop c 0", &["c"]);
-        let _other = block(&pops, "blpop d 0", &["d"]);
+        let pops = Arc::new(BlockedPops::new(Arc::default()));
+        let mut first = block(&pops, 0, "blpop a b 0");
+        let _second = block(&pops, 1, "blmove b c left left 0");
+        let _third = block(&pops, 2, "blpop c 0");
+        let _other = block(&pops, 3, "blpop d 0");
         assert!(taken_by(&pops, "lpop b").is_empty(), "it adds nothing");
         assert_eq!(taken_by(&pops, "rpush b 1 2"), [0, 1, 2], "the second one serves the third");
         assert!(taken_by(&pops, "rpush b 1").is_empty(), "they are already submitted");
@@ -412,10 +485,10 @@ mod tests {
 
     #[tokio::test]
     async fn a_pop_that_was_not_submitted_can_be_withdrawn() {
-        let pops = Arc::<BlockedPops>::default();
-        let one = block(&pops, "blpop a 0", &["a"]);
+        let pops = Arc::new(BlockedPops::new(Arc::default()));
+        let one = block(&pops, 0, "blpop a 0");
         assert!(one.withdraw().await.unwrap().is_none());
-        let other = block(&pops, "blpop a 0", &["a"]);
+        let other = block(&pops, 1, "blpop a 0");
         assert_eq!(taken_by(&pops, "rpush a 1"), [1]);
         pops.finish(1, Ok(Bytes::from("+x\r\n")), false);
         assert_eq!(other.withdraw().await.unwrap().unwrap(), "+x\r\n");

@@ -3,30 +3,34 @@
 
 use std::{
     collections::BTreeMap,
-    sync::{
-        Arc, Mutex, MutexGuard, PoisonError,
-        atomic::{AtomicU64, Ordering},
-    },
+    sync::{Arc, Mutex, MutexGuard, PoisonError},
 };
 
 use bytes::Bytes;
 use kernel::{FatalError, ReadView};
 use tokio::sync::Notify;
 
+use super::wakeups::{DatabaseKey, Wakeups};
+
 /// The blocked reads of a node.
-#[derive(Debug, Default)]
+#[derive(Debug)]
 pub(super) struct BlockedReads {
-    reads: Mutex<BTreeMap<u64, BlockedRead>>,
-    next_number: AtomicU64,
-    /// Wakes the service when a client has blocked.
-    pub(super) changed: Notify,
+    state: Mutex<State>,
+    wakeups: Arc<Wakeups>,
+}
+
+#[derive(Debug, Default)]
+struct State {
+    /// The reads of each key, by their numbers.
+    by_key: BTreeMap<DatabaseKey, BTreeMap<u64, BlockedRead>>,
+    count: usize,
+    last_number: u64,
 }
 
 #[derive(Debug)]
 struct BlockedRead {
-    database: u8,
-    /// The keys, each with the log entry that wrote it last.
-    keys: Vec<(Bytes, u64)>,
+    /// The log entry that had written the key last.
+    seen: u64,
     wake: Arc<Notify>,
 }
 
@@ -35,45 +39,55 @@ struct BlockedRead {
 pub struct ReadGuard {
     reads: Arc<BlockedReads>,
     number: u64,
+    keys: Vec<DatabaseKey>,
     wake: Arc<Notify>,
 }
 
 impl BlockedReads {
-    fn reads(&self) -> MutexGuard<'_, BTreeMap<u64, BlockedRead>> {
-        self.reads.lock().unwrap_or_else(PoisonError::into_inner)
+    pub(super) fn new(wakeups: Arc<Wakeups>) -> Self {
+        Self { state: Mutex::default(), wakeups }
+    }
+
+    fn state(&self) -> MutexGuard<'_, State> {
+        self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     pub(super) fn len(&self) -> usize {
-        self.reads().len()
+        self.state().count
     }
 
     /// Blocks a client until one of the keys has a later entry than the given one.
-    pub(super) fn add(self: &Arc<Self>, database: u8, keys: Vec<(Bytes, u64)>) -> ReadGuard {
-        let (number, wake) =
-            (self.next_number.fetch_add(1, Ordering::Relaxed), Arc::new(Notify::new()));
-        self.reads().insert(number, BlockedRead { database, keys, wake: Arc::clone(&wake) });
-        self.changed.notify_one();
-        ReadGuard { reads: Arc::clone(self), number, wake }
+    pub(super) fn add(self: &Arc<Self>, database: u8, revisions: Vec<(Bytes, u64)>) -> ReadGuard {
+        let (mut state, wake, mut keys) = (self.state(), Arc::new(Notify::new()), Vec::new());
+        state.last_number += 1;
+        state.count += 1;
+        let number = state.last_number;
+        for (key, seen) in revisions {
+            let read = BlockedRead { seen, wake: Arc::clone(&wake) };
+            state.by_key.entry((database, key.clone())).or_default().insert(number, read);
+            keys.push((database, key));
+        }
+        drop(state);
+        self.wakeups.add(&keys);
+        // A key may have changed since the client has read it.
+        self.wakeups.check_keys(&keys);
+        ReadGuard { reads: Arc::clone(self), number, keys, wake }
     }
 
-    /// Wakes the clients whose keys have changed.
-    pub(super) fn wake_ready(&self, view: &ReadView) -> Result<(), FatalError> {
-        let mut revisions = BTreeMap::<(u8, Bytes), u64>::new();
-        for read in self.reads().values() {
-            for (key, seen) in &read.keys {
-                let key = (read.database, key.clone());
-                let revision = match revisions.get(&key) {
-                    Some(revision) => *revision,
-                    None => store::key_status(view, key.0, &key.1)?.1,
-                };
-                revisions.insert(key.clone(), revision);
-                // A value of another type has no entries, so the client waits on.
-                if revision > *seen
-                    && matches!(store::key_items(view, key.0, &key.1)?, Some(("stream", _)))
-                {
-                    read.wake.notify_one();
-                    break;
-                }
+    /// Wakes the clients that wait for one of these keys, if it has changed.
+    pub(super) fn wake_ready(
+        &self,
+        view: &ReadView,
+        keys: &[DatabaseKey],
+    ) -> Result<(), FatalError> {
+        for key in keys {
+            let state = self.state();
+            let Some(reads) = state.by_key.get(key) else { continue };
+            // A value of another type has no entries, so the clients wait on.
+            if matches!(store::key_items(view, key.0, &key.1)?, Some(("stream", _))) {
+                let (_, revision) = store::key_status(view, key.0, &key.1)?;
+                let outdated = reads.values().filter(|read| revision > read.seen);
+                outdated.for_each(|read| read.wake.notify_one());
             }
         }
         Ok(())
@@ -89,6 +103,16 @@ impl ReadGuard {
 
 impl Drop for ReadGuard {
     fn drop(&mut self) {
-        self.reads.reads().remove(&self.number);
+        self.reads.wakeups.remove(&self.keys);
+        let mut state = self.reads.state();
+        state.count -= 1;
+        for key in &self.keys {
+            if let Some(reads) = state.by_key.get_mut(key) {
+                reads.remove(&self.number);
+                if reads.is_empty() {
+                    state.by_key.remove(key);
+                }
+            }
+        }
     }
 }

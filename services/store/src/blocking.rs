@@ -13,10 +13,23 @@ use service::{RequestError, RetryBudget};
 use store::{Batch, commands::CommandSpec};
 use tokio::sync::oneshot;
 
-use super::{ReadGuard, StoreService, blocked_pops::PopGuard, is_empty_reply};
+use super::{
+    ReadGuard, StoreService, Write, blocked_pops::PopGuard, is_empty_reply, only_reply, read_error,
+    wakeups::DatabaseKey,
+};
 
 /// The shortest and the longest pause between two searches for idle entries. `XCLAIM` can make one idle at any time.
 const CLAIM_PAUSE_MS: (u64, u64) = (20, 1000);
+
+/// A pop that has its place among the blocked ones, and is not executed yet. Dropping it gives the place up.
+#[derive(Debug)]
+pub struct ArrivedPop {
+    client: BlockedClient,
+    write: Write,
+    keys: Vec<DatabaseKey>,
+    /// False for `XREADGROUP` with an id, which reads entries that its consumer already has.
+    takes_new_items: bool,
+}
 
 /// How the first attempt of a pop has ended.
 #[derive(Debug)]
@@ -46,21 +59,13 @@ struct Claim {
 }
 
 impl StoreService {
-    /// Executes a batch of one command such as `BLPOP`, and blocks its client if there is no item. It sets `is_blocked`
-    /// before [`StoreService::blocked_count`] includes the client.
-    ///
-    /// # Errors
-    /// As [`StoreService::write`].
-    pub async fn pop(
+    /// Gives a batch of one command such as `BLPOP` its place. Pops are served in the order of their `arrival`, a number
+    /// that no other pop of this node has.
+    pub fn enqueue_pop(
         self: &Arc<Self>,
         (spec, batch): (&CommandSpec, Batch),
-        budget: RetryBudget,
-        is_blocked: &AtomicBool,
-    ) -> Result<PopOutcome, RequestError> {
-        let reply = self.write(batch.clone(), None, budget).await?;
-        if !is_empty_reply(&reply) {
-            return Ok(PopOutcome::Reply(reply));
-        }
+        arrival: u64,
+    ) -> ArrivedPop {
         let (args, database) = (&batch.commands[0].0, batch.database);
         let (keys, search_at) = (spec.source_keys(args), self.node.now());
         let claim = spec.read_group(args).and_then(|(group, _)| {
@@ -72,9 +77,13 @@ impl StoreService {
                 search_at,
             })
         });
-        is_blocked.store(true, Ordering::SeqCst);
-        let guard = self.blocked_pops.add(batch, keys);
-        Ok(PopOutcome::Blocked(BlockedClient { service: Arc::clone(self), guard, claim }))
+        let mut ids = args.iter().rev().take(keys.len());
+        let takes_new_items = spec.read_group(args).is_none() || ids.all(|id| &id[..] == b">");
+        let keys: Vec<_> = keys.into_iter().map(|key| (database, key)).collect();
+        let write = Arc::new(vec![batch]);
+        let guard = self.waiters.pops.add(arrival, Arc::clone(&write), keys.clone());
+        let client = BlockedClient { service: Arc::clone(self), guard, claim };
+        ArrivedPop { client, write, keys, takes_new_items }
     }
 
     /// Each key with the log entry that wrote it last. A client calls this before it reads streams, so that
@@ -97,7 +106,42 @@ impl StoreService {
 
     /// Blocks a client until one of these keys has a later revision.
     pub fn block_read(&self, database: u8, keys: Vec<(Bytes, u64)>) -> ReadGuard {
-        self.blocked_reads.add(database, keys)
+        self.waiters.reads.add(database, keys)
+    }
+}
+
+impl ArrivedPop {
+    /// Executes the pop, and blocks its client if there is no item for it. It sets `is_blocked` before
+    /// [`StoreService::blocked_count`] includes the client.
+    ///
+    /// # Errors
+    /// As [`StoreService::write`].
+    pub async fn attempt(
+        self,
+        budget: RetryBudget,
+        is_blocked: &AtomicBool,
+    ) -> Result<PopOutcome, RequestError> {
+        let Self { client, mut write, keys, takes_new_items } = self;
+        let BlockedClient { service, guard, .. } = &client;
+        if takes_new_items && guard.has_earlier() {
+            let view = budget.run(service.node.clock(), || service.local_view()).await;
+            let watched = guard.conditions(&view.map_err(read_error)?);
+            let watched = watched.map_err(|_| RequestError::Stopped)?;
+            write = Arc::new(vec![Batch { watched, ..write[0].clone() }]);
+        }
+        let has_conditions = !write[0].watched.is_empty();
+        let reply = only_reply(service.write_all(write, budget).await?);
+        if !is_empty_reply(&reply) {
+            return Ok(PopOutcome::Reply(reply));
+        }
+        is_blocked.store(true, Ordering::SeqCst);
+        guard.block();
+        // There may be items for this pop too, and it must not time out before the service has seen them.
+        if has_conditions && let Some(view) = service.node.wait_for_local_view().await {
+            let ready = service.waiters.pops.take_ready(&view, &keys);
+            service.writer.submit_pops(&ready.map_err(|_| RequestError::Stopped)?);
+        }
+        Ok(PopOutcome::Blocked(client))
     }
 }
 
@@ -115,7 +159,7 @@ impl BlockedClient {
                 reply = guard.served() => return reply,
                 claimable = claim.wait_until_idle(service) => claimable?,
             }
-            service.writer.submit_pops(guard.take().into_iter().collect());
+            service.writer.submit_pops(guard.take().as_slice());
         }
     }
 

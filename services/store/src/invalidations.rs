@@ -18,9 +18,8 @@ use std::{
 use bytes::Bytes;
 use kernel::{FatalError, ReadView};
 use service::{LocalNode, RequestError};
-use store::Invalidations;
+use store::{EntryChanges, Invalidations};
 use tokio::sync::{
-    Notify,
     mpsc::{self, error::TrySendError},
     watch,
 };
@@ -59,8 +58,9 @@ pub enum Invalidation {
 pub(super) struct InvalidationTable {
     state: Mutex<TrackingState>,
     next_number: AtomicU64,
-    /// Wakes the service when a client has begun to track keys.
-    pub(super) changed: Notify,
+    has_clients: AtomicBool,
+    /// How many entries may have changed a tracked key. The changes of others are not read.
+    concerning_entries: AtomicU64,
 }
 
 #[derive(Debug, Default)]
@@ -68,6 +68,10 @@ struct TrackingState {
     clients: BTreeMap<u64, Client>,
     /// The clients that have read each key.
     readers: BTreeMap<Bytes, BTreeSet<u64>>,
+    /// The clients that follow each prefix, by the length of the prefix.
+    followers: BTreeMap<usize, BTreeMap<Bytes, BTreeSet<u64>>>,
+    /// The changes of so many concerning entries are in the queues.
+    queued_entries: u64,
     /// The number from which changes have been recorded without a gap; nothing while no client uses tracking.
     recorded_since: Option<u64>,
     /// The number of the first change that is not in the queues yet.
@@ -139,7 +143,36 @@ impl InvalidationTable {
     }
 
     pub(super) fn is_empty(&self) -> bool {
-        self.state().clients.is_empty()
+        !self.has_clients.load(Ordering::SeqCst)
+    }
+
+    pub(super) fn concerning_entries(&self) -> u64 {
+        self.concerning_entries.load(Ordering::SeqCst)
+    }
+
+    /// True if an entry may have changed a tracked key. This never waits for the lock.
+    pub(super) fn note_entry(&self, changes: &EntryChanges<'_>) -> bool {
+        let has_changes = changes.has_changed_all() || changes.invalidated_keys().next().is_some();
+        if self.is_empty() || !has_changes {
+            return false;
+        }
+        let is_concerning = self.state.try_lock().ok().is_none_or(|mut state| {
+            // The entries since the last concerning one are skipped, before the store removes their changes.
+            if state.queued_entries == self.concerning_entries() {
+                state.next_change = state.next_change.map(|it| it.max(changes.first_invalidation));
+            }
+            let is_tracked =
+                |key: &Bytes| state.readers.contains_key(key) || state.followers_of(key).next().is_some();
+            changes.has_changed_all() || changes.invalidated_keys().any(is_tracked)
+        });
+        if is_concerning {
+            self.concerning_entries.fetch_add(1, Ordering::SeqCst);
+        }
+        is_concerning
+    }
+
+    pub(super) fn note_new_tables(&self) {
+        self.concerning_entries.fetch_add(1, Ordering::SeqCst);
     }
 
     pub(super) fn add(
@@ -163,10 +196,16 @@ impl InvalidationTable {
             writer,
         };
         let mut state = self.state();
+        for prefix in client.prefixes.iter().flatten() {
+            let same_length = state.followers.entry(prefix.len()).or_default();
+            same_length.entry(prefix.clone()).or_default().insert(number);
+        }
         state.clients.insert(number, client);
-        state.next_change.get_or_insert(first);
+        if state.next_change.is_none() {
+            (state.next_change, state.queued_entries) = (Some(first), self.concerning_entries());
+        }
+        self.has_clients.store(true, Ordering::SeqCst);
         drop(state);
-        self.changed.notify_one();
         (
             KeyTracker { service, number },
             InvalidationStream { receiver, progress, taken: 0, has_overflowed },
@@ -206,9 +245,13 @@ impl InvalidationTable {
         self.state().invalidate_all();
     }
 
-    /// Queues the invalidations for all changes up to this view.
-    pub(super) fn send_changes(&self, view: &ReadView) -> Result<(), FatalError> {
+    /// Queues the invalidations for all changes up to this view, which was requested after so many concerning entries.
+    pub(super) fn send_changes(&self, view: &ReadView, entries: u64) -> Result<(), FatalError> {
         let mut state = self.state();
+        if entries <= state.queued_entries {
+            return Ok(());
+        }
+        state.queued_entries = entries;
         while let Some(next) = state.next_change
             && next < Invalidations::next(view)?
         {
@@ -229,16 +272,8 @@ impl InvalidationTable {
         Ok(())
     }
 
-    /// Waits until idle clients were sent the invalidations for all entries that the node has applied.
-    pub(super) async fn wait_until_sent(self: Arc<Self>, node: &LocalNode) {
-        if self.is_empty() {
-            return;
-        }
-        let (Ok(view), table) = (node.local_view().await, Arc::clone(&self)) else {
-            return;
-        };
-        // An entry can change any number of keys. If the tables cannot be read, the service's thread stops the node.
-        node.run_blocking(Box::new(move || drop(table.send_changes(&view)))).await;
+    /// Waits until idle clients were sent the invalidations in their queues.
+    pub(super) async fn wait_until_sent(&self, node: &LocalNode) {
         let unsent = |client: &Client| {
             let Progress { queued, sent, is_idle } = *client.progress.borrow();
             (is_idle && sent < queued).then(|| (client.progress.clone(), queued))
@@ -260,6 +295,28 @@ impl TrackingState {
         self.readers.clear();
         for client in self.clients.values() {
             client.invalidate(Invalidation::All);
+        }
+    }
+
+    /// The clients that follow a prefix of this key.
+    fn followers_of(&self, key: &[u8]) -> impl Iterator<Item = u64> {
+        let lengths = self.followers.range(..=key.len());
+        lengths.filter_map(|(length, prefixes)| prefixes.get(&key[..*length])).flatten().copied()
+    }
+
+    fn remove_client(&mut self, number: u64) {
+        let prefixes = self.clients.remove(&number).and_then(|client| client.prefixes);
+        for prefix in prefixes.into_iter().flatten() {
+            let Some(same_length) = self.followers.get_mut(&prefix.len()) else { continue };
+            if let Some(followers) = same_length.get_mut(&prefix) {
+                followers.remove(&number);
+                if followers.is_empty() {
+                    same_length.remove(&prefix);
+                }
+            }
+            if same_length.is_empty() {
+                self.followers.remove(&prefix.len());
+            }
         }
     }
 
@@ -285,9 +342,10 @@ impl TrackingState {
                 keys_of_client.entry((reader, 0)).or_default().push(key.clone());
             }
             let has_prefix = |prefix: &Bytes| key.starts_with(prefix);
-            for (number, client) in &self.clients {
-                if let Some(prefix) = client.prefixes.iter().flatten().position(has_prefix) {
-                    keys_of_client.entry((*number, prefix)).or_default().push(key.clone());
+            for number in self.followers_of(key).collect::<BTreeSet<_>>() {
+                let prefixes = &self.clients[&number].prefixes;
+                if let Some(prefix) = prefixes.iter().flatten().position(has_prefix) {
+                    keys_of_client.entry((number, prefix)).or_default().push(key.clone());
                 }
             }
         }
@@ -304,7 +362,7 @@ impl KeyTracker {
     /// True if the client has read keys and was not told since that they have changed.
     #[must_use]
     pub fn has_cached_keys(&self) -> bool {
-        let state = self.service.invalidations.state();
+        let state = self.service.waiters.invalidations.state();
         state
             .clients
             .get(&self.number)
@@ -314,7 +372,7 @@ impl KeyTracker {
 
     /// Tracks the keys that the client is about to read. It is told of every change from now on.
     pub fn track_keys<'k>(&self, keys: impl IntoIterator<Item = &'k Bytes>) {
-        let mut state = self.service.invalidations.state();
+        let mut state = self.service.waiters.invalidations.state();
         if state.clients.get(&self.number).is_none_or(|client| client.prefixes.is_some()) {
             return;
         }
@@ -354,7 +412,7 @@ impl KeyTracker {
                 changed.push(key.clone());
             }
         }
-        let mut state = self.service.invalidations.state();
+        let mut state = self.service.waiters.invalidations.state();
         // If a key is no longer tracked, the client was already told.
         changed.retain(|key| state.forget_reader(key, self.number));
         if let Some(client) = state.clients.get(&self.number).filter(|_| !changed.is_empty()) {
@@ -409,9 +467,10 @@ impl Drop for InvalidationStream {
 
 impl Drop for KeyTracker {
     fn drop(&mut self) {
-        let mut state = self.service.invalidations.state();
-        state.clients.remove(&self.number);
+        let mut state = self.service.waiters.invalidations.state();
+        state.remove_client(self.number);
         if state.clients.is_empty() {
+            self.service.waiters.invalidations.has_clients.store(false, Ordering::SeqCst);
             // Otherwise the keys that other clients have read would stay forever.
             state.readers.clear();
             (state.recorded_since, state.next_change) = (None, None);

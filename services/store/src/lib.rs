@@ -1,16 +1,20 @@
 //! [`StoreService`]: a node's side of the store. It executes commands and reads, and keeps blocked clients, subscribers
 //! and tracked keys.
 //!
-//! The state machine knows no waiting clients. After each applied entry this service reads the tables, wakes clients
-//! whose blocking command can continue, and sends published messages and invalidations.
+//! The state machine knows no waiting clients. It tells the [`Waiters`] what each entry has changed. If that concerns one
+//! of them, this service reads the tables, wakes clients whose blocking command can continue, and sends published
+//! messages and invalidations.
 
 mod blocked_pops;
 mod blocked_reads;
 mod blocking;
 mod chunks;
+mod disk_waits;
 mod invalidations;
 mod node_reporter;
 mod subscribers;
+mod waiters;
+mod wakeups;
 mod writer;
 
 use std::{
@@ -23,61 +27,54 @@ use std::{
 };
 
 use bytes::Bytes;
-use kernel::{ClusterTime, FatalError, FormatVersion, ReadView, Refusal, Session, Wire};
+use kernel::{ClusterTime, FatalError, ReadView, Refusal, Session, Wire};
 use raft::Request;
 use service::{
     Batcher, ClusterClock, Freshness, LocalNode, RETRY_PAUSE, RequestError, RetryBudget,
     SharedReads, Thread, publish_wall_clock,
 };
 use store::{
-    Batch, Command, Invalidations, NODES_REPORT, PubSubMessage, RespItem, SubscriptionKind,
-    changes::TRACKING_NS,
+    Batch, Command, Invalidations, PubSubMessage, RespItem, SubscriptionKind, changes::TRACKING_NS,
 };
 
-use blocked_pops::BlockedPops;
 pub use blocked_pops::is_empty_reply;
-use blocked_reads::BlockedReads;
 pub use blocked_reads::ReadGuard;
-pub use blocking::{BlockedClient, PopOutcome};
-use invalidations::InvalidationTable;
+pub use blocking::{ArrivedPop, BlockedClient, PopOutcome};
+use disk_waits::DiskWaits;
 pub use invalidations::{Invalidation, InvalidationStream, KeyTracker, TrackingCounts};
 use node_reporter::NodeReporter;
-use subscribers::Subscribers;
 pub use subscribers::{ChannelFilter, PushedMessage, Subscription};
-use writer::{Writer, submit_to_leader};
+pub use waiters::Waiters;
+pub use writer::{Write, is_too_much};
+use writer::{Writer, only_reply, submit_to_leader};
 
 /// A node's side of the store.
 #[derive(Debug)]
 pub struct StoreService {
     /// The node.
     pub node: LocalNode,
-    subscribers: Subscribers,
-    blocked_pops: Arc<BlockedPops>,
-    blocked_reads: Arc<BlockedReads>,
-    invalidations: Arc<InvalidationTable>,
+    waiters: Arc<Waiters>,
+    /// How often the service has read the tables for them.
+    wakeup_count: AtomicU64,
+    disk_waits: Arc<DiskWaits>,
     reporter: NodeReporter,
     clock: Arc<ClusterClock>,
     /// The index of an entry from which on the store has the wall-clock time. A read may still hold an earlier view.
     wall_clock_since: AtomicU64,
     reads: SharedReads,
-    write_batcher: Arc<Batcher<Arc<Batch>, Bytes>>,
+    write_batcher: Arc<Batcher<Write, Vec<Bytes>>>,
     writer: Writer,
 }
 
 impl StoreService {
-    /// Starts the service of `node`. It runs as long as the node does.
-    pub fn start(node: LocalNode) -> Arc<Self> {
-        let writer = Writer {
-            node: node.clone(),
-            blocked_pops: Arc::default(),
-            invalidations: Arc::default(),
-        };
+    /// Starts the service of `node`, whose state machine reports to `waiters`. It runs as long as the node does.
+    pub fn start(node: LocalNode, waiters: Arc<Waiters>) -> Arc<Self> {
+        let writer = Writer { node: node.clone(), waiters: Arc::clone(&waiters) };
         let service = Arc::new(Self {
             node: node.clone(),
-            subscribers: Subscribers::default(),
-            blocked_pops: Arc::clone(&writer.blocked_pops),
-            blocked_reads: Arc::default(),
-            invalidations: Arc::clone(&writer.invalidations),
+            waiters,
+            wakeup_count: AtomicU64::new(0),
+            disk_waits: Arc::default(),
             reporter: NodeReporter::default(),
             clock: ClusterClock::start(&node),
             wall_clock_since: AtomicU64::new(u64::MAX),
@@ -148,47 +145,60 @@ impl StoreService {
     /// [`RequestError`] says whether the batch may have been applied.
     pub async fn write(
         &self,
-        batch: impl Into<Arc<Batch>>,
+        mut batch: Batch,
         session: Option<Session>,
         budget: impl Into<RetryBudget>,
     ) -> Result<Bytes, RequestError> {
-        let (batch, budget) = (batch.into(), budget.into());
-        if session.is_some() || chunks::needs_chunks(&batch) {
-            return Box::pin(self.write_alone(batch, session, budget)).await;
+        let mut budget = budget.into();
+        if session.is_none() {
+            return self.write_all(Arc::new(vec![batch]), budget).await.map(only_reply);
         }
-        budget.run(self.node.clock(), || self.write_once(Arc::clone(&batch))).await
-    }
-
-    /// Executes a batch that cannot share an entry, because of its session or its size.
-    async fn write_alone(
-        &self,
-        whole: Arc<Batch>,
-        session: Option<Session>,
-        mut budget: RetryBudget,
-    ) -> Result<Bytes, RequestError> {
-        let mut batch = Batch::clone(&whole);
         if chunks::needs_chunks(&batch) {
             chunks::send_ahead(self, &mut batch, &budget).await?;
             budget = budget.restarted();
-        }
-        if session.is_none() {
-            let (batches, whole) = ([Arc::new(batch)], [whole]);
-            let submit = || async {
-                let response = self.writer.submit_batches(&batches, &whole).await.pop();
-                response.expect("each batch has a response")
-            };
-            return budget.run(self.node.clock(), submit).await;
         }
         let request = Request::Command { data: Command::Batch(batch).to_bytes(), session };
         budget.run(self.node.clock(), || submit_to_leader(&self.node, request.clone())).await
     }
 
-    async fn write_once(&self, batch: Arc<Batch>) -> Result<Bytes, RequestError> {
+    /// As [`StoreService::write`], for batches that share a log entry. Returns the replies to each. Only a single batch
+    /// is sent in chunks.
+    ///
+    /// # Errors
+    /// [`RequestError`] says whether the batches may have been applied.
+    pub async fn write_all(
+        &self,
+        write: Write,
+        budget: RetryBudget,
+    ) -> Result<Vec<Bytes>, RequestError> {
+        if matches!(&write[..], [batch] if chunks::needs_chunks(batch)) {
+            return Box::pin(self.write_in_chunks(write, budget)).await;
+        }
+        budget.run(self.node.clock(), || self.write_once(Arc::clone(&write))).await
+    }
+
+    async fn write_in_chunks(
+        &self,
+        whole: Write,
+        budget: RetryBudget,
+    ) -> Result<Vec<Bytes>, RequestError> {
+        let mut batch = whole[0].clone();
+        chunks::send_ahead(self, &mut batch, &budget).await?;
+        let (rest, whole) = (Arc::new(vec![batch]), [whole]);
+        let submit = || async {
+            let pops = self.writer.take_served_by(&whole);
+            let mut results = self.writer.submit_writes(vec![Arc::clone(&rest)], pops).await;
+            results.pop().expect("each write has a result")
+        };
+        budget.restarted().run(self.node.clock(), submit).await
+    }
+
+    async fn write_once(&self, write: Write) -> Result<Vec<Bytes>, RequestError> {
         // Behind a batch in flight it could run out of time, and its outcome would be unknown.
         if !self.has_leader() {
             return Err(RequestError::Refused(Refusal::NoLeader));
         }
-        self.write_batcher.send(batch).await
+        self.write_batcher.send(write).await
     }
 
     /// Submits a client's batch once. This happens at the time of the call, even if the response is not awaited.
@@ -239,38 +249,6 @@ impl StoreService {
             })
     }
 
-    /// Waits until `wanted` disks of voters, or all of them, have a log entry, at most for `timeout`. Returns how many
-    /// have it and how many there are.
-    pub async fn wait_for_disks(
-        &self,
-        entry: u64,
-        wanted: usize,
-        timeout: Duration,
-    ) -> (usize, usize) {
-        // An acknowledged write is on a majority of disks.
-        let voters = self.node.status().voters;
-        if wanted <= voters / 2 + 1 {
-            return (voters / 2 + 1, voters);
-        }
-        let deadline = self.node.now() + timeout;
-        let mut pause = Duration::from_millis(1);
-        loop {
-            let response = self.node.submit(Request::MatchIndexes).await;
-            let entries =
-                response.ok().and_then(|response| raft::decode_match_indexes(response).ok());
-            let counts = entries.map(|entries| {
-                (entries.iter().filter(|last| last.0 >= entry).count(), entries.len())
-            });
-            let (written, voter_count) = counts.unwrap_or((0, voters));
-            let written = written.max(voter_count / 2 + 1);
-            if written >= wanted.min(voter_count) || self.node.now() >= deadline {
-                return (written, voter_count);
-            }
-            self.node.sleep(pause).await;
-            pause = (pause * 2).min(RETRY_PAUSE);
-        }
-    }
-
     /// A read view of this node's replica, which includes everything that it has responded to.
     ///
     /// # Errors
@@ -281,7 +259,12 @@ impl StoreService {
 
     /// The number of blocked clients.
     pub fn blocked_count(&self) -> usize {
-        self.blocked_pops.len() + self.blocked_reads.len()
+        self.waiters.pops.len() + self.waiters.reads.len()
+    }
+
+    /// How often this service has read the tables for clients that wait.
+    pub fn wakeup_count(&self) -> u64 {
+        self.wakeup_count.load(Ordering::Relaxed)
     }
 
     /// Sets the `host:port` at which Redis clients reach this node, and tells the other nodes.
@@ -303,7 +286,10 @@ impl StoreService {
     pub async fn subscribe(self: &Arc<Self>) -> Result<Subscription, RequestError> {
         let next =
             PubSubMessage::next(&self.local_view().await?).map_err(|_| RequestError::Stopped)?;
-        Ok(self.subscribers.add(Arc::clone(self), next))
+        let subscription = self.waiters.subscribers.add(Arc::clone(self), next);
+        // Messages may have been published since the view.
+        self.waiters.wakeups.wake();
+        Ok(subscription)
     }
 
     /// Begins client-side caching: the client is told when keys change that it has read, or keys with these prefixes,
@@ -320,18 +306,18 @@ impl StoreService {
         self.record_changes(timeout).await?;
         let first = Invalidations::next(&self.local_view().await?);
         let first = first.map_err(|_| RequestError::Stopped)?;
-        Ok(self.invalidations.add(Arc::clone(self), prefixes, writer, first))
+        Ok(self.waiters.invalidations.add(Arc::clone(self), prefixes, writer, first))
     }
 
     /// The clients that cache values, the keys that they have read, and the prefixes that they follow.
     pub fn tracking_counts(&self) -> TrackingCounts {
-        self.invalidations.counts()
+        self.waiters.invalidations.counts()
     }
 
     async fn record_changes(&self, timeout: Duration) -> Result<(), RequestError> {
         let response = self.execute(&Command::Track, timeout).await?;
         if let RespItem::Integer(since) = RespItem::next(&mut &response[..]) {
-            self.invalidations.set_recorded_since(since.unsigned_abs());
+            self.waiters.invalidations.set_recorded_since(since.unsigned_abs());
         }
         Ok(())
     }
@@ -340,9 +326,11 @@ impl StoreService {
     async fn keep_recording_changes(self: Arc<Self>) -> Result<(), FatalError> {
         while !self.node.is_stopped() {
             self.node.sleep(Duration::from_nanos(TRACKING_NS / 4)).await;
-            if !self.invalidations.is_empty() && self.record_changes(RETRY_PAUSE).await.is_err() {
+            if !self.waiters.invalidations.is_empty()
+                && self.record_changes(RETRY_PAUSE).await.is_err()
+            {
                 // This node cannot receive the changes of others either.
-                self.invalidations.invalidate_all();
+                self.waiters.invalidations.invalidate_all();
             }
         }
         Ok(())
@@ -350,12 +338,12 @@ impl StoreService {
 
     /// Limits the queue of each subscriber, in bytes.
     pub fn limit_subscriber_queues(&self, bytes: usize) {
-        self.subscribers.queue_bytes_max.store(bytes, Ordering::Relaxed);
+        self.waiters.subscribers.queue_bytes_max.store(bytes, Ordering::Relaxed);
     }
 
     /// How many of this node's subscriptions receive messages of a channel, or of a sharded one.
     pub fn subscriber_count(&self, channel: &[u8], is_sharded: bool) -> usize {
-        self.subscribers.count(channel, is_sharded)
+        self.waiters.subscribers.count(channel, is_sharded)
     }
 
     /// True once the group counts the subscribers of this node.
@@ -414,13 +402,13 @@ impl StoreService {
         if self.reporter.has_reported() {
             BTreeMap::new()
         } else {
-            self.subscribers.subscriptions(kind)
+            self.waiters.subscribers.subscriptions(kind)
         }
     }
 
     /// Sends a message to the subscribers of this node only.
     pub fn send_local_message(&self, channel: Bytes, payload: Bytes) {
-        self.subscribers.send_local(PubSubMessage::local(channel, payload));
+        self.waiters.subscribers.send_local(PubSubMessage::local(channel, payload));
     }
 
     /// Tells the store the wall-clock time. True if that was applied.
@@ -428,61 +416,20 @@ impl StoreService {
         self.execute(&Command::Clock { wall_ms }, Duration::ZERO).await.is_ok()
     }
 
-    /// True if no client is blocked, subscribed or tracking keys.
-    fn is_idle(&self) -> bool {
-        self.subscribers.is_empty() && self.blocked_count() == 0 && self.invalidations.is_empty()
-    }
-
     async fn run(self: Arc<Self>) -> Result<(), FatalError> {
-        let mut applied = self.node.applied();
-        let mut next_message = None;
+        let Waiters { wakeups, pops, reads, subscribers, invalidations } = &*self.waiters;
         loop {
-            // While no client needs it, entries are not looked at: that would cost more than many of them do.
-            tokio::select! {
-                biased;
-                changed = applied.changed(), if !self.is_idle() => match changed {
-                    Ok(()) => { applied.borrow_and_update(); }
-                    Err(_) => return Ok(()),
-                },
-                () = self.blocked_pops.changed.notified() => {}
-                () = self.blocked_reads.changed.notified() => {}
-                () = self.subscribers.changed.notified() => {}
-                () = self.invalidations.changed.notified() => {}
-            }
-            next_message = next_message.filter(|_| !self.subscribers.is_empty());
-            if self.is_idle() {
+            let keys = wakeups.next().await;
+            if keys.is_empty() && !self.waiters.has_receivers() {
                 continue;
             }
+            self.wakeup_count.fetch_add(1, Ordering::Relaxed);
+            let concerning_entries = invalidations.concerning_entries();
             let Some(view) = self.node.wait_for_local_view().await else { return Ok(()) };
-            self.writer.submit_pops(self.blocked_pops.take_ready(&view)?);
-            self.blocked_reads.wake_ready(&view)?;
-            self.invalidations.send_changes(&view)?;
-            // Messages are sent from the first one that a new subscriber has not received.
-            next_message = match next_message.or_else(|| self.subscribers.first()) {
-                Some(first) if !self.subscribers.is_empty() => {
-                    let marks_shards = FormatVersion::of_group(&view)? >= NODES_REPORT;
-                    self.subscribers.marks_shards.store(marks_shards, Ordering::Relaxed);
-                    Some(self.send_published(&view, first)?)
-                }
-                _ => None,
-            };
-        }
-    }
-
-    /// Sends published messages from a number on. Returns the number of the next message.
-    fn send_published(&self, view: &ReadView, mut next: u64) -> Result<u64, FatalError> {
-        loop {
-            match PubSubMessage::since(view, next)? {
-                Some((messages, end)) if messages.is_empty() => return Ok(end),
-                Some((messages, end)) => {
-                    self.subscribers.send_all(next, messages);
-                    next = end;
-                }
-                None => {
-                    self.subscribers.disconnect_all();
-                    return PubSubMessage::next(view);
-                }
-            }
+            self.writer.submit_pops(&pops.take_ready(&view, &keys)?);
+            reads.wake_ready(&view, &keys)?;
+            invalidations.send_changes(&view, concerning_entries)?;
+            subscribers.send_published(&view)?;
         }
     }
 }

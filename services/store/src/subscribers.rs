@@ -2,6 +2,7 @@
 
 use std::{
     collections::{BTreeMap, BTreeSet},
+    ops::Range,
     sync::{
         Arc, Mutex, MutexGuard, PoisonError,
         atomic::{AtomicBool, AtomicU64, AtomicUsize, Ordering},
@@ -9,8 +10,9 @@ use std::{
 };
 
 use bytes::Bytes;
-use store::{PubSubMessage, SubscriptionKind, glob};
-use tokio::sync::{Notify, mpsc};
+use kernel::{FatalError, FormatVersion, ReadView};
+use store::{NODES_REPORT, PubSubMessage, SubscriptionKind, glob};
+use tokio::sync::mpsc;
 
 use super::StoreService;
 
@@ -19,6 +21,9 @@ const QUEUE_BYTES_MAX: usize = 32 << 20;
 
 /// The memory of a message besides its payload and its channel's name.
 const MESSAGE_BYTES: usize = 128;
+
+/// Publishers wait while so many messages are not in the queues yet. The store keeps five times as many.
+const BACKLOG_MAX: u64 = 4096;
 
 /// What a client subscribes to.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -63,14 +68,22 @@ pub struct PushedMessage {
 /// All subscribers of a node.
 #[derive(Debug, Default)]
 pub(super) struct Subscribers {
-    all: Mutex<BTreeMap<u64, Subscriber>>,
+    state: Mutex<State>,
+    has_any: AtomicBool,
+    /// The number of the first message that is not in the queues yet, and the one after the last that was published.
+    next_message: AtomicU64,
+    published_end: AtomicU64,
     next_number: AtomicU64,
     /// A lower limit of the queues on nodes with little memory, in bytes; 0 for none.
     pub(super) queue_bytes_max: AtomicUsize,
     /// True once all members mark messages of sharded channels.
-    pub(super) marks_shards: AtomicBool,
-    /// Wakes the service when a client has subscribed.
-    pub(super) changed: Notify,
+    marks_shards: AtomicBool,
+}
+
+#[derive(Debug, Default)]
+struct State {
+    all: BTreeMap<u64, Subscriber>,
+    by_filter: BTreeMap<ChannelFilter, BTreeSet<u64>>,
 }
 
 #[derive(Debug)]
@@ -101,12 +114,24 @@ pub struct Subscription {
 }
 
 impl Subscribers {
-    fn all(&self) -> MutexGuard<'_, BTreeMap<u64, Subscriber>> {
-        self.all.lock().unwrap_or_else(PoisonError::into_inner)
+    fn state(&self) -> MutexGuard<'_, State> {
+        self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     pub(super) fn is_empty(&self) -> bool {
-        self.all().is_empty()
+        !self.has_any.load(Ordering::SeqCst)
+    }
+
+    /// Notes which messages an entry has published. True if there are some, and subscribers.
+    pub(super) fn note_messages(&self, messages: &Range<u64>) -> bool {
+        self.published_end.store(messages.end, Ordering::Relaxed);
+        !messages.is_empty() && !self.is_empty()
+    }
+
+    /// True if messages are published faster than they are put into the queues.
+    pub(super) fn are_behind(&self) -> bool {
+        let next = self.next_message.load(Ordering::Relaxed);
+        !self.is_empty() && self.published_end.load(Ordering::Relaxed) > next + BACKLOG_MAX
     }
 
     pub(super) fn add(&self, service: Arc<StoreService>, first: u64) -> Subscription {
@@ -119,38 +144,32 @@ impl Subscribers {
             sender: Some(sender),
             queued_bytes: Arc::clone(&queued_bytes),
         };
-        self.all().insert(number, subscriber);
-        self.changed.notify_one();
+        let mut state = self.state();
+        if state.all.is_empty() {
+            self.next_message.store(first, Ordering::Relaxed);
+        }
+        state.all.insert(number, subscriber);
+        self.has_any.store(true, Ordering::SeqCst);
         Subscription { service, number, receiver, queued_bytes }
     }
 
     /// How many subscriptions of this node receive a message of a channel, or of a sharded one.
     pub(super) fn count(&self, channel: &[u8], is_sharded: bool) -> usize {
-        let all = self.all();
-        let matches_channel = |filter: &&ChannelFilter| match filter {
-            ChannelFilter::Channel(name) => !is_sharded && name == channel,
-            ChannelFilter::Shard(name) => is_sharded && name == channel,
-            ChannelFilter::Pattern(pattern) => !is_sharded && glob::matches(pattern, channel),
-        };
-        all.values()
-            .map(|subscriber| subscriber.filters.iter().filter(matches_channel).count())
-            .sum()
+        if self.is_empty() {
+            return 0;
+        }
+        let (channel, state) = (Bytes::copy_from_slice(channel), self.state());
+        if is_sharded {
+            return state.by_filter.get(&ChannelFilter::Shard(channel)).map_or(0, BTreeSet::len);
+        }
+        state.receivers_of(&channel).count()
     }
 
     /// The subscriptions of a kind at this node, each with the number of its subscribers.
     pub(super) fn subscriptions(&self, kind: SubscriptionKind) -> BTreeMap<Bytes, u64> {
-        let mut found = BTreeMap::new();
-        for filter in self.all().values().flat_map(|subscriber| &subscriber.filters) {
-            if filter.kind() == kind {
-                *found.entry(filter.name().clone()).or_default() += 1;
-            }
-        }
-        found
-    }
-
-    /// The number of the first message that any of them receives.
-    pub(super) fn first(&self) -> Option<u64> {
-        self.all().values().map(|subscriber| subscriber.first).min()
+        let state = self.state();
+        let of_kind = state.by_filter.iter().filter(|(filter, _)| filter.kind() == kind);
+        of_kind.map(|(filter, numbers)| (filter.name().clone(), numbers.len() as u64)).collect()
     }
 
     fn delivery(&self) -> Delivery {
@@ -163,23 +182,66 @@ impl Subscribers {
 
     /// Sends a message that only this node publishes.
     pub(super) fn send_local(&self, message: PubSubMessage) {
-        let (message, delivery) = (Arc::new(message), self.delivery());
-        self.all().values_mut().for_each(|subscriber| subscriber.send(&message, delivery));
+        self.state().send((u64::MAX, message), self.delivery());
     }
 
-    /// Sends messages, the first of which has the number `first`.
-    pub(super) fn send_all(&self, first: u64, messages: Vec<PubSubMessage>) {
-        let delivery = self.delivery();
-        let mut all = self.all();
-        for (number, message) in (first..).zip(messages.into_iter().map(Arc::new)) {
-            let receivers = all.values_mut().filter(|subscriber| number >= subscriber.first);
-            receivers.for_each(|subscriber| subscriber.send(&message, delivery));
+    /// Sends the messages that were published up to this view.
+    pub(super) fn send_published(&self, view: &ReadView) -> Result<(), FatalError> {
+        if self.is_empty() {
+            return Ok(());
+        }
+        self.marks_shards.store(FormatVersion::of_group(view)? >= NODES_REPORT, Ordering::Relaxed);
+        loop {
+            let (next, delivery) = (self.next_message.load(Ordering::Relaxed), self.delivery());
+            let Some((messages, end)) = PubSubMessage::since(view, next)? else {
+                // Messages were lost. All subscribers are disconnected, so that they notice.
+                self.state().all.values_mut().for_each(|subscriber| subscriber.sender = None);
+                self.next_message.fetch_max(PubSubMessage::next(view)?, Ordering::Relaxed);
+                return Ok(());
+            };
+            if messages.is_empty() {
+                return Ok(());
+            }
+            let mut state = self.state();
+            (next..).zip(messages).for_each(|message| state.send(message, delivery));
+            self.next_message.fetch_max(end, Ordering::Relaxed);
+        }
+    }
+}
+
+impl State {
+    /// The subscriber of each subscription to this channel, or to a pattern that matches it.
+    fn receivers_of(&self, channel: &Bytes) -> impl Iterator<Item = u64> {
+        let patterns = ChannelFilter::Pattern(Bytes::new())..ChannelFilter::Shard(Bytes::new());
+        let matching = (self.by_filter.range(patterns))
+            .filter(|(pattern, _)| glob::matches(pattern.name(), channel))
+            .map(|(_, numbers)| numbers);
+        let by_name = self.by_filter.get(&ChannelFilter::Channel(channel.clone()));
+        by_name.into_iter().chain(matching).flatten().copied()
+    }
+
+    /// Sends the message with this number.
+    fn send(&mut self, (number, message): (u64, PubSubMessage), delivery: Delivery) {
+        let of_shard = self.by_filter.get(&ChannelFilter::Shard(message.channel.clone()));
+        let mut receivers: Vec<u64> = self.receivers_of(&message.channel).collect();
+        receivers.extend(of_shard.into_iter().flatten());
+        receivers.sort_unstable();
+        receivers.dedup();
+        let message = Arc::new(message);
+        for receiver in receivers {
+            if let Some(subscriber) = self.all.get_mut(&receiver).filter(|it| number >= it.first) {
+                subscriber.send(&message, delivery);
+            }
         }
     }
 
-    /// Messages were lost. All subscribers are disconnected, so that they notice.
-    pub(super) fn disconnect_all(&self) {
-        self.all().values_mut().for_each(|subscriber| subscriber.sender = None);
+    fn remove_from_index(&mut self, filter: &ChannelFilter, number: u64) {
+        if let Some(numbers) = self.by_filter.get_mut(filter) {
+            numbers.remove(&number);
+            if numbers.is_empty() {
+                self.by_filter.remove(filter);
+            }
+        }
     }
 }
 
@@ -222,22 +284,20 @@ impl Subscriber {
 impl Subscription {
     /// Subscribes to a channel or a pattern.
     pub fn add(&self, filter: ChannelFilter) {
-        let is_new = match self.service.subscribers.all().get_mut(&self.number) {
-            Some(subscriber) => subscriber.filters.insert(filter.clone()),
-            None => false,
-        };
-        if is_new {
+        let mut state = self.service.waiters.subscribers.state();
+        if state.all.get_mut(&self.number).is_some_and(|it| it.filters.insert(filter.clone())) {
+            state.by_filter.entry(filter.clone()).or_default().insert(self.number);
+            drop(state);
             self.service.reporter.add(&filter);
         }
     }
 
     /// Unsubscribes from a channel or a pattern.
     pub fn remove(&self, filter: &ChannelFilter) {
-        let was_there = match self.service.subscribers.all().get_mut(&self.number) {
-            Some(subscriber) => subscriber.filters.remove(filter),
-            None => false,
-        };
-        if was_there {
+        let mut state = self.service.waiters.subscribers.state();
+        if state.all.get_mut(&self.number).is_some_and(|it| it.filters.remove(filter)) {
+            state.remove_from_index(filter, self.number);
+            drop(state);
             self.service.reporter.remove(filter);
         }
     }
@@ -266,9 +326,12 @@ fn bytes_of(message: &PubSubMessage) -> usize {
 
 impl Drop for Subscription {
     fn drop(&mut self) {
-        let subscriber = self.service.subscribers.all().remove(&self.number);
-        for filter in subscriber.iter().flat_map(|subscriber| &subscriber.filters) {
-            self.service.reporter.remove(filter);
-        }
+        let subscribers = &self.service.waiters.subscribers;
+        let mut state = subscribers.state();
+        let filters = state.all.remove(&self.number).map(|it| it.filters).unwrap_or_default();
+        filters.iter().for_each(|filter| state.remove_from_index(filter, self.number));
+        subscribers.has_any.store(!state.all.is_empty(), Ordering::SeqCst);
+        drop(state);
+        filters.iter().for_each(|filter| self.service.reporter.remove(filter));
     }
 }

@@ -1,132 +1,199 @@
-//! [`Writer`]: puts the batches of several clients, and the blocked pops that they serve, into one log entry.
+//! [`Writer`]: puts the writes of several clients, and the blocked pops that they serve, into one log entry.
 
-use std::sync::Arc;
+use std::{sync::Arc, time::Duration};
 
 use bytes::Bytes;
-use kernel::{Reader, Refusal, Wire};
+use kernel::{Reader, Refusal};
 use raft::Request;
 use service::{BatchPolicy, Batcher, LocalNode, PendingResponse, RETRY_PAUSE, RequestError};
-use store::{Batch, Command};
+use store::{Batch, Command, CommandArgs};
 use tokio::sync::oneshot;
 use tokio_util::either::Either;
 
 use super::{
-    blocked_pops::{BlockedPops, SubmittedPop},
-    invalidations::InvalidationTable,
+    Waiters,
+    blocked_pops::{POPS_MAX, SubmittedPop},
 };
 
-/// The most batches in an entry, and their total size in bytes.
-const BATCH_MAX: (usize, usize) = (1024, 512 << 10);
+/// The most writes in an entry, and their total size in bytes.
+const WRITES_MAX: (usize, usize) = (1024, 512 << 10);
+
+/// A published message counts as so many more bytes. An entry then has a fifth of those that the store keeps for
+/// subscribers at most.
+const MESSAGE_BYTES: usize = 128;
+
+/// How long a write waits at most while the subscribers of its node are behind, and how often it checks that.
+const BACKLOG_WAIT: (Duration, Duration) = (Duration::from_secs(1), Duration::from_millis(1));
+
+/// The batches of one client, with no other client's between them.
+pub type Write = Arc<Vec<Batch>>;
+
+/// The replies to each batch of a [`Write`].
+pub(super) type WriteResult = Result<Vec<Bytes>, RequestError>;
 
 /// The last step of a write in the service.
 #[derive(Clone, Debug)]
 pub(super) struct Writer {
     pub(super) node: LocalNode,
-    pub(super) blocked_pops: Arc<BlockedPops>,
-    pub(super) invalidations: Arc<InvalidationTable>,
+    pub(super) waiters: Arc<Waiters>,
 }
 
 impl Writer {
-    /// A batcher that collects writes for [`Writer::submit_batches`].
-    pub(super) fn batcher(&self) -> Arc<Batcher<Arc<Batch>, Bytes>> {
-        let policy =
-            BatchPolicy::FewFlushes { commands: |batch: &Arc<Batch>| batch.commands.len() };
-        let fits = |waiting: &[(Arc<Batch>, _)]| {
-            count_fitting(waiting.iter().map(|(batch, _)| batch.args_bytes()))
+    /// A batcher that collects writes for [`Writer::submit_writes`].
+    pub(super) fn batcher(&self) -> Arc<Batcher<Write, Vec<Bytes>>> {
+        let commands = |write: &Write| write.iter().map(|batch| batch.commands.len()).sum();
+        let fits = |waiting: &[(Write, _)]| {
+            count_fitting(waiting.iter().map(|(write, _)| bytes_of(write)))
         };
         let writer = self.clone();
-        Batcher::new(&self.node, policy, fits, move |batches| {
-            writer.submit_batches(&batches, &batches)
+        Batcher::new(&self.node, BatchPolicy::FewFlushes { commands }, fits, move |writes| {
+            let pops = writer.take_served_by(&writes);
+            writer.submit_writes(writes, pops)
         })
     }
 
-    /// Submits the batches of several clients once, as one log entry with the blocked pops that they serve. `whole` has
-    /// the same batches before any chunks were sent ahead. Each gets its own response.
-    pub(super) fn submit_batches(
+    /// Takes the blocked pops that these writes can serve.
+    pub(super) fn take_served_by(&self, writes: &[Write]) -> Vec<SubmittedPop> {
+        self.waiters.pops.take_served_by(writes.iter().flat_map(|write| write.iter()))
+    }
+
+    /// Submits the writes of several clients once, as one log entry with the pops that they serve. Each gets its own
+    /// result.
+    pub(super) fn submit_writes(
         &self,
-        batches: &[Arc<Batch>],
-        whole: &[Arc<Batch>],
-    ) -> impl Future<Output = Vec<Result<Bytes, RequestError>>> + Send + use<> {
-        let commands = whole.iter().map(|batch| (batch.database, &batch.commands[..]));
-        let pops = self.blocked_pops.take_served_by(commands);
-        let all: Vec<&Batch> =
-            batches.iter().map(Arc::as_ref).chain(pops.iter().map(|(_, batch)| batch)).collect();
-        let responses = submit(&self.node, &all);
-        if pops.is_empty() && self.invalidations.is_empty() {
-            return Either::Left(responses);
+        mut writes: Vec<Write>,
+        pops: Vec<SubmittedPop>,
+    ) -> impl Future<Output = Vec<WriteResult>> + Send + use<> {
+        let (count, invalidating) = (writes.len(), self.waiters.invalidations.concerning_entries());
+        writes.extend(pops.iter().map(|(_, pop)| Arc::clone(pop)));
+        let results = submit(&self.node, writes);
+        if pops.is_empty() && !self.waiters.has_receivers() {
+            return Either::Left(results);
         }
-        let (node, count) = (self.node.clone(), batches.len());
-        let blocked_pops = Arc::clone(&self.blocked_pops);
-        let invalidations = Arc::clone(&self.invalidations);
-        // Blocked clients need their responses also if the client of the batch has disconnected.
-        let (sender, passing_on) = oneshot::channel();
-        self.node.spawn(async move {
-            let mut responses = responses.await;
-            for ((number, _), response) in pops.into_iter().zip(responses.split_off(count)) {
-                blocked_pops.finish(number, response, false);
-            }
-            if responses.iter().any(Result::is_ok) {
-                invalidations.wait_until_sent(&node).await;
-            }
-            let _ = sender.send(responses);
-        });
+        let results = if pops.is_empty() {
+            Either::Left(results)
+        } else {
+            // Blocked clients need their replies also if the client of the write has disconnected.
+            let (waiters, (sender, passing_on)) = (Arc::clone(&self.waiters), oneshot::channel());
+            self.node.spawn(async move {
+                let mut results = results.await;
+                for ((number, _), result) in pops.into_iter().zip(results.split_off(count)) {
+                    waiters.pops.finish(number, result.map(only_reply), false);
+                }
+                let _ = sender.send(results);
+            });
+            Either::Right(async move {
+                passing_on.await.unwrap_or_else(|_| vec![Err(RequestError::Unknown); count])
+            })
+        };
+        let writer = self.clone();
         Either::Right(async move {
-            passing_on.await.unwrap_or_else(|_| vec![Err(RequestError::Unknown); count])
+            let results = results.await;
+            if results.iter().any(Result::is_ok) {
+                writer.wait_for_receivers(invalidating).await;
+            }
+            results
         })
+    }
+
+    /// Delays the replies to writes until their invalidations are sent, and while they publish faster than subscribers
+    /// are served. `invalidating` is the number of entries that had concerned caches before the writes.
+    async fn wait_for_receivers(self, invalidating: u64) {
+        let Self { node, waiters } = self;
+        let has_invalidations = waiters.invalidations.concerning_entries() != invalidating;
+        if !has_invalidations && !waiters.subscribers.are_behind() {
+            return;
+        }
+        // This takes too long for an event loop.
+        let (sender, done) = oneshot::channel::<()>();
+        node.clone().spawn(async move {
+            if has_invalidations {
+                Arc::clone(&waiters).send_invalidations(&node).await;
+            }
+            let deadline = node.now() + BACKLOG_WAIT.0;
+            while waiters.subscribers.are_behind() && node.now() < deadline {
+                node.sleep(BACKLOG_WAIT.1).await;
+            }
+            drop(sender);
+        });
+        let _ = done.await;
     }
 
     /// Submits blocked pops for which there are items.
-    pub(super) fn submit_pops(&self, pops: Vec<SubmittedPop>) {
-        if pops.is_empty() {
-            return;
+    pub(super) fn submit_pops(&self, pops: &[SubmittedPop]) {
+        for pops in pops.chunks(POPS_MAX) {
+            let (numbers, writes): (Vec<_>, _) = pops.iter().cloned().unzip();
+            let (results, Self { node, waiters }) = (submit(&self.node, writes), self.clone());
+            self.node.spawn(async move {
+                let results = results.await;
+                // Their items are still there, so refused pops would be submitted again at once.
+                if results.iter().all(Result::is_err) {
+                    node.sleep(RETRY_PAUSE).await;
+                }
+                for (number, result) in numbers.into_iter().zip(results) {
+                    waiters.pops.finish(number, result.map(only_reply), true);
+                }
+            });
         }
-        let batches: Vec<&Batch> = pops.iter().map(|(_, batch)| batch).collect();
-        let (responses, blocked_pops) =
-            (submit(&self.node, &batches), Arc::clone(&self.blocked_pops));
-        let node = self.node.clone();
-        self.node.spawn(async move {
-            let responses = responses.await;
-            // Their items are still there, so refused pops would be submitted again at once.
-            if responses.iter().all(Result::is_err) {
-                node.sleep(RETRY_PAUSE).await;
-            }
-            for ((number, _), response) in pops.into_iter().zip(responses) {
-                blocked_pops.finish(number, response, true);
-            }
-        });
     }
 }
 
-/// How many batches fit into an entry, given the size of each.
+/// The replies to a write of one batch.
+pub(super) fn only_reply(mut replies: Vec<Bytes>) -> Bytes {
+    replies.pop().expect("each batch has its replies")
+}
+
+fn bytes_of(write: &Write) -> usize {
+    let publishes = |CommandArgs(args): &&CommandArgs| {
+        args[0].eq_ignore_ascii_case(b"publish") || args[0].eq_ignore_ascii_case(b"spublish")
+    };
+    let bytes = |batch: &Batch| {
+        batch.args_bytes() + MESSAGE_BYTES * batch.commands.iter().filter(publishes).count()
+    };
+    write.iter().map(bytes).sum()
+}
+
+/// How many writes fit into an entry, given the size of each.
 fn count_fitting(sizes: impl Iterator<Item = usize>) -> usize {
     let mut bytes_so_far = 0;
     let fits = |bytes: &usize| {
         let is_first = bytes_so_far == 0;
         bytes_so_far += 1 + bytes;
-        is_first || bytes_so_far < BATCH_MAX.1
+        is_first || bytes_so_far < WRITES_MAX.1
     };
-    sizes.take(BATCH_MAX.0).take_while(fits).count()
+    sizes.take(WRITES_MAX.0).take_while(fits).count()
 }
 
-/// Submits the batches of several clients as one entry. Each gets its own response. If together they are too much work
-/// for an entry, they are submitted one by one, so that no client is refused because of another.
+/// Submits the writes of several clients as one entry. If together they are too much for an entry, they are submitted
+/// one by one, so that no client is refused because of another.
 fn submit(
     node: &LocalNode,
-    batches: &[&Batch],
-) -> impl Future<Output = Vec<Result<Bytes, RequestError>>> + Send + use<> {
-    let (node, count) = (node.clone(), batches.len());
-    let data = Command::encode_batches(batches);
-    let response = submit_to_leader(&node, Request::Command { data: data.clone(), session: None });
+    writes: Vec<Write>,
+) -> impl Future<Output = Vec<WriteResult>> + Send + use<> {
+    let (node, response) = (node.clone(), submit_to_leader(node, request_of(&writes)));
     async move {
         match response.await {
-            Ok(response) if count == 1 => vec![Ok(response)],
-            Ok(responses) => split_responses(responses, count),
-            Err(RequestError::Refused(Refusal::TooMuchWork)) if count > 1 => {
-                submit_one_by_one(&node, data).await
+            Err(error) if is_too_much(&error) && writes.len() > 1 => {
+                let mut results = Vec::with_capacity(writes.len());
+                for write in writes.chunks(1) {
+                    results.extend(split_response(node.submit(request_of(write)).await, write));
+                }
+                results
             }
-            Err(error) => vec![Err(error); count],
+            response => split_response(response, &writes),
         }
     }
+}
+
+/// True if an entry was refused for its size or its work, so that its parts may be accepted.
+#[must_use]
+pub const fn is_too_much(error: &RequestError) -> bool {
+    matches!(error, RequestError::Refused(Refusal::TooMuchWork | Refusal::TooLarge { .. }))
+}
+
+fn request_of(writes: &[Write]) -> Request {
+    let batches: Vec<&Batch> = writes.iter().flat_map(|write| write.iter()).collect();
+    Request::Command { data: Command::encode_batches(&batches), session: None }
 }
 
 /// Without a leader nothing is submitted: a request that waits in the service can still be cancelled, and one that
@@ -139,21 +206,14 @@ pub(super) fn submit_to_leader(node: &LocalNode, request: Request) -> PendingRes
     }
 }
 
-async fn submit_one_by_one(node: &LocalNode, encoded: Bytes) -> Vec<Result<Bytes, RequestError>> {
-    let Ok(Command::Batches(batches)) = Command::from_bytes(encoded) else {
-        panic!("the encoding can be decoded");
+fn split_response(response: Result<Bytes, RequestError>, writes: &[Write]) -> Vec<WriteResult> {
+    let mut reader = match (response, writes) {
+        (Err(error), _) => return vec![Err(error); writes.len()],
+        (Ok(replies), [write]) if write.len() == 1 => return vec![Ok(vec![replies])],
+        (Ok(response), _) => Reader::new(response),
     };
-    let mut responses = Vec::with_capacity(batches.len());
-    for batch in batches {
-        let data = Command::encode_batches(&[batch]);
-        responses.push(node.submit(Request::Command { data, session: None }).await);
-    }
-    responses
-}
-
-fn split_responses(responses: Bytes, count: usize) -> Vec<Result<Bytes, RequestError>> {
-    let mut reader = Reader::new(responses);
     // The response comes from this program, so it is well-formed.
     let _ = reader.take_u32();
-    (0..count).map(|_| reader.take_bytes().map_err(|_| RequestError::Unknown)).collect()
+    let mut next_replies = || reader.take_bytes().map_err(|_| RequestError::Unknown);
+    writes.iter().map(|write| write.iter().map(|_| next_replies()).collect()).collect()
 }

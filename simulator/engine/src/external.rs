@@ -64,6 +64,11 @@ impl<C: SimulatedSystem> Simulation<C> {
         })
     }
 
+    /// The state machine of a node's process; `None` if it is down. Any step may replace it by a new one.
+    pub fn state_machine(&self, node: NodeId) -> Option<&C::Machine> {
+        Some(self.computers.get(node)?.process()?.applier.machine())
+    }
+
     /// Submits a request. [`Simulation::take_external_results`] returns its result with `id`, unless the process ends
     /// first.
     ///

@@ -14,7 +14,7 @@ use alloc::{format, vec::Vec};
 use bytes::Bytes;
 use kernel::{ClusterTime, DecodeError, FatalError, ReadView, Reader, Wire, Writer};
 
-use crate::{broadcast_log::BroadcastLog, tables::StoreTables};
+use crate::{broadcast_log::BroadcastLog, listener::KeyHash, tables::StoreTables};
 
 /// For how long changes are recorded after a [`Command::Track`](crate::Command), in nanoseconds.
 pub const TRACKING_NS: u64 = 10_000_000_000;
@@ -43,14 +43,38 @@ pub(crate) struct ChangedKeys {
     writer: u64,
     /// The changes of clients with a number.
     by_writers: Vec<(u64, Vec<(u8, Bytes)>)>,
+    /// For the [listener](crate::ChangeListener) of this node, if it needs them.
+    hashes: Option<Vec<KeyHash>>,
 }
 
 impl ChangedKeys {
-    pub(crate) fn new(is_tracked: bool) -> Self {
-        Self { is_tracked, ..Self::default() }
+    pub(crate) fn new(is_tracked: bool, needs_hashes: bool) -> Self {
+        Self { is_tracked, hashes: needs_hashes.then(Vec::new), ..Self::default() }
+    }
+
+    pub(crate) const fn has_changed_all(&self) -> bool {
+        self.all_changed
+    }
+
+    pub(crate) fn hashes(&self) -> &[KeyHash] {
+        self.hashes.as_deref().unwrap_or_default()
+    }
+
+    /// The keys that [`ChangedKeys::broadcast`] adds to the log.
+    pub(crate) fn tracked(&self) -> impl Iterator<Item = &Bytes> {
+        let of_writers = self.by_writers.iter().flat_map(|(_, keys)| keys);
+        of_writers.chain(&self.keys).map(|(_, key)| key)
+    }
+
+    /// Notes a change that concerns blocked clients, but no caches.
+    pub(crate) fn add_hash(&mut self, database: u8, key: &[u8]) {
+        if let Some(hashes) = &mut self.hashes {
+            hashes.push(KeyHash::of(database, key));
+        }
     }
 
     pub(crate) fn add(&mut self, database: u8, key: &[u8]) {
+        self.add_hash(database, key);
         if self.is_tracked && !self.all_changed {
             self.keys.push((database, Bytes::copy_from_slice(key)));
         }

@@ -6,7 +6,7 @@
 //! 3    | wall_ms u64     the wall clock
 //! 4    | object u64 | number u32 | bytes    a chunk of an argument that a later batch uses
 //! 5                      starts recording changed keys: changes.rs
-//! 6    | batch *         batches of several clients, each in a step of its own; the reply is a list as well
+//! 6    | batch *         batches of one or several clients, in their order; the reply is a list as well
 //! 7    | report          address and subscriptions of a node: node_reports.rs, since format 7
 //!
 //! batch    1 for RESP3 u8 | database u8 | flags u8: 1 transaction, 2 has permissions, 4 has a writer,
@@ -60,7 +60,7 @@ pub enum Command {
     /// A node has clients that cache values: changed keys are recorded for a while. The reply is the number of the
     /// first change that is recorded without a gap.
     Track,
-    /// Batches of several clients. The reply is a list of their replies.
+    /// Batches of one or several clients. The reply is a list of their replies.
     Batches(Vec<Batch>),
     /// The address and the subscriptions of a node. The reply is 1 if the node has reported before, and 0 if it has to
     /// report all its subscriptions again. Allowed once the group writes [`NODES_REPORT`](crate::NODES_REPORT).

@@ -211,6 +211,7 @@ impl<'t> Keyspace<'t> {
         key: &[u8],
         stored: &StoredValue,
     ) -> Result<(), FatalError> {
+        self.changed_keys.add_hash(self.database, key);
         self.tables.put_key(row_key(self.namespace(), key), stored.to_bytes())
     }
 

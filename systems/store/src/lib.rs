@@ -46,6 +46,7 @@ mod hyperloglog;
 mod import;
 mod key_misses;
 mod keyspace;
+mod listener;
 mod memory;
 mod metadata;
 pub mod model;
@@ -85,6 +86,7 @@ pub use changes::Invalidations;
 pub use command::{Batch, ChunkedArg, Command, CommandArgs, WatchedKey};
 pub use key_misses::miss_events;
 pub use keyspace::Lookups;
+pub use listener::{ChangeListener, EntryChanges, KeyHash};
 pub use metadata::{DATABASES, Eviction, Setting, Settings};
 pub use node_reports::{
     NODES_REPORT, NodeReport, REPORT_TIMEOUT_NS, SubscriptionKind, redis_addresses,
@@ -101,7 +103,9 @@ pub use reply_limits::{ReadConditions, ReadResult, ReplyLimits, run_read_only_wi
 pub use resp_item::RespItem;
 pub use script::{RedisVersion, trace::ScriptTrace};
 pub use slots::{SLOTS, scan_position, slot};
-pub use state_machine::{StoreMachine, run_read_only, unknown_command_error};
+pub use state_machine::{
+    PIPELINE_REPLY_BYTES_MAX, StoreMachine, run_read_only, unknown_command_error,
+};
 pub use timers::{ExpiringKeys, expiring_keys};
 pub use watch::watch_keys;
 

@@ -7,7 +7,8 @@
 //! ```
 //! The whole state is in the tables. The fields of the machine only save time, and can be rebuilt.
 
-use alloc::{format, string::String, vec::Vec};
+use alloc::{format, string::String, sync::Arc, vec::Vec};
+use core::cell::OnceCell;
 
 use bytes::Bytes;
 use kernel::{
@@ -26,6 +27,7 @@ use crate::{
     evict::{evict_after_batch, evict_excess},
     import::Import,
     keyspace::{Keyspace, Now},
+    listener::{ChangeListener, EntryChanges},
     memory::{self, MemoryCheck},
     metadata::{DATABASES, Setting},
     node_reports, repair,
@@ -59,6 +61,13 @@ const REPAIRED_KEYS_PER_TICK: usize = 512;
 /// Since this format keys are evicted as soon as the limit of the memory is lowered.
 const EVICTS_AT_ONCE: FormatVersion = FormatVersion(7);
 
+/// Since this format the replies to a pipeline are limited.
+const LIMITS_PIPELINES: FormatVersion = FormatVersion(14);
+
+/// An entry is refused if another command of a pipeline follows so many bytes of replies. Every replica builds them in
+/// its memory, while a client that sends the commands one by one needs memory for one reply on one node.
+pub const PIPELINE_REPLY_BYTES_MAX: usize = 64 << 20;
+
 const ABORTED: &[u8] = b"EXECABORT Transaction discarded because of: ";
 
 pub(crate) const OUT_OF_MEMORY: &str = "OOM command not allowed when used memory > 'maxmemory'.";
@@ -74,6 +83,19 @@ const CHUNKS_EXPIRED: &[u8] =
 pub struct StoreMachine {
     script_cache: ScriptCache,
     garbage_cursor: GarbageCursor,
+    listener: OnceCell<Arc<dyn ChangeListener>>,
+    /// The last entry that was begun. Tables that are rebuilt after its rollback are at the one before.
+    last_begun: u64,
+}
+
+impl StoreMachine {
+    /// Tells `listener` what entries change from now on, unless the machine has a listener already.
+    pub fn listen(&self, listener: Arc<dyn ChangeListener>) {
+        self.listener.get_or_init(|| {
+            listener.note_new_tables();
+            listener
+        });
+    }
 }
 
 impl StateMachine for StoreMachine {
@@ -93,6 +115,9 @@ impl StateMachine for StoreMachine {
             EntryKind::Tick => None,
             _ => Some(read(entry)?),
         };
+        self.last_begun = entry.id().index.0;
+        let listener = self.listener.get();
+        let needs_hashes = listener.is_some_and(|listener| listener.needs_key_hashes());
         let grown = tables.growth_bytes();
         let mut tables = StoreTables::read_write(tables)?;
         tables.garbage_cursor = core::mem::take(&mut self.garbage_cursor);
@@ -106,7 +131,7 @@ impl StateMachine for StoreMachine {
             script_cache: core::mem::take(&mut self.script_cache),
             revision: entry.id().index.0,
             grown_before: grown,
-            changed_keys: ChangedKeys::new(entry.cluster_time() < tracked_until),
+            changed_keys: ChangedKeys::new(entry.cluster_time() < tracked_until, needs_hashes),
             ..Keyspace::new(tables, now)
         };
         let (timers_max, garbage_max) = if command.is_none() {
@@ -122,6 +147,14 @@ impl StateMachine for StoreMachine {
         )?;
         let reply = execute_entry(&mut keyspace, entry, command)?;
         let Keyspace { mut tables, script_cache, changed_keys, removed_keys, .. } = keyspace;
+        if let Some(listener) = listener {
+            let next_message = |metadata| BroadcastLog::Messages.retained(metadata).1;
+            listener.note_entry(&EntryChanges {
+                keys: &changed_keys,
+                messages: next_message(&before)..next_message(&tables.metadata),
+                first_invalidation: BroadcastLog::Invalidations.retained(&before).1,
+            });
+        }
         changed_keys.broadcast(&mut tables, now.cluster_time)?;
         removed_keys.store(&mut tables, entry.id().index.0)?;
         self.script_cache = script_cache;
@@ -178,7 +211,11 @@ impl StateMachine for StoreMachine {
     }
 
     /// The tables may be those of a snapshot, with other scripts.
-    fn rebuild(&mut self, _: &ReadView) -> Result<(), FatalError> {
+    fn rebuild(&mut self, view: &ReadView) -> Result<(), FatalError> {
+        let is_rollback = view.meta().applied.index.0 < self.last_begun;
+        if let Some(listener) = self.listener.get().filter(|_| !is_rollback) {
+            listener.note_new_tables();
+        }
         self.script_cache.clear();
         self.garbage_cursor = GarbageCursor::default();
         Ok(())
@@ -249,17 +286,26 @@ fn configure(
     Ok(())
 }
 
-/// Executes batches of several clients, each in a step of its own. Returns their replies, each with its length.
+/// Executes the batches of one or several clients in their order. Returns their replies, each with its length.
 fn execute_each(keyspace: &mut Keyspace<'_>, batches: &[Batch]) -> Result<Vec<u8>, FatalError> {
     let (mut rng, mut replies) = (Rng::new(keyspace.revision), Writer::with_capacity(256));
     replies.put_count(batches.len());
     for (index, batch) in batches.iter().enumerate() {
+        check_reply_bytes(keyspace, replies.as_slice().len())?;
         keyspace.prefetch_batches(batches, index);
         let mut reply = Reply::new(batch.version);
         execute(keyspace, batch, &mut reply, &mut rng)?;
         replies.put_bytes(&reply.bytes);
     }
     Ok(replies.into_vec())
+}
+
+/// Refuses the entry if a pipeline has too many bytes of replies to continue.
+fn check_reply_bytes(keyspace: &Keyspace<'_>, bytes: usize) -> Result<(), FatalError> {
+    if bytes > PIPELINE_REPLY_BYTES_MAX && keyspace.tables.writes_format(LIMITS_PIPELINES) {
+        keyspace.tables.add_work(u64::MAX)?;
+    }
+    Ok(())
 }
 
 /// Records changed keys from now on, for a while. Returns the number of the first change.
@@ -346,6 +392,9 @@ fn execute_batch(
         reply.list(calls.len() as u64);
     }
     for (index, CommandArgs(args)) in calls.iter().enumerate() {
+        if !batch.is_transaction {
+            check_reply_bytes(keyspace, reply.bytes.len())?;
+        }
         keyspace.prefetch(calls, index);
         execute_one(keyspace, args, reply, rng)?;
     }

@@ -1,7 +1,9 @@
-//! Blocked pops: no other client sees an item that was pushed for a client that waits at the same node.
+//! Blocked pops: they are served in their order, no other client sees an item that was pushed for a client that waits at
+//! the same node, and other writes do not wake them.
 
 use crate::redis::{
-    resp::{Reply, text},
+    event_loop::{connect_to_event_loop, enter_event_loop},
+    resp::{Connection, Reply, ok, text},
     servers::Server,
 };
 
@@ -69,4 +71,77 @@ fn an_item_from_another_node_reaches_a_waiting_client() {
     assert_eq!(waiting.execute(&["blpop", "q", "0.05"]).unwrap(), Reply::Nothing);
     assert_eq!(other.execute(&["rpush", "q", "y"]).unwrap(), Reply::Integer(1));
     assert_eq!(other.execute(&["llen", "q"]).unwrap(), Reply::Integer(1));
+}
+
+#[test]
+fn pops_that_arrive_together_with_a_push_are_served_in_their_order() {
+    let mut server = Server::archipel(1);
+    let mut other = server.open(0);
+    assert_eq!(other.execute(&["xgroup", "create", "s", "g", "$", "mkstream"]).unwrap(), ok());
+    let kinds: [(&[&str], &[&str]); 3] = [
+        (&["blpop", "q", "0"], &["rpush", "q", "x"]),
+        (&["bzpopmin", "z", "0"], &["zadd", "z", "1", "x"]),
+        (
+            &["xreadgroup", "group", "g", "c", "block", "0", "streams", "s", ">"],
+            &["xadd", "s", "*", "a", "x"],
+        ),
+    ];
+    for (pop, push) in kinds.repeat(5) {
+        let [mut first, mut second, mut pushing] = [(); 3].map(|()| connect_to_event_loop(&server));
+        let id = second.id();
+        enter_event_loop(&mut second);
+        server.cluster().nodes[0].pause();
+        first.send(pop).unwrap();
+        second.send(pop).unwrap();
+        pushing.send(push).unwrap();
+        server.cluster().nodes[0].resume();
+        pushing.read().unwrap();
+        other.wait_until_listed(&id, " flags=b ");
+        assert!(matches!(first.read().unwrap(), Reply::List(_)), "{pop:?}");
+        pushing.execute(push).unwrap();
+        assert!(matches!(second.read().unwrap(), Reply::List(_)), "{pop:?}");
+    }
+}
+
+#[test]
+fn a_write_wakes_nobody_whom_it_does_not_concern() {
+    let server = Server::archipel(1);
+    let mut writer = server.open(0);
+    assert_eq!(writer.execute(&["xgroup", "create", "g", "g", "$", "mkstream"]).unwrap(), ok());
+    let kinds = [
+        ("blpop list 0", "rpush list x"),
+        ("bzpopmin zset 0", "zadd zset 1 x"),
+        ("xread block 0 streams stream $", "xadd stream * a b"),
+        ("xreadgroup group g c block 0 streams g >", "xadd g * a b"),
+        ("subscribe news", "publish news x"),
+        ("hello 3;client tracking on;get cached", "set cached 1"),
+        ("hello 3;client tracking on bcast prefix user:", "set user:1 1"),
+    ];
+    let args = |line: &'static str| line.split(' ').collect::<Vec<_>>();
+    let mut clients = kinds.map(|(requests, _)| {
+        let mut client = server.open(0);
+        for request in requests.split(';') {
+            client.send(&args(request)).unwrap();
+            if !request.contains(" 0") {
+                client.read().unwrap();
+            }
+        }
+        client
+    });
+    writer.wait_until_blocked(4);
+    let wakeups = |client: &mut Connection| -> u64 {
+        client.info("stats", "waiter_wakeups").unwrap().parse().unwrap()
+    };
+    let before = wakeups(&mut writer);
+    for request in ["set other 1", "rpush others 1", "zadd scores 1 a", "xadd log * a b"].repeat(25)
+    {
+        writer.execute(&args(request)).unwrap();
+    }
+    // The wake-ups by which the clients have begun to wait may come late.
+    assert!(wakeups(&mut writer) <= before + 2);
+    for (client, (waiting, write)) in clients.iter_mut().zip(kinds) {
+        writer.execute(&args(write)).unwrap();
+        assert!(matches!(client.read().unwrap(), Reply::List(_) | Reply::Typed(..)), "{waiting}");
+    }
+    assert!(wakeups(&mut writer) > before + 2);
 }

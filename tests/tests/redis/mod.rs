@@ -24,6 +24,7 @@ mod import_safety;
 mod import_sources;
 mod large_pipelines;
 mod permissions;
+mod pipelines;
 mod pubsub;
 mod reads;
 mod resp;

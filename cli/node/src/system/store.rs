@@ -4,7 +4,7 @@ use std::sync::{Arc, LazyLock, Weak};
 
 use framework::HttpApi;
 use store::StoreMachine;
-use system_access::store::ReplicatedStore;
+use system_access::store::{ReplicatedStore, Waiters};
 
 use super::{BackupSpec, ClusterAccess, NativeProtocol, Servers, SystemSpec, UserLocation, start};
 use crate::NodeOptions;
@@ -32,8 +32,10 @@ pub(super) static SPEC: SystemSpec = SystemSpec {
     users: UserLocation::File,
     options,
     start: |config, raft_config, users| {
-        start(config, raft_config, StoreMachine::default(), SERVERS, |node| {
-            Arc::new(ReplicatedStore::start(framework::local_node(&node), users))
+        let (machine, waiters) = (StoreMachine::default(), Arc::<Waiters>::default());
+        machine.listen(Arc::<Waiters>::clone(&waiters));
+        start(config, raft_config, machine, SERVERS, |node| {
+            Arc::new(ReplicatedStore::start(framework::local_node(&node), waiters, users))
         })
     },
     native_protocol: Some(NativeProtocol {

@@ -164,7 +164,7 @@ impl Client {
             Duration::from_millis(ms).min(FOREVER)
         };
         // Redis does not count the master's own disk.
-        let (written, _) = self.wait_for_disks(wanted as usize + 1, timeout).await?;
+        let (written, _) = self.wait_for_disks(wanted as usize + 1, timeout).await;
         if equals_ignoring_case(&args[0], "waitaof") {
             self.reply.list(2);
             self.reply.integer(1);

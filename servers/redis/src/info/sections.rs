@@ -228,6 +228,7 @@ impl Server {
             .with("total_connections_received", load(&stats.connections))
             .with("total_commands_processed", load(&stats.command_count))
             .with("instantaneous_ops_per_sec", rates.commands)
+            .with("waiter_wakeups", self.service.wakeup_count())
             .with("total_net_input_bytes", load(&stats.input_bytes))
             .with("total_net_output_bytes", load(&stats.output_bytes))
             .with("total_net_repl_input_bytes", metrics.message_bytes_in)

@@ -21,6 +21,7 @@ mod runtime;
 mod store;
 
 use std::{
+    any::Any,
     collections::BTreeMap,
     sync::{Arc, Mutex, MutexGuard, PoisonError},
 };
@@ -48,6 +49,9 @@ const IDLE_NS_MAX: u64 = 1_000 * MILLISECOND;
 trait ServiceClients {
     /// Starts the service and its clients in a new process.
     fn start(self: Arc<Self>, client: &Client);
+
+    /// Lets the service of a node listen to its state machine, which may be a new one.
+    fn listen(&self, _node: NodeId, _machine: &dyn Any) {}
 
     /// Describes something that a service still owes to a client.
     fn outstanding(&self, cluster: &IdleCluster) -> Result<Option<String>, FatalError>;
@@ -205,6 +209,9 @@ impl Services {
                     Arc::clone(&self.clients).start(&process.client());
                     self.processes.insert(node, process);
                 }
+            }
+            if let Some(machine) = simulation.state_machine(node) {
+                self.clients.listen(node, machine);
             }
             if let Some(process) = self.processes.get_mut(&node) {
                 process.run(simulation)?;

@@ -1,6 +1,7 @@
 //! Clients of the store's service. They block on lists and streams, subscribe to channels, and cache values.
 
 use std::{
+    any::Any,
     collections::{BTreeMap, BTreeSet},
     future::ready,
     pin::pin,
@@ -9,9 +10,12 @@ use std::{
 
 use kernel::{Bytes, FatalError, NodeId};
 use store::{
-    Batch, CommandArgs, SubscriptionKind, commands::lookup_command, key_items, key_status,
+    Batch, CommandArgs, StoreMachine, SubscriptionKind, commands::lookup_command, key_items,
+    key_status,
 };
-use store_service::{ChannelFilter, Invalidation, PopOutcome, StoreService, is_empty_reply};
+use store_service::{
+    ArrivedPop, ChannelFilter, Invalidation, PopOutcome, StoreService, Waiters, is_empty_reply,
+};
 
 use super::{
     IdleCluster, ServiceClients,
@@ -26,6 +30,7 @@ const LISTS: [&str; 2] = ["early", "late"];
 #[derive(Default)]
 pub(super) struct Clients {
     services: Mutex<BTreeMap<NodeId, Arc<StoreService>>>,
+    waiters: Mutex<BTreeMap<NodeId, Arc<Waiters>>>,
     /// The items that were pushed to the second list, and the items that were popped from any.
     pushed: Mutex<BTreeSet<u64>>,
     popped: Mutex<BTreeSet<u64>>,
@@ -51,7 +56,9 @@ struct AtNode {
 
 impl ServiceClients for Clients {
     fn start(self: Arc<Self>, client: &Client) {
-        let service = StoreService::start(client.node.clone());
+        let waiters = Arc::<Waiters>::default();
+        lock(&self.waiters).insert(client.node.me().node, Arc::clone(&waiters));
+        let service = StoreService::start(client.node.clone(), waiters);
         lock(&self.services).insert(client.node.me().node, Arc::clone(&service));
         let at_node = Arc::new(AtNode { client: client.clone(), service, all: self });
         client.repeat(&at_node, AtNode::write);
@@ -60,6 +67,11 @@ impl ServiceClients for Clients {
         client.repeat(&at_node, AtNode::publish);
         client.repeat(&at_node, AtNode::subscribe);
         client.repeat(&at_node, AtNode::cache);
+    }
+
+    fn listen(&self, node: NodeId, machine: &dyn Any) {
+        let machine: &StoreMachine = machine.downcast_ref().expect("the system is the store");
+        machine.listen(Arc::<Waiters>::clone(&lock(&self.waiters)[&node]));
     }
 
     fn outstanding(&self, cluster: &IdleCluster) -> Result<Option<String>, FatalError> {
@@ -118,6 +130,7 @@ impl AtNode {
     async fn write(self: Arc<Self>) -> Option<()> {
         let (number, list) = (self.client.next_number(), self.list());
         match self.client.below(8) {
+            0 if self.client.one_in(2) => self.pop_in_order().await,
             0 => self.push_after_leaving().await,
             1 => self.count_at_other_node().await,
             2 if self.client.is_stable() && self.client.one_in(2) => self.claim().await,
@@ -131,10 +144,19 @@ impl AtNode {
         }
     }
 
-    async fn begin_pop(&self, command: String) -> Option<PopOutcome> {
-        let (batch, is_blocked) = (batch(&command), false.into());
+    fn enqueue_pop(&self, command: &str) -> ArrivedPop {
+        let batch = batch(command);
         let spec = lookup_command(&batch.commands[0].0[0]).expect("the command exists");
-        let mut pop = pin!(self.service.pop((spec, batch), REQUEST_TIMEOUT.into(), &is_blocked));
+        self.service.enqueue_pop((spec, batch), self.client.next_number())
+    }
+
+    async fn begin_pop(&self, command: String) -> Option<PopOutcome> {
+        self.attempt(self.enqueue_pop(&command)).await
+    }
+
+    async fn attempt(&self, pop: ArrivedPop) -> Option<PopOutcome> {
+        let is_blocked = false.into();
+        let mut pop = pin!(pop.attempt(REQUEST_TIMEOUT.into(), &is_blocked));
         tokio::select! {
             biased;
             outcome = &mut pop => return outcome.ok(),
@@ -178,6 +200,21 @@ impl AtNode {
             lock(&self.all.popped).insert(item),
             format_args!("item {item} is popped twice"),
         );
+        Some(())
+    }
+
+    /// Two pops arrive, and a push and the second pop overtake the first one on the way to the log.
+    async fn pop_in_order(&self) -> Option<()> {
+        let list = format!("list{}", self.client.next_number());
+        let [first, second] = [(); 2].map(|()| self.enqueue_pop(&format!("blpop {list} 0")));
+        self.call(format!("rpush {list} 1")).await?;
+        let second = self.attempt(second).await?;
+        let is_blocked = matches!(second, PopOutcome::Blocked(_));
+        self.client.require(is_blocked, "a pop takes the item of an earlier one");
+        let first = self.attempt(first).await?;
+        let is_served = matches!(first, PopOutcome::Reply(_));
+        self.client.require(is_served, "the item for the first pop is gone");
+        self.client.record("ordered_pops", format_args!("pops the item of {list} in order"));
         Some(())
     }
 

@@ -1,0 +1,125 @@
+//! The write level `all`: a client gets its replies when every disk has its writes.
+//!
+//! A write cannot be undone if a disk is missing, and an error in place of its reply must not lose data, such as a
+//! popped item.
+//!
+//! ```text
+//!   reply              a disk is missing before the write     only after it
+//!   confirms or counts NOTALL, and the write remains          the same
+//!   has data           NOREPLICAS, and nothing is done        the reply
+//! ```
+
+use std::time::Duration;
+
+use bytes::Bytes;
+use framework::level::WriteConcern;
+use store::{
+    Access, Batch, CommandArgs, Reply, RespItem,
+    commands::{CommandSpec, lookup_command},
+};
+
+use super::client::Client;
+
+/// Writes that need no permission to read, although their reply is an id or says whether they have won a race.
+const DECIDING_WRITES: [&str; 7] =
+    ["delex", "hsetex", "hsetnx", "msetex", "msetnx", "setnx", "xadd"];
+
+fn is_write(CommandArgs(args): &CommandArgs) -> bool {
+    lookup_command(&args[0]).is_some_and(|spec| spec.has(CommandSpec::WRITE))
+}
+
+/// True for a write whose reply only confirms it, or counts what it has changed.
+fn only_confirms(CommandArgs(args): &CommandArgs) -> bool {
+    lookup_command(&args[0]).is_some_and(|spec| {
+        spec.has(CommandSpec::WRITE)
+            && !spec.has(CommandSpec::RUNS_SCRIPT)
+            && !DECIDING_WRITES.contains(&spec.name)
+            && spec.required_permissions(args).iter().all(|(access, _)| *access == Access::Write)
+    })
+}
+
+/// True if the reply to a write of this batch can have data. A transaction has one reply for all its commands.
+fn returns_data(batch: &Batch) -> bool {
+    let has_data = |call| (batch.is_transaction || is_write(call)) && !only_confirms(call);
+    batch.commands.iter().any(has_data)
+}
+
+/// Removes the next reply from the front, and returns it.
+fn next_reply<'r>(rest: &mut &'r [u8]) -> &'r [u8] {
+    let before = *rest;
+    RespItem::skip(rest);
+    &before[..before.len() - rest.len()]
+}
+
+/// Replaces the replies that only confirm a write by an error with this text.
+pub(super) fn replace_confirmations(batch: &Batch, replies: &[u8], text: &str) -> Bytes {
+    let (mut rest, mut replaced) = (replies, Reply::new(batch.version));
+    if batch.is_transaction {
+        let is_confirmation = |reply: &[u8]| matches!(reply[0], b'+' | b':');
+        if returns_data(batch)
+            || !matches!(RespItem::next(&mut rest), RespItem::List(_))
+            || !batch.commands.iter().all(|_| is_confirmation(next_reply(&mut rest)))
+        {
+            return Bytes::copy_from_slice(replies);
+        }
+        replaced.error(text.as_bytes());
+        return replaced.bytes.into();
+    }
+    for call in &batch.commands {
+        // If the store has dropped the chunks of a batch, it replies only once.
+        if rest.is_empty() {
+            break;
+        }
+        let reply = next_reply(&mut rest);
+        match RespItem::next(&mut &*reply) {
+            RespItem::Status(_) if only_confirms(call) => replaced.error(text.as_bytes()),
+            RespItem::Integer(count) if only_confirms(call) => {
+                replaced.error(format!("{text}. Its reply is {count}").as_bytes());
+            }
+            _ => replaced.bytes.extend_from_slice(reply),
+        }
+    }
+    replaced.bytes.into()
+}
+
+impl Client {
+    /// The error for batches that must not be executed, because they return data and a disk is missing.
+    pub(super) async fn check_all_disks(&self, batches: &[Batch]) -> Option<String> {
+        if self.level.write != WriteConcern::All || !batches.iter().any(returns_data) {
+            return None;
+        }
+        self.missing_disks().await.map(|(written, total)| {
+            format!(
+                "NOREPLICAS Only {written} of {total} disks are up to date, so nothing was done. Try again, or use \
+                 LEVEL majority."
+            )
+        })
+    }
+
+    /// Waits until as many disks as the client wants have its last write. Returns the text for
+    /// [`replace_confirmations`] if some do not have it in time.
+    pub(super) async fn wait_for_all_disks(&self) -> Option<String> {
+        if self.level.write != WriteConcern::All {
+            return None;
+        }
+        self.missing_disks().await.map(|(written, total)| {
+            format!("NOTALL The write succeeded, but only {written} of {total} disks have it yet")
+        })
+    }
+
+    async fn missing_disks(&self) -> Option<(usize, usize)> {
+        let timeout = self.server.node_server.limits.request_timeout;
+        let (written, total) = self.wait_for_disks(usize::MAX, timeout).await;
+        (written < total).then_some((written, total))
+    }
+
+    /// Waits until `wanted` disks have all writes of this client. Returns how many have them and how many there are.
+    pub(super) async fn wait_for_disks(&self, wanted: usize, timeout: Duration) -> (usize, usize) {
+        let (service, limit) =
+            (&self.server.service, self.server.node_server.limits.request_timeout);
+        // A busy node refuses views for a moment, which must not cost the client its reply.
+        let view = service.node.timeout(limit, service.node.wait_for_local_view()).await;
+        let last = view.flatten().map_or(u64::MAX, |view| view.meta().applied.index.0);
+        service.wait_for_disks(last, wanted, timeout).await
+    }
+}

@@ -1,0 +1,65 @@
+//! [`ChangeListener`]: tells a node's waiting clients what an entry has changed, so that a write wakes only those whom
+//! it concerns.
+//!
+//! A listener affects neither tables nor responses. It is called before the entry is complete, and the entry may still
+//! be rolled back. So a call is only a reason to read the tables. No view is taken while an entry is applied, so a view
+//! that is requested after the call has the entry, or the call is repeated.
+
+use core::{fmt::Debug, ops::Range};
+
+use bytes::Bytes;
+
+use crate::{changes::ChangedKeys, slots::scan_position};
+
+/// A key's database and a hash of its name.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub struct KeyHash(u8, u64);
+
+impl KeyHash {
+    /// The hash of a key of a database.
+    #[must_use]
+    pub fn of(database: u8, key: &[u8]) -> Self {
+        Self(database, scan_position(key))
+    }
+}
+
+/// Is called on the thread that applies entries, and must not wait.
+pub trait ChangeListener: Debug + Send + Sync {
+    /// True if the next entry has to collect [`EntryChanges::key_hashes`].
+    fn needs_key_hashes(&self) -> bool;
+
+    /// An entry has made these changes.
+    fn note_entry(&self, changes: &EntryChanges<'_>);
+
+    /// Anything may have changed: a snapshot has replaced the tables.
+    fn note_new_tables(&self);
+}
+
+/// What an entry has changed.
+#[derive(Debug)]
+pub struct EntryChanges<'a> {
+    pub(crate) keys: &'a ChangedKeys,
+    /// The numbers of the [messages](crate::PubSubMessage) that it has published.
+    pub messages: Range<u64>,
+    /// The number of its first [`Invalidations`](crate::Invalidations).
+    pub first_invalidation: u64,
+}
+
+impl EntryChanges<'_> {
+    /// True if any key may have changed, as after `FLUSHALL`.
+    #[must_use]
+    pub const fn has_changed_all(&self) -> bool {
+        self.keys.has_changed_all()
+    }
+
+    /// The keys whose values or consumer groups have changed.
+    #[must_use]
+    pub fn key_hashes(&self) -> &[KeyHash] {
+        self.keys.hashes()
+    }
+
+    /// The keys in its [`Invalidations`](crate::Invalidations).
+    pub fn invalidated_keys(&self) -> impl Iterator<Item = &Bytes> {
+        self.keys.tracked()
+    }
+}
