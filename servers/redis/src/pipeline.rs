@@ -198,8 +198,8 @@ impl Client {
         )
     }
 
-    /// Executes reads, and returns those that are left. If there is no memory for their replies, they wait for it and are
-    /// executed again.
+    /// Executes reads, and returns those that are left. If there is no memory for their replies, they wait for it and
+    /// are executed again.
     async fn read_at(
         &mut self,
         view: &ReadView,

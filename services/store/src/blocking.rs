@@ -59,8 +59,8 @@ struct Claim {
 }
 
 impl StoreService {
-    /// Gives a batch of one command such as `BLPOP` its place. Pops are served in the order of their `arrival`, a number
-    /// that no other pop of this node has.
+    /// Gives a batch of one command such as `BLPOP` its place. Pops are served in the order of their `arrival`, a
+    /// number that no other pop of this node has.
     pub fn enqueue_pop(
         self: &Arc<Self>,
         (spec, batch): (&CommandSpec, Batch),

@@ -1,8 +1,8 @@
 //! [`StoreService`]: a node's side of the store. It executes commands and reads, and keeps blocked clients, subscribers
 //! and tracked keys.
 //!
-//! The state machine knows no waiting clients. It tells the [`Waiters`] what each entry has changed. If that concerns one
-//! of them, this service reads the tables, wakes clients whose blocking command can continue, and sends published
+//! The state machine knows no waiting clients. It tells the [`Waiters`] what each entry has changed. If that concerns
+//! one of them, this service reads the tables, wakes clients whose blocking command can continue, and sends published
 //! messages and invalidations.
 
 mod blocked_pops;

@@ -1,5 +1,5 @@
-//! Blocked pops: they are served in their order, no other client sees an item that was pushed for a client that waits at
-//! the same node, and other writes do not wake them.
+//! Blocked pops: they are served in their order, no other client sees an item that was pushed for a client that waits
+//! at the same node, and other writes do not wake them.
 
 use crate::redis::{
     event_loop::{connect_to_event_loop, enter_event_loop},
@@ -144,4 +144,18 @@ fn a_write_wakes_nobody_whom_it_does_not_concern() {
         assert!(matches!(client.read().unwrap(), Reply::List(_) | Reply::Typed(..)), "{waiting}");
     }
     assert!(wakeups(&mut writer) > before + 2);
+}
+
+#[test]
+fn clients_that_wait_for_a_missing_disk_continue_when_it_returns() {
+    let mut server = Server::archipel(3);
+    let leader = server.cluster().wait_for_leader();
+    server.kill((leader + 1) % 3);
+    let mut clients = [(); 4].map(|()| server.open(leader));
+    assert_eq!(clients[0].execute(&["set", "a", "1"]).unwrap(), ok());
+    clients[1..].iter_mut().for_each(|client| client.send(&["wait", "2", "0"]).unwrap());
+    // By the end of this wait, the others share their requests.
+    assert_eq!(clients[0].execute(&["wait", "2", "200"]).unwrap(), Reply::Integer(1));
+    server.cluster().start_all();
+    clients[1..].iter_mut().for_each(|it| assert_eq!(it.read().unwrap(), Reply::Integer(2)));
 }

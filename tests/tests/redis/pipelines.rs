@@ -2,6 +2,9 @@
 
 use std::thread;
 
+use harness::metric;
+use kernel::tables::TURN_WORK_MAX;
+
 use crate::redis::{
     event_loop::connect_to_event_loop,
     resp::{Connection, Reply, encode, ok, text},
@@ -195,6 +198,36 @@ fn a_pipeline_with_too_long_replies_is_executed_request_by_request() {
     assert_eq!(replies[0], Reply::Integer(1));
     assert_eq!(replies[11..14], [ok(), queued(), Reply::List(vec![Reply::Integer(2)])]);
     assert!(replies[1] < replies[14]);
+}
+
+#[test]
+fn a_long_read_between_writes_stays_within_the_budget_of_a_turn() {
+    let mut server = Server::archipel(1);
+    let mut client = connect_to_event_loop(&server);
+    let script = "for i = 1, 50000 do redis.call('rpush', 'list', i) end";
+    assert_eq!(client.execute(&["eval", script, "0"]).unwrap(), Reply::Nothing);
+    // After a short entry, the next one is tried on the consensus thread again.
+    let mut client = connect_to_event_loop(&server);
+    let reads = ["lpos list none"; 20];
+    let replies =
+        pipeline(&mut client, &[&["revision", "incr a"], &reads[..], &["revision"]].concat());
+    assert_eq!(replies.first(), replies.last());
+    let port = server.cluster().client_ports()[0];
+    let work = metric(port, "archipel_consensus_turn_work_max").unwrap();
+    assert!(work <= 3.0 * TURN_WORK_MAX as f64, "{work}");
+}
+
+#[test]
+fn a_subscriber_gets_all_messages_of_many_pipelines() {
+    let server = Server::archipel(1);
+    let mut subscriber = server.open(0);
+    subscriber.execute(&["subscribe", "c"]).unwrap();
+    // Together they are more than the store keeps.
+    let mut clients = [(); 25].map(|()| server.open(0));
+    let requests = encode_all(&["publish c x"; 1000]);
+    clients.iter_mut().for_each(|client| client.send_raw(&requests).unwrap());
+    let message = Reply::List(["message", "c", "x"].map(text).to_vec());
+    (0..25_000).for_each(|_| assert_eq!(subscriber.read().unwrap(), message));
 }
 
 #[test]

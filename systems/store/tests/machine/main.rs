@@ -12,6 +12,7 @@ mod model;
 mod node_reports;
 mod options;
 mod payloads;
+mod pipelines;
 mod redis_7;
 mod redis_8;
 mod replica;
