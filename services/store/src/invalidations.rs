@@ -161,8 +161,9 @@ impl InvalidationTable {
             if state.queued_entries == self.concerning_entries() {
                 state.next_change = state.next_change.map(|it| it.max(changes.first_invalidation));
             }
-            let is_tracked =
-                |key: &Bytes| state.readers.contains_key(key) || state.followers_of(key).next().is_some();
+            let is_tracked = |key: &Bytes| {
+                state.readers.contains_key(key) || state.followers_of(key).next().is_some()
+            };
             changes.has_changed_all() || changes.invalidated_keys().any(is_tracked)
         });
         if is_concerning {
