@@ -23,6 +23,7 @@ mod orders;
 mod service;
 mod stock;
 mod table;
+mod waiting_customers;
 
 use std::sync::Arc;
 

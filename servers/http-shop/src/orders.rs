@@ -115,12 +115,11 @@ async fn wait_for_end(
     number: OrderId,
     until: Instant,
 ) -> Result<Order, ApiError> {
-    let mut applied = server.node.applied();
+    let mut watch = server.system.service.customers.watch(number);
     loop {
-        applied.borrow_and_update();
         let view = local_view(&server.node).await.map_err(outcome::read_error)?;
         let order = api_result(shop::order(&view, number))?.unwrap_or_default();
-        if !order.state.is_open() || timeout_at(until, applied.changed()).await.is_err() {
+        if !order.state.is_open() || timeout_at(until, watch.changed()).await.is_err() {
             return Ok(order);
         }
     }

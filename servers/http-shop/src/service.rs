@@ -1,8 +1,8 @@
-//! [`OutboxDispatcher`]: sends payments to the bank.
+//! [`OutboxDispatcher`]: sends payments to the bank, and wakes the customers who wait for their results.
 //!
-//! The messages are rows of an outbox table, so they survive crashes. The leader's dispatcher reads the table after
-//! each applied entry and sends each message until the bank responds. A former leader may send a message too; the bank
-//! gives both the same result.
+//! The messages are rows of an outbox table, so they survive crashes. The leader's dispatcher reads the table when an
+//! order has changed, and twice a second, and sends each message until the bank responds. A former leader may send a
+//! message too; the bank gives both the same result.
 //!
 //! If the customer's own request calls the bank instead, the dispatcher sends only the messages of overdue orders. So
 //! an order ends even if its customer never returns.
@@ -18,10 +18,10 @@ use client::Cluster;
 use kernel::{FatalError, ReadView, Wire};
 use raft::Request;
 use serde_json::Value;
-use shop::{Card, Command, OUTBOX_BATCH_MAX, OrderId, OutboxMessage};
-use tokio::time::{sleep, timeout};
+use shop::{Card, Command, OUTBOX_BATCH_MAX, OrderChanges, OrderId, OutboxMessage};
+use tokio::time::{Instant, sleep, timeout};
 
-use super::{api_result, bank};
+use super::{api_result, bank, waiting_customers::WaitingCustomers};
 use framework::{NodeHandle, consistency::local_view, error::ApiError, supervise};
 
 /// How long the bank may take to respond to a message.
@@ -34,6 +34,7 @@ const RETRY_PAUSE: Duration = Duration::from_millis(500);
 #[derive(Debug)]
 pub struct OutboxDispatcher {
     pub(crate) node: NodeHandle,
+    pub(super) customers: WaitingCustomers,
     /// The orders for which a message is in flight.
     in_flight: Mutex<BTreeSet<OrderId>>,
     /// The bank's address, and a connection to it.
@@ -43,7 +44,12 @@ pub struct OutboxDispatcher {
 impl OutboxDispatcher {
     /// Starts the dispatcher of `node`. It runs as long as the node does.
     pub fn start(node: NodeHandle) -> Arc<Self> {
-        let service = Arc::new(Self { node, in_flight: Mutex::default(), bank: Mutex::default() });
+        let service = Arc::new(Self {
+            node,
+            customers: WaitingCustomers::default(),
+            in_flight: Mutex::default(),
+            bank: Mutex::default(),
+        });
         supervise(
             &service.node,
             "the task that sends payments to the bank",
@@ -54,15 +60,25 @@ impl OutboxDispatcher {
 
     async fn run(self: Arc<Self>) -> Result<(), FatalError> {
         let mut applied = self.node.applied();
-        let mut next = OrderId(0);
+        let (mut changes, mut next, mut send_at) =
+            (OrderChanges::default(), OrderId(0), Instant::now());
         loop {
             if let Ok(Err(_)) = timeout(RETRY_PAUSE, applied.changed()).await {
                 return Ok(());
             }
-            if self.node.status().leader != Some(self.node.me().node) {
+            let is_leader = self.node.status().leader == Some(self.node.me().node);
+            if !is_leader && self.customers.is_empty() {
+                changes = OrderChanges::default();
                 continue;
             }
-            if let Ok(view) = local_view(&self.node).await {
+            let Ok(view) = local_view(&self.node).await else {
+                continue;
+            };
+            let changed = changes.advance(&view)?;
+            self.customers.wake(changed.as_deref());
+            let has_changes = changed.is_none_or(|orders| !orders.is_empty());
+            if is_leader && (has_changes || Instant::now() >= send_at) {
+                send_at = Instant::now() + RETRY_PAUSE;
                 self.send_all(&view, &mut next)?;
             }
         }

@@ -35,12 +35,14 @@ mod basket;
 mod checkout;
 mod command;
 mod order;
+mod order_changes;
 mod response;
 mod state_machine;
 mod store;
 
 pub use command::{BankEndpoint, Checkout, Command, ExpectedBasket};
 pub use order::{Animal, AnimalId, Card, Order, OrderId, OrderState, OutboxMessage, PaymentResult};
+pub use order_changes::OrderChanges;
 pub use response::{Refusal, Response};
 pub use state_machine::{ShopMachine, handle};
 pub use store::{

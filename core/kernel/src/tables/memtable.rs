@@ -140,7 +140,8 @@ impl MemTable {
         &mut trees[position].1
     }
 
-    fn tree(&self, key: &[u8]) -> Option<&Tree> {
+    /// The writes of the table of a full key.
+    pub(super) fn tree(&self, key: &[u8]) -> Option<&Tree> {
         let table = table_of(key);
         self.trees.iter().find(|(number, _)| *number == table).map(|(_, tree)| tree)
     }

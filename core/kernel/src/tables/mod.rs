@@ -28,6 +28,7 @@ mod tree;
 mod undo;
 mod work;
 mod write;
+mod write_cursor;
 
 use alloc::{sync::Arc, vec::Vec};
 use core::fmt::Debug;
@@ -57,6 +58,7 @@ use undo::{Step, UndoLog};
 pub use work::WORK_MAX;
 use work::{Meter, write_cost};
 pub use write::Write;
+pub use write_cursor::WriteCursor;
 
 /// The number of a table. Numbers below 16 belong to the replica, the others to its system.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]

@@ -147,6 +147,18 @@ impl Tree {
         range
     }
 
+    /// The writes that differ from those of an earlier clone, ascending.
+    pub(super) fn writes_since<'a>(&'a self, earlier: &Self) -> Vec<&'a Write> {
+        let mut writes = Vec::new();
+        if let Some(root) = &self.root {
+            collect_unshared(root, earlier.root.as_ref(), &mut writes);
+        }
+        writes.retain(|write| {
+            earlier.get(write.key()).is_none_or(|before| before.value() != write.value())
+        });
+        writes
+    }
+
     /// All writes, ascending.
     pub(super) fn iter(&self) -> Range<'_> {
         Range { path: self.root.iter().map(|root| (&**root, 0)).collect(), to: None }
@@ -278,6 +290,32 @@ fn key_head(key: &[u8], prefix_len: usize) -> u64 {
 /// The length of the common prefix of two keys. All keys between them have it too.
 fn common_prefix_len(first: &[u8], second: &[u8]) -> usize {
     first.iter().zip(second).take_while(|(first, second)| first == second).count()
+}
+
+/// Collects the writes below `node`, except for those in nodes that it shares with `earlier`. That is the node which
+/// had its keys in an earlier clone. After a split it may be another one, and then more is collected.
+fn collect_unshared<'a>(
+    node: &'a Arc<Node>,
+    earlier: Option<&Arc<Node>>,
+    found: &mut Vec<&'a Write>,
+) {
+    if earlier.is_some_and(|earlier| Arc::ptr_eq(earlier, node)) {
+        return;
+    }
+    match &node.slots {
+        Slots::Writes(writes) => found.extend(writes.iter().flatten()),
+        Slots::Nodes(nodes) => {
+            for Child { least, node } in nodes.iter().flatten() {
+                let earlier = earlier.and_then(|earlier| match &earlier.slots {
+                    Slots::Nodes(nodes) => {
+                        Some(&child(nodes, child_slot(earlier.find(least))).node)
+                    }
+                    Slots::Writes(_) => None,
+                });
+                collect_unshared(node, earlier, found);
+            }
+        }
+    }
 }
 
 /// Inserts `write`, and replaces it by the old write of its key. Returns the new right node if this one was split.

@@ -2,7 +2,10 @@
 
 use kernel::{Bytes, EntryKind, FormatVersion, Rng, Wire};
 use market::OutboxMarket;
-use shop::{Animal, Card, Checkout, Command, ExpectedBasket, OrderId, OrderState, Response};
+use shop::{
+    Animal, Card, Checkout, Command, ExpectedBasket, OrderChanges, OrderId, OrderState,
+    PaymentResult, Response,
+};
 use standalone::SingleReplica;
 
 /// One name begins with another, which must not mix their orders.
@@ -43,6 +46,21 @@ impl Shop {
         self.apply(&Command::PlaceOrder(checkout));
         order_id
     }
+}
+
+#[test]
+fn only_orders_that_were_placed_or_settled_count_as_changed() {
+    let mut shop = Shop { replica: SingleReplica::default(), animals: 0 };
+    shop.join("ann");
+    let (waiting, mut changes) = ([shop.order("ann"), shop.order("ann")], OrderChanges::default());
+    let mut changed = |shop: &Shop| changes.advance(&shop.replica.read_view()).unwrap();
+    assert_eq!(changed(&shop), None);
+    shop.join("bob");
+    assert_eq!(changed(&shop), Some(Vec::new()), "a new basket wakes nobody");
+    let placed = shop.order("bob");
+    assert_eq!(changed(&shop), Some(vec![placed]));
+    shop.apply(&Command::RecordPaymentResult { order_id: waiting[1], result: PaymentResult::Paid });
+    assert_eq!(changed(&shop), Some(vec![waiting[1]]));
 }
 
 #[test]
