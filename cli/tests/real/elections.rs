@@ -9,7 +9,10 @@ use std::{
 
 use harness::{TIMEOUT, holds_for, wait_until};
 
-use crate::real::{cluster::start_node, http::post};
+use crate::real::{
+    cluster::{start_cluster, start_node, status},
+    http::{post, read_response, text_of},
+};
 
 fn wait_for_two_candidates(port: u16) {
     let range = r#"{"key":"ZS8=","range_end":"ZTA="}"#;
@@ -85,4 +88,37 @@ fn the_lease_of_a_client_that_hangs_ends_while_it_waits_for_a_lock() {
         let left = post(port, "/v3/lease/timetolive", r#"{"ID":"7"}"#);
         left.body["TTL"] == "-1"
     });
+}
+
+#[test]
+fn a_call_that_is_repeated_at_another_node_survives_the_cancellation_of_the_first() {
+    let (_cluster, port) = start_cluster("kv", &[]);
+    for (path, lease) in [("/v3/lock/lock", 7), ("/v3/election/campaign", 8)] {
+        let revoke = |lease: i64| post(port, "/v3/lease/revoke", &format!(r#"{{"ID":"{lease}"}}"#));
+        let begin = |port: u16, lease: i64| {
+            post(port, "/v3/lease/grant", &format!(r#"{{"TTL":"3600","ID":"{lease}"}}"#));
+            let mut stream = TcpStream::connect(("127.0.0.1", port)).unwrap();
+            stream.set_read_timeout(Some(TIMEOUT)).unwrap();
+            let body = format!(r#"{{"name":"ZQ==","lease":"{lease}"}}"#);
+            stream.write_all(text_of("POST", path, "", &body).as_bytes()).unwrap();
+            stream
+        };
+        let waiting = || {
+            post(port, "/v3/kv/range", r#"{"key":"ZS8=","range_end":"ZTA="}"#).body["kvs"][1]
+                .clone()
+        };
+        assert_eq!(read_response(begin(port, 1)).unwrap().status, 200);
+        let first = begin(port + 1, lease);
+        wait_for_two_candidates(port);
+        let repeated = begin(port, lease);
+        wait_until("both calls share the key", || waiting()["version"] == "2");
+        let applied = || status(port)["applied"].as_u64().unwrap();
+        let before = applied();
+        drop(first);
+        wait_until("the first call is withdrawn", || applied() > before);
+        assert_eq!(waiting()["version"], "2");
+        revoke(1);
+        assert_eq!(read_response(repeated).unwrap().status, 200);
+        revoke(lease);
+    }
 }

@@ -1,5 +1,7 @@
 //! The services Election and Lock. A lock is an election whose candidates have no value.
 
+use std::time::Duration;
+
 use ::etcd_messages::{
     v3electionpb::{
         CampaignRequest, CampaignResponse, LeaderKey, LeaderRequest, LeaderResponse,
@@ -10,6 +12,7 @@ use ::etcd_messages::{
 use ::kv::{Command, Delete, Item, KeyRange, LeaseId, Operation, Query, Response};
 use bytes::Bytes;
 use kv_service::{CandidateKey, CandidateLease, ElectionClient, Elections};
+use service::RequestFailure;
 use system_access::kv::random_lease_id;
 use tokio::sync::mpsc;
 use tokio_stream::wrappers::ReceiverStream;
@@ -19,6 +22,9 @@ use super::{EtcdService, convert, errors, lease, streaming::Responses};
 
 /// The time to live of the lease of a candidate that names none, in seconds.
 const LEASE_SECONDS: i64 = 60;
+
+/// How often that lease is renewed while its candidate waits. Each renewal is a log entry.
+const RENEWAL_INTERVAL: Duration = Duration::from_secs(LEASE_SECONDS.unsigned_abs() / 3);
 
 impl EtcdService {
     pub(crate) async fn lock(&self, request: LockRequest) -> Result<LockResponse, Status> {
@@ -102,7 +108,8 @@ impl EtcdService {
             0 => self.grant(random_lease_id(), LEASE_SECONDS).await?.0,
             id => LeaseId(id),
         };
-        let lease = CandidateLease { id, is_renewed_here: lease == 0 };
+        let lease =
+            CandidateLease { id, renewal_interval: (lease == 0).then_some(RENEWAL_INTERVAL) };
         self.elections.campaign(self, name, lease, value).await?.ok_or_else(lease::not_found)
     }
 
@@ -118,16 +125,16 @@ impl ElectionClient for EtcdService {
         self.execute(command).await
     }
 
-    async fn read(&self, query: Query, is_stale: bool) -> Result<Response, Status> {
-        self.run_query(query, is_stale).await
+    async fn read(&self, query: Query) -> Result<Response, Status> {
+        self.run_query(query, false).await
     }
 
     async fn wait_until_writable(&self) -> Result<(), Status> {
         self.wait_for_leader().await
     }
 
-    fn stopped() -> Status {
-        errors::read_error(host_io::RequestError::Stopped)
+    fn error(failure: RequestFailure) -> Status {
+        errors::read_failure(failure)
     }
 }
 

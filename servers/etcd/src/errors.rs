@@ -3,6 +3,7 @@
 use ::kv::{AuthFailure, Failure};
 use host_io::RequestError;
 use kernel::{FatalError, Refusal};
+use service::RequestFailure;
 use tonic::Status;
 
 /// A refusal by the store.
@@ -138,6 +139,14 @@ pub(super) fn read_error(error: RequestError) -> Status {
         RequestError::KeyReused => Status::invalid_argument(KEY_REUSED),
         RequestError::Stopped => Status::unavailable("etcdserver: server stopped"),
         _ => Status::unavailable("etcdserver: request timed out"),
+    }
+}
+
+/// A service could not read.
+pub(super) fn read_failure(failure: RequestFailure) -> Status {
+    match failure {
+        RequestFailure::Request(error) => read_error(error),
+        RequestFailure::Fatal(error) => fatal_error(&error),
     }
 }
 

@@ -28,12 +28,12 @@ impl EtcdService {
             if is_for_server { ServingStatus::Serving } else { ServingStatus::ServiceUnknown };
         let first = HealthCheckResponse { status: status.into() };
         let (responses, outgoing) = tokio::sync::mpsc::channel(1);
-        let mut applied = self.node_server.node.applied();
+        let node = self.node_server.node.clone();
         tokio::spawn(async move {
             if responses.send(Ok(first)).await.is_ok() {
                 tokio::select! {
                     () = responses.closed() => {}
-                    () = async { while applied.changed().await.is_ok() {} } => {}
+                    _ = node.stopped() => {}
                 }
             }
         });

@@ -53,8 +53,8 @@ use framework::{
 };
 use http::{Request as HttpRequest, Response};
 use hyper::body::Incoming;
-use system_access::kv::{AUTH_RETRIES_MAX, is_auth_outdated, quota};
-use tokio::sync::watch::Receiver;
+use system_access::kv::{AUTH_RETRIES_MAX, KvServer, is_auth_outdated, quota};
+use tokio::sync::watch::{Receiver, Sender};
 
 use deadline::Deadline;
 pub use import::{EtcdSnapshot, SnapshotSummary, archive_format};
@@ -82,7 +82,9 @@ pub struct EtcdService {
     watch_hub: Arc<kv_service::WatchHub>,
     reads: SharedReads,
     renewals: Arc<kv_service::Renewals>,
-    elections: Arc<kv_service::Elections>,
+    elections: kv_service::Elections,
+    /// Notifies again and again while there has been no leader for too long.
+    leader_lost: Sender<()>,
     /// The token of the request, which identifies the user.
     token: Option<Token>,
     /// The connected client. Its certificate identifies the user of requests without a token.
@@ -97,23 +99,22 @@ pub struct EtcdService {
 }
 
 impl EtcdService {
-    /// The services of the node behind `node_server`. Must be called within a tokio runtime.
+    /// The services of the node behind `server`. Must be called within a tokio runtime.
     #[must_use]
-    pub fn new(node_server: &Arc<NodeServer>) -> Self {
+    pub fn new(server: &KvServer) -> Self {
+        let (node_server, watch_hub) = (&server.server, server.system.watch_hub(server));
         node_server.traffic.calls.register(methods::METHODS.iter().map(|method| method.path));
         if let Some(retention) = node_server.limits.history_retention {
             auto_compaction::start(node_server.node.clone(), retention);
         }
         let node = framework::local_node(&node_server.node);
         Self {
-            node_server: Arc::clone(node_server),
-            watch_hub: kv_service::WatchHub::start(
-                node.clone(),
-                node_server.limits.watches_bytes_max,
-            ),
+            node_server: Arc::new(node_server.clone()),
+            watch_hub: Arc::clone(watch_hub),
             renewals: kv_service::Renewals::new(&node),
             reads: SharedReads::new(&node),
-            elections: kv_service::Elections::new(&node),
+            elections: kv_service::Elections::new(watch_hub),
+            leader_lost: require_leader::watch_leader(&node),
             token: None,
             client: Arc::default(),
             requires_leader: false,

@@ -8,8 +8,8 @@ use std::time::Duration;
 use framework::HostClock;
 use http::HeaderMap;
 use kernel::Refusal;
-use service::{RequestError, RetryBudget};
-use tokio::time::{Instant, sleep};
+use service::{LocalNode, RequestError, RetryBudget};
+use tokio::sync::watch;
 use tonic::Status;
 
 use super::{EtcdService, errors::no_leader};
@@ -26,6 +26,24 @@ const POLL_INTERVAL: Duration = Duration::from_millis(500);
 /// True if a request with these headers requires a leader.
 pub(super) fn is_required(headers: &HeaderMap) -> bool {
     HEADERS.iter().any(|name| headers.get(*name).is_some_and(|value| value == "true"))
+}
+
+/// Starts one task for all streams, which notifies them while there has been no leader for too long.
+pub(super) fn watch_leader(node: &LocalNode) -> watch::Sender<()> {
+    let leader_lost = watch::Sender::new(());
+    let (own_node, sender) = (node.clone(), leader_lost.clone());
+    node.spawn(async move {
+        let mut last_seen = own_node.now();
+        while !own_node.is_stopped() {
+            own_node.sleep(POLL_INTERVAL).await;
+            if own_node.has_leader() {
+                last_seen = own_node.now();
+            } else if own_node.since(last_seen) >= LEADER_TIMEOUT {
+                sender.send_replace(());
+            }
+        }
+    });
+    leader_lost
 }
 
 impl EtcdService {
@@ -58,13 +76,8 @@ impl EtcdService {
         if !self.requires_leader {
             return std::future::pending().await;
         }
-        let mut last_seen = Instant::now();
-        while last_seen.elapsed() < LEADER_TIMEOUT {
-            sleep(POLL_INTERVAL).await;
-            if self.has_leader() {
-                last_seen = Instant::now();
-            }
-        }
+        // This value has a sender, so the channel stays open.
+        let _ = self.leader_lost.subscribe().changed().await;
         no_leader()
     }
 }

@@ -39,7 +39,9 @@ use kv::{
     AuthFailure, Caller, Command, Failure, Invalid, KEY_BYTES_MAX, Query, Response, VALUE_BYTES_MAX,
 };
 use raft::Request;
-use system_access::kv::{AUTH_RETRIES_MAX, auth_status, is_auth_outdated, kv_caller, quota};
+use system_access::kv::{
+    AUTH_RETRIES_MAX, KvServer, auth_status, is_auth_outdated, kv_caller, quota,
+};
 
 use framework::{NodeServer, access, api_request::ApiRequest, error::ApiError, outcome, response};
 
@@ -52,7 +54,7 @@ const _: () = {
 
 /// Responds to a request for the store.
 async fn respond(
-    server: &NodeServer,
+    server: &KvServer,
     request: &ApiRequest,
     action: Action,
 ) -> Result<response::ApiResponse, ApiError> {

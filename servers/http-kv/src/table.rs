@@ -9,12 +9,13 @@ use api::kv::{
 };
 use api::node::ReadQuery;
 use framework::{
-    BoxFuture, NodeServer,
+    BoxFuture,
     api_request::ApiRequest,
     error::ApiError,
     response,
     route::{self, BodySpec, ResponseSpec, Route, RouteMethod},
 };
+use system_access::kv::KvServer;
 
 /// The handler of a route.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -32,10 +33,10 @@ pub(super) enum Action {
     Debug,
 }
 
-impl route::Action for Action {
+impl route::Action<KvServer> for Action {
     fn respond<'a>(
         &'static self,
-        server: &'a NodeServer,
+        server: &'a KvServer,
         request: &'a ApiRequest,
     ) -> BoxFuture<'a, Result<response::ApiResponse, ApiError>> {
         Box::pin(super::respond(server, request, *self))
@@ -50,7 +51,7 @@ impl route::Action for Action {
 }
 
 /// The routes.
-pub const ROUTES: &[Route] = &[
+pub const ROUTES: &[Route<KvServer>] = &[
     Route::new(RouteMethod::Post, "/kv", &Action::Put, "Write a pair")
         .body::<PutPair>()
         .responses(&[ResponseSpec::with_revision::<Pair>()]),

@@ -12,6 +12,7 @@ use hyper::StatusCode;
 use kernel::ReadView;
 use kv::{Event, KeyRange, Query, WatchFilter};
 use kv_service::{LongPoll, PollStep};
+use system_access::kv::KvServer;
 
 use super::{AUTH_RETRIES_MAX, caller, is_auth_outdated, response_error, run_query};
 use framework::{
@@ -28,21 +29,20 @@ struct Page {
 
 /// Returns changes, or waits for them as long as the client wants.
 pub(super) async fn watch(
-    server: &NodeServer,
+    server: &KvServer,
     request: &ApiRequest,
 ) -> Result<ApiResponse, ApiError> {
     let deadline = Instant::now() + parse_wait(request)?;
     let query: WatchQuery = request.query.read()?;
     let keys = parse_keys(&query)?;
     let filter = WatchFilter { keys: keys.clone(), puts: true, deletions: true };
+    let mut poll = LongPoll::new(server.system.watch_hub(server), filter, deadline);
     let view = server.read().await.map_err(outcome::read_error)?;
     let mut permitted_at = auth_status(&view)?;
     let (mut view, revision) = check_permission(server, request, &keys, view).await?;
-    let through = query.after.map_or(revision, u64::from);
-    let (node, mut poll) =
-        (framework::local_node(&server.node), LongPoll { filter, through, deadline });
+    poll.through = query.after.map_or(revision, u64::from);
     loop {
-        view = match poll.step(&node, view).await.map_err(outcome::read_failure)? {
+        view = match poll.step(view).await.map_err(outcome::read_failure)? {
             PollStep::Changes(events) => {
                 let page = Page { events, through: poll.through };
                 return Ok(ApiResponse::ok(&page_json(&page)));

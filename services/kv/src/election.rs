@@ -1,21 +1,21 @@
 //! Locks and elections: the candidate whose key under a name was created first holds the lock, or is the leader.
+//!
+//! All calls with the same lease share one key. A client may repeat a call at another node while the first one still
+//! runs, so a call that ends early must not delete the key. It withdraws, and the store deletes the key once every call
+//! that has put it has withdrawn ([`Command::Withdraw`]).
 
-use std::{
-    collections::BTreeMap,
-    sync::{Arc, Weak},
-    time::{Duration, Instant},
-};
+use std::{sync::Arc, time::Duration};
 
-use kernel::Bytes;
+use kernel::{Bytes, FormatVersion};
 use kv::{
     Command, Comparison, Delete, Item, KeyRange, LeaseId, OpResultKind, Operation, Order, Put,
-    Query, Range, Relation, Response, RevisionBounds, SortBy, Target, Transaction, TxnResult,
+    Query, Range, Relation, Response, RevisionBounds, SortBy, Target, Transaction, WITHDRAW_FORMAT,
+    WatchFilter,
 };
-use service::LocalNode;
-use tokio::sync::{Mutex, OwnedMutexGuard, oneshot};
+use service::{LocalNode, RequestError, RequestFailure};
+use tokio::sync::oneshot;
 
-/// How often the lease of a waiting candidate is renewed.
-const KEEP_ALIVE_INTERVAL: Duration = Duration::from_millis(700);
+use crate::{WatchHub, change_waiter::ChangeWaiter};
 
 /// Executes requests with the permissions of one client. A refusal by the store is an error.
 pub trait ElectionClient: Clone + Send + Sync + 'static {
@@ -26,18 +26,14 @@ pub trait ElectionClient: Clone + Send + Sync + 'static {
     fn write(&self, command: Command)
     -> impl Future<Output = Result<Response, Self::Error>> + Send;
 
-    /// Runs a query, which is linearizable unless `is_stale`.
-    fn read(
-        &self,
-        query: Query,
-        is_stale: bool,
-    ) -> impl Future<Output = Result<Response, Self::Error>> + Send;
+    /// Runs a linearizable query.
+    fn read(&self, query: Query) -> impl Future<Output = Result<Response, Self::Error>> + Send;
 
     /// Waits for a leader if the call has a deadline, because a submitted write cannot be cancelled.
     fn wait_until_writable(&self) -> impl Future<Output = Result<(), Self::Error>> + Send;
 
-    /// The error for a node that has stopped.
-    fn stopped() -> Self::Error;
+    /// The error for a node that has stopped or cannot read its tables.
+    fn error(failure: RequestFailure) -> Self::Error;
 }
 
 /// The lease of a candidate.
@@ -45,8 +41,9 @@ pub trait ElectionClient: Clone + Send + Sync + 'static {
 pub struct CandidateLease {
     /// Its id.
     pub id: LeaseId,
-    /// True if this node renews it while the candidate waits. Otherwise the client does, so it expires if that hangs.
-    pub is_renewed_here: bool,
+    /// How often this node renews it while the candidate waits. If `None`, the client does, so it expires if that
+    /// hangs.
+    pub renewal_interval: Option<Duration>,
 }
 
 /// The key of a candidate.
@@ -64,10 +61,7 @@ impl CandidateKey {
     /// A transaction that sets the value if this candidacy still lasts.
     #[must_use]
     pub fn put(&self, value: Bytes) -> Transaction {
-        let (key, lease) = (self.key.clone(), self.lease);
-        let put =
-            Put { key, value, lease, return_previous: false, keep_value: false, keep_lease: false };
-        self.if_unchanged(Operation::Put(put))
+        self.if_unchanged(self.put_operation(value))
     }
 
     /// A transaction that ends this candidacy, but no later one with the same key.
@@ -76,10 +70,39 @@ impl CandidateKey {
         self.if_unchanged(Operation::Delete(Delete { keys: self.keys(), return_previous: false }))
     }
 
+    /// The command that takes back one call.
+    fn withdrawal(&self, format: FormatVersion) -> Command {
+        if format >= WITHDRAW_FORMAT {
+            return Command::Withdraw {
+                key: self.key.clone(),
+                created: self.created.unsigned_abs(),
+            };
+        }
+        // Earlier formats count no withdrawals, so a key that several calls have put stays until its lease ends.
+        let mut deletion = self.delete();
+        deletion.comparisons.push(self.comparison(Target::Version(1)));
+        Command::Txn(deletion)
+    }
+
+    fn put_operation(&self, value: Bytes) -> Operation {
+        let (key, lease) = (self.key.clone(), self.lease);
+        Operation::Put(Put {
+            key,
+            value,
+            lease,
+            return_previous: false,
+            keep_value: false,
+            keep_lease: false,
+        })
+    }
+
     fn if_unchanged(&self, operation: Operation) -> Transaction {
-        let (keys, target) = (self.keys(), Target::Created(self.created));
-        let comparisons = vec![Comparison { keys, relation: Relation::Equal, target }];
+        let comparisons = vec![self.comparison(Target::Created(self.created))];
         Transaction { comparisons, success: vec![operation], failure: vec![] }
+    }
+
+    fn comparison(&self, target: Target) -> Comparison {
+        Comparison { keys: self.keys(), relation: Relation::Equal, target }
     }
 
     fn keys(&self) -> KeyRange {
@@ -88,22 +111,20 @@ impl CandidateKey {
 }
 
 /// The candidates and observers that wait at a node.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub struct Elections {
-    node: LocalNode,
-    /// The keys that this node is creating.
-    registrations: Mutex<BTreeMap<Bytes, Weak<Mutex<()>>>>,
+    hub: Arc<WatchHub>,
 }
 
 impl Elections {
-    /// The elections of `node`.
+    /// The elections of the node that `hub` belongs to.
     #[must_use]
-    pub fn new(node: &LocalNode) -> Arc<Self> {
-        Arc::new(Self { node: node.clone(), registrations: Mutex::default() })
+    pub fn new(hub: &Arc<WatchHub>) -> Self {
+        Self { hub: Arc::clone(hub) }
     }
 
     /// Waits until the client is the leader, and returns the revision and its key; `None` if the key was deleted.
-    /// If the future is dropped, the key is deleted.
+    /// If the future is dropped or fails, the call is withdrawn.
     ///
     /// # Errors
     /// If a request fails.
@@ -117,20 +138,13 @@ impl Elections {
         let key = [name, format!("/{:x}", lease.id.0).as_bytes()].concat().into();
         let mut candidacy =
             self.register(client, CandidateKey { key, created: 0, lease: lease.id }, value).await?;
-        let created = candidacy.key.created.unsigned_abs();
-        let earlier = Range {
-            created: RevisionBounds { least: 0, greatest: created - 1 },
-            ..candidates(name, Order::Descending)
+        let revision = tokio::select! {
+            biased;
+            revision = self.wait_until_first(client, name, &candidacy.key, lease) => revision?,
+            error = self.keep_alive(client, lease) => return Err(error),
         };
-        let mut renew_at = lease.is_renewed_here.then(|| self.node.now() + KEEP_ALIVE_INTERVAL);
-        while let (_, Some(item)) = first_item(client, earlier.clone()).await? {
-            self.wait_until_deleted(client, &item, lease.id, &mut renew_at).await?;
-        }
-        let (revision, own) = first_item(client, Range::of(candidacy.key.keys())).await?;
         candidacy.is_waiting = false;
-        Ok(own
-            .filter(|own| own.create_revision == created)
-            .map(|_| (revision, candidacy.key.clone())))
+        Ok(revision.map(|revision| (revision, candidacy.key.clone())))
     }
 
     /// The store's revision, and the key of the leader.
@@ -154,142 +168,135 @@ impl Elections {
         name: &[u8],
         known: Option<&Item>,
     ) -> Result<(u64, Item), C::Error> {
-        let mut applied = self.node.applied();
+        let mut waiter = ChangeWaiter::new(&self.hub);
         loop {
-            applied.mark_unchanged();
-            match Self::leader(client, name).await? {
+            let (revision, keys) = match Self::leader(client, name).await? {
                 (revision, Some(leader)) if Some(&leader) != known => {
                     return Ok((revision, leader));
                 }
-                _ => applied.changed().await.map_err(|_| C::stopped())?,
-            }
+                (revision, Some(leader)) => (revision, KeyRange::One(leader.key)),
+                (revision, None) => (revision, candidate_keys(name)),
+            };
+            let filter = WatchFilter { keys, puts: true, deletions: true };
+            waiter.wait(&filter, revision, None).await.map_err(C::error)?;
         }
     }
 
-    /// Creates the key of a candidate. If it exists already, only its value is updated.
+    /// Puts the key of a candidate. If it exists already, it keeps its place, and its version counts this call.
     async fn register<C: ElectionClient>(
         &self,
         client: &C,
-        key: CandidateKey,
+        mut key: CandidateKey,
         value: Bytes,
     ) -> Result<Candidacy<C>, C::Error> {
-        let failure = vec![Operation::Range(Range::of(key.keys()))];
-        let creation = Transaction { failure, ..key.put(value.clone()) };
-        let registration = Some(self.begin_registration(&key.key).await);
+        let success = vec![key.put_operation(value), Operation::Range(Range::of(key.keys()))];
+        let registration = Command::Txn(Transaction { success, ..Transaction::default() });
         client.wait_until_writable().await?;
-        let node = self.node.clone();
-        let mut candidacy =
-            Candidacy { node, client: client.clone(), key, is_waiting: false, registration };
-        // The transaction may be committed after the call has ended. The task's result then deletes the new key.
-        let (sender, created) = oneshot::channel();
-        self.node.spawn(async move {
-            let result = transact(&candidacy.client, creation).await.map(|(revision, result)| {
-                (candidacy.key.created, candidacy.is_waiting) =
-                    (revision.cast_signed(), result.succeeded);
-                (candidacy, result)
-            });
-            drop(sender.send(result));
+        let (node, client) = (self.hub.node.clone(), client.clone());
+        // The transaction may be committed after the call has ended. Dropping the task's result then withdraws it.
+        let (sender, registered) = oneshot::channel();
+        self.hub.node.spawn(async move {
+            let result = client.write(registration).await;
+            drop(sender.send(result.map(|response| {
+                key.created = create_revision(&response).cast_signed();
+                Candidacy { node, client, key, is_waiting: true }
+            })));
         });
-        let (mut candidacy, mut result) = created.await.map_err(|_| C::stopped())??;
-        candidacy.registration = None;
-        if let Some(OpResultKind::Range(found)) = result.results.pop().map(|reply| reply.kind)
-            && let Some(existing) = found.items.first()
-        {
-            candidacy.key.created = existing.create_revision.cast_signed();
-            if existing.value != value {
-                transact(client, candidacy.key.put(value)).await?;
-            }
-            candidacy.is_waiting = true;
-        }
-        Ok(candidacy)
+        registered.await.map_err(|_| C::error(RequestError::Stopped.into()))?
     }
 
-    /// Waits for earlier registrations of a key. Otherwise a repeated call could take over the key of an abandoned one,
-    /// just before that key is deleted.
-    async fn begin_registration(&self, key: &Bytes) -> OwnedMutexGuard<()> {
-        let mut keys = self.registrations.lock().await;
-        keys.retain(|_, turn| turn.strong_count() > 0);
-        let turn = keys.get(key).and_then(Weak::upgrade).unwrap_or_default();
-        keys.insert(key.clone(), Arc::downgrade(&turn));
-        drop(keys);
-        turn.lock_owned().await
-    }
-
-    /// Waits until an item is deleted. Meanwhile it renews `lease` whenever that is due, however busy the store is.
-    async fn wait_until_deleted<C: ElectionClient>(
+    /// Waits until no earlier candidate is left, and returns the revision; `None` if the own key is gone too.
+    async fn wait_until_first<C: ElectionClient>(
         &self,
         client: &C,
-        item: &Item,
-        lease: LeaseId,
-        renew_at: &mut Option<Instant>,
-    ) -> Result<(), C::Error> {
-        let mut applied = self.node.applied();
+        name: &[u8],
+        key: &CandidateKey,
+        lease: CandidateLease,
+    ) -> Result<Option<u64>, C::Error> {
+        let created = key.created.unsigned_abs();
+        let earlier = Range {
+            created: RevisionBounds { least: 0, greatest: created - 1 },
+            ..candidates(name, Order::Descending)
+        };
+        let (mut waiter, mut has_waited) = (ChangeWaiter::new(&self.hub), false);
+        while let (revision, Some(item)) = first_item(client, earlier.clone()).await? {
+            let filter =
+                WatchFilter { keys: KeyRange::One(item.key), puts: false, deletions: true };
+            waiter.wait(&filter, revision, None).await.map_err(C::error)?;
+            has_waited = true;
+        }
+        // The winner gets the whole time of its lease.
+        if has_waited && lease.renewal_interval.is_some() {
+            client.write(Command::KeepAlive { lease: lease.id }).await?;
+        }
+        let (revision, own) = first_item(client, Range::of(key.keys())).await?;
+        Ok(own.is_some_and(|own| own.create_revision == created).then_some(revision))
+    }
+
+    /// Renews the lease, if that is up to this node, until a renewal fails.
+    async fn keep_alive<C: ElectionClient>(&self, client: &C, lease: CandidateLease) -> C::Error {
+        let Some(interval) = lease.renewal_interval else {
+            return std::future::pending().await;
+        };
         loop {
-            if renew_at.is_some_and(|at| at <= self.node.now()) {
-                client.write(Command::KeepAlive { lease }).await?;
-                *renew_at = Some(self.node.now() + KEEP_ALIVE_INTERVAL);
+            self.hub.node.sleep(interval).await;
+            if let Err(error) = client.write(Command::KeepAlive { lease: lease.id }).await {
+                return error;
             }
-            applied.mark_unchanged();
-            match client.read(Query::Get { key: item.key.clone() }, true).await? {
-                Response::Found(current) if current.create_revision == item.create_revision => {}
-                _ => return Ok(()),
-            }
-            let changed = match *renew_at {
-                Some(at) => self.node.clock().timeout_at(at, applied.changed()).await,
-                None => Some(applied.changed().await),
-            };
-            changed.transpose().map_err(|_| C::stopped())?;
         }
     }
 }
 
-/// Deletes the key of a candidate that is dropped while it waits.
+/// Withdraws a call that is dropped while it waits.
 struct Candidacy<C: ElectionClient> {
     node: LocalNode,
     client: C,
     key: CandidateKey,
     is_waiting: bool,
-    /// Held until the call has received this, or else until the key is deleted.
-    registration: Option<OwnedMutexGuard<()>>,
 }
 
 impl<C: ElectionClient> Drop for Candidacy<C> {
     fn drop(&mut self) {
-        if self.is_waiting {
-            let (client, withdrawal, registration) =
-                (self.client.clone(), self.key.delete(), self.registration.take());
-            self.node.spawn(async move {
-                // If this fails, the key ends with its lease.
-                let _ = transact(&client, withdrawal).await;
-                drop(registration);
-            });
+        if !self.is_waiting {
+            return;
         }
+        let (node, client, key) = (self.node.clone(), self.client.clone(), self.key.clone());
+        self.node.spawn(async move {
+            let view = node.wait_for_local_view().await;
+            if let Some(Ok(format)) = view.map(|view| FormatVersion::of_group(&view)) {
+                // If this fails, the key ends with its lease. A second attempt could withdraw another call.
+                let _ = client.write(key.withdrawal(format)).await;
+            }
+        });
     }
+}
+
+fn candidate_keys(name: &[u8]) -> KeyRange {
+    KeyRange::with_prefix([name, b"/"].concat().into())
 }
 
 /// The first of the candidates under a name, in this order of their creation.
 fn candidates(name: &[u8], order: Order) -> Range {
-    let keys = KeyRange::with_prefix([name, b"/"].concat().into());
-    Range { limit: 1, order, sort_by: SortBy::Created, ..Range::of(keys) }
+    Range { limit: 1, order, sort_by: SortBy::Created, ..Range::of(candidate_keys(name)) }
 }
 
 async fn first_item<C: ElectionClient>(
     client: &C,
     range: Range,
 ) -> Result<(u64, Option<Item>), C::Error> {
-    let Response::Range { revision, mut found } = client.read(Query::Range(range), false).await?
-    else {
+    let Response::Range { revision, mut found } = client.read(Query::Range(range)).await? else {
         unreachable!("a range is refused or has its own response");
     };
     Ok((revision, found.items.pop()))
 }
 
-async fn transact<C: ElectionClient>(
-    client: &C,
-    transaction: Transaction,
-) -> Result<(u64, TxnResult), C::Error> {
-    let Response::Txn { revision, result } = client.write(Command::Txn(transaction)).await? else {
-        unreachable!("a transaction is refused or has its own response");
-    };
-    Ok((revision, result))
+/// The revision that created a candidate's key, from the response to its registration.
+fn create_revision(response: &Response) -> u64 {
+    if let Response::Txn { result, .. } = response
+        && let Some(OpResultKind::Range(found)) = result.results.last().map(|last| &last.kind)
+        && let Some(item) = found.items.first()
+    {
+        return item.create_revision;
+    }
+    unreachable!("a registration is refused or reads the key that it has put")
 }

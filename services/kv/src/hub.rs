@@ -15,14 +15,17 @@ use std::{
 use bytes::Bytes;
 use kernel::{FatalError, ReadView};
 use kv::{
-    Event, Item, KeyRange, WatchFilter,
+    Event, Item, WatchFilter,
     auth::{AuthStatus, auth_status},
     events::{events_since, is_removed, revision},
 };
 use service::{LocalNode, Thread};
 use tokio::sync::{Notify, mpsc, watch};
 
-use crate::memory_budget::{MemoryBudget, Permit};
+use crate::{
+    memory_budget::{MemoryBudget, Permit},
+    range_index::RangeIndex,
+};
 
 /// About how many changes are read at once.
 pub(super) const EVENTS_AT_ONCE: usize = 512;
@@ -117,10 +120,7 @@ struct WatcherTable {
     /// The first revision that has not been delivered.
     next: u64,
     watchers: HashMap<WatcherId, Watcher>,
-    /// Watches of a single key.
-    by_key: HashMap<Bytes, BTreeSet<WatcherId>>,
-    /// Watches of a range.
-    by_range: BTreeSet<WatcherId>,
+    by_keys: RangeIndex<WatcherId>,
 }
 
 /// Reads each change once, for all watches of a node.
@@ -194,9 +194,10 @@ impl WatchHub {
         Ok(())
     }
 
-    /// Removes a watch.
-    pub(super) fn remove(&self, stream: u64, watch: i64) {
-        lock(&self.table).remove((stream, watch));
+    /// Removes a watch. If it was synced, returns the first revision that has not been delivered.
+    pub(super) fn remove(&self, stream: u64, watch: i64) -> Option<u64> {
+        let mut table = lock(&self.table);
+        table.remove((stream, watch)).map(|_| table.next)
     }
 
     /// The last delivered revision; `None` if there are no watches.
@@ -307,39 +308,24 @@ impl WatchHub {
 impl WatcherTable {
     fn add(&mut self, watcher: Watcher) {
         let id = (watcher.stream, watcher.watch);
-        match &watcher.filter.keys {
-            KeyRange::One(key) => {
-                self.by_key.entry(key.clone()).or_default().insert(id);
-            }
-            KeyRange::Range(..) | KeyRange::From(_) => {
-                self.by_range.insert(id);
-            }
-        }
+        self.by_keys.insert(&watcher.filter.keys, id);
         let before = self.watchers.insert(id, watcher);
         assert!(before.is_none(), "a watch joins only once");
     }
 
     fn remove(&mut self, id: WatcherId) -> Option<Watcher> {
         let watcher = self.watchers.remove(&id)?;
-        self.by_range.remove(&id);
-        if let KeyRange::One(key) = &watcher.filter.keys
-            && let Some(ids) = self.by_key.get_mut(key)
-        {
-            ids.remove(&id);
-            if ids.is_empty() {
-                self.by_key.remove(key);
-            }
-        }
+        self.by_keys.remove(&watcher.filter.keys, id);
         Some(watcher)
     }
 
     fn matching_watchers(&self, event: &Event) -> Vec<WatcherId> {
-        let of_key = self.by_key.get(&event.item.key).into_iter().flatten();
-        let is_match = |id: &&WatcherId| {
+        let mut ids = self.by_keys.containing(&event.item.key);
+        ids.retain(|id| {
             let watcher = &self.watchers[id];
             watcher.from <= event.item.mod_revision && watcher.filter.includes(event)
-        };
-        of_key.chain(&self.by_range).filter(is_match).copied().collect()
+        });
+        ids
     }
 
     /// Delivers the changes before revision `next` to a watch, which is unsynced from there on.

@@ -11,11 +11,13 @@
 //!
 //! Clients also wait in [`Renewals`] for the renewals of their leases, and in [`Elections`] for locks.
 
+mod change_waiter;
 mod client;
 mod election;
 mod hub;
 mod long_poll;
 mod memory_budget;
+mod range_index;
 mod renewals;
 mod stream;
 

@@ -1,6 +1,6 @@
 //! [`LongPoll`]: one request for the changes after a revision, which waits if there are none yet.
 
-use std::time::Instant;
+use std::{sync::Arc, time::Instant};
 
 use kernel::ReadView;
 use kv::{
@@ -10,18 +10,22 @@ use kv::{
 use service::{LocalNode, RequestError, RequestFailure};
 use tokio::sync::oneshot;
 
+use crate::{WatchHub, change_waiter::ChangeWaiter};
+
 /// About how many changes are read before some are returned.
 const EVENTS_PER_READ: usize = 1000;
 
 /// A request that waits for changes.
-#[derive(Clone, Debug)]
+#[derive(Debug)]
 pub struct LongPoll {
-    /// The changes that the client wants.
-    pub filter: WatchFilter,
     /// All changes up to this revision have been read.
     pub through: u64,
+    /// The changes that the client wants.
+    filter: WatchFilter,
     /// When the request ends without changes.
-    pub deadline: Instant,
+    deadline: Instant,
+    node: LocalNode,
+    waiter: ChangeWaiter,
 }
 
 /// The result of [`LongPoll::step`].
@@ -36,46 +40,51 @@ pub enum PollStep {
 }
 
 impl LongPoll {
-    /// Reads the next changes in `view`. If it has none, waits for a later one.
+    /// A request for the changes from the first revision on. It must be created before the client's permissions are
+    /// checked, so that it notices all later changes of them.
+    #[must_use]
+    pub fn new(hub: &Arc<WatchHub>, filter: WatchFilter, deadline: Instant) -> Self {
+        Self {
+            through: 0,
+            filter,
+            deadline,
+            node: hub.node.clone(),
+            waiter: ChangeWaiter::new(hub),
+        }
+    }
+
+    /// Reads the next changes in `view`. If it has none, waits until there may be some.
     ///
     /// # Errors
     /// If the node is busy, stopping or damaged.
-    pub async fn step(
-        &mut self,
-        node: &LocalNode,
-        view: ReadView,
-    ) -> Result<PollStep, RequestFailure> {
+    pub async fn step(&mut self, view: ReadView) -> Result<PollStep, RequestFailure> {
         let oldest_revision = compact_revision(&view)?.unwrap_or(0);
         if self.through + 1 < oldest_revision {
             return Ok(PollStep::Compacted(oldest_revision));
         }
-        let (seen, has_more) = (view.meta().applied.index, self.through < revision(&view)?);
-        let events = if has_more {
-            self.read(node, view).await?
+        let current = revision(&view)?;
+        let events = if self.through < current {
+            self.read(view).await?
         } else {
             drop(view);
             Vec::new()
         };
-        if !events.is_empty() || node.now() >= self.deadline {
+        if !events.is_empty() || self.node.now() >= self.deadline {
             return Ok(PollStep::Changes(events));
         }
-        if !has_more {
-            // An entry may have been applied since the view was taken, and no other may follow.
-            let mut applied = node.applied();
-            node.clock().timeout_at(self.deadline, applied.wait_for(|index| *index > seen)).await;
+        if self.through >= current {
+            self.through =
+                self.waiter.wait(&self.filter, self.through, Some(self.deadline)).await?;
         }
-        Ok(PollStep::Continue(node.local_view().await?))
+        Ok(PollStep::Continue(self.node.local_view().await?))
     }
 
     /// Reads changes where it delays no task, since there may be many.
-    async fn read(
-        &mut self,
-        node: &LocalNode,
-        view: ReadView,
-    ) -> Result<Vec<Event>, RequestFailure> {
-        let (from, count) = (self.through + 1, node.capacity(EVENTS_PER_READ));
+    async fn read(&mut self, view: ReadView) -> Result<Vec<Event>, RequestFailure> {
+        let (from, count) = (self.through + 1, self.node.capacity(EVENTS_PER_READ));
         let (sender, found) = oneshot::channel();
-        node.run_blocking(Box::new(move || drop(sender.send(events_since(&view, from, count)))))
+        self.node
+            .run_blocking(Box::new(move || drop(sender.send(events_since(&view, from, count)))))
             .await;
         let mut found = found.await.map_err(|_| RequestError::Stopped)??;
         found.events.retain(|event| self.filter.includes(event));

@@ -364,7 +364,9 @@ impl<'c, C: WatchClient> WatchStream<'c, C> {
 
 impl<C> Drop for WatchStream<'_, C> {
     fn drop(&mut self) {
-        self.watches.keys().for_each(|watch| self.hub.remove(self.id, *watch));
+        for watch in self.watches.keys() {
+            self.hub.remove(self.id, *watch);
+        }
     }
 }
 

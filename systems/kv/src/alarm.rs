@@ -55,6 +55,7 @@ pub(crate) const fn concerns_data(command: &Command) -> bool {
             | Command::Compact { .. }
             | Command::Grant { .. }
             | Command::Revoke { .. }
+            | Command::Withdraw { .. }
     )
 }
 

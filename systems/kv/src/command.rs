@@ -13,6 +13,7 @@
 //!   9 AsUser   auth revision u64 | user | command, of another kind
 //!  10 to 20    users and roles: auth/change.rs      21 and 22    alarms: alarm.rs
 //!  23 KeepAliveMany  leases                         from format 3 on
+//!  24 Withdraw key | create revision u64            from format 14 on
 //! expectation: 0 any · 1 absent · 2 value, bytes · 3 revision u64
 //! ```
 //! A number is never used again and a layout never changes: each addition gets a new number. A new kind of expectation
@@ -37,7 +38,7 @@ use crate::{
 };
 
 /// The kinds that this build knows.
-const KINDS: RangeInclusive<u8> = 1..=23;
+const KINDS: RangeInclusive<u8> = 1..=24;
 
 const AS: u8 = 9;
 
@@ -95,6 +96,14 @@ pub enum Command {
         lease: LeaseId,
         /// True if the response shall list the keys that are attached to the lease.
         with_keys: bool,
+    },
+    /// Takes back one call for a lock or an election. Each call has put the key once, with a lease, and the key is
+    /// deleted when all of them are withdrawn. This must not be repeated if its outcome is unknown.
+    Withdraw {
+        /// The key.
+        key: Bytes,
+        /// The revision that created it. A later key with the same name is left alone.
+        created: u64,
     },
     /// Executes a command on behalf of a user.
     AsUser {
@@ -197,10 +206,11 @@ impl Command {
             21 => Ok(Self::RaiseAlarm(Alarm::decode(reader)?)),
             22 => Ok(Self::DisarmAlarm(Alarm::decode(reader)?)),
             23 => Ok(Self::KeepAliveMany { leases: reader.take_list()? }),
+            24 => Ok(Self::Withdraw { key: reader.take_bytes()?, created: reader.take_u64()? }),
             kind if change::KINDS.contains(&kind) => {
                 Ok(Self::Auth(AuthChange::decode(kind, reader)?))
             }
-            _ => Err(DecodeError("a command of kind 1 to 23, of which 9 stands only in front")),
+            _ => Err(DecodeError("a command of kind 1 to 24, of which 9 stands only in front")),
         }
     }
 }
@@ -259,6 +269,11 @@ impl Wire for Command {
                 writer.put_u8(8);
                 lease.encode(writer);
                 writer.put_u8(u8::from(*with_keys));
+            }
+            Self::Withdraw { key, created } => {
+                writer.put_u8(24);
+                writer.put_bytes(key);
+                writer.put_u64(*created);
             }
             Self::AsUser { caller, command } => {
                 writer.put_u8(AS);

@@ -90,6 +90,9 @@ pub const KEEP_ALIVE_MANY_MAX: usize = 1000;
 /// The first format whose members all know [`Command::KeepAliveMany`].
 pub const KEEP_ALIVE_MANY_FORMAT: FormatVersion = FormatVersion(3);
 
+/// The first format whose members all know [`Command::Withdraw`].
+pub const WITHDRAW_FORMAT: FormatVersion = FormatVersion(14);
+
 /// The maximum number of items on a page of a list.
 pub const PAGE_ITEMS_MAX: u32 = 1000;
 

@@ -7,7 +7,7 @@ use std::{
 };
 
 use client::{Value, json};
-use harness::Folder;
+use harness::{Folder, wait_until};
 
 use crate::promises::up::{IRC, REDIS, Up, request, talk};
 
@@ -44,6 +44,7 @@ pub(crate) fn fill_kv(address: &str) -> Vec<&'static str> {
     ] {
         request(address, line);
     }
+    withdraw_from_lock(address);
     vec![
         "POST /v3/maintenance/hashkv {}",
         ONE_PUT,
@@ -53,6 +54,28 @@ pub(crate) fn fill_kv(address: &str) -> Vec<&'static str> {
         r#"POST /v3/auth/role/get {"role":"r"}"#,
         "GET /members",
     ]
+}
+
+/// Cancels a call for the lock `l`. Its key `l/9` was put before, so it stays, with one withdrawal.
+fn withdraw_from_lock(address: &str) {
+    for line in [
+        r#"POST /v3/lease/grant {"ID":"8","TTL":"8000000"}"#,
+        r#"POST /v3/lease/grant {"ID":"9","TTL":"8000000"}"#,
+        r#"POST /v3/lock/lock {"name":"bA==","lease":"8"}"#,
+        r#"POST /v3/kv/put {"key":"bC85","lease":"9"}"#,
+    ] {
+        request(address, line);
+    }
+    let (mut call, body) = (TcpStream::connect(address).unwrap(), r#"{"name":"bA==","lease":"9"}"#);
+    let head =
+        format!("POST /v3/lock/lock HTTP/1.1\r\nhost: localhost\r\ncontent-length: {}", body.len());
+    write!(call, "{head}\r\n\r\n{body}").unwrap();
+    let key = || request(address, r#"POST /v3/kv/range {"key":"bC85"}"#);
+    wait_until("the call waits", || key()["kvs"][0]["version"] == "2");
+    let applied = || request(address, "GET /status")["applied"].as_u64().unwrap();
+    let before = applied();
+    drop(call);
+    wait_until("the call is withdrawn", || applied() > before);
 }
 
 pub(crate) fn fill_queue(address: &str) -> Vec<&'static str> {

@@ -16,7 +16,7 @@ fn http_api(system: &Weak<KeyValueStore>) -> HttpApi {
     HttpApi {
         system: "kv",
         has_leader: true,
-        routes: [http_kv::ROUTES, etcd::ROUTES].concat(),
+        routes: [&framework::route::bind(http_kv::ROUTES, system), etcd::ROUTES].concat(),
         metrics: Some(framework::bind_metrics(
             |server, page| etcd::write_metrics(server, page),
             system,
@@ -28,7 +28,7 @@ fn http_api(system: &Weak<KeyValueStore>) -> HttpApi {
 
 const SERVERS: Servers<KeyValueStore> = Servers {
     http_api,
-    shared_port: Some(|server| Arc::new(EtcdService::new(&Arc::new(server.server.clone())))),
+    shared_port: Some(|server| Arc::new(EtcdService::new(server))),
     native: None,
 };
 
@@ -42,7 +42,7 @@ pub(super) static SPEC: SystemSpec = SystemSpec {
     options,
     start: |config, raft_config, _| {
         start(config, raft_config, KvMachine::default(), SERVERS, |node| {
-            Arc::new(KeyValueStore { node })
+            Arc::new(KeyValueStore::new(node))
         })
     },
     native_protocol: None,

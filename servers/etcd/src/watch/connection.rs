@@ -6,7 +6,6 @@ use etcd_messages::etcdserverpb::{WatchRequest, watch_request::RequestUnion};
 use kernel::ReadView;
 use kv::{KeyRange, Query};
 use kv_service::{Change, StreamEnd, WatchClient, WatchResponse, WatchStream};
-use service::RequestFailure;
 use tokio::{
     sync::mpsc,
     time::{Instant, interval_at},
@@ -41,8 +40,7 @@ impl Connection {
         let status = match self.run(requests).await {
             Ok(status) => status,
             Err(StreamEnd::Disconnected) => return,
-            Err(StreamEnd::Failed(RequestFailure::Request(error))) => errors::read_error(error),
-            Err(StreamEnd::Failed(RequestFailure::Fatal(error))) => errors::fatal_error(&error),
+            Err(StreamEnd::Failed(failure)) => errors::read_failure(failure),
         };
         // The client may have just disconnected.
         let _ = self.responses.send(Err(status)).await;

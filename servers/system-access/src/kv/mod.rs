@@ -2,9 +2,11 @@
 
 pub mod quota;
 
+use std::sync::{Arc, OnceLock};
+
 use bytes::Bytes;
 use framework::{
-    BoxFuture, NodeHandle, SystemService,
+    BoxFuture, NodeHandle, NodeServer, SystemService,
     access::{self, AuthStatus, NameAccess, UserStore},
     consistency::local_view,
     error::ApiError,
@@ -12,15 +14,35 @@ use framework::{
 };
 use kernel::{FatalError, ReadView, Wire};
 use kv::{AuthFailure, Caller, Failure, LeaseId, Query, Response, auth};
+use kv_service::WatchHub;
 
 /// How often a command is repeated because users or roles changed before it was applied.
 pub const AUTH_RETRIES_MAX: usize = 3;
 
-/// The key/value store as a system of the server. It has no state besides its tables.
+/// The key/value store's part in the server.
 #[derive(Debug)]
 pub struct KeyValueStore {
-    /// The node that has the tables.
-    pub node: NodeHandle,
+    node: NodeHandle,
+    watch_hub: OnceLock<Arc<WatchHub>>,
+}
+
+/// The server of a node of the key/value store.
+pub type KvServer = framework::SystemServer<KeyValueStore>;
+
+impl KeyValueStore {
+    /// The store whose tables `node` has.
+    #[must_use]
+    pub const fn new(node: NodeHandle) -> Self {
+        Self { node, watch_hub: OnceLock::new() }
+    }
+
+    /// The hub in which the clients of all protocols wait for changes. The first call starts it, with the limits of
+    /// `server`.
+    pub fn watch_hub(&self, server: &NodeServer) -> &Arc<WatchHub> {
+        self.watch_hub.get_or_init(|| {
+            WatchHub::start(framework::local_node(&self.node), server.limits.watches_bytes_max)
+        })
+    }
 }
 
 impl SystemService for KeyValueStore {

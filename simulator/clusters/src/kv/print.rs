@@ -27,6 +27,7 @@ fn describe(command: &Command) -> String {
         Command::KeepAlive { lease } => format!("keep_alive({})", lease.0),
         Command::KeepAliveMany { leases } => format!("keep_all({})", leases.len()),
         Command::TimeLeft { lease, .. } => format!("time_left({})", lease.0),
+        Command::Withdraw { key, created } => format!("withdraw({} of {created})", shorten(key)),
         Command::AsUser { caller, command } => {
             format!("{}: {}", caller.user, describe(command))
         }

@@ -1,14 +1,18 @@
-//! Clients of the key/value store that take turns at a lock, or observe who holds it.
+//! Clients of the key/value store that take turns at a lock, or observe who holds it. A client
+//! may give up a call and repeat it with the same lease at any node, while the first call still runs.
 
 use std::{
+    collections::VecDeque,
+    pin::pin,
     sync::{Arc, Mutex},
     time::{Duration, Instant},
 };
 
 use kernel::{Bytes, FatalError, ReadView, Wire};
 use kv::{Command, Item, KeyRange, LeaseId, Query, Range, Response};
-use kv_service::{CandidateLease, ElectionClient, Elections};
+use kv_service::{CandidateKey, CandidateLease, ElectionClient, Elections, WatchHub};
 use raft::Request;
+use service::RequestFailure;
 
 use super::{
     client::{Client, Connections, REQUEST_TIMEOUT},
@@ -19,10 +23,13 @@ use super::{
 const NAME: &[u8] = b"key-lock";
 
 const LEASE_SECONDS: u64 = 3;
+const RENEWAL_INTERVAL: Duration = Duration::from_millis(700);
 
 #[derive(Default)]
 pub(super) struct Clients {
     candidates: Connections<LeaseId>,
+    /// The leases of the calls that were given up and are to be repeated.
+    to_repeat: Mutex<VecDeque<LeaseId>>,
     /// The last holder that each observer has seen.
     observers: Connections<Option<Item>>,
 }
@@ -30,24 +37,20 @@ pub(super) struct Clients {
 /// The clients at one node.
 struct AtNode {
     client: Client,
-    elections: Arc<Elections>,
+    elections: Elections,
     all: Arc<Clients>,
 }
 
 impl Clients {
-    pub(super) fn start(self: &Arc<Self>, client: &Client) {
-        let elections = Elections::new(&client.node);
+    pub(super) fn start(self: &Arc<Self>, client: &Client, hub: &Arc<WatchHub>) {
+        let elections = Elections::new(hub);
         let at_node = Arc::new(AtNode { client: client.clone(), elections, all: Arc::clone(self) });
         client.repeat(&at_node, AtNode::hold_lock);
         client.repeat(&at_node, AtNode::observe);
     }
 
     pub(super) fn outstanding(&self, view: &ReadView) -> Result<Option<String>, FatalError> {
-        let query = Query::Range(Range::of(KeyRange::with_prefix(NAME.into())));
-        let Response::Range { found, .. } = query.respond(view)? else {
-            unreachable!("the range is valid")
-        };
-        let Some(holder) = found.items.iter().min_by_key(|item| item.create_revision) else {
+        let Some(holder) = &holder(view)? else {
             return Ok(None);
         };
         if let Some((node, _)) = self.candidates.all().find(|(_, lease)| *lease == holder.lease) {
@@ -63,30 +66,70 @@ impl Clients {
 impl AtNode {
     async fn hold_lock(self: Arc<Self>) -> Option<()> {
         let client = &self.client;
-        let id = LeaseId((100 + client.next_number()).cast_signed());
-        let lease = CandidateLease { id, is_renewed_here: client.one_in(2) };
-        let caller =
-            Caller { client: client.clone(), renewal: lease.is_renewed_here.then(Arc::default) };
-        caller.write(Command::Grant { lease: id, seconds: LEASE_SECONDS }).await.ok()?;
-        let listed = self.all.candidates.add(client, id);
-        let campaign = self.elections.campaign(&caller, NAME, lease, Bytes::new());
-        let result =
-            if client.one_in(4) { client.wait_for(campaign).await? } else { campaign.await };
-        let (_, key) = result.ok()??;
-        drop(listed);
+        let caller = Caller::new(client);
+        let id = self.lease_to_use(&caller).await?;
+        let Some(key) = self.wait_for_lock(id).await? else {
+            let is_expired =
+                !has_lease(&client.node.read_view(REQUEST_TIMEOUT.into()).await.ok()?, id);
+            client
+                .require(is_expired, "a waiting candidate loses its key although its lease lasts");
+            return None;
+        };
         client.record("held_locks", format_args!("holds the lock with revision {}", key.created));
-        let first = Elections::leader(&caller, NAME).await.ok()?.1?;
-        client
-            .require(first.create_revision.cast_signed() >= key.created, "two clients hold a lock");
-        while !client.one_in(8) {
+        loop {
+            let view = client.node.read_view(REQUEST_TIMEOUT.into()).await.ok()?;
+            let is_first = holder(&view)
+                .ok()?
+                .is_some_and(|it| it.create_revision.cast_signed() == key.created);
+            client.require(
+                is_first || !has_lease(&view, id),
+                "a holder loses its lock although its lease lasts",
+            );
+            if client.one_in(8) {
+                return caller.write(Command::Txn(key.delete())).await.ok().map(drop);
+            }
             client.think().await;
         }
-        caller.write(Command::Txn(key.delete())).await.ok().map(drop)
+    }
+
+    /// The lease of a call that is to be repeated, or a new one.
+    async fn lease_to_use(&self, caller: &Caller) -> Option<LeaseId> {
+        let repeated = lock(&self.all.to_repeat).pop_front();
+        if let Some(lease) = repeated {
+            self.client.record(
+                "repeated_lock_calls",
+                format_args!("repeats its call with lease {}", lease.0),
+            );
+            return Some(lease);
+        }
+        let lease = LeaseId((100 + self.client.next_number()).cast_signed());
+        caller.write(Command::Grant { lease, seconds: LEASE_SECONDS }).await.ok().map(|_| lease)
+    }
+
+    /// Makes one call. `None` if it fails or is given up.
+    async fn wait_for_lock(&self, id: LeaseId) -> Option<Option<CandidateKey>> {
+        let (client, caller) = (&self.client, Caller::new(&self.client));
+        let lease =
+            CandidateLease { id, renewal_interval: client.one_in(2).then_some(RENEWAL_INTERVAL) };
+        let listed = self.all.candidates.add(client, id);
+        let mut campaign = pin!(self.elections.campaign(&caller, NAME, lease, Bytes::new()));
+        tokio::select! {
+            biased;
+            result = &mut campaign => return Some(result.ok()?.map(|(_, key)| key)),
+            () = caller.check_renewals(), if lease.renewal_interval.is_some() => {}
+            () = client.think(), if client.one_in(2) => {}
+        }
+        drop(listed);
+        if !client.one_in(4) {
+            lock(&self.all.to_repeat).push_back(id);
+        }
+        // The node learns only later that the client has given up.
+        client.node.timeout(Duration::from_millis(client.below(300)), campaign).await;
+        None
     }
 
     async fn observe(self: Arc<Self>) -> Option<()> {
-        let (client, caller) =
-            (&self.client, Caller { client: self.client.clone(), renewal: None });
+        let (client, caller) = (&self.client, Caller::new(&self.client));
         let mut known: Option<Item> = None;
         loop {
             let _listed = self.all.observers.add(client, known.clone());
@@ -98,57 +141,91 @@ impl AtNode {
                 "observed_leaders",
                 format_args!("sees the leader of revision {}", leader.create_revision),
             );
-            let is_later = known.is_none_or(|known| known.create_revision < leader.create_revision);
+            let is_later = known.is_none_or(|known| {
+                (known.create_revision, known.version) < (leader.create_revision, leader.version)
+            });
             client.require(is_later, "an observer sees a former leader");
             known = Some(leader);
         }
     }
 }
 
+/// The key of the first candidate.
+fn holder(view: &ReadView) -> Result<Option<Item>, FatalError> {
+    let query = Query::Range(Range::of(KeyRange::with_prefix(NAME.into())));
+    let Response::Range { found, .. } = query.respond(view)? else {
+        unreachable!("the range is valid")
+    };
+    Ok(found.items.into_iter().min_by_key(|item| item.create_revision))
+}
+
+fn has_lease(view: &ReadView, id: LeaseId) -> bool {
+    matches!(Query::Leases.respond(view), Ok(Response::Leases { leases, .. }) if leases.contains(&id))
+}
+
 /// The requests of one call.
 #[derive(Clone)]
 struct Caller {
     client: Client,
-    /// `None` if the service does not have to renew the lease.
-    renewal: Option<Arc<Mutex<SinceRenewal>>>,
+    renewals: Arc<Mutex<Renewals>>,
 }
 
-/// What a candidate has done since its last write. Faults can delay a renewal for any time, so it is only missing if
-/// the candidate keeps reading instead.
+/// The renewals of one call. Faults can delay one for any time, so it is only missing if none is in flight.
 #[derive(Default)]
-struct SinceRenewal {
-    first_read_at: Option<Instant>,
-    overdue_reads: u32,
+struct Renewals {
+    in_flight: u32,
+    /// When the last one has ended, or the call has begun to wait.
+    last_at: Option<Instant>,
+}
+
+impl Caller {
+    fn new(client: &Client) -> Self {
+        Self { client: client.clone(), renewals: Arc::default() }
+    }
+
+    /// Checks for ever that the lease is renewed in time. The call must be polled first, in the same task.
+    async fn check_renewals(&self) {
+        let node = &self.client.node;
+        loop {
+            node.sleep(RENEWAL_INTERVAL / 4).await;
+            let Renewals { in_flight, last_at } = *lock(&self.renewals);
+            let is_overdue = last_at.is_some_and(|at| node.since(at) > RENEWAL_INTERVAL);
+            self.client.require(
+                in_flight > 0 || !is_overdue,
+                "the lease of a waiting candidate is not renewed",
+            );
+        }
+    }
 }
 
 impl ElectionClient for Caller {
     type Error = ();
 
     async fn write(&self, command: Command) -> Result<Response, ()> {
-        self.renewal.iter().for_each(|since| *lock(since) = SinceRenewal::default());
+        let is_renewal = matches!(command, Command::KeepAlive { .. });
+        if is_renewal {
+            lock(&self.renewals).in_flight += 1;
+        } else {
+            // A registration or a withdrawal can be overtaken by a later call.
+            self.client.read_slowly().await;
+        }
         let request = Request::Command { data: command.to_bytes(), session: None };
-        match Response::from_bytes(self.client.node.submit(request).await.map_err(drop)?) {
+        let response = self.client.node.submit(request).await;
+        if is_renewal {
+            let mut renewals = lock(&self.renewals);
+            renewals.in_flight -= 1;
+            renewals.last_at = Some(self.client.node.now());
+        }
+        match Response::from_bytes(response.map_err(drop)?) {
             Ok(Response::Failed(_)) | Err(_) => Err(()),
             Ok(response) => Ok(response),
         }
     }
 
-    async fn read(&self, query: Query, is_stale: bool) -> Result<Response, ()> {
+    async fn read(&self, query: Query) -> Result<Response, ()> {
         let node = &self.client.node;
-        if let Some(mut since) = self.renewal.as_deref().map(lock) {
-            let waited = node.since(*since.first_read_at.get_or_insert_with(|| node.now()));
-            since.overdue_reads += u32::from(is_stale && waited > Duration::from_secs(1));
-            self.client.require(
-                since.overdue_reads < 2,
-                "the lease of a waiting candidate is not renewed",
-            );
-        }
-        let view = if is_stale {
-            node.local_view().await
-        } else {
-            node.read_view(REQUEST_TIMEOUT.into()).await
-        };
-        query.respond(&view.map_err(drop)?).map_err(drop)
+        lock(&self.renewals).last_at.get_or_insert_with(|| node.now());
+        query.respond(&node.read_view(REQUEST_TIMEOUT.into()).await.map_err(drop)?).map_err(drop)
     }
 
     async fn wait_until_writable(&self) -> Result<(), ()> {
@@ -156,5 +233,5 @@ impl ElectionClient for Caller {
         Ok(())
     }
 
-    fn stopped() {}
+    fn error(_: RequestFailure) {}
 }

@@ -41,8 +41,8 @@ struct AtNode {
 
 impl ServiceClients for Clients {
     fn start(self: Arc<Self>, client: &Client) {
-        self.elections.iter().for_each(|elections| elections.start(client));
         let hub = WatchHub::start(client.node.clone(), 0);
+        self.elections.iter().for_each(|elections| elections.start(client, &hub));
         let tracked = Arc::clone(&hub);
         client.track_position(move || tracked.synced_revision());
         let renewals = Renewals::new(&client.node);
@@ -114,13 +114,13 @@ impl AtNode {
         while !client.one_in(8) {
             let _waiting = self.all.streams.add(client, [(0, next)].into());
             let deadline = node.now() + Duration::from_secs(client.below(30));
-            let mut poll =
-                LongPoll { filter: watch_all(0, next).filter, through: next - 1, deadline };
+            let mut poll = LongPoll::new(&self.hub, watch_all(0, next).filter, deadline);
+            poll.through = next - 1;
             let mut view = node.local_view().await.ok()?;
             let events = loop {
                 // A server checks permissions between two steps.
                 client.read_slowly().await;
-                match poll.step(node, view).await.ok()? {
+                match poll.step(view).await.ok()? {
                     PollStep::Changes(events) => break events,
                     PollStep::Compacted(_) => return None,
                     PollStep::Continue(later) => view = later,

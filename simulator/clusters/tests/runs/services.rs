@@ -34,6 +34,7 @@ fn watches_have_no_gaps_and_a_lock_has_one_holder() {
             "observed_leaders",
             "progress_notifications",
             "renewals",
+            "repeated_lock_calls",
             "watched_changes",
         ],
     );

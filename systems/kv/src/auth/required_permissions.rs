@@ -43,6 +43,9 @@ pub(super) fn for_command(command: &Command, has_caller: bool) -> Vec<RequiredPe
             [RequiredPermission::Write(keys)].into_iter().chain(read).collect()
         }
         Command::Txn(transaction) => for_transaction(transaction),
+        Command::Withdraw { key, .. } => {
+            vec![RequiredPermission::Write(KeyRange::One(key.clone()))]
+        }
         Command::Grant { .. } => vec![RequiredPermission::Authenticated],
         Command::Revoke { lease } | Command::KeepAlive { lease } => {
             vec![RequiredPermission::Authenticated, RequiredPermission::WriteLeaseKeys(*lease)]

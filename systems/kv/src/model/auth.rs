@@ -239,6 +239,9 @@ impl Model {
                     compares.then(|| self.auth.check_keys(caller, &keys, Access::Read)).flatten()
                 })
             }
+            Command::Withdraw { key, .. } => {
+                self.auth.check_keys(caller, &KeyRange::One(key.clone()), Access::Write)
+            }
             Command::Revoke { lease } | Command::KeepAlive { lease } => {
                 self.check_lease_keys(caller, *lease, Access::Write)
             }

@@ -41,6 +41,8 @@ pub struct Model {
     pub compact_revision: Option<u64>,
     /// The length of each lease in seconds, and when it expires.
     pub leases: BTreeMap<LeaseId, (u64, ClusterTime)>,
+    /// The withdrawals from each key since it got its lease, by the key and the revision that created it.
+    pub withdrawals: BTreeMap<(Bytes, u64), u64>,
     /// Cluster time.
     pub now: ClusterTime,
     /// Users and roles.
@@ -59,6 +61,7 @@ impl Default for Model {
             history,
             compact_revision: None,
             leases,
+            withdrawals: BTreeMap::new(),
             now: ClusterTime(0),
             auth: Auth::default(),
             alarms: BTreeSet::new(),
@@ -102,6 +105,7 @@ impl Model {
                 Response::KeptAlive { revision: self.revision, seconds }
             }
             Command::TimeLeft { lease, with_keys } => self.time_left(*lease, *with_keys),
+            Command::Withdraw { key, created } => self.withdraw(key, *created),
             Command::Auth(change) => match self.auth.change(change) {
                 Ok(()) => Response::Revision(self.revision),
                 Err(failure) => Response::Failed(Failure::Auth(failure)),
@@ -204,6 +208,22 @@ impl Model {
         Response::Deleted { was_there, revision: self.revision }
     }
 
+    fn withdraw(&mut self, key: &Bytes, created: u64) -> Response {
+        if let Some(item) = self
+            .items
+            .get(key)
+            .filter(|item| item.create_revision == created && item.lease.is_some())
+        {
+            let withdrawals = self.withdrawals.entry((key.clone(), created)).or_default();
+            *withdrawals += 1;
+            if *withdrawals == item.version {
+                self.items.remove(key);
+                self.end_revision(true);
+            }
+        }
+        Response::Revision(self.revision)
+    }
+
     fn mismatch(&self, key: &Bytes, expect: &Expect) -> Option<Response> {
         let current = self.items.get(key);
         let is_met = match expect {
@@ -229,6 +249,9 @@ impl Model {
             version: current.map_or(1, |item| item.version + 1),
             lease,
         };
+        if current.is_some_and(|current| current.lease != lease) {
+            self.withdrawals.remove(&(key.clone(), item.create_revision));
+        }
         self.items.insert(key.clone(), item);
     }
 

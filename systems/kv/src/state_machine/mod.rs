@@ -3,7 +3,8 @@
 //! ```text
 //! command ─▶ authorize ─▶ single_key   put and delete, each with an expectation   ─┐
 //!                         transact     comparisons, then operations                ├▶ revision_writer ─▶ tables
-//!                         lease        grant, renew, revoke, expire               ─┘
+//!                         lease        grant, renew, revoke, expire                │
+//!                         withdraw     takes back a call for a lock               ─┘
 //!                         compact      removes old revisions
 //!                         auth         users and roles
 //!                         alarm        raises and disarms alarms
@@ -17,6 +18,7 @@ pub(crate) mod compact;
 mod lease;
 mod single_key;
 mod transact;
+mod withdraw;
 
 use alloc::{format, string::String};
 
@@ -156,6 +158,7 @@ fn execute(
         Command::TimeLeft { lease, with_keys } => {
             lease::time_left(*lease, *with_keys, cluster_time, tables)
         }
+        Command::Withdraw { key, created } => withdraw::withdraw(key, *created, tables),
         Command::Auth(change) => auth::change(change, tables),
         Command::RaiseAlarm(alarm) => alarm::raise(*alarm, tables),
         Command::DisarmAlarm(alarm) => alarm::disarm(*alarm, tables),

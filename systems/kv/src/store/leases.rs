@@ -2,7 +2,7 @@
 //!
 //! ```text
 //! lease i64, big-endian ─▶ seconds u64 | deadline u64, in cluster time | timer u64, if it differs from the deadline
-//! lease | key           ─▶ nothing
+//! lease | key           ─▶ nothing, or u64: how many calls for a lock have withdrawn from the key
 //! timer u64 | lease     ─▶ nothing
 //! ```
 //! When several leases are renewed at once, their timers stay where they are. Such a timer fires before the deadline
@@ -93,6 +93,28 @@ pub(crate) fn decode_timer(timer: &[u8]) -> Result<(ClusterTime, LeaseId), Fatal
 /// The row key that attaches a key to a lease.
 pub(crate) fn attachment_key(id: LeaseId, key: &[u8]) -> Vec<u8> {
     [&id.to_key()[..], key].concat()
+}
+
+/// How many calls have withdrawn from a key since it was attached to this lease.
+pub(crate) fn withdrawals(
+    view: &impl ReadTables,
+    id: LeaseId,
+    key: &[u8],
+) -> Result<u64, FatalError> {
+    match view.get(LEASE_KEYS, &attachment_key(id, key))?.filter(|row| !row.is_empty()) {
+        Some(row) => Reader::new(row).take_u64().map_err(corrupt),
+        None => Ok(0),
+    }
+}
+
+/// Sets that number. It is deleted with the attachment.
+pub(crate) fn set_withdrawals(
+    tables: &mut Tables,
+    id: LeaseId,
+    key: &[u8],
+    count: u64,
+) -> Result<(), FatalError> {
+    tables.put(LEASE_KEYS, &attachment_key(id, key), &count.to_le_bytes())
 }
 
 /// The keys that are attached to a lease, in order.

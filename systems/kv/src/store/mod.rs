@@ -7,7 +7,7 @@
 //! 18 changes          revision, sub-revision   a put or a deletion, with the key and the value
 //! 19 history          key, revision            sub-revision of a change from which a search can start
 //! 20 leases           lease                    length and deadline
-//! 21 lease keys       lease, key               nothing: the key is attached to the lease
+//! 21 lease keys       lease, key               the key is attached to the lease; its withdrawals, if any
 //! 22 lease timers     time, lease              nothing: the lease may expire then
 //! 24 users            user's name              hash of the password, roles
 //! 25 roles            role's name              permissions

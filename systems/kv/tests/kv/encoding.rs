@@ -144,6 +144,7 @@ fn leases_and_compaction_keep_their_bytes() {
     assert_encoding(&Command::KeepAlive { lease }, &format!("07{id}"));
     assert_encoding(&Command::TimeLeft { lease, with_keys: true }, &format!("08{id}01"));
     assert_encoding(&Command::KeepAliveMany { leases: vec![lease] }, &format!("1701000000{id}"));
+    assert_encoding(&Command::Withdraw { key: KEY, created: 258 }, "18010000006b0201000000000000");
     assert_encoding(
         &Response::KeptAlive { revision: 7, seconds: vec![60] },
         "130700000000000000010000003c00000000000000",

@@ -113,7 +113,7 @@ impl Generator {
     }
 
     pub(crate) fn command_of_data(&mut self, model: &Model) -> Command {
-        match self.rng.below(20) {
+        match self.rng.below(22) {
             0..6 => self.put(model),
             6..9 => Command::Delete { key: self.key(), expect: self.expect(model) },
             9..12 => Command::Txn(self.transaction(model, DEPTH_MAX)),
@@ -126,7 +126,22 @@ impl Generator {
                 let count = self.rng.below(4);
                 Command::KeepAliveMany { leases: (0..count).map(|_| self.lease()).collect() }
             }
-            _ => Command::TimeLeft { lease: self.lease(), with_keys: self.rng.ratio(1, 2) },
+            19 => Command::TimeLeft { lease: self.lease(), with_keys: self.rng.ratio(1, 2) },
+            _ => self.withdrawal(model),
+        }
+    }
+
+    /// Mostly from a key with a lease, because others are left alone.
+    fn withdrawal(&mut self, model: &Model) -> Command {
+        let is_any = self.rng.ratio(1, 4);
+        let items: Vec<_> =
+            model.items.values().filter(|item| is_any || item.lease.is_some()).collect();
+        match self.rng.pick(&items) {
+            Some(item) => {
+                let created = item.create_revision - u64::from(self.rng.ratio(1, 8));
+                Command::Withdraw { key: item.key.clone(), created }
+            }
+            None => Command::Withdraw { key: self.key(), created: self.revision(model) },
         }
     }
 
