@@ -2,9 +2,10 @@
 //! tasks.
 //!
 //! The state machine knows no waiting consumers. This service keeps them in memory, checks after each applied entry
-//! whether tasks are ready, and takes tasks for them. If a consumer disconnects meanwhile, its task is returned to the
-//! queue.
+//! whether tasks are ready for those whom it concerns, and takes tasks for them. If a consumer disconnects meanwhile,
+//! its task is returned to the queue.
 
+mod filters;
 mod unreported;
 mod wait_queues;
 
@@ -18,7 +19,8 @@ use std::{
 
 use kernel::{ClusterTime, FatalError, FormatVersion, ReadView, Session, Wire};
 use queue::{
-    Command, ConnectionId, Delivery, LeaseOwner, Query, Response, SET_CLOCK_FORMAT, Schedule, Take,
+    Command, ConnectionId, Delivery, LeaseOwner, Query, ReadyChanges, Response, SET_CLOCK_FORMAT,
+    Schedule, Take,
 };
 use raft::Request;
 use service::{
@@ -27,10 +29,11 @@ use service::{
 };
 use tokio::sync::{Notify, oneshot, watch};
 
-use wait_queues::{BatchedTake, TakeDecision, WaitQueues};
+use wait_queues::{BatchedTake, WaitQueues};
 
+pub use filters::TakeFilter;
 pub use unreported::UnreportedTasks;
-pub use wait_queues::{LeaseOptions, TakeFilter, TimedDelivery};
+pub use wait_queues::{LeaseOptions, TimedDelivery};
 
 /// The delay for each node that goes first in a race for the same tasks. Within this time a take is usually applied on
 /// all nodes.
@@ -197,7 +200,7 @@ impl QueueService {
         if takes.is_empty() {
             self.recheck.notify_one();
         }
-        self.spawn_takes(filter, takes);
+        self.submit_takes(takes);
         WaitGuard { service: Arc::clone(self), filter: Arc::clone(filter), number, task }
     }
 
@@ -206,12 +209,13 @@ impl QueueService {
         self.wait_queues().count()
     }
 
-    async fn take(
+    /// Submits a take at the time of the call.
+    fn take(
         self: &Arc<Self>,
         filter: &TakeFilter,
         lease_options: LeaseOptions,
         count: u32,
-    ) -> Result<Vec<TimedDelivery>, RequestFailure> {
+    ) -> impl Future<Output = Result<Vec<TimedDelivery>, RequestFailure>> + Send + use<> {
         let command = Command::Take(Take {
             queues: filter.queues.clone(),
             kinds: filter.kinds.clone(),
@@ -219,18 +223,21 @@ impl QueueService {
             lease_ms: lease_options.lease_ms,
             holder: lease_options.holder,
         });
-        match self.submit(&command, None).await? {
-            Response::Delivered { cluster_time, tasks } => {
-                let mut wait_queues = self.wait_queues();
-                tasks.iter().for_each(|task| wait_queues.count_taken(&task.queue));
-                Ok(timed_deliveries(cluster_time, tasks))
+        let (response, service) = (self.submit(&command, None), Arc::clone(self));
+        async move {
+            match response.await? {
+                Response::Delivered { cluster_time, tasks } => {
+                    let mut wait_queues = service.wait_queues();
+                    tasks.iter().for_each(|task| wait_queues.count_taken(&task.queue));
+                    Ok(timed_deliveries(cluster_time, tasks))
+                }
+                response => Err(unexpected_response_failure(&response)),
             }
-            response => Err(unexpected_response_failure(&response)),
         }
     }
 
     async fn run(self: Arc<Self>) -> Result<(), FatalError> {
-        let mut applied = self.node.applied();
+        let (mut applied, mut changes) = (self.node.applied(), ReadyChanges::default());
         loop {
             tokio::select! {
                 biased;
@@ -240,28 +247,37 @@ impl QueueService {
                 },
                 () = self.recheck.notified() => {}
             }
-            if let Err(RequestFailure::Fatal(fault)) = self.serve_wait_queues().await {
+            if let Err(RequestFailure::Fatal(fault)) = self.serve_wait_queues(&mut changes).await {
                 return Err(fault);
             }
         }
     }
 
     /// Takes tasks for the consumers that wait for tasks which are ready now.
-    async fn serve_wait_queues(self: &Arc<Self>) -> Result<(), RequestFailure> {
-        let filters = self.wait_queues().waiting_filters();
-        if filters.is_empty() {
+    async fn serve_wait_queues(
+        self: &Arc<Self>,
+        changes: &mut ReadyChanges,
+    ) -> Result<(), RequestFailure> {
+        if !self.wait_queues().has_idle() {
+            *changes = ReadyChanges::default();
             return Ok(());
         }
         let view = self.local_view().await.inspect_err(|_| self.recheck_soon())?;
-        for filter in filters {
-            let ready = count_ready(&view, &filter)?;
-            let decision = (self.turn_delay(&view), self.node.now());
-            let decision = self.wait_queues().decide(&filter, ready as usize, decision);
-            match decision {
-                TakeDecision::Take(takes) => self.spawn_takes(&filter, takes),
-                TakeDecision::Wait(wait) => self.recheck_in(wait),
-                TakeDecision::Nothing => {}
+        let changed = changes.advance(&view)?;
+        let due = self.wait_queues().take_due(changed.as_deref());
+        let mut ready = Vec::new();
+        for filter in due {
+            if !filter.kinds.is_empty() {
+                changes.note_pauses(&view, &filter.queues)?;
             }
+            let count = count_ready(&view, &filter)?;
+            ready.push((filter, count as usize));
+        }
+        let delay = self.turn_delay(&view);
+        let decision = self.wait_queues().decide(&ready, (delay, self.node.now()));
+        self.submit_takes(decision.takes);
+        if decision.has_begun_delay {
+            self.recheck_in(delay);
         }
         Ok(())
     }
@@ -277,24 +293,30 @@ impl QueueService {
         TURN_PER_RANK * u32::try_from(rank).unwrap_or(u32::MAX)
     }
 
-    fn spawn_takes(self: &Arc<Self>, filter: &Arc<TakeFilter>, takes: Vec<BatchedTake>) {
+    /// Submits takes for waiting consumers. Their tasks could run in any order, so those only wait for the responses.
+    fn submit_takes(self: &Arc<Self>, takes: Vec<BatchedTake>) {
         for take in takes {
-            self.node.spawn(Arc::clone(self).take_for_waiters(Arc::clone(filter), take));
+            let count = u32::try_from(take.numbers.len()).expect("a batch is small");
+            let (taken, service) =
+                (self.take(&take.filter, take.lease_options, count), Arc::clone(self));
+            self.node.spawn(async move { service.finish_take(&take, taken.await) });
         }
     }
 
-    /// Takes tasks for some waiting consumers.
-    async fn take_for_waiters(self: Arc<Self>, filter: Arc<TakeFilter>, take: BatchedTake) {
-        let count = u32::try_from(take.numbers.len()).expect("a batch is small");
-        let taken = self.take(&filter, take.lease_options, count).await;
+    /// Hands the tasks of a take to its consumers.
+    fn finish_take(
+        self: &Arc<Self>,
+        take: &BatchedTake,
+        taken: Result<Vec<TimedDelivery>, RequestFailure>,
+    ) {
         let has_failed = taken.is_err();
         if let (Err(error), Some(_)) = (&taken, take.lease_options.holder) {
             self.note_uncertain_take(error);
         }
         let unclaimed =
-            self.wait_queues().finish_take(&filter, &take.numbers, taken.unwrap_or_default());
+            self.wait_queues().finish_take(&take.filter, &take.numbers, taken.unwrap_or_default());
         for task in unclaimed {
-            self.node.spawn(Arc::clone(&self).return_task(task));
+            self.node.spawn(Arc::clone(self).return_task(task));
         }
         if has_failed { self.recheck_soon() } else { self.recheck.notify_one() }
     }

@@ -11,34 +11,33 @@
 //! race, and waits before its next take; the delay is different on each node. So a lasting race costs few log entries,
 //! and without a race a task is taken at once.
 //!
+//! Consumers with different filters may want the same task. Takes are started and submitted in the order of arrival,
+//! and none is started for a task that the take of an earlier consumer may get.
+//!
+//! Only the filters that are due are checked: those that an entry concerns, that have a new or unserved consumer, or
+//! that had ready tasks at their last check.
+//!
 //! If a task was put at this node, the next consumer tries to take it without reading the tables first. Usually it is
 //! still there; if not, that costs one log entry.
 
 use std::{
-    collections::{BTreeMap, VecDeque},
+    collections::{BTreeMap, BTreeSet, VecDeque},
     sync::Arc,
     time::{Duration, Instant},
 };
 
 use bytes::Bytes;
 use kernel::ClusterTime;
-use queue::{ConnectionId, Delivery};
+use queue::{ConnectionId, Delivery, ReadyChange};
 use tokio::sync::oneshot;
+
+use crate::filters::{FilterIndex, TakeFilter};
 
 /// The most tasks in a take.
 const TAKE_MAX: usize = queue::TASKS_PER_ENTRY_MAX as usize;
 
 /// For how many queues the tasks put at this node are counted.
 const COUNTED_QUEUES_MAX: usize = 1024;
-
-/// The tasks that a consumer wants.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub struct TakeFilter {
-    /// The queues to take from.
-    pub queues: Vec<Bytes>,
-    /// The task types to take; empty for all.
-    pub kinds: Vec<Bytes>,
-}
 
 /// The lease that a consumer wants.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -69,6 +68,7 @@ impl TimedDelivery {
 /// A take for one or more waiting consumers.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) struct BatchedTake {
+    pub(super) filter: Arc<TakeFilter>,
     pub(super) lease_options: LeaseOptions,
     /// The numbers of the consumers, in the order in which they are served.
     pub(super) numbers: Vec<u64>,
@@ -89,27 +89,25 @@ struct Waiter {
     sender: oneshot::Sender<TimedDelivery>,
 }
 
-#[derive(Debug)]
+#[derive(Debug, Default)]
 struct WaitQueue {
     /// Sorted by number.
     waiters: VecDeque<Waiter>,
-    idle: usize,
-    taking: usize,
+    /// The numbers of the consumers for which a take is in flight.
+    taking: BTreeSet<u64>,
     /// True if the last take got fewer tasks than it tried to: another node was faster.
     lost_race: bool,
     /// The end of the delay after a lost race.
     hesitates_until: Option<Instant>,
 }
 
-/// Whether a queue takes tasks that are ready.
-#[derive(Debug, PartialEq, Eq)]
-pub(super) enum TakeDecision {
-    /// Now, for these consumers.
-    Take(Vec<BatchedTake>),
-    /// After this delay, if the tasks are still ready.
-    Wait(Duration),
-    /// There is nothing to take, or the delay has begun already.
-    Nothing,
+/// What to do about the tasks that are ready.
+#[derive(Debug, Default, PartialEq, Eq)]
+pub(super) struct TakeDecision {
+    /// The takes to submit now, in this order.
+    pub(super) takes: Vec<BatchedTake>,
+    /// True if a queue has begun its delay. It takes tasks afterwards, if they are still ready.
+    pub(super) has_begun_delay: bool,
 }
 
 /// The waiting consumers, grouped by what they wait for.
@@ -117,6 +115,11 @@ pub(super) enum TakeDecision {
 pub(super) struct WaitQueues {
     joined: u64,
     by_filter: BTreeMap<Arc<TakeFilter>, WaitQueue>,
+    /// All filters, and those with a take in flight.
+    waiting: FilterIndex,
+    taking: FilterIndex,
+    /// The filters whose ready tasks must be counted.
+    due: BTreeSet<Arc<TakeFilter>>,
     /// How many tasks were put at this node and not taken here, by queue. Other nodes may have taken them.
     local_puts: BTreeMap<Bytes, usize>,
 }
@@ -132,9 +135,12 @@ impl WaitQueues {
         let (sender, receiver) = oneshot::channel();
         self.joined += 1;
         let number = self.joined;
-        let wait_queue = self.by_filter.entry(Arc::clone(filter)).or_insert_with(WaitQueue::new);
+        let wait_queue = self.by_filter.entry(Arc::clone(filter)).or_insert_with(|| {
+            self.waiting.insert(filter);
+            WaitQueue::default()
+        });
         wait_queue.waiters.push_back(Waiter { number, lease_options, stage: Stage::Idle, sender });
-        wait_queue.idle += 1;
+        self.due.insert(Arc::clone(filter));
         (number, receiver)
     }
 
@@ -147,10 +153,7 @@ impl WaitQueues {
             return;
         };
         match wait_queue.waiters[position].stage {
-            Stage::Idle => {
-                wait_queue.waiters.remove(position);
-                wait_queue.idle -= 1;
-            }
+            Stage::Idle => drop(wait_queue.waiters.remove(position)),
             Stage::Taking | Stage::Leaving => wait_queue.waiters[position].stage = Stage::Leaving,
         }
         self.forget_if_empty(filter);
@@ -183,46 +186,115 @@ impl WaitQueues {
         // The task types are not counted, so a filter with types matches nothing here.
         let queues = filter.queues.iter().filter(|_| filter.kinds.is_empty());
         let ready_here: usize = queues.filter_map(|queue| self.local_puts.get(queue)).sum();
-        match self.by_filter.get_mut(filter) {
-            Some(wait_queue) => {
-                wait_queue.start_takes(ready_here.saturating_sub(wait_queue.taking))
+        let mut takes = Vec::new();
+        // A consumer with another filter may have come first.
+        if ready_here > 0 && self.waiting.rivals(filter).next().is_none() {
+            let numbers = self.by_filter.get(filter).map(|it| it.next_in_line(ready_here));
+            for number in numbers.into_iter().flatten() {
+                self.start_take(filter, number, &mut takes);
             }
-            None => Vec::new(),
         }
+        takes
     }
 
-    /// The filters of consumers for which no take is in flight.
-    pub(super) fn waiting_filters(&self) -> Vec<Arc<TakeFilter>> {
-        let waiting_filters = self.by_filter.iter().filter(|(_, wait_queue)| wait_queue.idle > 0);
-        waiting_filters.map(|(filter, _)| Arc::clone(filter)).collect()
+    /// True if a consumer waits for which no take is in flight.
+    pub(super) fn has_idle(&self) -> bool {
+        self.by_filter.values().any(WaitQueue::has_idle)
     }
 
-    /// Decides whether to take some of `ready` tasks. `delay` is this node's delay after a lost race.
+    /// Takes the filters that are due after these changes, or after unknown ones.
+    pub(super) fn take_due(
+        &mut self,
+        changes: Option<&[ReadyChange]>,
+    ) -> BTreeSet<Arc<TakeFilter>> {
+        let mut due = std::mem::take(&mut self.due);
+        if changes.is_none() {
+            due.extend(self.by_filter.keys().cloned());
+        }
+        for change in changes.unwrap_or_default() {
+            match change {
+                ReadyChange::Queue(queue) => due.extend(self.waiting.of_type(queue, None).cloned()),
+                ReadyChange::Type(queue, kind) => {
+                    due.extend(self.waiting.of_type(queue, Some(kind)).cloned())
+                }
+                ReadyChange::Resumed(queue) => due.extend(self.waiting.of_queue(queue).cloned()),
+            }
+        }
+        due.retain(|filter| self.by_filter.get(filter).is_some_and(WaitQueue::has_idle));
+        due
+    }
+
+    /// Decides for whom to take tasks, given how many are ready for each filter that was due. `delay` is this node's
+    /// delay after a lost race.
     pub(super) fn decide(
         &mut self,
-        filter: &Arc<TakeFilter>,
-        ready: usize,
+        ready: &[(Arc<TakeFilter>, usize)],
         (delay, now): (Duration, Instant),
     ) -> TakeDecision {
-        let Some(wait_queue) = self.by_filter.get_mut(filter) else {
-            return TakeDecision::Nothing;
-        };
-        // The takes in flight may be for the same tasks.
-        let remaining = ready.saturating_sub(wait_queue.taking);
-        match wait_queue.hesitates_until {
-            // Another node was faster, so the delay has served its purpose.
-            _ if remaining == 0 => {
+        let mut line = Vec::new();
+        for (filter, count) in ready {
+            let Some(wait_queue) = self.by_filter.get_mut(filter) else {
+                continue;
+            };
+            let numbers = wait_queue.next_in_line(*count);
+            if numbers.is_empty() {
+                // Another node was faster, so the delay has served its purpose.
                 wait_queue.hesitates_until = None;
-                return TakeDecision::Nothing;
             }
-            Some(until) if now < until => return TakeDecision::Nothing,
-            None if wait_queue.lost_race && !delay.is_zero() => {
-                wait_queue.hesitates_until = Some(now + delay);
-                return TakeDecision::Wait(delay);
-            }
-            Some(_) | None => wait_queue.hesitates_until = None,
+            line.extend(numbers.into_iter().map(|number| (number, filter, *count)));
+            self.due.extend((*count > 0).then(|| Arc::clone(filter)));
         }
-        TakeDecision::Take(wait_queue.start_takes(remaining))
+        line.sort_by_key(|(number, ..)| *number);
+        let (mut decision, mut delayed) = (TakeDecision::default(), Vec::new());
+        for (number, filter, count) in line {
+            let is_behind_delay =
+                delayed.iter().any(|other: &&Arc<TakeFilter>| other.overlaps(filter));
+            if is_behind_delay || count <= self.takes_ahead(filter, number) {
+                continue;
+            }
+            let wait_queue = self.by_filter.get_mut(filter).expect("it was just found");
+            if wait_queue.hesitates_until.is_none() && wait_queue.lost_race && !delay.is_zero() {
+                wait_queue.hesitates_until = Some(now + delay);
+                decision.has_begun_delay = true;
+            }
+            if wait_queue.hesitates_until.is_some_and(|until| now < until) {
+                delayed.push(filter);
+            } else {
+                (wait_queue.hesitates_until, wait_queue.lost_race) = (None, false);
+                self.start_take(filter, number, &mut decision.takes);
+            }
+        }
+        decision
+    }
+
+    /// How many takes in flight may get a task that this consumer wants: those of its own queue, and those of earlier
+    /// consumers in other queues. Later ones do not count, or a busy queue could hold it back for ever.
+    fn takes_ahead(&self, filter: &Arc<TakeFilter>, number: u64) -> usize {
+        let rivals: BTreeSet<_> = self.taking.rivals(filter).collect();
+        let earlier = |rival| self.by_filter[rival].taking.range(..number).count();
+        self.by_filter[filter].taking.len() + rivals.into_iter().map(earlier).sum::<usize>()
+    }
+
+    /// Adds an idle consumer to `takes`. One without a holder shares the take before it, if that has the same filter
+    /// and lease options.
+    fn start_take(&mut self, filter: &Arc<TakeFilter>, number: u64, takes: &mut Vec<BatchedTake>) {
+        let wait_queue = self.by_filter.get_mut(filter).expect("the consumer waits");
+        if wait_queue.taking.is_empty() {
+            self.taking.insert(filter);
+        }
+        wait_queue.taking.insert(number);
+        let position = wait_queue.position_of(number).expect("the consumer waits");
+        wait_queue.waiters[position].stage = Stage::Taking;
+        let lease_options = wait_queue.waiters[position].lease_options;
+        let before = takes.iter_mut().rev().find(|take| take.filter.overlaps(filter));
+        match before.filter(|take| take.filter == *filter && take.lease_options == lease_options) {
+            Some(take) if lease_options.holder.is_none() => take.numbers.push(number),
+            _ => takes.push(BatchedTake {
+                filter: Arc::clone(filter),
+                lease_options,
+                numbers: vec![number],
+            }),
+        }
     }
 
     /// How many consumers wait.
@@ -246,7 +318,7 @@ impl WaitQueues {
         let mut unclaimed = Vec::new();
         let mut tasks = taken.into_iter();
         for number in numbers {
-            wait_queue.taking -= 1;
+            wait_queue.taking.remove(number);
             let position = wait_queue
                 .position_of(*number)
                 .expect("a consumer stays while a take is in flight");
@@ -259,12 +331,13 @@ impl WaitQueues {
                 None if is_leaving => {
                     wait_queue.waiters.remove(position);
                 }
-                None => {
-                    wait_queue.waiters[position].stage = Stage::Idle;
-                    wait_queue.idle += 1;
-                }
+                None => wait_queue.waiters[position].stage = Stage::Idle,
             }
         }
+        if wait_queue.taking.is_empty() {
+            self.taking.remove(filter);
+        }
+        self.due.insert(Arc::clone(filter));
         unclaimed.extend(tasks);
         self.forget_if_empty(filter);
         unclaimed
@@ -273,42 +346,22 @@ impl WaitQueues {
     fn forget_if_empty(&mut self, filter: &Arc<TakeFilter>) {
         if self.by_filter.get(filter).is_some_and(|wait_queue| wait_queue.waiters.is_empty()) {
             self.by_filter.remove(filter);
+            self.waiting.remove(filter);
+            self.due.remove(filter);
         }
     }
 }
 
 impl WaitQueue {
-    fn new() -> Self {
-        Self {
-            waiters: VecDeque::new(),
-            idle: 0,
-            taking: 0,
-            lost_race: false,
-            hesitates_until: None,
-        }
+    fn has_idle(&self) -> bool {
+        self.waiters.len() > self.taking.len()
     }
 
-    /// Begins takes for the first idle consumers, at most `count`. Those without a holder share a take if their lease
-    /// options are equal.
-    fn start_takes(&mut self, count: usize) -> Vec<BatchedTake> {
-        let mut takes: Vec<BatchedTake> = Vec::new();
-        let idle = self.waiters.iter_mut().filter(|waiter| waiter.stage == Stage::Idle);
-        for waiter in idle.take(count.min(TAKE_MAX)) {
-            waiter.stage = Stage::Taking;
-            self.idle -= 1;
-            self.taking += 1;
-            let is_shared = |take: &&mut BatchedTake| {
-                waiter.lease_options.holder.is_none() && take.lease_options == waiter.lease_options
-            };
-            match takes.iter_mut().find(is_shared) {
-                Some(take) => take.numbers.push(waiter.number),
-                None => takes.push(BatchedTake {
-                    lease_options: waiter.lease_options,
-                    numbers: vec![waiter.number],
-                }),
-            }
-        }
-        takes
+    /// The first idle consumers, as many as there are `ready` tasks beyond those that takes in flight may get.
+    fn next_in_line(&self, ready: usize) -> Vec<u64> {
+        let idle = self.waiters.iter().filter(|waiter| waiter.stage == Stage::Idle);
+        let count = ready.saturating_sub(self.taking.len()).min(TAKE_MAX);
+        idle.take(count).map(|waiter| waiter.number).collect()
     }
 
     fn position_of(&self, number: u64) -> Option<usize> {
@@ -328,7 +381,7 @@ mod tests {
     use kernel::ClusterTime;
     use queue::{ConnectionId, Delivery, TaskId};
 
-    use super::{LeaseOptions, TakeDecision, TakeFilter, TimedDelivery, WaitQueues};
+    use super::{LeaseOptions, TakeFilter, TimedDelivery, WaitQueues};
 
     const NO_HOLDER: LeaseOptions = LeaseOptions { lease_ms: None, holder: None };
 
@@ -356,10 +409,9 @@ mod tests {
         filter: &Arc<TakeFilter>,
         ready: usize,
     ) -> Vec<Vec<u64>> {
-        match wait_queues.decide(filter, ready, (Duration::ZERO, Instant::now())) {
-            TakeDecision::Take(takes) => takes.into_iter().map(|take| take.numbers).collect(),
-            _ => Vec::new(),
-        }
+        let decision =
+            wait_queues.decide(&[(Arc::clone(filter), ready)], (Duration::ZERO, Instant::now()));
+        decision.takes.into_iter().map(|take| take.numbers).collect()
     }
 
     #[test]
@@ -419,20 +471,18 @@ mod tests {
         let (mut wait_queues, filter) = (WaitQueues::default(), filter());
         let (number, _task) = wait_queues.join(&filter, NO_HOLDER);
         let (now, delay) = (Instant::now(), Duration::from_millis(2));
+        // How many takes begin, and whether a delay does.
         let decide = |wait_queues: &mut WaitQueues, ready, now| {
-            wait_queues.decide(&filter, ready, (delay, now))
+            let decision = wait_queues.decide(&[(Arc::clone(&filter), ready)], (delay, now));
+            (decision.takes.len(), decision.has_begun_delay)
         };
-        assert!(matches!(decide(&mut wait_queues, 1, now), TakeDecision::Take(_)));
+        assert_eq!(decide(&mut wait_queues, 1, now), (1, false));
         wait_queues.finish_take(&filter, &[number], Vec::new());
-        assert_eq!(decide(&mut wait_queues, 1, now), TakeDecision::Wait(delay));
-        assert_eq!(decide(&mut wait_queues, 1, now + delay / 2), TakeDecision::Nothing);
-        assert_eq!(decide(&mut wait_queues, 0, now + delay / 2), TakeDecision::Nothing);
-        assert_eq!(
-            decide(&mut wait_queues, 1, now + delay / 2),
-            TakeDecision::Wait(delay),
-            "this is another task"
-        );
-        assert!(matches!(decide(&mut wait_queues, 1, now + 2 * delay), TakeDecision::Take(_)));
+        assert_eq!(decide(&mut wait_queues, 1, now), (0, true));
+        assert_eq!(decide(&mut wait_queues, 1, now + delay / 2), (0, false));
+        assert_eq!(decide(&mut wait_queues, 0, now + delay / 2), (0, false));
+        assert_eq!(decide(&mut wait_queues, 1, now + delay / 2), (0, true), "this is another task");
+        assert_eq!(decide(&mut wait_queues, 1, now + 2 * delay), (1, false));
     }
 
     #[test]

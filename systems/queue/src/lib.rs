@@ -37,8 +37,8 @@
 //! 8. Nothing that a client sends stops a replica, except a command of a kind that this build does not know.
 //!
 //! Consumers that wait for a task are not part of the state machine. Their node keeps them in memory in the order of
-//! arrival, runs [`Query::Ready`] after entries have been applied, and proposes one [`Take`] for all of them when tasks
-//! are ready.
+//! arrival, runs [`Query::Ready`] for those whom [`ReadyChanges`] names after entries have been applied, and proposes
+//! one [`Take`] for all of them when tasks are ready.
 //!
 //! The alternative is to store waiting consumers in the tables, so that a put can deliver its task at once. This saves
 //! one entry when a worker is idle, but it has three disadvantages. Each poll that finds nothing costs an entry and two
@@ -62,6 +62,7 @@ pub mod model;
 mod numbers;
 pub mod protocol;
 pub mod query;
+mod ready_changes;
 mod response;
 mod retry;
 mod settings;
@@ -78,6 +79,7 @@ pub use command::{Command, KickSource, Put, Schedule, Take};
 pub use failure::{Failure, Invalid};
 pub use model::Model;
 pub use query::{Query, WaitingState, oldest_ready};
+pub use ready_changes::{ReadyChange, ReadyChanges};
 pub use response::{Delivery, HeldTask, QueueStats, Response, TaskDetails};
 pub use retry::Retry;
 pub use settings::{Counts, Settings};

@@ -10,6 +10,7 @@ mod services;
 mod shared_text;
 mod trace;
 mod turns;
+mod waiters;
 
 /// The simulator makes many small allocations, for which this allocator is faster than the system's.
 #[global_allocator]

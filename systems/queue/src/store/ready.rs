@@ -168,6 +168,18 @@ pub(crate) fn decode_key(key: &[u8]) -> Result<(u32, u64), FatalError> {
     Ok((u32::from_be_bytes(*priority), u64::from_be_bytes(*block)))
 }
 
+/// The queue and the type in a row key of [`TYPED`].
+pub(crate) fn decode_queue_and_type(key: &Bytes) -> Result<(Bytes, Bytes), FatalError> {
+    let mut rest = &**key;
+    let mut take_name = || {
+        let (length, tail) = rest.split_first()?;
+        let (name, tail) = tail.split_at_checked(usize::from(*length))?;
+        rest = tail;
+        Some(key.slice_ref(name))
+    };
+    take_name().zip(take_name()).ok_or_else(|| corrupt(DecodeError("a queue and a type")))
+}
+
 /// The tasks in a row, ascending.
 pub(crate) fn tasks_of(
     block: u64,

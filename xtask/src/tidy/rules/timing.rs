@@ -15,8 +15,9 @@ const SLEEPS: &[(&str, usize)] = &[
     ("host/event-loop/src/tests.rs", 3),
     ("simulator/clusters/src/stopwatch.rs", 1),
     ("cli/supervisor/src/controls/clients/experience.rs", 1),
-    // It only defines a virtual clock.
+    // They only define a virtual clock.
     ("services/service/src/retry_budget.rs", 1),
+    ("simulator/clusters/tests/runs/waiters/node.rs", 1),
     ("tests/tests/deploy/load.rs", 1),
     ("tests/tests/etcd/clients/patroni.rs", 1),
     ("tests/tests/etcd/clients/workers.rs", 1),
