@@ -44,6 +44,7 @@ pub(crate) async fn run(
     pages: Pages,
 ) -> CommandResult {
     let connections_max = framework::raise_open_files(options.max_connections);
+    warn_of_wrong_clock();
     let listeners = Listeners::open(options, addresses.client_listen.as_str())?;
     let security = Security::open(&options.security)?;
     tokio::spawn(security.clone().reload_on_change());
@@ -95,6 +96,16 @@ pub(crate) async fn run(
         tokio::select! { it = opening => it, it = joining => it }
     };
     until_stopped(options, running, (listeners, server), (failing, stop_signals)).await
+}
+
+fn warn_of_wrong_clock() {
+    let wall_ms = host_io::wall_ms();
+    if !kernel::wall_clock::is_plausible(wall_ms) {
+        tracing::warn!(
+            "The clock of this host shows {}. The node ignores it until it is set to a time from 2020 to 2099.",
+            irc::server_time::format(wall_ms)
+        );
+    }
 }
 
 /// The limits for clients.

@@ -31,6 +31,7 @@ pub mod rng;
 pub mod state_machine;
 pub mod tables;
 pub mod time;
+pub mod wall_clock;
 
 pub use bytes::Bytes;
 pub use codec::{DecodeError, Reader, Wire, Writer};

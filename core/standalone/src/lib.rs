@@ -54,6 +54,8 @@ pub struct SingleReplica<M> {
     storage: MapStorage,
     /// Cluster time of the next entry.
     pub now: ClusterTime,
+    /// The time of day at cluster time 0, in milliseconds since 1970.
+    pub wall_start_ms: u64,
     /// True if most entries are first applied in part and rolled back, as if they exceeded their work limit.
     pub applies_twice: bool,
 }
@@ -80,7 +82,14 @@ impl<M: StateMachine> SingleReplica<M> {
     pub fn new(machine: M) -> Self {
         let storage = MapStorage::default();
         let tables = Tables::new(Arc::new(storage.clone()), TablesMeta::default());
-        Self { machine, tables, storage, now: ClusterTime(0), applies_twice: true }
+        Self {
+            machine,
+            tables,
+            storage,
+            now: ClusterTime(0),
+            wall_start_ms: WALL_START_MS,
+            applies_twice: true,
+        }
     }
 
     /// The group writes this format from now on.
@@ -91,7 +100,7 @@ impl<M: StateMachine> SingleReplica<M> {
     /// The time of day of the next entry.
     #[must_use]
     pub const fn wall_ms(&self) -> u64 {
-        WALL_START_MS + self.now.0 / 1_000_000
+        self.wall_start_ms + self.now.0 / 1_000_000
     }
 
     /// Advances the time.

@@ -294,7 +294,7 @@ impl<N: Hosted> ConsensusThread<N> {
         if count < arrivals.requests.len() {
             self.shared.inbox.put_back(arrivals.requests.split_off(count));
         }
-        let (now, wall_ms) = (turn.start, wall_ms());
+        let (now, wall_ms) = (turn.start, kernel::wall_clock::of_request(wall_ms()));
         for (ticket, request) in arrivals.requests.drain(..) {
             self.handle_input(now, Input::Request { ticket, request, wall_ms });
         }

@@ -144,7 +144,7 @@ fn kind(kind: &Bytes) -> Option<String> {
 
 /// The approximate wall-clock time of a cluster time, counted from the task's creation.
 fn wall_ms(task: &Task, cluster_time: ClusterTime) -> u64 {
-    task.created_wall_ms + cluster_time.0.saturating_sub(task.created.0) / NS_PER_MS
+    task.created_wall_ms.saturating_add(cluster_time.0.saturating_sub(task.created.0) / NS_PER_MS)
 }
 
 #[cfg(test)]

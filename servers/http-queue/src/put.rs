@@ -89,6 +89,10 @@ fn schedule(body: &PutTask) -> Result<Schedule, ApiError> {
         // The wall clock is read only here. After that the task waits in cluster time.
         (None, Some(at)) => {
             let now = host_io::wall_ms();
+            if !kernel::wall_clock::is_plausible(now) {
+                let message = "The clock of this node is wrong, so it cannot use \"executeAt\". Send \"delayMs\".";
+                return Err(ApiError::bad_request("bad_field", message));
+            }
             Ok(Schedule::AfterMs(wall_ms(at, now)?.saturating_sub(now)))
         }
         (Some(_), Some(_)) => Err(ApiError::bad_request(

@@ -3,7 +3,7 @@
 
 use std::time::{Duration, Instant};
 
-use kernel::{FatalError, Term};
+use kernel::{FatalError, Term, wall_clock::is_plausible};
 
 use crate::LocalNode;
 
@@ -13,8 +13,14 @@ const POLL_INTERVAL: Duration = Duration::from_millis(100);
 /// How often the leader repeats the time, because clocks are adjusted and drift apart.
 const REPEAT_INTERVAL: Duration = Duration::from_secs(600);
 
+/// A clock that is set by more than this is sent at once, in milliseconds: three hours.
+const STEP_MS_MAX: u64 = 3 * 3_600_000;
+
 /// Sends the time at the start of each term in which this node leads, and then regularly. `send` gets milliseconds
 /// since 1970 and returns true if it has succeeded.
+///
+/// A time that is not plausible is never sent, because it would end all delays and expire all keys with a date. The
+/// system's wall clock then goes on from the last time that was sent.
 ///
 /// # Errors
 /// None. It returns when the node stops.
@@ -22,14 +28,22 @@ pub async fn publish_wall_clock<Sending: Future<Output = bool> + Send>(
     node: LocalNode,
     send: impl Fn(u64) -> Sending + Send,
 ) -> Result<(), FatalError> {
-    let mut last_sent: Option<(Term, Instant)> = None;
+    let mut last_sent: Option<(Term, Instant, u64)> = None;
     while !node.is_stopped() {
         let status = node.status();
         let is_leader = status.leader == Some(node.me().node);
-        let is_current =
-            |(term, at): (Term, Instant)| term == status.term && node.since(at) < REPEAT_INTERVAL;
-        if is_leader && !last_sent.is_some_and(is_current) && send(node.wall_ms()).await {
-            last_sent = Some((status.term, node.now()));
+        let wall_ms = node.wall_ms();
+        let is_current = |(term, at, sent_ms): (Term, Instant, u64)| {
+            term == status.term
+                && node.since(at) < REPEAT_INTERVAL
+                && wall_ms.abs_diff(sent_ms) <= STEP_MS_MAX
+        };
+        if is_leader
+            && is_plausible(wall_ms)
+            && !last_sent.is_some_and(is_current)
+            && send(wall_ms).await
+        {
+            last_sent = Some((status.term, node.now(), wall_ms));
         }
         node.sleep(POLL_INTERVAL).await;
     }

@@ -1,8 +1,26 @@
 //! [`Clock`]: the clocks of one computer, a monotonic one with its own speed and a wall clock.
 
-use kernel::Instant;
+use kernel::{Instant, Rng};
 
 const MILLION: u128 = 1_000_000;
+
+/// The time of day at which a run begins, in milliseconds since 1970.
+pub(crate) const START_MS: u64 = 1_700_000_000_000;
+
+/// Draws what a wall clock shows at the beginning of a run: in half of the cases [`START_MS`], or else a time that is
+/// wrong by years. Some of those are plausible, and some overflow nanoseconds in 64 bits, with or without a sign.
+pub(crate) fn draw_absurd_start_ms(rng: &mut Rng) -> u64 {
+    const YEAR_MS: u64 = 31_557_600_000;
+    let years: [i64; 8] = [-100, -30, -3, 1, 70, 300, 600, 500_000_000];
+    let years = *rng.pick(&years).expect("some distances");
+    if rng.ratio(1, 2) {
+        START_MS
+    } else if years < 0 {
+        START_MS.saturating_sub(years.unsigned_abs() * YEAR_MS)
+    } else {
+        START_MS + years.unsigned_abs() * YEAR_MS
+    }
+}
 
 /// The monotonic clock starts with the current process and runs at its own speed.
 #[derive(Clone, Copy, Debug)]
@@ -14,11 +32,19 @@ pub(crate) struct Clock {
     jumped_ns: u64,
     /// How far the wall clock is ahead of virtual time, in milliseconds.
     pub(crate) wall_ahead_ms: u64,
+    /// What the wall clock shows at virtual time 0, apart from that.
+    pub(crate) wall_start_ms: u64,
 }
 
 impl Clock {
     pub(crate) const fn new(started_at_ns: u64, fast_ppm: u64, wall_ahead_ms: u64) -> Self {
-        Self { started_at_ns, pace: 1_000_000 - 100_000 + fast_ppm, jumped_ns: 0, wall_ahead_ms }
+        Self {
+            started_at_ns,
+            pace: 1_000_000 - 100_000 + fast_ppm,
+            jumped_ns: 0,
+            wall_ahead_ms,
+            wall_start_ms: START_MS,
+        }
     }
 
     /// The `fast_ppm` of a clock that runs exactly at the speed of virtual time.
@@ -46,8 +72,7 @@ impl Clock {
 
     /// The wall clock at this virtual time, in milliseconds since 1970.
     pub(crate) const fn wall_ms(&self, simulation_ns: u64) -> u64 {
-        const START_MS: u64 = 1_700_000_000_000;
-        START_MS + self.wall_ahead_ms + simulation_ns / 1_000_000
+        self.wall_start_ms + self.wall_ahead_ms + simulation_ns / 1_000_000
     }
 }
 

@@ -445,6 +445,7 @@ impl<C: SimulatedSystem> Simulation<C> {
         if rng.ratio(1, 2) {
             let ahead_ms = rng.below(2 * HOUR_MS);
             self.computer(node).clock.wall_ahead_ms = ahead_ms;
+            self.set_absurd_clock(node);
             self.trace_fault(
                 "wall clock jumps",
                 &[node],
@@ -460,6 +461,14 @@ impl<C: SimulatedSystem> Simulation<C> {
         self.handle_inputs(node)
     }
 
+    /// Sets a computer's wall clock wrong by years, or right again, if the settings ask for that.
+    pub(crate) fn set_absurd_clock(&mut self, node: NodeId) {
+        if self.settings.has_absurd_clocks && !self.is_healed {
+            self.computer(node).clock.wall_start_ms =
+                crate::clock::draw_absurd_start_ms(&mut self.rngs.clocks);
+        }
+    }
+
     /// Ends all faults, now or soon: the second phase begins.
     ///
     /// # Errors
@@ -471,6 +480,7 @@ impl<C: SimulatedSystem> Simulation<C> {
         self.network.heal();
         for node in self.computers.nodes().collect::<Vec<_>>() {
             let computer = self.computer(node);
+            computer.clock.wall_start_ms = crate::clock::START_MS;
             computer.stalled_until_ns = 0;
             computer.is_full = false;
             computer.fails_next = false;

@@ -27,6 +27,7 @@ use log::Limits;
 use replica::{Applier, ApplierOutput, DurabilityGate};
 
 use crate::{
+    clock::{START_MS, draw_absurd_start_ms},
     counters::Counters,
     event_hash::EventHash,
     event_queue::EventQueue,
@@ -68,6 +69,8 @@ pub struct LeaderlessBoot {
 
 /// The cluster.
 pub struct LeaderlessNetwork<N: Node, S> {
+    /// True while half of the requests meet a wall clock that is wrong by years.
+    pub has_absurd_clocks: bool,
     now_ns: u64,
     events: EventQueue<PlannedEvent<N::Message>>,
     links: Network,
@@ -171,6 +174,7 @@ impl<N: Node, S: StateMachine + Default> LeaderlessNetwork<N, S> {
     #[must_use]
     pub fn new(seed: u64, links: NetworkSettings, boot: fn(LeaderlessBoot) -> N) -> Self {
         Self {
+            has_absurd_clocks: false,
             now_ns: 0,
             events: EventQueue::new(),
             links: Network::new(links, None),
@@ -390,7 +394,12 @@ impl<N: Node, S: StateMachine + Default> LeaderlessNetwork<N, S> {
         }
         self.last_ticket += 1;
         let ticket = Ticket(self.last_ticket);
-        let wall_ms = 1_700_000_000_000 + self.now_ns / 1_000_000;
+        let start_ms = if self.has_absurd_clocks {
+            draw_absurd_start_ms(&mut self.rngs.clocks)
+        } else {
+            START_MS
+        };
+        let wall_ms = kernel::wall_clock::of_request(start_ms + self.now_ns / 1_000_000);
         self.push_input(node, Input::Request { ticket, request, wall_ms });
         Some(ticket)
     }

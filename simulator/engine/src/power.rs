@@ -157,6 +157,7 @@ impl<C: SimulatedSystem> Simulation<C> {
         let wall_ahead_ms = self.rngs.processes.between(0, 100_000);
         let now_ns = self.now_ns;
         self.computer(node).clock = Clock::new(now_ns, fast, wall_ahead_ms);
+        self.set_absurd_clock(node);
         let Some(process) = self.new_process(peer, *recovered)? else {
             return Ok(());
         };
@@ -283,7 +284,8 @@ impl<C: SimulatedSystem> Simulation<C> {
         request: crate::computer::RequestOf<C>,
         pending: PendingRequest,
     ) -> Result<(), Finding> {
-        let wall_ms = self.computers[node].clock.wall_ms(self.now_ns);
+        let wall_ms =
+            kernel::wall_clock::of_request(self.computers[node].clock.wall_ms(self.now_ns));
         let Some(process) = self.process_mut(node) else {
             // The node is down, so the request had no effect.
             return match pending {

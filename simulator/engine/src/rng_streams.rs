@@ -14,6 +14,8 @@ pub(crate) struct RngStreams {
     pub(crate) faults: Rng,
     pub(crate) clients: Rng,
     pub(crate) processes: Rng,
+    /// Absurd wall clocks.
+    pub(crate) clocks: Rng,
 }
 
 impl RngStreams {
@@ -27,6 +29,7 @@ impl RngStreams {
             clients: root.fork(),
             processes: root.fork(),
             fault_times: root.fork(),
+            clocks: root.fork(),
         }
     }
 }

@@ -58,6 +58,9 @@ pub struct Settings {
     pub snapshot_chunk_bytes: usize,
     /// One in so many batches of entries gets a flipped bit in memory, on its way from the node to the applier.
     pub memory_flips_one_in: Option<u64>,
+    /// Wall clocks are set wrong by years or centuries when they jump and when a process starts, until all faults end.
+    /// No seed draws this.
+    pub has_absurd_clocks: bool,
     /// One in so many commands may do only very little work, and is rolled back if it does more.
     pub small_bounds_one_in: Option<u64>,
     /// The time between a leader's heartbeats, in nanoseconds.
@@ -164,6 +167,7 @@ impl Settings {
             snapshot_chunk_bytes: *rng.pick(&[300, 2_000, 1 << 20]).expect("some sizes"),
             memory_flips_one_in: rng.ratio(1, 8).then(|| rng.between(20, 2_000)),
             has_minority_trial: rng.ratio(1, 2),
+            has_absurd_clocks: false,
             small_bounds_one_in: draw_small_bounds(seed),
             heartbeat_ns: 50 * MILLISECOND,
             election_ns_min: 150 * MILLISECOND,
@@ -230,6 +234,7 @@ impl Settings {
             snapshot_chunk_bytes: 1 << 20,
             memory_flips_one_in: None,
             has_minority_trial: false,
+            has_absurd_clocks: false,
             small_bounds_one_in: None,
             heartbeat_ns: 50 * MILLISECOND,
             election_ns_min: 150 * MILLISECOND,

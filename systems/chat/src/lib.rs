@@ -15,7 +15,7 @@
 //! Guarantees:
 //!
 //! 1. An acknowledged message is in its room once, and no other message has its number. The numbers of a room have no
-//!    gaps, and a later message has a later time.
+//!    gaps, and a later message has a later time, unless clocks were more than a day apart.
 //! 2. Messages are deleted only when they are too old or too many, the oldest first, or when an operator clears the
 //!    room. Readers learn the number of the first message that is left, so no message disappears unnoticed.
 //! 3. If a room is deleted and created again, it has another epoch. A message number is only valid within its epoch.

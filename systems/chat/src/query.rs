@@ -319,6 +319,7 @@ fn readable_since(view: &ReadView, room: &Bytes, user: &Bytes) -> Result<Cluster
 }
 
 /// Finds the first message that is not older than `time_ms` by binary search: a later message has a later time.
+/// Messages that are newer than the room's last one came from a wrong clock. They count as old as the next other one.
 fn seek(
     view: &ReadView,
     (room, user): (&Bytes, &Bytes),
@@ -328,12 +329,18 @@ fn seek(
     let (mut from, mut end) = (stored_room.first, stored_room.last + 1);
     while from < end {
         let middle = from + (end - from) / 2;
-        let message =
-            messages::find(view, room, middle)?.expect("a room has all messages from its first");
-        if message.time_ms < time_ms {
-            from = middle + 1;
-        } else {
-            end = middle;
+        let mut older = None;
+        for number in middle..end {
+            let message = messages::find(view, room, number)?
+                .expect("a room has all messages from its first");
+            if message.time_ms <= stored_room.time_ms {
+                older = (message.time_ms < time_ms).then_some(number);
+                break;
+            }
+        }
+        match older {
+            Some(number) => from = number + 1,
+            None => end = middle,
         }
     }
     Ok(Response::Number(from))

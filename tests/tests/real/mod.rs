@@ -51,3 +51,4 @@ mod store;
 mod traces;
 mod up;
 mod upgrade;
+mod wrong_clock;

@@ -145,7 +145,14 @@ impl<'a> ClientKnowledge<'a> {
         lines: &'a [ShownMessage],
         (at, invoked, index): (usize, usize, usize),
     ) -> Found {
-        if lines.windows(2).any(|pair| pair[0].time_ms >= pair[1].time_ms) {
+        // A room returns to the right time after a message from a clock that was more than a day ahead.
+        let goes_back = |pair: &[ShownMessage]| {
+            pair[0]
+                .time_ms
+                .checked_sub(pair[1].time_ms)
+                .is_some_and(|back_ms| back_ms <= 86_400_000)
+        };
+        if lines.windows(2).any(goes_back) {
             return Some((Rule::TimeGoesBack, vec![index]));
         }
         lines.iter().find_map(|line| {

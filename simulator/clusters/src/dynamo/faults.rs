@@ -186,6 +186,7 @@ impl Trial {
     pub(super) fn end_faults(&mut self) {
         self.heal_links();
         self.network.heal();
+        self.network.has_absurd_clocks = false;
         self.faults.cut_link.clear();
         if let Some(full) = self.faults.full.take() {
             self.network.set_disk_full(full, false);

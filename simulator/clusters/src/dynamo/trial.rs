@@ -75,6 +75,7 @@ impl Trial {
         let replicas = super::replicas(&settings, is_fault_free);
         let boot = BOOTS[usize::from(replicas) - 1];
         let mut network = LeaderlessNetwork::new(settings.seed, settings.network.clone(), boot);
+        network.has_absurd_clocks = settings.has_absurd_clocks;
         network.observe(observer, describe);
         network.report(|| TraceEvent::SimulationBegins {
             seed: settings.seed,

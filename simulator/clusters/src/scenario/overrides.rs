@@ -119,6 +119,8 @@ overrides! {
         "The bytes of writes after which the tables are flushed";
     "max-drift-ppm" | "drift-ppm-max": Count >= 0, drift_ppm_max,
         "The largest clock drift, in parts per million";
+    "absurd-clocks": Switch >= 0, has_absurd_clocks,
+        "Wall clocks are wrong by years or centuries, forwards and backwards, until the faults end";
     "encode-messages" | "wire": Switch >= 0, wire,
         "Messages are encoded and decoded, as on a real network";
     "report-unreachable" | "reports-unreachable": Switch >= 0, reports_unreachable,

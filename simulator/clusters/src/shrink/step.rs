@@ -39,6 +39,7 @@ const SIMPLE: &[(&str, u64)] = &[
     ("duplicate-rate", 0),
     ("delay-rate", 0),
     ("max-drift-ppm", 0),
+    ("absurd-clocks", 0),
     ("max-apply-lag", 0),
     ("max-scheduling-lag", 0),
     ("corrupt-sector-one-in", 0),

@@ -1,5 +1,6 @@
 //! Simulated runs: their traces and pages, searches and measurements.
 
+mod absurd_clocks;
 mod former_names;
 mod mutants;
 mod page;

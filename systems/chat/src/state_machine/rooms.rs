@@ -2,7 +2,7 @@
 //! messages.
 
 use bytes::Bytes;
-use kernel::{ClusterTime, Entry, FatalError, FormatVersion, Tables};
+use kernel::{ClusterTime, Entry, FatalError, FormatVersion, Tables, wall_clock};
 
 use super::{
     ApplyError, after_ms, modes, require_access,
@@ -117,6 +117,7 @@ pub(super) fn append_message(
     tables: &mut Tables,
 ) -> Result<(u64, u64), FatalError> {
     room.last += 1;
+    forget_wrong_time(&mut room, entry, tables)?;
     // Times must increase even if a clock is set back or two messages arrive in one millisecond, so that a search by
     // time misses none.
     room.time_ms = entry.head().wall_ms.max(room.time_ms + 1);
@@ -126,6 +127,21 @@ pub(super) fn append_message(
     rooms::save(tables, name, &room)?;
     feed::add(tables, Event::Message { room: name.clone(), number: room.last })?;
     Ok((room.last, room.time_ms))
+}
+
+/// Forgets the time of the last message if it came from a clock that was far ahead. All later messages would have it.
+fn forget_wrong_time(
+    room: &mut Room,
+    entry: &Entry,
+    tables: &mut Tables,
+) -> Result<(), FatalError> {
+    if wall_clock::is_far_ahead(room.time_ms, entry.head().wall_ms)
+        && tables.without_counting(|tables| FormatVersion::of_group(tables))?
+            >= wall_clock::DISTRUSTED_SINCE
+    {
+        room.time_ms = 0;
+    }
+    Ok(())
 }
 
 /// Deletes at most `limit` hidden messages. Returns how many were deleted.

@@ -7,3 +7,4 @@ mod modes;
 mod random;
 mod scripts;
 mod store;
+mod wrong_clock;

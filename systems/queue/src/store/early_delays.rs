@@ -2,7 +2,7 @@
 //! the first release. They have no timer by the wall clock, so an outage would prolong them. Each time the wall clock
 //! is set, some of them get one.
 
-use kernel::{ClusterTime, FatalError, FormatVersion, Tables, tables::successor};
+use kernel::{ClusterTime, FatalError, FormatVersion, Tables, tables::successor, wall_clock};
 
 use super::{
     ReadTables,
@@ -51,10 +51,13 @@ fn add_timer(
     offset_ns: u64,
 ) -> Result<(), FatalError> {
     let task = tasks::find(tables, id)?.expect("a delayed task must exist");
-    // The first delay of a task began when the task was put, and that time of day is known. For later delays, the
+    // The first delay of a task began when the task was put, and that time of day is usually known. Otherwise the
     // present offset is the best estimate.
+    let is_unknown = !wall_clock::is_plausible(task.created_wall_ms)
+        && tables.without_counting(|tables| FormatVersion::of_group(tables))?
+            >= wall_clock::DISTRUSTED_SINCE;
     let offset_ns = match task.deliveries {
-        0 => task.wall_clock_offset_ns().min(offset_ns),
+        0 if !is_unknown => task.wall_clock_offset_ns().min(offset_ns),
         _ => offset_ns,
     };
     let fires_at = ClusterTime(until.0.saturating_add(offset_ns));

@@ -19,7 +19,9 @@ use alloc::vec::Vec;
 use core::ops::Range;
 
 use bytes::Bytes;
-use kernel::{ClusterTime, DecodeError, FatalError, Reader, TableId, Tables, Wire, Writer};
+use kernel::{
+    ClusterTime, DecodeError, FatalError, ReadView, Reader, TableId, Tables, Wire, Writer,
+};
 
 use super::{
     ReadTables, corrupt,
@@ -78,12 +80,18 @@ impl TimerKind {
         }
     }
 
-    /// How far the times of this kind are ahead of cluster time, in nanoseconds.
-    fn offset_ns(self, view: &impl ReadTables) -> Result<u64, FatalError> {
-        match self {
-            Self::LikelyToFire | Self::LikelyCancelled => Ok(0),
-            Self::WallClock => counters::counter(view, WALL_CLOCK_OFFSET),
-        }
+    /// How far the times of this kind are ahead of `cluster_time`, in nanoseconds. `None` if the wall clock was set
+    /// beyond the last time that fits into a timer, in the year 2554. Its timers then wait until it is corrected.
+    fn offset_ns(
+        self,
+        view: &impl ReadTables,
+        cluster_time: ClusterTime,
+    ) -> Result<Option<u64>, FatalError> {
+        let offset_ns = match self {
+            Self::LikelyToFire | Self::LikelyCancelled => 0,
+            Self::WallClock => counters::counter(view, WALL_CLOCK_OFFSET)?,
+        };
+        Ok((cluster_time.0.saturating_add(offset_ns) < u64::MAX).then_some(offset_ns))
     }
 }
 
@@ -120,13 +128,14 @@ pub(crate) fn remove(
 }
 
 /// A lower bound for the time at which the next timer fires; `None` if there is no timer.
-pub(crate) fn next_deadline(view: &impl ReadTables) -> Result<Option<ClusterTime>, FatalError> {
+pub(crate) fn next_deadline(view: &ReadView) -> Result<Option<ClusterTime>, FatalError> {
     let mut first = None;
     for kind in KINDS {
         if let Some(bound) =
             counters::find(view, kind.bound_counter())?.filter(|bound| *bound < u64::MAX)
+            && let Some(offset_ns) = kind.offset_ns(view, view.meta().cluster_time)?
         {
-            let fires_at = ClusterTime(bound.saturating_sub(kind.offset_ns(view)?));
+            let fires_at = ClusterTime(bound.saturating_sub(offset_ns));
             first = first.into_iter().chain([fires_at]).min();
         }
     }
@@ -145,8 +154,10 @@ pub(crate) fn due_timers(
         if bound == u64::MAX {
             continue;
         }
-        let offset_ns = kind.offset_ns(tables)?;
-        let now = cluster_time.0.saturating_add(offset_ns);
+        let Some(offset_ns) = kind.offset_ns(tables, cluster_time)? else {
+            continue;
+        };
+        let now = cluster_time.0 + offset_ns;
         if bound > now {
             continue;
         }
@@ -172,12 +183,12 @@ pub(crate) fn due_timers(
 /// When the delay of a task ends, if that is before `until` because of the wall clock. At most `limit` timers are
 /// searched: others end within the same time if there was an outage since the delay began.
 pub(crate) fn earlier_end(
-    view: &impl ReadTables,
+    view: &ReadView,
     (id, task): (TaskId, &Task),
     until: ClusterTime,
     limit: usize,
 ) -> Result<Option<ClusterTime>, FatalError> {
-    let Some(offset_ns) = counters::find(view, WALL_CLOCK_OFFSET)? else {
+    let Some(offset_ns) = TimerKind::WallClock.offset_ns(view, view.meta().cluster_time)? else {
         return Ok(None);
     };
     let timers = scan(view, TimerKind::WallClock, task.earlier_ends(until, offset_ns), limit)?;

@@ -134,3 +134,41 @@ fn the_oldest_ready_task_of_all_priorities_is_found() {
     store.apply(&Command::Delete { task: TaskId(1), claim: None });
     assert_eq!(waited_ms(&store), Some(1000));
 }
+
+const YEAR_MS: u64 = 365 * 86_400_000;
+
+/// The log of an earlier version can contain such a time.
+#[test]
+fn a_clock_that_is_centuries_ahead_neither_stops_the_queue_nor_ends_delays() {
+    for format in [FormatVersion(13), FormatVersion::LATEST] {
+        let mut store = Store::of_format(format);
+        set_clock(&mut store, 0);
+        store.apply(&put(Schedule::AfterMs(60_000), PRIORITY_NORMAL));
+        for wall_ms in [store.wall_ms() + 600 * YEAR_MS, u64::MAX] {
+            store.apply(&Command::SetClock { wall_ms });
+            store.wait_ms(1000);
+            store.run_ticks();
+            store.apply(&put(Schedule::AfterMs(90_000), PRIORITY_NORMAL));
+        }
+        assert_eq!((ready(&store), ready_in_ms(&store, 1)), (0, 58_000));
+        // The right clock shows that the nodes were down for a minute.
+        set_clock(&mut store, 60_000);
+        store.run_ticks();
+        assert_eq!(ready(&store), 1);
+        store.wait_ms(90_000);
+        store.run_ticks();
+        assert_eq!(ready(&store), 3);
+        store.check();
+    }
+}
+
+#[test]
+fn a_delay_that_began_without_a_plausible_clock_does_not_end_when_the_clock_is_set() {
+    let mut store = Store::of_format(FormatVersion::LATEST);
+    let right_ms = std::mem::replace(&mut store.wall_start_ms, kernel::wall_clock::UNKNOWN_MS);
+    store.apply(&put(Schedule::AfterMs(60_000), PRIORITY_NORMAL));
+    store.wall_start_ms = right_ms;
+    set_clock(&mut store, 0);
+    store.run_ticks();
+    assert_eq!((ready(&store), ready_in_ms(&store, 1)), (0, 60_000));
+}

@@ -1,0 +1,52 @@
+//! Nodes that are started once with a wall clock that is wrong by decades or centuries.
+
+use std::{fs, os::unix::fs::PermissionsExt, path::PathBuf};
+
+use harness::{Cluster, command, program, run};
+use serde_json::json;
+
+use crate::real::client::Client;
+
+/// Makes a program that runs a node with a shifted wall clock.
+fn shifted_program(cluster: &Cluster, years: i32) -> PathBuf {
+    let (library, script) = (cluster.folder.join("clock.so"), cluster.folder.join("shifted"));
+    let source = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/real/wrong_clock.c");
+    run(command("cc")
+        .args(["-shared", "-fPIC", &format!("-DSHIFT_YEARS={years}"), source, "-o"])
+        .arg(&library))
+    .success();
+    let text = format!(
+        "#!/bin/sh\nLD_PRELOAD='{}' exec '{}' \"$@\"\n",
+        library.display(),
+        program().display()
+    );
+    fs::write(&script, text).unwrap();
+    fs::set_permissions(&script, fs::Permissions::from_mode(0o755)).unwrap();
+    script
+}
+
+fn restart(cluster: &mut Cluster, program: PathBuf) -> Client {
+    cluster.kill_all();
+    cluster.nodes[0].program = program;
+    cluster.start_all();
+    Client::new(cluster.nodes[0].client_port)
+}
+
+#[test]
+#[ignore = "long: `cargo xtask ci --only real` runs it"]
+fn a_start_with_an_absurd_clock_ends_no_delay() {
+    let mut cluster = Cluster::start("absurd-clock", 1, &["--system", "queue"]);
+    cluster.wait_for_latest_format();
+    let put = |client: &mut Client| {
+        let task = json!({ "type": "email", "payload": 1, "delayMs": 3_600_000 });
+        assert_eq!(client.post("/task", &task).unwrap().status, 202);
+        assert_eq!(client.get("/dequeue?wait=1").unwrap().status, 204);
+    };
+    put(&mut Client::new(cluster.nodes[0].client_port));
+    for years in [600, 100, -50] {
+        let shifted = shifted_program(&cluster, years);
+        put(&mut restart(&mut cluster, shifted));
+        put(&mut restart(&mut cluster, program().into()));
+    }
+    assert_eq!(cluster.nodes[0].lines().matches("The clock of this host shows").count(), 3);
+}
