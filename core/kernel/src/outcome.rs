@@ -82,7 +82,8 @@ impl fmt::Display for Refusal {
                 "a majority of the new voters cannot be reached; the cluster would become unavailable",
             ),
             Self::TooMuchWork => {
-                formatter.write_str("the request reads or writes more rows than one request may")
+                formatter.write_str(
+"the request reads or writes more rows than one request may, or takes too much memory")
             }
         }
     }

@@ -26,7 +26,7 @@ pub enum Failure {
     FutureRevision,
     /// A transaction changes a key twice.
     DuplicateKey,
-    /// A transaction has too many operations.
+    /// A transaction has too many operations, or too many that read the same keys.
     TooManyOperations,
     /// A key is empty.
     KeyEmpty,
@@ -91,7 +91,7 @@ impl fmt::Display for Failure {
             Self::TooManyOperations => {
                 return write!(
                     formatter,
-                    "the transaction has more than {OPERATIONS_MAX} operations"
+                    "the transaction has more than {OPERATIONS_MAX} operations, or reads the same keys too often"
                 );
             }
             Self::KeyEmpty => "the key is empty; a key has at least one byte",

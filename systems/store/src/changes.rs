@@ -73,11 +73,14 @@ impl ChangedKeys {
         }
     }
 
-    pub(crate) fn add(&mut self, database: u8, key: &[u8]) {
+    /// Returns how many bytes it has copied.
+    pub(crate) fn add(&mut self, database: u8, key: &[u8]) -> u64 {
         self.add_hash(database, key);
-        if self.is_tracked && !self.all_changed {
-            self.keys.push((database, Bytes::copy_from_slice(key)));
+        if !self.is_tracked || self.all_changed {
+            return 0;
         }
+        self.keys.push((database, Bytes::copy_from_slice(key)));
+        key.len() as u64
     }
 
     /// Any key may have changed.

@@ -195,7 +195,7 @@ impl<'t> Keyspace<'t> {
                 (hash.timers, hash.first),
             )?;
         }
-        self.changed_keys.add(self.database, key);
+        self.tables.memory.keep(self.changed_keys.add(self.database, key));
         let (row_key, row) = (row_key(self.namespace(), key), stored.to_bytes());
         if stored.value.is_collection() {
             self.tables.put_key(row_key, row)
@@ -277,7 +277,7 @@ impl<'t> Keyspace<'t> {
         key: &[u8],
         stored: &StoredValue,
     ) -> Result<(), FatalError> {
-        self.changed_keys.add(self.database, key);
+        self.tables.memory.keep(self.changed_keys.add(self.database, key));
         self.removed_keys.add(&self.tables, self.database, key);
         let namespace = self.namespace();
         timers::remove_all(&mut self.tables, namespace, key, stored)?;

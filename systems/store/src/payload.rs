@@ -238,6 +238,9 @@ fn decode_stream(
     tables: &mut StoreTables<'_>,
     stream: &rdb::Stream,
 ) -> Result<Stream, PayloadError> {
+    // A payload has the names of fields once for many entries.
+    let fields = stream.entries.iter().flat_map(|entry| &entry.fields);
+    tables.require_room(fields.map(|field| field.len() as u64).sum())?;
     let item =
         |entry: &rdb::StreamEntry| (StreamId::from(entry.id).key().to_vec(), pack(&entry.fields));
     let entries = build_tree(tables, stream.entries.iter().map(item))?;

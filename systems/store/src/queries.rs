@@ -7,6 +7,7 @@ use kernel::{ClusterTime, FatalError, ReadView, tables::each_row};
 
 use crate::{
     command::WatchedKey,
+    idle_clock::IdleClock,
     keyspace::{Keyspace, Now},
     metadata::Settings,
     script::library::Library,
@@ -77,9 +78,9 @@ pub fn longest_idle_ms(
     let Some((stream, group)) = find_group(&mut keyspace, key, group)? else {
         return Ok(None);
     };
-    let now_ms = keyspace.reported_now().wall_ms;
-    let oldest = stream.idle_entries(&keyspace.tables, &group, (now_ms, 1))?;
-    Ok(oldest.first().map(|(_, entry)| now_ms - entry.delivered_ms))
+    let clock = IdleClock::of(&keyspace);
+    let oldest = stream.idle_entries(&keyspace.tables, &group, (clock, 0, 1))?;
+    Ok(oldest.first().and_then(|(_, entry)| clock.idle_ms(entry.delivered_ms)))
 }
 
 fn find_group(

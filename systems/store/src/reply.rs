@@ -4,6 +4,8 @@
 
 use alloc::{format, string::String, vec::Vec};
 
+use crate::memory_meter::Allowance;
+
 /// The version of the protocol that a client has chosen.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum ProtocolVersion {
@@ -17,6 +19,9 @@ pub enum ProtocolVersion {
 /// The most bytes around a bulk string: its type, its length and two line ends.
 const BULK_OVERHEAD_BYTES: usize = 25;
 
+/// Shorter replies are far within any allowance.
+const UNCHECKED_BYTES: usize = 16 << 20;
+
 /// One or more encoded replies.
 #[derive(Clone, Debug)]
 pub struct Reply {
@@ -24,10 +29,20 @@ pub struct Reply {
     pub bytes: Vec<u8>,
     /// The version of the protocol.
     pub version: ProtocolVersion,
-    /// Bulk strings that would exceed this size are left out, before they fill the memory.
+    /// What would exceed this size is left out, before it fills the memory.
     pub(crate) bytes_max: usize,
     /// True if something was left out. The entry is refused then.
     pub(crate) is_truncated: bool,
+    /// The allowance of the entry or the read, and the offset of its first reply.
+    allowance: Option<(Allowance, usize)>,
+    /// The offset of the running command's reply.
+    command_start: usize,
+    /// Up to this size no limit is exceeded.
+    unchecked_bytes: usize,
+    /// The bytes of the running command's reply that exceed a limit, and were counted but not kept.
+    dropped_bytes: usize,
+    /// The same for the commands before it.
+    earlier_dropped_bytes: usize,
 }
 
 impl Default for Reply {
@@ -40,19 +55,129 @@ impl Reply {
     /// An empty reply.
     #[must_use]
     pub const fn new(version: ProtocolVersion) -> Self {
-        Self { bytes: Vec::new(), version, bytes_max: usize::MAX, is_truncated: false }
+        Self {
+            bytes: Vec::new(),
+            version,
+            bytes_max: usize::MAX,
+            is_truncated: false,
+            allowance: None,
+            command_start: 0,
+            unchecked_bytes: usize::MAX,
+            dropped_bytes: 0,
+            earlier_dropped_bytes: 0,
+        }
+    }
+
+    /// Begins the reply of a command, which is limited by `bytes_max` and by the allowance.
+    pub(crate) fn begin_command(&mut self, allowance: &Allowance) {
+        if !self.allowance.as_ref().is_some_and(|(own, _)| own.is_same(allowance)) {
+            self.allowance = Some((allowance.clone(), self.bytes.len()));
+        }
+        self.command_start = self.bytes.len();
+        self.restart_command();
+    }
+
+    /// Removes what the running command has replied.
+    pub(crate) fn restart_command(&mut self) {
+        self.bytes.truncate(self.command_start);
+        self.dropped_bytes = 0;
+        self.unchecked_bytes = self.bytes_max.min(UNCHECKED_BYTES);
+    }
+
+    /// Ends the reply of a command and returns its size; `None` if it was excessive, and is removed.
+    pub(crate) fn end_command(&mut self) -> Option<usize> {
+        self.unchecked_bytes = usize::MAX;
+        if !self.is_excessive() {
+            return Some(self.command_bytes());
+        }
+        self.earlier_dropped_bytes += self.command_bytes();
+        self.dropped_bytes = 0;
+        self.bytes.truncate(self.command_start);
+        None
+    }
+
+    /// The size of the running command's reply, whether it is kept or not.
+    pub(crate) const fn command_bytes(&self) -> usize {
+        self.bytes.len() - self.command_start + self.dropped_bytes
+    }
+
+    /// The size of all replies, whether they are kept or not.
+    pub(crate) const fn total_bytes(&self) -> usize {
+        self.bytes.len() + self.dropped_bytes + self.earlier_dropped_bytes
+    }
+
+    /// True if the running command's reply has exceeded a limit.
+    pub(crate) const fn is_excessive(&self) -> bool {
+        self.dropped_bytes > 0
+    }
+
+    /// True if the reply of an earlier command has exceeded a limit.
+    pub(crate) const fn was_excessive(&self) -> bool {
+        self.earlier_dropped_bytes > 0
+    }
+
+    /// Writes bytes, unless they exceed a limit. Each item ends with this; only a type and a number bypass it.
+    #[inline]
+    fn append(&mut self, bytes: &[u8]) {
+        if self.bytes.len() + bytes.len() <= self.unchecked_bytes || self.make_room(bytes.len()) {
+            self.bytes.extend_from_slice(bytes);
+        }
+    }
+
+    /// Allocates room for more bytes. If they exceed a limit, it drops the command's reply and returns false.
+    #[cold]
+    fn make_room(&mut self, more: usize) -> bool {
+        let length = self.bytes.len() + more;
+        // Work is counted for pairs of bytes, so an entry has room for one more.
+        self.is_truncated |= length + self.dropped_bytes > self.bytes_max.saturating_add(1);
+        let length_max = self.allowance.as_ref().map_or(usize::MAX, |(allowance, start)| {
+            usize::try_from(allowance.bytes()).unwrap_or(usize::MAX).saturating_add(*start)
+        });
+        if self.is_truncated || self.is_excessive() || length > length_max {
+            self.dropped_bytes = self.command_bytes() + more;
+            self.bytes.truncate(self.command_start);
+            self.unchecked_bytes = 0;
+            return false;
+        }
+        if length + BULK_OVERHEAD_BYTES > self.bytes.capacity() {
+            let capacity = self.bytes.len().saturating_mul(2).clamp(length, length_max);
+            self.bytes.reserve_exact(capacity - self.bytes.len() + BULK_OVERHEAD_BYTES);
+        }
+        true
+    }
+
+    /// Writes text with spaces instead of line breaks.
+    fn append_on_line(&mut self, text: &[u8]) {
+        for (index, part) in text.split(|byte| matches!(byte, b'\r' | b'\n')).enumerate() {
+            if index > 0 {
+                self.append(b" ");
+            }
+            self.append(part);
+        }
+    }
+
+    /// A status or an error from a script, whose bytes may be anything. Line breaks and invalid UTF-8 are replaced.
+    pub(crate) fn lossy_line(&mut self, is_error: bool, text: &[u8]) {
+        self.bytes.push(if is_error { b'-' } else { b'+' });
+        for chunk in text.utf8_chunks() {
+            self.append_on_line(chunk.valid().as_bytes());
+            if !chunk.invalid().is_empty() {
+                self.append("\u{fffd}".as_bytes());
+            }
+        }
+        self.append(b"\r\n");
     }
 
     fn line(&mut self, kind: u8, text: &[u8]) {
         self.bytes.push(kind);
         self.bytes.extend_from_slice(text);
-        self.bytes.extend_from_slice(b"\r\n");
+        self.append(b"\r\n");
     }
 
     fn count(&mut self, kind: u8, count: u64) {
         self.bytes.push(kind);
         put_decimal(&mut self.bytes, count);
-        self.bytes.extend_from_slice(b"\r\n");
+        self.append(b"\r\n");
     }
 
     /// `OK`.
@@ -67,9 +192,9 @@ impl Reply {
 
     /// An error: a code, then a sentence. Line breaks are replaced by spaces.
     pub fn error(&mut self, text: &[u8]) {
-        let sanitize = |byte: &u8| if matches!(byte, b'\r' | b'\n') { b' ' } else { *byte };
-        let text: Vec<u8> = text.iter().map(sanitize).collect();
-        self.line(b'-', &text);
+        self.bytes.push(b'-');
+        self.append_on_line(text);
+        self.append(b"\r\n");
     }
 
     /// An integer.
@@ -79,7 +204,7 @@ impl Reply {
             self.bytes.push(b'-');
         }
         put_decimal(&mut self.bytes, number.unsigned_abs());
-        self.bytes.extend_from_slice(b"\r\n");
+        self.append(b"\r\n");
     }
 
     /// A count as an integer.
@@ -94,14 +219,16 @@ impl Reply {
 
     /// A bulk string.
     pub fn bulk(&mut self, bytes: &[u8]) {
-        if self.bytes.len().saturating_add(bytes.len()) > self.bytes_max {
+        if self.bytes.len() + self.dropped_bytes + bytes.len() > self.bytes_max {
             self.is_truncated = true;
             return;
         }
-        self.bytes.reserve(bytes.len() + BULK_OVERHEAD_BYTES);
+        if self.bytes.len() + bytes.len() <= self.unchecked_bytes {
+            self.bytes.reserve(bytes.len() + BULK_OVERHEAD_BYTES);
+        }
         self.count(b'$', bytes.len() as u64);
-        self.bytes.extend_from_slice(bytes);
-        self.bytes.extend_from_slice(b"\r\n");
+        self.append(bytes);
+        self.append(b"\r\n");
     }
 
     /// A bulk string, or null.
@@ -116,14 +243,14 @@ impl Reply {
     pub fn null(&mut self) {
         let null: &[u8] =
             if self.version == ProtocolVersion::Resp2 { b"$-1\r\n" } else { b"_\r\n" };
-        self.bytes.extend_from_slice(null);
+        self.append(null);
     }
 
     /// Null instead of a list.
     pub fn null_list(&mut self) {
         let null: &[u8] =
             if self.version == ProtocolVersion::Resp2 { b"*-1\r\n" } else { b"_\r\n" };
-        self.bytes.extend_from_slice(null);
+        self.append(null);
     }
 
     /// The header of a list.
@@ -173,7 +300,7 @@ impl Reply {
                 self.count(b'=', text.len() as u64 + 4);
                 self.bytes.extend_from_slice(b"txt:");
                 self.bytes.extend_from_slice(text.as_bytes());
-                self.bytes.extend_from_slice(b"\r\n");
+                self.append(b"\r\n");
             }
         }
     }

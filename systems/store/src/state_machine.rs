@@ -121,6 +121,8 @@ impl StateMachine for StoreMachine {
         let grown = tables.growth_bytes();
         let mut tables = StoreTables::read_write(tables)?;
         tables.garbage_cursor = core::mem::take(&mut self.garbage_cursor);
+        // Timers must fire, whatever that takes.
+        tables.memory.is_limited &= command.is_some();
         let before = tables.metadata.clone();
         update_wall_clock(&mut tables, entry, command.as_ref());
         let (now, tracked_until) = (
@@ -435,35 +437,32 @@ fn execute_command(
     reply: &mut Reply,
     rng: &mut Rng,
 ) -> Result<(), FatalError> {
-    let start = reply.bytes.len();
-    if !keyspace.tables.is_read_only() {
-        reply.bytes_max = start.saturating_add(keyspace.tables.reply_bytes_left());
-        if keyspace.publishes_misses() {
-            keyspace.notify_misses(spec, args)?;
-        }
+    let held_bytes = keyspace.tables.memory.held_bytes.get();
+    keyspace.tables.begin_reply(reply);
+    if !keyspace.tables.is_read_only() && keyspace.publishes_misses() {
+        keyspace.notify_misses(spec, args)?;
     }
     let mut result = spec.execute(&mut CommandContext { keyspace, args, reply, rng });
     if matches!(result, Err(CommandError::Damaged)) && !keyspace.tables.is_read_only() {
         repair::repair_keys(keyspace, spec, args)?;
-        reply.bytes.truncate(start);
+        reply.restart_command();
         result = spec.execute(&mut CommandContext { keyspace, args, reply, rng });
     }
-    keyspace.tables.add_reply(reply, start)?;
+    keyspace.tables.add_reply(reply)?;
     match result {
-        Ok(()) => Ok(()),
+        Ok(()) => {}
         Err(CommandError::Damaged) if keyspace.tables.is_read_only() => {
-            reply.bytes.truncate(start);
+            reply.restart_command();
             reply.error(DAMAGED);
-            Ok(())
         }
-        Err(CommandError::Damaged) => Err(TreeError::Damaged.into()),
+        Err(CommandError::Damaged) => return Err(TreeError::Damaged.into()),
         Err(CommandError::Refused(text)) => {
-            reply.bytes.truncate(start);
+            reply.restart_command();
             reply.error(text.as_bytes());
-            Ok(())
         }
-        Err(CommandError::Fatal(error)) => Err(error),
+        Err(CommandError::Fatal(error)) => return Err(error),
     }
+    keyspace.tables.end_reply(reply, held_bytes)
 }
 
 /// The error for an unknown command.

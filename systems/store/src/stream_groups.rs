@@ -22,6 +22,7 @@ use bytes::Bytes;
 use kernel::{DecodeError, Reader, Wire, Writer};
 
 use crate::{
+    idle_clock::IdleClock,
     streams::StreamId,
     tables::StoreTables,
     tree::{Direction, NewItem, Tree, TreeError},
@@ -393,19 +394,19 @@ impl StreamGroups {
         self.pending_ids(tables, start..end.min(start.saturating_add(limit)))
     }
 
-    /// The times and ids of the pending entries that were delivered by `latest_ms`. This reads all those of the group.
-    pub(crate) fn delivered_by(
+    /// The times and ids of the pending entries that are idle for `idle_ms_min`. This reads all those of the group.
+    pub(crate) fn idle_for(
         &self,
         tables: &StoreTables<'_>,
         group: &Group,
-        latest_ms: u64,
+        (clock, idle_ms_min): (IdleClock, u64),
     ) -> Result<BinaryHeap<Reverse<(u64, StreamId)>>, TreeError> {
         let (mut found, range) = (BinaryHeap::new(), self.range(tables, group.number, PENDING)?);
         self.rows.walk(tables, range, Direction::Forward, |item| {
             let ms = u64::from_le_bytes(
                 *item.value[8..].first_chunk().expect("the time follows the consumer"),
             );
-            if ms <= latest_ms {
+            if clock.idle_ms(ms).is_some_and(|idle_ms| idle_ms >= idle_ms_min) {
                 found.push(Reverse((ms, StreamId::of_key(name_of(item.key)))));
             }
             ControlFlow::Continue(())

@@ -10,6 +10,7 @@ use bytes::Bytes;
 use kernel::{DecodeError, Reader, Wire, Writer};
 
 use crate::{
+    idle_clock::IdleClock,
     stream_groups::{Group, PendingEntry, StreamGroups},
     tables::StoreTables,
     tree::{Direction, Tree, TreeError},
@@ -139,15 +140,20 @@ impl Stream {
         Ok(was_there)
     }
 
-    /// Up to `count` pending entries that still exist and were delivered by `latest_ms`, the longest idle first.
+    /// The memory of this value, which contains the root nodes.
+    pub(crate) const fn root_bytes(&self) -> usize {
+        self.entries.root_bytes() + self.groups.rows.root_bytes()
+    }
+
+    /// Up to `count` pending entries that still exist and are idle for `idle_ms_min`, by time of delivery.
     pub(crate) fn idle_entries(
         &self,
         tables: &StoreTables<'_>,
         group: &Group,
-        (latest_ms, count): (u64, u64),
+        (clock, idle_ms_min, count): (IdleClock, u64, u64),
     ) -> Result<Vec<(StreamId, PendingEntry)>, TreeError> {
         let (mut candidates, mut found) =
-            (self.groups.delivered_by(tables, group, latest_ms)?, Vec::new());
+            (self.groups.idle_for(tables, group, (clock, idle_ms_min))?, Vec::new());
         while (found.len() as u64) < count
             && let Some(core::cmp::Reverse((_, id))) = candidates.pop()
         {

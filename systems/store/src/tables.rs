@@ -25,6 +25,7 @@ use kernel::{
 
 use crate::{
     dirty_nodes::{DirtyNode, DirtyNodes, NodeBytes},
+    memory_meter::MemoryMeter,
     metadata::StoreMetadata,
     reply::Reply,
     tree::TreeError,
@@ -72,6 +73,9 @@ pub(crate) struct StoreTables<'t> {
     dirty_nodes: DirtyNodes,
     pub(crate) metadata: StoreMetadata,
     pub(crate) garbage_cursor: GarbageCursor,
+    pub(crate) memory: MemoryMeter,
+    /// By how many bytes the tables had grown before this entry.
+    grown_before: i64,
 }
 
 /// How far garbage has been deleted: there is none before. It is kept from entry to entry, because a scan from the
@@ -95,6 +99,8 @@ impl<'t> StoreTables<'t> {
         Ok(Self {
             format: FormatVersion::FIRST,
             source: Source::Read(view),
+            memory: MemoryMeter::new(true),
+            grown_before: 0,
             dirty_nodes: DirtyNodes::default(),
             metadata,
             garbage_cursor: GarbageCursor::default(),
@@ -103,8 +109,11 @@ impl<'t> StoreTables<'t> {
 
     pub(crate) fn read_write(tables: &'t mut Tables) -> Result<Self, FatalError> {
         let metadata = StoreMetadata::of(tables)?;
+        let format = FormatVersion::of_group(tables)?;
         Ok(Self {
-            format: FormatVersion::of_group(tables)?,
+            format,
+            memory: MemoryMeter::new(tables.limits_memory(format)),
+            grown_before: tables.growth_bytes(),
             source: Source::Write(tables),
             dirty_nodes: DirtyNodes::default(),
             metadata,
@@ -128,16 +137,17 @@ impl<'t> StoreTables<'t> {
     }
 
     pub(crate) fn get(&self, table: TableId, key: &[u8]) -> Result<Option<Bytes>, FatalError> {
-        match &self.source {
-            Source::Read(view) => view.get(table, key),
+        let row = match &self.source {
+            Source::Read(view) => view.get(table, key)?,
             Source::Write(tables)
                 if table == KEYS && self.dirty_nodes.find_key_row(key).is_some() =>
             {
                 tables.add_work(1)?;
-                Ok(self.dirty_nodes.find_key_row(key).cloned())
+                return Ok(self.dirty_nodes.find_key_row(key).cloned());
             }
-            Source::Write(tables) => tables.get(table, key),
-        }
+            Source::Write(tables) => tables.get(table, key)?,
+        };
+        Ok(row.inspect(|row| self.memory.count_read(table, key, row)))
     }
 
     /// Reads a row without copying it. Not for keys and nodes, whose latest version may be in [`DirtyNodes`].
@@ -168,10 +178,12 @@ impl<'t> StoreTables<'t> {
         limit: usize,
     ) -> Result<Vec<(Bytes, Bytes)>, FatalError> {
         self.flush_dirty_nodes()?;
-        match &self.source {
-            Source::Read(view) => view.scan(table, from, to, limit),
-            Source::Write(tables) => tables.scan(table, from, to, limit),
-        }
+        let rows = match &self.source {
+            Source::Read(view) => view.scan(table, from, to, limit)?,
+            Source::Write(tables) => tables.scan(table, from, to, limit)?,
+        };
+        rows.iter().for_each(|(key, row)| self.memory.count_read(table, key, row));
+        Ok(rows)
     }
 
     pub(crate) fn put(
@@ -183,19 +195,53 @@ impl<'t> StoreTables<'t> {
         if table == KEYS {
             self.dirty_nodes.remove_key_row(key);
         }
-        self.writable().put(table, key, value)
+        self.write_row(table, key, value)
+    }
+
+    fn write_row(&mut self, table: TableId, key: &[u8], value: &[u8]) -> Result<(), FatalError> {
+        let bytes = (key.len() + value.len()) as u64;
+        self.require_room(bytes)?;
+        self.memory.count_write(table, key, bytes);
+        self.replacing(bytes, |tables| tables.put(table, key, value))
+    }
+
+    /// Executes a write that adds `bytes` to the tables, and counts the memory of the row that it replaces.
+    fn replacing<T>(&mut self, bytes: u64, write: impl FnOnce(&mut Tables) -> T) -> T {
+        let tables = self.writable();
+        let before = tables.growth_bytes();
+        let result = write(tables);
+        let replaced = bytes.saturating_add_signed(before - tables.growth_bytes());
+        self.memory.count_replaced(replaced);
+        result
+    }
+
+    /// Fails unless so many more bytes fit into the memory that the request may take.
+    pub(crate) fn require_room(&self, bytes: u64) -> Result<(), FatalError> {
+        let grown = match &self.source {
+            Source::Read(_) => 0,
+            Source::Write(tables) => tables.growth_bytes() - self.grown_before,
+        };
+        if self.memory.has_room(bytes, grown) { Ok(()) } else { Err(self.too_much_memory()) }
+    }
+
+    /// The error that ends a request which takes too much memory. An entry is refused.
+    pub(crate) fn too_much_memory(&self) -> FatalError {
+        match &self.source {
+            Source::Read(_) => FatalError::TooMuchWork,
+            Source::Write(tables) => tables.refuse_entry(),
+        }
     }
 
     pub(crate) fn delete(&mut self, table: TableId, key: &[u8]) -> Result<bool, FatalError> {
         let was_dirty = table == KEYS && self.dirty_nodes.remove_key_row(key);
-        Ok(self.writable().delete(table, key)? || was_dirty)
+        Ok(self.replacing(0, |tables| tables.delete(table, key))? || was_dirty)
     }
 
     /// Changes the row of a key that is likely to change again soon.
     pub(crate) fn put_key(&mut self, name: Vec<u8>, row: Bytes) -> Result<(), FatalError> {
         match self.dirty_nodes.key.replace((name, row)) {
             Some((previous, row)) if self.dirty_nodes.find_key_row(&previous).is_none() => {
-                self.writable().put(KEYS, &previous, &row)
+                self.write_row(KEYS, &previous, &row)
             }
             _ => Ok(()),
         }
@@ -241,21 +287,24 @@ impl<'t> StoreTables<'t> {
         self.add_work(steps / STEPS_PER_WORK)
     }
 
-    /// Adds the size of a reply, from an offset on.
-    pub(crate) fn add_reply(&self, reply: &Reply, from: usize) -> Result<(), FatalError> {
-        let bytes = reply.bytes.len().saturating_sub(from);
+    /// Limits the reply of the command that begins. The caller of a read has set its `bytes_max`.
+    pub(crate) fn begin_reply(&self, reply: &mut Reply) {
+        if let Source::Write(tables) = &self.source {
+            reply.bytes_max = reply.bytes.len().saturating_add(tables.response_bytes_left());
+        }
+        reply.begin_command(&self.memory.allowance);
+    }
+
+    /// Adds the size of a command's reply. An error that replaces it is no work.
+    pub(crate) fn add_reply(&self, reply: &mut Reply) -> Result<(), FatalError> {
+        let bytes = reply.command_bytes();
+        if !self.is_read_only() {
+            reply.bytes_max = usize::MAX;
+        }
         match &self.source {
             Source::Write(tables) if reply.is_truncated => tables.add_work(u64::MAX),
             Source::Write(tables) => tables.add_response_bytes(bytes),
             Source::Read(view) => view.budget().spend(coding_cost(bytes)),
-        }
-    }
-
-    /// How many more bytes the entry may reply.
-    pub(crate) fn reply_bytes_left(&self) -> usize {
-        match &self.source {
-            Source::Read(_) => usize::MAX,
-            Source::Write(tables) => tables.response_bytes_left(),
         }
     }
 
@@ -356,7 +405,7 @@ impl<'t> StoreTables<'t> {
     /// Writes all cached changes to the tables.
     pub(crate) fn flush_dirty_nodes(&mut self) -> Result<(), FatalError> {
         if let Some((name, row)) = self.dirty_nodes.key.take() {
-            self.writable().put(KEYS, &name, &row)?;
+            self.write_row(KEYS, &name, &row)?;
         }
         self.dirty_nodes.drain().try_for_each(|dirty| self.write_node(&dirty))
     }

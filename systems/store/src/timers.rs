@@ -264,7 +264,10 @@ pub(crate) fn next_deadline(
     let convert = |wall_ms: u64| match (wall_ms, metadata.wall_ahead_ns) {
         // There is none, or the wall clock is unknown.
         (0, _) | (_, 0) => 0,
-        (ms, ahead_ns) => ms.saturating_mul(NS_PER_MS).saturating_sub(ahead_ns).max(1),
+        // A date after the year 2554 is never reached, even if the wall clock was set beyond it.
+        (ms, ahead_ns) => {
+            ms.checked_mul(NS_PER_MS).map_or(u64::MAX, |ns| ns.saturating_sub(ahead_ns).max(1))
+        }
     };
     let expiries = [cluster_expiry, convert(wall_expiry), cluster_field, convert(wall_field)];
     let expiries = expiries.into_iter().filter(|time| *time > 0);

@@ -18,6 +18,7 @@ mod differential;
 mod documented;
 mod event_loop;
 mod every_option;
+mod excessive_results;
 mod export;
 mod import;
 mod import_safety;

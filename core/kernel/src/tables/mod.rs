@@ -37,6 +37,7 @@ use bytes::Bytes;
 
 use crate::{
     codec::{DecodeError, Reader, Wire, Writer},
+    format::FormatVersion,
     ids::EntryId,
     membership::Membership,
     outcome::FatalError,
@@ -55,7 +56,7 @@ pub use read_tables::{ReadTables, each_row};
 pub use read_view::ReadView;
 pub use tree::{KeyStart, PREFETCHED_KEYS_MAX};
 use undo::{Step, UndoLog};
-pub use work::WORK_MAX;
+pub use work::{MEMORY_LIMITED_SINCE, WORK_MAX};
 use work::{Meter, write_cost};
 pub use write::Write;
 pub use write_cursor::WriteCursor;
@@ -377,6 +378,20 @@ impl Tables {
     #[must_use]
     pub fn response_bytes_left(&self) -> usize {
         self.work.response_left()
+    }
+
+    /// True if an entry is refused whose result takes far more memory than its input, in a group that writes `format`.
+    /// In earlier formats another member may have applied such an entry. A single member refuses it there too: it has
+    /// nobody to differ from, and would run out of memory at each start.
+    #[must_use]
+    pub fn limits_memory(&self, format: FormatVersion) -> bool {
+        format >= MEMORY_LIMITED_SINCE || self.meta.membership.members.len() == 1
+    }
+
+    /// Exceeds the work limit, so that the entry is rolled back and refused. Returns the error that ends it.
+    #[must_use]
+    pub fn refuse_entry(&self) -> FatalError {
+        self.add_work(u64::MAX).err().unwrap_or(FatalError::TooMuchWork)
     }
 
     /// Executes an operation without counting its work. This is for reads that only some replicas need, because others

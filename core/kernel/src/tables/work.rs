@@ -6,11 +6,14 @@
 
 use core::cell::Cell;
 
-use crate::outcome::FatalError;
+use crate::{format::FormatVersion, outcome::FatalError};
 
 /// The most work of one entry, enough to delete 20 million keys of the key/value store. Such an entry keeps a node busy
 /// for minutes and fills gigabytes of memory.
 pub const WORK_MAX: u64 = 1 << 29;
+
+/// Since this format an entry whose result takes far more memory than its input counts as too much work.
+pub const MEMORY_LIMITED_SINCE: FormatVersion = FormatVersion(14);
 
 /// Reading a row costs 1 more for each so many bytes.
 const READ_BYTES_PER_UNIT: usize = 4096;

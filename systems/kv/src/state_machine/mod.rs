@@ -16,6 +16,7 @@ mod auth;
 mod check;
 pub(crate) mod compact;
 mod lease;
+mod repeated_reads;
 mod single_key;
 mod transact;
 mod withdraw;

@@ -4,8 +4,9 @@
 use alloc::vec::Vec;
 use core::cmp::Ordering;
 
-use kernel::{FatalError, Tables};
+use kernel::{FatalError, FormatVersion, Tables};
 
+use super::repeated_reads::RepeatedReads;
 use crate::{
     failure::Failure,
     range,
@@ -29,7 +30,8 @@ pub(super) fn transact(
         return Ok(Response::Failed(failure));
     }
     let mut writer = RevisionWriter::begin(tables)?;
-    let result = execute(&mut writer, transaction, &mut path.iter())?;
+    let result =
+        execute(&mut writer, transaction, &mut path.iter(), &mut RepeatedReads::default())?;
     let revision = writer.end()?;
     Ok(Response::Txn { revision, result })
 }
@@ -47,8 +49,11 @@ pub(crate) fn read_txn(
         return Ok(Response::Failed(failure));
     }
     let revision = crate::store::revision(view)?;
-    let result = read_branch(view, transaction, &mut path.iter(), revision)?;
-    Ok(Response::Txn { revision, result })
+    let reads = &mut RepeatedReads::default();
+    Ok(match read_branch(view, transaction, (&mut path.iter(), reads), revision)? {
+        Some(result) => Response::Txn { revision, result },
+        None => Response::Failed(Failure::TooManyOperations),
+    })
 }
 
 /// For each transaction that will be executed, whether its comparisons are met: first the outer one, then the inner
@@ -139,16 +144,27 @@ fn execute(
     writer: &mut RevisionWriter<'_>,
     transaction: &Transaction,
     path: &mut Path<'_>,
+    reads: &mut RepeatedReads,
 ) -> Result<TxnResult, FatalError> {
     let succeeded = next_branch(path);
     let mut results = Vec::new();
     for operation in branch(transaction, succeeded) {
         let kind = match operation {
-            Operation::Range(range) => OpResultKind::Range(range::read(writer.tables, range)?),
+            Operation::Range(range) => {
+                let result = range::read(writer.tables, range)?;
+                if !reads.admit(&result) {
+                    let format =
+                        writer.tables.without_counting(|tables| FormatVersion::of_group(tables))?;
+                    if writer.tables.limits_memory(format) {
+                        return Err(writer.tables.refuse_entry());
+                    }
+                }
+                OpResultKind::Range(result)
+            }
             Operation::Put(put) => execute_put(writer, put)?,
             Operation::Delete(delete) => execute_delete(writer, delete)?,
             Operation::Transaction(inner) => {
-                OpResultKind::Transaction(execute(writer, inner, path)?)
+                OpResultKind::Transaction(execute(writer, inner, path, reads)?)
             }
         };
         results.push(OpResult { revision: writer.revision(), kind });
@@ -188,27 +204,33 @@ fn execute_delete(
     Ok(OpResultKind::Deleted { count: current.len() as u64, previous })
 }
 
+/// `None` if the same keys are read too often.
 fn read_branch(
     view: &impl ReadTables,
     transaction: &Transaction,
-    path: &mut Path<'_>,
+    (path, reads): (&mut Path<'_>, &mut RepeatedReads),
     revision: u64,
-) -> Result<TxnResult, FatalError> {
+) -> Result<Option<TxnResult>, FatalError> {
     let succeeded = next_branch(path);
     let mut results = Vec::new();
     for operation in branch(transaction, succeeded) {
         let kind = match operation {
-            Operation::Range(range) => OpResultKind::Range(range::read(view, range)?),
+            Operation::Range(range) => Some(range::read(view, range)?)
+                .filter(|result| reads.admit(result))
+                .map(OpResultKind::Range),
             Operation::Transaction(inner) => {
-                OpResultKind::Transaction(read_branch(view, inner, path, revision)?)
+                read_branch(view, inner, (path, reads), revision)?.map(OpResultKind::Transaction)
             }
             Operation::Put(_) | Operation::Delete(_) => {
                 panic!("a read-only transaction may not write")
             }
         };
+        let Some(kind) = kind else {
+            return Ok(None);
+        };
         results.push(OpResult { revision, kind });
     }
-    Ok(TxnResult { succeeded, results })
+    Ok(Some(TxnResult { succeeded, results }))
 }
 
 /// True if all existing keys of the comparison meet it. If none exists, a key is compared whose numbers are 0.

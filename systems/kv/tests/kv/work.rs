@@ -2,8 +2,11 @@
 //! memory.
 
 use bytes::Bytes;
-use kernel::{ClusterTime, tables::WORK_MAX};
-use kv::{Command, Delete, KeyRange, LeaseId, Operation, Put, Range, Transaction};
+use kernel::{ClusterTime, FatalError, FormatVersion, Wire, tables::WORK_MAX};
+use kv::{
+    Command, Delete, Failure, KeyRange, LeaseId, Operation, Put, Query, Range, Response,
+    Transaction,
+};
 
 use crate::store::Store;
 
@@ -50,6 +53,7 @@ fn ten_million_keys_can_be_deleted_at_once() {
 #[ignore = "long: `cargo xtask ci --only models` runs it"]
 fn a_response_is_bounded() {
     let mut store = filled_store(LeaseId::NONE);
+    store.upgrade(FormatVersion(13));
     let range = Range::of(KeyRange::with_prefix("key".into()));
     let success = vec![Operation::Range(range); 100];
     store.apply(&Command::Txn(Transaction { success, ..Transaction::default() }));
@@ -59,6 +63,29 @@ fn a_response_is_bounded() {
         "{} for {response_bytes} bytes",
         store.tables.work()
     );
+}
+
+#[test]
+fn a_transaction_that_reads_the_same_keys_too_often_is_refused() {
+    let mut store = Store::new();
+    let put = Put {
+        key: "key".into(),
+        value: Bytes::from(vec![b'v'; 1 << 20]),
+        lease: LeaseId::NONE,
+        return_previous: false,
+        keep_value: false,
+        keep_lease: false,
+    };
+    let of = |success| Transaction { success, ..Transaction::default() };
+    store.apply(&Command::Txn(of(vec![Operation::Put(put)])));
+    let reads = |count| of(vec![Operation::Range(Range::of(KeyRange::One("key".into()))); count]);
+    assert!(matches!(store.query(&Query::ReadTxn(reads(128))), Response::Txn { .. }));
+    let nested = of(vec![Operation::Transaction(reads(64)); 64]);
+    assert_eq!(
+        store.query(&Query::ReadTxn(nested.clone())),
+        Response::Failed(Failure::TooManyOperations)
+    );
+    assert_eq!(store.apply_bytes(&Command::Txn(nested).to_bytes()), Err(FatalError::TooMuchWork));
 }
 
 #[test]

@@ -1,6 +1,6 @@
 //! Bitmaps: strings as bits. The first bit is the highest one of the first byte.
 
-use alloc::{vec, vec::Vec};
+use alloc::vec::Vec;
 
 use bytes::Bytes;
 
@@ -201,32 +201,34 @@ pub(super) fn bitpos(context: &mut CommandContext<'_, '_>) -> CommandResult {
 
 pub(super) fn bitop(context: &mut CommandContext<'_, '_>) -> CommandResult {
     let (operation, key) = (&context.args[1], &context.args[2]);
-    if context.follows_redis_7() && !["and", "or", "xor", "not"].iter().any(|it| is(operation, it))
-    {
+    let is_known = ["and", "or", "xor", "not"].iter().any(|it| is(operation, it));
+    if context.follows_redis_7() && !is_known {
         return refuse(SYNTAX);
     }
-    let strings = context
-        .args_from(3)
-        .iter()
-        .map(|key| Ok(context.string_bytes(key)?.unwrap_or_default()))
-        .collect::<Result<Vec<_>, CommandError>>()?;
-    let length = strings.iter().map(Bytes::len).max().unwrap_or(0);
-    let byte = |string: &Bytes, index: usize| string.get(index).copied().unwrap_or(0);
-    let combine: fn(u8, u8) -> u8 = match () {
-        () if is(operation, "and") => |left, right| left & right,
-        () if is(operation, "or") => |left, right| left | right,
-        () if is(operation, "xor") => |left, right| left ^ right,
-        () if is(operation, "not") && strings.len() == 1 => |left, _| left,
-        () if is(operation, "not") => {
+    let (sources, mut result) = (context.args_from(3), Vec::new());
+    // Only one source is in memory at a time.
+    for (index, source) in sources.iter().enumerate() {
+        let string = context.string_bytes(source)?.unwrap_or_default();
+        result.resize(result.len().max(string.len()), 0);
+        context.keyspace.tables.budget().reserve(bit_cost(result.len()))?;
+        let (common, rest) = result.split_at_mut(string.len());
+        let pairs = common.iter_mut().zip(&string[..]);
+        if is(operation, "and") && index > 0 {
+            pairs.for_each(|(result, byte)| *result &= byte);
+            rest.fill(0);
+        } else if is(operation, "xor") {
+            pairs.for_each(|(result, byte)| *result ^= byte);
+        } else {
+            pairs.for_each(|(result, byte)| *result |= byte);
+        }
+    }
+    match sources {
+        [_] if is(operation, "not") => result.iter_mut().for_each(|byte| *byte = !*byte),
+        _ if is(operation, "not") => {
             return refuse("ERR BITOP NOT must be called with a single source key.");
         }
-        () => return refuse(SYNTAX),
-    };
-    context.keyspace.tables.budget().reserve(bit_cost(length.saturating_mul(strings.len())))?;
-    let mut result = vec![0; length];
-    for (index, result) in result.iter_mut().enumerate() {
-        let joined = strings.iter().map(|string| byte(string, index)).reduce(combine).unwrap_or(0);
-        *result = if is(operation, "not") { !joined } else { joined };
+        _ if !is_known => return refuse(SYNTAX),
+        _ => {}
     }
     if result.is_empty() {
         if context.keyspace.remove(key)? {
@@ -237,7 +239,7 @@ pub(super) fn bitop(context: &mut CommandContext<'_, '_>) -> CommandResult {
         context.keyspace.overwrite(key, Value::String(string), None)?;
         context.keyspace.notify(PubSubMessage::STRING, "set", key)?;
     }
-    context.reply.length(length as u64);
+    context.reply.length(result.len() as u64);
     Ok(())
 }
 

@@ -219,7 +219,8 @@ fn register(
     program: &Program,
 ) -> Result<Vec<LibraryFunction>, CommandError> {
     let budget = context.keyspace.tables.budget();
-    let ((mut lua, steps), mut host) = (scripts::start(program, budget)?, LibraryHost::default());
+    let ((mut lua, steps), mut host) =
+        (scripts::start(program, &context.keyspace.tables)?, LibraryHost::default());
     let result =
         script::prepare_library(&mut lua, script::RedisVersion::of(&context.keyspace.tables))
             .and_then(|_| lua.run(&mut host));

@@ -289,6 +289,7 @@ pub(super) fn hgetex(context: &mut CommandContext<'_, '_>) -> CommandResult {
     for field in fields {
         let value = opened.hash.get(&context.keyspace.tables, field)?;
         context.reply.bulk_or_null(value.as_deref());
+        context.check_reply()?;
         if value.is_some() {
             opened.change(context, field, change)?;
         }

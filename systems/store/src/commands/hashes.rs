@@ -67,6 +67,7 @@ pub(super) fn hmget(context: &mut CommandContext<'_, '_>) -> CommandResult {
     for field in context.args_from(2) {
         let value = hash.get(&context.keyspace.tables, field)?;
         context.reply.bulk_or_null(value.as_deref());
+        context.check_reply()?;
     }
     Ok(())
 }
@@ -292,6 +293,7 @@ pub(super) fn random_members(context: &mut CommandContext<'_, '_>) -> CommandRes
             (true, false) => context.reply.bulk(&value),
             (true, true) => context.reply.float(decode_score(&value)),
         }
+        context.check_reply()?;
     }
     Ok(())
 }

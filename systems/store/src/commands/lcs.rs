@@ -30,7 +30,7 @@ enum Step {
 struct Steps {
     bits: Vec<u8>,
     columns: usize,
-    length: u32,
+    length: u16,
 }
 
 impl Steps {
@@ -38,23 +38,23 @@ impl Steps {
         let columns = second.len();
         let mut steps =
             Self { bits: vec![0; (first.len() * columns).div_ceil(4)], columns, length: 0 };
-        // The lengths for the previous and the current byte of the first string.
-        let (mut previous, mut current) = (vec![0_u32; columns + 1], vec![0_u32; columns + 1]);
+        // The lengths for one byte of the first string. The shorter string has fewer bytes than the root of `PAIRS_MAX`.
+        let mut lengths = vec![0_u16; columns];
         for (row, one) in first.iter().enumerate() {
+            let (mut diagonal, mut left) = (0, 0);
             for (column, other) in second.iter().enumerate() {
-                let (above, left) = (previous[column + 1], current[column]);
+                let above = lengths[column];
                 let (step, length) = match () {
-                    () if one == other => (Step::Both, previous[column] + 1),
+                    () if one == other => (Step::Both, diagonal + 1),
                     () if above > left => (Step::First, above),
                     () => (Step::Second, left),
                 };
-                current[column + 1] = length;
+                (lengths[column], diagonal, left) = (length, above, length);
                 let index = row * columns + column;
                 steps.bits[index / 4] |= (step as u8) << (index % 4 * 2);
             }
-            core::mem::swap(&mut previous, &mut current);
         }
-        steps.length = previous[columns];
+        steps.length = lengths.last().copied().unwrap_or(0);
         steps
     }
 

@@ -13,6 +13,7 @@ use crate::{
         CommandContext, CommandError, CommandResult, SYNTAX, integer, is, parse_integer, refuse,
         refuse_with,
     },
+    idle_clock::IdleClock,
     import::Import,
     stream_groups::{Consumer, PendingCursor, PendingEntry, PendingOwner},
     streams::{Stream, StreamId},
@@ -125,7 +126,7 @@ fn list(
     {
         let entry = groups.pending_entry(tables, &opened.group, id)?;
         let entry = entry.expect("a consumer's pending entries are those of its group");
-        let idle_ms = context.keyspace.reported_now().wall_ms.saturating_sub(entry.delivered_ms);
+        let idle_ms = IdleClock::of(context.keyspace).idle_ms(entry.delivered_ms).unwrap_or(0);
         if idle_ms >= filter.idle_ms_min {
             found.push((id, entry, idle_ms));
         }
@@ -137,6 +138,7 @@ fn list(
         context.reply.bulk(&groups.consumer_name(tables, &entry)?);
         context.reply.length(idle_ms);
         context.reply.length(entry.deliveries);
+        context.check_reply()?;
     }
     Ok(())
 }
@@ -284,8 +286,8 @@ impl Claim {
             }
             return Ok(());
         }
-        let now_ms = context.keyspace.now.wall_ms;
-        if old.is_some_and(|old| now_ms.saturating_sub(old.delivered_ms) < self.idle_ms_min) {
+        let clock = IdleClock::of(context.keyspace);
+        if old.is_some_and(|old| clock.idle_ms(old.delivered_ms).unwrap_or(0) < self.idle_ms_min) {
             return Ok(());
         }
         let consumer = match self.consumer {

@@ -11,6 +11,7 @@ use crate::{
     context::{CommandContext, CommandError, CommandResult, is, refuse, refuse_with},
     keyspace::Keyspace,
     memory::MemoryCheck,
+    memory_meter::BASE_BYTES,
     script::{
         self, CachedScript, Digest, FOLLOWS_REDIS_7, ScriptHost,
         library::FunctionEntry,
@@ -19,11 +20,11 @@ use crate::{
         values::{self, UnsupportedValue},
     },
     state_machine::OUT_OF_MEMORY,
-    tables::{SCRIPTS, STEPS_PER_WORK},
+    tables::{SCRIPTS, STEPS_PER_WORK, StoreTables},
 };
 
 /// The limits of a script.
-const LIMITS: Limits = Limits { steps: 50_000_000, memory_bytes: 256 << 20, depth: 180 };
+const LIMITS: Limits = Limits { steps: 50_000_000, memory_bytes: BASE_BYTES, depth: 180 };
 
 /// What it costs of the budget to create an interpreter.
 const START_COST: u64 = 32;
@@ -55,8 +56,12 @@ pub(super) struct Origin<'o> {
 }
 
 /// An interpreter and its steps. It has lower limits than [`LIMITS`] if the budget does not pay for those.
-pub(super) fn start(program: &Program, budget: &Budget) -> Result<(Lua, u64), FatalError> {
-    with_limits(Lua::new(program, LIMITS), budget)
+pub(super) fn start(program: &Program, tables: &StoreTables<'_>) -> Result<(Lua, u64), FatalError> {
+    let mut lua = Lua::new(program, LIMITS);
+    if tables.memory.is_limited {
+        lua.count_held_memory();
+    }
+    with_limits(lua, tables.budget())
 }
 
 fn with_limits(mut lua: Lua, budget: &Budget) -> Result<(Lua, u64), FatalError> {
@@ -77,13 +82,13 @@ fn start_prepared(
     origin: &Origin<'_>,
 ) -> Result<(Lua, u64, Preparation), FatalError> {
     let (budget, format) = (keyspace.tables.budget(), keyspace.tables.format);
-    let key = (origin.digest, origin.kind, format);
+    let key = (origin.digest, origin.kind, format, keyspace.tables.memory.is_limited);
     if let Some(Prepared { lua, environment }) = keyspace.script_cache.prepared(key) {
         let (mut lua, steps) = with_limits(lua, budget)?;
         let environment = lua.charge(environment.steps).map(|()| environment);
         return Ok((lua, steps, environment));
     }
-    let (mut lua, steps) = start(program, budget)?;
+    let (mut lua, steps) = start(program, &keyspace.tables)?;
     let environment = Environment::create(&mut lua, origin.kind, format);
     if let Some(prepared) = environment.as_ref().ok().and_then(|it| Prepared::copy(&lua, it)) {
         keyspace.script_cache.insert_prepared(key, prepared);

@@ -172,8 +172,12 @@ fn combined_members(
     operation: SetOperation,
     keys: &[Bytes],
 ) -> Result<BTreeSet<Bytes>, CommandError> {
-    let mut sets: Vec<Tree> =
-        keys.iter().map(|key| Ok(context.set(key)?.0)).collect::<Result<_, CommandError>>()?;
+    let mut sets = Vec::with_capacity(keys.len());
+    for key in keys {
+        let (set, _) = context.set(key)?;
+        context.hold(set.root_bytes())?;
+        sets.push(set);
+    }
     if operation == SetOperation::Intersection {
         // The smallest set decides how many members are compared.
         sets.sort_by_key(Tree::len);

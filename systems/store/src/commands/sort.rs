@@ -173,6 +173,9 @@ fn sort_items(
             Some(pattern) => pattern.find(context, &item)?,
             None => Some(item.clone()),
         };
+        if is_alphabetic && by.is_some() {
+            context.hold(text.as_ref().map_or(0, Bytes::len))?;
+        }
         let key = match text {
             text if is_alphabetic => SortKey::Text(text),
             // Without a key the item counts as 0.
@@ -234,6 +237,7 @@ pub(super) fn sort(context: &mut CommandContext<'_, '_>) -> CommandResult {
                 for pattern in &options.gets {
                     let found = look_up(context, pattern, item)?;
                     context.reply.bulk_or_null(found.as_deref());
+                    context.check_reply()?;
                 }
             }
             Ok(())
@@ -261,13 +265,18 @@ fn store(
     items: &[Bytes],
     gets: &[&Bytes],
 ) -> CommandResult {
+    // Each further pattern repeats the list, even if all its values are empty.
+    let repeated = items.len().saturating_mul(gets.len().saturating_sub(1));
+    context.hold(repeated.saturating_mul(size_of::<(Bytes, NewItem<'_>)>()))?;
     let mut values = Vec::new();
     for item in items {
         if gets.is_empty() {
             values.push(item.clone());
         }
         for pattern in gets {
-            values.push(look_up(context, pattern, item)?.unwrap_or_default());
+            let value = look_up(context, pattern, item)?.unwrap_or_default();
+            context.hold(value.len())?;
+            values.push(value);
         }
     }
     if values.is_empty() {

@@ -457,12 +457,14 @@ pub(super) fn zintercard(context: &mut CommandContext<'_, '_>) -> CommandResult 
     let (keys, rest) = parse_sources(context, context.args_from(1))?;
     let mut members = Vec::with_capacity(keys.len());
     for key in keys {
-        members.push(match context.keyspace.find(key)?.map(|stored| stored.value) {
+        let tree = match context.keyspace.find(key)?.map(|stored| stored.value) {
             None => Tree::default(),
             Some(Value::Set(set)) => set,
             Some(Value::SortedSet(set)) => set.members,
             Some(_) => return refuse(WRONG_TYPE),
-        });
+        };
+        context.hold(tree.root_bytes())?;
+        members.push(tree);
     }
     let mut limit = u64::MAX;
     for option in rest.chunks(2) {

@@ -12,6 +12,7 @@ use crate::{
         CommandContext, CommandError, CommandResult, NO_SUCH_KEY, SYNTAX, WRONG_TYPE, integer, is,
         refuse, refuse_with,
     },
+    idle_clock::IdleClock,
     keyspace::PreviousEntry,
     pubsub::PubSubMessage,
     stream_groups::{Consumer, Group, PendingEntry},
@@ -314,6 +315,12 @@ pub(super) fn xreadgroup(context: &mut CommandContext<'_, '_>) -> CommandResult 
                 None => continue,
             },
         };
+        let ids_bytes = match &delivery {
+            Delivery::New(_) => 0,
+            Delivery::Pending(ids) => size_of_val(&ids[..]),
+            Delivery::Claimed(entries) => size_of_val(&entries[..]),
+        };
+        context.hold(opened.stream.root_bytes() + ids_bytes)?;
         delivered.push((key, opened.stream.clone(), delivery));
         opened.store(context)?;
     }
@@ -374,14 +381,14 @@ fn claim_idle(
     options: &ReadOptions<'_>,
 ) -> Result<Vec<(StreamId, u64, u64)>, CommandError> {
     let (now_ms, mut claimed) = (context.keyspace.now.wall_ms, Vec::new());
-    let Some(latest_ms) = options.claim_idle_ms.and_then(|idle_ms| now_ms.checked_sub(idle_ms))
-    else {
+    let Some(idle_ms_min) = options.claim_idle_ms.filter(|idle_ms| *idle_ms <= now_ms) else {
         return Ok(claimed);
     };
+    let clock = IdleClock::of(context.keyspace);
     let idle = opened.stream.idle_entries(
         &context.keyspace.tables,
         &opened.group,
-        (latest_ms, options.count),
+        (clock, idle_ms_min, options.count),
     )?;
     let mut new =
         PendingEntry::new(&opened.see_consumer(context, consumer, !idle.is_empty())?, now_ms);
@@ -392,7 +399,7 @@ fn claim_idle(
             &opened.group,
             (id, Some(old), new),
         )?;
-        claimed.push((id, now_ms - old.delivered_ms, old.deliveries));
+        claimed.push((id, clock.idle_ms(old.delivered_ms).unwrap_or(0), old.deliveries));
     }
     Ok(claimed)
 }
@@ -442,6 +449,7 @@ fn reply_deliveries(
                     );
                     context.reply.length(idle_ms);
                     context.reply.length(deliveries);
+                    context.check_reply()?;
                 }
             }
             Delivery::Pending(ids) => {

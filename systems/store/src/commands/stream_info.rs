@@ -247,6 +247,7 @@ fn reply_pending(
         }
         context.reply.length(entry.delivered_ms);
         context.reply.length(entry.deliveries);
+        context.check_reply()?;
     }
     Ok(())
 }

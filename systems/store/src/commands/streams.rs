@@ -301,7 +301,7 @@ pub(super) fn reply_entries(
         reply_entry(reply, StreamId::of_key(item.key), item.value);
         ControlFlow::Continue(())
     })?;
-    Ok(())
+    context.check_reply()
 }
 
 fn reply_entry(reply: &mut Reply, id: StreamId, packed: &[u8]) {
@@ -330,7 +330,7 @@ pub(super) fn reply_entry_at(
             context.reply.null_list();
         }
     }
-    Ok(())
+    context.check_reply()
 }
 
 /// Parses one end of a range: `-`, `+`, an id, or `(` and an exclusive id.
@@ -530,6 +530,7 @@ pub(super) fn xread(context: &mut CommandContext<'_, '_>) -> CommandResult {
         };
         let range = stream.entries_after(&context.keyspace.tables, after, options.count)?;
         if !range.is_empty() {
+            context.hold(stream.root_bytes())?;
             found.push((key, stream, range));
         }
     }

@@ -246,6 +246,7 @@ pub(super) fn mget(context: &mut CommandContext<'_, '_>) -> CommandResult {
             }
             _ => context.reply.null(),
         }
+        context.check_reply()?;
     }
     Ok(())
 }

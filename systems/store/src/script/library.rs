@@ -8,7 +8,7 @@
 //! Each call of a function gets its library as it was just after loading (`prepared.rs`). So its variables begin with
 //! the same values every time, on every replica.
 
-use alloc::{collections::BTreeSet, string::String, vec::Vec};
+use alloc::{collections::BTreeSet, vec::Vec};
 
 use bytes::Bytes;
 use kernel::{DecodeError, FatalError, Reader, Tables, Wire, Writer};
@@ -245,6 +245,10 @@ impl LibraryHost {
         if !self.names.insert(function.name.clone()) {
             return Ok(Err("ERR Function already exists in the library"));
         }
+        // Many functions can have one long description.
+        lua.hold(
+            (function.name.len() + function.description.as_ref().map_or(0, Bytes::len)) as u64,
+        )?;
         lua.keep(callback);
         self.functions.push(function);
         self.callbacks.push(callback);
@@ -262,8 +266,7 @@ fn named_arguments(
     while let Some((key, value)) = lua.next(table, last) {
         last = key;
         lua.charge(1)?;
-        let key = lua.bytes(key).map(String::from_utf8_lossy).unwrap_or_default().into_owned();
-        match key.as_str() {
+        match lua.bytes(key).and_then(|key| core::str::from_utf8(key).ok()).unwrap_or_default() {
             "function_name" => match lua.text(value) {
                 Some(text) => name = Some(Bytes::from(text)),
                 None => {

@@ -52,11 +52,14 @@ pub(crate) struct CachedScript {
     pub(crate) flags: Result<Option<ScriptFlags>, String>,
 }
 
+/// All that a prepared interpreter depends on: the program, the format, and whether held memory is counted.
+type PreparedKey = (Digest, ProgramKind, FormatVersion, bool);
+
 /// Compiled scripts. Their source is in the tables.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct ScriptCache {
     scripts: BTreeMap<(Digest, ProgramKind), CachedScript>,
-    prepared: BTreeMap<(Digest, ProgramKind, FormatVersion), Prepared>,
+    prepared: BTreeMap<PreparedKey, Prepared>,
 }
 
 impl ScriptCache {
@@ -71,15 +74,11 @@ impl ScriptCache {
         self.scripts.insert((digest, kind), script);
     }
 
-    pub(crate) fn prepared(&self, key: (Digest, ProgramKind, FormatVersion)) -> Option<Prepared> {
+    pub(crate) fn prepared(&self, key: PreparedKey) -> Option<Prepared> {
         self.prepared.get(&key).cloned()
     }
 
-    pub(crate) fn insert_prepared(
-        &mut self,
-        key: (Digest, ProgramKind, FormatVersion),
-        prepared: Prepared,
-    ) {
+    pub(crate) fn insert_prepared(&mut self, key: PreparedKey, prepared: Prepared) {
         if self.prepared.len() >= PREPARED_MAX {
             self.prepared.pop_first();
         }
@@ -401,7 +400,10 @@ impl<'h, 't> ScriptHost<'h, 't> {
             return Err(self.broken(error));
         }
         // The work of a command counts as steps of the script.
-        lua.charge(100 + reply.bytes.len() as u64 / 8)?;
+        lua.charge(100 + reply.total_bytes() as u64 / 8)?;
+        if reply.was_excessive() {
+            return Err(Error::TooMuchMemory);
+        }
         values::from_reply(lua, &reply.bytes)
     }
 }
@@ -417,6 +419,23 @@ impl Host for ScriptHost<'_, '_> {
         let bytes = arguments.iter().filter_map(|value| lua.bytes(*value)).map(<[u8]>::len).sum();
         let reserved = self.keyspace.tables.budget().reserve(coding_cost(bytes));
         reserved.map_err(|error| self.broken(error))?;
+        // One long string can be passed thousands of times. The copies and the reply are freed after the call.
+        let held_bytes = self.keyspace.tables.memory.held_bytes.get();
+        self.keyspace.tables.hold(bytes).map_err(|error| self.broken(error))?;
+        let result = self.call_function(function, lua, arguments);
+        self.keyspace.tables.memory.held_bytes.set(held_bytes);
+        result
+    }
+}
+
+impl ScriptHost<'_, '_> {
+    /// Executes one of [`FUNCTIONS`].
+    fn call_function(
+        &mut self,
+        function: u16,
+        lua: &mut Lua,
+        arguments: &[Value],
+    ) -> Result<Value, Error> {
         let text = |lua: &Lua| arguments.first().and_then(|value| lua.text(*value));
         match FUNCTIONS[usize::from(function)] {
             "call" => {
@@ -437,7 +456,7 @@ impl Host for ScriptHost<'_, '_> {
                 let Some(text) = text(lua).filter(|_| arguments.len() == 1) else {
                     return values::error(lua, "ERR wrong number or type of arguments");
                 };
-                let text = String::from_utf8_lossy(&text).to_string();
+                let text = lua.lossy_text(&text)?;
                 if kind == "status_reply" {
                     return values::table_with(lua, "ok", &text);
                 }

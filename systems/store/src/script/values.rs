@@ -1,6 +1,7 @@
 //! Converts replies to Lua values and back, by the rules of Redis.
 
-use alloc::{format, string::String, vec::Vec};
+use alloc::{format, string::String};
+use core::iter::successors;
 
 use kernel::{Budget, tables::coding_cost};
 use lua::{Error, Lua, TableId, Value};
@@ -102,14 +103,30 @@ fn truncate(number: f64) -> i64 {
 pub(crate) fn error_text(lua: &mut Lua, error: Value) -> String {
     if let Value::Table(table) = error
         && let Ok(text) = lua.field(table, "err")
-        && let Some(text) = lua.text(text)
+        && let Some(text) = message(lua, text)
     {
-        return String::from_utf8_lossy(&text).into_owned();
+        return text;
     }
-    match lua.text(error) {
-        Some(text) => format!("ERR {}", String::from_utf8_lossy(&text)),
+    match message(lua, error) {
+        Some(text) => format!("ERR {text}"),
         None => "ERR unknown error".into(),
     }
+}
+
+/// A string or a number as text, up to the size of a reply. Invalid UTF-8 is replaced, which can triple its size.
+fn message(lua: &Lua, value: Value) -> Option<String> {
+    let Some(message) = lua.bytes(value) else {
+        return String::from_utf8(lua.text(value)?).ok();
+    };
+    let mut text = String::new();
+    for chunk in message[..message.len().min(REPLY_BYTES_MAX)].utf8_chunks() {
+        text.push_str(chunk.valid());
+        text.extend((!chunk.invalid().is_empty()).then_some(char::REPLACEMENT_CHARACTER));
+        if text.len() >= REPLY_BYTES_MAX {
+            break;
+        }
+    }
+    Some(text)
 }
 
 /// Writes the value that a script returned as a reply. `booleans` is the version of the protocol by which booleans are
@@ -131,7 +148,7 @@ fn write(
     reply: &mut Reply,
     depth: u32,
 ) -> Result<(), UnsupportedValue> {
-    if depth > DEPTH_MAX || reply.bytes.len() > REPLY_BYTES_MAX {
+    if depth > DEPTH_MAX || reply.total_bytes() > REPLY_BYTES_MAX {
         return Err(UnsupportedValue);
     }
     let cost = if matches!(value, Value::Table(_)) { TABLE_COST } else { 1 };
@@ -170,12 +187,7 @@ fn write_table(
         let text = field(lua, table, name)?;
         if let Some(text) = lua.bytes(text) {
             budget.reserve(coding_cost(text.len())).map_err(|_| UnsupportedValue)?;
-            let text = String::from_utf8_lossy(text).into_owned();
-            if is_error {
-                reply.error(text.as_bytes());
-            } else {
-                reply.status(&text.replace(['\r', '\n'], " "));
-            }
+            reply.lossy_line(is_error, text);
             return Ok(());
         }
     }
@@ -185,17 +197,17 @@ fn write_table(
     }
     for (name, has_values) in [("map", true), ("set", false)] {
         if let Value::Table(collection) = field(lua, table, name)? {
-            let (mut pairs, mut last) = (Vec::new(), Value::Nil);
-            while let Some((name, value)) = lua.next(collection, last) {
-                pairs.push((name, value));
-                last = name;
-            }
+            let first = lua.next(collection, Value::Nil);
+            let count = successors(first, |(name, _)| lua.next(collection, *name)).count() as u64;
             if has_values {
-                reply.map(pairs.len() as u64);
+                reply.map(count);
             } else {
-                reply.set(pairs.len() as u64);
+                reply.set(count);
             }
-            for (name, value) in pairs {
+            let mut last = Value::Nil;
+            for _ in 0..count {
+                let (name, value) = lua.next(collection, last).ok_or(UnsupportedValue)?;
+                last = name;
                 write(lua, name, (booleans, budget), reply, depth + 1)?;
                 if has_values {
                     write(lua, value, (booleans, budget), reply, depth + 1)?;
@@ -204,12 +216,11 @@ fn write_table(
             return Ok(());
         }
     }
-    let mut items = Vec::new();
-    while let item = lua.item(table, u32::try_from(items.len() + 1).map_err(|_| UnsupportedValue)?)
-        && !item.is_nil()
-    {
-        items.push(item);
-    }
-    reply.list(items.len() as u64);
-    items.into_iter().try_for_each(|item| write(lua, item, (booleans, budget), reply, depth + 1))
+    // The items are not collected: a table that contains itself would be copied at each level.
+    let count =
+        (1..u32::MAX).take_while(|item| !lua.item(table, *item).is_nil()).last().unwrap_or(0);
+    reply.list(count.into());
+    (1..=count).try_for_each(|item| {
+        write(lua, lua.item(table, item), (booleans, budget), reply, depth + 1)
+    })
 }

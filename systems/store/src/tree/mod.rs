@@ -105,6 +105,11 @@ impl Tree {
         self.count
     }
 
+    /// The memory of this value, which contains the root node.
+    pub(crate) const fn root_bytes(&self) -> usize {
+        self.root.len()
+    }
+
     /// The height above which the tree counts as damaged. All replicas must apply the same.
     fn height_max(tables: &StoreTables<'_>) -> usize {
         if tables.is_read_only() || tables.writes_format(KEEPS_SEVERAL_CHILDREN) {

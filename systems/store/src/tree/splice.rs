@@ -57,6 +57,10 @@ impl Tree {
     ) -> Result<(), TreeError> {
         tables.add_search()?;
         tables.budget().reserve(items.len() as u64 + copy_cost(self.root.len()))?;
+        // All new nodes are built before the first one is written.
+        tables.require_room(
+            items.iter().map(|(key, value)| (key.len() + value.len()) as u64).sum(),
+        )?;
         assert!(range.start <= range.end, "a range does not end before its start");
         if range.end > self.count {
             return Err(TreeError::Damaged);

@@ -6,7 +6,8 @@ mod collect;
 mod strings;
 pub(crate) mod table;
 
-use alloc::{boxed::Box, sync::Arc, vec::Vec};
+use alloc::{boxed::Box, string::String, sync::Arc, vec::Vec};
+use core::{char::REPLACEMENT_CHARACTER, str::Utf8Chunk};
 
 use crate::{
     Error, Limits, compile,
@@ -63,7 +64,10 @@ pub(crate) struct Heap {
     /// Strings in the instructions of `loadstring` chunks, which are never freed.
     pinned: Vec<StringId>,
     pub(crate) used_bytes: u64,
+    /// The memory limit, less what is held.
     bytes_max: u64,
+    /// See [`Heap::hold`]; `None` if such memory is not counted.
+    pub(crate) held_bytes: Option<u64>,
     /// See [`Lua::limit_new_strings`](crate::Lua::limit_new_strings).
     pub(crate) string_bytes_max: u64,
     /// The bytes in use that trigger the next garbage collection.
@@ -94,6 +98,7 @@ impl Heap {
             pinned: Vec::new(),
             used_bytes: 0,
             bytes_max: limits.memory_bytes,
+            held_bytes: None,
             string_bytes_max: u64::MAX,
             collect_at_bytes: collect::FIRST_BYTES.min(limits.memory_bytes / 2),
             steps_left: limits.steps,
@@ -143,6 +148,47 @@ impl Heap {
     pub(crate) fn grow(&mut self, bytes: u64) -> Result<(), Error> {
         self.used_bytes = self.used_bytes.saturating_add(bytes);
         if self.used_bytes > self.bytes_max { Err(Error::TooMuchMemory) } else { Ok(()) }
+    }
+
+    /// Counts memory outside of the heap, until it is released. Unlike [`Heap::grow`], this outlasts a collection.
+    pub(crate) fn hold(&mut self, bytes: u64) -> Result<(), Error> {
+        let Some(held_bytes) = &mut self.held_bytes else {
+            return Ok(());
+        };
+        if self.used_bytes.saturating_add(bytes) > self.bytes_max {
+            return Err(Error::TooMuchMemory);
+        }
+        *held_bytes += bytes;
+        self.bytes_max -= bytes;
+        if self.collect_at_bytes > self.bytes_max {
+            self.collect_at_bytes = self.used_bytes.midpoint(self.bytes_max);
+        }
+        Ok(())
+    }
+
+    /// Releases bytes that are held.
+    pub(crate) const fn release(&mut self, bytes: u64) {
+        if let Some(held_bytes) = &mut self.held_bytes {
+            *held_bytes -= bytes;
+            self.bytes_max += bytes;
+        }
+    }
+
+    /// The memory limit, less what is held.
+    pub(crate) const fn bytes_max(&self) -> u64 {
+        self.bytes_max
+    }
+
+    /// Bytes as text for a new string. Each invalid byte becomes three, so the length is checked first.
+    pub(crate) fn lossy_text(&self, bytes: &[u8]) -> Result<String, Error> {
+        let length = |chunk: Utf8Chunk<'_>| {
+            chunk.valid().len()
+                + if chunk.invalid().is_empty() { 0 } else { REPLACEMENT_CHARACTER.len_utf8() }
+        };
+        if bytes.utf8_chunks().map(|chunk| length(chunk) as u64).sum::<u64>() > self.bytes_left() {
+            return Err(Error::TooMuchMemory);
+        }
+        Ok(String::from_utf8_lossy(bytes).into_owned())
     }
 
     /// How long a string that is being built may become.

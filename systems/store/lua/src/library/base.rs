@@ -4,7 +4,7 @@ use alloc::{format, vec::Vec};
 
 use crate::{
     Error, compile,
-    library::{Function, META_TABLE, TO_STRING},
+    library::{Function, META_TABLE, TO_STRING, buffer::Buffer},
     machine::{Call, ReturnValues},
     number,
     program::Chunk,
@@ -13,6 +13,9 @@ use crate::{
 
 /// The maximum number of values on the stack of a C function, which limits `unpack`.
 const VALUES_MAX: i64 = 8000;
+
+/// An estimate: the instructions and names of a chunk take so many times the size of its source.
+const COMPILED_BYTES_PER_BYTE: u64 = 8;
 
 /// The ids of the first three are constants. Functions with a name in parentheses are not globals.
 pub(super) const FUNCTIONS: &[(&str, Function)] = &[
@@ -52,7 +55,7 @@ fn unknown_global(call: &mut Call<'_>) -> Result<ReturnValues, Error> {
             call.error("Second argument to luaProtectedTableError must be a string or number")
         );
     };
-    let name = alloc::string::String::from_utf8_lossy(&name).into_owned();
+    let name = call.lua.lossy_text(&name)?;
     Err(call.error(&format!("Script attempted to access nonexistent global variable '{name}'")))
 }
 
@@ -64,7 +67,7 @@ fn assert(call: &mut Call<'_>) -> Result<ReturnValues, Error> {
         return Err(call.error("assertion failed!"));
     }
     let message = call.string(1)?;
-    let message = alloc::string::String::from_utf8_lossy(call.bytes(message)).into_owned();
+    let message = call.lua.lossy_text(call.bytes(message))?;
     Err(call.error(&message))
 }
 
@@ -77,8 +80,7 @@ fn collect_garbage(call: &mut Call<'_>) -> Result<ReturnValues, Error> {
             Ok(0.0.into())
         }
         Some(other) => {
-            let reason =
-                format!("invalid option '{}'", alloc::string::String::from_utf8_lossy(other));
+            let reason = format!("invalid option '{}'", call.lua.lossy_text(other)?);
             Err(call.bad_argument(0, &reason))
         }
     }
@@ -342,44 +344,52 @@ fn unpack(call: &mut Call<'_>) -> Result<ReturnValues, Error> {
 /// Compiles a chunk whose source a function returns piece by piece, until it returns `nil` or an empty string.
 fn load(call: &mut Call<'_>) -> Result<ReturnValues, Error> {
     let reader = call.function(0)?;
-    let mut source = Vec::new();
+    let mut source = Buffer::new(call.lua.heap.bytes_max() / COMPILED_BYTES_PER_BYTE);
     loop {
-        match call.call_for_one(reader, &[])? {
+        match call.holding(source.bytes.len(), |call| call.call_for_one(reader, &[]))? {
             Value::Nil => break,
             Value::String(piece) if !call.bytes(piece).is_empty() => {
                 let length = call.bytes(piece).len() as u64;
                 call.lua.heap.grow(length)?;
-                source.extend_from_slice(call.bytes(piece));
+                source.append(call.bytes(piece));
             }
             Value::String(_) => break,
             _ => return Err(call.error("reader function must return a string")),
         }
     }
-    let name = if call.get(1).is_nil() {
-        b"=(load)".to_vec()
-    } else {
-        call.lua.text(call.get(1)).unwrap_or_default()
-    };
-    compile_text(call, &source, &name)
+    let name = chunk_name_of(call, b"=(load)");
+    // This fails if a part is missing.
+    count_chunk(call, source.len())?;
+    compile_text(call, &source.bytes, name)
 }
 
 fn load_string(call: &mut Call<'_>) -> Result<ReturnValues, Error> {
     let source = call.string(0)?;
+    let name = chunk_name_of(call, call.bytes(source));
+    count_chunk(call, call.bytes(source).len() as u64)?;
     let source = call.bytes(source).to_vec();
-    let name = if call.get(1).is_nil() {
-        source.clone()
-    } else {
-        call.lua.text(call.get(1)).unwrap_or_default()
-    };
-    compile_text(call, &source, &name)
+    compile_text(call, &source, name)
+}
+
+/// The chunk name for the second argument, or for `default` if there is none.
+fn chunk_name_of(call: &Call<'_>, default: &[u8]) -> Vec<u8> {
+    match call.get(1) {
+        Value::Nil => chunk_name(default),
+        Value::String(name) => chunk_name(call.bytes(name)),
+        other => chunk_name(&call.lua.text(other).unwrap_or_default()),
+    }
+}
+
+/// Counts the steps and the memory of a chunk before it is compiled. It is never freed.
+fn count_chunk(call: &mut Call<'_>, source_bytes: u64) -> Result<(), Error> {
+    let heap = &mut call.lua.heap;
+    heap.charge(source_bytes)?;
+    let bytes = source_bytes * COMPILED_BYTES_PER_BYTE + 256;
+    if heap.held_bytes.is_some() { heap.hold(bytes) } else { heap.grow(bytes) }
 }
 
 /// Compiles a chunk and returns its function, or `nil` and an error message.
-fn compile_text(call: &mut Call<'_>, source: &[u8], name: &[u8]) -> Result<ReturnValues, Error> {
-    call.lua.heap.charge(source.len() as u64)?;
-    // An estimate: instructions and names take several times the size of the source.
-    call.lua.heap.grow(source.len() as u64 * 8 + 256)?;
-    let name = chunk_name(name);
+fn compile_text(call: &mut Call<'_>, source: &[u8], name: Vec<u8>) -> Result<ReturnValues, Error> {
     match compile::compile(&name, source, &mut call.lua.heap) {
         Ok(functions) => {
             let main = functions.len() - 1;

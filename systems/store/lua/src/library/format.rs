@@ -4,6 +4,7 @@ use alloc::{format, string::String, vec::Vec};
 
 use crate::{
     Error,
+    library::buffer::Buffer,
     machine::{Call, ReturnValues},
     number,
 };
@@ -26,17 +27,17 @@ struct FormatSpec {
 
 pub(super) fn format(call: &mut Call<'_>) -> Result<ReturnValues, Error> {
     let format = call.string(0)?;
-    let mut text = Vec::new();
+    let mut text = Buffer::new(call.lua.heap.bytes_left());
     let (mut offset, mut argument) = (0, 0);
     while let Some(byte) = call.bytes(format).get(offset).copied() {
         offset += 1;
         if byte != b'%' {
-            text.push(byte);
+            text.append(&[byte]);
             continue;
         }
         if call.bytes(format).get(offset) == Some(&b'%') {
             offset += 1;
-            text.push(b'%');
+            text.append(b"%");
             continue;
         }
         argument += 1;
@@ -48,12 +49,10 @@ pub(super) fn format(call: &mut Call<'_>) -> Result<ReturnValues, Error> {
         let kind = call.bytes(format).get(offset).copied().unwrap_or(0);
         offset += 1;
         format_argument(call, &spec, kind, argument, &mut text)?;
-        if text.len() as u64 > call.lua.heap.bytes_left() {
-            return Err(Error::TooMuchMemory);
-        }
+        text.check(&call.lua.heap)?;
     }
     call.lua.heap.charge(offset as u64 / 4)?;
-    call.lua.heap.string_from(text).map(ReturnValues::One)
+    text.into_string(&mut call.lua.heap).map(ReturnValues::One)
 }
 
 fn format_argument(
@@ -61,10 +60,11 @@ fn format_argument(
     spec: &FormatSpec,
     kind: u8,
     argument: usize,
-    text: &mut Vec<u8>,
+    buffer: &mut Buffer,
 ) -> Result<(), Error> {
     // Long precisions take more time.
     call.lua.heap.charge(4 + spec.precision.unwrap_or(0) as u64 / 2)?;
+    let text = &mut buffer.bytes;
     match kind {
         b'c' => {
             // In C a string ends at a zero byte.
@@ -96,13 +96,13 @@ fn format_argument(
         }
         b'q' => {
             let string = call.string(argument)?;
-            quote(call.bytes(string), text);
+            quote(call.bytes(string), buffer);
         }
         b's' => {
             let string = call.string(argument)?;
             let bytes = call.bytes(string);
             if spec.precision.is_none() && bytes.len() >= PADDED_BYTES_MAX {
-                text.extend_from_slice(bytes);
+                buffer.append(bytes);
             } else {
                 let end = bytes.iter().position(|byte| *byte == 0).unwrap_or(bytes.len());
                 spec.pad(&bytes[..end.min(spec.precision.unwrap_or(usize::MAX))], text);
@@ -118,17 +118,17 @@ fn format_argument(
 }
 
 /// Formats `%q`: a Lua string literal.
-fn quote(bytes: &[u8], text: &mut Vec<u8>) {
-    text.push(b'"');
+fn quote(bytes: &[u8], text: &mut Buffer) {
+    text.append(b"\"");
     for byte in bytes {
         match byte {
-            b'"' | b'\\' | b'\n' => text.extend_from_slice(&[b'\\', *byte]),
-            b'\r' => text.extend_from_slice(b"\\r"),
-            0 => text.extend_from_slice(b"\\000"),
-            _ => text.push(*byte),
+            b'"' | b'\\' | b'\n' => text.append(&[b'\\', *byte]),
+            b'\r' => text.append(b"\\r"),
+            0 => text.append(b"\\000"),
+            _ => text.append(&[*byte]),
         }
     }
-    text.push(b'"');
+    text.append(b"\"");
 }
 
 impl FormatSpec {

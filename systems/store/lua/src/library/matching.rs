@@ -4,7 +4,10 @@ use alloc::{format, vec::Vec};
 
 use crate::{
     Error,
-    library::pattern::{Capture, Matcher, PatternError},
+    library::{
+        buffer::Buffer,
+        pattern::{Capture, Matcher, PatternError},
+    },
     machine::{Call, ReturnValues},
     value::{StringId, Value},
 };
@@ -189,17 +192,17 @@ pub(super) fn gsub(call: &mut Call<'_>) -> Result<ReturnValues, Error> {
     let count_max = call.integer_or(3, length as i64 + 1)?;
     let is_anchored = call.bytes(pattern).first() == Some(&b'^');
     // `copied` is the end of the part of the text that is in the result already.
-    let (mut result, mut copied, mut position, mut count) = (Vec::new(), 0, 0, 0);
+    let (mut copied, mut position, mut count) = (0, 0, 0);
+    let mut result = Buffer::new(call.lua.heap.bytes_left());
     while count < count_max && position <= length {
         let Some(found) = search(call, text, pattern, position)? else {
             break;
         };
         count += 1;
-        result.extend_from_slice(&call.bytes(text)[copied..found.start]);
+        // A function may free memory before the length is checked, so this part is always stored.
+        result.bytes.extend_from_slice(&call.bytes(text)[copied..found.start]);
         replace(call, text, &found, replacement, &mut result)?;
-        if result.len() as u64 > call.lua.heap.bytes_left() {
-            return Err(Error::TooMuchMemory);
-        }
+        result.check(&call.lua.heap)?;
         copied = found.end;
         // After an empty match the search continues one character later.
         position = found.end + usize::from(found.end == found.start);
@@ -207,8 +210,8 @@ pub(super) fn gsub(call: &mut Call<'_>) -> Result<ReturnValues, Error> {
             break;
         }
     }
-    result.extend_from_slice(&call.bytes(text)[copied..]);
-    let result = call.lua.heap.string_from(result)?;
+    result.append(&call.bytes(text)[copied..]);
+    let result = result.into_string(&mut call.lua.heap)?;
     Ok(call.return_many(&[result, Value::Number(count as f64)]))
 }
 
@@ -218,7 +221,7 @@ fn replace(
     text: StringId,
     found: &PatternMatch,
     replacement: Value,
-    result: &mut Vec<u8>,
+    result: &mut Buffer,
 ) -> Result<(), Error> {
     let value = match replacement {
         Value::String(replacement) => {
@@ -226,26 +229,36 @@ fn replace(
         }
         Value::Table(_) => {
             let key = capture(call, text, found, 0)?;
-            call.lua.read(call.host, replacement, key)?
+            call.holding(result.bytes.len(), |call| call.lua.read(call.host, replacement, key))?
         }
         function => {
             call.lua.return_values.clear();
             push_captures(call, text, found, true)?;
             let captures = core::mem::take(&mut call.lua.return_values);
-            call.call_for_one(function, &captures)?
+            call.holding(result.bytes.len(), |call| call.call_for_one(function, &captures))?
         }
     };
+    result.bytes_max = call.lua.heap.bytes_left();
     match value {
         Value::Nil | Value::Boolean(false) => {
-            result.extend_from_slice(&call.bytes(text)[found.start..found.end]);
+            result.append(&call.bytes(text)[found.start..found.end]);
         }
-        Value::String(value) => result.extend_from_slice(call.bytes(value)),
-        Value::Number(value) => crate::number::write(result, value),
+        Value::String(value) => result.append(call.bytes(value)),
+        Value::Number(value) => crate::number::write(&mut result.bytes, value),
         other => {
             return Err(call.error(&format!("invalid replacement value (a {})", other.type_name())));
         }
     }
     Ok(())
+}
+
+/// How often a replacement string has `%0`.
+fn whole_matches(replacement: &[u8]) -> usize {
+    let (mut bytes, mut count) = (replacement.iter(), 0);
+    while bytes.any(|byte| *byte == b'%') {
+        count += usize::from(bytes.next() == Some(&b'0'));
+    }
+    count
 }
 
 /// Appends a replacement string, in which `%1` refers to a capture.
@@ -254,27 +267,33 @@ fn add_replacement(
     text: StringId,
     found: &PatternMatch,
     replacement: StringId,
-    result: &mut Vec<u8>,
+    result: &mut Buffer,
 ) -> Result<(), Error> {
+    let match_bytes = (found.end - found.start) as u64;
+    let fits = |copies: usize| match_bytes.saturating_mul(copies as u64) <= result.bytes_max;
+    if !fits(call.bytes(replacement).len()) && !fits(whole_matches(call.bytes(replacement))) {
+        // The result is certain to be too long, so no more of it is stored.
+        result.bytes_max = 0;
+    }
     let mut position = 0;
     while let Some(byte) = call.bytes(replacement).get(position).copied() {
         position += 1;
         if byte != b'%' {
-            result.push(byte);
+            result.append(&[byte]);
             continue;
         }
         let sign = call.bytes(replacement).get(position).copied().unwrap_or(0);
         position += 1;
         match sign {
-            b'0' => result.extend_from_slice(&call.bytes(text)[found.start..found.end]),
+            b'0' => result.append(&call.bytes(text)[found.start..found.end]),
             b'1'..=b'9' => match capture(call, text, found, usize::from(sign - b'1'))? {
-                Value::String(value) => result.extend_from_slice(call.bytes(value)),
-                Value::Number(value) => crate::number::write(result, value),
+                Value::String(value) => result.append(call.bytes(value)),
+                Value::Number(value) => crate::number::write(&mut result.bytes, value),
                 _ => {}
             },
-            other => result.push(other),
+            other => result.append(&[other]),
         }
-        if result.len() as u64 > call.lua.heap.string_bytes_max {
+        if result.len() > call.lua.heap.string_bytes_max {
             return Err(Error::TooMuchMemory);
         }
     }

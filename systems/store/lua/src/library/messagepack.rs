@@ -7,7 +7,7 @@ use alloc::{format, vec::Vec};
 
 use crate::{
     Error,
-    library::Function,
+    library::{Function, buffer::Buffer},
     machine::{Call, ReturnValues},
     number,
     value::{TableId, Value},
@@ -29,11 +29,11 @@ fn pack(call: &mut Call<'_>) -> Result<ReturnValues, Error> {
     if call.count() == 0 {
         return Err(call.error("bad argument #0 to 'pack' (MessagePack pack needs input.)"));
     }
-    let mut bytes = Vec::new();
+    let mut buffer = Buffer::new(call.lua.heap.bytes_left());
     for argument in 0..call.count() {
-        write(call, call.get(argument), 0, &mut bytes)?;
+        write(call, call.get(argument), 0, &mut buffer)?;
     }
-    call.lua.heap.string_from(bytes).map(ReturnValues::One)
+    buffer.into_string(&mut call.lua.heap).map(ReturnValues::One)
 }
 
 /// Writes a type byte and an integer of `length` bytes.
@@ -42,11 +42,10 @@ fn write_head(bytes: &mut Vec<u8>, first: u8, number: u64, length: usize) {
     bytes.extend_from_slice(&number.to_be_bytes()[8 - length..]);
 }
 
-fn write(call: &mut Call<'_>, value: Value, depth: u32, bytes: &mut Vec<u8>) -> Result<(), Error> {
+fn write(call: &mut Call<'_>, value: Value, depth: u32, buffer: &mut Buffer) -> Result<(), Error> {
     call.lua.heap.charge(1)?;
-    if bytes.len() as u64 > call.lua.heap.bytes_left() {
-        return Err(Error::TooMuchMemory);
-    }
+    buffer.check(&call.lua.heap)?;
+    let bytes = &mut buffer.bytes;
     match value {
         Value::String(string) => {
             let text = call.bytes(string);
@@ -56,13 +55,13 @@ fn write(call: &mut Call<'_>, value: Value, depth: u32, bytes: &mut Vec<u8>) -> 
                 length @ 0x100..0x1_0000 => write_head(bytes, 0xda, length, 2),
                 length => write_head(bytes, 0xdb, length, 4),
             }
-            bytes.extend_from_slice(text);
+            buffer.append(text);
         }
         Value::Boolean(truth) => bytes.push(0xc2 | u8::from(truth)),
         Value::Number(number) => write_number(number, bytes),
         Value::Table(table) if depth < DEPTH_MAX => {
             call.lua.build(table)?;
-            return write_table(call, table, depth, bytes);
+            return write_table(call, table, depth, buffer);
         }
         _ => bytes.push(0xc0),
     }
@@ -95,7 +94,7 @@ fn write_table(
     call: &mut Call<'_>,
     table: TableId,
     depth: u32,
-    bytes: &mut Vec<u8>,
+    buffer: &mut Buffer,
 ) -> Result<(), Error> {
     let (mut count, mut position, mut last, mut is_array) = (0, 0, 0.0, true);
     while let Some((next, key, _)) = call.lua.heap.at(table).next_from(position) {
@@ -110,6 +109,7 @@ fn write_table(
     call.lua.heap.charge(position as u64 / 4)?;
     let is_array = is_array && last == count as f64;
     let (short, long) = if is_array { (0x90, 0xdc) } else { (0x80, 0xde) };
+    let bytes = &mut buffer.bytes;
     match count {
         0..16 => bytes.push(short | count as u8),
         16..0x1_0000 => write_head(bytes, long, count, 2),
@@ -118,9 +118,9 @@ fn write_table(
     position = 0;
     while let Some((next, key, value)) = call.lua.heap.at(table).next_from(position) {
         if !is_array {
-            write(call, key, depth + 1, bytes)?;
+            write(call, key, depth + 1, buffer)?;
         }
-        write(call, value, depth + 1, bytes)?;
+        write(call, value, depth + 1, buffer)?;
         position = next;
     }
     Ok(())

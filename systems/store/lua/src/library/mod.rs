@@ -6,6 +6,7 @@
 mod arguments;
 mod base;
 mod bits;
+mod buffer;
 mod coroutines;
 mod format;
 mod json;

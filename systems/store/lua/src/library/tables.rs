@@ -1,10 +1,10 @@
 //! The library `table`.
 
-use alloc::{format, vec::Vec};
+use alloc::format;
 
 use crate::{
     Error,
-    library::{Function, sort},
+    library::{Function, buffer::Buffer, sort},
     machine::{Call, ReturnValues},
     number,
     value::{TableId, Value},
@@ -57,11 +57,11 @@ fn concat(call: &mut Call<'_>) -> Result<ReturnValues, Error> {
     let separator = if call.get(1).is_nil() { None } else { Some(call.string(1)?) };
     let first = call.integer_or(2, 1)?;
     let last = if call.get(3).is_nil() { call.lua.length(table) as i64 } else { call.integer(3)? };
-    let mut text = Vec::new();
+    let mut text = Buffer::new(call.lua.heap.bytes_left());
     for item in first..=last {
         match call.lua.heap.at(table).number(item as f64) {
-            Value::String(string) => text.extend_from_slice(call.bytes(string)),
-            Value::Number(number) => number::write(&mut text, number),
+            Value::String(string) => text.append(call.bytes(string)),
+            Value::Number(number) => number::write(&mut text.bytes, number),
             other => {
                 let kind = other.type_name();
                 let message =
@@ -70,14 +70,12 @@ fn concat(call: &mut Call<'_>) -> Result<ReturnValues, Error> {
             }
         }
         if let Some(separator) = separator.filter(|_| item != last) {
-            text.extend_from_slice(call.bytes(separator));
+            text.append(call.bytes(separator));
         }
         call.lua.heap.charge(2)?;
-        if text.len() as u64 > call.lua.heap.bytes_left() {
-            return Err(Error::TooMuchMemory);
-        }
+        text.check(&call.lua.heap)?;
     }
-    call.lua.heap.string_from(text).map(ReturnValues::One)
+    text.into_string(&mut call.lua.heap).map(ReturnValues::One)
 }
 
 fn insert(call: &mut Call<'_>) -> Result<ReturnValues, Error> {

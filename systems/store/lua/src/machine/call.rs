@@ -118,6 +118,18 @@ impl Call<'_> {
         Ok(self.lua.return_values.first().copied().unwrap_or_default())
     }
 
+    /// Counts the bytes of an unfinished result while `run` calls the script, which may begin further ones.
+    pub(crate) fn holding<T>(
+        &mut self,
+        bytes: usize,
+        run: impl FnOnce(&mut Self) -> Result<T, Error>,
+    ) -> Result<T, Error> {
+        self.lua.heap.hold(bytes as u64)?;
+        let result = run(self);
+        self.lua.heap.release(bytes as u64);
+        result
+    }
+
     /// Calls a function in protected mode: an error that it raises is returned.
     pub(crate) fn try_call(
         &mut self,

@@ -15,7 +15,7 @@ mod error_messages;
 mod execute;
 mod slow_path;
 
-use alloc::{vec, vec::Vec};
+use alloc::{string::String, vec, vec::Vec};
 
 use self::coroutine::ActiveCoroutine;
 pub(crate) use self::{
@@ -183,6 +183,20 @@ impl Lua {
         self.heap.string_bytes_max = bytes_max;
     }
 
+    /// Lets memory outside of values count towards [`Limits::memory_bytes`] too: the unfinished result of `gsub` and
+    /// `load` while they call a function, loaded chunks, and what the host [holds](Self::hold).
+    pub fn count_held_memory(&mut self) {
+        self.heap.held_bytes.get_or_insert(0);
+    }
+
+    /// Counts memory that the host is about to allocate and keeps until the end of the run.
+    ///
+    /// # Errors
+    /// [`Error::TooMuchMemory`] if it does not fit.
+    pub fn hold(&mut self, bytes: u64) -> Result<(), Error> {
+        self.heap.hold(bytes)
+    }
+
     /// Replaces the remaining steps, for example in a clone.
     pub const fn set_steps_left(&mut self, steps: u64) {
         self.heap.steps_left = steps;
@@ -191,7 +205,8 @@ impl Lua {
     /// About how much memory a clone takes. Unlike [`Limits::memory_bytes`], this includes the slots of freed values.
     #[must_use]
     pub fn size_bytes(&self) -> u64 {
-        self.heap.used_bytes + (self.heap.slot_bytes() + size_of_val(&*self.stack)) as u64
+        let counted = self.heap.used_bytes + self.heap.held_bytes.unwrap_or(0);
+        counted + (self.heap.slot_bytes() + size_of_val(&*self.stack)) as u64
     }
 
     /// Seeds `math.random`. Without a seed, each run draws the same numbers as a Redis server that has just started.
@@ -255,6 +270,14 @@ impl Lua {
             }
             _ => None,
         }
+    }
+
+    /// Converts bytes to text of which a string will be created. Invalid UTF-8 is replaced.
+    ///
+    /// # Errors
+    /// [`Error::TooMuchMemory`] if that string would not fit.
+    pub fn lossy_text(&self, bytes: &[u8]) -> Result<String, Error> {
+        self.heap.lossy_text(bytes)
     }
 
     /// Creates a table.

@@ -13,6 +13,9 @@ use crate::{
     value::Value,
 };
 
+/// The most items and fields for which a constructor allocates room. They count as memory only once they are set.
+const UNCOUNTED_SLOTS_MAX: usize = 8;
+
 /// The instruction with which the interpreter continues.
 #[derive(Clone, Copy, Debug)]
 pub(super) enum Flow {
@@ -52,7 +55,8 @@ impl Lua {
             Op::Nil { a, b } => self.stack[at(a)..=at(b)].fill(Value::Nil),
             Op::NewTable { a, items, fields } => {
                 self.collect_garbage(self.free);
-                let table = self.heap.table(usize::from(items), usize::from(fields))?;
+                let room = |count: usize| count.min(UNCOUNTED_SLOTS_MAX);
+                let table = self.heap.table(room(items.into()), room(fields.into()))?;
                 self.stack[at(a)] = Value::Table(table);
             }
             Op::Items { a, count, is_open, first } => {

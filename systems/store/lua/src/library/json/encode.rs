@@ -4,7 +4,10 @@ use alloc::{format, vec::Vec};
 
 use crate::{
     Error,
-    library::json::{InvalidNumbers, Json},
+    library::{
+        buffer::Buffer,
+        json::{InvalidNumbers, Json},
+    },
     machine::{Call, ReturnValues},
     number,
     value::{TableId, Value},
@@ -25,38 +28,36 @@ pub(super) fn encode(call: &mut Call<'_>) -> Result<ReturnValues, Error> {
         return Err(call.bad_argument(0, "expected 1 argument"));
     }
     let settings = call.lua.settings.json;
-    let (mut text, mut levels) = (Vec::new(), Vec::new());
+    let (mut text, mut levels) = (Buffer::new(call.lua.heap.bytes_left()), Vec::new());
     write(call, &settings, call.get(0), &mut text, &mut levels)?;
     while let Some(level) = levels.last_mut() {
-        if text.len() as u64 > call.lua.heap.bytes_left() {
-            return Err(Error::TooMuchMemory);
-        }
+        text.check(&call.lua.heap)?;
         call.lua.heap.charge(1)?;
         let comma = if core::mem::replace(&mut level.is_first, false) { "" } else { "," };
         let table = call.lua.heap.at(level.table);
         let value = if let Some(length) = level.length {
             if level.position == length {
-                text.push(b']');
+                text.bytes.push(b']');
                 levels.pop();
                 continue;
             }
             level.position += 1;
-            text.extend_from_slice(comma.as_bytes());
+            text.append(comma.as_bytes());
             table.number(level.position as f64)
         } else {
             let Some((next, key, value)) = table.next_from(level.position) else {
-                text.push(b'}');
+                text.bytes.push(b'}');
                 levels.pop();
                 continue;
             };
             level.position = next;
-            text.extend_from_slice(comma.as_bytes());
+            text.append(comma.as_bytes());
             write_key(call, &settings, key, &mut text)?;
             value
         };
         write(call, &settings, value, &mut text, &mut levels)?;
     }
-    call.lua.heap.string_from(text).map(ReturnValues::One)
+    text.into_string(&mut call.lua.heap).map(ReturnValues::One)
 }
 
 fn cannot_serialise(call: &mut Call<'_>, value: Value, reason: &str) -> Error {
@@ -68,15 +69,15 @@ fn write(
     call: &mut Call<'_>,
     settings: &Json,
     value: Value,
-    text: &mut Vec<u8>,
+    text: &mut Buffer,
     levels: &mut Vec<Level>,
 ) -> Result<(), Error> {
     match value {
         Value::String(string) => write_string(call.bytes(string), text),
         Value::Number(number) => return write_number(call, settings, number, text),
-        Value::Boolean(true) => text.extend_from_slice(b"true"),
-        Value::Boolean(false) => text.extend_from_slice(b"false"),
-        Value::Nil | Value::Null => text.extend_from_slice(b"null"),
+        Value::Boolean(true) => text.append(b"true"),
+        Value::Boolean(false) => text.append(b"false"),
+        Value::Nil | Value::Null => text.append(b"null"),
         Value::Table(table) => {
             let depth = levels.len() as i64 + 1;
             if depth > settings.encode_depth {
@@ -84,7 +85,7 @@ fn write(
             }
             call.lua.build(table)?;
             let length = array_length(call, settings, table)?;
-            text.push(if length.is_some() { b'[' } else { b'{' });
+            text.bytes.push(if length.is_some() { b'[' } else { b'{' });
             levels.push(Level { table, position: 0, length, is_first: true });
         }
         other => return Err(cannot_serialise(call, other, "type not supported")),
@@ -96,48 +97,48 @@ fn write_key(
     call: &mut Call<'_>,
     settings: &Json,
     key: Value,
-    text: &mut Vec<u8>,
+    text: &mut Buffer,
 ) -> Result<(), Error> {
     match key {
         Value::String(string) => write_string(call.bytes(string), text),
         Value::Number(number) => {
-            text.push(b'"');
+            text.bytes.push(b'"');
             write_number(call, settings, number, text)?;
-            text.push(b'"');
+            text.bytes.push(b'"');
         }
         other => return Err(cannot_serialise(call, other, "table key must be a number or string")),
     }
-    text.push(b':');
+    text.bytes.push(b':');
     Ok(())
 }
 
-fn write_string(bytes: &[u8], text: &mut Vec<u8>) {
-    text.push(b'"');
+fn write_string(bytes: &[u8], text: &mut Buffer) {
+    text.bytes.push(b'"');
     let mut rest = bytes;
     while let Some(position) =
         rest.iter().position(|byte| matches!(byte, 0..32 | b'"' | b'/' | b'\\' | 127))
     {
-        text.extend_from_slice(&rest[..position]);
+        text.append(&rest[..position]);
         match rest[position] {
-            8 => text.extend_from_slice(b"\\b"),
-            b'\t' => text.extend_from_slice(b"\\t"),
-            b'\n' => text.extend_from_slice(b"\\n"),
-            12 => text.extend_from_slice(b"\\f"),
-            b'\r' => text.extend_from_slice(b"\\r"),
-            byte @ (b'"' | b'/' | b'\\') => text.extend_from_slice(&[b'\\', byte]),
-            byte => text.extend_from_slice(format!("\\u{byte:04x}").as_bytes()),
+            8 => text.append(b"\\b"),
+            b'\t' => text.append(b"\\t"),
+            b'\n' => text.append(b"\\n"),
+            12 => text.append(b"\\f"),
+            b'\r' => text.append(b"\\r"),
+            byte @ (b'"' | b'/' | b'\\') => text.append(&[b'\\', byte]),
+            byte => text.append(format!("\\u{byte:04x}").as_bytes()),
         }
         rest = &rest[position + 1..];
     }
-    text.extend_from_slice(rest);
-    text.push(b'"');
+    text.append(rest);
+    text.bytes.push(b'"');
 }
 
 fn write_number(
     call: &mut Call<'_>,
     settings: &Json,
     number: f64,
-    text: &mut Vec<u8>,
+    text: &mut Buffer,
 ) -> Result<(), Error> {
     if !number.is_finite() {
         match settings.encodes_invalid {
@@ -148,14 +149,14 @@ fn write_number(
                     "must not be NaN or Inf",
                 ));
             }
-            InvalidNumbers::Null => text.extend_from_slice(b"null"),
-            InvalidNumbers::Written if number.is_nan() => text.extend_from_slice(b"nan"),
-            InvalidNumbers::Written => number::write(text, number),
+            InvalidNumbers::Null => text.append(b"null"),
+            InvalidNumbers::Written if number.is_nan() => text.append(b"nan"),
+            InvalidNumbers::Written => number::write(&mut text.bytes, number),
         }
     } else if settings.digits == 14 {
-        number::write(text, number);
+        number::write(&mut text.bytes, number);
     } else {
-        text.extend_from_slice(number::general(number, settings.digits as usize, false).as_bytes());
+        text.append(number::general(number, settings.digits as usize, false).as_bytes());
     }
     Ok(())
 }

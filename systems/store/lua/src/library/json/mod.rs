@@ -110,10 +110,7 @@ fn switch(call: &mut Call<'_>, argument: usize) -> Result<Option<bool>, Error> {
                 b"on" => Ok(Some(true)),
                 b"off" => Ok(Some(false)),
                 other => {
-                    let reason = alloc::format!(
-                        "invalid option '{}'",
-                        alloc::string::String::from_utf8_lossy(other)
-                    );
+                    let reason = alloc::format!("invalid option '{}'", call.lua.lossy_text(other)?);
                     Err(call.bad_argument(argument, &reason))
                 }
             }

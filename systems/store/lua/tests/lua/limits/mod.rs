@@ -98,6 +98,7 @@ fn endless_scripts_run_out_of_steps() {
             "while true do string.format('%99.99f', 1) end",
             "while true do host(1) end",
             "while true do loadstring('return 1') end",
+            "local s = (' '):rep(1e6) load(function() local t = {} return s end)",
             "while true do coroutine.wrap(function() end)() end",
             "local f = coroutine.wrap(function() while true do coroutine.yield() end end) while true do f() end",
             "local function g(n) if n > 0 then g(n - 1) end while true do coroutine.yield() end end \
@@ -128,6 +129,48 @@ fn growing_scripts_run_out_of_memory() {
             "pcall(function() return ('x'):rep(1e9) end) return 1",
         ],
     );
+}
+
+/// The first would allocate a terabyte if its result were counted afterwards.
+#[test]
+fn a_result_is_counted_before_it_is_allocated() {
+    assert_all_end(
+        "TooMuchMemory",
+        LIMITS.steps * 20,
+        &[
+            "return #string.gsub(('x'):rep(1e7), '.+', ('%0'):rep(1e5))",
+            "return #string.format('%q', ('\\0'):rep(1e7))",
+            "return #cjson.encode(('\\1'):rep(1e7))",
+            "return #table.concat({1, 2, 3}, ('x'):rep(2e7))",
+            "local s = ('x'):rep(2e7) return #cmsgpack.pack(s, s)",
+            "assert(false, ('\\255'):rep(1e7))",
+            "return _G[('\\255'):rep(1e7)]",
+        ],
+    );
+}
+
+#[test]
+fn memory_outside_of_values_is_counted() {
+    let run = |script: &str| {
+        let mut lua = Lua::new(
+            &compile("user_script", script.as_bytes()).unwrap(),
+            Limits { steps: 80_000_000, ..LIMITS },
+        );
+        lua.count_held_memory();
+        lua.run(&mut NoHost)
+    };
+    for script in [
+        "local s = ('x'):rep(2e6) local function f(depth) local n = 0 \
+         return (('xx'):gsub('x', function() n = n + 1 if n == 1 then return s end \
+         if depth < 20 then f(depth + 1) end end)) end f(0)",
+        "local s = ('a = b '):rep(2e4) for i = 1, 50 do loadstring(s) end",
+    ] {
+        assert!(matches!(run(script), Err(Error::TooMuchMemory)), "{script}");
+    }
+    // It is released when the function ends, also by an error.
+    let script = "local s = ('x'):rep(1e6) for i = 1, 50 do local n = 0 \
+                  pcall(string.gsub, 'xx', 'x', function() n = n + 1 return assert(n == 1 and s) end) end";
+    assert!(run(script).is_ok());
 }
 
 #[test]

@@ -1,0 +1,38 @@
+//! A store whose wall clock was centuries ahead, as the log of an earlier version can say.
+
+use kernel::{FormatVersion, StateMachine};
+use store::Command;
+
+use crate::replica::Replica;
+
+const FUTURE_MS: u64 = 20_000_000_000_000;
+
+#[test]
+fn a_date_that_is_never_reached_asks_for_no_tick_at_once() {
+    let mut replica = Replica::new(FormatVersion::LATEST);
+    replica.run(&format!("set key 1 pxat {}", 2 * FUTURE_MS));
+    replica.apply(&Command::Clock { wall_ms: FUTURE_MS });
+    assert!(replica.machine.deadline(&replica.read_view()).unwrap() > Some(replica.now));
+}
+
+#[test]
+fn an_entry_that_was_delivered_in_the_far_future_can_be_claimed() {
+    for claim in [
+        "xautoclaim stream group other 60000 0",
+        "xclaim stream group other 60000 1",
+        "xreadgroup group group other claim 60000 streams stream >",
+    ] {
+        let mut replica = Replica::new(FormatVersion(13));
+        replica.run("xadd stream 1 field value");
+        replica.run("xgroup create stream group 0");
+        replica.apply(&Command::Clock { wall_ms: FUTURE_MS });
+        replica.run("xreadgroup group group first streams stream >");
+        let wall_ms = replica.wall_ms();
+        replica.apply(&Command::Clock { wall_ms });
+        assert!(!replica.run(claim).contains("value"), "{claim}");
+        replica.upgrade(FormatVersion::LATEST);
+        assert!(replica.run("xpending stream group idle 60000 - + 1").contains("first"));
+        assert!(replica.run(claim).contains("value"), "{claim}");
+        assert!(!replica.run(claim).contains("value"), "{claim}");
+    }
+}
