@@ -38,7 +38,7 @@ impl Steps {
         let columns = second.len();
         let mut steps =
             Self { bits: vec![0; (first.len() * columns).div_ceil(4)], columns, length: 0 };
-        // The lengths for one byte of the first string. The shorter string has fewer bytes than the root of `PAIRS_MAX`.
+        // The lengths for one byte of the first string. None exceeds the square root of `PAIRS_MAX`.
         let mut lengths = vec![0_u16; columns];
         for (row, one) in first.iter().enumerate() {
             let (mut diagonal, mut left) = (0, 0);

@@ -102,9 +102,8 @@ fn error(call: &mut Call<'_>) -> Result<ReturnValues, Error> {
     {
         let above = usize::try_from(level).unwrap_or(0);
         // In `pcall(error, ...)` the first level is `pcall`, which has no line.
-        let mut text = call.lua.position(if call.is_direct { above } else { above - 1 });
-        text.extend_from_slice(&call.lua.text(value).unwrap_or_default());
-        return Err(call.lua.raise(text));
+        let position = call.lua.position(if call.is_direct { above } else { above - 1 });
+        return Err(call.lua.raise_at(position, value));
     }
     Err(Error::Raised(value))
 }

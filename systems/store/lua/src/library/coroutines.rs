@@ -86,10 +86,8 @@ fn resume_wrapped(call: &mut Call<'_>) -> Result<ReturnValues, Error> {
         Ok(()) => Ok(ReturnValues::Many),
         // The line of this call precedes a text.
         Err(error @ Value::String(_)) => {
-            let text = call.lua.text(error).unwrap_or_default();
-            let mut message = if call.is_direct { call.lua.position(1) } else { Vec::new() };
-            message.extend_from_slice(&text);
-            Err(call.lua.raise(message))
+            let position = if call.is_direct { call.lua.position(1) } else { Vec::new() };
+            Err(call.lua.raise_at(position, error))
         }
         Err(error) => Err(Error::Raised(error)),
     }

@@ -377,6 +377,18 @@ impl Lua {
         self.raise(text)
     }
 
+    /// Creates an error of a position and a message of the script, which is a string or a number.
+    pub(crate) fn raise_at(&mut self, mut position: Vec<u8>, message: Value) -> Error {
+        match self.bytes(message) {
+            Some(bytes) if bytes.len() as u64 > self.heap.bytes_left() => {
+                return Error::TooMuchMemory;
+            }
+            Some(bytes) => position.extend_from_slice(bytes),
+            None => position.extend(self.text(message).unwrap_or_default()),
+        }
+        self.raise(position)
+    }
+
     /// Creates an error without a position.
     pub(crate) fn raise(&mut self, text: Vec<u8>) -> Error {
         match self.heap.string_from(text) {
