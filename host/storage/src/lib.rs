@@ -15,6 +15,7 @@
 //! code.
 
 mod catch_panics;
+mod checked_file;
 mod data_size;
 mod database_file;
 mod key_filter;

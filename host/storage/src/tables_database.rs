@@ -22,6 +22,7 @@ use redb::{
 use crate::{
     DatabaseFile, MANIFEST_KEY, META, META_KEY, PAIRS, SIZE_KEY, Slice,
     catch_panics::{Guarded, catch_panics},
+    checked_file::CheckedFile,
     data_size::{self, DataSize},
     fatal_error,
     key_filter::KeyFilter,
@@ -83,7 +84,8 @@ impl<P: DatabaseFile> TablesDatabase<P> {
             if backend.len().map_err(DatabaseError::from).map_err(fatal_error)? == 0 {
                 return Err(FatalError::Corrupt(format!("the tables: {file:?} is empty")));
             }
-            let database = Guarded::new(open_database(backend, cache_bytes)?, &file);
+            let database = open_database(CheckedFile::new(backend), cache_bytes)?;
+            let database = Guarded::new(database, &file);
             let transaction = database.begin_read().map_err(fatal_error)?;
             let size = DataSize::read(&transaction, &read_meta(&transaction, &*file)?)?;
             let manifest = read_manifest(&transaction, &*file, cache_bytes)?;

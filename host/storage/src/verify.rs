@@ -1,5 +1,5 @@
-//! Verifies a generation by reading all of it. redb checks its own checksums only when it opens a file that was not
-//! closed cleanly, so a bit that flips later would go unnoticed.
+//! Verifies a generation by reading all of it. Each read checks its own pages, but damage in data that nobody reads
+//! should be found while the other nodes still have that data.
 
 use std::ops::ControlFlow;
 

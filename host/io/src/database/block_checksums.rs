@@ -2,7 +2,7 @@
 //!
 //! redb checks its own checksums only when it opens a file that was not closed cleanly. If the disk lost or mixed up
 //! data while the node runs, the node would return it, and write it back as if it were correct. So each block must read
-//! as it was last written, or as this process first read it. What was in the file before is verified at the start.
+//! as it was last written, or as this process first read it. That first read is checked against redb's checksums.
 
 use std::sync::{
     PoisonError, RwLock,

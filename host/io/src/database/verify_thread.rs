@@ -1,4 +1,4 @@
-//! The verify thread reads all tables at the start and once a day, so that bit rot is found before the data is used.
+//! The verify thread reads all tables at the start and once a day, to find bit rot in data that nobody reads.
 
 use std::{sync::Arc, time::Duration};
 

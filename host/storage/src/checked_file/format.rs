@@ -1,0 +1,164 @@
+//! The references between the pages of a file of redb, in version 3 of its format (`docs/design.md` of that package).
+//!
+//! ```text
+//! header       9: flags u8 | 16: header pages of a region u32 | 20: its data pages u32 | 64, 192: a commit each
+//! commit       1, 2: whether there is a catalog of our B-trees, and of redb's own | 8, 40: their roots
+//! root         page number u64 | checksum u128
+//! page number  bits 0 to 19: index, in pages of its size | 20 to 39: region | 59 to 63: log2 of its size in pages
+//! branch       2 | 2: keys u16 | 8: checksum u128 * children | page number * children | [end u32] * keys | key *
+//! leaf         1 | 2: pairs u16 | 4: [end u32] * keys | [end u32] * values | key * | value *
+//! definition   3 | 9: whether it has a root | 10: root | 42, 47: whether keys, values have a fixed width, width u32
+//! ```
+//! Keys and values of a fixed width have no ends. A catalog is a B-tree whose values are the definitions of others. A
+//! checksum is the XXH3-128 of a page up to the end of its last key or value.
+
+use xxhash_rust::xxh3::xxh3_128;
+
+/// The size of the header with both commits.
+pub(super) const HEADER_BYTES: usize = 320;
+
+const PAGE_BYTES: u64 = 4096;
+
+/// The flag that says which of the two commits is the last one.
+const SECOND_COMMIT_FLAG: u8 = 1;
+
+/// The flag that says that all pages of the last commit were durable before it became the last one.
+const TWO_PHASE_FLAG: u8 = 4;
+
+const LEAF: u8 = 1;
+const BRANCH: u8 = 2;
+
+/// The first byte of the definition of a B-tree with one value for each key. The tables have no others.
+const PLAIN_TREE: u8 = 3;
+
+/// The offset of a page, and what must be there.
+pub(super) type Reference = (u64, ExpectedPage);
+
+/// What the parent of a page says about it.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct ExpectedPage {
+    /// The lower half of the checksum, which is enough and saves memory.
+    checksum: [u8; 8],
+    tree: TreeKind,
+}
+
+/// How the pages of a B-tree are encoded.
+#[derive(Clone, Copy, Debug)]
+struct TreeKind {
+    /// `None` if the keys have different lengths.
+    key_bytes: Option<u8>,
+    value_bytes: Option<u8>,
+    is_catalog: bool,
+}
+
+const CATALOG: TreeKind = TreeKind { key_bytes: None, value_bytes: None, is_catalog: true };
+
+/// Where the pages are: after the page with the header, the file consists of regions of equal size.
+#[derive(Debug)]
+pub(super) struct Layout {
+    region_header_pages: u64,
+    region_data_pages: u64,
+}
+
+impl Layout {
+    pub(super) fn read(header: &[u8; HEADER_BYTES]) -> Self {
+        let number = |at| array_at(header, at).map_or(0, u32::from_le_bytes).into();
+        Self { region_header_pages: number(16), region_data_pages: number(20) }
+    }
+
+    /// The roots of the last commit. redb itself checks the checksum of the commit.
+    pub(super) fn roots(&self, header: &[u8; HEADER_BYTES]) -> Vec<Reference> {
+        let flags = header[9];
+        // redb then checks all pages before it opens the file, and may fall back to the other commit.
+        if flags & TWO_PHASE_FLAG == 0 {
+            return Vec::new();
+        }
+        let commit = &header[if flags & SECOND_COMMIT_FLAG == 0 { 64 } else { 192 }..];
+        let present = [(1, 8), (2, 40)].into_iter().filter(|(flag, _)| commit[*flag] != 0);
+        present.filter_map(|(_, at)| self.reference(commit, at, at + 8, CATALOG)).collect()
+    }
+
+    /// The pages that this one refers to; `None` if it is damaged.
+    pub(super) fn checked_children(
+        &self,
+        page: &[u8],
+        expected: ExpectedPage,
+    ) -> Option<Vec<Reference>> {
+        let (tree, count) = (expected.tree, usize::from(u16::from_le_bytes(array_at(page, 2)?)));
+        let check_up_to = |end: usize| {
+            xxh3_128(page.get(..end)?).to_le_bytes().starts_with(&expected.checksum).then_some(())
+        };
+        let (key_ends_bytes, value_ends_bytes) =
+            (ends_bytes(tree.key_bytes, count), ends_bytes(tree.value_bytes, count));
+        match page[0] {
+            BRANCH => {
+                let (numbers, key_ends) = (8 + 16 * (count + 1), 8 + 24 * (count + 1));
+                let keys = key_ends + key_ends_bytes;
+                check_up_to(end_of_items(page, (key_ends, keys), tree.key_bytes, count)?)?;
+                let child = |index| self.reference(page, numbers + 8 * index, 8 + 16 * index, tree);
+                (0..=count).map(child).collect()
+            }
+            LEAF => {
+                let value_ends = 4 + key_ends_bytes;
+                let keys = value_ends + value_ends_bytes;
+                let values = end_of_items(page, (4, keys), tree.key_bytes, count)?;
+                let end_of_values =
+                    |count| end_of_items(page, (value_ends, values), tree.value_bytes, count);
+                check_up_to(end_of_values(count)?)?;
+                let definitions = 0..if tree.is_catalog { count } else { 0 };
+                let root = |index| self.root_of_tree(page.get(end_of_values(index)?..)?);
+                Some(definitions.filter_map(root).collect())
+            }
+            _ => None,
+        }
+    }
+
+    /// The root in a definition; `None` if the B-tree is empty.
+    fn root_of_tree(&self, definition: &[u8]) -> Option<Reference> {
+        let width = |at: usize| match array_at::<5>(definition, at)? {
+            [0, ..] => Some(None),
+            [_, width @ ..] => u8::try_from(u32::from_le_bytes(width)).ok().map(Some),
+        };
+        let tree = TreeKind { key_bytes: width(42)?, value_bytes: width(47)?, is_catalog: false };
+        let has_root = definition[0] == PLAIN_TREE && definition[9] != 0;
+        self.reference(definition, 10, 18, tree).filter(|_| has_root)
+    }
+
+    fn reference(
+        &self,
+        bytes: &[u8],
+        number_at: usize,
+        checksum_at: usize,
+        tree: TreeKind,
+    ) -> Option<Reference> {
+        const MASK: u64 = (1 << 20) - 1;
+        let number = u64::from_le_bytes(array_at(bytes, number_at)?);
+        let (region, order) = ((number >> 20) & MASK, number >> 59);
+        let region_start = 1 + region * (self.region_header_pages + self.region_data_pages);
+        let page = region_start + self.region_header_pages + ((number << order) & MASK);
+        let checksum = array_at(bytes, checksum_at)?;
+        Some((page.checked_mul(PAGE_BYTES)?, ExpectedPage { checksum, tree }))
+    }
+}
+
+/// The size of the list of the ends of so many keys or values.
+const fn ends_bytes(width: Option<u8>, count: usize) -> usize {
+    if width.is_some() { 0 } else { 4 * count }
+}
+
+/// Where the first `count` keys or values end, given where the list of their ends begins and where they begin.
+fn end_of_items(
+    page: &[u8],
+    (ends, start): (usize, usize),
+    width: Option<u8>,
+    count: usize,
+) -> Option<usize> {
+    match (width, count.checked_sub(1)) {
+        (None, Some(last)) => u32::from_le_bytes(array_at(page, ends + 4 * last)?).try_into().ok(),
+        _ => start.checked_add(usize::from(width.unwrap_or(0)) * count),
+    }
+}
+
+fn array_at<const N: usize>(bytes: &[u8], at: usize) -> Option<[u8; N]> {
+    bytes.get(at..)?.first_chunk().copied()
+}

@@ -1,0 +1,133 @@
+//! [`CheckedFile`]: checks the checksum of each page when it is first read, so that no damaged value leaves the file.
+//!
+//! The file is a Merkle tree: a reference to a page includes the page's checksum. redb writes these checksums, but
+//! compares them only when it repairs a file. It always descends from the header, so the checksum of a page has passed
+//! through here before the page is read.
+//!
+//! ```text
+//! header ─▶ catalog of B-trees ─▶ branch ─▶ ... ─▶ leaf
+//!
+//! the parent is read ─▶ the page is unchecked ─┬─ it is read and matches ─▶ its children are unchecked
+//!                                              └─ it is overwritten
+//! ```
+//! This needs no further read of the disk. A verification reads all pairs, so almost nothing is unchecked after it.
+//! Damage after the first read of a page is left to the [`DatabaseFile`](crate::DatabaseFile).
+
+mod format;
+#[cfg(test)]
+mod tests;
+
+use std::{
+    collections::BTreeMap,
+    io,
+    ops::Bound,
+    sync::{Mutex, MutexGuard, OnceLock, PoisonError},
+};
+
+use redb::{BackendError, StorageBackend};
+
+use format::{ExpectedPage, HEADER_BYTES, Layout};
+
+/// A file that existed before this process opened it.
+#[derive(Debug)]
+pub(crate) struct CheckedFile {
+    file: Box<dyn StorageBackend>,
+    /// Set when the header is first read.
+    layout: OnceLock<Layout>,
+    /// By their offsets, the pages that have been neither read nor written, but whose parents have been read.
+    unchecked: Mutex<BTreeMap<u64, ExpectedPage>>,
+}
+
+impl CheckedFile {
+    pub(crate) fn new(file: impl StorageBackend) -> Self {
+        Self { file: Box::new(file), layout: OnceLock::new(), unchecked: Mutex::default() }
+    }
+
+    fn unchecked(&self) -> MutexGuard<'_, BTreeMap<u64, ExpectedPage>> {
+        self.unchecked.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// False if these bytes are an unchecked page that does not match its checksum.
+    fn check(&self, offset: u64, bytes: &[u8]) -> bool {
+        let Some(layout) = self.layout.get() else {
+            if let (0, Some(header)) = (offset, bytes.first_chunk::<HEADER_BYTES>()) {
+                let layout = self.layout.get_or_init(|| Layout::read(header));
+                self.unchecked().extend(layout.roots(header));
+            }
+            return true;
+        };
+        let Some(expected) = self.unchecked().get(&offset).copied() else {
+            return true;
+        };
+        let Some(children) = layout.checked_children(bytes, expected) else {
+            return false;
+        };
+        let mut unchecked = self.unchecked();
+        // If another thread has checked the page meanwhile, its children may have been overwritten since.
+        if unchecked.remove(&offset).is_some() {
+            unchecked.extend(children);
+        }
+        true
+    }
+}
+
+impl StorageBackend for CheckedFile {
+    fn len(&self) -> io::Result<u64> {
+        self.file.len()
+    }
+
+    fn read(&self, offset: u64, out: &mut [u8]) -> io::Result<()> {
+        self.file.read(offset, out)?;
+        if self.check(offset, out) {
+            return Ok(());
+        }
+        let what = format!("the page at byte {offset} is not what was written there");
+        Err(io::Error::new(io::ErrorKind::InvalidData, what))
+    }
+
+    fn set_len(&self, len: u64) -> io::Result<()> {
+        self.file.set_len(len)
+    }
+
+    fn sync_data(&self) -> io::Result<()> {
+        self.file.sync_data()
+    }
+
+    fn write(&self, offset: u64, data: &[u8]) -> io::Result<()> {
+        // redb frees some pages without reading them, and uses their space again.
+        self.unchecked().extract_if(offset..offset + data.len() as u64, |_, _| true).for_each(drop);
+        self.file.write(offset, data)
+    }
+
+    fn close(&self) -> io::Result<()> {
+        self.file.close()
+    }
+
+    fn try_lock_range(&self, start: Bound<u64>, end: Bound<u64>) -> Result<bool, BackendError> {
+        self.file.try_lock_range(start, end)
+    }
+
+    fn try_lock_shared_range(
+        &self,
+        start: Bound<u64>,
+        end: Bound<u64>,
+    ) -> Result<bool, BackendError> {
+        self.file.try_lock_shared_range(start, end)
+    }
+
+    fn lock_range(&self, start: Bound<u64>, end: Bound<u64>) -> Result<(), BackendError> {
+        self.file.lock_range(start, end)
+    }
+
+    fn lock_shared_range(&self, start: Bound<u64>, end: Bound<u64>) -> Result<(), BackendError> {
+        self.file.lock_shared_range(start, end)
+    }
+
+    fn unlock_range(&self, start: Bound<u64>, end: Bound<u64>) -> Result<(), BackendError> {
+        self.file.unlock_range(start, end)
+    }
+
+    fn query_lock_range(&self, start: Bound<u64>, end: Bound<u64>) -> Result<bool, BackendError> {
+        self.file.query_lock_range(start, end)
+    }
+}
