@@ -18,7 +18,7 @@ use std::{
 use tokio::time::{Instant, sleep_until};
 
 use crate::{
-    cluster::{Cluster, SendError},
+    cluster::{Cluster, ExchangeError, SendError},
     error::Error,
     request::{Reply, Request},
 };
@@ -39,7 +39,7 @@ const RETRY_PAUSE: Duration = Duration::from_millis(200);
 /// The error code for a repeated request whose response is not stored, because it was large.
 const FORGOTTEN: &str = "forgotten";
 
-type Response = Result<(Reply, Vec<u8>), SendError>;
+type Response = Result<(Reply, Vec<u8>), ExchangeError>;
 
 /// A request that a node has not responded to yet.
 struct Attempt<'a> {
@@ -78,6 +78,8 @@ enum Failure {
     Unreachable(String),
     /// A node did not respond.
     Silent(String),
+    /// TLS failed, for example because one side refused the certificate of the other.
+    Tls(String),
     /// A node responded that it cannot do this now.
     Refused(String),
 }
@@ -86,7 +88,10 @@ impl Failure {
     fn text(&self) -> &str {
         match self {
             Self::None => "",
-            Self::Unreachable(text) | Self::Silent(text) | Self::Refused(text) => text,
+            Self::Unreachable(text)
+            | Self::Silent(text)
+            | Self::Tls(text)
+            | Self::Refused(text) => text,
         }
     }
 
@@ -96,7 +101,8 @@ impl Failure {
             Self::None => 0,
             Self::Unreachable(_) => 1,
             Self::Silent(_) => 2,
-            Self::Refused(_) => 3,
+            Self::Tls(_) => 3,
+            Self::Refused(_) => 4,
         }
     }
 
@@ -204,10 +210,13 @@ impl<'a> Attempts<'a> {
                 self.may_have_happened |= reply.status == 504;
                 Failure::Refused(format!("{address} responded: {}", reply.error()))
             }
-            Err(SendError::NotSent(error)) => {
+            Err(ExchangeError::Tls(error)) => {
+                Failure::Tls(format!("{address} cannot be reached ({error})."))
+            }
+            Err(ExchangeError::Other(SendError::NotSent(error))) => {
                 Failure::Unreachable(format!("{address} cannot be reached ({error})."))
             }
-            Err(SendError::Lost(error)) => {
+            Err(ExchangeError::Other(SendError::Lost(error))) => {
                 self.may_have_happened |= !self.request.is_read();
                 Failure::Silent(format!("{address} did not respond ({error})."))
             }
@@ -274,9 +283,10 @@ mod tests {
         net::TcpListener,
         time::{Instant, sleep},
     };
+    use tokio_rustls::rustls::{ClientConfig, RootCertStore, crypto::ring};
 
     use super::SILENCE_MAX;
-    use crate::{Cluster, Error, Request};
+    use crate::{Cluster, ConnectOptions, Error, Request};
 
     const HOUR: Duration = Duration::from_secs(3600);
 
@@ -347,6 +357,29 @@ mod tests {
         assert!(error.to_string().contains("No one."), "{error}");
         assert!(start.elapsed() > Duration::from_millis(2800));
         assert!(matches!(error, Error::Unavailable(_)) && !error.is_unreachable(), "{error}");
+    }
+
+    /// The first node does not use TLS, and then it hangs. The second one hangs from the start.
+    #[tokio::test]
+    #[expect(deprecated, reason = "nodes use the same provider")]
+    async fn an_error_of_tls_is_reported_although_later_attempts_time_out() {
+        let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let addresses = vec![listener.local_addr().unwrap().to_string(), server(None).await];
+        let config = ClientConfig::builder_with_provider(ring::default_provider().into());
+        let config = config.with_safe_default_protocol_versions().unwrap();
+        let config = config.with_root_certificates(RootCertStore::empty()).with_no_client_auth();
+        let options = ConnectOptions::default().with_config(config.into());
+        let cluster = Cluster::new(addresses).with_connect_options(options);
+        let cluster = cluster.with_timeout(Duration::from_millis(2800));
+        let respond_once = async {
+            let (mut stream, _) = listener.accept().await.unwrap();
+            stream.write_all(OK.as_bytes()).await.unwrap();
+            stream
+        };
+        let request = Request::post("/kv", "{}");
+        let (result, _stream) = tokio::join!(cluster.send(&request), respond_once);
+        let error = result.unwrap_err();
+        assert!(error.to_string().contains("TLS") && error.is_unreachable(), "{error}");
     }
 
     #[tokio::test]

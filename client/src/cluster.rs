@@ -1,7 +1,7 @@
 //! [`Cluster`]: sends requests to the nodes of a cluster, and to the next node if one fails.
 
 use std::{
-    fmt,
+    fmt, io,
     sync::{
         Arc, Mutex, MutexGuard, PoisonError,
         atomic::{AtomicUsize, Ordering},
@@ -14,7 +14,7 @@ use tokio::time::timeout;
 use crate::{
     address::address,
     attempts::Attempts,
-    connect_options::{ConnectOptions, describe_io_error},
+    connect_options::ConnectOptions,
     connection::{Connection, Response},
     error::Error,
     request::{Reply, Request},
@@ -64,6 +64,28 @@ impl fmt::Display for SendError {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         let (Self::NotSent(reason) | Self::Lost(reason)) = self;
         formatter.write_str(reason)
+    }
+}
+
+/// A [`SendError`] that tells a refusal in TLS apart, which repeating the request does not cure.
+pub(crate) enum ExchangeError {
+    Tls(String),
+    Other(SendError),
+}
+
+impl ExchangeError {
+    /// Uses `other` unless the error is one of TLS. With TLS 1.3 a refused client learns of it only when it reads.
+    fn of(error: &io::Error, other: fn(String) -> SendError) -> Self {
+        tls::describe_error(error).map_or_else(|| Self::Other(other(error.to_string())), Self::Tls)
+    }
+}
+
+impl From<ExchangeError> for SendError {
+    fn from(error: ExchangeError) -> Self {
+        match error {
+            ExchangeError::Tls(reason) => Self::NotSent(reason),
+            ExchangeError::Other(error) => error,
+        }
     }
 }
 
@@ -218,7 +240,7 @@ impl Cluster {
         request: &Request<'_>,
         wait: Duration,
     ) -> Result<(Reply, Vec<u8>), SendError> {
-        self.exchange(address, &self.encode(address, request, ""), wait).await
+        Ok(self.exchange(address, &self.encode(address, request, ""), wait).await?)
     }
 
     pub(crate) fn encode(&self, address: &str, request: &Request<'_>, headers: &str) -> Vec<u8> {
@@ -241,27 +263,30 @@ impl Cluster {
         address: &str,
         request: &[u8],
         wait: Duration,
-    ) -> Result<(Reply, Vec<u8>), SendError> {
-        let mut response = Response::default();
+    ) -> Result<(Reply, Vec<u8>), ExchangeError> {
+        let (mut response, mut is_sent) = (Response::default(), false);
         let exchange = timeout(wait, async {
             // The node may just have closed an idle connection, so a failure here does not mean that the node is down.
-            if let Some(mut connection) = self.pool.take(address)
-                && connection.exchange(request, &mut response).await.is_ok()
-            {
-                return Ok(connection);
+            if let Some(mut connection) = self.pool.take(address) {
+                is_sent = true;
+                if connection.exchange(request, &mut response).await.is_ok() {
+                    return Ok(connection);
+                }
             }
             let opened = Connection::open(address, &self.connect_options, CONNECT_TIMEOUT).await;
             let mut connection =
-                opened.map_err(|error| SendError::NotSent(describe_io_error(&error)))?;
+                opened.map_err(|error| ExchangeError::of(&error, SendError::NotSent))?;
+            is_sent = true;
             let exchange = connection.exchange(request, &mut response).await;
-            exchange.map(|()| connection).map_err(|error| match tls::describe_error(&error) {
-                // With TLS 1.3 a refused client learns of it only when it reads.
-                Some(reason) => SendError::NotSent(reason),
-                None => SendError::Lost(error.to_string()),
-            })
+            exchange
+                .map(|()| connection)
+                .map_err(|error| ExchangeError::of(&error, SendError::Lost))
         });
-        let timed_out = |_| SendError::Lost("timed out".to_owned());
-        let connection = exchange.await.map_err(timed_out)??;
+        let Ok(connection) = exchange.await else {
+            let error = if is_sent { SendError::Lost } else { SendError::NotSent };
+            return Err(ExchangeError::Other(error("timed out".to_owned())));
+        };
+        let connection = connection?;
         if !response.will_close {
             self.pool.put_back(connection);
         }
