@@ -151,8 +151,10 @@ impl SnapshotCopy<'_, '_> {
         let replies = self.writer.lock().await.restore(batch.database, batch.take()).await?;
         for (name, reply) in names.iter().zip(replies) {
             match reply {
-                Reply::Error(text) if text.starts_with("OOM") => return Err(out_of_memory(&text)),
-                Reply::Error(text) => self.report.skip(batch.database, name, text),
+                Reply::Error(text) => {
+                    check_has_room(&text)?;
+                    self.report.skip(batch.database, name, text);
+                }
                 _ => self.report.numbers.borrow_mut().keys += 1,
             }
         }
@@ -202,10 +204,17 @@ fn decode(
     SourceValue::decode([&[kind], object].concat().into(), records.header.dialect())
 }
 
-pub(crate) fn out_of_memory(text: &str) -> CommandError {
-    let message = format!(
-        "The replicated store has reached its memory limit: {text} Raise it with CONFIG SET maxmemory, and start the \
-         import again."
-    );
-    CommandError::new(Exit::Refused, message)
+/// Ends the import if this error of the store says that it is full. Otherwise all further keys would be skipped.
+pub(crate) fn check_has_room(text: &str) -> CommandResult<()> {
+    let message = match text.split(' ').next() {
+        Some("OOM") => format!(
+            "The replicated store has reached its memory limit: {text} Raise it with CONFIG SET maxmemory, and start \
+             the import again."
+        ),
+        Some("MISCONF") => format!(
+            "The replicated store has no disk space left: {text} Start the import again when it has enough."
+        ),
+        _ => return Ok(()),
+    };
+    Err(CommandError::new(Exit::Refused, message))
 }

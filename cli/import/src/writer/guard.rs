@@ -18,7 +18,7 @@ use crate::{
     change::Change,
     ledger::{Author, Key, KeyState},
     replica::Position,
-    snapshot::out_of_memory,
+    snapshot::check_has_room,
     target::{Args, Outcome, Target, args, select},
 };
 
@@ -329,9 +329,7 @@ impl Writer<'_> {
             else {
                 continue;
             };
-            if text.starts_with("OOM") {
-                return Err(out_of_memory(text));
-            }
+            check_has_room(text)?;
             if change.is(&["restore"]) || !change.keys().iter().any(|key| self.stale.contains(key))
             {
                 *loss = Some(text.to_owned());
