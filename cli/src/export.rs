@@ -59,6 +59,9 @@ pub(crate) struct ExportOptions {
 
 pub(crate) async fn run(options: &ExportOptions) -> CommandResult {
     let nodes = Server::nodes(&options.from, "--from", &options.entry)?;
+    // A write to a stream can block, and there is no file to delete, so the signal itself ends the process.
+    let is_stream = OutputFile::is_stream(&options.rdb);
+    let mut signals = (!is_stream).then(StopSignals::listen).transpose()?;
     let mut output = OutputFile::create(&options.rdb)
         .map_err(|error| options.write_error(Exit::Usage, &error))?;
     if output.sink.is_terminal() {
@@ -66,14 +69,12 @@ pub(crate) async fn run(options: &ExportOptions) -> CommandResult {
             "An RDB file is not written to a terminal. Name a file, or add a pipe.",
         ));
     }
-    let (progress, started, is_stream) =
-        (Progress::new(options.json), Instant::now(), output.part.is_none());
-    let stopped = async { Ok::<_, CommandError>(StopSignals::listen()?.next().await) };
+    let (progress, started) = (Progress::new(options.json), Instant::now());
+    let stopped = async { Some(signals.as_mut()?.next().await) };
     let received = tokio::select! {
         received = options.receive(&nodes, &mut output, &progress) => received,
-        // A write to a pipe can block, and there is no file to delete, so the signal itself ends the process.
-        signal = stopped, if !is_stream => {
-            Err(CommandError::new(Exit::Unavailable, format!("Stopped by {}. No file was written.", signal?.name())))
+        Some(signal) = stopped => {
+            Err(CommandError::new(Exit::Unavailable, format!("Stopped by {}. No file was written.", signal.name())))
         }
     };
     progress.clear();

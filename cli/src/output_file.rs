@@ -16,13 +16,17 @@ pub(crate) struct OutputFile {
 }
 
 impl OutputFile {
+    /// True for `-`, a pipe or a device.
+    pub(crate) fn is_stream(path: &Path) -> bool {
+        path == "-"
+            || path.exists() && (!path.is_file() || path.starts_with("/dev") && path.is_symlink())
+    }
+
     /// Opens a file, or standard output for `-`. A pipe or a device is written directly, not replaced.
     pub(crate) fn create(path: &Path) -> io::Result<Self> {
         let (sink, part) = if path == "-" {
             (io::stdout().as_fd().try_clone_to_owned()?.into(), None)
-        } else if path.exists()
-            && (!path.is_file() || path.starts_with("/dev") && path.is_symlink())
-        {
+        } else if Self::is_stream(path) {
             (File::options().append(true).open(path)?, None)
         } else {
             let part = path.with_added_extension("part");

@@ -45,7 +45,7 @@ impl StopSignal {
     }
 
     /// The exit code that a shell reports for a process that this signal has ended.
-    const fn exit_code(self) -> i32 {
+    pub const fn exit_code(self) -> i32 {
         match self {
             Self::HangUp => 128 + 1,
             Self::Interrupt => 128 + 2,

@@ -24,10 +24,13 @@ use node::{
     system::{self, System},
 };
 
-use super::{BackupOptions, FinishedBackup, origin::Origin, output::Output};
+use super::{BackupOptions, FinishedBackup, origin::Origin, output::Output, watchdog::Watchdog};
 
 /// Writes a backup from the data in the folders of `--dir`.
-pub(super) fn back_up(options: &BackupOptions) -> CommandResult<FinishedBackup> {
+pub(super) fn back_up(
+    options: &BackupOptions,
+    watchdog: &Watchdog,
+) -> CommandResult<FinishedBackup> {
     let folders = &options.dir;
     let identities: Vec<_> =
         folders.iter().map(|folder| read_identity(folder)).collect::<CommandResult<_>>()?;
@@ -41,7 +44,7 @@ pub(super) fn back_up(options: &BackupOptions) -> CommandResult<FinishedBackup> 
         cluster: format!("{:032x}", identities[0].cluster.0),
         disks: folders.iter().flat_map(|folder| framework::backup::disk_ids(folder)).collect(),
     };
-    let mut output = options.open_output(system)?;
+    let mut output = options.open_output(system, watchdog)?;
     if !system.has_leader() {
         return join_replicas(
             system,

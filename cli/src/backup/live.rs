@@ -7,7 +7,7 @@ use std::{
     time::{Duration, Instant},
 };
 
-use api::node::{BegunBackup, Members};
+use api::node::{BACKUP_LEASE_SECONDS_MAX, BegunBackup, Members};
 use client::{Cluster, Reply, Request, SendError};
 use command::{
     exit::{CommandError, CommandResult, Exit},
@@ -16,13 +16,19 @@ use command::{
 use node::{backup::summary::Summary, system};
 use tokio::time::sleep;
 
-use super::{BackupOptions, FinishedBackup, etcd_snapshot, origin::Origin, output::Output};
+use super::{
+    BackupOptions, FinishedBackup, etcd_snapshot, origin::Origin, output::Output,
+    watchdog::Watchdog,
+};
 
 /// A node that responds later than this is tried last.
 const PROBE_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// The pause before a request is repeated.
 const RETRY_PAUSE: Duration = Duration::from_millis(200);
+
+/// The shortest lease, however short the timeout is. A few renewals may be late.
+const LEASE_SECONDS_MIN: u64 = 5;
 
 /// The warning for a backup that was read without asking a majority.
 const STALE_WARNING: &str =
@@ -32,11 +38,12 @@ const STALE_WARNING: &str =
 pub(super) async fn back_up(
     cluster: &Cluster,
     options: &BackupOptions,
+    watchdog: &Watchdog,
 ) -> CommandResult<FinishedBackup> {
     let mut first_error = None;
     for node in preferred_first(cluster).await {
         let mut may_start_again = true;
-        match node.back_up(options, &mut may_start_again).await {
+        match node.back_up(options, watchdog, &mut may_start_again).await {
             Ok(((file, summary), origin)) => {
                 if !options.stale {
                     record_backup(cluster, &origin).await;
@@ -103,6 +110,7 @@ impl Node<'_> {
     async fn back_up(
         self,
         options: &BackupOptions,
+        watchdog: &Watchdog,
         may_start_again: &mut bool,
     ) -> CommandResult<((PathBuf, Summary), Origin)> {
         let Members { system, cluster, .. } =
@@ -110,27 +118,36 @@ impl Node<'_> {
         let system = system::by_name(&system).map_err(|reason| {
             CommandError::usage(format!("{} cannot be backed up: {reason}.", self.address))
         })?;
-        let mut output = options.open_output(system)?;
+        let mut output = options.open_output(system, watchdog)?;
         if options.writes_etcd_snapshot(system) {
             let has_disks = options.keep.is_some() && !cluster.is_empty();
-            let disks = if has_disks { self.disks(options.stale).await? } else { BTreeMap::new() };
+            let disks = if has_disks {
+                self.disks(options.stale, watchdog).await?
+            } else {
+                BTreeMap::new()
+            };
             etcd_snapshot::receive(self, options.stale, &mut output).await?;
             return Ok((output.finish_etcd_snapshot()?, Origin { cluster, disks }));
         }
-        let (path, BegunBackup { estimated_bytes, disks }) = self.begin(options.stale).await?;
+        let (path, BegunBackup { estimated_bytes, disks }) =
+            self.begin(options.stale, watchdog).await?;
         output.meter.total_bytes = estimated_bytes;
         *may_start_again = !options.is_piped();
         let received = self.receive(&path, &mut output).await;
-        self.end(&path).await;
+        self.end(&path, watchdog).await;
         received?;
         Ok((output.finish()?, Origin { cluster, disks }))
     }
 
     /// The disk ids of the node's cluster, which a snapshot of etcd does not come with.
-    async fn disks(self, is_stale: bool) -> CommandResult<BTreeMap<String, String>> {
-        match self.begin(is_stale).await {
+    async fn disks(
+        self,
+        is_stale: bool,
+        watchdog: &Watchdog,
+    ) -> CommandResult<BTreeMap<String, String>> {
+        match self.begin(is_stale, watchdog).await {
             Ok((path, begun)) => {
-                self.end(&path).await;
+                self.end(&path, watchdog).await;
                 Ok(begun.disks)
             }
             // An earlier version has no such route.
@@ -139,23 +156,39 @@ impl Node<'_> {
         }
     }
 
-    /// Begins a backup in the common format, and returns its path.
-    async fn begin(self, is_stale: bool) -> CommandResult<(String, BegunBackup)> {
+    /// Begins a backup in the common format, and returns its path. Its lease is the timeout.
+    async fn begin(
+        self,
+        is_stale: bool,
+        watchdog: &Watchdog,
+    ) -> CommandResult<(String, BegunBackup)> {
         let path = format!("/backups/{:016x}", host_io::random_u64());
-        let begin = format!("{path}?stale={is_stale}");
-        let (begun, _) = self.send(&Request { method: "PUT", path: &begin, body: "" }).await?;
-        Ok((path, api::read(&begun.body)))
+        watchdog.watch_lease(self.cluster, self.address, &path);
+        let seconds = self.cluster.timeout().as_secs();
+        let seconds = seconds.clamp(LEASE_SECONDS_MIN, BACKUP_LEASE_SECONDS_MAX.into());
+        let plain = format!("{path}?stale={is_stale}");
+        let leased = format!("{plain}&leaseSeconds={seconds}");
+        let put = |path| Request { method: "PUT", path, body: "" };
+        let mut response = self.send(&put(&leased)).await?;
+        // An earlier version has no leases.
+        if response.0.code() == "bad_query" {
+            response = self.send(&put(&plain)).await?;
+        }
+        let begun = api::read(&response.0.body);
+        self.body_of(response).map(|_| (path, begun))
     }
 
-    async fn end(self, path: &str) {
+    async fn end(self, path: &str, watchdog: &Watchdog) {
         let end = Request { method: "DELETE", path, body: "" };
-        // Without this request, the node ends the backup after a while.
+        // Without this request, the node ends the backup when its lease expires.
         let _ = self.cluster.send_to(self.address, &end, PROBE_TIMEOUT).await;
+        watchdog.forget_lease();
     }
 
     async fn receive(self, path: &str, output: &mut Output) -> CommandResult<()> {
         for number in 0_u64.. {
-            let (_, part) = self.send(&Request::get(&format!("{path}?part={number}"))).await?;
+            let response = self.send(&Request::get(&format!("{path}?part={number}"))).await?;
+            let part = self.body_of(response)?;
             if part.is_empty() {
                 break;
             }
@@ -169,11 +202,10 @@ impl Node<'_> {
         let (start, timeout) = (Instant::now(), self.cluster.timeout());
         loop {
             let reason = match self.cluster.send_raw_to(self.address, request, timeout).await {
-                Ok((reply, body)) if reply.status == 200 => return Ok((reply, body)),
                 Ok((reply, _)) if matches!(reply.status, 429 | 503 | 504) => {
                     reply.error().to_owned()
                 }
-                Ok((reply, _)) => return Err(self.reply_error(&reply)),
+                Ok(response) => return Ok(response),
                 Err(SendError::NotSent(reason)) => return Err(self.unreachable(&reason)),
                 Err(SendError::Lost(reason)) => reason,
             };
@@ -182,6 +214,11 @@ impl Node<'_> {
             }
             sleep(RETRY_PAUSE).await;
         }
+    }
+
+    /// The body of a successful response.
+    fn body_of(self, (reply, body): (Reply, Vec<u8>)) -> CommandResult<Vec<u8>> {
+        if reply.status == 200 { Ok(body) } else { Err(self.reply_error(&reply)) }
     }
 
     fn reply_error(self, reply: &Reply) -> CommandError {

@@ -14,6 +14,7 @@ mod live;
 mod origin;
 mod output;
 mod rotation;
+mod watchdog;
 
 use std::{
     io::{IsTerminal, stdout},
@@ -35,6 +36,7 @@ use serde_json::json;
 use origin::Origin;
 use output::Output;
 use rotation::Rotation;
+use watchdog::Watchdog;
 
 /// What a backup of the store without a leader guarantees.
 const QUORUM_NOTE: &str = "Each key has every change that a majority of its replicas had stored before the backup \
@@ -69,7 +71,7 @@ pub(crate) struct BackupOptions {
     stale: bool,
     /// Read the data folder of a stopped node, without changing it. Repeat the option for several nodes. The folders of
     /// a majority of the voters contain every acknowledged write; with fewer, a warning says what may be missing.
-    #[arg(long, value_name = "FOLDER", conflicts_with_all = ["stale", "cluster", "user"])]
+    #[arg(long, value_name = "FOLDER", conflicts_with = "stale")]
     dir: Vec<PathBuf>,
     #[command(flatten)]
     cluster: ClusterOptions,
@@ -85,17 +87,20 @@ impl BackupOptions {
         system == System::default() && !self.is_piped()
     }
 
-    fn open_output(&self, system: System) -> CommandResult<Output> {
+    fn open_output(&self, system: System, watchdog: &Watchdog) -> CommandResult<Output> {
         if self.keep.is_none() {
-            return Output::create(&self.file);
+            return Output::create(&self.file, watchdog);
         }
         rotation::delete_abandoned(&self.file, system);
-        Output::create(&rotation::next_file(&self.file, system))
+        Output::create(&rotation::next_file(&self.file, system), watchdog)
     }
 
     fn check(&self) -> CommandResult<()> {
         let file = self.file.display();
         let problem = match self.keep {
+            _ if !self.dir.is_empty() && self.cluster.is_on_command_line() => {
+                "--dir reads the folders of stopped nodes, so it cannot be used with --cluster or --user.".to_owned()
+            }
             Some(_) if self.is_piped() || !self.file.is_dir() => {
                 format!(
                     "{file} is not a folder. With --keep, give an existing folder for the backups."
@@ -130,11 +135,13 @@ struct FinishedBackup {
 /// Writes the backup and prints a summary.
 pub(crate) async fn run(options: &BackupOptions) -> CommandResult {
     options.check()?;
+    let watchdog = &Watchdog::start()?;
     let backup = if options.dir.is_empty() {
-        live::back_up(&options.cluster.cluster()?, options).await?
+        live::back_up(&options.cluster.cluster()?, options, watchdog).await?
     } else {
         // Writing a snapshot of etcd waits for a channel, which the thread of an event loop must not do.
-        let result = std::thread::scope(|scope| scope.spawn(|| folders::back_up(options)).join());
+        let result =
+            std::thread::scope(|scope| scope.spawn(|| folders::back_up(options, watchdog)).join());
         result.expect("reading folders does not panic")?
     };
     let FinishedBackup { file, summary, origin, .. } = &backup;

@@ -13,6 +13,7 @@ use node::backup::{
     summary::{Checker, Summary},
 };
 
+use super::watchdog::Watchdog;
 use crate::output_file::OutputFile;
 
 /// Standard output, or a file that gets its name when it is complete. An incomplete file is deleted.
@@ -23,8 +24,8 @@ pub(super) struct Output {
 }
 
 impl Output {
-    pub(super) fn create(path: &Path) -> CommandResult<Self> {
-        let file = OutputFile::create(path).map_err(|error| write_error(path, &error))?;
+    pub(super) fn create(path: &Path, watchdog: &Watchdog) -> CommandResult<Self> {
+        let file = watchdog.create_file(path).map_err(|error| write_error(path, &error))?;
         Ok(Self { file, checker: Checker::default(), meter: Meter::new("Writing", 0) })
     }
 

@@ -11,6 +11,9 @@ use crate::scalar::DIGITS;
 /// Size limit of `X-Client-Id` in bytes.
 pub const CLIENT_BYTES_MAX: usize = 64;
 
+/// The longest time that a node keeps a backup without a request.
+pub const BACKUP_LEASE_SECONDS_MAX: u16 = 600;
+
 requests! {
     /// The headers with the idempotency key, which makes it safe to repeat a write.
     struct SessionHeaders {
@@ -109,6 +112,9 @@ requests! {
     struct BackupQuery {
         /// Ask no majority. The last writes may be missing.
         stale?: bool,
+        /// The backup ends after so many seconds without a request. The default is the maximum.
+        #[schemars(range(min = 1, max = BACKUP_LEASE_SECONDS_MAX))]
+        lease_seconds?: u16,
     }
 
     /// The query of `GET /backups/{name}`.

@@ -140,7 +140,11 @@ impl EtcdService {
         let revision = revision(&view).map_err(|error| errors::fatal_error(&error))?;
         let header = self.header(revision);
         let (chunks, outgoing) = mpsc::channel(CHUNKS_WAITING_MAX);
-        tokio::task::spawn_blocking(move || snapshot::send(&view, header, &chunks));
+        let counted = self.node_server.backups_in_progress.begin();
+        tokio::task::spawn_blocking(move || {
+            snapshot::send(&view, header, &chunks);
+            drop((view, counted));
+        });
         Ok(Box::pin(ReceiverStream::new(outgoing)))
     }
 

@@ -94,8 +94,9 @@ pub(super) fn send(view: &ReadView, header: Option<ResponseHeader>, chunks: &Chu
 /// # Errors
 /// If the output cannot be written, or if the tables contain something that the file format does not allow.
 pub fn save_snapshot(view: &ReadView, output: &mut impl io::Write) -> io::Result<()> {
-    let (chunks, mut outgoing) = mpsc::channel(CHUNKS_WAITING_MAX);
     thread::scope(|scope| {
+        // After a failed write, the receiver must be dropped before the scope waits for the sender.
+        let (chunks, mut outgoing) = mpsc::channel(CHUNKS_WAITING_MAX);
         scope.spawn(move || send(view, None, &chunks));
         while let Some(chunk) = outgoing.blocking_recv() {
             output.write_all(&chunk.map_err(|status| io::Error::other(status.message()))?.blob)?;
@@ -109,7 +110,7 @@ fn write_snapshot(
     header: Option<ResponseHeader>,
     chunks: &ChunkSender,
 ) -> Result<(), SnapshotError> {
-    let layout = write_buckets(view, Writer::measuring())?;
+    let layout = write_buckets(view, chunks, Writer::measuring())?;
     let mut file = SnapshotFile {
         chunks,
         header,
@@ -119,6 +120,7 @@ fn write_snapshot(
     };
     write_buckets(
         view,
+        chunks,
         Writer::new(layout, |bytes: &[u8]| file.write(bytes))
             .map_err(|()| SnapshotError::Disconnected)?,
     )?;
@@ -179,12 +181,20 @@ impl SnapshotFile<'_> {
 }
 
 /// Writes all buckets in the order of their names.
-fn write_buckets<S: Sink>(view: &ReadView, mut writer: Writer<S>) -> Result<Layout, SnapshotError> {
+fn write_buckets<S: Sink>(
+    view: &ReadView,
+    chunks: &ChunkSender,
+    mut writer: Writer<S>,
+) -> Result<Layout, SnapshotError> {
     writer.bucket(b"alarm")?;
     write_auth(view, &mut writer)?;
     writer.bucket(b"cluster")?;
     writer.bucket(b"key")?;
     export::each_change(view, |change| {
+        // The first pass sends nothing, so it would hold the view to its end.
+        if chunks.is_closed() {
+            return Err(SnapshotError::Disconnected);
+        }
         let key =
             protobuf::revision_key(change.revision, change.sub_revision, change.item.is_err());
         let value = match &change.item {

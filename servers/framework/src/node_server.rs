@@ -23,7 +23,7 @@ use tokio::{
 use crate::{
     access::{self, Passwords},
     api_request::{ApiRequest, Query},
-    backup::{Downloads, LastBackup},
+    backup::{BackupsInProgress, Downloads, LastBackup},
     body,
     client_info::ClientInfo,
     cluster_report::ClusterReports,
@@ -107,6 +107,8 @@ pub struct CommonServer {
     pub advertised: Option<String>,
     pub(crate) reports: ClusterReports,
     pub(crate) downloads: Downloads,
+    /// The backups of all protocols that this node is delivering.
+    pub backups_in_progress: BackupsInProgress,
     pub(crate) last_backup: LastBackup,
     pub(crate) data_folder: Option<PathBuf>,
     /// The OpenAPI document, once it was requested.
@@ -175,6 +177,7 @@ impl CommonServer {
             advertised: None,
             reports: ClusterReports::default(),
             downloads: Downloads::default(),
+            backups_in_progress: BackupsInProgress::default(),
             last_backup: LastBackup::default(),
             data_folder: None,
             openapi: OnceLock::new(),

@@ -81,10 +81,16 @@ impl Client {
             Err(error) => return self.reply_error(&error, 1).map(|()| NextStep::Continue),
         };
         let ((sender, mut chunks), options) = (mpsc::channel(1), self.sync.export);
+        let counted = self.server.node_server.backups_in_progress.begin();
         let exporting = spawn_blocking(move || {
-            export(&view, options, &mut |chunk| {
+            let result = export(&view, options, &mut |chunk| {
+                if chunk.is_empty() && !sender.is_closed() {
+                    return Ok(());
+                }
                 sender.blocking_send(chunk).map_err(|_| ExportError::Cancelled)
-            })
+            });
+            drop((view, counted));
+            result
         });
         let mark = format!("{:020x}{:020x}", host_io::random_u64(), host_io::random_u64());
         let mut header = Some(format!("$EOF:{mark}\r\n"));

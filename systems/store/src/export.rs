@@ -58,7 +58,7 @@ impl<E: Into<FatalError>> From<E> for ExportError {
 
 type Exported = Result<(), ExportError>;
 
-/// Passes the file to `send` in chunks.
+/// Passes the file to `send` in chunks. Those of the first pass are empty, and only let `send` cancel the export.
 ///
 /// # Errors
 /// If the tables cannot be read, or `send` fails.
@@ -75,7 +75,7 @@ pub fn export(
     for (database, _) in databases.clone() {
         each_key(view, database, |_, stored| {
             header.version = header.version.max(required_header(&stored.value, options).version);
-            Ok(())
+            send(Vec::new())
         })?;
     }
     let mut file = RdbWriter {

@@ -63,6 +63,11 @@ pub struct ClusterOptions {
 }
 
 impl ClusterOptions {
+    /// True if the command line has `--cluster` or `--user`. A conflict in clap would count the environment too.
+    pub const fn is_on_command_line(&self) -> bool {
+        self.source.is_on_command_line
+    }
+
     /// The client for this cluster.
     pub fn cluster(&self) -> CommandResult<Cluster> {
         let cluster = self.cluster_at(&self.cluster)?;

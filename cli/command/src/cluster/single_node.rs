@@ -18,11 +18,17 @@ const TIMEOUT: Duration = Duration::from_secs(1);
 pub(super) struct AddressSource {
     /// True if neither the command line nor the environment gives addresses.
     pub(super) is_default: bool,
+    /// True if the command line itself has `--cluster` or `--user`.
+    pub(super) is_on_command_line: bool,
 }
 
 impl FromArgMatches for AddressSource {
     fn from_arg_matches(matches: &ArgMatches) -> Result<Self, clap::Error> {
-        Ok(Self { is_default: matches.value_source("cluster") == Some(ValueSource::DefaultValue) })
+        let sources = ["cluster", "user"].map(|option| matches.value_source(option));
+        Ok(Self {
+            is_default: sources[0] == Some(ValueSource::DefaultValue),
+            is_on_command_line: sources.contains(&Some(ValueSource::CommandLine)),
+        })
     }
 
     fn update_from_arg_matches(&mut self, matches: &ArgMatches) -> Result<(), clap::Error> {

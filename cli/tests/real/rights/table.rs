@@ -109,6 +109,7 @@ pub(super) const OF_NODES: &[Row] = &[
     ("get", "/access", "/access", "", "wyyy"),
     ("put", "/backups/{name}", "/backups/x", "", "wnny"),
     ("get", "/backups/{name}", "/backups/x", "", "wnny"),
+    ("post", "/backups/{name}", "/backups/x", "", "wnny"),
     ("delete", "/backups/{name}", "/backups/x", "", "wnny"),
     ("post", "/last-backup", "/last-backup", "", "wnny"),
 ];

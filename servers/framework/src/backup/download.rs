@@ -9,24 +9,29 @@ use tokio::{
     time::timeout,
 };
 
-use super::{BackupSource, NewBackup, no_such_backup};
+use super::{BackupSource, BackupsInProgress, NewBackup, no_such_backup};
 use crate::error::ApiError;
-
-/// A backup ends after this time without a request: while it lasts, the database cannot reuse the space of old rows.
-const IDLE_TIMEOUT: Duration = Duration::from_secs(600);
 
 /// The longest part.
 const PART_BYTES_MAX: usize = 2 << 20;
 
-type PartRequest = (u64, oneshot::Sender<Result<Bytes, ApiError>>);
+enum Request {
+    Part(u64, oneshot::Sender<Result<Bytes, ApiError>>),
+    Renew,
+}
 
 /// A handle to a backup in progress, which ends with the last handle.
 #[derive(Clone, Debug)]
-pub(super) struct Download(mpsc::Sender<PartRequest>);
+pub(super) struct Download(mpsc::Sender<Request>);
 
 impl Download {
-    pub(super) fn start(backup: NewBackup) -> Self {
-        let (sender, mut requests) = mpsc::channel::<PartRequest>(1);
+    /// It ends after `lease` without a request: while it lasts, the database cannot reuse the space of old rows.
+    pub(super) fn start(
+        backup: NewBackup,
+        lease: Duration,
+        in_progress: &BackupsInProgress,
+    ) -> Self {
+        let ((sender, mut requests), counted) = (mpsc::channel(1), in_progress.begin());
         let (encoder, part) = BackupEncoder::begin(&backup.header);
         let mut parts = Parts {
             source: backup.source,
@@ -36,17 +41,25 @@ impl Download {
             rest: Bytes::new(),
         };
         tokio::spawn(async move {
-            while let Ok(Some((number, reply))) = timeout(IDLE_TIMEOUT, requests.recv()).await {
-                let _ = reply.send(parts.read(number).await);
+            while let Ok(Some(request)) = timeout(lease, requests.recv()).await {
+                if let Request::Part(number, reply) = request {
+                    let _ = reply.send(parts.read(number).await);
+                }
             }
+            drop((parts, counted));
         });
         Self(sender)
+    }
+
+    /// Starts the time of the lease again.
+    pub(super) async fn renew(&self) -> Result<(), ApiError> {
+        self.0.send(Request::Renew).await.map_err(|_| no_such_backup())
     }
 
     /// The part with this number.
     pub(super) async fn part(&self, number: u64) -> Result<Bytes, ApiError> {
         let (reply, part) = oneshot::channel();
-        self.0.send((number, reply)).await.map_err(|_| no_such_backup())?;
+        self.0.send(Request::Part(number, reply)).await.map_err(|_| no_such_backup())?;
         part.await.map_err(|_| no_such_backup())?
     }
 }

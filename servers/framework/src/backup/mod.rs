@@ -3,11 +3,13 @@
 //! ```text
 //! PUT    /backups/{name}          begins: the node holds its tables as they are after a linearizable read
 //! GET    /backups/{name}?part=    the next part of the file, or the last one again; empty after the end
+//! POST   /backups/{name}          renews its lease, as each part does; without that, the node ends the backup
 //! DELETE /backups/{name}          releases the tables
 //! POST   /last-backup             records that a backup was stored, for the metric
 //! ```
 
 mod download;
+mod in_progress;
 mod last_backup;
 mod routes;
 mod source;
@@ -16,9 +18,10 @@ use std::{
     collections::BTreeMap,
     path::Path,
     sync::{Arc, Mutex, MutexGuard, PoisonError},
+    time::Duration,
 };
 
-use api::node::{BackupPartQuery, BackupQuery, BegunBackup, Empty};
+use api::node::{BACKUP_LEASE_SECONDS_MAX, BackupPartQuery, BackupQuery, BegunBackup, Empty};
 use hyper::StatusCode;
 use tokio::{task::spawn_blocking, time::Instant};
 
@@ -27,6 +30,7 @@ use crate::{
     response::ApiResponse,
 };
 use download::Download;
+pub use in_progress::BackupsInProgress;
 pub(crate) use last_backup::LastBackup;
 pub(crate) use routes::ROUTES;
 pub use source::{BackupSource, NewBackup};
@@ -42,6 +46,15 @@ impl Downloads {
     fn lock(&self) -> MutexGuard<'_, BTreeMap<String, (Instant, Download)>> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
+
+    /// The backup that a request names.
+    fn find(&self, request: &ApiRequest) -> Result<Download, ApiError> {
+        let mut downloads = self.lock();
+        let (used, download) =
+            downloads.get_mut(&request.path_parameter).ok_or_else(no_such_backup)?;
+        *used = Instant::now();
+        Ok(download.clone())
+    }
 }
 
 /// The disk ids that a data folder has by node id, as [`BegunBackup`] lists them.
@@ -52,7 +65,9 @@ pub fn disk_ids(folder: &Path) -> BTreeMap<String, String> {
 }
 
 async fn begin(server: &CommonServer, request: &ApiRequest) -> Result<ApiResponse, ApiError> {
-    let is_stale = request.query.read::<BackupQuery>()?.stale.unwrap_or_default();
+    let BackupQuery { stale, lease_seconds } = request.query.read()?;
+    let is_stale = stale.unwrap_or_default();
+    let lease = Duration::from_secs(lease_seconds.unwrap_or(BACKUP_LEASE_SECONDS_MAX).into());
     let backup = match &server.node {
         NodeKind::Replica(node) => source::of_replica(server.api.system, node, is_stale).await?,
         NodeKind::Leaderless(node) => Arc::clone(node).begin_backup(is_stale).await?,
@@ -61,8 +76,9 @@ async fn begin(server: &CommonServer, request: &ApiRequest) -> Result<ApiRespons
     let disks = spawn_blocking(move || folder.as_deref().map(disk_ids)).await;
     let disks = disks.ok().flatten().unwrap_or_default();
     let body = BegunBackup { estimated_bytes: backup.estimated_bytes, disks };
+    let download = Download::start(backup, lease, &server.backups_in_progress);
     let mut downloads = server.downloads.lock();
-    downloads.insert(request.path_parameter.clone(), (Instant::now(), Download::start(backup)));
+    downloads.insert(request.path_parameter.clone(), (Instant::now(), download));
     if downloads.len() > DOWNLOADS_MAX {
         let oldest = downloads.values().map(|(used, _)| *used).min();
         downloads.retain(|_, (used, _)| Some(*used) != oldest);
@@ -72,12 +88,12 @@ async fn begin(server: &CommonServer, request: &ApiRequest) -> Result<ApiRespons
 
 async fn read_part(server: &CommonServer, request: &ApiRequest) -> Result<ApiResponse, ApiError> {
     let number = request.query.read::<BackupPartQuery>()?.part.map_or(0, u64::from);
-    let download =
-        server.downloads.lock().get_mut(&request.path_parameter).map(|(used, download)| {
-            *used = Instant::now();
-            download.clone()
-        });
-    download.ok_or_else(no_such_backup)?.part(number).await.map(ApiResponse::bytes)
+    server.downloads.find(request)?.part(number).await.map(ApiResponse::bytes)
+}
+
+async fn renew(server: &CommonServer, request: &ApiRequest) -> Result<ApiResponse, ApiError> {
+    server.downloads.find(request)?.renew().await?;
+    Ok(ApiResponse::ok(&Empty {}))
 }
 
 fn end(server: &CommonServer, request: &ApiRequest) -> ApiResponse {
@@ -87,6 +103,6 @@ fn end(server: &CommonServer, request: &ApiRequest) -> ApiResponse {
 
 fn no_such_backup() -> ApiError {
     let message = "This node has no such backup in progress. A backup ends if the node restarts, if four newer ones \
-                   begin, or after ten minutes without a request. Begin again.";
+                   begin, or if its client is silent for longer than its lease. Begin again.";
     ApiError::new(StatusCode::NOT_FOUND, "not_found", message)
 }

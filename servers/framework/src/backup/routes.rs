@@ -21,6 +21,7 @@ const PART_WAIT: Duration = Duration::from_secs(3);
 enum Action {
     Begin,
     ReadPart,
+    Renew,
     End,
     Record,
 }
@@ -36,6 +37,7 @@ impl route::Action<Arc<CommonServer>> for Action {
             match self {
                 Self::Begin => super::begin(server, request).await,
                 Self::ReadPart => super::read_part(server, request).await,
+                Self::Renew => super::renew(server, request).await,
                 Self::End => Ok(super::end(server, request)),
                 Self::Record => {
                     server.last_backup.record().await;
@@ -46,7 +48,7 @@ impl route::Action<Arc<CommonServer>> for Action {
     }
 
     fn wait_time(&self, _: &ApiRequest) -> Result<Duration, ApiError> {
-        Ok(if *self == Self::ReadPart { PART_WAIT } else { Duration::ZERO })
+        Ok(if matches!(self, Self::ReadPart | Self::Renew) { PART_WAIT } else { Duration::ZERO })
     }
 
     fn requires_root(&self) -> bool {
@@ -80,6 +82,9 @@ pub(crate) const ROUTES: &[Route] = &[
     .query::<BackupPartQuery>()
     .responses(&[ResponseSpec::new(200, BodySpec::Bytes)])
     .refusals(&[404]),
+    Route::new(RouteMethod::Post, "/backups/{name}", &Action::Renew, "Renew the lease of a backup")
+        .returns::<Empty>()
+        .refusals(&[404]),
     Route::new(RouteMethod::Delete, "/backups/{name}", &Action::End, "End a backup")
         .returns::<Empty>(),
     Route::new(

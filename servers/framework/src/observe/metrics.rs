@@ -32,6 +32,11 @@ pub(crate) async fn metrics(server: &Arc<CommonServer>) -> ApiResponse {
         "When a complete backup was last reported to this node, since 1970; 0 if never.",
         server.last_backup.seconds(),
     );
+    page.gauge(
+        "backups_in_progress",
+        "Backups, snapshots of etcd and exports that this node is delivering.",
+        server.backups_in_progress.count(),
+    );
     if let Some((write, server)) = server.api.metrics.as_ref().zip(server.of_replica()) {
         write(server, &mut page).await;
     }
