@@ -1,34 +1,24 @@
-//! A restore or an import that is interrupted is never taken for a finished one, and can be repeated.
+//! A backup, a restore, an import or an export that is interrupted is never taken for a finished one, and can be
+//! repeated.
 
 use std::{
     fs::{self, File},
     io::Write,
     path::Path,
     process::{Command, Stdio},
-    time::{Duration, Instant},
 };
 
-use harness::{Cluster, Node, Process, Signal, archipel, holds_for, run_with_input, wait_until};
-use kernel::Rng;
+use harness::{Node, Process, Signal, archipel, run_with_input, wait_until};
 use serde_json::Value;
 
-use super::{TO_REDIS, back_up, call, options_of, redis, run, run_ok};
-use crate::real::{cluster::start_node, http::put_key};
-
-const SIGNALS: [Signal; 3] = [Signal::INT, Signal::TERM, Signal::KILL];
-const SEED: u64 = 1;
-
-/// A node with so many values of 500 kB. Half of one is more than a pipe holds.
-fn start_with_values(system: &str, count: usize) -> Cluster {
-    let ((cluster, port), value) = (start_node(system, &[]), "x".repeat(500_000));
-    for number in 0..count {
-        match system {
-            "kv" => put_key(port, &format!("k{number}"), &value),
-            _ => drop(call(port, &format!("PUT /key/k{number} \"{value}\""))),
-        }
-    }
-    cluster
-}
+use super::{
+    TO_REDIS, back_up, call,
+    interrupter::{FAULTS, Fault, Interrupter, finish},
+    options_of, redis,
+    release::wait_for_release,
+    run, run_ok, start_with_values,
+};
+use crate::real::cluster::new_cluster;
 
 fn new_node(root: &Path, name: &str, system: &str) -> Node {
     let mut node = Node::new(root, name);
@@ -76,72 +66,153 @@ fn a_node_does_not_start_after_an_interrupted_restore_until_that_is_repeated() {
 }
 
 #[test]
-#[ignore = "long: `cargo xtask ci --only real` runs it"]
-fn a_data_folder_is_whole_or_unfinished_after_a_signal_at_any_moment() {
-    let mut rng = seeded_rng();
+#[ignore = "needs root: `cargo xtask ci --only real` runs it"]
+fn a_data_folder_is_whole_or_unfinished_after_an_interruption_at_any_moment() {
     for (system, commands) in
         [("kv", &["restore", "-", "import"][..]), ("store", &["restore", "-"])]
     {
         let old = start_with_values(system, 3);
-        let file = back_up(&old);
+        let (file, mut interrupter) = (back_up(&old), Interrupter::new(&old.folder));
+        let mut node = new_node(&interrupter.disk.path, "new", system);
+        node.add_options(&["--segment-mib", "8"]);
         for kind in commands {
-            let create = |node: &Node| {
+            let create = || {
                 let args = if *kind == "-" { ["restore", "-"] } else { [kind, file.as_str()] };
-                let mut command = command_for(node, args);
-                command.stdin(File::open(&file).unwrap());
+                let mut command = command_for(&node, args);
+                command.stdin(File::open(&file).unwrap()).stdout(Stdio::null());
                 command
             };
-            let whole = new_node(&old.folder, "new", system);
-            let duration = time(|| finish(&mut create(&whole)));
-            let expected = take_contents(&whole);
-            for signal in SIGNALS.repeat(2) {
-                let node = new_node(&old.folder, "new", system);
-                interrupt(&mut create(&node), signal, duration, &mut rng);
+            interrupter.measure(&mut create());
+            let expected = take_contents(&node);
+            for fault in FAULTS.repeat(2) {
+                let (status, _) = interrupter.interrupt(&mut create(), fault);
                 let check = harness::run(node.command().arg("--check"));
                 if !check.stdout.contains("The data of new is in") {
+                    assert!(!status.success(), "{check:?}");
                     if fs::read_dir(&node.folder).is_ok_and(|mut files| files.next().is_some()) {
                         check.expect(2, "is unfinished");
                     }
-                    finish(&mut create(&node));
+                    finish(&mut create());
                 }
-                assert_eq!(take_contents(&node), expected, "{system}, {kind}, {signal:?}");
+                assert_eq!(take_contents(&node), expected, "{system}, {kind}, {fault:?}");
             }
         }
     }
 }
 
-/// How many keys the file of [`store_with_rdb`] has: enough for several steps of an import.
-const RDB_KEYS: usize = 6000;
-
-/// An empty store, the port of its Redis protocol, and a command that imports a file into it.
-fn store_with_rdb() -> (Cluster, u16, impl Fn() -> Command) {
-    let (store, port) = start_node("store", &[]);
-    let (port, file) = (port + TO_REDIS, store.folder.join("dump.rdb"));
-    // Version 9, keys with the value 1, and the checksum 0, which stands for none.
-    let keys = (0..RDB_KEYS).flat_map(|number| format!("\0\x05{number:05}\x011").into_bytes());
-    fs::write(
-        &file,
-        [&b"REDIS0009\xfe\0"[..], &keys.collect::<Vec<_>>(), b"\xff", &[0; 8]].concat(),
-    )
-    .unwrap();
-    let import = move || {
-        let mut command = archipel();
-        command.arg("import").arg(&file).args(["--to", &format!("127.0.0.1:{port}")]);
-        command
-    };
-    (store, port, import)
+#[test]
+#[ignore = "needs root: `cargo xtask ci --only real` runs it"]
+fn a_backup_is_whole_or_refused_after_an_interruption_at_any_moment() {
+    for system in ["kv", "store"] {
+        let mut cluster = start_with_values(system, 6);
+        let (mut interrupter, address) = (Interrupter::new(&cluster.folder), cluster.addresses());
+        let read = |file: &Path| {
+            let check = run(&["restore", file.to_str().unwrap(), "--check", "--json"]);
+            if check.status.success() {
+                return Some(contents_of(&check.stdout));
+            }
+            assert_eq!(check.code, Some(2), "{check:?}");
+            None
+        };
+        let live = ["--cluster", &address, "--timeout", "30s"];
+        interrupt_output(&mut interrupter, (&["backup"], &live), read);
+        wait_for_release(cluster.nodes[0].client_port);
+        assert!(cluster.nodes[0].stop().success());
+        let stopped = ["--dir", cluster.nodes[0].folder.to_str().unwrap()];
+        interrupt_output(&mut interrupter, (&["backup"], &stopped), read);
+    }
 }
 
 #[test]
-#[ignore = "long: `cargo xtask ci --only real` runs it"]
-fn an_import_of_redis_is_whole_or_unfinished_after_a_signal_at_any_moment() {
-    let (mut rng, (_store, port, import)) = (seeded_rng(), store_with_rdb());
+#[ignore = "needs root: `cargo xtask ci --only real` runs it"]
+fn an_export_is_whole_or_refused_after_an_interruption_at_any_moment() {
+    let cluster = start_with_values("store", 6);
+    let port = cluster.nodes[0].client_port;
+    let address = format!("127.0.0.1:{}", port + TO_REDIS);
+    let read = |file: &Path| {
+        let check = run(&["import", file.to_str().unwrap(), "--dry-run", "--to", &address]);
+        assert!(matches!(check.code, Some(0 | 2)), "{check:?}");
+        check.status.success().then(|| fs::read(file).unwrap())
+    };
+    let args: (&[_], &[_]) = (&["export", "--rdb"], &["--from", &address]);
+    interrupt_output(&mut Interrupter::new(&cluster.folder), args, read);
+    wait_for_release(port);
+}
+
+/// Interrupts a command that writes to a file, and then the same with `-`. Its arguments are those before and after
+/// the file. `read` returns what a file contains, unless the command that reads it refuses it.
+fn interrupt_output<T: PartialEq>(
+    interrupter: &mut Interrupter,
+    (before, after): (&[&str], &[&str]),
+    read: impl Fn(&Path) -> Option<T>,
+) {
+    let file = interrupter.disk.path.join("output");
+    let part = file.with_extension("part");
+    for is_piped in [false, true] {
+        let write = || {
+            let mut command = archipel();
+            match is_piped {
+                true => command.args(before).arg("-").stdout(File::create(&file).unwrap()),
+                false => command.args(before).arg(&file).stdout(Stdio::null()),
+            };
+            command.args(after);
+            command
+        };
+        interrupter.measure(&mut write());
+        let expected = Some(read(&file).expect("an undisturbed command writes a whole file"));
+        for fault in FAULTS.repeat(2) {
+            fs::remove_file(&file).unwrap();
+            let (status, errors) = interrupter.interrupt(&mut write(), fault);
+            let context =
+                format!("{before:?} {after:?}, piped: {is_piped}, {fault:?}, {status}: {errors}");
+            assert!(fault == Fault::Signal(Signal::KILL) || !part.exists(), "{context}");
+            if read(&file).is_none() {
+                assert!(!status.success() && (is_piped || !file.exists()), "{context}");
+                finish(&mut write());
+            }
+            assert!(read(&file) == expected && !part.exists(), "{context}");
+        }
+        fs::remove_file(&file).unwrap();
+    }
+}
+
+/// How many keys the file of [`write_rdb`] has: enough for several steps of an import.
+const RDB_KEYS: usize = 6000;
+
+/// Writes an RDB file of version 9 with values of 2 KiB, and the checksum 0, which stands for none.
+fn write_rdb(file: &Path) {
+    let value = format!("\x48\0{}", "x".repeat(2048));
+    let keys = (0..RDB_KEYS).flat_map(|number| format!("\0\x05{number:05}{value}").into_bytes());
+    let keys: Vec<u8> = keys.collect();
+    fs::write(file, [&b"REDIS0009\xfe\0"[..], &keys, b"\xff", &[0; 8]].concat()).unwrap();
+}
+
+#[test]
+#[ignore = "needs root: `cargo xtask ci --only real` runs it"]
+fn an_import_of_redis_is_whole_or_unfinished_after_an_interruption_at_any_moment() {
+    let (mut cluster, port) = new_cluster("store", 1, &["--segment-mib", "8"]);
+    let (mut interrupter, file) =
+        (Interrupter::new(&cluster.folder), cluster.folder.join("dump.rdb"));
+    write_rdb(&file);
+    cluster.nodes[0].folder = interrupter.disk.path.join("node");
+    cluster.start_all();
+    cluster.wait_for_latest_format();
+    let port = port + TO_REDIS;
+    let address = format!("127.0.0.1:{port}");
+    let import = || {
+        let mut command = archipel();
+        command.arg("import").arg(&file).args(["--to", &address]).stdout(Stdio::null());
+        command
+    };
+    interrupter.measure(&mut import());
     let whole = format!(":{RDB_KEYS}\r\n");
-    let duration = time(|| finish(&mut import()));
-    for signal in SIGNALS.into_iter().map(Some).chain([None]) {
-        redis(port, &["flushall"]);
-        match signal {
-            Some(signal) => interrupt(&mut import(), signal, duration, &mut rng),
+    for fault in FAULTS.into_iter().map(Some).chain([None]) {
+        assert_eq!(redis(port, &["flushall"]), "+OK\r\n");
+        match fault {
+            Some(fault) => {
+                let (_, errors) = interrupter.interrupt(&mut import(), fault);
+                assert!(!errors.contains("is not copied"), "keys are skipped: {errors}");
+            }
             // A random moment may be before the first key or after the last one.
             None => {
                 let mut process = Process::start(&mut import());
@@ -149,6 +220,7 @@ fn an_import_of_redis_is_whole_or_unfinished_after_a_signal_at_any_moment() {
                 process.kill();
             }
         }
+        wait_until("the node accepts writes", || redis(port, &["set none 1 xx"]) == "$-1\r\n");
         if redis(port, &["dbsize"]) != whole {
             let next = harness::run(&mut import());
             if !next.status.success() {
@@ -157,32 +229,8 @@ fn an_import_of_redis_is_whole_or_unfinished_after_a_signal_at_any_moment() {
             }
             assert_eq!(redis(port, &["select 15", "dbsize"]), "+OK\r\n:0\r\n");
         }
-        assert_eq!(redis(port, &["dbsize"]), whole, "{signal:?}");
+        assert_eq!(redis(port, &["dbsize"]), whole, "{fault:?}");
     }
-}
-
-fn seeded_rng() -> Rng {
-    Rng::new(std::env::var("ARCHIPEL_SEED").map_or(SEED, |seed| seed.parse().unwrap()))
-}
-
-fn time(work: impl FnOnce()) -> Duration {
-    let start = Instant::now();
-    work();
-    start.elapsed()
-}
-
-#[track_caller]
-fn finish(command: &mut Command) {
-    assert!(Process::start(command.stdout(Stdio::null())).wait().success());
-}
-
-/// Sends a signal at a random moment of a command that usually takes `duration`, and waits for its end.
-fn interrupt(command: &mut Command, signal: Signal, duration: Duration, rng: &mut Rng) {
-    let mut process = Process::start(command.stdout(Stdio::null()));
-    let percent = u32::try_from(rng.below(100)).unwrap();
-    holds_for(duration * percent / 100, "time passes", || true);
-    process.signal(signal);
-    process.wait();
 }
 
 /// Summarizes the data of a stopped node, and deletes it.
@@ -191,6 +239,13 @@ fn take_contents(node: &Node) -> [Value; 3] {
     let summary = run_ok(&["backup", file.to_str().unwrap(), "--dir", &folder, "--json"]);
     fs::remove_dir_all(folder).unwrap();
     fs::remove_file(file).unwrap();
-    let mut summary: Value = serde_json::from_str(&summary).unwrap();
-    ["revision", "changes", "counts"].map(|field| summary[field].take())
+    contents_of(&summary)
+}
+
+/// The fields of a backup's summary that do not depend on when it was made.
+fn contents_of(summary: &str) -> [Value; 3] {
+    let mut summary: Value = serde_json::from_str(summary).unwrap();
+    let contents = ["revision", "changes", "counts"].map(|field| summary[field].take());
+    assert!(contents.iter().any(|field| !field.is_null()), "{summary}");
+    contents
 }

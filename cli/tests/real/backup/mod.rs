@@ -4,12 +4,15 @@ mod benchmark;
 mod expiry;
 mod files;
 mod interrupted;
+mod interrupter;
 mod leaderless;
 mod numbers;
 mod origins;
 mod protection;
+mod release;
 mod rotation;
 mod shop;
+mod small_disk;
 
 use std::{
     ffi::OsString,
@@ -63,6 +66,18 @@ fn redis(port: u16, commands: &[&str]) -> String {
     stream.write_all(format!("{}\r\nquit\r\n", commands.join("\r\n")).as_bytes()).unwrap();
     stream.read_to_string(&mut replies).unwrap();
     replies.strip_suffix("+OK\r\n").unwrap_or(&replies).to_owned()
+}
+
+/// A node with so many values of 500 kB. Half of one is more than a pipe holds.
+fn start_with_values(system: &str, count: usize) -> Cluster {
+    let ((cluster, port), value) = (start_node(system, &[]), "x".repeat(500_000));
+    for number in 0..count {
+        match system {
+            "kv" => put_key(port, &format!("k{number}"), &value),
+            _ => drop(call(port, &format!("PUT /key/k{number} \"{value}\""))),
+        }
+    }
+    cluster
 }
 
 /// The options with which a node is started.
@@ -201,6 +216,21 @@ fn folders_of_different_clusters_make_no_backup() {
     let (code, message) = run_refused(&["backup", &file, "--dir", &one, "--dir", &other]);
     assert_eq!((code, message.contains("different clusters")), (2, true), "{message}");
     assert!(!Path::new(&file).exists());
+}
+
+#[test]
+fn a_backup_of_a_folder_ignores_a_user_and_a_cluster_only_in_the_environment() {
+    let (mut cluster, _) = start_node("bank", &[]);
+    cluster.kill_all();
+    let mut backup = archipel();
+    backup.arg("backup").arg(cluster.folder.join("backup"));
+    backup.arg("--dir").arg(&cluster.nodes[0].folder);
+    for option in [["--user", "root"], ["--cluster", &cluster.addresses()]] {
+        let args = backup.get_args().skip_while(|arg| *arg != "backup");
+        harness::run(archipel().args(args).args(option)).expect(2, "cannot be used with");
+    }
+    backup.env("ARCHIPEL_USER", "root").env("ARCHIPEL_CLUSTER", cluster.addresses());
+    harness::run(&mut backup).success();
 }
 
 #[test]
