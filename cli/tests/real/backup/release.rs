@@ -10,7 +10,10 @@ use std::{
 use harness::{Process, Signal, archipel, holds_for, metric, run_with_input, wait_until};
 
 use super::{TO_REDIS, call, start_with_values};
-use crate::real::{cluster::start_node, http::get};
+use crate::real::{
+    cluster::start_node,
+    http::{begin, get},
+};
 
 /// So many values are more than the buffers of a connection hold.
 const MANY_VALUES: usize = 40;
@@ -54,6 +57,12 @@ fn a_backup_that_waits_for_its_pipe_ends_at_the_node_after_a_signal_or_when_the_
 #[test]
 fn a_backup_ends_when_its_lease_expires() {
     let (_node, port) = start_node("bank", &[]);
+    for seconds in [0, 601] {
+        assert_eq!(
+            begin(port, "PUT", &format!("/backups/a?leaseSeconds={seconds}"), "", "").0,
+            400
+        );
+    }
     call(port, "PUT /backups/short?leaseSeconds=1");
     wait_for_release(port);
     assert_eq!(get(port, "/backups/short").status, 404);

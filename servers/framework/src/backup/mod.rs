@@ -66,8 +66,7 @@ pub fn disk_ids(folder: &Path) -> BTreeMap<String, String> {
 
 async fn begin(server: &CommonServer, request: &ApiRequest) -> Result<ApiResponse, ApiError> {
     let BackupQuery { stale, lease_seconds } = request.query.read()?;
-    let is_stale = stale.unwrap_or_default();
-    let lease = Duration::from_secs(lease_seconds.unwrap_or(BACKUP_LEASE_SECONDS_MAX).into());
+    let (is_stale, lease) = (stale.unwrap_or_default(), lease_of(lease_seconds)?);
     let backup = match &server.node {
         NodeKind::Replica(node) => source::of_replica(server.api.system, node, is_stale).await?,
         NodeKind::Leaderless(node) => Arc::clone(node).begin_backup(is_stale).await?,
@@ -84,6 +83,18 @@ async fn begin(server: &CommonServer, request: &ApiRequest) -> Result<ApiRespons
         downloads.retain(|_, (used, _)| Some(*used) != oldest);
     }
     Ok(ApiResponse::ok(&body))
+}
+
+fn lease_of(seconds: Option<u16>) -> Result<Duration, ApiError> {
+    match seconds.unwrap_or(BACKUP_LEASE_SECONDS_MAX) {
+        seconds @ 1..=BACKUP_LEASE_SECONDS_MAX => Ok(Duration::from_secs(seconds.into())),
+        _ => {
+            let message = format!(
+                "The parameter \"leaseSeconds\" must be a whole number from 1 to {BACKUP_LEASE_SECONDS_MAX}."
+            );
+            Err(ApiError::bad_request("bad_query", message))
+        }
+    }
 }
 
 async fn read_part(server: &CommonServer, request: &ApiRequest) -> Result<ApiResponse, ApiError> {
