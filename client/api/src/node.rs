@@ -379,6 +379,8 @@ responses! {
         wall_ms: u64,
         /// Free disk space in bytes.
         room_bytes: Option<u64>,
+        /// Bytes that the node can still store before it refuses writes that add data; 0 while it does.
+        growth_room_bytes?: u64,
         /// True if there is too little space to flush the tables.
         tables_lack_room: bool,
         certificate_ends_ms: Option<u64>,

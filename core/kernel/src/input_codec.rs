@@ -5,7 +5,7 @@
 //!   2 Request            ticket u64 | wall_ms u64 | request
 //!   3 Timeout
 //!   4 Durable            through u64
-//!   5 Storage            1 failed, 2 full, 3 available
+//!   5 Storage            1 failed, 2 full, 3 available, 4 and the level of space
 //!   6 Applied            index u64 | durable u64 | next deadline (0, or 1 and u64)
 //!   7 Fetched            id u64 | 1 and the entries, 2 compacted, 3 failed
 //!   8 SnapshotReady      meta | generation u64
@@ -21,6 +21,7 @@ use crate::{
     node::{FetchId, FetchOutcome, Input, QueryId},
     outcome::LogDiskStatus,
     record::SnapshotMeta,
+    space::DiskSpace,
 };
 
 impl<Message: Wire, Request: Wire> Wire for Input<Message, Request> {
@@ -157,7 +158,11 @@ impl Wire for LogDiskStatus {
             Self::Failed => 1,
             Self::Full => 2,
             Self::Available => 3,
+            Self::Space(_) => 4,
         });
+        if let Self::Space(level) = self {
+            level.encode(writer);
+        }
     }
 
     fn decode(reader: &mut Reader) -> Result<Self, DecodeError> {
@@ -165,7 +170,8 @@ impl Wire for LogDiskStatus {
             1 => Self::Failed,
             2 => Self::Full,
             3 => Self::Available,
-            _ => return Err(DecodeError("a disk status from 1 to 3")),
+            4 => Self::Space(DiskSpace::decode(reader)?),
+            _ => return Err(DecodeError("a disk status from 1 to 4")),
         })
     }
 }
@@ -210,6 +216,7 @@ mod tests {
             Input::DiskStatus(LogDiskStatus::Failed),
             Input::DiskStatus(LogDiskStatus::Full),
             Input::DiskStatus(LogDiskStatus::Available),
+            Input::DiskStatus(LogDiskStatus::Space(crate::DiskSpace::Low)),
             Input::Applied {
                 index: Index(14),
                 durable: Index(15),

@@ -28,6 +28,7 @@ pub mod node;
 pub mod outcome;
 pub mod record;
 pub mod rng;
+pub mod space;
 pub mod state_machine;
 pub mod tables;
 pub mod time;
@@ -47,6 +48,7 @@ pub use node::{Effect, Effects, FetchId, FetchOutcome, Image, Input, Node, Query
 pub use outcome::{FatalError, LogDiskStatus, Refusal};
 pub use record::{HardState, Record, SnapshotMeta};
 pub use rng::Rng;
+pub use space::{DiskSpace, Growth};
 pub use state_machine::{
     AppliedResponses, StateMachine, apply_with_limit, command_name, variant_name,
 };

@@ -12,6 +12,7 @@ use crate::{
     membership::Membership,
     outcome::{FatalError, LogDiskStatus, Refusal},
     record::{Record, SnapshotMeta},
+    space::DiskSpace,
     time::{ClusterTime, Instant},
 };
 
@@ -52,6 +53,12 @@ pub trait Node {
     /// About how many bytes a request has. A host passes large ones to the node a few at a time.
     fn request_bytes(_request: &Self::Request) -> u64 {
         0
+    }
+
+    /// While disk space is short: its level, and the command in a request. Unless the level admits the command's
+    /// [`growth`](crate::StateMachine::growth), the runtime refuses the request instead of passing it to the node.
+    fn limited_command<'a>(&self, _request: &'a Self::Request) -> Option<(DiskSpace, &'a Bytes)> {
+        None
     }
 }
 

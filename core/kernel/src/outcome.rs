@@ -7,6 +7,7 @@ use crate::{
     codec::{DecodeError, Reader, Wire, Writer},
     format::FormatVersion,
     ids::{Index, NodeId},
+    space::DiskSpace,
 };
 
 /// Why a request was not executed. Except those of [`Refusal::is_final`], the same request may succeed later.
@@ -98,6 +99,8 @@ pub enum LogDiskStatus {
     Full,
     /// There is room again.
     Available,
+    /// The level of space has changed. It is ample at a start, and independent of `Full` and `Available`.
+    Space(DiskSpace),
 }
 
 /// An error after which the node must stop, because it could otherwise break a guarantee.
@@ -125,6 +128,8 @@ pub enum FatalError {
     },
     /// An entry exceeds its work limit. The applier rolls it back and refuses the command, and does not stop.
     TooMuchWork,
+    /// The view was revoked, because it kept old data on a disk that is nearly full. Only its reader fails.
+    ViewRevoked,
 }
 
 impl fmt::Display for FatalError {
@@ -144,6 +149,9 @@ impl fmt::Display for FatalError {
             ),
             Self::TooMuchWork => {
                 formatter.write_str("an entry reads or writes more rows than an entry may")
+            }
+            Self::ViewRevoked => {
+                formatter.write_str("the disk has no space for the old data of this view")
             }
         }
     }

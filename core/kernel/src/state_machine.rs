@@ -9,6 +9,7 @@ use crate::{
     codec::Wire,
     entry::{Entry, Origin},
     outcome::FatalError,
+    space::Growth,
     tables::{ReadView, TableId, Tables},
     time::ClusterTime,
 };
@@ -46,6 +47,11 @@ pub trait StateMachine: Send + 'static {
     /// Describes a command in an error report: its name, without keys, values and passwords. May be empty.
     fn describe(_command: &Bytes) -> String {
         String::new()
+    }
+
+    /// How much a command can add to the tables. This decides whether a nearly full disk accepts it.
+    fn growth(_command: &Bytes) -> Growth {
+        Growth::Unbounded
     }
 
     /// The cluster time at which the next tick is needed.

@@ -168,13 +168,17 @@ impl Raft {
 
     /// Compacts the log: removes the entries that the durable tables contain, except a tail that saves slow members a
     /// snapshot.
-    fn compact(&mut self) {
+    pub(crate) fn compact(&mut self) {
         if self.pending_snapshot.is_some() {
             return;
         }
         let retain_bytes = self.config.retain_bytes;
+        let find_cut_point = |(through, retain_bytes): (Index, u64)| {
+            self.log.find_cut_point(through.min(self.log_needed_after()), retain_bytes)
+        };
+        let limits = self.short_log_limits().into_iter().chain([(self.flushed, retain_bytes)]);
         let cut_point =
-            self.log.find_cut_point(self.flushed.min(self.log_needed_after()), retain_bytes);
+            limits.filter_map(find_cut_point).max_by_key(|cut_point| cut_point.id.index);
         let backlog_bytes = retain_bytes.saturating_add(self.config.snapshot_backlog_bytes);
         let Some(cut_point) =
             cut_point.or_else(|| self.log.find_cut_point(self.flushed, backlog_bytes))

@@ -16,6 +16,7 @@ use crate::{
     message::{Message, MessageBody},
     node::{Raft, RoleState},
     quorum::{self, VoteResult},
+    space::NOTICE,
 };
 
 /// The votes or pre-votes that a candidate has received.
@@ -135,6 +136,9 @@ impl Raft {
             MessageBody::TimeoutNow => self.on_timeout_now(from),
             MessageBody::Forward { to_incarnation, number, proposals } => {
                 self.on_forward(from, to_incarnation, number, proposals, false);
+            }
+            MessageBody::ForwardReply { to_incarnation: NOTICE, ticket, .. } => {
+                self.on_space_notice(from.node, ticket);
             }
             MessageBody::ForwardReply { to_incarnation, ticket, outcome } => {
                 if to_incarnation == self.me.incarnation {

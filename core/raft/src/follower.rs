@@ -148,6 +148,7 @@ impl Raft {
         };
         self.send(from.node, body);
         self.commit_to(commit.min(received));
+        self.send_space_notice(from.node);
     }
 
     pub(crate) fn on_commit(&mut self, from: PeerId, commit: Index) {

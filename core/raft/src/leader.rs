@@ -165,6 +165,7 @@ impl Raft {
         let peers: Vec<NodeId> = leader_state.peers.keys().copied().collect();
         for peer in peers {
             self.send(peer, MessageBody::Heartbeat { commit, round });
+            self.send_space_notice(peer);
         }
         round
     }

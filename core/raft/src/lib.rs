@@ -58,6 +58,7 @@ mod reconfigure;
 mod replication;
 mod request;
 mod snapshot;
+mod space;
 mod status;
 mod tickets;
 mod transfer;

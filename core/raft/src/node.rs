@@ -7,9 +7,9 @@
 use alloc::{collections::BTreeMap, vec::Vec};
 
 use kernel::{
-    ClusterTime, Effect, Effects, Entry, EntryId, FatalError, FetchId, FetchOutcome, HardState,
-    Index, Input, Instant, LogDiskStatus, Membership, Node, NodeId, PeerId, PersistNumber, Record,
-    Rng, Role, Term,
+    Bytes, ClusterTime, DiskSpace, Effect, Effects, Entry, EntryId, FatalError, FetchId,
+    FetchOutcome, HardState, Index, Input, Instant, LogDiskStatus, Membership, Node, NodeId,
+    PeerId, PersistNumber, Record, Rng, Role, Term,
 };
 
 use crate::{
@@ -27,6 +27,7 @@ use crate::{
     reconfigure::MembershipHistory,
     request::Request,
     snapshot::PendingSnapshot,
+    space::GroupSpace,
     status::Status,
     tickets::Tickets,
 };
@@ -61,6 +62,7 @@ pub struct Raft {
     pub(crate) reads: PendingReads,
     pub(crate) fetches: BTreeMap<FetchId, FetchPurpose>,
     pub(crate) fetch_count: u64,
+    pub(crate) space: GroupSpace,
     pub(crate) uncertain_until: Option<EntryId>,
     pub(crate) disk_full: bool,
     /// When the election timeout expires, unless a leader is heard from before.
@@ -141,6 +143,7 @@ impl Raft {
             flushed: boot.applied,
             flush_limit: boot.applied,
             next_deadline: None,
+            space: GroupSpace::default(),
             pending_snapshot: None,
             tickets: Tickets::default(),
             proposal_queue: ProposalQueue::default(),
@@ -349,6 +352,10 @@ impl Raft {
             }
             LogDiskStatus::Full => self.disk_full = true,
             LogDiskStatus::Available => self.disk_full = false,
+            LogDiskStatus::Space(level) => self.space.own = level,
+        }
+        if self.space.own != DiskSpace::Ample && !self.is_stopped {
+            self.compact();
         }
     }
 
@@ -461,12 +468,19 @@ impl Node for Raft {
     fn request_bytes(request: &Request) -> u64 {
         request.size()
     }
+
+    fn limited_command<'a>(&self, request: &'a Request) -> Option<(DiskSpace, &'a Bytes)> {
+        let Request::Command { data, .. } = request else { return None };
+        let space = self.effective_space();
+        (space >= DiskSpace::Low).then_some((space, data))
+    }
 }
 
 image!(struct Raft {
     me, config, rng, now, role_state, hard_state, persisted_hard_state, log, history, durability, pipeline, applied,
     flushed, flush_limit, next_deadline, pending_snapshot, tickets, proposal_queue, reads, fetches, fetch_count,
     uncertain_until, disk_full, election_timeout_at, is_work_scheduled, is_stopped, has_started, reported_role,
+    space,
 } without { effects });
 
 image!(enum RoleState {

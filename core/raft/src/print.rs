@@ -11,8 +11,8 @@
 use alloc::{borrow::ToOwned, format, string::String, vec::Vec};
 
 use kernel::{
-    Effect, Entry, EntryKind, FetchOutcome, HardState, Incarnation, Input, LogDiskStatus,
-    Membership, NodeId, PersistNumber, Record, Role, Wire,
+    DiskSpace, Effect, Entry, EntryKind, FetchOutcome, HardState, Incarnation, Input,
+    LogDiskStatus, Membership, NodeId, PersistNumber, Record, Role, Wire,
 };
 
 use crate::{
@@ -325,6 +325,10 @@ const fn disk_status_name(fault: LogDiskStatus) -> &'static str {
         LogDiskStatus::Failed => "failed",
         LogDiskStatus::Full => "full",
         LogDiskStatus::Available => "available",
+        LogDiskStatus::Space(DiskSpace::Ample) => "ample",
+        LogDiskStatus::Space(DiskSpace::Tight) => "tight",
+        LogDiskStatus::Space(DiskSpace::Low) => "low",
+        LogDiskStatus::Space(DiskSpace::Scarce) => "scarce",
     }
 }
 

@@ -45,7 +45,7 @@ impl Raft {
             membership: self.membership().clone(),
             waiting: self.tickets.len(),
             uncertain: self.uncertain_until.is_some(),
-            disk_full: self.disk_full,
+            disk_full: self.disk_full || self.space.own >= kernel::DiskSpace::Low,
             peers,
         }
     }

@@ -33,7 +33,7 @@ pub struct Status {
     pub waiting: u64,
     /// True if it may neither vote nor start an election, because the end of its log is uncertain.
     pub uncertain: bool,
-    /// True if its disk is full.
+    /// True if its disk is full, or has only the reserve for deletions left.
     pub disk_full: bool,
     /// The progress of the other members. Only a leader knows it.
     pub peers: BTreeMap<NodeId, PeerStatus>,

@@ -15,6 +15,7 @@ mod map_storage;
 mod request_error;
 pub mod sessions;
 pub mod snapshot;
+mod space_gauge;
 pub mod startup_check;
 
 pub use applier::{Applier, ApplierOutput, SHORT_WORK_MAX, ShortLimits, ShortProgress};
@@ -26,4 +27,5 @@ pub use request_error::RequestError;
 pub use snapshot::{
     ReceiverEffect, SenderEffect, SnapshotMessage, SnapshotReceiver, SnapshotSender,
 };
+pub use space_gauge::{DiskUse, SpaceGauge};
 pub use startup_check::{TablesLogMismatch, check_tables_match_log};

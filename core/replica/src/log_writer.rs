@@ -50,6 +50,7 @@ pub struct LogWriter {
     in_flight: Option<(PersistNumber, u64)>,
     /// A background operation that was not reported yet.
     background_operation: Option<DiskOperation>,
+    is_short_of_space: bool,
 }
 
 impl LogWriter {
@@ -65,6 +66,7 @@ impl LogWriter {
             waiting_batch: None,
             in_flight: None,
             background_operation: None,
+            is_short_of_space: false,
         }
     }
 
@@ -143,13 +145,19 @@ impl LogWriter {
         through
     }
 
+    /// While space is short, old segments are removed before the next one is created, which may need their space.
+    pub const fn set_short_of_space(&mut self, is_short: bool) {
+        self.is_short_of_space = is_short;
+    }
+
     /// The next background operation. There is one at a time, which may run beside a batch.
     pub fn next_background_operation(&mut self) -> Option<DiskOperation> {
         if self.background_operation.is_some() {
             return None;
         }
+        let (create, remove) = (self.log.segment_to_create(), self.log.segment_to_remove());
         self.background_operation =
-            self.log.segment_to_create().or_else(|| self.log.segment_to_remove());
+            if self.is_short_of_space { remove.or(create) } else { create.or(remove) };
         self.background_operation.clone()
     }
 

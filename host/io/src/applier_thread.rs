@@ -7,7 +7,7 @@ use std::{
     time::{Duration, Instant, SystemTime},
 };
 
-use ::storage::DatabaseFile;
+use ::storage::transaction_space;
 use kernel::{
     Budget, Bytes, ClusterTime, Entry, FatalError, Generation, Index, Node, NodeId, QueryId,
     ReadView, SnapshotMeta, StateMachine, Ticket,
@@ -45,7 +45,9 @@ pub(crate) enum ApplierWork {
     Install { meta: SnapshotMeta, generation: Generation },
     /// The log durably names this generation, so older ones can be deleted.
     GenerationDurable(Generation),
-    /// A flush has finished. Its outcome is in the queue `flushed`.
+    /// Flush the writes in memory, also if they are few.
+    Flush,
+    /// The flush thread has put an outcome into the queue `flushed`.
     FlushEnded,
     /// Rewrite the database file without unused space. The next flush does it, and starts at once.
     Rewrite,
@@ -80,6 +82,8 @@ pub(crate) struct ApplierThread<N: Node, S> {
     pub(crate) database: Arc<FileDatabase>,
     /// The next flush also rewrites the file.
     pub(crate) should_rewrite: bool,
+    /// The next flush does not wait for more writes.
+    pub(crate) should_flush: bool,
     /// When the last flush began.
     pub(crate) flush_start: Instant,
     pub(crate) outputs: Vec<ApplierOutput>,
@@ -261,6 +265,10 @@ impl<N: Node, S: StateMachine> ApplierThread<N, S> {
                 self.shared.queues.flushed.take_now(&mut flushed);
                 self.finish_flushes(flushed)
             }
+            ApplierWork::Flush => {
+                self.should_flush = self.applier.applied().index > self.applier.durable();
+                Ok(())
+            }
             ApplierWork::Rewrite => {
                 self.should_rewrite = true;
                 Ok(())
@@ -346,13 +354,23 @@ impl<N: Node, S: StateMachine> ApplierThread<N, S> {
     }
 
     fn finish_flushes(&mut self, flushed: Vec<FlushOutcome>) -> Result<(), FatalError> {
-        for FlushOutcome { database, result } in flushed {
-            let (view, new_database) = result?;
-            // If a snapshot has replaced this generation meanwhile, its flushes no longer matter.
-            if Arc::ptr_eq(&database, &self.database) {
-                self.applier.finish_flush(view, &mut self.outputs);
-                self.database = new_database;
-                self.update_flush_bytes();
+        // If a snapshot has replaced a generation meanwhile, its flushes no longer matter.
+        for outcome in flushed {
+            match outcome {
+                FlushOutcome::Ended { database, result } => {
+                    let (view, new_database) = result?;
+                    if Arc::ptr_eq(&database, &self.database) {
+                        self.applier.finish_flush(view, &mut self.outputs);
+                        self.database = new_database;
+                        self.update_flush_bytes();
+                    }
+                }
+                FlushOutcome::Rebase(rebase) if Arc::ptr_eq(&rebase.database, &self.database) => {
+                    // Read views among the outputs would keep the old view.
+                    self.deliver_outputs();
+                    self.applier.replace_storage(|| rebase.wait_for_view())?;
+                }
+                FlushOutcome::Rebase(_) => {}
             }
         }
         Ok(())
@@ -360,14 +378,28 @@ impl<N: Node, S: StateMachine> ApplierThread<N, S> {
 
     /// Sets how many bytes of writes collect before the next flush.
     fn update_flush_bytes(&mut self) {
-        let file = self.database.file();
-        // A small disk might never have enough space for a large flush.
-        let bytes = flush_threshold(file.bytes().min(file.free_bytes() / 8), &self.shared.limits);
-        self.applier.set_flush_bytes(bytes);
+        let bytes = flush_threshold(self.database.file().bytes(), &self.shared.limits);
+        // The log keeps up to four times as many bytes until the flush.
+        self.applier.set_flush_bytes(bytes.min(self.shared.space.flush_bytes_max() / 2));
+    }
+
+    /// True if the writes in memory may need as much disk space as a flush should.
+    fn has_filled_flush_space(&self) -> bool {
+        let (writes, bytes) = (self.applier.active_writes(), self.applier.active_bytes());
+        let needed = transaction_space(writes, bytes, self.shared.metrics.tables_file_bytes.get());
+        needed >= self.shared.space.flush_bytes_max()
+    }
+
+    /// True if more writes could exceed the space on the disk. A flush that has no space itself delays nothing, because
+    /// reads wait for all earlier entries.
+    fn must_wait_for_space(&self) -> bool {
+        self.has_filled_flush_space() && self.shared.metrics.tables_lack_space.get() == 0
     }
 
     fn begin_flush(&mut self, force: bool) {
+        let force = force || self.should_flush || self.has_filled_flush_space();
         if let Some(flush) = self.applier.flush(force || self.should_rewrite) {
+            self.should_flush = false;
             let (database, rewrite) =
                 (Arc::clone(&self.database), std::mem::take(&mut self.should_rewrite));
             self.shared.queues.flushes.push(FlushWork { database, flush, rewrite });
@@ -409,13 +441,15 @@ impl<N: Node, S: StateMachine> ApplierThread<N, S> {
     /// True while half of the writes that may collect wait for a flush.
     fn is_flush_behind(&self) -> bool {
         self.applier.is_flushing()
-            && self.applier.active_bytes() > backlog_bytes_max(&self.shared.limits) / 2
+            && (self.applier.active_bytes() > backlog_bytes_max(&self.shared.limits) / 2
+                || self.must_wait_for_space())
     }
 
     /// True while more writes wait for a flush than may collect.
     fn must_stall_writes(&self) -> bool {
         self.applier.is_flushing()
-            && self.applier.active_bytes() > backlog_bytes_max(&self.shared.limits)
+            && (self.applier.active_bytes() > backlog_bytes_max(&self.shared.limits)
+                || self.must_wait_for_space())
     }
 
     /// Sends responses and progress reports.
@@ -458,12 +492,13 @@ impl<N: Node, S: StateMachine> ApplierThread<N, S> {
 
     /// Flushes everything that may be flushed, for a clean stop.
     fn flush_all(&mut self) -> Result<(), FatalError> {
+        let start = Instant::now();
         loop {
             self.begin_flush(true);
             if !self.applier.is_flushing() {
                 return Ok(());
             }
-            let flushed = self.wait_for_last_flush();
+            let flushed = self.wait_for_last_flush(start);
             if flushed.is_empty() {
                 return Ok(());
             }
@@ -473,8 +508,7 @@ impl<N: Node, S: StateMachine> ApplierThread<N, S> {
 
     /// Waits for a flush. Returns nothing if the disk is full or too slow. Nothing is lost then, because the log
     /// contains everything.
-    fn wait_for_last_flush(&self) -> Vec<FlushOutcome> {
-        let start = Instant::now();
+    fn wait_for_last_flush(&self, start: Instant) -> Vec<FlushOutcome> {
         let mut flushed = Vec::new();
         while flushed.is_empty()
             && start.elapsed() < STOP_WAIT

@@ -101,8 +101,7 @@ pub struct Limits {
     pub log_queue_bytes_max: u64,
     /// Bytes that may wait to be applied before requests are refused.
     pub apply_queue_bytes_max: u64,
-    /// Disk space in bytes that new log segments leave free for the tables, about two flushes. Without it, the tables
-    /// could not be flushed on a full disk, and the log could never be compacted.
+    /// Disk space in bytes that is kept for deletions and flushes. Growth is refused before it is used.
     pub reserve_bytes: u64,
 }
 

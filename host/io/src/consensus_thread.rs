@@ -11,8 +11,8 @@ use std::{
 
 use bytes::Bytes;
 use kernel::{
-    Budget, Effect, Effects, FatalError, Generation, Input, Instant, LogDiskStatus, Node, NodeId,
-    PersistNumber, Role, Term, Wire,
+    Budget, Effect, Effects, FatalError, Generation, Growth, Input, Instant, LogDiskStatus, Node,
+    NodeId, PersistNumber, Refusal, Role, Term, Wire,
 };
 use mio::{Events, Poll};
 use replica::{DurabilityGate, Envelope};
@@ -62,6 +62,8 @@ pub(crate) struct ConsensusThread<N: Node> {
     pub(crate) delayed: VecDeque<(Instant, Received)>,
     /// Serves clients on this thread.
     pub(crate) task: Option<ReactorTask>,
+    /// [`StateMachine::growth`](kernel::StateMachine::growth) of the system.
+    pub(crate) growth: fn(&Bytes) -> Growth,
     pub(crate) state: LoopState<N>,
 }
 
@@ -296,7 +298,12 @@ impl<N: Hosted> ConsensusThread<N> {
         }
         let (now, wall_ms) = (turn.start, kernel::wall_clock::of_request(wall_ms()));
         for (ticket, request) in arrivals.requests.drain(..) {
-            self.handle_input(now, Input::Request { ticket, request, wall_ms });
+            match self.node.limited_command(&request) {
+                Some((space, command)) if !space.admits((self.growth)(command)) => {
+                    self.shared.tickets.refused(ticket, Refusal::DiskFull);
+                }
+                _ => self.handle_input(now, Input::Request { ticket, request, wall_ms }),
+            }
         }
     }
 

@@ -8,6 +8,7 @@
 //! last-backup       when the last backup of the cluster was completed, for a metric
 //! log/              the segments of the log, <number, 16 hexadecimal digits>.log
 //! tables/           one file for each generation of the tables, <number>.redb
+//! ballast           disk space that other programs must not use; only on a disk with little free space
 //! fatal-entry       the entry at which the node stopped, until it has applied it
 //! refused-entries   entries that would stop every replica and are therefore refused
 //! last-inputs-<incarnation>.replay   the inputs before a broken invariant, for the last few that occurred

@@ -226,6 +226,13 @@ impl<N: Hosted> Handle<N> {
         self.shared.metrics.tables_rewritten.get()
     }
 
+    /// A view for a backup. If the old data that it keeps would fill the disk, the node revokes it, and its reads fail
+    /// with [`FatalError::ViewRevoked`].
+    #[must_use]
+    pub fn backup_view(&self, view: ReadView) -> ReadView {
+        self.shared.backup_view(view)
+    }
+
     /// Free space on the disk of the data folder, in bytes; `None` if it is unknown.
     #[must_use]
     pub fn free_disk_bytes(&self) -> Option<u64> {

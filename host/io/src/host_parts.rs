@@ -32,6 +32,7 @@ use crate::{
     shared::{PublishedState, Shared, ThreadQueues},
     short_work::{ApplierSlot, DiskCall, SharedApplier},
     snapshot_thread::{SnapshotThread, Streams},
+    space::Space,
     start::Hosted,
     tickets::Tickets,
     transport::{KnownPeers, NodeIdentity, Transport, TransportLimits, WAKER},
@@ -97,6 +98,7 @@ impl HostParts {
             me,
             clock,
             layout: folder.layout.clone(),
+            space: Space::new(&folder.layout, &config.limits),
             limits: config.limits,
             notices: config.notices,
             inbox: Inbox::new(waker),
@@ -125,6 +127,7 @@ impl HostParts {
             added_latency: config.added_latency,
             delayed: VecDeque::new(),
             task: None,
+            growth: S::growth,
             state: LoopState::default(),
         };
         let mut threads = HostThreads::new(Arc::clone(&shared), folder);
@@ -148,6 +151,8 @@ where
     let FolderContents { log, disk, generation, tables, .. } = contents;
     shared.generations.set_owner(Arc::new(NodeOwner(Arc::downgrade(shared))));
     shared.generations.insert(generation, Arc::clone(&tables));
+    shared.metrics.tables_used_bytes.set(tables.bytes_after(0).unwrap_or(u64::MAX));
+    shared.measure_space();
     let segments = SegmentThread { shared: Arc::clone(shared) };
     threads.spawn("segments", move || segments.run())?;
     let mut log = LogThread {
@@ -158,7 +163,7 @@ where
         state: LogState::default(),
     };
     threads.spawn("log", move || log.run())?;
-    let flush = FlushThread { shared: Arc::clone(shared) };
+    let mut flush = FlushThread::new(Arc::clone(shared));
     threads.spawn("flush", move || flush.run())?;
     let verify = VerifyThread { shared: Arc::clone(shared) };
     threads.spawn("verify", move || verify.run())?;
@@ -173,6 +178,7 @@ where
         applier,
         database: tables,
         should_rewrite: false,
+        should_flush: false,
         flush_start: std::time::Instant::now(),
         outputs: Vec::new(),
         last_report: LastReport::default(),

@@ -58,6 +58,7 @@ mod segment_thread;
 mod shared;
 mod short_work;
 mod snapshot_thread;
+mod space;
 mod start;
 mod start_error;
 mod stopped_node;

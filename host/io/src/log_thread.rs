@@ -9,7 +9,8 @@ use std::{
 };
 
 use kernel::{
-    Entry, FatalError, FetchId, FetchOutcome, Index, LogDiskStatus, Node, PersistNumber, Record,
+    DiskSpace, Entry, FatalError, FetchId, FetchOutcome, Index, LogDiskStatus, Node, PersistNumber,
+    Record,
 };
 use log::{DiskOperation, Located};
 use replica::LogWriter;
@@ -17,7 +18,7 @@ use replica::LogWriter;
 use crate::{
     GROUP,
     applier_thread::bytes_of,
-    disk::{Disk, free_bytes, is_full},
+    disk::{Disk, is_full},
     inbox::Event,
     segment_thread::SegmentOutcome,
     shared::Shared,
@@ -33,8 +34,8 @@ pub(crate) enum LogWork {
     Fetch { id: FetchId, first: Index, last: Index, bytes_max: u64 },
     /// The segment thread has finished an operation, or it has failed.
     Segment { operation: DiskOperation, outcome: SegmentOutcome },
-    /// There is free disk space again.
-    SpaceAvailable,
+    /// The segment thread has paused after it found no space, and takes operations again.
+    RetrySegment,
 }
 
 /// The state of the log thread.
@@ -127,7 +128,7 @@ impl<N: Node> LogThread<N> {
                 LogWork::Segment { operation, outcome } => {
                     self.finish_segment_work(&operation, outcome);
                 }
-                LogWork::SpaceAvailable => self.state.is_segment_thread_busy = false,
+                LogWork::RetrySegment => self.state.is_segment_thread_busy = false,
             }
         }
     }
@@ -197,6 +198,8 @@ impl<N: Node> LogThread<N> {
         if self.state.is_segment_thread_busy || self.state.is_poisoned {
             return;
         }
+        let is_tight = self.shared.space.gauge().level() >= DiskSpace::Tight;
+        self.writer.set_short_of_space(is_tight || self.state.lacks_segment);
         if let Some(operation) = self.writer.next_background_operation() {
             self.state.is_segment_thread_busy = true;
             self.shared.queues.segments.push(operation);
@@ -236,11 +239,7 @@ impl<N: Node> LogThread<N> {
         {
             return;
         }
-        let free = free_bytes(self.shared.layout.root());
-        *space = FreeSpace {
-            is_low: free.is_ok_and(|free| free < RESERVED_BYTES),
-            bytes_since_check: 0,
-        };
+        *space = FreeSpace { is_low: !self.shared.make_room(RESERVED_BYTES), bytes_since_check: 0 };
         self.report_disk_full();
     }
 

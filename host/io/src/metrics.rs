@@ -148,6 +148,8 @@ pub struct HostMetrics {
     pub leader: Option<NodeId>,
     /// True while there is no disk space for another log segment.
     pub disk_full: bool,
+    /// By how many bytes the files may grow before writes that add data are refused.
+    pub disk_room_bytes: u64,
     /// True while there is no disk space to flush the tables.
     pub tables_lack_space: bool,
     /// True while writes are delayed because the flush of the tables is behind.
@@ -209,6 +211,7 @@ pub(crate) struct Metrics {
     pub(crate) elections_started: Counter,
     pub(crate) leaderships: Counter,
     pub(crate) disk_full: Counter,
+    pub(crate) disk_room_bytes: Counter,
     pub(crate) tables_lack_space: Counter,
     pub(crate) is_flush_behind: Counter,
     pub(crate) snapshots_sent: Counter,
@@ -305,6 +308,7 @@ impl Metrics {
             term: role_info.term,
             leader: role_info.leader,
             disk_full: self.disk_full.get() != 0,
+            disk_room_bytes: self.disk_room_bytes.get(),
             tables_lack_space: self.tables_lack_space.get() != 0,
             is_flush_behind: self.is_flush_behind.get() != 0,
             snapshots_sent: self.snapshots_sent.get(),

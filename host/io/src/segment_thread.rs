@@ -1,7 +1,6 @@
 //! The segment thread creates segments before the log needs them and deletes old ones.
 //!
-//! It is the first to notice a full disk, before a write fails. That is not an error: the segment is created once there
-//! is space.
+//! A full disk is not an error: the segment is created once there is space.
 
 use std::{io, sync::Arc, time::Duration};
 
@@ -9,8 +8,7 @@ use kernel::Node;
 use log::DiskOperation;
 
 use crate::{
-    database::flush_space,
-    disk::{create_segment, free_bytes, is_full, overwrites_in_place, remove_segment},
+    disk::{create_segment, is_full, remove_segment},
     log_thread::LogWork,
     running::lower_priority,
     shared::Shared,
@@ -23,7 +21,7 @@ const FREE_SPACE_POLL: Duration = Duration::from_secs(1);
 #[derive(Debug)]
 pub(crate) enum SegmentOutcome {
     Done,
-    /// The disk is full and the operation was not executed. [`LogWork::SpaceAvailable`] follows once there is space.
+    /// The disk is full and the operation was not executed. [`LogWork::RetrySegment`] follows after a pause.
     NoSpace,
     Failed(io::Error),
 }
@@ -39,30 +37,27 @@ impl<N: Node> SegmentThread<N> {
         let mut operations = Vec::new();
         while self.shared.queues.segments.take(&mut operations) {
             for operation in operations.drain(..) {
-                let outcome = self.execute(&operation);
-                let needed_bytes = match (&outcome, &operation) {
-                    (SegmentOutcome::NoSpace, DiskOperation::Create { bytes_len, .. }) => {
-                        Some(*bytes_len)
-                    }
-                    // Some file systems need space even to delete a file.
-                    (SegmentOutcome::NoSpace, _) => Some(0),
-                    _ => None,
-                };
+                let outcome = self.shared.space.change_segments(|| self.execute(&operation));
+                self.shared.measure_space();
+                let lacks_space = matches!(outcome, SegmentOutcome::NoSpace);
                 self.shared.queues.log.push(LogWork::Segment { operation, outcome });
-                if let Some(bytes_len) = needed_bytes {
-                    self.wait_for_space(bytes_len);
+                if lacks_space && !self.shared.queues.segments.closes_within(FREE_SPACE_POLL) {
+                    self.shared.queues.log.push(LogWork::RetrySegment);
                 }
             }
         }
     }
 
     fn execute(&self, operation: &DiskOperation) -> SegmentOutcome {
+        let kept_bytes = self.shared.space.gauge().kept_for_tables();
         let result = match operation {
-            DiskOperation::Create { bytes_len, .. } if !self.has_space(*bytes_len) => {
+            DiskOperation::Create { bytes_len, .. }
+                if !self.shared.make_room(bytes_len.saturating_add(kept_bytes)) =>
+            {
                 return SegmentOutcome::NoSpace;
             }
             DiskOperation::Create { segment, bytes_len } => {
-                create_segment(&self.shared.layout, *segment, *bytes_len, self.reserved_bytes())
+                create_segment(&self.shared.layout, *segment, *bytes_len, kept_bytes)
             }
             DiskOperation::Remove { segment } => remove_segment(&self.shared.layout, *segment),
             DiskOperation::Write { .. } | DiskOperation::Flush { .. } => {
@@ -73,30 +68,6 @@ impl<N: Node> SegmentThread<N> {
             Ok(()) => SegmentOutcome::Done,
             Err(error) if is_full(&error) => SegmentOutcome::NoSpace,
             Err(error) => SegmentOutcome::Failed(error),
-        }
-    }
-
-    fn has_space(&self, bytes_len: u64) -> bool {
-        let needed = bytes_len.saturating_add(self.reserved_bytes());
-        free_bytes(self.shared.layout.root()).is_ok_and(|free_bytes| free_bytes >= needed)
-    }
-
-    /// Disk space in bytes that the log leaves free. It must suffice for the next flush of the tables, because without
-    /// that the log can never be compacted. File systems that need new space to overwrite zeros need one more segment.
-    fn reserved_bytes(&self) -> u64 {
-        let limits = &self.shared.limits;
-        let reserve = limits.reserve_bytes.max(flush_space(limits.flush_bytes));
-        let keeps_space = overwrites_in_place(self.shared.layout.root());
-        reserve.saturating_add(if keeps_space { 0 } else { limits.segment_bytes })
-    }
-
-    /// Waits until there is space, then tells the log thread. Returns early if the node stops.
-    fn wait_for_space(&self, bytes_len: u64) {
-        while !self.shared.queues.segments.closes_within(FREE_SPACE_POLL) {
-            if self.has_space(bytes_len) {
-                self.shared.queues.log.push(LogWork::SpaceAvailable);
-                return;
-            }
         }
     }
 }

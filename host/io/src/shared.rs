@@ -20,6 +20,7 @@ use crate::{
     metrics::Metrics,
     short_work::{ApplierSlot, DiskCall},
     snapshot_thread::SnapshotWork,
+    space::Space,
     tickets::Tickets,
     traces::Traces,
     transport::LinkStatus,
@@ -41,6 +42,7 @@ pub(crate) struct Shared<N: Node> {
     pub(crate) tickets: Tickets,
     pub(crate) metrics: Arc<Metrics>,
     pub(crate) generations: Generations,
+    pub(crate) space: Space,
     pub(crate) published: PublishedState<N>,
     /// True once the node has failed. From then on, nothing becomes durable.
     pub(crate) has_failed: AtomicBool,

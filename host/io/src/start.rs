@@ -21,6 +21,7 @@ use crate::{
     host_parts::HostParts,
     recover::{self, FolderContents, InitialTables},
     running::Running,
+    space::Ballast,
     start_error::StartError,
     transport::KnownPeers,
 };
@@ -86,6 +87,7 @@ where
     let mut folder = Folder::open(&config)?;
     let known_peers = read_peers(&folder)?;
     let listener = listen(&config.peer_listen)?;
+    Ballast::release_all(folder.layout.root());
     let contents = recover::open(&config, &mut folder)?;
     let clock = Clock::start();
     let me = PeerId { node: config.node, incarnation: contents.incarnation };

@@ -18,16 +18,20 @@ mod catch_panics;
 mod checked_file;
 mod data_size;
 mod database_file;
+mod journal;
 mod key_filter;
 mod read_transaction;
 mod row_cache;
 mod runs;
+mod shrink;
 mod tables_database;
 mod verify;
 
 pub use catch_panics::catches_panics;
 pub use database_file::DatabaseFile;
+pub use journal::transaction_space;
 pub use redb::{BackendError, DatabaseError, StorageBackend, backends::FileBackend};
+pub use shrink::PackPosition;
 pub use tables_database::{BulkLoad, TablesDatabase};
 
 #[cfg(test)]

@@ -90,7 +90,7 @@ impl<P: DatabaseFile> TablesDatabase<P> {
 
     pub(crate) fn open_trees(&self) -> Result<Trees, FatalError> {
         let manifest = self.manifest();
-        let transaction = self.database.begin_read().map_err(fatal_error)?;
+        let transaction = self.engine().begin_read().map_err(fatal_error)?;
         let (mut meta, mut runs) = (read_meta(&transaction, self.file())?, Vec::new());
         if let Some(manifest) = &*manifest {
             meta.digest = manifest.digest;

@@ -4,7 +4,7 @@ use std::{
     fmt,
     ops::ControlFlow,
     sync::{
-        Arc, Mutex, MutexGuard, PoisonError,
+        Arc, Mutex, MutexGuard, PoisonError, RwLock, RwLockReadGuard,
         atomic::{AtomicU64, Ordering},
     },
 };
@@ -40,7 +40,8 @@ pub struct TablesDatabase<P: DatabaseFile> {
     /// The runs as of the last commit. Locked while a flush is written.
     manifest: Mutex<Option<Manifest>>,
     cache_bytes: usize,
-    pub(crate) database: Guarded<Database, P>,
+    /// Only a compaction needs the lock for itself.
+    pub(crate) database: Guarded<RwLock<Database>, P>,
 }
 
 impl<P: DatabaseFile> TablesDatabase<P> {
@@ -58,7 +59,7 @@ impl<P: DatabaseFile> TablesDatabase<P> {
     fn create_empty(file: P, cache_bytes: usize) -> Result<Self, FatalError> {
         let file = Arc::new(file);
         let database = catch_panics(&*file, || open_database(file.create()?, cache_bytes))?;
-        let database = Guarded::new(database, &file);
+        let database = Guarded::new(RwLock::new(database), &file);
         let filter = new_filter(cache_bytes);
         filter.set_complete();
         Ok(Self {
@@ -90,10 +91,14 @@ impl<P: DatabaseFile> TablesDatabase<P> {
             let size = DataSize::read(&transaction, &read_meta(&transaction, &*file)?)?;
             let manifest = read_manifest(&transaction, &*file, cache_bytes)?;
             drop(transaction);
-            Ok((database, size, Mutex::new(manifest)))
+            Ok((
+                Guarded::new(RwLock::new(database.into_inner()), &file),
+                size,
+                Mutex::new(manifest),
+            ))
         })?;
         let filter = new_filter(cache_bytes);
-        Ok(Arc::new(Self {
+        let opened = Arc::new(Self {
             file,
             size: Arc::new(size),
             filter,
@@ -101,7 +106,9 @@ impl<P: DatabaseFile> TablesDatabase<P> {
             manifest,
             cache_bytes,
             database,
-        }))
+        });
+        opened.complete_journal()?;
+        Ok(opened)
     }
 
     /// Copies this generation into a new file without runs and unused space. Once the copy is durable,
@@ -115,12 +122,9 @@ impl<P: DatabaseFile> TablesDatabase<P> {
         cache_bytes: usize,
         move_into_place: impl FnOnce() -> Result<P, FatalError>,
     ) -> Result<Arc<Self>, FatalError> {
-        let mut copy = Self::create_empty(file, cache_bytes)?;
+        let copy = Self::create_empty(file, cache_bytes)?;
         self.copy_pairs(&copy)?;
-        let file = Arc::clone(&copy.file);
-        catch_panics(&*file, || {
-            copy.database.compact().map_err(|error| fatal_error(redb::Error::from(error))).map(drop)
-        })?;
+        copy.compact()?;
         // The tables in memory count their growth from the same start as before.
         let grown = *self.size.grown();
         let bytes = copy.size.with_growth(0).unwrap_or_default();
@@ -211,17 +215,23 @@ impl<P: DatabaseFile> TablesDatabase<P> {
     /// # Errors
     /// A [`FatalError`] if the transaction cannot be started.
     pub fn begin_bulk_load(&self) -> Result<BulkLoad<P>, FatalError> {
-        let transaction = catch_panics(&*self.file, || {
-            let transaction = self.database.begin_write().map_err(fatal_error)?;
-            let mut transaction = Guarded::new(transaction, &self.file);
-            transaction.set_durability(Durability::Immediate).map_err(fatal_error)?;
-            transaction.set_quick_repair(true);
-            transaction.open_table(PAIRS).map_err(fatal_error)?;
-            Ok(transaction)
-        })?;
+        let transaction = catch_panics(&*self.file, || self.begin_write())?;
         let (file, size) = (Arc::clone(&self.file), Arc::clone(&self.size));
         let filter = Arc::clone(&self.filter);
         Ok(BulkLoad { transaction, file, size, filter, bytes: AtomicU64::new(0) })
+    }
+
+    /// Begins a transaction whose commit is durable.
+    pub(crate) fn begin_write(&self) -> Result<Guarded<WriteTransaction, P>, FatalError> {
+        let mut transaction = self.guard(self.engine().begin_write().map_err(fatal_error)?);
+        transaction.set_durability(Durability::Immediate).map_err(fatal_error)?;
+        transaction.set_quick_repair(true);
+        transaction.open_table(PAIRS).map_err(fatal_error)?;
+        Ok(transaction)
+    }
+
+    pub(crate) fn engine(&self) -> RwLockReadGuard<'_, Database> {
+        self.database.read().unwrap_or_else(PoisonError::into_inner)
     }
 }
 

@@ -179,6 +179,11 @@ pub(super) fn rpc_error_text(status: &Status) -> String {
 
 /// The tables cannot be read, and this node is about to stop.
 pub(super) fn fatal_error(error: &FatalError) -> Status {
+    if *error == FatalError::ViewRevoked {
+        return Status::resource_exhausted(
+            "etcdserver: the snapshot was ended, since the disk is nearly full",
+        );
+    }
     tracing::error!("A read failed: {error}.");
     Status::data_loss("etcdserver: corrupt cluster")
 }

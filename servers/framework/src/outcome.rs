@@ -72,6 +72,11 @@ pub fn key_reused_error() -> ApiError {
 
 /// The tables cannot be read, so the node is about to stop.
 pub fn storage_error(error: &FatalError) -> ApiError {
+    if *error == FatalError::ViewRevoked {
+        let message = "The node has ended this backup, because the old data that it keeps would fill its disk. Add \
+                       space, or back up while there are fewer writes.";
+        return ApiError::new(StatusCode::INSUFFICIENT_STORAGE, "disk_full", message);
+    }
     tracing::error!("A read failed: {error}.");
     let message =
         format!("This node is damaged: {error}. Use another node, and see the log of this one.");
@@ -111,7 +116,7 @@ fn refusal_error(refusal: &Refusal) -> ApiError {
         Refusal::DiskFull => ApiError::new(
             StatusCode::INSUFFICIENT_STORAGE,
             "disk_full",
-            explain("Reads still work. Writes will work again once there is free space."),
+            explain("Reads still work. Delete data or add space: `archipel docs disks` says how."),
         ),
         Refusal::TooLarge { limit } => {
             ApiError::too_large("body_too_large", explain("Send less.")).with_limit(*limit as usize)

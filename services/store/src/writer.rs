@@ -57,7 +57,9 @@ impl Writer {
         self.waiters.pops.take_served_by(writes.iter().flat_map(|write| write.iter()))
     }
 
-    /// Submits the writes of several clients once, as one log entry with the pops that they serve. Each gets its own
+    const NEEDS_SPACE: RequestError = RequestError::Refused(Refusal::DiskFull);
+
+/// Submits the writes of several clients once, as one log entry with the pops that they serve. Each gets its own
     /// result.
     pub(super) fn submit_writes(
         &self,
@@ -164,8 +166,10 @@ fn count_fitting(sizes: impl Iterator<Item = usize>) -> usize {
     sizes.take(WRITES_MAX.0).take_while(fits).count()
 }
 
-/// Submits the writes of several clients as one entry. If together they are too much for an entry, they are submitted
-/// one by one, so that no client is refused because of another.
+const NEEDS_SPACE: RequestError = RequestError::Refused(Refusal::DiskFull);
+
+/// Submits the writes of several clients as one entry. If together they are too much for an entry or for the disk, they
+/// are submitted one by one, so that no client is refused because of another.
 fn submit(
     node: &LocalNode,
     writes: Vec<Write>,
@@ -173,7 +177,7 @@ fn submit(
     let (node, response) = (node.clone(), submit_to_leader(node, request_of(&writes)));
     async move {
         match response.await {
-            Err(error) if is_too_much(&error) && writes.len() > 1 => {
+            Err(error) if (is_too_much(&error) || error == NEEDS_SPACE) && writes.len() > 1 => {
                 let mut results = Vec::with_capacity(writes.len());
                 for write in writes.chunks(1) {
                     results.extend(split_response(node.submit(request_of(write)).await, write));

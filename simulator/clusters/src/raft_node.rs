@@ -1,6 +1,6 @@
 //! [`RaftNode`]: a node of a simulated cluster, with or without a known bug in Raft.
 
-use kernel::{Effects, Entry, Index, Input, Instant, Node, NodeId, PeerId};
+use kernel::{Bytes, DiskSpace, Effects, Entry, Index, Input, Instant, Node, NodeId, PeerId};
 use mutants::{Mutant, raft::Raft as MutatedRaft};
 use raft::{Boot, Config, Message, Raft, Request, Status, StepDownReason, VoteDecision};
 
@@ -105,5 +105,9 @@ impl Node for RaftNode {
 
     fn check(&self) {
         call!(self, raft => raft.check());
+    }
+
+    fn limited_command<'a>(&self, request: &'a Request) -> Option<(DiskSpace, &'a Bytes)> {
+        call!(self, raft => raft.limited_command(request))
     }
 }

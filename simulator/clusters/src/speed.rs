@@ -141,6 +141,7 @@ const fn network() -> NetworkSettings {
 
 const fn disk() -> DiskSettings {
     DiskSettings {
+        capacity_bytes: None,
         batch_minimum_ns: 50 * MICROSECOND,
         batch_mean_ns: 2 * MILLISECOND,
         flush_mean_ns: 20 * MILLISECOND,

@@ -212,6 +212,11 @@ impl<C: SimulatedSystem> Simulation<C> {
     }
 
     pub(crate) fn flush_done(&mut self, node: NodeId) -> Result<(), Finding> {
+        if !self.has_room_for_flush(node) {
+            let (peer, event) = (self.running_process(node).me, ProcessEvent::Flush);
+            self.events.plan(self.now_ns + ROOM_POLL_NS, Event::Process { peer, event });
+            return Ok(());
+        }
         let (process, tables) = self.computer(node).process_and_tables();
         if process.has_failed_tables {
             return Ok(());
@@ -282,6 +287,9 @@ impl<C: SimulatedSystem> Simulation<C> {
         computer.fails_next |= !fails_tables;
     }
 }
+
+/// How often a flush without room is tried again, in nanoseconds.
+const ROOM_POLL_NS: u64 = 100_000_000;
 
 /// Work that a host does on its consensus thread. Here it is small, so that many entries exceed it.
 const SHORT_WORK_MAX: u64 = 256;

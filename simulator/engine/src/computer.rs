@@ -21,6 +21,8 @@ pub(crate) struct Computer<C: SimulatedSystem> {
     pub(crate) identity: Identity,
     pub(crate) log_disk: LogDisk,
     pub(crate) tables: CheckedTables,
+    /// The size of their durable pairs. It is only counted if the disk has a capacity.
+    pub(crate) tables_bytes: u64,
     pub(crate) clock: Clock,
     pub(crate) power: Power<C>,
     /// The events that arrive while the process is paused.
@@ -68,6 +70,7 @@ impl<C: SimulatedSystem> Computer<C> {
             identity,
             log_disk,
             tables: CheckedTables::new(tables, membership),
+            tables_bytes: 0,
             clock: Clock::new(0, Clock::EXACT, 0),
             power: Power::Off,
             backlog: None,

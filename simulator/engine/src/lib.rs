@@ -33,6 +33,7 @@
 extern crate alloc;
 
 mod applier;
+mod capacity;
 mod checked_tables;
 mod clients;
 mod clock;

@@ -97,9 +97,10 @@ impl<C: SimulatedSystem> Simulation<C> {
             self.start_batch(node);
             return Ok(());
         };
+        let has_room = self.has_room_for_segment(node);
         let computer = self.computer(node);
         let is_create = matches!(operation, DiskOperation::Create { .. });
-        if is_create && computer.is_full {
+        if is_create && (computer.is_full || !has_room) {
             return self.report_full_disk(node, &operation);
         }
         computer.log_disk.perform(&operation);

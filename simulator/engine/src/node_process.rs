@@ -12,7 +12,7 @@ use kernel::{
 use log::DiskOperation;
 use replica::{
     Applier, DurabilityGate, Envelope, LastReadIndex, LogWriter, ReceiverEffect, SnapshotReceiver,
-    SnapshotSender,
+    SnapshotSender, SpaceGauge,
 };
 
 use crate::{
@@ -42,6 +42,7 @@ pub(crate) struct NodeProcess<C: SimulatedSystem> {
     /// There was no room for a new file. Making it is tried again after a while.
     pub(crate) awaits_room: bool,
     pub(crate) has_reported_full: bool,
+    pub(crate) gauge: SpaceGauge,
     pub(crate) fetches: BTreeMap<FetchId, (Index, Index, u64)>,
 
     pub(crate) applier: Applier<C::Machine>,

@@ -15,6 +15,7 @@ use replica::{
 };
 
 use crate::{
+    capacity::new_gauge,
     checked_tables::tables_meta,
     clients::AttemptResult,
     clock::Clock,
@@ -163,6 +164,7 @@ impl<C: SimulatedSystem> Simulation<C> {
         };
         self.computer(node).power = Power::On(Box::new(process));
         self.trace(|_| TraceEvent::Started { node: peer });
+        self.measure_space(node)?;
         self.push_input(node, kernel::Input::Timeout)
     }
 
@@ -252,6 +254,7 @@ impl<C: SimulatedSystem> Simulation<C> {
             background: None,
             awaits_room: false,
             has_reported_full: false,
+            gauge: new_gauge(&self.settings.disk),
             fetches: BTreeMap::new(),
             applier,
             generation: recovered.generation,
@@ -302,6 +305,13 @@ impl<C: SimulatedSystem> Simulation<C> {
         process.tickets_issued += 1;
         let ticket = kernel::Ticket(process.tickets_issued);
         process.requests.insert(ticket, pending);
+        let me = process.me;
+        if self.lacks_space_for(node, &request) {
+            return self.execute(
+                me,
+                kernel::Effect::Refused { ticket, refusal: kernel::Refusal::DiskFull },
+            );
+        }
         let input = kernel::Input::Request { ticket, request, wall_ms };
         if self.computer(node).backlog.is_some() {
             // The process is paused, so the request waits.

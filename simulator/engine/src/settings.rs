@@ -108,6 +108,8 @@ pub struct DiskSettings {
     pub failed_read_one_in: u64,
     /// Sizes of the log's files and batches.
     pub log: Limits,
+    /// The size of each disk in bytes, which the node's own files use up. `None`: there is no limit.
+    pub capacity_bytes: Option<u64>,
 }
 
 /// The behaviour of clients.
@@ -208,6 +210,7 @@ impl Settings {
                 garbled_one_in: None,
                 failed_read_one_in: 1_000_000,
                 log: Limits { segment_bytes: 64 << 10, batch_bytes_max: 16 << 10 },
+                capacity_bytes: None,
             },
             clients: ClientSettings {
                 count: 2,
@@ -328,6 +331,7 @@ impl DiskSettings {
             garbled_one_in: rng.ratio(1, 2).then(|| rng.between(2, 10)),
             failed_read_one_in: *rng.pick(&[2, 20, 1_000]).expect("some rates"),
             log: Limits { segment_bytes, batch_bytes_max: segment_bytes / 4 },
+            capacity_bytes: None,
         }
     }
 }

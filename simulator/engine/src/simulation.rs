@@ -182,7 +182,14 @@ impl<C: SimulatedSystem> Simulation<C> {
             Event::Deliver { message, from, to, payload } => {
                 self.deliver(message, from, to, payload)
             }
-            Event::Process { peer, event } => self.process_event(peer, event),
+            Event::Process { peer, event } => {
+                let uses_disk = matches!(
+                    event,
+                    ProcessEvent::Batch | ProcessEvent::Background | ProcessEvent::Flush
+                );
+                self.process_event(peer, event)?;
+                if uses_disk { self.measure_space(peer.node) } else { Ok(()) }
+            }
             Event::Client { client } => self.run_client(client),
             Event::Fault => self.inject_random_fault(),
             Event::PlannedFault { node, fault } => self.planned_fault(node, fault),

@@ -41,6 +41,7 @@ pub mod channel;
 pub mod command;
 mod failure;
 pub mod feed;
+mod growth;
 mod message;
 pub mod model;
 pub mod modes;

@@ -39,6 +39,7 @@ pub mod command;
 pub mod events;
 pub mod export;
 mod failure;
+mod growth;
 pub mod hash;
 pub mod import;
 mod item;

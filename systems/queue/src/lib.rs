@@ -58,6 +58,7 @@ mod attributes;
 pub mod backup;
 pub mod command;
 mod failure;
+mod growth;
 pub mod model;
 mod numbers;
 pub mod protocol;

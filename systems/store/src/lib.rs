@@ -41,6 +41,7 @@ pub mod export;
 mod field_expiry;
 mod geo;
 pub mod glob;
+mod growth;
 mod hashes;
 mod hyperloglog;
 mod idle_clock;

@@ -12,8 +12,8 @@ use core::cell::OnceCell;
 
 use bytes::Bytes;
 use kernel::{
-    AppliedResponses, ClusterTime, Entry, EntryKind, FatalError, FormatVersion, ReadView, Rng,
-    StateMachine, TableId, Tables, Wire, Writer, format::FORMATS, tables::coding_cost,
+    AppliedResponses, ClusterTime, Entry, EntryKind, FatalError, FormatVersion, Growth, ReadView,
+    Rng, StateMachine, TableId, Tables, Wire, Writer, format::FORMATS, tables::coding_cost,
     variant_name,
 };
 
@@ -180,6 +180,10 @@ impl StateMachine for StoreMachine {
         let mut reply = Reply::new(batch.version);
         run_read_only(view, batch.database, &batch.commands, 0, &mut reply)?;
         Ok(Bytes::from(reply.bytes))
+    }
+
+    fn growth(command: &Bytes) -> Growth {
+        Command::from_bytes(command.clone()).map_or(Growth::Unbounded, |command| command.growth())
     }
 
     /// The names of the commands, without their arguments.

@@ -30,7 +30,12 @@ pub(crate) struct SmallDisk {
 impl SmallDisk {
     /// Mounts a disk of `mib` MiB in memory, and puts the data folder of the first node on it.
     pub(crate) fn mount(cluster: &mut Cluster, mib: u64) -> Self {
-        let disk = Self::create(cluster, None);
+        Self::mount_for(cluster, 0, mib)
+    }
+
+    /// The same for the node with this index.
+    pub(crate) fn mount_for(cluster: &mut Cluster, index: usize, mib: u64) -> Self {
+        let disk = Self::create(cluster, index, None);
         let size = format!("size={mib}m");
         run(command("mount").args(["-t", "tmpfs", "-o", &size, "archipel-test"]).arg(&disk.path))
             .success();
@@ -41,16 +46,16 @@ impl SmallDisk {
     pub(crate) fn format(cluster: &mut Cluster, kind: &str, mib: u64) -> Self {
         let image = cluster.folder.join("disk.image");
         File::create(&image).unwrap().set_len(mib << 20).unwrap();
-        let disk = Self::create(cluster, Some(image.clone()));
+        let disk = Self::create(cluster, 0, Some(image.clone()));
         run(command(format!("mkfs.{kind}")).arg("-q").arg(&image)).success();
         run(command("mount").args(["-o", "loop"]).arg(&image).arg(&disk.path)).success();
         disk
     }
 
-    fn create(cluster: &mut Cluster, image: Option<PathBuf>) -> Self {
-        let path = cluster.folder.join("disk");
+    fn create(cluster: &mut Cluster, index: usize, image: Option<PathBuf>) -> Self {
+        let path = cluster.folder.join(format!("disk{index}"));
         fs::create_dir(&path).unwrap();
-        cluster.nodes[0].folder = path.join("node1");
+        cluster.nodes[index].folder = path.join(format!("node{}", index + 1));
         Self { path, image }
     }
 

@@ -28,7 +28,7 @@ mod permissions;
 mod pipelines;
 mod pubsub;
 mod reads;
-mod resp;
+pub(crate) mod resp;
 mod sentinel;
 mod servers;
 mod side_by_side;

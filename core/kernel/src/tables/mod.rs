@@ -506,9 +506,43 @@ impl Tables {
         self.storage = storage;
     }
 
+    /// The number of writes that are not being flushed.
+    #[must_use]
+    pub const fn active_writes(&self) -> usize {
+        self.active.len()
+    }
+
+    /// Drops the view of the storage, and then takes the one that `next` returns. It must have the same pairs, except
+    /// for the keys of a flush in progress.
+    ///
+    /// # Errors
+    /// That of `next`. The tables cannot be read any more.
+    pub fn replace_storage(
+        &mut self,
+        next: impl FnOnce() -> Result<Arc<dyn DurableView>, FatalError>,
+    ) -> Result<(), FatalError> {
+        self.storage = Arc::new(NoStorage);
+        self.storage = next()?;
+        Ok(())
+    }
+
     const fn layers(&self) -> merge::Layers<'_> {
         let Self { active, frozen, pinned, storage, .. } = self;
         merge::Layers { active, frozen: frozen.as_ref(), pinned, storage }
+    }
+}
+
+/// Stands in for a view that was dropped.
+#[derive(Debug)]
+struct NoStorage;
+
+impl DurableView for NoStorage {
+    fn get(&self, _: &[u8]) -> Result<Option<Bytes>, FatalError> {
+        Err(FatalError::ViewRevoked)
+    }
+
+    fn scan(&self, _: &[u8], _: &[u8], _: usize) -> Result<Vec<(Bytes, Bytes)>, FatalError> {
+        Err(FatalError::ViewRevoked)
     }
 }
 

@@ -25,6 +25,15 @@ impl ReadView {
         Self { budget: budget.clone(), ..self.clone() }
     }
 
+    /// The same view, which reads the durable pairs through what `wrap` returns.
+    #[must_use]
+    pub fn map_durable(
+        self,
+        wrap: impl FnOnce(Arc<dyn DurableView>) -> Arc<dyn DurableView>,
+    ) -> Self {
+        Self { storage: wrap(self.storage), ..self }
+    }
+
     /// The budget that reads spend. It has no limit unless [`ReadView::with_budget`] has set one.
     #[must_use]
     pub const fn budget(&self) -> &Budget {

@@ -382,6 +382,7 @@ impl Runner {
                     "failed" => LogDiskStatus::Failed,
                     "full" => LogDiskStatus::Full,
                     "available" => LogDiskStatus::Available,
+                    "low" => LogDiskStatus::Space(kernel::DiskSpace::Low),
                     other => return Err(format!("there is no disk status {other}").into()),
                 };
                 let header = format!("{node} disk {fault}");

@@ -301,6 +301,18 @@ impl<S: StateMachine> Applier<S> {
         outputs.push(self.applied_output());
     }
 
+    /// As [`Tables::replace_storage`].
+    ///
+    /// # Errors
+    /// That of `next`, which stops the applier.
+    pub fn replace_storage(
+        &mut self,
+        next: impl FnOnce() -> Result<Arc<dyn DurableView>, FatalError>,
+    ) -> Result<(), FatalError> {
+        self.view = None;
+        self.guard(|applier| applier.tables.replace_storage(next))
+    }
+
     /// Replaces the tables by a snapshot, which is durable in `storage`. A flush in progress belongs to the previous
     /// generation: let it end without reporting it. Requests whose entries are part of the snapshot get no response
     /// here.
@@ -368,6 +380,12 @@ impl<S: StateMachine> Applier<S> {
     #[must_use]
     pub const fn active_bytes(&self) -> u64 {
         self.tables.active_bytes()
+    }
+
+    /// The number of those writes.
+    #[must_use]
+    pub const fn active_writes(&self) -> usize {
+        self.tables.active_writes()
     }
 
     /// By how many bytes keys and values have grown since the tables were opened or replaced.

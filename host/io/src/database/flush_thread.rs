@@ -1,22 +1,39 @@
-//! The flush thread writes flushes to the database, so the applier never waits for the disk.
+//! The flush thread writes flushes to the database, so the applier never waits for the disk. Between them it measures
+//! the space on the disk, and reclaims some if that is short.
 
 use std::{
     sync::Arc,
     time::{Duration, Instant as SystemInstant},
 };
 
-use kernel::{DurableView, FatalError, Node, tables::Flush};
+use ::storage::transaction_space;
+use kernel::{DiskSpace, DurableView, FatalError, Node, tables::Flush};
 
-use super::{FileDatabase, rewrite};
-use crate::{
-    applier_thread::ApplierWork, disk::free_bytes, running::lower_priority, shared::Shared,
+use super::{
+    FileDatabase,
+    rebase::{Rebase, rebase},
+    reclaim::Reclaimer,
+    rewrite,
 };
+use crate::{
+    applier_thread::ApplierWork, disk::free_bytes, inbox::Event, running::lower_priority,
+    shared::Shared,
+};
+
+/// How often the space on the disk is measured while there is no flush.
+const SPACE_POLL: Duration = Duration::from_millis(250);
+
+/// While space is tight, the tables are flushed at least this often: only then do deletions and the log return theirs.
+const TIGHT_FLUSH_INTERVAL: Duration = Duration::from_secs(1);
+
+/// Fewer bytes of writes are freed in no time.
+const SLOW_DROP_BYTES: u64 = 2 << 20;
 
 /// By then, most reads that began before the flush have finished.
 const READER_TIMEOUT: Duration = Duration::from_millis(100);
 
 /// Disk space that a flush may need in addition to its data, in bytes.
-const OVERHEAD_BYTES: u64 = 4 << 20;
+const OVERHEAD_BYTES: u64 = 2 << 20;
 
 /// Databases up to this size are copied within about a second, in bytes.
 const QUICK_REWRITE_BYTES: u64 = 64 << 20;
@@ -34,77 +51,162 @@ pub(crate) struct FlushWork {
     pub(crate) rewrite: bool,
 }
 
-/// The result of a flush.
+/// The view after a flush, and its database: a new one if the file was rewritten.
+type Flushed = (Arc<dyn DurableView>, Arc<FileDatabase>);
+
+/// What the applier gets from the flush thread.
 #[derive(Debug)]
-pub(crate) struct FlushOutcome {
-    pub(crate) database: Arc<FileDatabase>,
-    /// The view after the flush, and its database: a new one if the file was rewritten.
-    pub(crate) result: Result<(Arc<dyn DurableView>, Arc<FileDatabase>), FatalError>,
+pub(crate) enum FlushOutcome {
+    /// A flush has ended.
+    Ended { database: Arc<FileDatabase>, result: Result<Flushed, FatalError> },
+    /// The applier is to give up its view for a newer one.
+    Rebase(Rebase),
 }
 
 /// The state of the flush thread.
 pub(crate) struct FlushThread<N: Node> {
-    pub(crate) shared: Arc<Shared<N>>,
+    shared: Arc<Shared<N>>,
+    reclaimer: Reclaimer,
+    /// When a flush has last ended or was requested.
+    last_flush: SystemInstant,
 }
 
 impl<N: Node> FlushThread<N> {
-    pub(crate) fn run(&self) {
+    pub(crate) fn new(shared: Arc<Shared<N>>) -> Self {
+        Self { reclaimer: Reclaimer::new(), shared, last_flush: SystemInstant::now() }
+    }
+
+    pub(crate) fn run(&mut self) {
         lower_priority();
         let mut flushes = Vec::new();
-        while self.shared.queues.flushes.take(&mut flushes) {
+        while self.shared.queues.flushes.take_within(&mut flushes, SPACE_POLL) {
             for work in flushes.drain(..) {
-                if !self.wait_for_space(&work) {
-                    return;
-                }
                 let result = self.execute(&work);
-                if result.is_err() && self.shared.has_abandoned_flush() {
+                let is_abandoned = result.is_err() && self.shared.has_abandoned_flush();
+                if is_abandoned || matches!(result, Ok(None)) && self.is_stopping() {
                     return;
                 }
                 self.shared.metrics.tables_lack_space.set(0);
-                self.shared.queues.flushed.push(FlushOutcome { database: work.database, result });
+                self.shared.measure_space();
+                self.last_flush = SystemInstant::now();
+                let Some(result) = result.transpose() else { continue };
+                let has_failed = result.is_err();
+                let outcome = FlushOutcome::Ended { database: work.database, result };
+                self.shared.queues.flushed.push(outcome);
                 self.shared.queues.applier.push(ApplierWork::FlushEnded);
+                if has_failed {
+                    return;
+                }
                 self.drop_after_readers(work.flush);
             }
+            if let Err(error) = self.maintain_space() {
+                if !self.shared.has_abandoned_flush() {
+                    self.shared.inbox.push(Event::Fail(error));
+                }
+                return;
+            }
         }
+    }
+
+    fn is_stopping(&self) -> bool {
+        self.shared.queues.flushes.is_closed()
+    }
+
+    fn maintain_space(&mut self) -> Result<(), FatalError> {
+        let is_running = !self.shared.queues.applier.is_closed();
+        let Some(database) = self.shared.generations.current().filter(|_| is_running) else {
+            return Ok(());
+        };
+        self.reclaimer.run(&self.shared, &database)?;
+        self.shared.metrics.tables_lack_space.set(0);
+        if self.shared.space.gauge().level() >= DiskSpace::Tight
+            && self.last_flush.elapsed() >= TIGHT_FLUSH_INTERVAL
+        {
+            self.last_flush = SystemInstant::now();
+            self.shared.queues.applier.push(ApplierWork::Flush);
+        }
+        Ok(())
     }
 
     /// Freeing so many writes takes tens of milliseconds, and whoever drops the last reference does it. That must be
     /// neither the applier nor a request.
     fn drop_after_readers(&self, flush: Flush) {
-        self.shared.queues.flushes.closes_within(READER_TIMEOUT);
+        if flush.changes.bytes() >= SLOW_DROP_BYTES {
+            self.shared.queues.flushes.closes_within(READER_TIMEOUT);
+        }
         drop(flush);
     }
 
-    fn execute(
-        &self,
-        work: &FlushWork,
-    ) -> Result<(Arc<dyn DurableView>, Arc<FileDatabase>), FatalError> {
+    /// Writes a flush. `None` if it was given up: the node stops, or a snapshot has replaced the tables.
+    fn execute(&mut self, work: &FlushWork) -> Result<Option<Flushed>, FatalError> {
         let start = SystemInstant::now();
-        work.database.commit(&work.flush)?;
+        if !self.commit(work)? {
+            return Ok(None);
+        }
         let took_ms = u64::try_from(start.elapsed().as_millis()).unwrap_or(u64::MAX);
         self.shared.metrics.table_flush_ms_last.set(took_ms);
         self.shared.metrics.table_flushes.add(1);
         self.shared.metrics.table_flush_times.add(start.elapsed());
         let mut database = Arc::clone(&work.database);
         if work.rewrite || has_much_unused_space(work) {
-            database = self.rewrite(&database)?;
+            database = self.rewrite(work)?;
         }
         if work.rewrite {
             self.shared.metrics.tables_rewritten.add(1);
         }
         self.shared.metrics.tables_file_bytes.set(database.file().bytes());
-        Ok((database.begin_read()?, database))
+        Ok(Some((database.begin_read()?, database)))
+    }
+
+    /// Commits a flush: in steps, if the pages that it copies could use up the room. False if it was given up.
+    fn commit(
+        &mut self,
+        FlushWork { database, flush, .. }: &FlushWork,
+    ) -> Result<bool, FatalError> {
+        let (writes, bytes) = (flush.changes.len(), flush.changes.bytes());
+        let needed = transaction_space(writes, bytes, database.file().disk_bytes());
+        self.reclaimer.record_flush(needed);
+        if self.shared.space.is_nearly_used(needed) {
+            self.shared.end_backups(needed);
+        }
+        let step_bytes = self.shared.space.flush_bytes_max();
+        let has_steps = needed > 2 * step_bytes && database.allows_steps()?;
+        if !self.wait_for_space(
+            database,
+            if has_steps { 2 * bytes } else { needed.min(2 * (bytes + step_bytes)) },
+        )? {
+            return Ok(false);
+        }
+        if !has_steps {
+            return database.commit(flush).map(|()| true);
+        }
+        database.commit_journal(flush)?;
+        loop {
+            rebase(&self.shared, database, || Ok(()))?;
+            self.shared.measure_space();
+            let step_bytes = self.shared.space.flush_bytes_max();
+            if self.is_stopping() || !self.wait_for_space(database, step_bytes)? {
+                return Ok(false);
+            }
+            if !database.commit_step(step_bytes)? {
+                return Ok(true);
+            }
+        }
     }
 
     /// Rewrites the file. Returns the old database if there is too little space for a second file.
-    fn rewrite(&self, database: &Arc<FileDatabase>) -> Result<Arc<FileDatabase>, FatalError> {
-        let bytes = database.file().bytes();
+    fn rewrite(&self, work: &FlushWork) -> Result<Arc<FileDatabase>, FatalError> {
+        let database = &work.database;
+        let used = database.bytes_after(work.flush.growth_bytes).unwrap_or(u64::MAX);
+        let bytes = database.file().bytes().min(used.saturating_mul(UNUSED_RATIO));
         if free_bytes(database.file().folder())
             .is_ok_and(|free_bytes| free_bytes < bytes + OVERHEAD_BYTES)
         {
-            self.shared.notices.send(
-                "The tables file is not compacted: there is too little free space for a second file.",
-            );
+            if work.rewrite {
+                self.shared.notices.send(
+                    "The tables file is not compacted: there is too little free space for a second file.",
+                );
+            }
             return Ok(Arc::clone(database));
         }
         match rewrite(database, self.shared.limits.tables_cache_bytes)? {
@@ -119,18 +221,22 @@ impl<N: Node> FlushThread<N> {
         }
     }
 
-    /// Waits until there is probably enough space for the flush. A flush that ran out of space halfway would hold on to
-    /// all that is left. Returns false if the node stops meanwhile.
-    fn wait_for_space(&self, work: &FlushWork) -> bool {
-        let (folder, needed) =
-            (work.database.file().folder(), flush_space(work.flush.changes.bytes()));
-        while free_bytes(folder).is_ok_and(|free_bytes| free_bytes < needed) {
-            if !self.shared.wait_for_space() {
-                return false;
+    /// Waits until there is space for a transaction of `bytes`. One that ran out of space halfway would hold on to all
+    /// that is left. Returns false if the flush is given up meanwhile.
+    fn wait_for_space(
+        &mut self,
+        database: &Arc<FileDatabase>,
+        bytes: u64,
+    ) -> Result<bool, FatalError> {
+        while !self.shared.make_room(bytes.saturating_add(OVERHEAD_BYTES)) {
+            if !self.shared.generations.contains(database) || !self.shared.wait_for_space() {
+                return Ok(false);
             }
+            self.shared.end_backups(u64::MAX);
+            self.reclaimer.run(&self.shared, database)?;
         }
         self.shared.metrics.tables_lack_space.set(0);
-        true
+        Ok(true)
     }
 }
 
@@ -141,9 +247,4 @@ fn has_much_unused_space(work: &FlushWork) -> bool {
         used <= QUICK_REWRITE_BYTES
             && work.database.file().bytes() > UNUSED_BYTES_MIN + UNUSED_RATIO * used
     })
-}
-
-/// Disk space in bytes for a flush of `bytes`. redb rounds the pages of a large value up to a power of two.
-pub(crate) const fn flush_space(bytes: u64) -> u64 {
-    OVERHEAD_BYTES + 2 * bytes
 }

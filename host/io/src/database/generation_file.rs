@@ -2,6 +2,7 @@
 
 use std::{
     fmt, fs,
+    os::unix::fs::MetadataExt,
     path::{Path, PathBuf},
     sync::{
         Arc, OnceLock,
@@ -13,6 +14,7 @@ use std::{
 
 use ::storage::{DatabaseError, DatabaseFile, FileBackend, TablesDatabase, fatal_error};
 use kernel::{FatalError, TablesMeta};
+use rustix::fs::{SeekFrom, seek};
 
 use super::{
     file_owner::{FileOwner, OwnerCell},
@@ -134,6 +136,22 @@ impl TablesFile {
     /// Size of the file in bytes.
     pub(crate) fn bytes(&self) -> u64 {
         fs::metadata(&self.path).map_or(0, |metadata| metadata.len())
+    }
+
+    /// The bytes that it takes on the disk. redb extends the file long before it writes there.
+    pub(crate) fn disk_bytes(&self) -> u64 {
+        fs::metadata(&self.path).map_or(0, |metadata| metadata.blocks() * 512)
+    }
+
+    /// How many bytes before `end` take no space on the disk yet.
+    pub(crate) fn hole_bytes_before(&self, end: u64) -> u64 {
+        let Ok(file) = fs::File::open(&self.path) else { return 0 };
+        let (mut position, mut bytes) = (0, 0);
+        while let Some(hole) = seek(&file, SeekFrom::Hole(position)).ok().filter(|at| *at < end) {
+            position = seek(&file, SeekFrom::Data(hole)).map_or(end, |data| data.min(end));
+            bytes += position - hole;
+        }
+        bytes
     }
 
     /// The folder that contains the file.

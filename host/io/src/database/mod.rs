@@ -7,11 +7,13 @@ mod flush_thread;
 mod generation_file;
 mod overlay_file;
 mod paced_file;
+mod rebase;
+mod reclaim;
 mod verify_thread;
 mod yielding;
 
 pub(crate) use file_owner::{FileOwner, NodeOwner};
-pub(crate) use flush_thread::{FlushOutcome, FlushThread, FlushWork, flush_space};
+pub(crate) use flush_thread::{FlushOutcome, FlushThread, FlushWork};
 pub(crate) use generation_file::{
     BulkLoad, FileDatabase, copy_path, create, damaged_path, open, open_read_only, rewrite,
 };

@@ -17,6 +17,8 @@
 mod manifest;
 mod merged;
 #[cfg(test)]
+mod space_tests;
+#[cfg(test)]
 mod tests;
 mod writer;
 

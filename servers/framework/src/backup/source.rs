@@ -40,7 +40,7 @@ pub(super) async fn of_replica(
     Ok(NewBackup {
         header: BackupHeader::of_view(system, &view).map_err(|error| storage_error(&error))?,
         estimated_bytes: node.tables_used_bytes(),
-        source: Box::new(ReplicaSource(Some(TableRows::new(view)))),
+        source: Box::new(ReplicaSource(Some(TableRows::new(node.backup_view(view))))),
     })
 }
 

@@ -5,8 +5,8 @@ use super::{finding::Finding, node_report::NodeReport};
 
 /// A larger lag is more than the entries in flight.
 const LAG_ENTRIES_MAX: u64 = 10_000;
-/// With less free space, the next flush of large tables may fail.
-const FREE_BYTES_MIN: u64 = 1 << 30;
+/// With less room, a node may soon refuse writes.
+const ROOM_BYTES_MIN: u64 = 1 << 30;
 /// Slower flushes come close to the election timeout.
 const FLUSH_MICROSECONDS_MAX: u64 = 100_000;
 /// With fewer flushes, the 99th percentile means nothing.
@@ -59,22 +59,24 @@ fn check_log(report: &NodeReport) -> Option<Finding> {
 }
 
 fn check_disk_space(report: &NodeReport) -> Option<Finding> {
-    let name = report.name();
-    if report.status.disk_full || report.status.machine.tables_lack_room {
+    let (name, machine) = (report.name(), &report.status.machine);
+    if report.status.disk_full || machine.tables_lack_room || machine.growth_room_bytes == Some(0) {
         return Some(Finding::problem(
             "full-disk",
             format!(
                 "The disk of {name} is full. Requests that need space are refused; reads and elections go on."
             ),
-            "Free some space on that disk. The node then continues by itself.",
+            "Delete data, or free some space on that disk. The node then continues by itself. `archipel docs disks` \
+             has the commands.",
         ));
     }
-    let free_bytes = report.status.machine.room_bytes?;
-    (free_bytes < FREE_BYTES_MIN).then(|| {
+    // Earlier versions report only the free space.
+    let room_bytes = machine.growth_room_bytes.or(machine.room_bytes)?;
+    (room_bytes < ROOM_BYTES_MIN).then(|| {
         Finding::problem(
             "little-room",
-            format!("The disk of {name} has only {} MiB of free space.", free_bytes >> 20),
-            "Free some space soon: when the disk is full, writes are refused.",
+            format!("The disk of {name} has room for only {} MiB more.", room_bytes >> 20),
+            "Delete data or add space soon: after that, writes that add data are refused.",
         )
     })
 }

@@ -101,6 +101,7 @@ pub fn machine_json(server: &CommonServer) -> Machine {
     Machine {
         wall_ms: host_io::wall_ms(),
         room_bytes: server.node.free_disk_bytes(),
+        growth_room_bytes: Some(host.disk_room_bytes),
         tables_lack_room: host.tables_lack_space,
         certificate_ends_ms: certificate.map(|certificate| certificate.expires_s * 1000),
         flushes: host.fsync_us.count,

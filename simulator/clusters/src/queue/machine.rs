@@ -1,8 +1,8 @@
 //! [`MutableQueueMachine`]: the state machine of the work queue, with or without a known bug.
 
 use kernel::{
-    AppliedResponses, Bytes, ClusterTime, Entry, FatalError, ReadView, StateMachine, TableId,
-    Tables,
+    AppliedResponses, Bytes, ClusterTime, Entry, FatalError, Growth, ReadView, StateMachine,
+    TableId, Tables,
 };
 use mutants::{Mutant, queue::QueueMachine as MutatedMachine};
 use queue::QueueMachine;
@@ -39,6 +39,10 @@ impl StateMachine for MutableQueueMachine {
 
     fn query(view: &ReadView, query: Bytes) -> Result<Bytes, FatalError> {
         QueueMachine::query(view, query)
+    }
+
+    fn growth(command: &Bytes) -> Growth {
+        QueueMachine::growth(command)
     }
 
     fn describe(command: &Bytes) -> String {

@@ -2,6 +2,7 @@
 
 mod absurd_clocks;
 mod former_names;
+mod full_disk;
 mod mutants;
 mod page;
 mod queue;

@@ -23,7 +23,7 @@ use alloc::{boxed::Box, format, string::String};
 
 use bytes::Bytes;
 use kernel::{
-    AppliedResponses, ClusterTime, Entry, EntryKind, FatalError, FormatVersion, ReadView,
+    AppliedResponses, ClusterTime, Entry, EntryKind, FatalError, FormatVersion, Growth, ReadView,
     StateMachine, TableId, Tables, Wire, command_name, tables::ReadTables,
 };
 
@@ -110,6 +110,10 @@ impl StateMachine for ChatMachine {
             Err(_) => Response::Invalid(Invalid::Malformed),
         };
         Ok(response.to_bytes())
+    }
+
+    fn growth(command: &Bytes) -> Growth {
+        Command::from_bytes(command.clone()).map_or(Growth::Unbounded, |command| command.growth())
     }
 
     fn describe(command: &Bytes) -> String {

@@ -151,6 +151,8 @@ impl Dynamo {
         let is_next = |node: &&NodeId| {
             let is_usable = if is_read {
                 !self.members.is_suspected(now, **node)
+            } else if operation.object.as_ref().is_some_and(Object::is_tombstone) {
+                self.can_delete(now, **node)
             } else {
                 self.can_store(now, **node)
             };
@@ -198,7 +200,7 @@ impl Dynamo {
         change: PendingChange,
         effects: &mut Effects<Message>,
     ) {
-        if self.is_disk_full {
+        if !self.has_space_for(&change) {
             self.refuse(change.requester, Refusal::DiskFull, effects);
         } else if change.is_blind_removal() {
             self.read_for_removal(now, change, effects);

@@ -81,7 +81,7 @@ impl Dynamo {
     /// The other replicas that could make the change, in the order of the ring. None if this node should make it.
     fn coordinators(&self, now: Instant, change: &PendingChange) -> Vec<NodeId> {
         let replicas = self.members.placement().read_replicas(change.key.partition());
-        if replicas.contains(&self.me.node) && !self.is_disk_full {
+        if replicas.contains(&self.me.node) && self.has_space_for(change) {
             return Vec::new();
         }
         let is_usable = |node: &NodeId| {
@@ -93,7 +93,8 @@ impl Dynamo {
             .filter(is_usable)
             .partition(|node| self.reaches_quorum(now, *node, change));
         // The links between the replicas may be cut while this node reaches all of them.
-        let is_able = || !self.is_disk_full && self.reaches_quorum(now, self.me.node, change);
+        let is_able =
+            || self.has_space_for(change) && self.reaches_quorum(now, self.me.node, change);
         if !able.is_empty() || is_able() { able } else { unable }
     }
 

@@ -191,7 +191,7 @@ impl Dynamo {
     /// True if a change is expected to reach the disk of this node.
     pub(super) fn can_store(&self, now: Instant, node: NodeId) -> bool {
         if node == self.me.node {
-            return !self.is_disk_full;
+            return !self.refuses_growth();
         }
         let is_full = self.members.links.health(node).is_some_and(|health| health.is_disk_full);
         !is_full && !self.members.is_suspected(now, node)
@@ -200,6 +200,6 @@ impl Dynamo {
     /// What this node says about itself in response to a ping.
     pub(super) fn health(&self, now: Instant) -> Health {
         let unusable = self.members.nodes().filter(|node| !self.can_store(now, *node));
-        Health { is_disk_full: self.is_disk_full, unusable: unusable.collect() }
+        Health { is_disk_full: self.refuses_growth(), unusable: unusable.collect() }
     }
 }

@@ -35,6 +35,10 @@ pub(super) struct LocalLog {
     /// The last entry of each write that is not durable yet.
     in_flight: Vec<(PersistNumber, Index)>,
     compacted: Index,
+    /// The last entry that the durable tables contain.
+    flushed: Index,
+    /// The log is then compacted after each flush.
+    is_short_of_space: bool,
     /// The bytes that were appended since the last compaction.
     appended_bytes: u64,
     membership: Membership,
@@ -52,6 +56,8 @@ impl LocalLog {
             durable,
             in_flight: Vec::new(),
             compacted: base,
+            flushed: base,
+            is_short_of_space: false,
             appended_bytes: 0,
             membership,
             changes: 0,
@@ -133,9 +139,16 @@ impl LocalLog {
         }
     }
 
+    pub(super) fn set_short_of_space(&mut self, is_short: bool, effects: &mut Effects<Message>) {
+        self.is_short_of_space = is_short;
+        self.compact(self.flushed, effects);
+    }
+
     /// The durable tables contain all entries up to `flushed`. They are removed from the log when there are many.
     pub(super) fn compact(&mut self, flushed: Index, effects: &mut Effects<Message>) {
-        let entries_min = if self.appended_bytes < COMPACT_EVERY_BYTES { COMPACT_EVERY } else { 1 };
+        self.flushed = flushed;
+        let can_wait = self.appended_bytes < COMPACT_EVERY_BYTES && !self.is_short_of_space;
+        let entries_min = if can_wait { COMPACT_EVERY } else { 1 };
         if flushed.0 < self.compacted.0 + entries_min {
             return;
         }

@@ -15,6 +15,7 @@
 //!   all     ─▶ local_log.rs      commands for the own tables
 //!              checkpoint.rs     detects that this node runs on an old copy of its disk
 //!              notebook.rs       the format that all members read
+//!              space.rs          a nearly full disk, which takes only deletions
 //! ```
 //! A node reads its tables by [`Effect::Query`], whose result is another input. What it does with the result is in
 //! `Question`.
@@ -37,6 +38,7 @@ mod operation;
 mod purge;
 mod removal;
 mod serve;
+mod space;
 mod status;
 #[cfg(test)]
 mod tests;
@@ -51,8 +53,8 @@ use core::time::Duration;
 
 use bytes::Bytes;
 use kernel::{
-    Effect, Effects, Entry, EntryId, FatalError, Index, Input, Instant, LogDiskStatus, Membership,
-    Node, NodeId, PeerId, PersistNumber, QueryId, Refusal, Rng, Ticket, Wire,
+    DiskSpace, Effect, Effects, Entry, EntryId, FatalError, Index, Input, Instant, LogDiskStatus,
+    Membership, Node, NodeId, PeerId, PersistNumber, QueryId, Refusal, Rng, Ticket, Wire,
 };
 
 use self::{
@@ -207,6 +209,7 @@ pub struct Dynamo {
     gossip_at: Instant,
     compare_at: Instant,
     is_disk_full: bool,
+    space: DiskSpace,
     /// For the status, which has no time of its own.
     last_input_at: Instant,
 }
@@ -259,6 +262,7 @@ impl Dynamo {
             gossip_at: boot.now,
             compare_at: boot.now,
             is_disk_full: false,
+            space: DiskSpace::Ample,
             last_input_at: boot.now,
         }
     }
@@ -515,6 +519,7 @@ impl Node for Dynamo {
             Input::DiskStatus(LogDiskStatus::Failed) => {
                 effects.push(Effect::Stop(FatalError::Storage("a write of the log failed".into())));
             }
+            Input::DiskStatus(LogDiskStatus::Space(level)) => self.set_space(level, effects),
             Input::DiskStatus(status) => self.is_disk_full = status == LogDiskStatus::Full,
             // These are for nodes that replicate their log.
             Input::Fetched { .. }

@@ -64,6 +64,9 @@ impl Dynamo {
                 self.ask(&Query::Objects(vec![key]), Question::Fetch(from, id), effects);
             }
             Message::Fetched(id, object) => self.take_part(now, id, from.node, object, effects),
+            Message::Store(id, objects) if self.lacks_space_for(&objects) => {
+                self.store_tombstones((from.node, id), objects, effects);
+            }
             // The sender counts only what is on the disk, and a full disk takes nothing.
             Message::Store(id, _) if self.is_disk_full => self.decline(from.node, id, effects),
             Message::Store(id, objects) => {
@@ -150,7 +153,7 @@ impl Dynamo {
     }
 
     /// Tells a node that waits for a response that this disk is full.
-    fn decline(&self, to: NodeId, id: OperationId, effects: &mut Effects<Message>) {
+    pub(super) fn decline(&self, to: NodeId, id: OperationId, effects: &mut Effects<Message>) {
         if id != OperationId::default() && self.has_pings() {
             send(effects, to, Message::Declined(id));
         }

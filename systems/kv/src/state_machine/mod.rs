@@ -25,8 +25,8 @@ use alloc::{format, string::String};
 
 use bytes::Bytes;
 use kernel::{
-    AppliedResponses, ClusterTime, Entry, EntryKind, FatalError, ReadView, StateMachine, TableId,
-    Tables, Wire, variant_name,
+    AppliedResponses, ClusterTime, Entry, EntryKind, FatalError, Growth, ReadView, StateMachine,
+    TableId, Tables, Wire, variant_name,
 };
 
 use crate::{
@@ -95,6 +95,10 @@ impl StateMachine for KvMachine {
             Err(_) => Response::Invalid(Invalid::Malformed),
         };
         Ok(response.to_bytes())
+    }
+
+    fn growth(command: &Bytes) -> Growth {
+        Command::from_bytes(command.clone()).map_or(Growth::Unbounded, |command| command.growth())
     }
 
     fn describe(command: &Bytes) -> String {

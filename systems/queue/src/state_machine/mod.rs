@@ -22,8 +22,8 @@ use alloc::{format, string::String};
 
 use bytes::Bytes;
 use kernel::{
-    AppliedResponses, ClusterTime, Entry, EntryKind, FatalError, ReadView, StateMachine, TableId,
-    Tables, Wire, command_name,
+    AppliedResponses, ClusterTime, Entry, EntryKind, FatalError, Growth, ReadView, StateMachine,
+    TableId, Tables, Wire, command_name,
 };
 
 use crate::{
@@ -82,6 +82,10 @@ impl StateMachine for QueueMachine {
             Err(_) => Response::Invalid(Invalid::Malformed),
         };
         Ok(response.to_bytes())
+    }
+
+    fn growth(command: &Bytes) -> Growth {
+        Command::from_bytes(command.clone()).map_or(Growth::Unbounded, |command| command.growth())
     }
 
     fn describe(command: &Bytes) -> String {

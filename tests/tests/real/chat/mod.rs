@@ -3,6 +3,7 @@
 mod beside_ngircd;
 mod connections;
 mod edits;
+mod full_disk;
 mod irc;
 mod irc_channels;
 mod irc_missed;

@@ -5,7 +5,7 @@ use std::{
     net::TcpStream,
 };
 
-use harness::{TIMEOUT, wait_for};
+use harness::{TIMEOUT, wait_for, wait_until};
 use serde_json::json;
 
 use super::{SYSTEM, email, end, get, put, take};
@@ -40,11 +40,11 @@ fn a_full_disk_refuses_tasks_and_loses_none() {
     assert_eq!(refused.error(), (507, "disk_full".to_owned()));
     assert_eq!(reply_to(port, "put 0 0 60 1\r\nx\r\n"), "OUT_OF_MEMORY\r\n");
     assert_eq!(get(&mut client, &first)["status"], "processing", "reads go on");
-    assert_eq!(end(&mut client, "complete", &held_task, json!({})), 507, "an end needs room too");
+    assert_eq!(end(&mut client, "complete", &held_task, json!({ "result": 1 })), 200);
 
     disk.make_room();
-    wait_for("the worker to be heard, now that there is room", || {
-        (end(&mut client, "complete", &held_task, json!({ "result": 1 })) == 200).then_some(())
+    wait_until("a task, now that there is room", || {
+        client.post("/task", &task).unwrap().status == 202
     });
     cluster.kill_all();
     cluster.start_all();

@@ -1,0 +1,101 @@
+//! Disk space: a group refuses growth while its leader, or so many members that the rest is no quorum, are short of it.
+//!
+//! A follower cannot refuse single entries. If it took growth until its disk was full, it could not take the deletions
+//! that follow. So members that are short of space say so with each heartbeat or its response, and the member that a
+//! client calls refuses the command ([`Node::limited_command`](kernel::Node::limited_command)).
+//!
+//! The notice is a `ForwardReply` to incarnation 0, which no process has, so earlier versions ignore it.
+
+use alloc::collections::BTreeMap;
+
+use kernel::{DiskSpace, Incarnation, Index, Instant, NodeId, Refusal, Ticket};
+
+use crate::{
+    image::image,
+    message::{ForwardOutcome, MessageBody},
+    node::Raft,
+    quorum,
+};
+
+/// The receiver of a notice.
+pub(crate) const NOTICE: Incarnation = Incarnation(0);
+
+/// The tickets of the notices.
+const LOW: Ticket = Ticket(0);
+const SCARCE: Ticket = Ticket(1);
+
+/// The most bytes of entries that a follower with little space keeps, for the case that it becomes the leader.
+const SHORT_RETAIN_BYTES_MAX: u64 = 4 << 20;
+
+/// The space on the disks of the group.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct GroupSpace {
+    pub(crate) own: DiskSpace,
+    notices: BTreeMap<NodeId, Notice>,
+}
+
+#[derive(Clone, Copy, Debug)]
+struct Notice {
+    level: DiskSpace,
+    expires_at: Instant,
+}
+
+impl Raft {
+    /// The level that decides which commands this replica accepts from its clients.
+    pub(crate) fn effective_space(&self) -> DiskSpace {
+        if self.space.notices.is_empty() {
+            return self.space.own;
+        }
+        let level_of = |node: NodeId| {
+            let notice = self.space.notices.get(&node).filter(|it| self.now < it.expires_at);
+            notice.map_or(DiskSpace::Ample, |notice| notice.level)
+        };
+        let of_others = if self.leader_state().is_some() {
+            let lacks_quorum = |level: &DiskSpace| {
+                !quorum::has_quorum(self.membership(), |node| level_of(node) < *level)
+            };
+            [DiskSpace::Scarce, DiskSpace::Low].into_iter().find(lacks_quorum)
+        } else {
+            self.leader().map(level_of)
+        };
+        self.space.own.max(of_others.unwrap_or_default())
+    }
+
+    /// Tells a member if space is short: a leader that of the group, a follower its own.
+    pub(crate) fn send_space_notice(&mut self, to: NodeId) {
+        let is_leader = self.leader_state().is_some();
+        let ticket = match if is_leader { self.effective_space() } else { self.space.own } {
+            DiskSpace::Ample | DiskSpace::Tight => return,
+            DiskSpace::Low => LOW,
+            DiskSpace::Scarce => SCARCE,
+        };
+        let outcome = ForwardOutcome::Refused(Refusal::DiskFull);
+        self.send(to, MessageBody::ForwardReply { to_incarnation: NOTICE, ticket, outcome });
+    }
+
+    pub(crate) fn on_space_notice(&mut self, from: NodeId, ticket: Ticket) {
+        let level = if ticket == SCARCE { DiskSpace::Scarce } else { DiskSpace::Low };
+        let expires_at = self.now.after(2 * self.config.election_timeout_max);
+        self.space.notices.insert(from, Notice { level, expires_at });
+    }
+
+    /// Where a log with little space is cut: the last entry that may go, and the bytes of entries that must stay. A
+    /// leader keeps what its members lack as long as it can, because they may have no space for a snapshot.
+    pub(crate) fn short_log_limits(&self) -> Option<(Index, u64)> {
+        if self.space.own == DiskSpace::Ample {
+            return None;
+        }
+        if self.disk_full || self.space.own == DiskSpace::Scarce {
+            return Some((self.flushed, 0));
+        }
+        let Some(leader_state) = self.leader_state() else {
+            return Some((self.flushed, SHORT_RETAIN_BYTES_MAX.min(self.config.retain_bytes / 16)));
+        };
+        let matched = leader_state.peers.values().map(|progress| progress.matched);
+        Some((matched.fold(self.flushed, Index::min), 0))
+    }
+}
+
+image!(struct GroupSpace { own, notices });
+
+image!(struct Notice { level, expires_at });

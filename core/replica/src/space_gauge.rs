@@ -1,0 +1,149 @@
+//! [`SpaceGauge`]: computes the [`DiskSpace`] of a node from the size of its files. The host and the simulator both
+//! use it.
+//!
+//! ```text
+//!   │ other files │ tables │ log, at least three segments │ room │ reserve │
+//! ```
+//! Growth is refused when the room is used up. The reserve is for what deleting needs: entries in the log, and the
+//! pages that a flush writes before it frees the old ones.
+
+use kernel::DiskSpace;
+
+/// A log needs the segment that it writes, the next one, and the last one until the tables contain its entries.
+const SEGMENTS_MIN: u64 = 3;
+
+/// The reserve grows by one in so many bytes of the tables, because the files of two members differ by about as much.
+const TABLES_PER_RESERVE: u64 = 32;
+
+/// That part is at most so many times the fixed part.
+const SCALED_RESERVES_MAX: u64 = 16;
+
+/// With less room than so many times the fixed reserve, space is tight.
+const TIGHT_RESERVES: u64 = 4;
+
+/// What a node has measured on its disk.
+#[derive(Clone, Copy, Debug)]
+pub struct DiskUse {
+    /// The bytes that the node can still use.
+    pub available_bytes: u64,
+    /// The number of segments of its log.
+    pub segments: u64,
+    /// The size of all keys and values in bytes.
+    pub data_bytes: u64,
+}
+
+/// The level of space on one disk.
+#[derive(Clone, Copy, Debug)]
+pub struct SpaceGauge {
+    segment_bytes: u64,
+    reserve_bytes: u64,
+    level: DiskSpace,
+    room_bytes: u64,
+    /// The most data since growth is refused; 0 while it is not.
+    data_bytes_max: u64,
+}
+
+impl SpaceGauge {
+    /// A gauge for a log with segments of this size, and the fixed part of the reserve.
+    #[must_use]
+    pub const fn new(segment_bytes: u64, reserve_bytes: u64) -> Self {
+        let (level, room_bytes) = (DiskSpace::Ample, u64::MAX);
+        Self { segment_bytes, reserve_bytes, level, room_bytes, data_bytes_max: 0 }
+    }
+
+    /// Takes a measurement. Returns the level if it has changed.
+    pub fn update(&mut self, disk: DiskUse) -> Option<DiskSpace> {
+        let fixed = self.reserve_bytes;
+        let for_log = SEGMENTS_MIN.saturating_sub(disk.segments) * self.segment_bytes;
+        let spare = disk.available_bytes.saturating_sub(for_log);
+        let scaled = disk.data_bytes / TABLES_PER_RESERVE;
+        let room = spare
+            .saturating_sub(fixed)
+            .saturating_sub(scaled.min(fixed.saturating_mul(SCALED_RESERVES_MAX)));
+        // Hysteresis: the few pages that a flush leaves unused must not end a refusal, which would begin again at once.
+        let room_min = match self.level {
+            DiskSpace::Ample | DiskSpace::Tight => 1,
+            _ if disk.data_bytes + fixed / 32 < self.data_bytes_max => fixed / 8,
+            _ => fixed / 2,
+        };
+        let level = if spare < fixed / 8 * 3 {
+            DiskSpace::Scarce
+        } else if room < room_min {
+            DiskSpace::Low
+        } else if room < fixed.saturating_mul(TIGHT_RESERVES) {
+            DiskSpace::Tight
+        } else {
+            DiskSpace::Ample
+        };
+        (self.room_bytes, self.data_bytes_max) = match level {
+            DiskSpace::Ample | DiskSpace::Tight => (room, 0),
+            DiskSpace::Low | DiskSpace::Scarce => (0, self.data_bytes_max.max(disk.data_bytes)),
+        };
+        (core::mem::replace(&mut self.level, level) != level).then_some(level)
+    }
+
+    /// The level at the last measurement.
+    #[must_use]
+    pub const fn level(&self) -> DiskSpace {
+        self.level
+    }
+
+    /// By how many bytes the files may grow before growth is refused; 0 while it is.
+    #[must_use]
+    pub const fn room_bytes(&self) -> u64 {
+        self.room_bytes
+    }
+
+    /// The bytes that a new segment must leave available. Without a flush, the log could never be compacted.
+    #[must_use]
+    pub const fn kept_for_tables(&self) -> u64 {
+        // A quota can end the space without any warning, while flushes are still large.
+        if matches!(self.level, DiskSpace::Ample) {
+            self.reserve_bytes
+        } else {
+            self.reserve_bytes / 4
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use kernel::DiskSpace::{Ample, Low, Scarce, Tight};
+
+    use super::{DiskUse, SpaceGauge};
+
+    const fn disk(available_bytes: u64, data_bytes: u64) -> DiskUse {
+        DiskUse { available_bytes, segments: 3, data_bytes }
+    }
+
+    #[test]
+    fn growth_is_refused_while_the_reserve_is_still_free() {
+        let mut gauge = SpaceGauge::new(160, 320);
+        let mut measure = |available_bytes| {
+            gauge.update(disk(available_bytes, 3200));
+            (gauge.level(), gauge.room_bytes())
+        };
+        assert_eq!(measure(2000), (Ample, 1580));
+        assert_eq!(measure(421), (Tight, 1));
+        assert_eq!(measure(420), (Low, 0));
+        assert_eq!(measure(119), (Scarce, 0));
+    }
+
+    #[test]
+    fn a_third_segment_takes_no_room() {
+        let mut gauge = SpaceGauge::new(160, 320);
+        gauge.update(DiskUse { segments: 2, ..disk(660, 0) });
+        let before = gauge.room_bytes();
+        gauge.update(disk(500, 0));
+        assert_eq!((before, gauge.room_bytes()), (180, 180));
+    }
+
+    #[test]
+    fn a_refusal_ends_with_a_deletion_or_with_much_new_space() {
+        let mut gauge = SpaceGauge::new(160, 320);
+        assert_eq!(gauge.update(disk(400, 3200)), Some(Low));
+        assert_eq!(gauge.update(disk(480, 3200)), None);
+        assert_eq!({ gauge }.update(disk(480, 3100)), Some(Tight));
+        assert_eq!(gauge.update(disk(580, 3200)), Some(Tight));
+    }
+}

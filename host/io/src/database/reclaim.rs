@@ -1,0 +1,176 @@
+//! [`Reclaimer`]: returns the space of deleted data to a disk that is nearly full. It runs on the flush thread.
+//!
+//! redb reuses free pages, but neither says how many it has nor prefers them to parts of its file that were never
+//! written. So only space that the file system has back counts as free. Reads wait while the file is compacted, which
+//! is why this is only done shortly before growth is refused, and while it is.
+
+use std::{
+    sync::Arc,
+    time::{Duration, Instant},
+};
+
+use ::storage::PackPosition;
+use kernel::{DiskSpace, FatalError, Node};
+
+use super::{FileDatabase, rebase::rebase};
+use crate::shared::Shared;
+
+/// The pause between two attempts is at least so many times as long as the first took.
+const PAUSE_RATIO: u32 = 4;
+
+/// The pause doubles within these limits as long as the tables hardly change.
+const PAUSE_MIN: Duration = Duration::from_millis(200);
+const PAUSE_MAX: Duration = Duration::from_secs(600);
+
+/// How long a compaction waits for reads in progress, and how often it checks.
+const READERS_TIMEOUT: Duration = Duration::from_millis(300);
+const READERS_POLL: Duration = Duration::from_millis(5);
+
+/// How long pages are packed before flushes get a turn.
+const PACK_TIME: Duration = Duration::from_secs(1);
+
+/// Free space for the transactions of a compaction, in bytes.
+const COMPACTION_BYTES: u64 = 2 << 20;
+
+/// A file is compacted if one in so many of its bytes are free.
+const COMPACTED_ONE_IN: u64 = 64;
+
+/// Pages are packed if one in so many bytes of the data were deleted.
+const PACKED_ONE_IN: u64 = 16;
+
+/// What is kept between attempts.
+#[derive(Debug)]
+pub(super) struct Reclaimer {
+    last_end: Instant,
+    last_took: Duration,
+    pause: Duration,
+    /// The space that flushes have needed since the last attempt, in bytes.
+    flushed_bytes: u64,
+    /// The free bytes that the last compaction could not return.
+    leftover_bytes: u64,
+    /// The most data since pages were last packed, in bytes.
+    data_bytes_max: u64,
+    packing: Option<PackPosition>,
+}
+
+impl Reclaimer {
+    pub(super) fn new() -> Self {
+        Self {
+            last_end: Instant::now(),
+            last_took: Duration::ZERO,
+            pause: Duration::ZERO,
+            flushed_bytes: 0,
+            leftover_bytes: 0,
+            data_bytes_max: 0,
+            packing: None,
+        }
+    }
+
+    /// Records a flush that may have needed this much space.
+    pub(super) const fn record_flush(&mut self, bytes: u64) {
+        self.flushed_bytes = self.flushed_bytes.saturating_add(bytes);
+    }
+
+    /// Measures the space, and gets some back if that is needed and due.
+    pub(super) fn run<N: Node>(
+        &mut self,
+        shared: &Shared<N>,
+        database: &Arc<FileDatabase>,
+    ) -> Result<(), FatalError> {
+        shared.measure_space();
+        self.data_bytes_max = self.data_bytes_max.max(shared.metrics.tables_used_bytes());
+        if !shared.space.is_nearly_used(0) && shared.metrics.tables_lack_space.get() == 0 {
+            self.packing = None;
+            return Ok(());
+        }
+        shared.end_backups(0);
+        if self.flushed_bytes >= shared.space.reserve_bytes / 128 {
+            self.pause = Duration::ZERO;
+        }
+        let was_packing = self.packing.is_some();
+        if was_packing && self.pack(shared, database)? {
+            return Ok(());
+        }
+        let is_due = was_packing && self.packing.is_none()
+            || self.last_end.elapsed() >= self.pause.max(PAUSE_RATIO * self.last_took);
+        if !is_due || !shared.make_room(COMPACTION_BYTES) {
+            return Ok(());
+        }
+        let start = Instant::now();
+        self.compact(shared, database)?;
+        (self.last_end, self.last_took) = (Instant::now(), start.elapsed());
+        (self.pause, self.flushed_bytes) = ((2 * self.pause).clamp(PAUSE_MIN, PAUSE_MAX), 0);
+        shared.measure_space();
+        self.plan_packing(shared);
+        Ok(())
+    }
+
+    /// Begins to pack if deletions have not ended the refusal: scattered ones free no whole page.
+    fn plan_packing<N: Node>(&mut self, shared: &Shared<N>) {
+        let data_bytes = shared.metrics.tables_used_bytes();
+        let deleted_min = (data_bytes / PACKED_ONE_IN).max(shared.space.reserve_bytes / 8);
+        if shared.space.gauge().level() >= DiskSpace::Low
+            && self.packing.is_none()
+            && self.data_bytes_max.saturating_sub(data_bytes) >= deleted_min
+        {
+            (self.data_bytes_max, self.packing) = (data_bytes, Some(PackPosition::default()));
+        }
+    }
+
+    /// Packs for a while. False at the end, or if that needs a compaction first.
+    fn pack<N: Node>(
+        &mut self,
+        shared: &Shared<N>,
+        database: &Arc<FileDatabase>,
+    ) -> Result<bool, FatalError> {
+        // A backup would keep all old pages.
+        shared.end_backups(u64::MAX);
+        let (start, step_bytes) = (Instant::now(), shared.space.reserve_bytes / 32);
+        while let Some(position) = &self.packing {
+            if !shared.make_room(shared.space.reserve_bytes / 4) {
+                return Ok(false);
+            }
+            self.packing = database.pack(position, step_bytes)?;
+            rebase(shared, database, || Ok(()))?;
+            if self.packing.is_some() && start.elapsed() >= PACK_TIME {
+                return Ok(true);
+            }
+        }
+        Ok(false)
+    }
+
+    /// Compacts the file if that returns enough space.
+    fn compact<N: Node>(
+        &mut self,
+        shared: &Shared<N>,
+        database: &Arc<FileDatabase>,
+    ) -> Result<(), FatalError> {
+        let (file, allocated) = (database.file(), database.allocated_bytes()?);
+        let free = file.disk_bytes().saturating_sub(allocated);
+        self.leftover_bytes = self.leftover_bytes.min(free);
+        let gain_min = match shared.metrics.tables_lack_space.get() {
+            0 => (allocated / COMPACTED_ONE_IN).max(shared.space.reserve_bytes / 16),
+            _ => COMPACTION_BYTES,
+        };
+        // Pages move into parts of the file that were never written before its end is cut off.
+        if free - self.leftover_bytes < gain_min
+            || !shared.make_room(COMPACTION_BYTES + file.hole_bytes_before(allocated))
+        {
+            return Ok(());
+        }
+        shared.end_backups(u64::MAX);
+        rebase(shared, database, || {
+            let start = Instant::now();
+            while !database.compact()? {
+                if start.elapsed() > READERS_TIMEOUT
+                    || shared.queues.flushes.closes_within(READERS_POLL)
+                {
+                    return Ok(());
+                }
+            }
+            self.leftover_bytes = file.disk_bytes().saturating_sub(allocated);
+            shared.metrics.tables_file_bytes.set(file.bytes());
+            Ok(())
+        })
+    }
+}

@@ -1,0 +1,84 @@
+//! [`Ballast`]: a file without content that keeps the node's reserve from other programs on the same disk.
+//!
+//! The node shortens it when it needs the space, and extends it when there is plenty again. Errors are ignored: without
+//! a ballast, the node only depends on what other programs leave.
+
+use std::{
+    fs::{self, File},
+    io,
+    os::unix::fs::MetadataExt,
+    path::{Path, PathBuf},
+};
+
+use rustix::fs::FallocateFlags;
+
+use crate::{disk::free_bytes, private_files::private_options};
+
+/// This part is only released for a start, in bytes.
+const START_BYTES: u64 = 2 << 20;
+
+/// A disk with more free space gets no ballast yet, in bytes.
+const FREE_BYTES_MAX: u64 = 2 << 30;
+
+/// The ballast of a data folder.
+#[derive(Debug)]
+pub(crate) struct Ballast {
+    folder: PathBuf,
+    reserve_bytes: u64,
+}
+
+impl Ballast {
+    pub(crate) fn new(folder: &Path, reserve_bytes: u64) -> Self {
+        Self { folder: folder.to_path_buf(), reserve_bytes }
+    }
+
+    /// Releases all of the ballast in a folder, so that a start finds space.
+    pub(crate) fn release_all(folder: &Path) {
+        let _ = fs::remove_file(path_in(folder));
+    }
+
+    /// The bytes that a running node can release.
+    pub(crate) fn releasable_bytes(&self) -> u64 {
+        self.bytes().saturating_sub(START_BYTES)
+    }
+
+    /// Releases up to `bytes`. False if nothing is left.
+    pub(crate) fn release(&self, bytes: u64) -> bool {
+        let released = bytes.min(self.releasable_bytes());
+        let length = self.bytes().saturating_sub(released);
+        // Some file systems reuse the blocks only after a flush.
+        let shorten = |file: File| file.set_len(length).and_then(|()| file.sync_all());
+        released > 0 && self.open().and_then(shorten).is_ok()
+    }
+
+    /// Extends the file towards its full size, as far as `kept_bytes` remain free.
+    pub(crate) fn refill(&self, kept_bytes: u64) {
+        let is_needed = |free: &u64| self.reserve_bytes.max(*free) < FREE_BYTES_MAX;
+        let Some(free) = free_bytes(&self.folder).ok().filter(is_needed) else {
+            return;
+        };
+        let before = self.bytes();
+        let length = (before + free.saturating_sub(kept_bytes))
+            .min(START_BYTES.saturating_add(self.reserve_bytes));
+        if length > before
+            && let Ok(file) = self.open()
+            && rustix::fs::fallocate(&file, FallocateFlags::empty(), 0, length).is_err()
+        {
+            let _ = file.set_len(before);
+        }
+    }
+
+    /// Its size on the disk. A file system that cannot allocate in advance may still report the full length.
+    fn bytes(&self) -> u64 {
+        let metadata = fs::metadata(path_in(&self.folder));
+        metadata.map_or(0, |metadata| metadata.len().min(metadata.blocks() * 512))
+    }
+
+    fn open(&self) -> io::Result<File> {
+        private_options().write(true).create(true).truncate(false).open(path_in(&self.folder))
+    }
+}
+
+fn path_in(folder: &Path) -> PathBuf {
+    folder.join("ballast")
+}

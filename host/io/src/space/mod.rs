@@ -1,0 +1,155 @@
+//! [`Space`]: measures the space on the node's disk, and hands out its reserve.
+//!
+//! A node keeps the space that it needs to delete, compact and restart, and refuses growth before that is gone. The
+//! [`SpaceGauge`] has the thresholds. The flush thread measures several times a second, and gets space back from the
+//! tables (`database/reclaim.rs`).
+
+mod backup_views;
+mod ballast;
+
+use std::sync::Mutex;
+
+use kernel::{DiskSpace, LogDiskStatus, Node, ReadView};
+use replica::{DiskUse, SpaceGauge};
+
+use crate::{
+    config::Limits,
+    disk::{free_bytes, overwrites_in_place},
+    folder::Layout,
+    inbox::Event,
+    mailbox::lock,
+    shared::Shared,
+};
+use backup_views::BackupViews;
+pub(crate) use ballast::Ballast;
+
+/// After a start, the ballast takes back all free space but this, in bytes.
+const KEPT_AT_START_BYTES: u64 = 1 << 20;
+
+/// The space on the disk of a data folder.
+#[derive(Debug)]
+pub(crate) struct Space {
+    gauge: Mutex<SpaceGauge>,
+    ballast: Mutex<Ballast>,
+    /// Held during a measurement, and while the number of segments changes.
+    measuring: Mutex<()>,
+    backups: BackupViews,
+    /// The fixed part of the reserve, in bytes. The sizes of steps and margins are fractions of it.
+    pub(crate) reserve_bytes: u64,
+    /// The same with one segment of the log.
+    ballast_bytes: u64,
+}
+
+impl Space {
+    /// Also creates the ballast, which the start has released.
+    pub(crate) fn new(layout: &Layout, limits: &Limits) -> Self {
+        // Copy-on-write file systems need new space to overwrite the zeros of a segment.
+        let for_zeros = if overwrites_in_place(layout.root()) { 0 } else { limits.segment_bytes };
+        let reserve_bytes = limits.reserve_bytes.saturating_add(for_zeros);
+        let ballast_bytes = reserve_bytes.saturating_add(limits.segment_bytes);
+        let ballast = Ballast::new(layout.root(), ballast_bytes);
+        ballast.refill(KEPT_AT_START_BYTES);
+        Self {
+            gauge: Mutex::new(SpaceGauge::new(limits.segment_bytes, reserve_bytes)),
+            ballast: Mutex::new(ballast),
+            measuring: Mutex::default(),
+            backups: BackupViews::default(),
+            reserve_bytes,
+            ballast_bytes,
+        }
+    }
+
+    /// The last measurement.
+    pub(crate) fn gauge(&self) -> SpaceGauge {
+        *lock(&self.gauge)
+    }
+
+    /// The disk space in bytes that a flush or one of its steps should need at most. Writes that were accepted and are
+    /// not flushed yet then fit into the room, or at least into the reserve.
+    pub(crate) fn flush_bytes_max(&self) -> u64 {
+        (self.gauge().room_bytes() / 4).max(self.reserve_bytes / 8)
+    }
+
+    /// True if growth is refused, or nearly so once `bytes` more are used.
+    pub(crate) fn is_nearly_used(&self, bytes: u64) -> bool {
+        self.gauge().room_bytes() < bytes.saturating_add(self.reserve_bytes / 2)
+    }
+
+    /// Releases up to `bytes` of the ballast. False if nothing is left.
+    pub(crate) fn release_ballast(&self, bytes: u64) -> bool {
+        lock(&self.ballast).release(bytes)
+    }
+
+    /// Creates or removes a segment. A measurement meanwhile would count its space and miss its file, or the reverse.
+    pub(crate) fn change_segments<T>(&self, change: impl FnOnce() -> T) -> T {
+        let _measuring = lock(&self.measuring);
+        change()
+    }
+}
+
+impl<N: Node> Shared<N> {
+    /// Measures the space, and tells the node if its level has changed.
+    pub(crate) fn measure_space(&self) {
+        let Ok(_measuring) = self.space.measuring.try_lock() else { return };
+        let ballast = lock(&self.space.ballast);
+        ballast.refill(self.space.ballast_bytes);
+        let (Ok(free), Ok(segments)) = (free_bytes(self.layout.root()), self.layout.segments())
+        else {
+            return;
+        };
+        let disk = DiskUse {
+            available_bytes: free.saturating_add(ballast.releasable_bytes()),
+            segments: segments.len() as u64,
+            data_bytes: self.metrics.tables_used_bytes(),
+        };
+        drop(ballast);
+        let before = self.space.gauge().level();
+        let changed = lock(&self.space.gauge).update(disk);
+        self.metrics.disk_room_bytes.set(self.space.gauge().room_bytes());
+        let Some(level) = changed else { return };
+        self.inbox.push(Event::Storage(LogDiskStatus::Space(level), String::new()));
+        if before < DiskSpace::Low && level >= DiskSpace::Low {
+            self.notices.send(
+                "Only the reserve is left on the disk: this node refuses writes that add data. Delete data, or add \
+                 space; `archipel docs disks` says how.",
+            );
+        }
+    }
+
+    /// True if `bytes` are free, after as much of the ballast was released as that takes.
+    pub(crate) fn make_room(&self, bytes: u64) -> bool {
+        let missing =
+            || free_bytes(self.layout.root()).map_or(0, |free| bytes.saturating_sub(free));
+        match missing() {
+            0 => true,
+            bytes => self.space.release_ballast(bytes) && missing() == 0,
+        }
+    }
+
+    /// Lets [`Shared::end_backups`] revoke a view.
+    pub(crate) fn backup_view(&self, view: ReadView) -> ReadView {
+        self.space.backups.add(view, self.unused_tables_bytes())
+    }
+
+    /// Ends the backups that hold on to much space once a flush has taken `bytes` more. A backup of tables that hardly
+    /// change continues, also on a full disk.
+    pub(crate) fn end_backups(&self, bytes: u64) {
+        let unused_bytes = self.unused_tables_bytes().saturating_add(bytes);
+        if self
+            .space
+            .backups
+            .revoke_below(unused_bytes.saturating_sub(self.space.reserve_bytes / 8))
+        {
+            self.notices.send(
+                "A backup was ended, because it kept old data on a disk that is nearly full. Add space, or back up \
+                 while there are fewer writes.",
+            );
+        }
+    }
+
+    /// What the file of the tables takes on the disk besides keys and values, in bytes.
+    fn unused_tables_bytes(&self) -> u64 {
+        let on_disk = self.generations.current().map_or(0, |database| database.file().disk_bytes());
+        on_disk.saturating_sub(self.metrics.tables_used_bytes())
+    }
+}

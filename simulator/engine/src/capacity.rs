@@ -1,0 +1,94 @@
+//! Disks with a capacity, which the segments of a node's log and the pairs of its tables use up.
+//!
+//! A segment that does not fit is not created, and a flush that does not fit waits. The node gets the same levels of
+//! space as on a host, from the same [`SpaceGauge`].
+
+use kernel::{
+    DiskSpace, Input, LogDiskStatus, Node, NodeId, StateMachine,
+    tables::{Flush, pair_bytes},
+};
+use replica::{DiskUse, SpaceGauge};
+
+use crate::{
+    computer::RequestOf, finding::Finding, settings::DiskSettings,
+    simulated_system::SimulatedSystem, simulation::Simulation,
+};
+
+/// The reserve of a simulated node, in segments. That of a host has two, too.
+const RESERVE_SEGMENTS: u64 = 2;
+
+/// The gauge of a process that has just started.
+pub(crate) const fn new_gauge(disk: &DiskSettings) -> SpaceGauge {
+    SpaceGauge::new(disk.log.segment_bytes, RESERVE_SEGMENTS * disk.log.segment_bytes)
+}
+
+impl<C: SimulatedSystem> Simulation<C> {
+    /// What a node's files use. `None` if disks have no capacity.
+    pub fn disk_use(&self, node: NodeId) -> Option<DiskUse> {
+        let (disk, computer) = (&self.settings.disk, self.computers.get(node)?);
+        let capacity_bytes = disk.capacity_bytes?;
+        let segments = computer.log_disk.segments().len() as u64;
+        let data_bytes = computer.tables_bytes;
+        let used_bytes = segments * disk.log.segment_bytes + data_bytes;
+        Some(DiskUse {
+            available_bytes: capacity_bytes.saturating_sub(used_bytes),
+            segments,
+            data_bytes,
+        })
+    }
+
+    /// Tells a node if its level of space has changed. While space is tight, its tables are flushed at once, as the
+    /// log can only be compacted after that.
+    pub(crate) fn measure_space(&mut self, node: NodeId) -> Result<(), Finding> {
+        if self.settings.disk.capacity_bytes.is_some() {
+            self.count_tables(node);
+        }
+        let Some((disk, process)) = self.disk_use(node).zip(self.process_mut(node)) else {
+            return Ok(());
+        };
+        let changed = process.gauge.update(disk);
+        let is_tight = process.gauge.level() >= DiskSpace::Tight;
+        process.log_writer.set_short_of_space(is_tight);
+        if is_tight {
+            self.flush_now(node);
+        }
+        match changed {
+            Some(level) => self.push_input(node, Input::DiskStatus(LogDiskStatus::Space(level))),
+            None => Ok(()),
+        }
+    }
+
+    /// Counts the bytes of a node's durable pairs. If their disk fails, the process ends at its next use of it.
+    fn count_tables(&mut self, node: NodeId) {
+        let computer = self.computer(node);
+        let view = computer.process().map(|process| computer.tables.read_view(process.generation));
+        if let Some(Ok(Some(view))) = view
+            && let Ok(pairs) = view.scan(&[], &[u8::MAX], usize::MAX)
+        {
+            computer.tables_bytes = pairs.iter().map(|(key, value)| pair_bytes(key, value)).sum();
+        }
+    }
+
+    /// True if another segment fits, and leaves enough for the tables.
+    pub(crate) fn has_room_for_segment(&self, node: NodeId) -> bool {
+        self.disk_use(node).zip(self.process(node)).is_none_or(|(disk, process)| {
+            disk.available_bytes
+                >= self.settings.disk.log.segment_bytes + process.gauge.kept_for_tables()
+        })
+    }
+
+    /// True if the flush in flight fits. Its new pairs are written before the old ones are freed.
+    pub(crate) fn has_room_for_flush(&self, node: NodeId) -> bool {
+        let flush = self.process(node).and_then(|process| process.flush.as_ref());
+        let fits = |(disk, (_, flush)): (DiskUse, &(_, Flush))| {
+            disk.available_bytes >= flush.changes.pair_bytes()
+        };
+        self.disk_use(node).zip(flush).is_none_or(fits)
+    }
+
+    /// True if a node refuses this request for lack of space.
+    pub(crate) fn lacks_space_for(&self, node: NodeId, request: &RequestOf<C>) -> bool {
+        let limited = self.process(node).and_then(|process| process.node.limited_command(request));
+        limited.is_some_and(|(space, command)| !space.admits(C::Machine::growth(command)))
+    }
+}

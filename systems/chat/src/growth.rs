@@ -1,0 +1,28 @@
+//! Which commands a nearly full disk accepts.
+
+use kernel::Growth;
+
+use crate::command::{Command, RoomChange};
+
+impl Command {
+    /// How much the command can add to the tables.
+    pub(crate) fn growth(&self) -> Growth {
+        match self {
+            Self::EditMessage(edit) if edit.text.is_empty() => Growth::Small,
+            Self::PostMessage(_)
+            | Self::EditMessage(_)
+            | Self::Register { .. }
+            | Self::SendUnstored { .. } => Growth::Unbounded,
+            Self::ReportPresence(_)
+            | Self::ChangeRoom {
+                change: RoomChange::Clear | RoomChange::GiveUp | RoomChange::Retention { .. },
+                ..
+            } => Growth::None,
+            // An owner has to log in and enter a room to delete it.
+            Self::ClaimNick(_)
+            | Self::OpenRoom { .. }
+            | Self::EnterRoom { .. }
+            | Self::ChangeRoom { .. } => Growth::Small,
+        }
+    }
+}

@@ -1,0 +1,23 @@
+//! Which commands a nearly full disk accepts.
+
+use kernel::Growth;
+
+use crate::Command;
+
+impl Command {
+    /// How much the command can add to the tables.
+    pub(crate) fn growth(&self) -> Growth {
+        match self {
+            Self::AsUser { command, .. } => command.growth(),
+            _ if self.needs_space() => Growth::Unbounded,
+            Self::Compact { .. }
+            | Self::KeepAlive { .. }
+            | Self::KeepAliveMany { .. }
+            | Self::TimeLeft { .. }
+            | Self::RaiseAlarm(_)
+            | Self::DisarmAlarm(_) => Growth::None,
+            // A deletion adds to the history, until that is compacted.
+            _ => Growth::Small,
+        }
+    }
+}
