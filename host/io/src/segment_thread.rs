@@ -66,6 +66,10 @@ impl<N: Node> SegmentThread<N> {
         };
         match result {
             Ok(()) => SegmentOutcome::Done,
+            // A flush of the tables may have taken the space first.
+            Err(error) if is_full(&error) && self.shared.space.release_ballast(0) => {
+                self.execute(operation)
+            }
             Err(error) if is_full(&error) => SegmentOutcome::NoSpace,
             Err(error) => SegmentOutcome::Failed(error),
         }

@@ -3,7 +3,7 @@
 
 use std::{fs, os::unix::fs::MetadataExt};
 
-use harness::{wait_for, wait_until};
+use harness::wait_until;
 use kernel::Rng;
 use serde_json::json;
 
@@ -35,9 +35,12 @@ impl SmallCluster {
         let disks = sizes.iter().enumerate().map(mount).collect();
         let redis_ports =
             if system == "store" { cluster.add_ports("--redis-address") } else { Vec::new() };
-        cluster.add_options(&[&["--system", system], options].concat());
-        cluster.start_all();
-        if system != "dynamo" {
+        let options = [&["--system", system], options].concat();
+        if system == "dynamo" {
+            cluster.add_options(&options);
+            cluster.start_all();
+        } else {
+            cluster.start_all_steady(&options);
             cluster.wait_for_latest_format();
         }
         Self { cluster, disks, redis_ports }
@@ -84,10 +87,10 @@ fn key(number: u64) -> String {
 fn set(redis: &mut Connection, numbers: impl Iterator<Item = u64>, value: &str) -> bool {
     let pairs = numbers.flat_map(|number| [key(number), value.to_owned()]);
     let args: Vec<String> = ["MSET".to_owned()].into_iter().chain(pairs).collect();
-    match redis.execute_raw(&args).unwrap() {
-        reply if reply.starts_with(b"-MISCONF") => false,
+    match redis.execute(&args).unwrap() {
+        Reply::Error(error) if error.starts_with("MISCONF") => false,
         reply => {
-            assert_eq!(String::from_utf8_lossy(&reply), "+OK\r\n");
+            assert_eq!(reply, ok());
             true
         }
     }
@@ -298,7 +301,7 @@ fn a_full_store_without_a_leader_deletes_on_all_replicas() {
     let count = (0..2000).find(|number| put(*number).status != 200).unwrap();
     assert!(count > 100, "{count}");
     // The last node with room takes changes that then lack a quorum.
-    wait_for("a refusal", || (put(count).status == 507).then_some(()));
+    let count = (count..4000).find(|number| put(*number).status == 507).unwrap();
     let mut client = nodes.cluster.client(1);
     for number in 0..count {
         let deleted = client.delete(&format!("/key/k{number}?w=3")).unwrap();

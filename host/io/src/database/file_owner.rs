@@ -14,9 +14,6 @@ use crate::{inbox::Event, mailbox::lock, shared::Shared, start::Hosted};
 /// How often a full disk is checked for free space.
 const FREE_SPACE_POLL: Duration = Duration::from_secs(1);
 
-/// How much of the ballast is released for a write that finds no space, in bytes.
-const RELEASED_BYTES: u64 = 2 << 20;
-
 /// The owner of a database file.
 pub(crate) trait FileOwner: Send + Sync {
     /// The file is unusable, so the node must stop.
@@ -65,9 +62,9 @@ impl<N: Hosted> FileOwner for NodeOwner<N> {
     }
 
     fn wait_for_space(&self) -> bool {
-        self.0.upgrade().is_some_and(|shared| {
-            shared.space.release_ballast(RELEASED_BYTES) || shared.wait_for_space()
-        })
+        self.0
+            .upgrade()
+            .is_some_and(|shared| shared.space.release_ballast(0) || shared.wait_for_space())
     }
 
     fn is_flush_behind(&self) -> bool {

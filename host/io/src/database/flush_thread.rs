@@ -14,6 +14,7 @@ use super::{
     rebase::{Rebase, rebase},
     reclaim::Reclaimer,
     rewrite,
+    yielding::set_hurried,
 };
 use crate::{
     applier_thread::ApplierWork, disk::free_bytes, inbox::Event, running::lower_priority,
@@ -73,7 +74,8 @@ pub(crate) struct FlushThread<N: Node> {
 
 impl<N: Node> FlushThread<N> {
     pub(crate) fn new(shared: Arc<Shared<N>>) -> Self {
-        Self { reclaimer: Reclaimer::new(), shared, last_flush: SystemInstant::now() }
+        let reclaimer = Reclaimer::new(shared.metrics.tables_used_bytes());
+        Self { reclaimer, shared, last_flush: SystemInstant::now() }
     }
 
     pub(crate) fn run(&mut self) {
@@ -165,11 +167,13 @@ impl<N: Node> FlushThread<N> {
     ) -> Result<bool, FatalError> {
         let (writes, bytes) = (flush.changes.len(), flush.changes.bytes());
         let needed = transaction_space(writes, bytes, database.file().disk_bytes());
-        self.reclaimer.record_flush(needed);
+        self.reclaimer.record_flush(needed, database.bytes_after(flush.growth_bytes));
         if self.shared.space.is_nearly_used(needed) {
             self.shared.end_backups(needed);
         }
         let step_bytes = self.shared.space.flush_bytes_max();
+        // On a small disk few writes may collect during a flush, so requests soon wait for it.
+        set_hurried(step_bytes < 4 * self.shared.limits.flush_bytes_max);
         let has_steps = needed > 2 * step_bytes && database.allows_steps()?;
         if !self.wait_for_space(
             database,

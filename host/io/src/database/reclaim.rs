@@ -2,7 +2,8 @@
 //!
 //! redb reuses free pages, but neither says how many it has nor prefers them to parts of its file that were never
 //! written. So only space that the file system has back counts as free. Reads wait while the file is compacted, which
-//! is why this is only done shortly before growth is refused, and while it is.
+//! is why this is only done shortly before growth is refused, while it is, and after deletions that are large compared
+//! with the room that is left.
 
 use std::{
     sync::Arc,
@@ -48,26 +49,33 @@ pub(super) struct Reclaimer {
     flushed_bytes: u64,
     /// The free bytes that the last compaction could not return.
     leftover_bytes: u64,
-    /// The most data since pages were last packed, in bytes.
+    /// The size of the keys and values after the last flush. Deletions that are only in memory have freed no page.
+    data_bytes: u64,
+    /// Its maximum since pages were last packed.
     data_bytes_max: u64,
+    /// The same since the last attempt to compact.
+    recent_data_bytes_max: u64,
     packing: Option<PackPosition>,
 }
 
 impl Reclaimer {
-    pub(super) fn new() -> Self {
+    pub(super) fn new(data_bytes: u64) -> Self {
         Self {
             last_end: Instant::now(),
             last_took: Duration::ZERO,
             pause: Duration::ZERO,
             flushed_bytes: 0,
             leftover_bytes: 0,
+            data_bytes,
             data_bytes_max: 0,
+            recent_data_bytes_max: 0,
             packing: None,
         }
     }
 
-    /// Records a flush that may have needed this much space.
-    pub(super) const fn record_flush(&mut self, bytes: u64) {
+    /// Records a flush that may need `bytes` of space, and the size of the data after it, if that is known.
+    pub(super) fn record_flush(&mut self, bytes: u64, data_bytes: Option<u64>) {
+        self.data_bytes = data_bytes.unwrap_or(self.data_bytes);
         self.flushed_bytes = self.flushed_bytes.saturating_add(bytes);
     }
 
@@ -78,12 +86,18 @@ impl Reclaimer {
         database: &Arc<FileDatabase>,
     ) -> Result<(), FatalError> {
         shared.measure_space();
-        self.data_bytes_max = self.data_bytes_max.max(shared.metrics.tables_used_bytes());
-        if !shared.space.is_nearly_used(0) && shared.metrics.tables_lack_space.get() == 0 {
+        let data_bytes = self.data_bytes;
+        self.data_bytes_max = self.data_bytes_max.max(data_bytes);
+        self.recent_data_bytes_max = self.recent_data_bytes_max.max(data_bytes);
+        if is_urgent(shared) {
+            shared.end_backups(0);
+        } else {
             self.packing = None;
-            return Ok(());
+            let deleted_min = shared.space.flush_bytes_max();
+            if self.recent_data_bytes_max - data_bytes < deleted_min {
+                return Ok(());
+            }
         }
-        shared.end_backups(0);
         if self.flushed_bytes >= shared.space.reserve_bytes / 128 {
             self.pause = Duration::ZERO;
         }
@@ -97,6 +111,7 @@ impl Reclaimer {
             return Ok(());
         }
         let start = Instant::now();
+        self.recent_data_bytes_max = data_bytes;
         self.compact(shared, database)?;
         (self.last_end, self.last_took) = (Instant::now(), start.elapsed());
         (self.pause, self.flushed_bytes) = ((2 * self.pause).clamp(PAUSE_MIN, PAUSE_MAX), 0);
@@ -107,7 +122,7 @@ impl Reclaimer {
 
     /// Begins to pack if deletions have not ended the refusal: scattered ones free no whole page.
     fn plan_packing<N: Node>(&mut self, shared: &Shared<N>) {
-        let data_bytes = shared.metrics.tables_used_bytes();
+        let data_bytes = self.data_bytes;
         let deleted_min = (data_bytes / PACKED_ONE_IN).max(shared.space.reserve_bytes / 8);
         if shared.space.gauge().level() >= DiskSpace::Low
             && self.packing.is_none()
@@ -158,7 +173,9 @@ impl Reclaimer {
         {
             return Ok(());
         }
-        shared.end_backups(u64::MAX);
+        if is_urgent(shared) {
+            shared.end_backups(u64::MAX);
+        }
         rebase(shared, database, || {
             let start = Instant::now();
             while !database.compact()? {
@@ -173,4 +190,9 @@ impl Reclaimer {
             Ok(())
         })
     }
+}
+
+/// True if growth is refused or will be soon, or a flush waits for space.
+fn is_urgent<N: Node>(shared: &Shared<N>) -> bool {
+    shared.space.is_nearly_used(0) || shared.metrics.tables_lack_space.get() != 0
 }

@@ -18,12 +18,18 @@ const WAIT_TO_RUN_MAX: u32 = 4;
 
 thread_local! {
     static NEXT_YIELD: Cell<Option<Instant>> = const { Cell::new(None) };
+    static IS_HURRIED: Cell<bool> = const { Cell::new(false) };
+}
+
+/// Stops or resumes the yields of this thread.
+pub(super) fn set_hurried(is_hurried: bool) {
+    IS_HURRIED.set(is_hurried);
 }
 
 /// Yields the processor if this thread has run long enough since the last time.
 pub(super) fn yield_if_due() {
     let start = Instant::now();
-    if NEXT_YIELD.get().is_some_and(|next| start < next) {
+    if IS_HURRIED.get() || NEXT_YIELD.get().is_some_and(|next| start < next) {
         return;
     }
     thread::yield_now();

@@ -26,6 +26,9 @@ pub(crate) use ballast::Ballast;
 /// After a start, the ballast takes back all free space but this, in bytes.
 const KEPT_AT_START_BYTES: u64 = 1 << 20;
 
+/// The ballast is released in pieces of at least this many bytes.
+const RELEASE_MARGIN_BYTES: u64 = 2 << 20;
+
 /// The space on the disk of a data folder.
 #[derive(Debug)]
 pub(crate) struct Space {
@@ -75,9 +78,9 @@ impl Space {
         self.gauge().room_bytes() < bytes.saturating_add(self.reserve_bytes / 2)
     }
 
-    /// Releases up to `bytes` of the ballast. False if nothing is left.
+    /// Releases `bytes` of the ballast and a margin, or what is left of it. False if that is nothing.
     pub(crate) fn release_ballast(&self, bytes: u64) -> bool {
-        lock(&self.ballast).release(bytes)
+        lock(&self.ballast).release(bytes.saturating_add(RELEASE_MARGIN_BYTES))
     }
 
     /// Creates or removes a segment. A measurement meanwhile would count its space and miss its file, or the reverse.
@@ -118,11 +121,12 @@ impl<N: Node> Shared<N> {
 
     /// True if `bytes` are free, after as much of the ballast was released as that takes.
     pub(crate) fn make_room(&self, bytes: u64) -> bool {
-        let missing =
-            || free_bytes(self.layout.root()).map_or(0, |free| bytes.saturating_sub(free));
-        match missing() {
-            0 => true,
-            bytes => self.space.release_ballast(bytes) && missing() == 0,
+        // Other threads write meanwhile, so one release may not be enough.
+        loop {
+            let free = free_bytes(self.layout.root()).unwrap_or(u64::MAX);
+            if free >= bytes || !self.space.release_ballast(bytes - free) {
+                return free >= bytes;
+            }
         }
     }
 
