@@ -8,8 +8,8 @@ use std::{
 };
 
 use archipel_kernel::{
-    Bytes, ClusterTime, DurableView, EntryId, FatalError, Index, ReadView, Rng, TableId, Tables,
-    TablesMeta, Term,
+    Budget, Bytes, ClusterTime, DurableView, EntryId, FatalError, Index, ReadView, Rng, TableId,
+    Tables, TablesMeta, Term,
     tables::{Flush, pair_hash},
 };
 
@@ -286,6 +286,84 @@ fn a_short_scan_reads_few_rows_of_a_large_storage() {
         *storage.requested_rows.lock().expect("one thread") <= 20,
         "a scan of 10 pairs reads about 10"
     );
+}
+
+/// Long runs of keys are written and deleted, so that whole nodes have only deletions, in both layers in memory.
+#[test]
+fn scans_that_skip_deleted_rows_miss_no_other_row() {
+    const TABLE: TableId = TableId(16);
+    for seed in 0..12 {
+        let mut test = TablesTest::new(seed);
+        for _ in 0..60 {
+            let (start, first) = (test.tables.begin_entry(u64::MAX), test.rng.below(1500));
+            let (before, is_put) = (test.model.clone(), test.rng.ratio(2, 5));
+            let length = if test.rng.ratio(1, 3) { 1 } else { test.rng.below(1200) };
+            for key in (first..first + length).map(u64::to_be_bytes) {
+                if is_put {
+                    test.tables.put(TABLE, &key, &[]).expect("a map can be read");
+                    test.model.insert(full_key(TABLE, &key), Bytes::new());
+                } else {
+                    test.tables.delete(TABLE, &key).expect("a map can be read");
+                    test.model.remove(&full_key(TABLE, &key));
+                }
+            }
+            for _ in 0..3 {
+                let [from, to] = [(); 2].map(|()| test.rng.below(2700).to_be_bytes());
+                let to = test.rng.ratio(1, 2).then_some(&to[..]);
+                let limit = if test.rng.ratio(1, 2) { 2 } else { usize::MAX };
+                let rows = test.tables.scan(TABLE, &from, to, limit).expect("a map can be read");
+                assert_eq!(rows, scan(&test.model, TABLE, &from, to, limit), "seed {seed}");
+            }
+            match test.rng.below(10) {
+                0 => test.freeze(),
+                1 => test.finish_flush(),
+                2 => test.views.push((test.tables.read_view(), test.model.clone())),
+                3 => {
+                    test.tables.rollback_to(start).expect("a map can be read");
+                    test.model = before;
+                }
+                _ => {}
+            }
+        }
+        test.compare_views();
+    }
+}
+
+#[test]
+fn deleted_rows_are_passed_once_in_whichever_layers_they_are() {
+    const TABLE: TableId = TableId(16);
+    const KEPT: u32 = 12_345;
+    let keys = || (0..20_000_u32).map(|number| number * 7919 % 20_000);
+    let keep: fn(&mut TablesTest) = |_| {};
+    let flush: fn(&mut TablesTest) = |test| {
+        test.freeze();
+        test.finish_flush();
+    };
+    let freeze: fn(&mut TablesTest) = TablesTest::freeze;
+    for (after_puts, after_deletions) in
+        [(keep, keep), (keep, freeze), (freeze, keep), (flush, keep), (flush, freeze)]
+    {
+        let mut test = TablesTest::new(0);
+        keys().for_each(|key| test.tables.insert(TABLE, &key.to_be_bytes(), &[]));
+        after_puts(&mut test);
+        for key in keys().filter(|key| *key != KEPT) {
+            assert_eq!(test.tables.delete(TABLE, &key.to_be_bytes()), Ok(true));
+        }
+        after_deletions(&mut test);
+        let cost = |tables: &Tables| {
+            let budget = Budget::new(u64::MAX);
+            let rows = tables.read_view().with_budget(&budget).scan(TABLE, &[], None, 10).unwrap();
+            assert!(rows.iter().map(|(key, _)| &key[..]).eq([&KEPT.to_be_bytes()[..]]));
+            budget.used()
+        };
+        assert!(cost(&test.tables) >= 19_999, "each deletion that is passed costs budget");
+        for key in [7_u32, 9_000, 19_000].map(u32::to_be_bytes) {
+            test.tables.put(TABLE, &key, &[]).expect("a map can be read");
+            test.tables.delete(TABLE, &key).expect("a map can be read");
+            let cost = cost(&test.tables);
+            assert!(cost < 600, "{cost} units");
+        }
+    }
 }
 
 #[test]

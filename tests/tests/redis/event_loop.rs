@@ -152,7 +152,7 @@ fn long_reads_and_many_pipelines_stay_within_the_budget_of_a_turn() {
     let script = "return redis.call('mget', 'long', 'long', 'long', 'long', 'long', 'long')";
     assert!(client.execute(&["eval", script, "0"]).unwrap() == Reply::List(vec![text(&long); 6]));
 
-    // Each `RANDOMKEY` passes the deleted keys.
+    // The first `RANDOMKEY` passes many deleted keys.
     assert_eq!(client.execute(&["select", "1"]).unwrap(), ok());
     let script = "for i = 1, 20000 do redis.call('set', i, 1) redis.call('del', i) end";
     assert_eq!(client.execute(&["eval", script, "0"]).unwrap(), Reply::Nothing);

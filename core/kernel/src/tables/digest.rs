@@ -5,6 +5,9 @@ use xxhash_rust::xxh3::{Xxh3, xxh3_128};
 /// Pairs of up to this size are hashed from a buffer on the stack, including the length of the key.
 const SHORT_BYTES: usize = 512;
 
+/// Most keys fit into a smaller buffer, which is cleared sooner.
+const TINY_BYTES: usize = 64;
+
 /// The hash and the size of a pair.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct PairTotals {
@@ -32,17 +35,22 @@ pub const fn pair_bytes(key: &[u8], value: &[u8]) -> u64 {
 pub fn pair_hash(key: &[u8], value: &[u8]) -> u128 {
     let length = (key.len() as u64).to_le_bytes();
     let parts = [&length[..], key, value];
-    // Most pairs are short and fit into a buffer on the stack.
-    let mut short = [0; SHORT_BYTES];
-    let mut end = 0;
-    for part in parts {
-        let Some(target) = short.get_mut(end..end + part.len()) else {
-            let mut hasher = Xxh3::new();
-            parts.into_iter().for_each(|part| hasher.update(part));
-            return hasher.digest128();
-        };
-        target.copy_from_slice(part);
-        end += part.len();
-    }
-    xxh3_128(&short[..end])
+    let hash = hash_short::<TINY_BYTES>(parts).or_else(|| hash_short::<SHORT_BYTES>(parts));
+    hash.unwrap_or_else(|| {
+        let mut hasher = Xxh3::new();
+        parts.into_iter().for_each(|part| hasher.update(part));
+        hasher.digest128()
+    })
+}
+
+/// The hash of the parts together, if they fit into a buffer of this size on the stack.
+fn hash_short<const BYTES: usize>([length, key, value]: [&[u8]; 3]) -> Option<u128> {
+    let (key_end, end) = (length.len() + key.len(), length.len() + key.len() + value.len());
+    (end <= BYTES).then(|| {
+        let mut buffer = [0; BYTES];
+        buffer[..length.len()].copy_from_slice(length);
+        buffer[length.len()..key_end].copy_from_slice(key);
+        buffer[key_end..end].copy_from_slice(value);
+        xxh3_128(&buffer[..end])
+    })
 }

@@ -118,16 +118,6 @@ impl MemTable {
         before
     }
 
-    /// The writes with `from <= key < to`, ascending. All are in the table of `from`.
-    pub(super) fn range<'a>(
-        &'a self,
-        from: &'a [u8],
-        to: &'a [u8],
-    ) -> impl Iterator<Item = &'a Write> {
-        let tree = self.tree(from);
-        tree.into_iter().flat_map(|tree| tree.range(from, to))
-    }
-
     fn tree_mut(&mut self, table: u8) -> &mut Tree {
         let trees = Arc::make_mut(&mut self.trees);
         let position = match trees.binary_search_by_key(&table, |(number, _)| *number) {

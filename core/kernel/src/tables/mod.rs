@@ -24,6 +24,7 @@ mod memtable;
 mod merge;
 mod read_tables;
 mod read_view;
+mod scan;
 mod tree;
 mod undo;
 mod work;
@@ -161,7 +162,7 @@ impl Tables {
         self.pinned = MemTable::default();
         for table in tables {
             self.pinned.add_table(table.0);
-            let (first, end) = (full_key(*table, &[]), merge::table_end(*table));
+            let (first, end) = (full_key(*table, &[]), scan::table_end(*table));
             for (key, value) in self.storage.scan(&first, &end, usize::MAX)? {
                 self.pinned.set(&key, Write::put(&key, &value));
             }
@@ -314,7 +315,7 @@ impl Tables {
         limit: usize,
     ) -> Result<Vec<(Bytes, Bytes)>, FatalError> {
         let limit = limit.min(self.work.rows_left());
-        let rows = merge::scan(self.layers(), table, (from, to), limit, &self.budget)?;
+        let rows = scan::scan(self.layers(), table, (from, to), limit, &self.budget)?;
         self.work.read(0)?;
         rows.iter().try_for_each(|(_, value)| self.work.read(value.len()))?;
         Ok(rows)

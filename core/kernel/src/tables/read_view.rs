@@ -4,7 +4,9 @@ use alloc::{sync::Arc, vec::Vec};
 
 use bytes::Bytes;
 
-use super::{Budget, DurableView, KeyStart, MemTable, TableId, TablesMeta, merge, with_full_key};
+use super::{
+    Budget, DurableView, KeyStart, MemTable, TableId, TablesMeta, merge, scan, with_full_key,
+};
 use crate::outcome::FatalError;
 
 /// A read-only view of the tables at one moment, for any thread.
@@ -91,7 +93,7 @@ impl ReadView {
         to: Option<&[u8]>,
         limit: usize,
     ) -> Result<Vec<(Bytes, Bytes)>, FatalError> {
-        merge::scan(self.layers(), table, (from, to), limit, &self.budget)
+        scan::scan(self.layers(), table, (from, to), limit, &self.budget)
     }
 
     /// As [`Tables::prefetch`](super::Tables::prefetch).

@@ -165,6 +165,17 @@ impl<S: StateMachine + Default> Replica<S> {
         (responses(&outputs), progress)
     }
 
+    /// Applies a command twice, and returns the budget that it needs the second time.
+    fn repeated_cost(&mut self, command: &impl Wire) -> u64 {
+        self.run(command);
+        let entries = self.entries(EntryKind::Command, &command.to_bytes(), 1);
+        self.in_turn("a repeated command", |applier, budget| {
+            let limits = ShortLimits { work_max: SHORT_WORK_MAX, budget };
+            applier.apply_short(&entries, limits, &mut Vec::new()).unwrap();
+            budget.used()
+        })
+    }
+
     /// Gives many copies of an entry to one turn of a copy of this replica. Returns the responses of those that fit.
     fn check_entry(&self, what: &str, kind: EntryKind, data: &[u8]) -> Vec<Bytes> {
         let count = (COMMITTED_BYTES_MAX / data.len().max(1)).clamp(1, COPIES);

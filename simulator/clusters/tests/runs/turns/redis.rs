@@ -172,15 +172,36 @@ fn every_command_of_the_store_stays_within_a_turn() {
 }
 
 #[test]
-fn deleted_rows_that_a_scan_skips_cost_budget_but_no_work() {
+fn deleted_rows_that_a_scan_passes_cost_budget_but_no_work() {
     let mut replica = filled("mset key#,1*50000; del key#*50000");
-    assert!(!read(&mut replica, "randomkey", &[parse("randomkey")]));
-    let command = batch(vec![parse("set a 1"), parse("del a"), parse("randomkey")]);
+    let command = batch(vec![parse("set a 1"), parse("del a"), parse("scan 0")]);
     let entries = replica.entries(EntryKind::Command, &command.to_bytes(), 1);
-    assert_eq!(replica.turn("randomkey in a write", &entries).1.applied, 0);
-    assert_eq!(replica.run(&command), "+OK\r\n:1\r\n$-1\r\n");
-    replica.flush();
+    assert_eq!(replica.turn("a scan in a write", &entries).1.applied, 0);
+    assert_eq!(replica.run(&command), "+OK\r\n:1\r\n*2\r\n$1\r\n0\r\n*0\r\n");
     assert!(read(&mut replica, "randomkey", &vec![parse("randomkey"); 100]));
+}
+
+#[test]
+fn the_cost_of_iterating_over_keys_follows_the_live_ones() {
+    for is_flushed in [false, true] {
+        let mut replica = filled("set kept 1; msetex 20000 key#,1*20000 ex 100");
+        if is_flushed {
+            replica.flush();
+        }
+        replica.run(&batch(vec![parse("del key#*20000")]));
+        for line in ["scan 0", "randomkey", "keys *"] {
+            let command = batch(vec![parse(line)]);
+            assert!(replica.run(&command).ends_with(b"$4\r\nkept\r\n"), "{line}");
+            let cost = replica.repeated_cost(&command);
+            // The first page that `KEYS` reads from the storage is long.
+            let cost_max = if is_flushed && line == "keys *" { 2000 } else { 400 };
+            assert!(cost < cost_max, "{line}: {cost} units");
+        }
+        // `INFO` counts the keys that expire.
+        let (view, budget) = (replica.applier.read_view().unwrap(), kernel::Budget::new(2000));
+        store::expiring_keys(&view).unwrap();
+        assert_eq!(store::expiring_keys(&view.with_budget(&budget)).unwrap()[0].count, 0);
+    }
 }
 
 /// A script that lacks steps because of the budget must not end with an error that other replicas do not have.

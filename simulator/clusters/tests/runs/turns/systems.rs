@@ -47,6 +47,54 @@ fn many_short_entries_share_one_budget() {
 }
 
 #[test]
+fn the_cost_of_a_range_follows_the_live_keys() {
+    for is_flushed in [false, true] {
+        let mut replica = store_with_keys(100);
+        if is_flushed {
+            replica.flush();
+        }
+        let delete = kv::Delete { keys: all_keys(), return_previous: false };
+        let keep = put("key5000".into(), filler(1), kv::LeaseId::NONE);
+        replica.run(&transaction(vec![kv::Operation::Delete(delete)]));
+        replica.run(&transaction(vec![keep]));
+        let range = transaction(vec![kv::Operation::Range(kv::Range::of(all_keys()))]);
+        let cost = replica.repeated_cost(&range);
+        assert!(cost < 600, "{cost} units");
+    }
+}
+
+#[test]
+fn the_cost_of_a_take_follows_the_live_tasks() {
+    use queue::{Command, Put, Schedule, Take, TaskId};
+    for is_flushed in [false, true] {
+        let mut replica = Replica::<queue::QueueMachine>::new();
+        // Each priority has a row of its own.
+        for priority in 0..5010 {
+            replica.run(&Command::Put(Put {
+                queue: "q".into(),
+                attributes: queue::TaskAttributes::default(),
+                payload: filler(1),
+                priority,
+                schedule: Schedule::AtOnce,
+                lease_ms: None,
+                retry: None,
+                ttl_ms: None,
+            }));
+        }
+        if is_flushed {
+            replica.flush();
+        }
+        for task in (1..=5000).map(TaskId) {
+            replica.run(&Command::Delete { task, claim: None });
+        }
+        let (queues, kinds) = (vec!["q".into()], Vec::new());
+        let take = Take { queues, kinds, count: 1, lease_ms: None, holder: None };
+        let cost = replica.repeated_cost(&Command::Take(take));
+        assert!(cost < 600, "{cost} units");
+    }
+}
+
+#[test]
 fn a_long_search_for_the_next_deadline_is_left_to_the_applier() {
     let mut replica = Replica::<kv::KvMachine>::new();
     for lease in (1..=45_000).map(kv::LeaseId) {

@@ -8,12 +8,16 @@
 //! shared nodes on its path. Most searches need only the head of each key: eight bytes that are stored in the node
 //! itself. They start after the prefix that all keys of the node share.
 
+mod cursor;
+
 use alloc::{sync::Arc, vec::Vec};
 use core::{array, cmp::Ordering, hint::black_box, mem};
 
 use bytes::Bytes;
 
 use super::write::Write;
+use cursor::Vacancy;
+pub(super) use cursor::{Cursor, Place};
 
 /// The slots of a node.
 const WIDTH: usize = 16;
@@ -45,6 +49,7 @@ struct Node {
     /// The eight bytes of each key after that prefix. Unused slots have the largest number.
     heads: [u64; WIDTH],
     slots: Slots,
+    vacancy: Vacancy,
 }
 
 #[derive(Clone, Debug)]
@@ -127,26 +132,6 @@ impl Tree {
         write
     }
 
-    /// The writes with `from <= key < to`, ascending.
-    pub(super) fn range<'a>(&'a self, from: &[u8], to: &'a [u8]) -> Range<'a> {
-        let mut range = Range { path: Vec::new(), to: Some(to) };
-        let mut next = self.root.as_deref();
-        while let Some(node) = next {
-            let slot = node.find(from);
-            match &node.slots {
-                Slots::Writes(_) => {
-                    range.path.push((node, slot.unwrap_or_else(|slot| slot)));
-                    next = None;
-                }
-                Slots::Nodes(nodes) => {
-                    range.path.push((node, child_slot(slot) + 1));
-                    next = Some(&*child(nodes, child_slot(slot)).node);
-                }
-            }
-        }
-        range
-    }
-
     /// The writes that differ from those of an earlier clone, ascending.
     pub(super) fn writes_since<'a>(&'a self, earlier: &Self) -> Vec<&'a Write> {
         let mut writes = Vec::new();
@@ -160,15 +145,16 @@ impl Tree {
     }
 
     /// All writes, ascending.
-    pub(super) fn iter(&self) -> Range<'_> {
-        Range { path: self.root.iter().map(|root| (&**root, 0)).collect(), to: None }
+    pub(super) fn iter(&self) -> Iter<'_> {
+        Iter { path: self.root.iter().map(|root| (&**root, 0)).collect() }
     }
 }
 
 impl Node {
     /// A node for any keys.
     fn new(slots: Slots, count: usize) -> Self {
-        let mut node = Self { prefix_len: 0, count, heads: [u64::MAX; WIDTH], slots };
+        let (heads, vacancy) = ([u64::MAX; WIDTH], Vacancy::default());
+        let mut node = Self { prefix_len: 0, count, heads, slots, vacancy };
         node.set_prefix_len(0);
         node
     }
@@ -255,7 +241,7 @@ impl Node {
         let mut heads = [u64::MAX; WIDTH];
         heads[..WIDTH - left_count].swap_with_slice(&mut self.heads[left_count..]);
         let count = mem::replace(&mut self.count, left_count) - left_count;
-        Self { prefix_len: self.prefix_len, count, heads, slots }
+        Self { prefix_len: self.prefix_len, count, heads, slots, vacancy: Vacancy::default() }
     }
 }
 
@@ -321,6 +307,7 @@ fn collect_unshared<'a>(
 /// Inserts `write`, and replaces it by the old write of its key. Returns the new right node if this one was split.
 fn insert(node: &mut Arc<Node>, key: &[u8], write: &mut Option<Write>) -> Option<Child> {
     let node = Arc::make_mut(node);
+    node.vacancy = Vacancy::default();
     let slot = node.find(key);
     let (slot, item) = match &mut node.slots {
         Slots::Writes(writes) => match slot {
@@ -354,13 +341,12 @@ fn insert(node: &mut Arc<Node>, key: &[u8], write: &mut Option<Write>) -> Option
 }
 
 /// Iterates over writes in the order of their keys.
-pub(super) struct Range<'a> {
+pub(super) struct Iter<'a> {
     /// The path from the root to the current leaf, with the next slot of each node.
     path: Vec<(&'a Node, usize)>,
-    to: Option<&'a [u8]>,
 }
 
-impl<'a> Iterator for Range<'a> {
+impl<'a> Iterator for Iter<'a> {
     type Item = &'a Write;
 
     fn next(&mut self) -> Option<&'a Write> {
@@ -371,14 +357,7 @@ impl<'a> Iterator for Range<'a> {
             match &node.slots {
                 _ if slot == node.count => drop(self.path.pop()),
                 Slots::Nodes(nodes) => self.path.push((&child(nodes, slot).node, 0)),
-                Slots::Writes(writes) => {
-                    let write = writes[slot].as_ref().expect(SLOT_IS_USED);
-                    if self.to.is_some_and(|to| write.key() >= to) {
-                        self.path.clear();
-                        return None;
-                    }
-                    return Some(write);
-                }
+                Slots::Writes(writes) => return writes[slot].as_ref(),
             }
         }
     }
@@ -416,18 +395,22 @@ mod tests {
         1 + child_height
     }
 
-    fn assert_same(tree: &Tree, model: &Model, from: &[u8], to: &[u8]) {
-        let pairs = |range: Range<'_>| -> Vec<(Vec<u8>, Vec<u8>)> {
-            range.map(|write| (write.key().to_vec(), write.value().unwrap().to_vec())).collect()
-        };
-        assert_eq!(pairs(tree.iter()), model.clone().into_iter().collect::<Vec<_>>());
-        let expected: Vec<_> = if from <= to {
-            let range = model.range(from.to_vec()..to.to_vec());
-            range.map(|(key, value)| (key.clone(), value.clone())).collect()
-        } else {
-            Vec::new()
-        };
-        assert_eq!(pairs(tree.range(from, to)), expected);
+    fn assert_same(tree: &Tree, model: &Model, from: &[u8]) {
+        let pairs = tree.iter().map(|write| (write.key(), write.value().unwrap()));
+        assert!(pairs.eq(model.iter().map(|(key, value)| (&key[..], &value[..]))));
+        let mut cursor = Cursor::new(Some(tree), from);
+        let mut expected = model.range(from.to_vec()..).map(|(key, _)| &key[..]);
+        loop {
+            match cursor.peek() {
+                Place::Write(write) => assert_eq!(Some(write.key()), expected.next()),
+                Place::End(Some(_)) => {}
+                Place::End(None) => break,
+                Place::Vacant(_) => panic!("nothing was deleted"),
+            }
+            cursor.note_row();
+            cursor.advance();
+        }
+        assert_eq!(expected.next(), None);
         tree.prefetch(&[[0; 16], [7; 16], [u8::MAX; 16]].repeat(20));
         let value = tree.get(from).and_then(Write::value);
         assert_eq!(value, model.get(from).map(Vec::as_slice));
@@ -452,9 +435,9 @@ mod tests {
             assert_eq!(before.is_none(), is_new);
             if step % 100 == 0 {
                 height(tree.root.as_ref().unwrap(), &mut Vec::new());
-                let (from, to) = (key(rng, step / 2), key(rng, step));
-                assert_same(&tree, &model, &from, &to);
-                assert_same(&earlier.0, &earlier.1, &from, &to);
+                let from = key(rng, step / 2);
+                assert_same(&tree, &model, &from);
+                assert_same(&earlier.0, &earlier.1, &from);
                 earlier = (tree.clone(), model.clone());
             }
         }
