@@ -71,14 +71,14 @@ Development tasks of this project.
   cargo xtask protocol         generate the Rust types of etcd's messages from the proto files
   cargo xtask compose          build the images, start the compose files and run the course's exercises, which needs
                                a Docker engine: --build-in-docker
-  cargo xtask versus           one table of all systems beside their peers, with ratios of requests per second, of the
-                               99th percentile and of CPU time: --only kv,store, --rounds N, --json; see --help
+  cargo xtask versus           all systems beside their peers, with ratios of requests per second, of the 99th
+                               percentile and of CPU time: --only kv,mixes, --rounds N, --archipel FILE; see --help
   cargo xtask versus etcd      benchmark ours, etcd and a server that does almost nothing, in turns, on this
                                machine: --rounds N, --seconds N, --json, --plot FILE; see --help
   cargo xtask versus queue     benchmark our work queue, beanstalkd, Redis and NATS, in turns: --rounds N,
                                --seconds N, --backlog N, --json; see --help
   cargo xtask versus redis     benchmark our replicated store, Redis and Valkey with redis-benchmark: --rounds N,
-                               --clients A,B, --tests A,B, --pipelined, --json; see --help
+                               --clients A,B, --tests A,B, --pipelined, --mixes, --json; see --help
   cargo xtask versus chat      benchmark our chat, ngircd and Redis' publish/subscribe, in turns: --people N,
                                --room N, --json; see --help
   cargo xtask versus growth    time and memory with ten times the keys, members, connections, watchers and rooms:

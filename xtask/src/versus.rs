@@ -6,7 +6,7 @@ use std::{env, path::Path, process::Command};
 
 use crate::{conda, debian, python, succeed::succeed};
 
-/// Prints one table of all systems beside their peers; `archipel-compare all --help` explains the arguments.
+/// Prints tables of all systems beside their peers; `archipel-compare all --help` explains the arguments.
 ///
 /// # Errors
 /// As for [`etcd`].
@@ -75,23 +75,28 @@ fn run_beside_redis(root: &Path, what: &[&str], arguments: &[&str]) -> Result<()
     let mut folders = conda::install_redis_and_valkey(root)?;
     folders.extend(env::split_paths(&env::var_os("PATH").unwrap_or_default()));
     let path = env::join_paths(folders).map_err(|error| format!("cannot extend PATH: {error}"))?;
-    succeed(build(root, what)?.args(arguments).env("PATH", path))
+    succeed(build(root, what, arguments)?.env("PATH", path))
 }
 
 fn run(root: &Path, what: &[&str], arguments: &[&str]) -> Result<(), String> {
-    succeed(build(root, what)?.args(arguments))
+    succeed(&mut build(root, what, arguments)?)
 }
 
-/// Builds both programs, and returns the command that measures `what`.
-fn build(root: &Path, what: &[&str]) -> Result<Command, String> {
-    // The benchmarks use the release build that users get.
-    for built in [["--package", "archipel-compare"], ["--bin", "archipel"]] {
-        let mut cargo = crate::cargo();
-        succeed(cargo.args(["build", "--release", "--quiet"]).args(built).current_dir(root))?;
-    }
+/// Builds the benchmarks, and our program unless the arguments name one. Returns the command that measures `what`.
+fn build(root: &Path, what: &[&str], arguments: &[&str]) -> Result<Command, String> {
+    let build = |target: [&str; 2]| {
+        succeed(
+            crate::cargo().args(["build", "--release", "--quiet"]).args(target).current_dir(root),
+        )
+    };
+    build(["--package", "archipel-compare"])?;
     let folder = crate::target_folder(root).join("release");
-    let archipel = folder.join("archipel");
-    let mut versus = Command::new(folder.join("archipel-compare"));
-    versus.args(what).arg("--archipel").arg(archipel).current_dir(root);
-    Ok(versus)
+    let mut compare = Command::new(folder.join("archipel-compare"));
+    compare.args(what).args(arguments).current_dir(root);
+    if !arguments.contains(&"--archipel") && !arguments.contains(&"--help") {
+        // It is built alone, so that it has the features of the release build that users get.
+        build(["--bin", "archipel"])?;
+        compare.arg("--archipel").arg(folder.join("archipel"));
+    }
+    Ok(compare)
 }

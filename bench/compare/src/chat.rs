@@ -16,9 +16,10 @@ use crate::{
         Member, archipel_commands, create_empty_folder, killed_with_parent, new_member,
         redis_command, start_members,
     },
-    plan::parse_number,
+    options::{Options, split},
     process,
     summary::{Row, Speed},
+    table::{Table, median, number},
 };
 
 const HELP: &str = "\
@@ -45,9 +46,10 @@ const CONTESTANTS: [&str; 4] = ["ngircd", "redis", "one", "three"];
 
 /// What to measure.
 struct Plan {
-    contestants: Vec<String>,
+    contestants: Vec<&'static str>,
     /// Options for `archipel bench chat`.
     load: Vec<String>,
+    speakers: usize,
     /// How long each step takes.
     seconds: u64,
     rounds: u32,
@@ -58,44 +60,22 @@ struct Plan {
 
 /// Parses the command line.
 fn parse_args(args: &[String]) -> Result<Plan, String> {
-    let mut plan = Plan {
-        contestants: CONTESTANTS.map(str::to_owned).to_vec(),
-        load: ["--people", "10000", "--room", "1000", "--speakers", "50"]
-            .map(str::to_owned)
-            .to_vec(),
-        seconds: 5,
-        rounds: 1,
-        archipel: PathBuf::from("archipel"),
-        folder: PathBuf::from("target/versus"),
-        json: false,
-    };
-    let mut args = args.iter();
-    while let Some(arg) = args.next() {
-        let mut value = || args.next().ok_or_else(|| format!("{arg} needs a value.\n\n{HELP}"));
-        match arg.as_str() {
-            "--contestants" => plan.contestants = value()?.split(',').map(str::to_owned).collect(),
-            "--people" | "--room" | "--speakers" | "--seconds" => {
-                let value = value()?.clone();
-                if arg == "--seconds" {
-                    plan.seconds = parse_number(&value)?;
-                }
-                match plan.load.iter().position(|other| other == arg) {
-                    Some(index) => plan.load[index + 1] = value,
-                    None => plan.load.extend([arg.clone(), value]),
-                }
-            }
-            "--rounds" => plan.rounds = parse_number(value()?)?,
-            "--archipel" => plan.archipel = PathBuf::from(value()?),
-            "--folder" => plan.folder = PathBuf::from(value()?),
-            "--json" => plan.json = true,
-            "--help" => return Err(HELP.to_owned()),
-            _ => return Err(format!("`{arg}` is not an option of versus chat.\n\n{HELP}")),
-        }
-    }
-    match plan.contestants.iter().find(|name| !CONTESTANTS.contains(&name.as_str())) {
-        Some(name) => Err(format!("`{name}` is not a contestant.\n\n{HELP}")),
-        None => Ok(plan),
-    }
+    let options = Options::parse(HELP, args)?;
+    let (people, room) =
+        (options.number("--people", 10_000_u32)?, options.number("--room", 1000_u32)?);
+    let (speakers, seconds) = (options.number("--speakers", 50)?, options.duration(5)?.as_secs());
+    Ok(Plan {
+        contestants: options.choices("--contestants", &CONTESTANTS, |name| name)?,
+        load: split(&format!(
+            "--people {people} --room {room} --speakers {speakers} --seconds {seconds}"
+        )),
+        speakers,
+        seconds,
+        rounds: options.count("--rounds", 1)?,
+        archipel: options.archipel(),
+        folder: options.folder(),
+        json: options.has("--json"),
+    })
 }
 
 /// Measures what the arguments ask for.
@@ -115,12 +95,12 @@ pub(crate) fn run(args: &[String]) -> Result<(), String> {
     Ok(())
 }
 
-fn measure_all(plan: &Plan) -> Result<Vec<(String, Value)>, String> {
+fn measure_all(plan: &Plan) -> Result<Vec<(&'static str, Value)>, String> {
     let mut results = Vec::new();
     for round in 1..=plan.rounds {
         for name in &plan.contestants {
             eprintln!("round {round} of {}: {name}", plan.rounds);
-            results.push((name.clone(), measure(plan, name)?));
+            results.push((*name, measure(plan, name)?));
         }
     }
     Ok(results)
@@ -131,23 +111,24 @@ fn measure_all(plan: &Plan) -> Result<Vec<(String, Value)>, String> {
 /// # Errors
 /// As for [`run`].
 pub(crate) fn rows(args: &[String]) -> Result<Vec<Row>, String> {
-    let results = measure_all(&parse_args(args)?)?;
+    let plan = parse_args(args)?;
+    let results = measure_all(&plan)?;
     let median = |server: &str, path: &str| {
-        let of_server = results.iter().filter(|(name, _)| name == server);
-        let mut values: Vec<f64> =
-            of_server.filter_map(|(_, result)| result.pointer(path)?.as_f64()).collect();
-        values.sort_by(f64::total_cmp);
-        values.get(values.len() / 2).copied().unwrap_or(f64::NAN)
+        let of_server = results.iter().filter(|(name, _)| *name == server);
+        median(of_server.filter_map(|(_, result)| result.pointer(path)?.as_f64()))
     };
     let speed = |server, step: usize| Speed {
         per_second: median(server, &format!("/steps/{step}/heardPerSecond")),
+        p50_ms: median(server, &format!("/steps/{step}/microseconds/p50")) / 1000.0,
         p99_ms: median(server, &format!("/steps/{step}/microseconds/p99")) / 1000.0,
         cpu_us: median(server, CPU_TIME),
     };
     let row = |(step, load): (usize, &str)| Row {
         system: "chat",
         peer: "ngircd",
-        load: load.to_owned(),
+        what: load.to_owned(),
+        clients: plan.speakers,
+        pipeline: 1,
         ours: speed("one", step),
         theirs: speed("ngircd", step),
     };
@@ -218,52 +199,44 @@ fn ngircd_command(member: &Member) -> Result<Command, String> {
     Ok(command)
 }
 
-/// One line for each contestant and round.
-fn table(measured: &[(String, Value)]) -> String {
-    let mut text = format!(
-        "{:<8}{:>14}{:>16}{:>10}{:>10}{:>18}{:>14}\n",
-        "", "KB per user", "messages /s", "half: p50", "p99 ms", "p99 ms, returning", "all back, s"
-    );
+/// One row for each contestant and round.
+fn table(measured: &[(&str, Value)]) -> Table {
+    let columns = [
+        ("KB per user", "/bytesPerConnection", 1000.0),
+        ("messages /s", "/steps/0/heardPerSecond", 1.0),
+        ("half: p50", "/steps/1/microseconds/p50", 1000.0),
+        ("p99 ms", "/steps/1/microseconds/p99", 1000.0),
+        ("p99 ms, returning", "/steps/2/microseconds/p99", 1000.0),
+        ("all back, s", "/returnedSeconds", 1.0),
+    ];
+    let mut table = Table::new(["server"].into_iter().chain(columns.map(|(heading, ..)| heading)));
     for (name, result) in measured {
-        let cell = |path: &str, unit: f64| {
-            let value = result.pointer(path).and_then(Value::as_f64);
-            value.map_or_else(|| "-".to_owned(), |value| format!("{:.1}", value / unit))
+        let cell = |(_, path, unit): (_, _, f64)| {
+            number(result.pointer(path).and_then(Value::as_f64).map(|value| value / unit))
         };
-        text.push_str(&format!(
-            "{name:<8}{:>14}{:>16}{:>10}{:>10}{:>18}{:>14}\n",
-            cell("/bytesPerConnection", 1000.0),
-            cell("/steps/0/heardPerSecond", 1.0),
-            cell("/steps/1/microseconds/p50", 1000.0),
-            cell("/steps/1/microseconds/p99", 1000.0),
-            cell("/steps/2/microseconds/p99", 1000.0),
-            cell("/returnedSeconds", 1.0),
-        ));
+        table.add([(*name).to_owned()].into_iter().chain(columns.map(cell)));
     }
-    text
+    table
 }
 
 #[cfg(test)]
 mod tests {
     use serde_json::json;
 
-    use super::{parse_args, table};
+    use super::{parse_args, split, table};
 
     #[test]
     fn a_plan_is_parsed_from_arguments() {
-        let args = "--contestants one,ngircd --people 70 --seconds 2 --json".split(' ');
-        let plan = parse_args(&args.map(String::from).collect::<Vec<_>>()).expect("it is a plan");
+        let plan =
+            parse_args(&split("--contestants one,ngircd --people 70 --seconds 2 --json")).unwrap();
         assert_eq!((plan.contestants.len(), plan.json), (2, true));
         assert_eq!(plan.load.join(" "), "--people 70 --room 1000 --speakers 50 --seconds 2");
-        for wrong in ["--fast", "--contestants=slack"] {
-            let args: Vec<String> = wrong.split('=').map(String::from).collect();
-            assert!(parse_args(&args).is_err(), "{wrong}");
-        }
     }
 
     #[test]
     fn missing_numbers_are_dashes() {
         let result = json!({"steps": [{"heardPerSecond": 1234.0}], "bytesPerConnection": null});
-        let text = table(&[("one".to_owned(), result)]);
-        assert!(text.contains("1234.0") && text.contains(" - "), "{text}");
+        let text = table(&[("one", result)]).to_string();
+        assert!(text.contains("1,230") && text.contains(" - "), "{text}");
     }
 }

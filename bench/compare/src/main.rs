@@ -10,13 +10,17 @@
 //! (`queue/`), `redis` for the replicated store (`store/`) and `chat` for the chat (`chat.rs`). Without a name, it
 //! prints one table of all of them (`summary.rs`), and `growth` measures ours at two sizes (`growth/`). The null server
 //! uses the same gRPC library, flushes each batch of puts, and does nothing else.
+//!
+//! All of them read their command line with `options.rs`, and print their results with `table.rs`.
 
 mod chat;
 mod contestant;
+mod goals;
 mod growth;
 mod line_connection;
 mod load;
 mod null_server;
+mod options;
 mod outcome;
 mod plan;
 mod plot;
@@ -27,10 +31,9 @@ mod rounds;
 mod store;
 mod summary;
 mod table;
+mod waiters;
 
 use std::process::ExitCode;
-
-use plan::{Command, Plan};
 
 /// The clients share the processors with the servers, so they should use as little of them as they can.
 #[global_allocator]
@@ -38,23 +41,18 @@ static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 
 fn main() -> ExitCode {
     let args: Vec<String> = std::env::args().skip(1).collect();
-    match args.split_first() {
-        Some((subcommand, rest)) if subcommand == "all" => return exit_code(summary::run(rest)),
-        Some((subcommand, rest)) if subcommand == "queue" => return exit_code(queue::run(rest)),
-        Some((subcommand, rest)) if subcommand == "store" => return exit_code(store::run(rest)),
-        Some((subcommand, rest)) if subcommand == "chat" => return exit_code(chat::run(rest)),
-        Some((subcommand, rest)) if subcommand == "growth" => return exit_code(growth::run(rest)),
-        _ => {}
-    }
-    let result = match plan::read(&args) {
-        Ok(Command::NullServer { port, file }) => null_server::serve(port, &file),
-        Ok(Command::Measure(plan)) => measure(&plan),
-        Err(message) => Err(message),
+    let result = match args.split_first().map(|(first, rest)| (first.as_str(), rest)) {
+        Some(("all", rest)) => summary::run(rest),
+        Some(("queue", rest)) => queue::run(rest),
+        Some(("store", rest)) => store::run(rest),
+        Some(("chat", rest)) => chat::run(rest),
+        Some(("growth", rest)) => growth::run(rest),
+        Some(("null-server", [port, file])) => match port.parse() {
+            Ok(port) => null_server::serve(port, file.as_ref()),
+            Err(_) => Err(format!("`{port}` is not a port")),
+        },
+        _ => compare_with_etcd(&args),
     };
-    exit_code(result)
-}
-
-fn exit_code(result: Result<(), String>) -> ExitCode {
     match result {
         Ok(()) => ExitCode::SUCCESS,
         Err(message) => {
@@ -64,8 +62,9 @@ fn exit_code(result: Result<(), String>) -> ExitCode {
     }
 }
 
-fn measure(plan: &Plan) -> Result<(), String> {
-    let outcome = rounds::run(plan)?;
+fn compare_with_etcd(args: &[String]) -> Result<(), String> {
+    let plan = plan::read(args)?;
+    let outcome = rounds::run(&plan)?;
     if let Some(path) = &plan.plot {
         std::fs::write(path, plot::draw(&outcome))
             .map_err(|error| format!("{} could not be written: {error}", path.display()))?;
@@ -73,7 +72,7 @@ fn measure(plan: &Plan) -> Result<(), String> {
     if plan.json {
         println!("{}", outcome.json());
     } else {
-        print!("{}", table::draw(&outcome));
+        print!("{}", goals::table(&outcome));
     }
     match outcome.problems().as_slice() {
         [] => Ok(()),

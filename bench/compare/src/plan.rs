@@ -4,9 +4,10 @@ use std::{path::PathBuf, time::Duration};
 
 use crate::{
     contestant::ContestantKind,
+    options::Options,
     outcome::LoadResult,
     rounds,
-    summary::{Row, Speed, load_name},
+    summary::{Row, Speed},
 };
 
 const HELP: &str = "\
@@ -24,15 +25,6 @@ archipel-compare compares servers, each in turn, on the same disk.
   --folder FOLDER      where the data goes (target/versus)
   --json               print the result as JSON
   --plot FILE          draw the result as an SVG file";
-
-/// What this program does.
-#[derive(Debug)]
-pub(crate) enum Command {
-    /// Run the null server.
-    NullServer { port: u16, file: PathBuf },
-    /// Measure.
-    Measure(Plan),
-}
 
 /// What to measure.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -53,58 +45,26 @@ pub(crate) struct Plan {
     pub(crate) plot: Option<PathBuf>,
 }
 
-impl Default for Plan {
-    fn default() -> Self {
-        Self {
-            contestants: vec![ContestantKind::Etcd, ContestantKind::Archipel, ContestantKind::Null],
-            rounds: 2,
-            duration: Duration::from_secs(10),
-            members: 3,
-            keys: 1_000_000,
-            watchers: 1000,
-            clients_per_connection: 10,
-            archipel: PathBuf::from("archipel"),
-            etcd: PathBuf::from("etcd"),
-            folder: PathBuf::from("target/versus"),
-            json: false,
-            plot: None,
-        }
-    }
-}
-
 /// Parses the command line.
 ///
 /// # Errors
 /// If an argument is wrong, or the help text if it was requested.
-pub(crate) fn read(args: &[String]) -> Result<Command, String> {
-    if let [null, port, file] = args
-        && null == "null-server"
-    {
-        let port = port.parse().map_err(|_| format!("`{port}` is not a port"))?;
-        return Ok(Command::NullServer { port, file: PathBuf::from(file) });
-    }
-    let mut plan = Plan::default();
-    let mut args = args.iter();
-    while let Some(arg) = args.next() {
-        let mut value = || args.next().ok_or_else(|| format!("{arg} needs a value.\n\n{HELP}"));
-        match arg.as_str() {
-            "--contestants" => plan.contestants = parse_contestants(value()?)?,
-            "--rounds" => plan.rounds = parse_number(value()?)?,
-            "--seconds" => plan.duration = Duration::from_secs(parse_number(value()?)?),
-            "--members" => plan.members = parse_number(value()?)?,
-            "--keys" => plan.keys = parse_number(value()?)?,
-            "--watchers" => plan.watchers = parse_number(value()?)?,
-            "--share" => plan.clients_per_connection = parse_number(value()?)?,
-            "--archipel" => plan.archipel = PathBuf::from(value()?),
-            "--etcd" => plan.etcd = PathBuf::from(value()?),
-            "--folder" => plan.folder = PathBuf::from(value()?),
-            "--json" => plan.json = true,
-            "--plot" => plan.plot = Some(PathBuf::from(value()?)),
-            "--help" => return Err(HELP.to_owned()),
-            _ => return Err(format!("`{arg}` is not an option of versus.\n\n{HELP}")),
-        }
-    }
-    Ok(Command::Measure(plan))
+pub(crate) fn read(args: &[String]) -> Result<Plan, String> {
+    let options = Options::parse(HELP, args)?;
+    Ok(Plan {
+        contestants: options.choices("--contestants", &ContestantKind::ALL, |kind| kind.name())?,
+        rounds: options.count("--rounds", 2)?,
+        duration: options.duration(10)?,
+        members: options.count("--members", 3)?,
+        keys: options.number("--keys", 1_000_000)?,
+        watchers: options.number("--watchers", 1000)?,
+        clients_per_connection: options.count("--share", 10)?,
+        archipel: options.archipel(),
+        etcd: options.path("--etcd", "etcd"),
+        folder: options.folder(),
+        json: options.has("--json"),
+        plot: options.text("--plot").map(PathBuf::from),
+    })
 }
 
 /// Measures ours and etcd, as the arguments ask for, for the table of all systems.
@@ -112,60 +72,33 @@ pub(crate) fn read(args: &[String]) -> Result<Command, String> {
 /// # Errors
 /// If an argument is wrong or a cluster cannot be measured.
 pub(crate) fn rows(args: &[String]) -> Result<Vec<Row>, String> {
-    let Command::Measure(plan) = read(args)? else {
-        return Err("the null server has no rows".to_owned());
-    };
-    let outcome = rounds::run(&plan)?;
+    let outcome = rounds::run(&read(args)?)?;
     let [theirs, ours] = &outcome.results[..] else {
         return Err("two clusters are compared".to_owned());
     };
-    let speed = |result: &LoadResult| Speed {
-        per_second: result.rate(),
-        p99_ms: result.latency_ms(0.99),
-        cpu_us: result.cpu_us_per_request(),
-    };
-    let row = |(ours, theirs): (&LoadResult, &LoadResult)| {
-        let load = load_name(ours.load.kind.name(), ours.load.clients);
-        Row { system: "kv", peer: "etcd", load, ours: speed(ours), theirs: speed(theirs) }
+    let speed =
+        |result: &LoadResult| Speed::of(&result.measured, result.member_cpu_times.iter().sum());
+    let row = |(ours, theirs): (&LoadResult, &LoadResult)| Row {
+        system: "kv",
+        peer: "etcd",
+        what: ours.load.kind.name().to_owned(),
+        clients: ours.load.clients,
+        pipeline: 1,
+        ours: speed(ours),
+        theirs: speed(theirs),
     };
     Ok(ours.loads.iter().zip(&theirs.loads).map(row).collect())
 }
 
-/// Parses a number.
-///
-/// # Errors
-/// If the text is not a number, or the number is too large.
-pub(crate) fn parse_number<T: std::str::FromStr>(text: &str) -> Result<T, String> {
-    text.parse().map_err(|_| format!("`{text}` is not a valid number"))
-}
-
-fn parse_contestants(text: &str) -> Result<Vec<ContestantKind>, String> {
-    let parse =
-        |name| ContestantKind::of_name(name).ok_or_else(|| format!("`{name}` is not a contestant"));
-    text.split(',').map(parse).collect()
-}
-
 #[cfg(test)]
 mod tests {
-    use super::{Command, ContestantKind, read};
-
-    fn parse(args: &str) -> Result<Command, String> {
-        read(&args.split_whitespace().map(String::from).collect::<Vec<String>>())
-    }
+    use super::{ContestantKind, read};
+    use crate::options::split;
 
     #[test]
     fn a_plan_is_parsed_from_arguments() {
-        let Ok(Command::Measure(plan)) = parse("--contestants etcd,null --seconds 3 --json") else {
-            panic!("it is a plan");
-        };
+        let plan = read(&split("--contestants etcd,null --seconds 3 --json")).unwrap();
         assert_eq!(plan.contestants, [ContestantKind::Etcd, ContestantKind::Null]);
         assert!(plan.duration.as_secs() == 3 && plan.json);
-    }
-
-    #[test]
-    fn an_error_names_the_wrong_argument() {
-        assert!(parse("--fast").is_err_and(|text| text.contains("`--fast`")));
-        assert!(parse("--rounds").is_err_and(|text| text.contains("needs a value")));
-        assert!(parse("--contestants zookeeper").is_err_and(|text| text.contains("zookeeper")));
     }
 }

@@ -1,147 +1,107 @@
-//! The results as a table that fits a terminal, with one line for each measure and one column for each contestant. It
-//! also compares ours with the goal.
+//! [`Table`]: the results of any comparison, as Markdown with aligned columns. It can be read in a terminal and pasted
+//! into a page.
 
-use crate::{
-    contestant::ContestantKind,
-    load::LoadKind,
-    outcome::{ContestantResult, LoadResult, Outcome},
-};
+use std::fmt;
 
-/// The goal for a measure, as a ratio of ours to etcd's.
-#[derive(Clone, Copy, Debug)]
-enum Goal {
-    /// At least this many times etcd's.
-    AtLeast(f64),
-    /// At most this part of etcd's.
-    AtMost(f64),
-    /// No goal. The measure explains the others.
-    None,
-}
+/// Rows of cells. The first row has the headings.
+#[derive(Debug)]
+pub(crate) struct Table(Vec<Vec<String>>);
 
-/// A measure, with the values of all contestants.
-struct Line {
-    name: String,
-    goal: Goal,
-    values: Vec<Option<f64>>,
-}
-
-/// Formats the table.
-pub(crate) fn draw(outcome: &Outcome) -> String {
-    let mut text = format!("{:<26}", "");
-    for kind in &outcome.kinds {
-        text.push_str(&format!("{:>12}", kind.name()));
+impl Table {
+    pub(crate) fn new(headings: impl IntoIterator<Item = impl Into<String>>) -> Self {
+        let mut table = Self(Vec::new());
+        table.add(headings);
+        table
     }
-    text.push_str(&format!("{:>9}  goal\n", "ratio"));
-    for line in lines(outcome) {
-        text.push_str(&format!("{:<26}", line.name));
-        for value in &line.values {
-            text.push_str(&format!("{:>12}", value.map_or_else(|| "-".to_owned(), format_number)));
+
+    /// Adds a row with a cell for each heading.
+    pub(crate) fn add(&mut self, cells: impl IntoIterator<Item = impl Into<String>>) {
+        let row: Vec<String> = cells.into_iter().map(Into::into).collect();
+        assert!(
+            self.0.first().is_none_or(|first| first.len() == row.len()),
+            "all rows have the same columns"
+        );
+        self.0.push(row);
+    }
+}
+
+impl fmt::Display for Table {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let width = |column: usize| self.0.iter().map(|row| row[column].chars().count()).max();
+        let widths: Vec<usize> = (0..self.0[0].len()).filter_map(width).collect();
+        for (index, row) in self.0.iter().enumerate() {
+            for (cell, width) in row.iter().zip(&widths) {
+                if cell.starts_with(|first: char| first.is_ascii_digit()) {
+                    write!(formatter, "| {cell:>width$} ")?;
+                } else {
+                    write!(formatter, "| {cell:width$} ")?;
+                }
+            }
+            writeln!(formatter, "|")?;
+            if index == 0 {
+                widths
+                    .iter()
+                    .try_for_each(|width| write!(formatter, "|{}", "-".repeat(width + 2)))?;
+                writeln!(formatter, "|")?;
+            }
         }
-        text.push_str(&verdict(outcome, &line));
+        Ok(())
     }
-    text
 }
 
-fn lines(outcome: &Outcome) -> Vec<Line> {
-    let loads = outcome.results.first().map_or(0, |result| result.loads.len());
-    let mut lines: Vec<Line> =
-        (0..loads).flat_map(|load_index| load_lines(outcome, load_index)).collect();
-    let line = |name: &str, goal, value: fn(&ContestantResult) -> Option<f64>| Line {
-        name: name.to_owned(),
-        goal,
-        values: outcome.results.iter().map(value).collect(),
-    };
-    lines.push(line("watch events /s", Goal::AtLeast(1.0), ContestantResult::events_rate));
-    lines.push(line("fill, s", Goal::None, |result| Some(result.fill?.as_secs_f64())));
-    lines.push(line("memory with keys, MB", Goal::AtMost(1.0), |result| {
-        Some(result.resident_bytes_max()? as f64 / 1e6)
-    }));
-    lines.push(line("restart with keys, s", Goal::AtMost(1.0), |result| {
-        Some(result.restart?.as_secs_f64())
-    }));
-    lines.retain(|line| line.values.iter().any(Option::is_some));
-    lines
-}
-
-fn load_lines(outcome: &Outcome, load_index: usize) -> Vec<Line> {
-    let load = outcome.results[0].loads[load_index].load;
-    let (rate, p99) = match load.kind {
-        LoadKind::Puts => (Goal::AtLeast(2.0), Goal::AtMost(1.0)),
-        LoadKind::Reads => (Goal::AtLeast(4.0), Goal::AtMost(1.0)),
-        LoadKind::Renewals => (Goal::None, Goal::None),
-    };
-    let clients = if load.clients == 1 { "client" } else { "clients" };
-    let title = format!("{}, {} {clients}", load.kind.name(), load.clients);
-    let line = |name: String, goal, value: fn(&LoadResult) -> f64| Line {
-        name,
-        goal,
-        values: outcome.results.iter().map(|one| one.loads.get(load_index).map(value)).collect(),
-    };
-    vec![
-        line(format!("{title} /s"), rate, LoadResult::rate),
-        line("    p50, ms".to_owned(), Goal::None, |load| load.latency_ms(0.5)),
-        line("    p99, ms".to_owned(), p99, |load| load.latency_ms(0.99)),
-        line("    servers, us/request".to_owned(), Goal::None, LoadResult::cpu_us_per_request),
-        line(
-            "    clients, us/request".to_owned(),
-            Goal::None,
-            LoadResult::client_cpu_us_per_request,
-        ),
-    ]
-}
-
-/// The ratio of ours to etcd's, the goal, and whether it is met.
-fn verdict(outcome: &Outcome, line: &Line) -> String {
-    let value = |kind: ContestantKind| line.values[outcome.index_of(kind)?];
-    let (Some(etcd), Some(ours)) = (value(ContestantKind::Etcd), value(ContestantKind::Archipel))
-    else {
-        return "\n".to_owned();
-    };
-    let ratio = ours / etcd;
-    let (goal, is_met) = match line.goal {
-        Goal::None => return format!("{ratio:>9.2}\n"),
-        Goal::AtLeast(least) => (format!("at least {least:.2}"), ratio >= least),
-        Goal::AtMost(most) => (format!("at most {most:.2}"), ratio <= most),
-    };
-    format!("{ratio:>9.2}  {goal}: {}\n", if is_met { "met" } else { "MISSED" })
-}
-
-/// A number with at least three significant digits.
-fn format_number(value: f64) -> String {
-    match value {
-        value if value >= 100.0 => format!("{value:.0}"),
-        value if value >= 10.0 => format!("{value:.1}"),
-        value => format!("{value:.2}"),
+/// A number with three significant digits, and commas between thousands. A dash if it was not measured.
+pub(crate) fn number(value: impl Into<Option<f64>>) -> String {
+    match value.into().filter(|value| value.is_finite()) {
+        None => "-".to_owned(),
+        Some(value) if value < 9.995 => format!("{value:.2}"),
+        Some(value) if value < 99.95 => format!("{value:.1}"),
+        Some(value) => {
+            let unit = 10_f64.powf(value.log10().floor() - 2.0).max(1.0);
+            let mut digits = format!("{:.0}", (value / unit).round() * unit);
+            for position in (1..digits.len()).rev().skip(2).step_by(3) {
+                digits.insert(position, ',');
+            }
+            digits
+        }
     }
+}
+
+/// Ours divided by theirs. A small ratio keeps two digits.
+pub(crate) fn ratio(ours: f64, theirs: f64) -> String {
+    match ours / theirs {
+        ratio if ratio < 0.1 => format!("{ratio:.3}"),
+        ratio => number(ratio),
+    }
+}
+
+/// The median of the rounds. Of an even number, the mean of the middle two; of none, not a number.
+pub(crate) fn median(values: impl IntoIterator<Item = f64>) -> f64 {
+    let mut values: Vec<f64> = values.into_iter().collect();
+    values.sort_by(f64::total_cmp);
+    let upper = values.get(values.len() / 2);
+    upper.map_or(f64::NAN, |upper| upper.midpoint(values[(values.len() - 1) / 2]))
 }
 
 #[cfg(test)]
 mod tests {
-    use super::{ContestantKind, Outcome, draw};
-    use crate::load::WatchResult;
+    use super::{Table, median, number, ratio};
 
-    /// An outcome with these rates of watch events, for etcd, ours and the null server.
-    fn with_events(rates: [u64; 3]) -> Outcome {
-        let mut outcome =
-            Outcome::new(&[ContestantKind::Etcd, ContestantKind::Archipel, ContestantKind::Null]);
-        for (result, events) in outcome.results.iter_mut().zip(rates) {
-            let duration = std::time::Duration::from_secs(1);
-            result.watch_results.push(WatchResult { events, duration });
-        }
-        outcome
+    #[test]
+    fn a_table_is_markdown_with_numbers_at_the_right() {
+        let mut table = Table::new(["load", "time, µs"]);
+        table.add(["`GET`", "7"]);
+        assert_eq!(
+            table.to_string(),
+            "| load  | time, µs |\n|-------|----------|\n| `GET` |        7 |\n"
+        );
     }
 
     #[test]
-    fn a_goal_is_met_at_its_ratio() {
-        let text = draw(&with_events([100, 120, 500]));
-        assert!(text.contains("1.20  at least 1.00: met"), "{text}");
-        let text = draw(&with_events([100, 80, 500]));
-        assert!(text.contains("0.80  at least 1.00: MISSED"), "{text}");
-    }
-
-    #[test]
-    fn the_table_fits_a_terminal() {
-        let text = draw(&with_events([1_000_000, 2_000_000, 3_000_000]));
-        assert!(text.lines().all(|line| line.len() <= 100), "{text}");
+    fn numbers_have_three_digits() {
+        let numbers =
+            [0.456, 12.34, 99.97, 123.4, 999.9, 29_349.0, 1_234_567.0, f64::NAN].map(number);
+        assert_eq!(numbers, ["0.46", "12.3", "100", "123", "1,000", "29,300", "1,230,000", "-"]);
+        assert_eq!([ratio(3.0, 2.0), ratio(6.0, 1000.0), ratio(1.0, 0.0)], ["1.50", "0.006", "-"]);
+        assert_eq!([median([9.0, 1.0, 2.0]), median([4.0, 1.0])], [2.0, 2.5]);
     }
 }

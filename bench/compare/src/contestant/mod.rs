@@ -30,6 +30,8 @@ pub(crate) enum ContestantKind {
 }
 
 impl ContestantKind {
+    pub(crate) const ALL: [Self; 3] = [Self::Etcd, Self::Archipel, Self::Null];
+
     /// The name in tables and on the command line.
     pub(crate) const fn name(self) -> &'static str {
         match self {
@@ -37,11 +39,6 @@ impl ContestantKind {
             Self::Archipel => "archipel",
             Self::Null => "null",
         }
-    }
-
-    /// The contestant with this name.
-    pub(crate) fn of_name(name: &str) -> Option<Self> {
-        [Self::Etcd, Self::Archipel, Self::Null].into_iter().find(|kind| kind.name() == name)
     }
 }
 

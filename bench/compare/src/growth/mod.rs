@@ -5,12 +5,14 @@
 
 mod cases;
 
-use std::path::PathBuf;
-
 use serde_json::{Value, json};
 
-use crate::plan::{Plan, parse_number};
-use cases::{CASES, Case, Cost};
+use crate::{
+    options::Options,
+    plan::{self, Plan},
+    table::{Table, number, ratio},
+};
+use cases::{CASES, Cost};
 
 const HELP: &str = "\
 archipel-compare growth measures time and memory with some number of keys, members, connections, watchers and rooms, and
@@ -21,13 +23,6 @@ with ten times as many. All of it takes about twenty minutes, and ten gigabytes 
   --archipel FILE      our program (archipel)
   --folder FOLDER      where the data goes (target/versus)
   --json               print the result as JSON";
-
-/// What to measure.
-struct Options {
-    cases: Vec<&'static Case>,
-    divisor: u64,
-    plan: Plan,
-}
 
 /// One cost at both sizes.
 struct Row {
@@ -42,7 +37,11 @@ struct Row {
 /// # Errors
 /// If an argument is wrong or a case cannot be measured.
 pub(crate) fn run(args: &[String]) -> Result<(), String> {
-    let Options { cases, divisor, plan } = parse_args(args)?;
+    let options = Options::parse(HELP, args)?;
+    let cases = options.choices("--only", &CASES.each_ref(), |case| case.name)?;
+    let divisor = options.number("--divide", 1_u64)?.max(1);
+    let (archipel, folder) = (options.archipel(), options.folder());
+    let plan = Plan { members: 1, archipel, folder, ..plan::read(&[])? };
     let mut rows = Vec::new();
     for case in cases {
         let small = (case.size / divisor).max(1);
@@ -58,7 +57,7 @@ pub(crate) fn run(args: &[String]) -> Result<(), String> {
         };
         rows.extend(measure(small)?.into_iter().zip(measure(10 * small)?).map(row));
     }
-    if plan.json {
+    if options.has("--json") {
         println!("{}", rows.iter().map(json_row).collect::<Value>());
     } else {
         print!("{}", table(&rows));
@@ -66,62 +65,38 @@ pub(crate) fn run(args: &[String]) -> Result<(), String> {
     Ok(())
 }
 
-fn parse_args(args: &[String]) -> Result<Options, String> {
-    let plan = Plan { members: 1, ..Plan::default() };
-    let mut options = Options { cases: CASES.iter().collect(), divisor: 1, plan };
-    let find = |name: &str| {
-        let case = CASES.iter().find(|case| case.name == name);
-        case.ok_or_else(|| format!("`{name}` is not a case.\n\n{HELP}"))
-    };
-    let mut args = args.iter();
-    while let Some(arg) = args.next() {
-        let mut value = || args.next().ok_or_else(|| format!("{arg} needs a value.\n\n{HELP}"));
-        match arg.as_str() {
-            "--only" => options.cases = value()?.split(',').map(find).collect::<Result<_, _>>()?,
-            "--divide" => options.divisor = parse_number::<u64>(value()?)?.max(1),
-            "--archipel" => options.plan.archipel = PathBuf::from(value()?),
-            "--folder" => options.plan.folder = PathBuf::from(value()?),
-            "--json" => options.plan.json = true,
-            "--help" => return Err(HELP.to_owned()),
-            _ => return Err(format!("`{arg}` is not an option of versus growth.\n\n{HELP}")),
-        }
-    }
-    Ok(options)
-}
-
 fn json_row(Row { case, what, sizes, values }: &Row) -> Value {
     json!({ "case": case, "what": what, "sizes": sizes, "values": values })
 }
 
-fn table(rows: &[Row]) -> String {
-    let mut text =
-        format!("{:<44}{:>10}{:>10}{:>11}{:>7}\n", "", "items", "cost", "with 10 x", "ratio");
-    for Row { case, what, sizes: [size, _], values: [small, large] } in rows {
-        let ratio = large / small;
-        text += &format!("{case:<17}{what:<27}{size:>10}{small:>10.2}{large:>11.2}{ratio:>7.2}\n");
+fn table(rows: &[Row]) -> Table {
+    let mut table = Table::new(["case", "measure", "items", "cost", "with 10 x", "ratio"]);
+    for &Row { case, what, sizes: [size, _], values: [small, large] } in rows {
+        table.add([
+            case,
+            what,
+            &size.to_string(),
+            &number(small),
+            &number(large),
+            &ratio(large, small),
+        ]);
     }
-    text
+    table
 }
 
 #[cfg(test)]
 mod tests {
-    use super::{CASES, HELP, Row, parse_args, table};
+    use super::{CASES, HELP, Row, table};
 
     #[test]
-    fn each_case_can_be_chosen_by_a_name_in_the_help() {
-        for case in &CASES {
-            assert!(HELP.contains(case.name), "{}", case.name);
-            let options = parse_args(&["--only", case.name].map(String::from)).expect("it exists");
-            assert_eq!(options.cases.len(), 1);
-        }
-        assert!(parse_args(&["--only", "mail"].map(String::from)).is_err());
+    fn the_help_names_each_case() {
+        CASES.iter().for_each(|case| assert!(HELP.contains(case.name), "{}", case.name));
     }
 
     #[test]
     fn a_line_has_the_ratio() {
         let row = Row { case: "rooms", what: "us", sizes: [10, 100], values: [2.0, 3.0] };
-        let text = table(&[row]);
-        let cells: Vec<_> = text.lines().last().unwrap().split_whitespace().collect();
-        assert_eq!(cells, ["rooms", "us", "10", "2.00", "3.00", "1.50"]);
+        let text = table(&[row]).to_string().replace(' ', "");
+        assert_eq!(text.lines().last(), Some("|rooms|us|10|2.00|3.00|1.50|"));
     }
 }

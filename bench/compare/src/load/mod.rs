@@ -5,11 +5,13 @@ mod rates;
 mod renewals;
 mod status;
 mod unary;
+mod waiters;
 mod watchers;
 
 pub(crate) use keys::{fill, wait_until_serving};
 pub(crate) use rates::{Load, LoadKind, run};
 pub(crate) use status::terms;
+pub(crate) use waiters::{observe, wait_for_lock};
 pub(crate) use watchers::{WatchResult, measure_watchers};
 
 use std::{num::NonZero, thread};

@@ -46,11 +46,6 @@ impl EngineKind {
         }
     }
 
-    /// The contestant with this name.
-    pub(crate) fn of_name(name: &str) -> Option<Self> {
-        Self::ALL.into_iter().find(|kind| kind.name() == name)
-    }
-
     /// Explains the settings to readers of the table.
     pub(crate) const fn settings(self) -> &'static str {
         match self {

@@ -39,7 +39,8 @@ pub(crate) fn run(args: &[String]) -> Result<(), String> {
     if plan.json {
         println!("{}", outcome.json());
     } else {
-        print!("{}", outcome.table());
+        println!("{}", outcome.table());
+        plan.contestants.iter().for_each(|kind| println!("{}: {}", kind.name(), kind.settings()));
     }
     Ok(())
 }

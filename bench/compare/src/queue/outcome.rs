@@ -1,4 +1,4 @@
-//! The results, as a table that fits a terminal and as JSON.
+//! The results, as a table and as JSON.
 
 use std::time::Duration;
 
@@ -6,7 +6,10 @@ use load::Measurement;
 use serde_json::{Value, json};
 
 use super::{engine::EngineKind, plan::Plan};
-use crate::summary::{Row, Speed};
+use crate::{
+    summary::{Row, Speed},
+    table::{Table, number},
+};
 
 /// The backlog that is compared with the large one.
 const SMALL_BACKLOG: u64 = 1000;
@@ -106,6 +109,7 @@ impl Outcome {
         };
         let speed = |measured: &Measured| Speed {
             per_second: measured.rate(),
+            p50_ms: measured.latency_ms(0.5),
             p99_ms: measured.latency_ms(0.99),
             cpu_us: measured.work.cpu_time.as_secs_f64() * 1e6
                 / measured.work.tasks.latencies.len().max(1) as f64,
@@ -113,43 +117,30 @@ impl Outcome {
         let row = |(ours, theirs): (&Measured, &Measured)| Row {
             system: "queue",
             peer: peer.name(),
-            load: ours.load.name(),
+            what: "put, take, complete".to_owned(),
+            clients: ours.load.connections,
+            pipeline: 1,
             ours: speed(ours),
             theirs: speed(theirs),
         };
         loads(ours).iter().zip(loads(peer)).map(row).collect()
     }
 
-    /// One line for each measure, one column for each queue.
-    pub(crate) fn table(&self) -> String {
-        let mut text = String::from(
-            "tasks put, taken and completed, one after the other on each connection\n",
-        );
-        text.push_str(&format!("{:<26}", ""));
-        for kind in &self.kinds {
-            text.push_str(&format!("{:>12}", kind.name()));
+    /// One row for each measure, one column for each queue.
+    pub(crate) fn table(&self) -> Table {
+        let names = self.kinds.iter().map(|kind| kind.name());
+        let mut table = Table::new(["tasks put, taken and completed"].into_iter().chain(names));
+        for (index, first) in self.measured.first().into_iter().flatten().enumerate() {
+            let mut add = |name: &str, value: fn(&Measured) -> f64| {
+                let values = self.measured.iter().map(|loads| number(value(&loads[index])));
+                table.add([name.to_owned()].into_iter().chain(values));
+            };
+            add(&format!("{} /s", first.load.name()), Measured::rate);
+            add("    p50, ms", |one| one.latency_ms(0.5));
+            add("    p99, ms", |one| one.latency_ms(0.99));
+            add("    flushes a task", Measured::flushes_per_task);
         }
-        text.push('\n');
-        let loads = self.measured.first().map_or(0, Vec::len);
-        for index in 0..loads {
-            let name = self.measured[0][index].load.name();
-            self.line(&mut text, &format!("{name} /s"), index, Measured::rate);
-            self.line(&mut text, "    p50, ms", index, |one| one.latency_ms(0.5));
-            self.line(&mut text, "    p99, ms", index, |one| one.latency_ms(0.99));
-            self.line(&mut text, "    flushes a task", index, Measured::flushes_per_task);
-        }
-        for kind in &self.kinds {
-            text.push_str(&format!("{}: {}\n", kind.name(), kind.settings()));
-        }
-        text
-    }
-
-    fn line(&self, text: &mut String, name: &str, index: usize, value: impl Fn(&Measured) -> f64) {
-        text.push_str(&format!("{name:<26}"));
-        for measured in &self.measured {
-            text.push_str(&format!("{:>12.2}", value(&measured[index])));
-        }
-        text.push('\n');
+        table
     }
 
     pub(crate) fn json(&self) -> Value {

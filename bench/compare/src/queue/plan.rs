@@ -3,7 +3,7 @@
 use std::{path::PathBuf, time::Duration};
 
 use super::engine::EngineKind;
-use crate::plan::parse_number;
+use crate::options::Options;
 
 const HELP: &str = "\
 archipel-compare queue compares work queues, each in turn, on the same disk.
@@ -31,62 +31,33 @@ pub(crate) struct Plan {
     pub(crate) json: bool,
 }
 
-impl Default for Plan {
-    fn default() -> Self {
-        Self {
-            contestants: EngineKind::ALL.to_vec(),
-            rounds: 2,
-            duration: Duration::from_secs(5),
-            backlog: 1_000_000,
-            archipel: PathBuf::from("archipel"),
-            nats: PathBuf::from("nats-server"),
-            folder: PathBuf::from("target/versus"),
-            json: false,
-        }
-    }
-}
-
 /// Parses the command line.
 ///
 /// # Errors
 /// If an argument is wrong, or the help text if it was requested.
 pub(crate) fn read(args: &[String]) -> Result<Plan, String> {
-    let mut plan = Plan::default();
-    let mut args = args.iter();
-    while let Some(arg) = args.next() {
-        let mut value = || args.next().ok_or_else(|| format!("{arg} needs a value.\n\n{HELP}"));
-        match arg.as_str() {
-            "--contestants" => plan.contestants = parse_contestants(value()?)?,
-            "--rounds" => plan.rounds = parse_number(value()?)?,
-            "--seconds" => plan.duration = Duration::from_secs(parse_number(value()?)?),
-            "--backlog" => plan.backlog = parse_number(value()?)?,
-            "--archipel" => plan.archipel = PathBuf::from(value()?),
-            "--nats" => plan.nats = PathBuf::from(value()?),
-            "--folder" => plan.folder = PathBuf::from(value()?),
-            "--json" => plan.json = true,
-            "--help" => return Err(HELP.to_owned()),
-            _ => return Err(format!("`{arg}` is not an option of versus queue.\n\n{HELP}")),
-        }
-    }
-    Ok(plan)
-}
-
-fn parse_contestants(text: &str) -> Result<Vec<EngineKind>, String> {
-    let parse =
-        |name| EngineKind::of_name(name).ok_or_else(|| format!("`{name}` is not a contestant"));
-    text.split(',').map(parse).collect()
+    let options = Options::parse(HELP, args)?;
+    Ok(Plan {
+        contestants: options.choices("--contestants", &EngineKind::ALL, |kind| kind.name())?,
+        rounds: options.count("--rounds", 2)?,
+        duration: options.duration(5)?,
+        backlog: options.number("--backlog", 1_000_000)?,
+        archipel: options.archipel(),
+        nats: options.path("--nats", "nats-server"),
+        folder: options.folder(),
+        json: options.has("--json"),
+    })
 }
 
 #[cfg(test)]
 mod tests {
     use super::{EngineKind, read};
+    use crate::options::split;
 
     #[test]
     fn a_plan_is_parsed_from_arguments() {
-        let args = "--contestants one,redis --backlog 7 --json".split_whitespace();
-        let plan = read(&args.map(String::from).collect::<Vec<_>>()).expect("it is a plan");
+        let plan = read(&split("--contestants one,redis --backlog 7 --json")).unwrap();
         assert_eq!(plan.contestants, [EngineKind::One, EngineKind::Redis]);
         assert!(plan.backlog == 7 && plan.json);
-        assert!(read(&["--fast".to_owned()]).is_err_and(|text| text.contains("`--fast`")));
     }
 }

@@ -1,58 +1,54 @@
-//! Runs `redis-benchmark`, and measures what it cannot: writes with a `WAIT` after each.
+//! Runs `redis-benchmark`, and measures what it cannot: writes with a `WAIT` after each, and the mixes.
 
 use std::{process::Command, thread, time::Duration};
 
-use load::ClosedLoop;
+use load::{ClosedLoop, Measurement};
 
-use super::server::Server;
-use crate::redis_commands::{connect, pipeline};
+use super::{mixes::Mix, server::Server};
+use crate::{
+    redis_commands::{connect, pipeline},
+    summary::Speed,
+};
 
 /// The size of a value, in bytes.
-const VALUE_BYTES: usize = 256;
+pub(super) const VALUE_BYTES: usize = 256;
 /// The number of different keys of most loads.
 const KEYS: u64 = 1_000_000;
-/// How long writes with `WAIT` are measured.
-const WAIT_DURATION: Duration = Duration::from_secs(3);
 
 /// A test, and the number of clients.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Load {
-    pub(super) test: String,
+    pub(super) test: &'static str,
     pub(super) clients: usize,
     pub(super) pipeline: usize,
     /// The number of different keys, from which each request draws at random.
     keys: u64,
     /// Enough for some seconds.
-    requests: u64,
+    pub(super) requests: u64,
     /// Each client waits for a replica after each write.
     pub(super) waits_for_replica: bool,
-}
-
-/// The result of a measurement.
-#[derive(Clone, Copy, Debug, Default)]
-pub(super) struct Speed {
-    pub(super) per_second: f64,
-    pub(super) p50_ms: f64,
-    pub(super) p99_ms: f64,
-    /// The number of requests.
-    pub(super) requests: f64,
-    /// The server's CPU time per request, in microseconds.
-    pub(super) cpu_us: f64,
+    /// The mix that the clients send, instead of `redis-benchmark`.
+    pub(super) mix: Option<&'static Mix>,
 }
 
 impl Load {
     pub(super) const TESTS: [&'static str; 10] =
         ["set", "get", "incr", "lpush", "rpop", "zadd", "mset", "lrange_100", "eval", "script"];
 
-    pub(super) fn new(test: &str, clients: usize, pipeline: usize) -> Self {
+    pub(super) const NEW_KEYS: &'static str = "new keys";
+
+    pub(super) fn new(test: &'static str, clients: usize, pipeline: usize) -> Self {
         let reads = if test == "get" { 3 } else { 1 };
         let requests = 3_000 * (clients.clamp(1, 16) * pipeline.clamp(1, 2)) as u64 * reads;
-        let test = test.to_owned();
-        Self { test, clients, pipeline, keys: KEYS, requests, waits_for_replica: false }
+        Self { test, clients, pipeline, keys: KEYS, requests, waits_for_replica: false, mix: None }
     }
 
     pub(super) fn waiting(clients: usize) -> Self {
         Self { waits_for_replica: true, ..Self::new("set, wait", clients, 1) }
+    }
+
+    pub(super) fn of_mix(mix: &'static Mix) -> Self {
+        Self { mix: Some(mix), ..Self::new(mix.name, mix.clients, mix.pipeline) }
     }
 
     /// Deep pipelines over keys that fit into the caches. Here the data structures decide, not the kernel.
@@ -74,42 +70,49 @@ impl Load {
 
     /// Writes of so many keys, of which 99 % are new.
     pub(super) fn new_keys(requests: u64) -> Self {
-        Self { keys: requests.saturating_mul(50), requests, ..Self::new("new keys", 16, 32) }
+        Self { keys: requests.saturating_mul(50), requests, ..Self::new(Self::NEW_KEYS, 16, 32) }
     }
 
     /// The arguments that tell `redis-benchmark` what to send.
     fn command(&self) -> Vec<&str> {
         let swap =
             "local old = redis.call('get', KEYS[1]) redis.call('set', KEYS[1], ARGV[1]) return old";
-        match self.test.as_str() {
+        match self.test {
             "script" => vec!["eval", swap, "1", "key:__rand_int__", "value"],
             "eval" => {
                 vec!["eval", "return redis.call('incr', KEYS[1])", "1", "counter:__rand_int__"]
             }
             "lrange_100" => vec!["lrange", "range", "0", "99"],
-            "new keys" => vec!["-t", "set"],
+            Self::NEW_KEYS => vec!["-t", "set"],
             test => vec!["-t", test],
         }
     }
 }
 
-/// Measures a server under a load.
-pub(super) fn run(server: &Server, load: &Load) -> Result<Speed, String> {
+/// Measures a server under a load. `duration` is for the loads without a number of requests.
+pub(super) fn run(server: &Server, load: &Load, duration: Duration) -> Result<Speed, String> {
     if load.test == "lrange_100" {
         // The test of this name in `redis-benchmark` pushes an item for each request, which would count as CPU time.
         let push = format!("rpush range {}", "x".repeat(VALUE_BYTES));
         pipeline(&mut connect(server.port())?, 1_000, |_| push.clone())?;
     }
     let before = server.cpu_time();
-    let speed = if load.waits_for_replica {
-        write_and_wait(server.port(), load.clients)?
+    let cpu_time = || server.cpu_time().saturating_sub(before);
+    let speed = if let Some(mix) = load.mix {
+        let (speed, steps) =
+            (Speed::of(&mix.run(server.port(), duration)?, cpu_time()), mix.pipeline as f64);
+        Speed { per_second: speed.per_second * steps, cpu_us: speed.cpu_us / steps, ..speed }
+    } else if load.waits_for_replica {
+        Speed::of(&write_and_wait(server.port(), load.clients, duration)?, cpu_time())
     } else {
-        redis_benchmark(server, load)?
+        let speed = redis_benchmark(server, load)?;
+        Speed { cpu_us: cpu_time().as_secs_f64() * 1e6 / load.requests as f64, ..speed }
     };
-    let cpu_time = server.cpu_time().saturating_sub(before);
-    let (Load { test, clients, pipeline, .. }, rate) = (load, speed.per_second);
-    eprintln!("  {test}, {clients} clients, {pipeline} at a time: {rate:.0} a second");
-    Ok(Speed { cpu_us: cpu_time.as_secs_f64() * 1e6 / speed.requests, ..speed })
+    let (Load { test, clients, pipeline, .. }, Speed { per_second, cpu_us, .. }) = (load, speed);
+    eprintln!(
+        "  {test}, {clients} clients, {pipeline} at a time: {per_second:.0} a second, {cpu_us:.1} µs of CPU"
+    );
+    Ok(speed)
 }
 
 fn redis_benchmark(server: &Server, load: &Load) -> Result<Speed, String> {
@@ -141,13 +144,12 @@ fn redis_benchmark(server: &Server, load: &Load) -> Result<Speed, String> {
         let errors = String::from_utf8_lossy(&output.stderr);
         return Err(format!("redis-benchmark has no result for {load:?}: {text}{errors}"));
     };
-    let (per_second, requests) = (*per_second, load.requests as f64);
-    Ok(Speed { per_second, p50_ms: *p50_ms, p99_ms: *p99_ms, requests, cpu_us: 0.0 })
+    Ok(Speed { per_second: *per_second, p50_ms: *p50_ms, p99_ms: *p99_ms, cpu_us: 0.0 })
 }
 
 /// Each client writes a key, waits until a replica has it, and repeats this.
-fn write_and_wait(port: u16, clients: usize) -> Result<Speed, String> {
-    let load = ClosedLoop::start(Duration::ZERO, WAIT_DURATION);
+fn write_and_wait(port: u16, clients: usize, duration: Duration) -> Result<Measurement, String> {
+    let load = ClosedLoop::start(Duration::ZERO, duration);
     let client = |number: usize| {
         let load = load.clone();
         move || {
@@ -171,14 +173,7 @@ fn write_and_wait(port: u16, clients: usize) -> Result<Speed, String> {
     for thread in threads {
         thread.join().map_err(|_| "a client panicked".to_owned())??;
     }
-    let measured = load.measurement();
-    Ok(Speed {
-        per_second: measured.per_second(),
-        p50_ms: measured.latency_ms(0.5),
-        p99_ms: measured.latency_ms(0.99),
-        requests: measured.latencies.len() as f64,
-        cpu_us: 0.0,
-    })
+    Ok(load.measurement())
 }
 
 /// Sends one command and returns the reply.

@@ -3,22 +3,24 @@
 //!
 //! ```text
 //!   plan ──▶ rounds ──▶ server       Redis, Valkey, Redis with a replica, ours with one node and with three
-//!               │  └──▶ benchmark    redis-benchmark, and writes with a WAIT after each
+//!               │  └──▶ benchmark    redis-benchmark, writes with a WAIT after each, and the mixes of applications
 //!               ▼
 //!            outcome ──▶ table, JSON
 //! ```
 
 mod benchmark;
+mod blocked;
+mod mixes;
 mod outcome;
 mod plan;
 mod server;
+mod template;
 
 use benchmark::Load;
+pub(crate) use blocked::write_beside_pops;
 use outcome::Outcome;
 use plan::Plan;
 use server::{Server, ServerKind};
-
-use crate::summary::Row;
 
 /// Measures what the arguments ask for.
 ///
@@ -30,7 +32,10 @@ pub(crate) fn run(args: &[String]) -> Result<(), String> {
     if plan.json {
         println!("{}", outcome.json());
     } else {
-        print!("{}", outcome.table(plan.keys));
+        [outcome.table()]
+            .iter()
+            .chain(&outcome.new_keys_table())
+            .for_each(|table| println!("{table}"));
     }
     Ok(())
 }
@@ -39,8 +44,8 @@ pub(crate) fn run(args: &[String]) -> Result<(), String> {
 ///
 /// # Errors
 /// As for [`run`].
-pub(crate) fn rows(args: &[String]) -> Result<Vec<Row>, String> {
-    Ok(measure(&plan::read(args)?)?.rows())
+pub(crate) fn outcome(args: &[String]) -> Result<Outcome, String> {
+    measure(&plan::read(args)?)
 }
 
 fn measure(plan: &Plan) -> Result<Outcome, String> {
@@ -48,15 +53,18 @@ fn measure(plan: &Plan) -> Result<Outcome, String> {
     for round in 1..=plan.rounds {
         for kind in &plan.contestants {
             eprintln!("round {round} of {}: {}", plan.rounds, kind.name());
-            let server = Server::start(plan, *kind)?;
-            let loads = plan.loads.iter().filter(|load| load.applies_to(*kind));
-            for load in loads {
-                outcome.add(*kind, load, benchmark::run(&server, load)?);
+            let start = || Server::start((&plan.archipel, &plan.folder), *kind);
+            let loads: Vec<_> = plan.loads.iter().filter(|load| load.applies_to(*kind)).collect();
+            // Each application has a server of its own. The loads of `redis-benchmark` read each other's keys.
+            for loads in loads.chunk_by(|load, _| load.mix.is_none()) {
+                let server = start()?;
+                for load in loads {
+                    outcome.add(*kind, load, benchmark::run(&server, load, plan.duration)?);
+                }
             }
-            drop(server);
             if plan.keys > 0 && *kind != ServerKind::Replica {
-                let (server, load) = (Server::start(plan, *kind)?, Load::new_keys(plan.keys));
-                outcome.add(*kind, &load, benchmark::run(&server, &load)?);
+                let (server, load) = (start()?, Load::new_keys(plan.keys));
+                outcome.add(*kind, &load, benchmark::run(&server, &load, plan.duration)?);
                 outcome.set_usage(*kind, server.usage());
             }
         }

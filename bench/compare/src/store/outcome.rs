@@ -1,105 +1,114 @@
-//! The results, as a table that fits a terminal and as JSON.
+//! The results, as tables and as JSON.
 
 use std::collections::BTreeMap;
 
 use serde_json::{Value, json};
 
 use super::{
-    benchmark::{Load, Speed},
+    benchmark::Load,
     server::{ServerKind, Usage},
 };
-use crate::summary::{self, Row};
+use crate::{
+    summary::{Row, Speed},
+    table::{Table, number, ratio},
+};
+
+/// Each of ours with the server that it is compared with.
+const PAIRS: [(ServerKind, ServerKind); 2] =
+    [(ServerKind::One, ServerKind::Redis), (ServerKind::Three, ServerKind::Replica)];
 
 /// The results of all servers.
 #[derive(Debug, Default)]
-pub(super) struct Outcome {
-    /// By load, then by server, with a result for each round.
-    speeds: BTreeMap<(usize, usize, String), BTreeMap<ServerKind, Vec<Speed>>>,
-    /// After the new keys of the last round.
+pub(crate) struct Outcome {
+    /// The loads of a test are neighbours. Each has a result for each server and round.
+    speeds: Vec<(Load, BTreeMap<ServerKind, Vec<Speed>>)>,
+    /// After the new keys.
     usage: BTreeMap<ServerKind, Usage>,
-}
-
-/// The median of all rounds. Of an even number, the upper one.
-fn median(speeds: &[Speed], value: impl Fn(&Speed) -> f64) -> f64 {
-    let mut values: Vec<f64> = speeds.iter().map(value).collect();
-    values.sort_by(f64::total_cmp);
-    values.get(values.len() / 2).copied().unwrap_or_default()
 }
 
 impl Outcome {
     pub(super) fn add(&mut self, kind: ServerKind, load: &Load, speed: Speed) {
-        let load = (load.pipeline, load.clients, load.test.clone());
-        self.speeds.entry(load).or_default().entry(kind).or_default().push(speed);
+        let index = self.speeds.iter().position(|(other, _)| other == load).unwrap_or_else(|| {
+            let last_of_test = self.speeds.iter().rposition(|(other, _)| other.test == load.test);
+            let index = last_of_test.map_or(self.speeds.len(), |last| last + 1);
+            self.speeds.insert(index, (load.clone(), BTreeMap::new()));
+            index
+        });
+        self.speeds[index].1.entry(kind).or_default().push(speed);
     }
 
     pub(super) fn set_usage(&mut self, kind: ServerKind, usage: Usage) {
         self.usage.insert(kind, usage);
     }
 
-    /// One line for each load, with the rate of each server and its 99th percentile in milliseconds.
-    pub(super) fn table(&self, keys: u64) -> String {
-        let mut text = "requests a second / p99 in ms; ours as a part of Redis' rate\n".to_owned();
-        text.push_str(&format!("{:<11}{:>8}{:>6}", "", "clients", "pipe"));
-        let is_measured = |kind: &ServerKind| self.speeds.values().any(|it| it.contains_key(kind));
+    /// Each load, with the median of each server.
+    fn medians(&self) -> impl Iterator<Item = (&Load, BTreeMap<ServerKind, Speed>)> {
+        self.speeds.iter().map(|(load, speeds)| {
+            (load, speeds.iter().map(|(kind, rounds)| (*kind, Speed::median(rounds))).collect())
+        })
+    }
+
+    /// One row for each load, with the rate of each server and its 99th percentile in milliseconds.
+    pub(super) fn table(&self) -> Table {
+        let is_measured =
+            |kind: &ServerKind| self.speeds.iter().any(|(_, it)| it.contains_key(kind));
         let kinds: Vec<_> = ServerKind::ALL.into_iter().filter(is_measured).collect();
-        for kind in &kinds {
-            text.push_str(&format!("{:>17}", kind.name()));
+        let pairs =
+            || PAIRS.iter().filter(|(ours, theirs)| is_measured(ours) && is_measured(theirs));
+        let mut headings = ["test", "clients", "at a time"].map(String::from).to_vec();
+        headings.extend(kinds.iter().map(|kind| format!("{} /s (p99 ms)", kind.name())));
+        headings
+            .extend(pairs().map(|(ours, theirs)| format!("{} / {}", ours.name(), theirs.name())));
+        let mut table = Table::new(headings);
+        for (load, speeds) in self.medians() {
+            let cell =
+                |speed: &Speed| format!("{} ({})", number(speed.per_second), number(speed.p99_ms));
+            let rate = |kind| speeds.get(kind).map_or(f64::NAN, |speed| speed.per_second);
+            let mut row =
+                vec![load.test.to_owned(), load.clients.to_string(), load.pipeline.to_string()];
+            row.extend(
+                kinds.iter().map(|kind| speeds.get(kind).map_or_else(|| number(None), cell)),
+            );
+            row.extend(pairs().map(|(ours, theirs)| ratio(rate(ours), rate(theirs))));
+            table.add(row);
         }
-        text.push('\n');
-        for ((pipeline, clients, test), speeds) in &self.speeds {
-            text.push_str(&format!("{test:<11}{clients:>8}{pipeline:>6}"));
-            for kind in &kinds {
-                let cell = speeds.get(kind).map_or_else(String::new, |speeds| {
-                    let (rate, p99) = (
-                        median(speeds, |speed| speed.per_second),
-                        median(speeds, |speed| speed.p99_ms),
-                    );
-                    format!("{rate:.0}/{p99:.1}")
-                });
-                text.push_str(&format!("{cell:>17}"));
-            }
-            let rate =
-                |kind| speeds.get(&kind).map(|speeds| median(speeds, |speed| speed.per_second));
-            for (ours, theirs) in
-                [(ServerKind::One, ServerKind::Redis), (ServerKind::Three, ServerKind::Replica)]
-            {
-                if let (Some(ours), Some(theirs)) = (rate(ours), rate(theirs)) {
-                    text.push_str(&format!("  {:.2}", ours / theirs));
-                }
-            }
-            text.push('\n');
-        }
+        table
+    }
+
+    /// What each server has needed for the new keys, if they were written.
+    pub(crate) fn new_keys_table(&self) -> Option<Table> {
+        let (load, speeds) = self.medians().find(|(load, _)| load.test == Load::NEW_KEYS)?;
+        let title = format!("{} new keys", load.requests);
+        let mut table = Table::new([
+            &*title,
+            "per second",
+            "p99, ms",
+            "memory, MiB",
+            "disk, MiB",
+            "written, MiB",
+        ]);
         for (kind, usage) in &self.usage {
             let [memory, disk, written] =
-                [usage.resident_bytes, usage.disk_bytes, usage.written_bytes].map(|it| it >> 20);
-            text.push_str(&format!(
-                "{} after {keys} new keys: {memory} MiB of memory, {disk} MiB on disk, {written} MiB written\n",
-                kind.name()
-            ));
+                [usage.resident_bytes, usage.disk_bytes, usage.written_bytes]
+                    .map(|bytes| (bytes >> 20) as f64);
+            let figures = [speeds[kind].per_second, speeds[kind].p99_ms, memory, disk, written];
+            table.add([kind.name().to_owned()].into_iter().chain(figures.map(number)));
         }
-        text
+        Some(table)
     }
 
     /// The loads that were measured on a peer and on one node of ours.
-    pub(super) fn rows(&self) -> Vec<Row> {
-        let median_speed = |speeds: &Vec<Speed>| summary::Speed {
-            per_second: median(speeds, |speed| speed.per_second),
-            p99_ms: median(speeds, |speed| speed.p99_ms),
-            cpu_us: median(speeds, |speed| speed.cpu_us),
-        };
+    pub(crate) fn rows(&self) -> Vec<Row> {
         let beside = |(kind, peer)| {
-            self.speeds.iter().filter_map(move |((pipeline, clients, test), speeds)| {
-                let load = match pipeline {
-                    1 => summary::load_name(test, *clients),
-                    _ => format!("{test}, {clients} x {pipeline}"),
-                };
-                let ours = median_speed(speeds.get(&ServerKind::One)?);
+            self.medians().filter_map(move |(load, speeds)| {
                 Some(Row {
                     system: "store",
                     peer,
-                    load,
-                    ours,
-                    theirs: median_speed(speeds.get(&kind)?),
+                    what: load.test.to_owned(),
+                    clients: load.clients,
+                    pipeline: load.pipeline,
+                    ours: *speeds.get(&ServerKind::One)?,
+                    theirs: *speeds.get(&kind)?,
                 })
             })
         };
@@ -108,12 +117,12 @@ impl Outcome {
     }
 
     pub(super) fn json(&self) -> Value {
-        let loads = self.speeds.iter().flat_map(|((pipeline, clients, test), speeds)| {
-            speeds.iter().map(move |(kind, speeds)| {
+        let loads = self.medians().flat_map(|(load, speeds)| {
+            speeds.into_iter().map(move |(kind, speed)| {
                 json!({
-                    "server": kind.name(), "test": test, "clients": clients, "pipeline": pipeline,
-                    "per_second": median(speeds, |speed| speed.per_second),
-                    "p50_ms": median(speeds, |speed| speed.p50_ms), "p99_ms": median(speeds, |speed| speed.p99_ms),
+                    "server": kind.name(), "test": load.test, "clients": load.clients, "pipeline": load.pipeline,
+                    "per_second": speed.per_second, "p50_ms": speed.p50_ms, "p99_ms": speed.p99_ms,
+                    "cpu_us": speed.cpu_us,
                 })
             })
         });

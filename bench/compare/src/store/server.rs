@@ -1,8 +1,14 @@
 //! The servers: processes on this machine that flush every write before they acknowledge it.
 
-use std::{fs, path::PathBuf, process::Command, thread, time::Duration};
+use std::{
+    fs,
+    path::{Path, PathBuf},
+    process::Command,
+    thread,
+    time::Duration,
+};
 
-use super::{benchmark, plan::Plan};
+use super::benchmark;
 use crate::{
     contestant::{
         Member, archipel_commands, create_empty_folder, new_member, redis_command, start_members,
@@ -40,11 +46,6 @@ impl ServerKind {
             Self::Three => "three",
         }
     }
-
-    /// The contestant with this name.
-    pub(super) fn of_name(name: &str) -> Option<Self> {
-        Self::ALL.into_iter().find(|kind| kind.name() == name)
-    }
 }
 
 /// What a server uses of the machine, in bytes.
@@ -71,8 +72,11 @@ impl Server {
     ///
     /// # Errors
     /// If it cannot be started.
-    pub(super) fn start(plan: &Plan, kind: ServerKind) -> Result<Self, String> {
-        let folder = create_empty_folder(&plan.folder, &format!("store-{}", kind.name()))?;
+    pub(super) fn start(
+        (archipel, root): (&Path, &Path),
+        kind: ServerKind,
+    ) -> Result<Self, String> {
+        let folder = create_empty_folder(root, &format!("store-{}", kind.name()))?;
         let count = match kind {
             ServerKind::Redis | ServerKind::Valkey | ServerKind::One => 1,
             ServerKind::Replica => 2,
@@ -86,7 +90,7 @@ impl Server {
             ServerKind::Valkey => vec![valkey_command(&server.members[0])?],
             ServerKind::Replica => replicated_redis_commands(&server.members)?,
             ServerKind::One | ServerKind::Three => {
-                archipel_commands(&plan.archipel, &server.members, ["store", "--redis-address"])?
+                archipel_commands(archipel, &server.members, ["store", "--redis-address"])?
             }
         };
         start_members(&mut server.members, commands, kind.name())?;
