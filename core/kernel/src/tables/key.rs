@@ -60,9 +60,14 @@ fn head_of(bytes: &[u8]) -> u128 {
     if let Some(head) = bytes.first_chunk() {
         return u128::from_be_bytes(*head);
     }
-    let mut head = [0; HEAD_BYTES];
-    head[..bytes.len()].copy_from_slice(bytes);
-    u128::from_be_bytes(head)
+    // Copying the bytes into a buffer would be a call, and reading that buffer would stall the processor.
+    let unused_bits = 8 * (HEAD_BYTES - bytes.len());
+    if let (Some(first), Some(last)) = (bytes.first_chunk(), bytes.last_chunk()) {
+        let [first, last] = [first, last].map(|half| u128::from(u64::from_be_bytes(*half)));
+        return first << u64::BITS | last << unused_bits;
+    }
+    let head = bytes.iter().rev().fold(0, |head, byte| head >> 8 | u64::from(*byte) << 56);
+    u128::from(head) << u64::BITS
 }
 
 impl PartialEq for Key {
@@ -97,11 +102,16 @@ mod tests {
             "a",
             "a\0",
             "aa",
+            "0123456",
+            "01234567",
+            "01234567\0",
+            "0123456789abcdd",
+            "0123456789abcde",
             "0123456789abcdef",
             "0123456789abcdef\0",
             "0123456789abcdefg",
         ];
-        let keys: [Bytes; 8] = texts.map(|text| Bytes::from_static(text.as_bytes()));
+        let keys: [Bytes; 13] = texts.map(|text| Bytes::from_static(text.as_bytes()));
         for left in &keys {
             for right in &keys {
                 let expected = left.cmp(right);

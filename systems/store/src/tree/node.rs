@@ -80,8 +80,22 @@ impl<'n> Cursor<'n> {
         bytes
     }
 
-    #[inline]
+    #[inline(always)]
     pub(super) fn item(&mut self) -> Option<Item<'n>> {
+        // Most items have two lengths of one byte each.
+        if let Some([key_length @ ..0x80, rest @ ..]) = self.node.get(self.offset..)
+            && let Some((key, [value_length @ ..0x80, rest @ ..])) =
+                rest.split_at_checked(usize::from(*key_length))
+            && let Some((value, rest)) = rest.split_at_checked(usize::from(*value_length))
+        {
+            self.offset = self.node.len() - rest.len();
+            return Some(Item { key, value });
+        }
+        self.long_item()
+    }
+
+    #[inline(never)]
+    fn long_item(&mut self) -> Option<Item<'n>> {
         if self.is_at_end() {
             return None;
         }

@@ -26,6 +26,31 @@ pub(crate) struct Position {
     pub(super) previous: Option<usize>,
 }
 
+/// A key that is searched for. A search compares it with some hundred others, and eight bytes decide nearly always.
+struct Target<'k> {
+    first_bytes: Option<u64>,
+    key: KeyRef<'k>,
+}
+
+impl<'k> Target<'k> {
+    fn new(key: &'k [u8]) -> Self {
+        Self {
+            first_bytes: key.first_chunk().copied().map(u64::from_be_bytes),
+            key: KeyRef::new(key),
+        }
+    }
+
+    /// Whether `other` is before or after this key.
+    #[inline(always)]
+    fn order_of(&self, other: &[u8]) -> Ordering {
+        match (other.first_chunk().copied().map(u64::from_be_bytes), self.first_bytes) {
+            (Some(other), Some(own)) if other < own => Ordering::Less,
+            (Some(other), Some(own)) if other > own => Ordering::Greater,
+            _ => KeyRef::new(other).cmp(&self.key),
+        }
+    }
+}
+
 impl Tree {
     /// The number of smaller keys, which is the index of the key, and whether the key exists.
     pub(crate) fn seek(
@@ -56,7 +81,7 @@ impl Tree {
         read: impl FnOnce(&NodeBytes<'_>, &[u8]) -> T,
     ) -> Result<(Position, Option<T>), TreeError> {
         tables.add_search()?;
-        let (mut node, mut index, target) = (self.root(), 0, KeyRef::new(key));
+        let (mut node, mut index, target) = (self.root(), 0, Target::new(key));
         let mut path = Vec::new();
         while !is_leaf(&node) {
             if path.len() >= Self::height_max(tables) {
@@ -66,7 +91,7 @@ impl Tree {
             let (mut offset, mut child) =
                 (cursor.offset, cursor.child().expect("an inner node has children"));
             while let (next_offset, Some(next_child)) = (cursor.offset, cursor.child())
-                && KeyRef::new(next_child.first_key) <= target
+                && target.order_of(next_child.first_key).is_le()
             {
                 index += child.count;
                 (offset, child) = (next_offset, next_child);
@@ -78,7 +103,7 @@ impl Tree {
         let (mut cursor, mut previous) = (Cursor::new(&node), None);
         let value = loop {
             let (offset, Some(item)) = (cursor.offset, cursor.item()) else { break None };
-            match KeyRef::new(item.key).cmp(&target) {
+            match target.order_of(item.key) {
                 Ordering::Less => (index, previous) = (index + 1, Some(offset)),
                 Ordering::Equal => break Some(read(&node, item.value)),
                 Ordering::Greater => break None,

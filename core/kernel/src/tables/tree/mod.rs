@@ -7,6 +7,13 @@
 //! A persistent B+ tree (Bayer and McCreight, 1972; Comer, 1979): a clone shares all nodes, and a write copies the
 //! shared nodes on its path. Most searches need only the head of each key: eight bytes that are stored in the node
 //! itself. They start after the prefix that all keys of the node share.
+//!
+//! ```text
+//!   key     prefix │ shared │ head │ rest
+//! ```
+//! The prefix follows from the node's neighbours, so a search need not compare it. The first and the last node of each
+//! level lack a neighbour, and numbers that count up are inserted just there. So a node also stores up to eight further
+//! bytes that its present keys share.
 
 mod cursor;
 
@@ -45,8 +52,11 @@ pub(super) struct Tree {
 struct Node {
     /// The length of the prefix that all keys of this node share, now and later.
     prefix_len: usize,
+    /// The bytes after the prefix that its keys share at present, as a head with zeros after them, and their length.
+    shared: u64,
+    shared_len: u8,
     count: usize,
-    /// The eight bytes of each key after that prefix. Unused slots have the largest number.
+    /// The eight bytes of each key after those. Unused slots have the largest number, and the first child has 0.
     heads: [u64; WIDTH],
     slots: Slots,
     vacancy: Vacancy,
@@ -93,7 +103,7 @@ impl Tree {
                 black_box((is_leaf, node.count, node.heads[0], node.heads[WIDTH / 2]));
             }
             for ((node, slot), key) in places.iter_mut().zip(keys) {
-                let head = key_head(key, node.prefix_len);
+                let head = node.head_of(key);
                 *slot = node.count_below(head.saturating_add(1)).saturating_sub(1);
             }
             for ((node, slot), pair) in places.iter_mut().zip(&mut pairs) {
@@ -154,17 +164,39 @@ impl Node {
     /// A node for any keys.
     fn new(slots: Slots, count: usize) -> Self {
         let (heads, vacancy) = ([u64::MAX; WIDTH], Vacancy::default());
-        let mut node = Self { prefix_len: 0, count, heads, slots, vacancy };
-        node.set_prefix_len(0);
+        let mut node =
+            Self { prefix_len: 0, shared: 0, shared_len: 0, count, heads, slots, vacancy };
+        node.compute_heads();
         node
     }
 
-    /// Sets the length of the shared prefix and computes the heads again.
+    /// Sets the length of the shared prefix.
     fn set_prefix_len(&mut self, prefix_len: usize) {
         self.prefix_len = prefix_len;
-        for slot in 0..self.count {
-            self.heads[slot] = key_head(self.key(slot), prefix_len);
+        self.compute_heads();
+    }
+
+    /// Computes the shared bytes and the heads from the keys. No search needs the key of the first child.
+    fn compute_heads(&mut self) {
+        let first = usize::from(matches!(self.slots, Slots::Nodes(_)));
+        let [least, greatest] =
+            [first, self.count - 1].map(|slot| key_head(self.key(slot), self.prefix_len));
+        self.shared_len = ((least ^ greatest).leading_zeros() / u8::BITS) as u8;
+        self.shared = self.shared_of(self.key(first));
+        self.heads[0] = 0;
+        for slot in first..self.count {
+            self.heads[slot] = self.head_of(self.key(slot));
         }
+    }
+
+    /// What a key has in the place of the shared bytes.
+    fn shared_of(&self, key: &[u8]) -> u64 {
+        let after = u64::MAX.checked_shr(u8::BITS * u32::from(self.shared_len)).unwrap_or(0);
+        key_head(key, self.prefix_len) & !after
+    }
+
+    fn head_of(&self, key: &[u8]) -> u64 {
+        key_head(key, self.prefix_len + usize::from(self.shared_len))
     }
 
     fn key(&self, slot: usize) -> &[u8] {
@@ -181,7 +213,14 @@ impl Node {
 
     /// The slot of a key, or the slot at which it would be inserted.
     fn find(&self, key: &[u8]) -> Result<usize, usize> {
-        let (head, heads) = (key_head(key, self.prefix_len), &self.heads[..self.count]);
+        if self.shared_len > 0 {
+            match self.shared_of(key).cmp(&self.shared) {
+                Ordering::Less => return Err(0),
+                Ordering::Greater => return Err(self.count),
+                Ordering::Equal => {}
+            }
+        }
+        let (head, heads) = (self.head_of(key), &self.heads[..self.count]);
         let mut slot = self.count_below(head);
         let mut end =
             slot + heads[slot..].iter().take_while(|slot_head| **slot_head == head).count();
@@ -228,8 +267,11 @@ impl Node {
             _ => unreachable!("leaves hold writes, and inner nodes hold nodes"),
         }
         self.heads.copy_within(slot..end, slot + 1);
-        self.heads[slot] = key_head(self.key(slot), self.prefix_len);
+        self.heads[slot] = self.head_of(self.key(slot));
         self.count += 1;
+        if self.shared_of(self.key(slot)) != self.shared {
+            self.compute_heads();
+        }
     }
 
     /// Moves the items after the first `left_count` to a new node.
@@ -241,7 +283,7 @@ impl Node {
         let mut heads = [u64::MAX; WIDTH];
         heads[..WIDTH - left_count].swap_with_slice(&mut self.heads[left_count..]);
         let count = mem::replace(&mut self.count, left_count) - left_count;
-        Self { prefix_len: self.prefix_len, count, heads, slots, vacancy: Vacancy::default() }
+        Self { count, heads, slots, vacancy: Vacancy::default(), ..*self }
     }
 }
 
@@ -269,6 +311,10 @@ fn key_head(key: &[u8], prefix_len: usize) -> u64 {
     let rest = &key[prefix_len.min(key.len())..];
     if let Some(head) = rest.first_chunk() {
         return u64::from_be_bytes(*head);
+    }
+    if let Some(last) = key.last_chunk() {
+        let missing_bits = u8::BITS * (last.len() - rest.len()) as u32;
+        return u64::from_be_bytes(*last).checked_shl(missing_bits).unwrap_or(0);
     }
     rest.iter().rev().fold(0, |head, byte| head >> 8 | u64::from(*byte) << 56)
 }
@@ -324,14 +370,13 @@ fn insert(node: &mut Arc<Node>, key: &[u8], write: &mut Option<Write>) -> Option
             let left = nodes[slot].as_mut().expect(SLOT_IS_USED);
             let mut right = insert(&mut left.node, key, write)?;
             // All keys between two others share their common prefix.
-            if slot > 0 {
-                Arc::make_mut(&mut left.node)
-                    .set_prefix_len(common_prefix_len(&left.least, &right.least));
-            }
-            if let Some(Some(next)) = nodes.get(slot + 1) {
-                Arc::make_mut(&mut right.node)
-                    .set_prefix_len(common_prefix_len(&right.least, &next.least));
-            }
+            let left_len = if slot > 0 { common_prefix_len(&left.least, &right.least) } else { 0 };
+            let left = Arc::make_mut(&mut left.node);
+            left.set_prefix_len(left_len.max(left.prefix_len));
+            let next = nodes.get(slot + 1).and_then(Option::as_ref);
+            let right_len = next.map_or(0, |next| common_prefix_len(&right.least, &next.least));
+            let right_node = Arc::make_mut(&mut right.node);
+            right_node.set_prefix_len(right_len.max(right_node.prefix_len));
             (slot + 1, NewItem::Node(right))
         }
     };
@@ -441,6 +486,23 @@ mod tests {
                 earlier = (tree.clone(), model.clone());
             }
         }
+    }
+
+    #[test]
+    fn long_numbers_are_told_apart_by_their_heads() {
+        fn assert_distinct(node: &Node) {
+            let first = usize::from(matches!(node.slots, Slots::Nodes(_)));
+            assert!(node.heads[first..node.count].is_sorted_by(|head, next| head < next));
+            if let Slots::Nodes(nodes) = &node.slots {
+                nodes.iter().flatten().for_each(|child| assert_distinct(&child.node));
+            }
+        }
+        let mut tree = Tree::default();
+        for number in (5_000..10_000_u128).chain((0..5_000).rev()) {
+            let key = &number.to_be_bytes()[3..];
+            tree.insert(key, Write::put(key, &[]));
+        }
+        assert_distinct(tree.root.as_ref().unwrap());
     }
 
     #[test]
