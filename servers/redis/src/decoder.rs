@@ -144,7 +144,13 @@ impl Decoder {
                 Ok(None)
             };
         };
-        let number = std::str::from_utf8(&rest[..end]).ok().and_then(|text| text.parse().ok());
+        let digit = |byte: u8| i64::from(byte - b'0');
+        let number = match rest[..end] {
+            // Nearly all counts and lengths are this short.
+            [ones @ b'0'..=b'9'] => Some(digit(ones)),
+            [tens @ b'0'..=b'9', ones @ b'0'..=b'9'] => Some(10 * digit(tens) + digit(ones)),
+            _ => std::str::from_utf8(&rest[..end]).ok().and_then(|text| text.parse().ok()),
+        };
         self.position += skipped + end + 2;
         number.map(Some).ok_or_else(|| error.to_owned())
     }

@@ -144,6 +144,34 @@ impl<'t> Keyspace<'t> {
         Ok(None)
     }
 
+    /// A short way for a read that is no entry: passes the string under a key to `read` without copying it, or `None`
+    /// if there is no such key. Returns false in all other cases, which need [`Keyspace::find`].
+    pub(crate) fn peek_string(
+        &mut self,
+        key: &[u8],
+        read: impl FnOnce(Option<&[u8]>),
+    ) -> Result<bool, FatalError> {
+        let Some(view) = self.tables.read_view() else {
+            return Ok(false);
+        };
+        view.with_value(KEYS, &row_key(self.namespace(), key), |row| {
+            match row.map(StoredValue::whole_string) {
+                None => {
+                    self.lookups.misses += 1;
+                    read(None);
+                }
+                Some(Some((string, expires)))
+                    if !expires.is_some_and(|at| self.now.is_past(at)) =>
+                {
+                    self.lookups.hits += 1;
+                    read(Some(string));
+                }
+                Some(_) => return false,
+            }
+            true
+        })
+    }
+
     /// Stores the changed value of a key, and keeps its expiry. An empty collection deletes the key.
     pub(crate) fn update(
         &mut self,

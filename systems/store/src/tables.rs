@@ -136,6 +136,11 @@ impl<'t> StoreTables<'t> {
         matches!(self.source, Source::Read(_))
     }
 
+    /// The view, if the tables are read-only.
+    pub(crate) const fn read_view(&self) -> Option<&'t ReadView> {
+        if let Source::Read(view) = self.source { Some(view) } else { None }
+    }
+
     pub(crate) fn get(&self, table: TableId, key: &[u8]) -> Result<Option<Bytes>, FatalError> {
         let row = match &self.source {
             Source::Read(view) => view.get(table, key)?,

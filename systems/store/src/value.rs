@@ -153,6 +153,28 @@ impl Value {
     }
 }
 
+impl StoredValue {
+    /// The bytes and the expiry in a row, if it has a [`StringValue::Whole`].
+    pub(crate) fn whole_string(row: &[u8]) -> Option<(&[u8], Option<Expiry>)> {
+        let (&[kind, clock, ..], rest) = row.split_first_chunk::<10>()?;
+        let (expires, rest) = match (kind, clock) {
+            (1, 0) => (None, rest),
+            (1, 1 | 2) => {
+                let (time, rest) = rest.split_first_chunk()?;
+                let time = u64::from_le_bytes(*time);
+                let expiry = if clock == 1 {
+                    Expiry::Cluster(ClusterTime(time))
+                } else {
+                    Expiry::Wall { ms: time }
+                };
+                (Some(expiry), rest)
+            }
+            _ => return None,
+        };
+        Some((rest.strip_prefix(&[0])?, expires))
+    }
+}
+
 impl Wire for StoredValue {
     fn encode(&self, writer: &mut Writer) {
         writer.put_u8(self.value.tag());
@@ -201,5 +223,25 @@ impl Wire for StoredValue {
             _ => return Err(DecodeError("a known type of value")),
         };
         Ok(Self { revision, expires, value })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::{ClusterTime, Expiry, StoredValue, StringValue, Tree, Value, Wire};
+
+    #[test]
+    fn only_a_whole_string_is_read_in_place() {
+        for expires in [None, Some(Expiry::Cluster(ClusterTime(7))), Some(Expiry::Wall { ms: 9 })] {
+            let row = |value| StoredValue { revision: 3, expires, value }.to_bytes();
+            for text in ["", "text"] {
+                let row = row(Value::String(StringValue::Whole(text.into())));
+                assert_eq!(StoredValue::whole_string(&row), Some((text.as_bytes(), expires)));
+            }
+            let in_parts = Value::String(StringValue::InParts { object: 1, length: 1 << 20 });
+            for other in [in_parts, Value::List(Tree::default())] {
+                assert_eq!(StoredValue::whole_string(&row(other)), None);
+            }
+        }
     }
 }

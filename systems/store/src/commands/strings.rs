@@ -23,6 +23,10 @@ use crate::{
 const TOO_LONG: &str = "ERR string exceeds maximum allowed size (proto-max-bulk-len)";
 
 pub(super) fn get(context: &mut CommandContext<'_, '_>) -> CommandResult {
+    let CommandContext { keyspace, args, reply, .. } = context;
+    if keyspace.peek_string(&args[1], |value| reply.bulk_or_null(value))? {
+        return Ok(());
+    }
     let value = context.string_bytes(&context.args[1])?;
     context.reply.bulk_or_null(value.as_deref());
     Ok(())
