@@ -84,6 +84,16 @@ impl ReporterState {
         }
         (changes, 0)
     }
+
+    /// Notes that a report was applied. Returns false if subscriptions from before it are still missing, because the
+    /// group had no earlier reports of this process. Those that were made since do not count: with many subscribers
+    /// there always are some.
+    fn finish_report(&mut self, had_earlier_reports: bool) -> bool {
+        if !had_earlier_reports {
+            self.unreported.extend(self.counts.keys().cloned());
+        }
+        had_earlier_reports || self.unreported.is_empty()
+    }
 }
 
 impl NodeReporter {
@@ -172,12 +182,9 @@ impl NodeReporter {
         match response {
             Ok(response) => {
                 state.is_address_reported = state.address == report.address;
-                if RespItem::next(&mut &response[..]) == RespItem::Integer(0) {
-                    // The group has no earlier reports of this process.
-                    let all: Vec<_> = state.counts.keys().cloned().collect();
-                    state.unreported.extend(all);
-                }
-                if last_change > 0 && state.unreported.is_empty() {
+                let had_earlier_reports =
+                    RespItem::next(&mut &response[..]) != RespItem::Integer(0);
+                if state.finish_report(had_earlier_reports) && last_change > 0 {
                     self.reported.send_replace(last_change);
                 }
                 Ok(())
@@ -196,4 +203,22 @@ async fn is_supported(service: &StoreService) -> bool {
         return false;
     };
     FormatVersion::of_group(&view).is_ok_and(|written| written >= NODES_REPORT)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::{ChannelFilter, ReporterState};
+
+    #[test]
+    fn a_subscription_is_confirmed_although_later_ones_are_not_reported_yet() {
+        let mut state = ReporterState::default();
+        state.change(&ChannelFilter::Channel("first".into()), |_| 1);
+        assert_eq!(state.take_changes().1, 1);
+        state.change(&ChannelFilter::Channel("second".into()), |_| 1);
+        assert!(state.finish_report(true));
+
+        assert_eq!(state.take_changes().0.len(), 1);
+        assert!(!state.finish_report(false), "the group has lost the first one");
+        assert_eq!(state.take_changes().0.len(), 2);
+    }
 }
