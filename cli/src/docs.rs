@@ -39,6 +39,7 @@ const PAGES: &[(&str, &str)] = &[
     ("play", include_str!("../../docs/play.md")),
     ("lab", include_str!("../../docs/lab.md")),
     ("course-labs", include_str!("../../docs/course-labs.md")),
+    ("write-a-lab", include_str!("../../course/labs/README.md")),
     ("histories", include_str!("../../docs/histories.md")),
     ("node-options", include_str!("../../docs/reference/node-options.md")),
     ("metrics", include_str!("../../docs/reference/metrics.md")),

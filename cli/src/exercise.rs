@@ -110,8 +110,8 @@ fn list(language: Language, wants_json: bool) {
         (&*exercise.id, &*exercise.chapter, kind, exercise.title.get(language))
     });
     let of_labs = labs().map(|lab| {
-        let chapter = lab.page.split('/').next().unwrap_or_default();
-        (lab.name, chapter, ["build", "construire"], language.choose(lab.title))
+        let chapter = lab.listing.as_ref().map_or("", |listing| &listing.chapter);
+        (&*lab.name, chapter, ["build", "construire"], lab.title.get(language))
     });
     let all: Vec<_> = of_exercises.chain(of_labs).collect();
     if wants_json {
@@ -130,7 +130,7 @@ fn list(language: Language, wants_json: bool) {
     table.print();
     let solved = all.iter().filter(|(name, ..)| progress.is_solved(name)).count();
     let (count, labs, labs_solved) =
-        (all.len(), labs().count(), labs().filter(|lab| progress.is_solved(lab.name)).count());
+        (all.len(), labs().count(), labs().filter(|lab| progress.is_solved(&lab.name)).count());
     let summary = translate!(
         language,
         "You have solved {solved} of {count}, among them {labs_solved} of {labs} labs.",
@@ -140,10 +140,10 @@ fn list(language: Language, wants_json: bool) {
 }
 
 fn describe_lab(lab: &Lab, language: Language, wants_json: bool) {
-    let (name, page, heading) = (lab.name, lab.page, lab.heading(language));
+    let (name, page, heading) = (&lab.name, lab.page(language).location(), lab.heading(language));
     if wants_json {
         return print_json(
-            &json!({ "name": name, "title": language.choose(lab.title), "page": page }),
+            &json!({ "name": name, "title": lab.title.get(language), "page": page }),
         );
     }
     let text = translate!(

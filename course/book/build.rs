@@ -17,6 +17,9 @@ const FOLDERS: [&str; 6] = ["en", "fr", "questions", "glossary", "programs", "pa
 /// The clients of the work queue. Those in Python and TypeScript become programs of the book.
 const QUEUE_EXAMPLES: &str = "../../examples/queue";
 
+/// Each lab has its pages in a folder of its own here.
+const LABS: &str = "../labs";
+
 /// The most lines of code that a page shows at once.
 const LINES_MAX: usize = 25;
 
@@ -26,6 +29,12 @@ fn main() {
     println!("cargo::rerun-if-changed={QUEUE_EXAMPLES}");
     list(&root.join(QUEUE_EXAMPLES), &mut paths);
     paths.retain(|path| path.extension().is_some_and(|end| end == "py" || end == "ts"));
+    println!("cargo::rerun-if-changed={LABS}");
+    let mut of_labs = Vec::new();
+    list(&root.join(LABS), &mut of_labs);
+    paths.extend(
+        of_labs.into_iter().filter(|path| path.ends_with("en.md") || path.ends_with("fr.md")),
+    );
     for folder in FOLDERS {
         println!("cargo::rerun-if-changed={folder}");
         list(&root.join(folder), &mut paths);

@@ -36,7 +36,7 @@ Exit codes:
 pub enum Exit {
     /// Success.
     Success = 0,
-    /// A key or task does not exist or is not as expected, tasks have failed, or a run of the lab is invalid.
+    /// A key or task does not exist or is not as expected, or tasks have failed.
     Missing = 1,
     /// The command line, the configuration or the data folder is wrong.
     Usage = 2,
@@ -62,6 +62,11 @@ pub enum Exit {
     OutputError = 74,
     /// The node could not start now, but may start later.
     TemporaryFailure = 75,
+}
+
+impl Exit {
+    /// A program has broken a rule in a scene or a run of the lab. Scripts get the code of [`Self::Missing`].
+    pub const CHECK_FAILED: Self = Self::Missing;
 }
 
 impl From<Exit> for ExitCode {

@@ -1,10 +1,11 @@
 //! [`RunOptions`]: the options of `maelstrom test` and ours, which `test` and `play` share, and the way back from the
 //! options of a run to its command line.
 
-use std::{collections::BTreeSet, str::FromStr};
+use std::collections::BTreeSet;
 
 use clap::Args;
 use command::exit::{CommandError, CommandResult};
+use labs::{parse_availability, parse_concurrency, parse_nemeses, workload_named};
 use runner::{Program, TimeWish};
 use tester::{
     MILLISECOND_NS, SECOND_NS,
@@ -25,7 +26,7 @@ const REPEAT: &str = "Repeating a run";
 pub(crate) struct RunOptions {
     /// What clients send: echo, unique-ids, broadcast, g-set, g-counter, pn-counter, lin-kv, kafka, txn-rw-register or
     /// txn-list-append.
-    #[arg(short, long, value_name = "NAME", default_value = "lin-kv")]
+    #[arg(short, long, value_name = "NAME", default_value = "lin-kv", value_parser = workload_named)]
     workload: WorkloadKind,
     #[command(flatten)]
     program: ProgramOptions,
@@ -152,11 +153,7 @@ impl RunOptions {
 
     fn options(&self, default_time_limit_s: u64) -> CommandResult<Options> {
         let node_count = if self.nodes.is_empty() { self.node_count } else { self.nodes.len() };
-        let concurrency = match self.concurrency.strip_suffix('n') {
-            Some(factor) => usize::from_str(factor).map(|factor| factor.saturating_mul(node_count)),
-            None => self.concurrency.parse(),
-        };
-        let concurrency = concurrency.map_err(|_| {
+        let concurrency = parse_concurrency(&self.concurrency, node_count).ok_or_else(|| {
             CommandError::usage(
                 "--concurrency takes a number, or a multiple of the nodes such as 2n.",
             )
@@ -238,24 +235,6 @@ fn parse_duration<const UNIT_NS: u64>(text: &str) -> Result<u64, String> {
         .ok_or_else(|| {
             "write a number, such as 10 or 0.5, or a duration, such as 500ms or 2m".into()
         })
-}
-
-fn parse_availability(text: &str) -> Result<f64, String> {
-    let share = if text == "total" { Some(1.0) } else { text.parse().ok() };
-    share
-        .filter(|share| (0.0..=1.0).contains(share))
-        .ok_or_else(|| "write `total`, or a number from 0 to 1".into())
-}
-
-fn parse_nemeses(text: &str) -> Result<BTreeSet<Nemesis>, String> {
-    match text {
-        "all" => Ok(Nemesis::ALL.iter().copied().collect()),
-        "none" => Ok(BTreeSet::new()),
-        _ => text
-            .parse()
-            .map(|nemesis| BTreeSet::from([nemesis]))
-            .map_err(|advice| format!("{advice}, or all")),
-    }
 }
 
 /// Parses `n1=COMMAND`.

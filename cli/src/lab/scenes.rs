@@ -5,12 +5,13 @@ use command::{
     exit::{CommandError, CommandResult, Exit},
     table::{Table, escape_line, escape_lines, print_json},
 };
+use labs::{SUITES, Suite};
 use runner::{Lockstep, Paced, TimeWish};
 use serde_json::{Value, json};
 use tester::{
     explain::format_time,
     language::Language,
-    scenes::{Event, Outcome, SUITES, Scene, Stop, Suite},
+    scenes::{Event, Outcome, Scene, Stop},
     turn::Nodes,
 };
 
@@ -103,7 +104,7 @@ pub(super) fn run(options: &ScenesOptions) -> CommandResult {
     } else {
         println!("\n{}", escape_lines(&options.conclusion(&played, scenes.len())));
     }
-    Ok(if is_valid { Exit::Success } else { Exit::Missing })
+    Ok(if is_valid { Exit::Success } else { Exit::CHECK_FAILED })
 }
 
 impl ScenesOptions {

@@ -81,7 +81,7 @@ pub(super) fn run(options: &TestOptions) -> CommandResult {
         println!("{}", escape_lines(&summary.to_text()));
     }
     Ok(match (&outcome.report.failure, &outcome.report.undecided) {
-        (Some(_), _) => Exit::Missing,
+        (Some(_), _) => Exit::CHECK_FAILED,
         (None, Some(_)) => Exit::Unknown,
         (None, None) => Exit::Success,
     })

@@ -2,7 +2,7 @@
 
 use std::{fs, path::Path};
 
-use harness::Folder;
+use harness::{Folder, archipel, run};
 
 use super::{PlayServer, browser::Browser, click, open};
 
@@ -41,7 +41,7 @@ fn a_learner_sees_log_and_state_and_breaks_the_program_with_a_partition() {
     let folder = Folder::new("lab-play");
     let source = fs::read_to_string(examples().join("broadcast_without_retries.py")).unwrap();
     fs::write(folder.join("once.py"), source.replace("learned", "<b id=injected>learned")).unwrap();
-    fs::copy(examples().join("node.py"), folder.join("node.py")).unwrap();
+    fs::copy(examples().join("../library/node.py"), folder.join("node.py")).unwrap();
     let (_server, mut browser) =
         watch(&folder.join("once.py"), "-w broadcast --node-count 3 --time-limit 3 --seed 1");
     browser.wait_for("document.querySelector('#stage').textContent.includes('n2')");
@@ -64,8 +64,11 @@ fn a_learner_sees_log_and_state_and_breaks_the_program_with_a_partition() {
 #[test]
 #[ignore = "needs Chromium: `cargo xtask ci --only play` runs it"]
 fn a_program_that_shows_role_and_term_is_drawn_as_raft_and_can_be_crashed() {
+    let folder = Folder::new("lab-play-raft");
+    run(archipel().args(["lab", "solution", "raft-clients", "--write"]).arg(folder.path()))
+        .success();
     let (server, mut browser) =
-        watch(&examples().join("raft.py"), "--node-count 3 --time-limit 3 --seed 1");
+        watch(&folder.join("main.py"), "--node-count 3 --time-limit 3 --seed 1");
     open(&server, &mut browser, "&lang=en&at=2000", &[]);
     browser.wait_for("!!document.querySelector('#stage .node.leader') && !!document.querySelector('#logs .committed')");
     browser.save_screenshot("lab-raft");

@@ -37,17 +37,17 @@ fn in_the_page_each_starter_fails_by_its_rule_and_each_solution_passes() {
     let in_page: Vec<_> = in_page.collect();
     assert_eq!(in_page.len(), 4);
     for (lab, solution) in in_page {
-        course.open(&mut browser, &format!("en/{}.html", lab.page));
+        course.open(&mut browser, &format!("en/{}.html", lab.page(Language::English).location()));
         let starter = browser.evaluate(&format!("{EDITOR}.value"));
         let story = check(&mut browser, starter.as_str().unwrap());
         assert!(
-            story.contains(&format!("`{}`", lab.starter_failure.unwrap().rule)),
+            story.contains(&format!("`{}`", lab.starter_failure.as_ref().unwrap().rule)),
             "{}: {story}",
             lab.name
         );
         let story = check(&mut browser, &solution);
         assert!(story.starts_with("You have solved"), "{}: {story}", lab.name);
-        course.open(&mut browser, &format!("en/{}.html", lab.page));
+        course.open(&mut browser, &format!("en/{}.html", lab.page(Language::English).location()));
         assert_eq!(browser.evaluate(&format!("{EDITOR}.value")), solution);
         assert_eq!(
             browser.evaluate("document.querySelector('.lab').classList.contains('solved')"),

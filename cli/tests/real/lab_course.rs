@@ -134,21 +134,79 @@ fn a_watched_folder_is_checked_again_when_it_is_saved() {
     watching.wait_for_line("You have solved the lab echo");
 }
 
+#[test]
+fn a_teachers_variant_is_begun_and_checked_by_its_path_and_has_its_own_progress() {
+    let learner = Learner::new();
+    fs::create_dir_all(learner.0.join("term/echo")).unwrap();
+    let manifest = "\u{feff}variant-of = 'echo'\r\nseeds = 1\r\nhints = ['Read the page.']\r\n";
+    fs::write(learner.0.join("term/echo/manifest.toml"), manifest).unwrap();
+    learner.run("term", "lab new ./echo --python --dir echo").expect(2, "defines the lab");
+    let new = learner.run("term", "lab new ./echo --python").success();
+    assert!(new.starts_with("Lab echo: Echo\nThe starter is echo-python/main.py."), "{new}");
+
+    fs::rename(learner.0.join("term"), learner.0.join("moved")).unwrap();
+    let mine = "moved/echo-python";
+    let failed = learner.run(mine, "lab check");
+    assert!(
+        failed.code == Some(1) && failed.stdout.contains("lab hint ../echo"),
+        "{}",
+        failed.stdout
+    );
+    assert!(learner.run(mine, "lab hint").success().starts_with("Hint 1 of 1: Read the page."));
+    fs::write(learner.0.join(mine).join("main.py"), learner.run(mine, "lab solution").success())
+        .unwrap();
+    let solved = learner.run(".", &format!("lab check {mine}")).success();
+    assert!(solved.contains("1 of 1 random runs") && !solved.contains("next lab"), "{solved}");
+    assert!(solved.contains("You have solved") && !learner.has_solved("echo"));
+
+    fs::write(learner.0.join("moved/echo/manifest.toml"), "\nvariant-fo = 'echo'").unwrap();
+    learner
+        .run(mine, "lab check")
+        .expect(2, "../echo/manifest.toml, line 2: There is no key `variant-fo`");
+    fs::remove_dir_all(learner.0.join("moved/echo")).unwrap();
+    learner.run(mine, "lab check").expect(2, "names the folder ../echo, which does not exist");
+}
+
+/// The files are the examples of `course/labs/README.md`.
+#[test]
+fn the_check_of_a_labs_own_folder_tries_its_solution_its_starter_and_its_mistakes() {
+    let (learner, readme) = (Learner::new(), include_str!("../../../course/labs/README.md"));
+    let path = |file: &str| learner.0.join("unique-ids").join(file);
+    fs::create_dir(path("")).unwrap();
+    for file in ["en.md", "manifest.toml", "solution.py", "mistakes.toml"] {
+        let (_, below) = readme.split_once(&format!("`unique-ids/{file}`")).unwrap();
+        let (_, text) = below.split("```").nth(1).unwrap().split_once('\n').unwrap();
+        fs::write(path(file), text).unwrap();
+        if file == "en.md" {
+            learner
+                .run(".", "lab check unique-ids")
+                .expect(2, "manifest.toml: This file is missing");
+        }
+    }
+    let checked = learner.run(".", "lab check unique-ids --seeds 1").success();
+    assert_eq!(checked.matches("\n  ok ").count(), 3, "{checked}");
+    learner.run(".", "lab new ./unique-ids --typescript").expect(2, "no solution.ts");
+
+    fs::remove_file(path("mistakes.toml")).unwrap();
+    fs::write(path("solution.py"), learner.solution("./unique-ids")).unwrap();
+    let unmarked = learner.run(".", "lab check unique-ids --seeds 1");
+    assert!(unmarked.code == Some(1) && unmarked.stdout.contains("A starter must fail."));
+}
+
 /// Solves each lab as a learner does, and checks it with all its scenes and seeds.
 fn check_every_solution(flag: &str, main: &str) {
     let learner = Learner::new();
     let path = format!("{}:{}", foreign("node/bin").display(), env::var("PATH").unwrap());
     for lab in labs::labs() {
-        let name = lab.name;
+        let name = &lab.name;
         learner.run(".", &format!("lab new {name} {flag}")).success();
         let solution = learner.run(".", &format!("lab solution {name} {flag}")).success();
         fs::write(learner.0.join(name).join(main), solution).unwrap();
         let mut check = learner.command(name, "lab check --json");
         let output = run_within(CHECK_TIMEOUT, check.env("PATH", &path)).success();
         let grade: Value = serde_json::from_str(&output).unwrap();
-        let seeds = if lab.runs.is_empty() { 0 } else { lab.seeds };
-        assert_eq!(grade["runs"], json!({ "passed": seeds, "total": seeds }), "{grade}");
-        assert_eq!(grade["scenes"]["passed"], lab.all_scenes().len(), "{grade}");
+        assert_eq!(grade["runs"], json!({ "passed": lab.seeds, "total": lab.seeds }), "{grade}");
+        assert_eq!(grade["scenes"]["passed"], lab.scenes.len(), "{grade}");
         assert!(learner.has_solved(name), "{grade}");
     }
 }

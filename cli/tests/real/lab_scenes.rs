@@ -13,12 +13,12 @@ fn scenes(args: &[&str]) -> (i32, String) {
     (output.code.expect("no signal ended it"), output.stdout + &output.stderr)
 }
 
-/// Writes the example's Raft with one change into the folder, and returns its path.
+/// Writes our Raft with one change into the folder, and returns its path.
 fn raft(folder: &Folder, old: &str, new: &str) -> String {
-    let examples = Path::new(env!("CARGO_MANIFEST_DIR")).join("../course/examples");
-    let text = fs::read_to_string(examples.join("raft.py")).unwrap();
+    let labs = Path::new(env!("CARGO_MANIFEST_DIR")).join("../course/labs");
+    let text = fs::read_to_string(labs.join("raft-vote/solution.py")).unwrap();
     assert!(text.contains(old));
-    fs::copy(examples.join("node.py"), folder.join("node.py")).unwrap();
+    fs::copy(labs.join("../library/node.py"), folder.join("node.py")).unwrap();
     fs::write(folder.join("raft.py"), text.replace(old, new)).unwrap();
     folder.join("raft.py").to_str().unwrap().to_owned()
 }

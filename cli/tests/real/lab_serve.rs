@@ -8,7 +8,13 @@ use serde_json::json;
 use super::http::{post, retry};
 
 const PROBE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../course/serve/tests/served/probe.py");
-const RAFT: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../course/examples/raft.py");
+
+/// Writes our Raft below the folder, and returns the path of the program.
+fn write_raft(folder: &Folder) -> String {
+    let path = folder.join("our-raft");
+    run(archipel().args(["lab", "solution", "raft-clients", "--write"]).arg(&path)).success();
+    path.join("main.py").display().to_string()
+}
 
 fn serve(folder: &Path, options: &[&str], program: &str) -> Process {
     let mut command = archipel();
@@ -34,9 +40,10 @@ pub(crate) fn serve_probe(options: &[&str]) -> ((Process, Folder), u16) {
 fn three_nodes_of_raft_survive_the_loss_of_one_and_keep_their_data_when_all_are_killed() {
     let (folder, first) = (Folder::new("lab-serve-raft"), free_ports(3));
     let peers = [0, 1, 2].map(|node| format!("n{node}=127.0.0.1:{}", first + node)).join(",");
+    let raft = write_raft(&folder);
     let start = |name: &str| {
         let options = ["--node", name, "--peers", &peers, "--request-timeout-ms", "2000"];
-        serve(&folder.path().join(name), &options, RAFT)
+        serve(&folder.path().join(name), &options, &raft)
     };
     let read = |node, key: &str| retry(first + node, "GET", &format!("/key/{key}"), "", "");
     let mut nodes = ["n0", "n1", "n2"].map(start);
@@ -88,7 +95,8 @@ fn a_program_that_exits_stops_the_server_and_its_log_is_escaped() {
 fn the_error_for_a_damaged_disk_says_what_removing_it_would_lose() {
     let (folder, port) = (Folder::new("lab-serve-damage"), free_ports(1));
     let options = ["--port", &port.to_string()];
-    let mut node = serve(&folder, &options, RAFT);
+    let raft = write_raft(&folder);
+    let mut node = serve(&folder, &options, &raft);
     assert_eq!(retry(port, "PUT", "/key/a", "", "1234567").status, 200);
     node.kill();
     let mut bytes = fs::read(folder.join("disk")).unwrap();
@@ -97,7 +105,7 @@ fn the_error_for_a_damaged_disk_says_what_removing_it_would_lose() {
     fs::write(folder.join("disk"), bytes).unwrap();
     let mut command = archipel();
     command.args(["lab", "serve", "--dir"]).arg(folder.path()).args(options);
-    run(command.args(["--", "python3", "-B", RAFT]))
+    run(command.args(["--", "python3", "-B", &raft]))
         .expect(6, "the cluster could lose these writes");
 }
 

@@ -6,7 +6,7 @@ use player::address_hash;
 
 use crate::{
     Answers, Choice, Exercise, Language, Question, Task, Translated, code, exercises, file,
-    glossary, labs,
+    glossary, lab_inserts,
     markdown::{escape, keep_punctuation, render_inline},
     questions,
 };
@@ -56,11 +56,11 @@ fn expand_insert(insert: &str, language: Language, up: &str) -> Result<String, S
         "code" => code::excerpts(name, language),
         "glossary" => glossary::markdown(language),
         "lab" | "solution" => {
-            let lab = ::labs::Lab::named(name).ok_or("there is no such lab")?;
+            let lab = labs::Lab::named(name).ok_or("there is no such lab")?;
             Ok(if kind == "lab" {
-                labs::start(lab, language, up)
+                lab_inserts::start(lab, language, up)
             } else {
-                labs::solution(lab, language)
+                lab_inserts::solution(lab, language)
             })
         }
         "program" => code::program(name, language),

@@ -1,10 +1,10 @@
 //! The course of `archipel learn`: a book in English and French whose figures run the simulated cluster.
 //!
 //! ```text
-//!   en/ fr/  ─ Markdown ─▶ inserts ─▶ markdown ─▶ site     a page of `archipel learn`
-//!                             │ └───▶ mdBook               its preprocessor is bin/mdbook-archipel.rs
-//!   questions/ ─▶ questions ──┘
-//!                    └─ run      reads the right answers from runs of the cluster
+//!   en/ fr/ ../labs/ ─▶ pages ─▶ inserts ─▶ markdown ─▶ site     a page of `archipel learn`
+//!                                 │ └───▶ mdBook                 its preprocessor is bin/mdbook-archipel.rs
+//!   questions/ ─▶ questions ──────┘
+//!                    └─ run                       reads the right answers from runs of the cluster
 //! ```
 //! `course/book/README.md` describes the files of the book.
 
@@ -13,8 +13,9 @@ mod contents;
 mod exercises;
 mod glossary;
 mod inserts;
-mod labs;
+mod lab_inserts;
 mod markdown;
+mod pages;
 mod questions;
 mod run;
 #[cfg(test)]
@@ -25,6 +26,12 @@ mod site;
 /// The files of the book and the code that it cites, by the build script.
 mod files {
     include!(concat!(env!("OUT_DIR"), "/files.rs"));
+
+    /// The text of a file, by its path from `course/book/`.
+    pub(crate) fn find(name: &str) -> Option<&'static str> {
+        let index = FILES.binary_search_by(|(known, _)| (*known).cmp(name)).ok()?;
+        Some(FILES[index].1)
+    }
 }
 
 pub use code::example_programs;
@@ -32,14 +39,18 @@ pub use contents::{Chapter, Contents, Part};
 pub use exercises::{Exercise, Grade, Task, exercises};
 pub use glossary::{Term, terms};
 pub use inserts::expand;
+pub use pages::labs_of_chapter;
 pub use questions::{Answers, Choice, Question, questions};
 pub use run::{Leader, RunReading, SimulatedRun};
 pub use site::{SiteFile, site_file, site_files};
 pub use tester::language::{Language, Translated};
 
-/// The text of a file in the folder `course/book/`.
+/// The text of a file in the folder `course/book/`, or of a page at its address, such as `en/queue-labs/echo.md`.
 #[must_use]
 pub fn file(name: &str) -> Option<&'static str> {
-    let index = files::FILES.binary_search_by(|(known, _)| (*known).cmp(name)).ok()?;
-    Some(files::FILES[index].1)
+    if name.ends_with(".md") {
+        pages::PAGES.get(name).map(String::as_str)
+    } else {
+        files::find(name)
+    }
 }

@@ -14,6 +14,7 @@ use crate::{
     contents::Chapter,
     expand, file, files,
     markdown::{escape, render},
+    pages::PAGES,
     search,
 };
 
@@ -145,13 +146,13 @@ fn assets(up: &str) -> String {
 fn tasks(page: &Chapter) -> &'static str {
     // Every page lists all others, so the book is read only once.
     static TASKS: LazyLock<BTreeMap<&str, String>> = LazyLock::new(|| {
-        let of_page = |(name, text): &(&'static str, &str)| {
+        let of_page = |(name, text): (&'static String, &String)| {
             let path = name.strip_prefix("en/")?;
             let inserts = text.lines().filter_map(|line| line.strip_suffix("}}")?.split_once(' '));
             let names = inserts.filter(|(kind, _)| matches!(*kind, "{{#question" | "{{#exercise"));
             Some((path, names.fold(path.to_owned(), |tasks, (_, name)| format!("{tasks} {name}"))))
         };
-        files::FILES.iter().filter_map(of_page).collect()
+        PAGES.iter().filter_map(of_page).collect()
     });
     TASKS.get(page.path.as_str()).map_or("", String::as_str)
 }

@@ -1,107 +1,149 @@
-//! [`Lab`]: one step of the course. Texts are pairs of English and French.
+//! [`Lab`]: one step of the course, or a teacher's own.
 
 use tester::{
-    language::Language,
+    language::{Language, Translated},
     options::Options,
-    scenes::{Scene, Suite},
+    scenes::Scene,
     translate,
 };
 
-use crate::labs;
+use crate::{labs, runs::Runs, source::Source};
 
 /// A program that the learner completes, and how it is judged.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Debug)]
 pub struct Lab {
-    /// Its name on the command line.
-    pub name: &'static str,
+    /// Its name, which is that of its folder.
+    pub name: String,
     /// Its title.
-    pub title: [&'static str; 2],
-    /// Its page in the book, without the ending: `queue-labs/pay-once`.
-    pub page: &'static str,
-    /// The solution, with the marks from which the starter is derived. Labs that continue each other share it.
-    pub source: Source,
-    /// Where the starter fails. It is `None` if the lab needs no new code.
+    pub title: Translated,
+    /// Where the course lists it. It is `None` for a lab that was named by the path of its folder.
+    pub listing: Option<Listing>,
+    /// What names it in a command: its name if the course lists it, or else the path of its folder.
+    pub argument: String,
+    /// The labs whose solution its starter contains, the latest first.
+    pub continues: Vec<String>,
+    /// The lab of the course whose place it takes, if it is a teacher's variant.
+    pub variant_of: Option<String>,
+    /// Where the starter fails. It is `None` if the lab needs no new code, or does not say.
     pub starter_failure: Option<StarterFailure>,
-    /// The scenes, as the name of a suite and the names of its groups or scenes. No name selects all.
-    pub scenes: &'static [(&'static str, &'static [&'static str])],
-    /// The kinds of random runs. The seeds take turns among them.
-    pub runs: &'static [fn() -> Options],
-    /// The number of seeds.
+    /// Its scenes, in the order in which they are played.
+    pub scenes: Vec<&'static Scene>,
+    /// The number of seeds. It is 0 if the lab has only scenes.
     pub seeds: u64,
     /// Nodes of the random runs that run our solution of a lab, unless the learner names another program.
-    pub supplied: &'static [(usize, &'static str)],
+    pub supplied: Vec<(usize, String)>,
     /// Hints, from the smallest to the one that almost gives the solution away.
-    pub hints: &'static [[&'static str; 2]],
-    /// Rules, and the pages of the book that explain them. The lab's own page explains all others.
-    pub explanations: &'static [(&'static str, &'static str)],
+    pub hints: Vec<Translated>,
+    pub(crate) runs: Runs,
+    pub(crate) source: Source,
+    /// Its task in English and in French.
+    pub(crate) pages: [Page; 2],
+    /// Rules, and the pages that explain them. The lab's own page explains all others.
+    pub(crate) explanations: Vec<(String, Page)>,
 }
 
-/// The text of a file in `course/labs/solutions/`, in both programming languages.
-#[derive(Clone, Copy, Debug)]
-pub struct Source {
-    /// In Python.
-    pub python: &'static str,
-    /// In TypeScript.
-    pub typescript: &'static str,
+/// The place of a lab in the course.
+#[derive(Clone, Debug)]
+pub struct Listing {
+    /// Its number, from 1.
+    pub number: usize,
+    /// The folder of its chapter in the book, such as `queue-labs`.
+    pub chapter: String,
+    /// Its row in that chapter's table: a short name, which may be empty, and the other cells.
+    pub row: Vec<Translated>,
+}
+
+/// A text that the learner can read.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Page {
+    /// A page of the book, without the ending: `queue-labs/pay-once`.
+    Book(String),
+    /// The path of a file in a teacher's folder.
+    File(String),
 }
 
 /// The first failure of an unchanged starter, which its comment announces.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub struct StarterFailure {
     /// The name of the scene.
-    pub scene: &'static str,
+    pub scene: String,
     /// The name of the rule that it breaks there.
-    pub rule: &'static str,
+    pub rule: String,
+}
+
+impl Page {
+    /// Its address in the book, or its path.
+    #[must_use]
+    pub fn location(&self) -> &str {
+        let (Self::Book(location) | Self::File(location)) = self;
+        location
+    }
+
+    /// The command that opens it, or its path.
+    #[must_use]
+    pub fn how_to_read(&self) -> String {
+        match self {
+            Self::Book(address) => format!("archipel learn {address}"),
+            Self::File(path) => path.clone(),
+        }
+    }
 }
 
 impl Lab {
-    /// The lab with this name.
+    /// The lab of the course with this name.
     #[must_use]
     pub fn named(name: &str) -> Option<&'static Self> {
         labs().find(|lab| lab.name == name)
     }
 
-    /// Its place in the course, from 1.
-    ///
-    /// # Panics
-    /// If it is not a lab of the course.
+    /// The lab of the course with this number.
     #[must_use]
-    pub fn number(&self) -> usize {
-        1 + labs().position(|lab| lab.name == self.name).expect("every lab is in a part")
+    pub fn numbered(number: usize) -> Option<&'static Self> {
+        labs().nth(number.checked_sub(1)?)
+    }
+
+    /// Its place in the course, from 1.
+    #[must_use]
+    pub fn number(&self) -> Option<usize> {
+        self.listing.as_ref().map(|listing| listing.number)
     }
 
     /// Its number, name and title in one line.
     #[must_use]
     pub fn heading(&self, language: Language) -> String {
-        let (number, name, title) = (self.number(), self.name, language.choose(self.title));
-        translate!(language, "Lab {number}, {name}: {title}", "TP {number}, {name} : {title}")
+        let (name, title) = (&self.name, self.title.get(language));
+        let number = self.number().map(|number| format!("{number}, ")).unwrap_or_default();
+        translate!(language, "Lab {number}{name}: {title}", "TP {number}{name} : {title}")
     }
 
-    /// Its scenes, in the order in which they are played.
-    ///
-    /// # Panics
-    /// If it names a suite, a group or a scene that does not exist.
+    /// The kinds of random runs. The seeds take turns among them.
     #[must_use]
-    pub fn all_scenes(&self) -> Vec<&'static Scene> {
-        let select = |(suite, names): &(&str, &[&str])| {
-            let names: Vec<String> = names.iter().map(|name| (*name).to_owned()).collect();
-            let suite = Suite::named(suite).expect("a lab names suites that exist");
-            suite.select(&names).expect("a lab names scenes that exist")
-        };
-        self.scenes.iter().flat_map(select).collect()
+    pub fn runs(&self) -> &[Options] {
+        &self.runs.options
     }
 
     /// The options of the random run with this seed; `None` if the lab has only scenes.
     #[must_use]
     pub fn options(&self, seed: u64, language: Language) -> Option<Options> {
-        let kind = usize::try_from(seed.checked_rem(self.runs.len() as u64)?).ok()?;
-        Some(Options { language, ..self.runs[kind]() })
+        let kind = usize::try_from(seed.checked_rem(self.runs().len() as u64)?).ok()?;
+        Some(Options { language, ..self.runs()[kind].clone() })
     }
 
-    /// The page of the book that explains a rule.
+    /// The page that states the task.
     #[must_use]
-    pub fn page_about(&self, rule: &str) -> &'static str {
-        let found = self.explanations.iter().find(|(name, _)| *name == rule);
-        found.map_or(self.page, |(_, page)| page)
+    pub fn page(&self, language: Language) -> &Page {
+        &self.pages[usize::from(language == Language::French)]
+    }
+
+    /// The page that explains a rule.
+    #[must_use]
+    pub fn page_about(&self, rule: &str, language: Language) -> &Page {
+        let found = self.explanations.iter().find(|(name, _)| name == rule);
+        found.map_or_else(|| self.page(language), |(_, page)| page)
+    }
+
+    /// The pages that explain some of its rules.
+    pub fn explaining_pages(&self) -> impl Iterator<Item = &Page> {
+        self.explanations.iter().map(|(_, page)| page)
     }
 }

@@ -1,18 +1,39 @@
-//! The labs of the course, in which learners build each system themselves. `docs/course-labs.md` is the manual.
+//! The labs of the course, in which learners build each system themselves. Each lab is a folder beside `src/`, which
+//! `README.md` describes. `docs/course-labs.md` is the manual.
 //!
 //! ```text
-//!   course/labs/solutions/*.py, *.ts ─▶ source ─▶ a starter, or a solution
-//!   labs/ ─▶ Lab ─▶ scenes, then random runs        `tester` plays and judges both
-//!   browser, session                               the first labs in the book's page
+//!   NAME/manifest.toml ─▶ document ─▶ manifest, runs ─▶ Lab      catalog has those of the course
+//!   NAME/solution.py, .ts ─▶ source, marks ─▶ a starter, or a solution
+//!   NAME/mistakes.toml, shapes.toml ─▶ patch ─▶ a wrong solution, or another correct one
+//!   NAME/scenes.rs, workload.rs ─▶ registry                      `tester` plays and judges both
+//!   Lab ─▶ Plan ─▶ Grade                                         the loop over scenes and seeds
+//!   browser, session                                             the first labs in the book's page
 //! ```
 
+#[macro_use]
+mod scene_list;
+
 mod browser;
+mod catalog;
+mod document;
+mod grade;
 mod lab;
-mod labs;
+mod manifest;
+mod marks;
+mod patch;
+mod registry;
+mod runs;
 mod session;
+mod shared;
 mod source;
 
-pub use lab::{Lab, Source, StarterFailure};
-pub use labs::{PARTS, Part, labs};
+pub use catalog::{fill_numbers, labs};
+pub use document::{FolderError, LabFolder};
+pub use grade::{Failure, Grade, Place, Plan, SCENE_SEED, Seeds, Step, Verdict};
+pub use lab::{Lab, Listing, Page, StarterFailure};
+pub use manifest::MANIFEST;
+pub use patch::{Mistake, Patch};
+pub use registry::{Group, SUITES, Suite, workload_named};
+pub use runs::{parse_availability, parse_concurrency, parse_nemeses};
 pub use session::CheckSession;
 pub use source::{CodeLanguage, Version};

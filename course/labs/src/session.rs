@@ -25,10 +25,8 @@ use tester::{
     turn::{Clock, Command, Misbehaviour, Nodes, Output},
 };
 
-use crate::{Lab, browser::LIBRARY};
+use crate::{Failure, Grade, Lab, Plan, SCENE_SEED, Seeds, Step, Verdict, browser::LIBRARY};
 
-/// The random runs in the page. Without WebAssembly, each turn is a request to the server.
-const SEEDS_MAX: u64 = 4;
 /// The turns of one scene. Playing it again after each takes time in the square of this.
 const SCENE_TURNS_MAX: usize = 3_000;
 const LOG_END_LINES: usize = 10;
@@ -67,13 +65,9 @@ impl CheckSession {
 
 #[derive(Debug)]
 struct Check {
-    lab: &'static Lab,
-    language: Language,
-    /// The scenes that have not ended, the next one last.
-    scenes: Vec<&'static Scene>,
+    grade: Grade,
     replay: Replay,
     run: Option<Run>,
-    seeds_passed: u64,
     /// The turn that the page is running.
     turn: Option<Turn>,
     log_end: Vec<String>,
@@ -88,84 +82,63 @@ struct Turn {
 
 impl Check {
     fn new(lab: &'static Lab, language: Language) -> Self {
-        let scenes = lab.all_scenes().into_iter().rev().collect();
-        Self {
-            lab,
-            language,
-            scenes,
-            replay: Replay::default(),
-            run: None,
-            seeds_passed: 0,
-            turn: None,
-            log_end: Vec::new(),
-        }
+        let grade = Grade::new(Plan { stops_at_first_failure: true, ..Plan::whole(lab, language) });
+        Self { grade, replay: Replay::default(), run: None, turn: None, log_end: Vec::new() }
     }
 
     /// Goes on until the program must run, or the result is known.
     fn advance(&mut self) -> Result<Value, String> {
-        let mut ended = Vec::new();
-        let mut step = match self.play_scenes(&mut ended) {
-            Some(step) => step,
-            None => self.run_seeds()?,
+        let (ended_before, language) = (self.grade.scenes.len(), self.grade.plan.language);
+        let mut response = loop {
+            let turn = match self.grade.next_step() {
+                Some(Step::Scene(scene)) => self.continue_scene(scene),
+                Some(Step::Runs(seeds)) => self.continue_run(&seeds)?,
+                None => break json!({ "result": self.result() }),
+            };
+            if let Some(turn) = turn {
+                break turn;
+            }
         };
-        step["scenes"] = ended.into();
-        step["runs"] = self.seeds_passed.into();
-        Ok(step)
+        let ended = self.grade.scenes[ended_before..].iter().map(|(scene, outcome)| {
+            let summary = language.choose(scene.summary);
+            json!({ "name": scene.name, "summary": summary, "passed": outcome.stop.is_none() })
+        });
+        response["scenes"] = ended.collect();
+        response["runs"] = self.grade.seeds_passed.into();
+        Ok(response)
     }
 
-    fn play_scenes(&mut self, ended: &mut Vec<Value>) -> Option<Value> {
-        while let Some(scene) = self.scenes.last() {
-            self.replay.position = 0;
-            let outcome = scene.play(&mut self.replay, 1, self.language);
-            let starts = mem::take(&mut self.replay.starts);
-            if let Some(turn) = self.replay.next.take() {
-                return Some(self.begin_turn(&starts, turn));
-            }
-            let summary = self.language.choose(scene.summary);
-            ended.push(
-                json!({ "name": scene.name, "summary": summary, "passed": outcome.stop.is_none() }),
-            );
-            if let Some(stop) = &outcome.stop {
-                return Some(self.failure(stop.name(), &outcome.explain(self.language)));
-            }
-            self.scenes.pop();
-            self.replay.outputs.clear();
-            self.log_end.clear();
+    /// Returns the next turn of a scene, or records that it has ended.
+    fn continue_scene(&mut self, scene: &'static Scene) -> Option<Value> {
+        self.replay.position = 0;
+        let outcome = scene.play(&mut self.replay, SCENE_SEED, self.grade.plan.language);
+        let starts = mem::take(&mut self.replay.starts);
+        if let Some(turn) = self.replay.next.take() {
+            return Some(self.begin_turn(&starts, turn));
         }
+        self.grade.record_scene(scene, outcome);
+        self.replay.outputs.clear();
+        self.log_end.clear();
         None
     }
 
-    fn run_seeds(&mut self) -> Result<Value, String> {
+    /// Returns the next turn of the run with the first of these seeds, or records that it has ended.
+    fn continue_run(&mut self, seeds: &Seeds) -> Result<Option<Value>, String> {
+        let mut run = self.run.take().map_or_else(|| Run::new(&seeds.options, seeds.first), Ok)?;
         let mut starts = Vec::new();
-        loop {
-            let Some(run) = &mut self.run else {
-                let seed = self.seeds_passed + 1;
-                let options = self
-                    .lab
-                    .options(seed, self.language)
-                    .filter(|_| seed <= self.lab.seeds.min(SEEDS_MAX));
-                let Some(options) = options else {
-                    return Ok(json!({ "result": { "passed": true } }));
-                };
-                self.run = Some(Run::new(&options, seed)?);
-                continue;
-            };
-            match run.next_ns().map(|now_ns| run.poll(now_ns)) {
-                Some(Some(Command::Start { node, seed, .. })) => starts.push((node, seed)),
-                Some(Some(Command::Turn { node, clock, message })) => {
+        while let Some(now_ns) = run.next_ns() {
+            match run.poll(now_ns) {
+                Some(Command::Start { node, seed, .. }) => starts.push((node, seed)),
+                Some(Command::Turn { node, clock, message }) => {
                     let line = message.map(|message| message.to_line(0));
-                    return Ok(self.begin_turn(&starts, Turn { node, clock, line }));
+                    self.run = Some(run);
+                    return Ok(Some(self.begin_turn(&starts, Turn { node, clock, line })));
                 }
-                Some(_) => {}
-                None => {
-                    let report = self.run.take().expect("it has just ended").into_report();
-                    if let Some(failure) = &report.failure {
-                        return Ok(self.failure(failure.rule(), &report.explain()));
-                    }
-                    self.seeds_passed += 1;
-                }
+                _ => {}
             }
         }
+        self.grade.record_runs(1, run.into_report());
+        Ok(None)
     }
 
     fn begin_turn(&mut self, starts: &[(usize, u64)], turn: Turn) -> Value {
@@ -179,8 +152,16 @@ impl Check {
         })
     }
 
-    fn failure(&self, rule: &str, story: &str) -> Value {
-        json!({ "result": { "passed": false, "rule": rule, "story": story, "page": self.lab.page_about(rule) } })
+    fn result(&self) -> Value {
+        let Plan { lab, language, .. } = self.grade.plan;
+        match (self.grade.verdict(), self.grade.first_failure()) {
+            (Verdict::Passed, _) => json!({ "passed": true }),
+            (_, Some(Failure { rule, story, .. })) => {
+                let page = lab.page_about(rule, language).location();
+                json!({ "passed": false, "rule": rule, "story": story, "page": page })
+            }
+            (_, None) => json!({ "passed": false, "story": self.grade.undecided() }),
+        }
     }
 
     /// Takes what the program has done in its turn.
@@ -204,7 +185,7 @@ impl Check {
     fn read_output(&mut self, request: &Value) -> Result<Output, (&'static str, String)> {
         let texts =
             |name: &str| request[name].as_array().into_iter().flatten().filter_map(Value::as_str);
-        let language = self.language;
+        let language = self.grade.plan.language;
         let mut output = Output { wake_ns: request["wake"].as_u64(), ..Output::default() };
         output.log = texts("log").map(str::to_owned).collect();
         self.log_end.extend_from_slice(&output.log);

@@ -1,23 +1,14 @@
-//! Derives starters and solutions from the files in `course/labs/solutions/`.
-//!
-//! Such a file is a working program: the solution of the last lab that it serves. Comments mark what each lab adds.
-//! TypeScript has `//` in place of `#`.
-//!
-//! ```text
-//!   # <pay-once>                 the lab that adds the following code; regions may be nested
-//!   #en: Remember the payment.   what its starter says to do here, in English
-//!   #fr: Retenez le paiement.    and in French
-//!   #: charge(amount)            a line that stands here until the lab is solved
-//!   charge_once(payment)         a line of the solution
-//!   # </pay-once>
-//! ```
-//! The first paragraph of the file is replaced by one that says how to check the lab.
-
-use std::cmp::Ordering;
+//! Derives starters and solutions from the files `solution.py` and `solution.ts` of a lab. `marks` explains how.
 
 use tester::{language::Language, translate};
 
-use crate::Lab;
+use crate::{
+    FolderError, Lab, LabFolder, StarterFailure, catalog, fill_numbers,
+    marks::{self, Region},
+};
+
+/// Where a solution in TypeScript finds the library in this repository. A learner has it beside the program.
+const LIBRARY_IN_REPOSITORY: &str = "../../library/node.";
 
 /// A programming language in which the labs are offered.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -79,28 +70,85 @@ pub enum Version {
     Solution,
 }
 
+/// The solutions of a lab with their marks. It has at least one of the first two.
+#[derive(Clone, Debug)]
+pub(crate) struct Source {
+    python: Option<String>,
+    typescript: Option<String>,
+    pub(crate) javascript: Option<String>,
+}
+
+impl Source {
+    /// Reads the solutions in a folder, if it has any. The lab continues the `related` ones, or is a variant of one.
+    pub(crate) fn read(
+        folder: &LabFolder,
+        related: &[String],
+    ) -> Result<Option<Self>, FolderError> {
+        let own = &folder.name;
+        // A solution of the course also has the marks of the labs that continue it.
+        let is_of_course = !related.is_empty() || catalog::names().any(|name| name == own);
+        let check_lab = |lab: &str| match catalog::names().any(|name| name == lab) {
+            _ if lab == own => Ok(()),
+            true if is_of_course => Ok(()),
+            true => Err(format!(
+                "This lab is `{own}`. Write <{own}> in the marks, or add variant-of = \"{lab}\" to the manifest."
+            )),
+            false => Err(format!("The mark <{lab}> names no lab. Write <{own}>, like the folder.")),
+        };
+        let read = |name: &str, code_language: CodeLanguage| {
+            let Some(document) = folder.document(name)? else { return Ok(None) };
+            match marks::check(&document.text, code_language.comment(), check_lab) {
+                Ok(()) => Ok(Some(document.text)),
+                Err((line, message)) => {
+                    Err(FolderError { file: document.path, line: Some(line), message })
+                }
+            }
+        };
+        let python = read("solution.py", CodeLanguage::Python)?;
+        let typescript = read("solution.ts", CodeLanguage::TypeScript)?;
+        let javascript = read("solution.js", CodeLanguage::TypeScript)?;
+        Ok((python.is_some() || typescript.is_some()).then_some(Self {
+            python,
+            typescript,
+            javascript,
+        }))
+    }
+
+    fn get(&self, code_language: CodeLanguage) -> Option<&str> {
+        match code_language {
+            CodeLanguage::Python => self.python.as_deref(),
+            CodeLanguage::TypeScript => self.typescript.as_deref(),
+        }
+    }
+}
+
 impl Lab {
-    /// The whole text of its starter or its solution.
+    /// The programming languages in which it has a solution: at least one, and both in the course.
+    pub fn code_languages(&self) -> impl Iterator<Item = CodeLanguage> {
+        CodeLanguage::ALL
+            .into_iter()
+            .filter(|code_language| self.source.get(*code_language).is_some())
+    }
+
+    /// The whole text of its starter or its solution; `None` if the lab does not have this programming language.
     #[must_use]
     pub fn program(
         &self,
         code_language: CodeLanguage,
         version: Version,
         language: Language,
-    ) -> String {
+    ) -> Option<String> {
         let comment = code_language.comment();
         let header = self.header(version, language);
         let header = header.lines().map(|line| format!("{comment} {line}").trim_end().to_owned());
-        let code = self.code(code_language, version, language);
-        format!("{}\n\n{code}", header.collect::<Vec<_>>().join("\n"))
+        let code = self.code(code_language, version, language)?;
+        Some(format!("{}\n\n{code}", header.collect::<Vec<_>>().join("\n")))
     }
 
     fn header(&self, version: Version, language: Language) -> String {
         let first = self.heading(language);
-        let Some(failure) = self.starter_failure.filter(|_| version == Version::Starter) else {
-            return first;
-        };
-        let (scene, rule) = (failure.scene, failure.rule);
+        let failure = self.starter_failure.as_ref().filter(|_| version == Version::Starter);
+        let Some(StarterFailure { scene, rule }) = failure else { return first };
         translate!(
             language,
             "{first}\n\nComplete the places that are marked TODO, and run `archipel lab check` in this folder.\n\
@@ -110,19 +158,15 @@ impl Lab {
         )
     }
 
-    /// Its starter or its solution without the first paragraph.
+    /// The same without the header, which says how to check the lab.
     #[must_use]
     pub fn code(
         &self,
         code_language: CodeLanguage,
         version: Version,
         language: Language,
-    ) -> String {
-        let source = match code_language {
-            CodeLanguage::Python => self.source.python,
-            CodeLanguage::TypeScript => self.source.typescript,
-        };
-        self.derive(source, code_language, version, language)
+    ) -> Option<String> {
+        Some(self.derive(self.source.get(code_language)?, code_language, version, language))
     }
 
     pub(crate) fn derive(
@@ -133,113 +177,41 @@ impl Lab {
         language: Language,
     ) -> String {
         let state = |name: &str| {
-            let other = Self::named(name).unwrap_or_else(|| panic!("`{name}` is not a lab"));
-            match (other.number().cmp(&self.number()), version) {
-                (Ordering::Less, _) | (Ordering::Equal, Version::Solution) => Region::Solved,
-                (Ordering::Equal, Version::Starter) => Region::Current,
-                (Ordering::Greater, _) => Region::Later,
+            let is_own = name == self.name || self.variant_of.as_deref() == Some(name);
+            match version {
+                Version::Starter if is_own => Region::Current,
+                _ if is_own || self.continues.iter().any(|lab| lab == name) => Region::Solved,
+                _ => Region::Later,
             }
         };
-        let (_, code) = source.split_once("\n\n").expect("a source begins with a paragraph");
-        render(code.trim_start_matches('\n'), code_language.comment(), language, state)
+        let comment = code_language.comment();
+        let code = marks::render(without_introduction(source, comment), comment, language, state);
+        fill_numbers(&code).replace(LIBRARY_IN_REPOSITORY, "./node.")
     }
 }
 
-/// How far the learner is with the lab of a marked region.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Region {
-    Solved,
-    Current,
-    Later,
-}
-
-fn render(
-    source: &str,
-    comment: &str,
-    language: Language,
-    state: impl Fn(&str) -> Region,
-) -> String {
-    let mut open: Vec<(&str, Region)> = Vec::new();
-    let (mut text, mut is_in_task) = (String::new(), false);
-    for line in source.lines() {
-        let indent = &line[..line.len() - line.trim_start().len()];
-        let mark = line.trim_start().strip_prefix(comment).unwrap_or_default();
-        let (innermost, outer) = match open.split_last() {
-            Some(((_, innermost), outer)) => (*innermost, outer),
-            None => (Region::Solved, &[][..]),
-        };
-        let is_shown = outer.iter().all(|(_, region)| *region == Region::Solved);
-        let mut shown = None;
-        if let Some(name) = mark.strip_prefix(" <").and_then(|rest| rest.strip_suffix('>')) {
-            match name.strip_prefix('/') {
-                Some(name) => {
-                    assert_eq!(open.pop().map(|(open, _)| open), Some(name), "marks are paired");
-                }
-                None => open.push((name, state(name))),
-            }
-            is_in_task = false;
-        } else if let Some((tag @ ("en" | "fr"), task)) = mark.split_once(':') {
-            if innermost == Region::Current && tag == language.tag() {
-                let label = if is_in_task { "" } else { " TODO:" };
-                shown = Some(format!("{indent}{comment}{label}{task}"));
-                is_in_task = true;
-            }
-        } else if let Some(code) = mark.strip_prefix(':') {
-            let code = code.strip_prefix(' ').unwrap_or(code);
-            shown = (innermost != Region::Solved).then(|| format!("{indent}{code}"));
-        } else if innermost == Region::Solved {
-            shown = Some(line.to_owned());
-        }
-        if let Some(line) = shown.filter(|_| is_shown) {
-            text.push_str(line.trim_end());
-            text.push('\n');
-        }
-    }
-    assert!(open.is_empty(), "marks are paired");
-    text
+/// Leaves out the first paragraph if it is a comment or a docstring: it describes the solution, not the starter.
+fn without_introduction<'a>(source: &'a str, comment: &str) -> &'a str {
+    let Some((first, rest)) = source.split_once("\n\n") else { return source };
+    let is_comment = |line: &&str| line.starts_with(comment) && !marks::is_mark(line, comment);
+    let others = first.lines().skip_while(is_comment).collect::<Vec<_>>().join("\n");
+    let is_docstring = matches!(others.split("\"\"\"").collect::<Vec<_>>()[..], ["", _, ""]);
+    if others.is_empty() || is_docstring { rest.trim_start_matches('\n') } else { source }
 }
 
 #[cfg(test)]
 mod tests {
-    use tester::language::Language;
-
-    use super::{Region, render};
-
-    const SOURCE: &str = "\
-def vote():
-    # <one>
-    #en: Decide,
-    #en: and reply.
-    #fr: Décidez.
-    #: pass
-    # Once in a term.
-    # <two>
-    #en: Flush.
-    #: reply()
-    flush(reply)
-    # </two>
-    # </one>
-";
-
-    fn text(one: Region, two: Region, language: Language) -> String {
-        render(SOURCE, "#", language, |name| if name == "one" { one } else { two })
-    }
+    use super::without_introduction;
 
     #[test]
-    fn a_starter_has_its_task_and_the_solutions_of_earlier_labs() {
-        let first = text(Region::Current, Region::Later, Language::English);
-        assert_eq!(first, "def vote():\n    # TODO: Decide,\n    # and reply.\n    pass\n");
-        let french = text(Region::Current, Region::Later, Language::French);
-        assert_eq!(french, "def vote():\n    # TODO: Décidez.\n    pass\n");
-        let second = text(Region::Solved, Region::Current, Language::English);
-        assert_eq!(second, "def vote():\n    # Once in a term.\n    # TODO: Flush.\n    reply()\n");
-    }
-
-    #[test]
-    fn a_solution_has_nothing_of_later_labs() {
-        let first = text(Region::Solved, Region::Later, Language::English);
-        assert_eq!(first, "def vote():\n    # Once in a term.\n    reply()\n");
-        let second = text(Region::Solved, Region::Solved, Language::English);
-        assert_eq!(second, "def vote():\n    # Once in a term.\n    flush(reply)\n");
+    fn only_a_first_paragraph_without_code_is_left_out() {
+        for introduction in ["# A queue.\n# Two lines.", "#!python3\n\"\"\"A queue.\n\"\"\""] {
+            assert_eq!(without_introduction(&format!("{introduction}\n\n\nrun()"), "#"), "run()");
+        }
+        for kept in
+            ["import json\n\nrun()", "# <one>\n\nrun()", "\"\"\"A queue.\n\nMore.\"\"\"", "run()"]
+        {
+            assert_eq!(without_introduction(kept, "#"), kept);
+        }
     }
 }

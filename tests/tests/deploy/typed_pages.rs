@@ -72,6 +72,10 @@ pages! {
 fn every_page_of_the_course_with_commands_is_tested() {
     let contents = fs::read_to_string(root().join("course/book/en/SUMMARY.md")).unwrap();
     for name in contents.split("](").skip(1).filter_map(|rest| rest.split(')').next()) {
+        // The entries without a file stand for the labs, whose own tests type their commands.
+        if name.is_empty() {
+            continue;
+        }
         let page = format!("course/book/en/{name}");
         let text = fs::read_to_string(root().join(&page)).unwrap();
         let has_commands = text.lines().any(|line| line == "```sh" || line == "```console");

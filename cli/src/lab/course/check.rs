@@ -12,25 +12,24 @@ use std::{
 
 use clap::Args;
 use command::{
-    exit::{CommandError, CommandResult, Exit},
+    exit::{CommandError, CommandResult},
     progress::Progress,
     table::{escape_line, escape_lines, print_json},
 };
-use labs::{CodeLanguage, Lab};
+use labs::{CodeLanguage, Grade, Lab, Place, Plan, SCENE_SEED};
 use runner::{Program, TimeWish};
-use serde_json::{Value, json};
 use tester::{language::Language, options::Options, translate};
 
 use super::{
     LanguageOption, folder,
-    grade::{Check, Grade, SCENE_SEED},
-    text,
+    grade::{Check, exit},
+    lab_folder, review, submissions, text,
 };
 use crate::{
     course_progress::CourseProgress,
     lab::{
         play::{PageOptions, serve_run},
-        program_options::{choose_time, quote},
+        program_options::quote,
         run_options::Setup,
         scenes::print_transcript,
         test::{Logged, print_log},
@@ -52,6 +51,7 @@ Examples:
   archipel lab check --play               shows the failure in the browser
   archipel lab check --lab raft-log ../raft-vote/main.py
   archipel lab check --lab pay-once --json submissions
+  archipel lab check ./extra-lab          checks a teacher's lab itself
 
 Exit codes:
   0  everything has passed
@@ -60,10 +60,10 @@ Exit codes:
   4  the checker could not decide")]
 #[expect(clippy::struct_excessive_bools, reason = "they are flags")]
 pub(crate) struct CheckOptions {
-    /// The folder of a lab, a program, or a folder of submissions.
+    /// Your folder of a lab, a program, a folder of submissions, or the folder that defines a teacher's lab.
     #[arg(value_name = "PATH", default_value = ".")]
     path: PathBuf,
-    /// The lab. By default, it is the one in the folder's lab.toml.
+    /// The name, number or folder of the lab. By default, it is the one in the folder's lab.toml.
     #[arg(long, value_name = "LAB")]
     lab: Option<String>,
     /// Run another program or lab folder as one node of the random runs, such as n1=../ann.
@@ -101,6 +101,9 @@ pub(crate) struct CheckOptions {
 
 pub(in crate::lab) fn run(options: &CheckOptions) -> CommandResult {
     let language = options.language.get();
+    if options.lab.is_none() && folder::is_of_a_teacher(&options.path) {
+        return options.review(language);
+    }
     let lab = folder::choose_lab(options.lab.as_deref(), options.folder(), language)?;
     if folder::has_submissions(&options.path) {
         return options.grade_submissions(lab, language);
@@ -167,93 +170,73 @@ impl CheckOptions {
         words.iter().map(|word| quote(word)).collect::<Vec<_>>().join(" ")
     }
 
+    /// The scenes and seeds that the options choose.
+    fn plan(&self, lab: &'static Lab, language: Language) -> Result<Plan, String> {
+        let whole = Plan::whole(lab, language);
+        if let Some(name) = &self.scene {
+            let scene = lab.scenes.iter().find(|scene| scene.name == name).ok_or_else(|| {
+                let names =
+                    lab.scenes.iter().map(|scene| scene.name).collect::<Vec<_>>().join(", ");
+                translate!(
+                    language,
+                    "This lab has no scene `{name}`. Its scenes are {names}.",
+                    "Ce TP n'a pas de scène `{name}`. Ses scènes sont {names}."
+                )
+            })?;
+            return Ok(whole.only(Place::Scene(scene)));
+        }
+        match (self.seed, self.seeds) {
+            (Some(_), _) if lab.runs().is_empty() => {
+                Err(translate!(language, "This lab has only scenes.", "Ce TP n'a que des scènes."))
+            }
+            (Some(seed), _) => Ok(whole.only(Place::Seed(seed.into()))),
+            (None, Some(count)) => Ok(whole.with_seeds(count.get().into())),
+            (None, None) => Ok(whole),
+        }
+    }
+
     fn prepare(&self, lab: &'static Lab, path: &Path, language: Language) -> Result<Check, String> {
         let own = folder::load(path, language)?;
-        let mut others = Vec::new();
-        for (node, name) in lab.supplied {
-            let supplied = Lab::named(name).expect("a lab supplies solutions of labs");
-            others.push((*node, folder::load_solution(supplied, code_language(path), language)?));
-        }
+        let mut others = folder::load_supplied(lab, code_language(path), language)?;
         for replacement in &self.node {
             others.push(parse_node(replacement, lab, language)?);
         }
-        let mut scenes = lab.all_scenes();
-        if let Some(name) =
-            self.scene.as_ref().filter(|name| !scenes.iter().any(|scene| scene.name == *name))
-        {
-            let names = scenes.iter().map(|scene| scene.name).collect::<Vec<_>>().join(", ");
-            return Err(translate!(
-                language,
-                "This lab has no scene `{name}`. Its scenes are {names}.",
-                "Ce TP n'a pas de scène `{name}`. Ses scènes sont {names}."
-            ));
-        }
-        if self.seed.is_some() && lab.runs.is_empty() {
-            return Err(translate!(
-                language,
-                "This lab has only scenes.",
-                "Ce TP n'a que des scènes."
-            ));
-        }
-        scenes.retain(|scene| {
-            self.seed.is_none() && self.scene.as_ref().is_none_or(|name| scene.name == name)
-        });
-        let count = if self.scene.is_some() {
-            0
-        } else {
-            self.seeds.map_or(lab.seeds, |count| count.get().into())
-        };
-        let seeds = self.seed.map_or(1..=count, |seed| seed.into()..=seed.into());
-        let programs: Vec<Program> =
-            others.iter().map(|(_, program)| program).chain([&own]).cloned().collect();
         let wish = if self.real_time { TimeWish::RealTime } else { TimeWish::Automatic };
-        Ok(Check {
-            lab,
-            language,
-            scenes,
-            seeds,
-            own,
-            others,
-            is_real_time: !choose_time(&programs, wish),
-        })
+        Ok(Check::new(self.plan(lab, language)?, own, others, wish))
     }
 
     fn check_once(&self, lab: &'static Lab, language: Language) -> CommandResult {
         let check = self.prepare(lab, &self.path, language).map_err(CommandError::usage)?;
         if !self.json {
-            println!("{}\n", lab.heading(language));
+            println!("{}\n", escape_line(&lab.heading(language)));
         }
         let grade = check.run(&Progress::new(self.json), |scene, outcome| {
             if !self.json {
                 println!("{}", text::scene_line(scene, outcome, language));
             }
         })?;
-        let is_whole =
-            self.scene.is_none() && self.seed.is_none() && check.seed_count() >= lab.seeds;
-        let is_solved = is_whole && grade.exit() == Exit::Success;
-        if is_solved {
-            CourseProgress::update(|progress| progress.set_solved(lab.name));
+        if grade.is_solved() {
+            CourseProgress::update(|progress| progress.set_solved(&lab_folder::progress_key(lab)));
         }
         if self.json {
-            print_json(&text::to_json(&check, &grade));
-            return Ok(grade.exit());
+            print_json(&text::to_json(&grade));
+            return Ok(exit(grade.verdict()));
         }
         if self.verbose {
             print_messages(&grade);
         }
-        println!("\n{}", escape_lines(&text::conclusion(&check, &grade, &self.command())));
-        if is_solved {
+        println!("\n{}", escape_lines(&text::conclusion(&grade, &self.command())));
+        if grade.is_solved() {
             let flag = format!("--{}", code_language(&self.path).name().to_lowercase());
-            println!("{}", text::next_steps(&check, &flag));
+            println!("{}", escape_lines(&text::next_steps(lab, &flag, language)));
         }
-        if self.play { self.play(&check, &grade) } else { Ok(grade.exit()) }
+        if self.play { self.play(&check, &grade) } else { Ok(exit(grade.verdict())) }
     }
 
     fn play(&self, check: &Check, grade: &Grade) -> CommandResult {
         let command = self.command();
-        if let Some(report) = grade.report() {
-            let mut setup = check.setup(report.seed);
-            setup.options.clone_from(&report.options);
+        if let Some(report) = &grade.report {
+            let setup = check.setup(report.options.clone(), report.seed);
             let watched = check.is_real_time.then(|| Arc::new(report.clone()));
             return serve_run(
                 setup,
@@ -263,7 +246,7 @@ impl CheckOptions {
             );
         }
         let (scene, outcome) = grade.shown_scene().expect("a check without runs has a scene");
-        let report = outcome.to_report(scene, SCENE_SEED, check.language);
+        let report = outcome.to_report(scene, SCENE_SEED, check.plan.language);
         let setup =
             Setup { options: report.options.clone(), programs: Vec::new(), seed: SCENE_SEED };
         let command = format!("{command} --scene {}", scene.name);
@@ -272,44 +255,30 @@ impl CheckOptions {
 
     fn grade_submissions(&self, lab: &'static Lab, language: Language) -> CommandResult {
         let shown = self.path.display();
-        let paths = folder::submissions(&self.path)
+        let paths = submissions::list(&self.path)
             .map_err(|error| CommandError::from_io_error(&error, format!("{shown}: {error}.")))?;
         if paths.is_empty() || self.watch || self.play || self.verbose {
             return Err(CommandError::usage(
                 folder::main_file(&self.path, language).err().unwrap_or_default(),
             ));
         }
-        let mut results = Vec::new();
-        for path in &paths {
-            let name = path.file_name().unwrap_or_default().to_string_lossy();
-            let graded = self.prepare(lab, path, language).and_then(|check| {
-                let grade =
-                    check.run(&Progress::new(false), |_, _| {}).map_err(|error| error.message)?;
-                Ok((text::counts(&check, &grade), text::to_json(&check, &grade)))
-            });
-            let (line, mut result) = graded.unwrap_or_else(|error| {
-                (error.clone(), json!({ "lab": lab.name, "passed": false, "error": error }))
-            });
-            if !self.json {
-                let verdict = language.choose(if result["passed"] == true {
-                    ["ok", "ok"]
-                } else {
-                    ["FAILED", "ÉCHEC"]
-                });
-                let rule = result["failure"]["rule"]
-                    .as_str()
-                    .map(|rule| format!(" ({rule})"))
-                    .unwrap_or_default();
-                println!("{}", escape_line(&format!("{verdict:<6}  {name:<20}  {line}{rule}")));
-            }
-            result["submission"] = name.into();
-            results.push(result);
+        let prepare = |path: &Path| self.prepare(lab, path, language);
+        Ok(submissions::grade(lab, &paths, prepare, self.json, language))
+    }
+
+    fn review(&self, language: Language) -> CommandResult {
+        let has_flag = self.watch || self.play || self.verbose || self.json || self.real_time;
+        if has_flag || self.scene.is_some() || self.seed.is_some() || !self.node.is_empty() {
+            let path = escape_line(&quote(&self.path.to_string_lossy()));
+            return Err(CommandError::usage(translate!(
+                language,
+                "{path} defines a lab, whose check has only --seeds and --lang. For the other options, check the \
+                 folder that `archipel lab solution {path} --write FOLDER` writes.",
+                "{path} définit un TP, dont la vérification n'accepte que --seeds et --lang. Pour les autres options, \
+                 vérifiez le dossier créé par `archipel lab solution {path} --write DOSSIER`."
+            )));
         }
-        let have_all_passed = results.iter().all(|result| result["passed"] == true);
-        if self.json {
-            print_json(&Value::from(results));
-        }
-        Ok(if have_all_passed { Exit::Success } else { Exit::Missing })
+        review::run(&self.path, self.seeds, language)
     }
 }
 
@@ -321,7 +290,7 @@ fn code_language(path: &Path) -> CodeLanguage {
 
 /// Parses `n1=PATH`.
 fn parse_node(text: &str, lab: &Lab, language: Language) -> Result<(usize, Program), String> {
-    let last = lab.runs.iter().map(|options| options().node_count - 1).max().unwrap_or_default();
+    let last = lab.runs().iter().map(|options| options.node_count - 1).max().unwrap_or_default();
     let parsed = text
         .split_once('=')
         .and_then(|(name, path)| Some((name.strip_prefix('n')?.parse().ok()?, path)));
@@ -337,7 +306,7 @@ fn parse_node(text: &str, lab: &Lab, language: Language) -> Result<(usize, Progr
 
 fn print_messages(grade: &Grade) {
     println!();
-    match (grade.report(), grade.shown_scene()) {
+    match (&grade.report, grade.shown_scene()) {
         (Some(report), _) => {
             print_log(report, Logged { stderr: true, sent: false, received: true }, |line| {
                 println!("{line}");

@@ -1,45 +1,103 @@
-//! A learner's folder: which lab it is for, and its program. Also a teacher's folder of submissions.
+//! A learner's folder: which lab it is for, and its program.
 //!
 //! ```text
-//!   pay-once/lab.toml    lab = "pay-once"
+//!   pay-once/lab.toml    lab = "pay-once"; or the path of a teacher's lab, from this folder
 //!            main.py     the program; or main.ts or main.js
 //!            node.py     the library
 //! ```
 
 use std::{
     ffi::OsString,
-    fs, io,
+    fs::{self, File},
+    io::{self, Write},
     path::{Path, PathBuf},
 };
 
-use command::exit::{CommandError, CommandResult};
+use command::{
+    exit::{CommandError, CommandResult},
+    table::escape_line,
+};
 use labs::{CodeLanguage, Lab, Version};
 use runner::Program;
 use tester::{language::Language, translate};
 
-use super::find_lab;
+use super::lab_folder::{self, find_lab};
 
-const MANIFEST: &str = "lab.toml";
+const LAB_FILE: &str = "lab.toml";
 const MAIN_FILES: [&str; 3] = ["main.py", "main.ts", "main.js"];
 const PYTHON_MIN: (u32, u32) = (3, 9);
 
-/// The names and texts of the files of a lab. The first one is the program.
+/// The names and texts of the starter or the solution, and of the files beside it.
 pub(super) fn files(
     lab: &Lab,
     code_language: CodeLanguage,
     version: Version,
     language: Language,
-) -> Vec<(String, String)> {
-    let main = (
-        format!("main.{}", code_language.extension()),
-        lab.program(code_language, version, language),
-    );
-    let companions = code_language
-        .companions()
-        .iter()
-        .map(|(name, text)| ((*name).to_owned(), (*text).to_owned()));
-    let manifest = (MANIFEST.to_owned(), format!("lab = \"{}\"\n", lab.name));
-    [main].into_iter().chain(companions).chain([manifest]).collect()
+) -> Result<Vec<(String, String)>, String> {
+    let program = lab.program(code_language, version, language).ok_or_else(|| {
+        let (name, extension) = (code_language.name(), code_language.extension());
+        translate!(
+            language,
+            "This lab is not offered in {name}: its folder has no solution.{extension}.",
+            "Ce TP n'est pas proposé en {name} : son dossier ne contient pas de solution.{extension}."
+        )
+    })?;
+    Ok(with_companions(program, code_language))
+}
+
+fn with_companions(program: String, code_language: CodeLanguage) -> Vec<(String, String)> {
+    let companions = code_language.companions().iter();
+    let companions = companions.map(|(name, text)| ((*name).to_owned(), (*text).to_owned()));
+    [(format!("main.{}", code_language.extension()), program)]
+        .into_iter()
+        .chain(companions)
+        .collect()
+}
+
+/// Writes the files and `lab.toml`, unless one of them exists. Returns the path of the first.
+pub(super) fn write(
+    path: &Path,
+    lab: &Lab,
+    files: &[(String, String)],
+    language: Language,
+) -> CommandResult<PathBuf> {
+    if lab_folder::defines(path, lab) {
+        let path = path.display();
+        return Err(CommandError::usage(translate!(
+            language,
+            "Nothing was written, because {path} defines the lab. Name another folder.",
+            "Rien n'a été écrit, car {path} définit le TP. Nommez un autre dossier."
+        )));
+    }
+    let mut paths =
+        files.iter().map(|(name, _)| name.as_str()).chain([LAB_FILE]).map(|name| path.join(name));
+    if let Some(existing) = paths.find(|path| path.symlink_metadata().is_ok()) {
+        let existing = existing.display();
+        return Err(CommandError::usage(translate!(
+            language,
+            "Nothing was written, because {existing} exists. Name another folder.",
+            "Rien n'a été écrit, car {existing} existe. Nommez un autre dossier."
+        )));
+    }
+    let write_all = || -> io::Result<()> {
+        fs::create_dir_all(path)?;
+        let name = toml::Value::from(lab_folder::name_from(path, lab)?);
+        let lab_file = (LAB_FILE.to_owned(), format!("lab = {name}\n"));
+        for (name, text) in files.iter().chain([&lab_file]) {
+            File::create_new(path.join(name))?.write_all(text.as_bytes())?;
+        }
+        Ok(())
+    };
+    write_all().map_err(|error| {
+        let path = path.display();
+        let message = translate!(
+            language,
+            "The folder {path} cannot be written: {error}.",
+            "Impossible d'écrire dans le dossier {path} : {error}."
+        );
+        CommandError::from_io_error(&error, message)
+    })?;
+    Ok(path.join(&files[0].0))
 }
 
 /// The lab that the user has named, or else that of the folder.
@@ -49,9 +107,12 @@ pub(super) fn choose_lab(
     language: Language,
 ) -> CommandResult<&'static Lab> {
     if let Some(name) = name {
-        return find_lab(name, language);
+        return find_lab(name, Path::new("."), language);
     }
-    let path = folder.join(MANIFEST);
+    if is_of_a_teacher(folder) {
+        return lab_folder::read_lab(&lab_folder::read_folder(folder, language)?);
+    }
+    let path = folder.join(LAB_FILE);
     let file = path.display();
     let text = fs::read(&path).map_err(|_| {
         CommandError::usage(translate!(
@@ -69,7 +130,21 @@ pub(super) fn choose_lab(
             "{file} doit être en UTF-8, avec une ligne comme lab = \"echo\"."
         ))
     })?;
-    find_lab(name, language)
+    if name.contains('/') && !folder.join(name).exists() {
+        return Err(CommandError::usage(escape_line(&translate!(
+            language,
+            "{file} names the folder {name}, which does not exist. Correct that line, or name the lab with --lab.",
+            "{file} désigne le dossier {name}, qui n'existe pas. Corrigez cette ligne, ou nommez le TP avec --lab."
+        ))));
+    }
+    find_lab(name, folder, language)
+}
+
+/// True if the path defines a lab, or is meant to, and is not a learner's folder.
+pub(super) fn is_of_a_teacher(path: &Path) -> bool {
+    let has_page = ["en.md", "fr.md"].iter().any(|page| path.join(page).exists());
+    let lacks_manifest = has_page && main_files(path).is_empty();
+    (lab_folder::is_lab(path) || lacks_manifest) && !path.join(LAB_FILE).exists()
 }
 
 /// The programs in a folder.
@@ -101,21 +176,7 @@ pub(super) fn main_file(path: &Path, language: Language) -> Result<PathBuf, Stri
 
 /// True if the folder is no learner's, and so contains those of others.
 pub(super) fn has_submissions(path: &Path) -> bool {
-    path.is_dir() && main_files(path).is_empty() && !path.join(MANIFEST).exists()
-}
-
-/// The folders and programs in a folder, sorted. Hidden ones and the library are left out.
-pub(super) fn submissions(folder: &Path) -> io::Result<Vec<PathBuf>> {
-    let mut paths =
-        fs::read_dir(folder)?.map(|entry| Ok(entry?.path())).collect::<io::Result<Vec<_>>>()?;
-    paths.retain(|path| {
-        let name = path.file_name().unwrap_or_default().to_string_lossy();
-        let is_left_out = name.starts_with('.')
-            || matches!(&*name, "node.py" | "node.ts" | "__pycache__" | "__MACOSX");
-        !is_left_out && (path.is_dir() || code_language(path).is_some())
-    });
-    paths.sort();
-    Ok(paths)
+    path.is_dir() && main_files(path).is_empty() && !path.join(LAB_FILE).exists()
 }
 
 /// The language of the library that a file can use.
@@ -156,7 +217,36 @@ pub(super) fn load_solution(
     code_language: CodeLanguage,
     language: Language,
 ) -> Result<Program, String> {
-    let files = files(lab, code_language, Version::Solution, language);
+    load_files(&files(lab, code_language, Version::Solution, language)?, code_language, language)
+}
+
+/// The nodes for which a lab supplies our solution of another, with that program.
+pub(super) fn load_supplied(
+    lab: &Lab,
+    code_language: CodeLanguage,
+    language: Language,
+) -> Result<Vec<(usize, Program)>, String> {
+    let load = |(node, name): &(usize, String)| {
+        let supplied = Lab::named(name).expect("a manifest names only labs of the course");
+        Ok((*node, load_solution(supplied, code_language, language)?))
+    };
+    lab.supplied.iter().map(load).collect()
+}
+
+/// The program with this text, and our library.
+pub(super) fn load_text(
+    text: &str,
+    code_language: CodeLanguage,
+    language: Language,
+) -> Result<Program, String> {
+    load_files(&with_companions(text.to_owned(), code_language), code_language, language)
+}
+
+fn load_files(
+    files: &[(String, String)],
+    code_language: CodeLanguage,
+    language: Language,
+) -> Result<Program, String> {
     let files: Vec<_> = files.iter().map(|(name, text)| (name.as_str(), text.as_bytes())).collect();
     require_interpreter(Program::from_files(&files), code_language, language)
 }

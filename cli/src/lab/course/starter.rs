@@ -1,8 +1,6 @@
 //! `archipel lab new`, `hint` and `solution`.
 
 use std::{
-    fs::{self, File},
-    io::{self, Write},
     num::NonZero,
     path::{Path, PathBuf},
 };
@@ -15,7 +13,10 @@ use command::{
 use labs::{CodeLanguage, Lab, Version};
 use tester::{language::Language, translate};
 
-use super::{LanguageOption, find_lab, folder};
+use super::{
+    LanguageOption, folder,
+    lab_folder::{self, find_lab},
+};
 use crate::{course_progress::CourseProgress, lab::program_options::quote};
 
 #[derive(Args, Debug)]
@@ -47,9 +48,10 @@ impl CodeLanguageOption {
 #[command(after_help = "\
 Examples:
   archipel lab new echo --python
-  archipel lab new raft-vote --typescript --dir my-raft")]
+  archipel lab new raft-vote --typescript --dir my-raft
+  archipel lab new ./extra-lab --python    a teacher's lab")]
 pub(crate) struct NewOptions {
-    /// The name or the number of the lab.
+    /// The name or the number of the lab, or the folder of a teacher's lab.
     #[arg(value_name = "LAB")]
     name: String,
     #[command(flatten)]
@@ -106,7 +108,7 @@ pub(crate) struct SolutionOptions {
 
 pub(in crate::lab) fn new(options: &NewOptions) -> CommandResult {
     let language = options.language.get();
-    let lab = find_lab(&options.name, language)?;
+    let lab = find_lab(&options.name, Path::new("."), language)?;
     let code_language = options.code_language.get().ok_or_else(|| {
         CommandError::usage(translate!(
             language,
@@ -114,20 +116,19 @@ pub(in crate::lab) fn new(options: &NewOptions) -> CommandResult {
             "Choisissez --python ou --typescript."
         ))
     })?;
-    let path = options.dir.clone().unwrap_or_else(|| lab.name.into());
-    let main = write_folder(
-        &path,
-        &folder::files(lab, code_language, Version::Starter, language),
-        language,
-    )?;
+    let files = folder::files(lab, code_language, Version::Starter, language)
+        .map_err(CommandError::usage)?;
+    let path = options.dir.clone().unwrap_or_else(|| default_folder(lab, code_language));
+    let main = folder::write(&path, lab, &files, language)?;
     let (path, main) =
         (escape_line(&quote(&path.to_string_lossy())), escape_line(&main.to_string_lossy()));
-    let (heading, page) = (lab.heading(language), lab.page);
+    let [heading, page] =
+        [lab.heading(language), lab.page(language).how_to_read()].map(|text| escape_line(&text));
     let text = translate!(
         language,
-        "{heading}\nThe starter is {main}.\n\nRead the task:    archipel learn {page}\n\
+        "{heading}\nThe starter is {main}.\n\nRead the task:    {page}\n\
          Check your work:  cd {path}; archipel lab check",
-        "{heading}\nLe programme de départ est {main}.\n\nLire l'énoncé :          archipel learn {page}\n\
+        "{heading}\nLe programme de départ est {main}.\n\nLire l'énoncé :          {page}\n\
          Vérifier votre travail : cd {path}; archipel lab check"
     );
     println!("{text}");
@@ -137,36 +138,13 @@ pub(in crate::lab) fn new(options: &NewOptions) -> CommandResult {
     Ok(Exit::Success)
 }
 
-/// Writes the files, unless one of them exists. Returns the path of the first.
-fn write_folder(
-    path: &Path,
-    files: &[(String, String)],
-    language: Language,
-) -> CommandResult<PathBuf> {
-    let mut paths = files.iter().map(|(name, _)| path.join(name));
-    if let Some(existing) = paths.find(|path| path.symlink_metadata().is_ok()) {
-        let existing = existing.display();
-        return Err(CommandError::usage(translate!(
-            language,
-            "Nothing was written, because {existing} exists. Name another folder.",
-            "Rien n'a été écrit, car {existing} existe. Nommez un autre dossier."
-        )));
+/// The name of the lab, unless the folder that defines it is here and has that name.
+fn default_folder(lab: &Lab, code_language: CodeLanguage) -> PathBuf {
+    if lab_folder::defines(Path::new(&lab.name), lab) {
+        format!("{}-{}", lab.name, code_language.name().to_lowercase()).into()
+    } else {
+        lab.name.clone().into()
     }
-    let write = |(name, text): &(String, String)| {
-        File::create_new(path.join(name))?.write_all(text.as_bytes())
-    };
-    fs::create_dir_all(path).and_then(|()| files.iter().try_for_each(write)).map_err(
-        |error: io::Error| {
-            let path = path.display();
-            let message = translate!(
-                language,
-                "The folder {path} cannot be written: {error}.",
-                "Impossible d'écrire dans le dossier {path} : {error}."
-            );
-            CommandError::from_io_error(&error, message)
-        },
-    )?;
-    Ok(path.join(&files[0].0))
 }
 
 fn lab_here(name: Option<&String>, language: Language) -> CommandResult<&'static Lab> {
@@ -176,7 +154,8 @@ fn lab_here(name: Option<&String>, language: Language) -> CommandResult<&'static
 pub(in crate::lab) fn hint(options: &HintOptions) -> CommandResult {
     let language = options.language.get();
     let lab = lab_here(options.name.as_ref().or(options.named.as_ref()), language)?;
-    let (count, seen) = (lab.hints.len(), CourseProgress::load().hints_seen(lab.name));
+    let key = lab_folder::progress_key(lab);
+    let (count, seen) = (lab.hints.len(), CourseProgress::load().hints_seen(&key));
     let number = options.number.map_or_else(|| (seen + 1).min(count), NonZero::get);
     let hint = lab.hints.get(number.wrapping_sub(1)).ok_or_else(|| {
         CommandError::usage(translate!(
@@ -185,7 +164,7 @@ pub(in crate::lab) fn hint(options: &HintOptions) -> CommandResult {
             "Ce TP a {count} indices."
         ))
     })?;
-    let hint = language.choose(*hint);
+    let hint = escape_line(hint.get(language));
     println!(
         "{}",
         translate!(
@@ -202,7 +181,7 @@ pub(in crate::lab) fn hint(options: &HintOptions) -> CommandResult {
         println!("\n{}", language.choose(last));
     }
     if number == seen + 1 {
-        CourseProgress::update(|progress| progress.set_hints_seen(lab.name, number));
+        CourseProgress::update(|progress| progress.set_hints_seen(&key, number));
     }
     Ok(Exit::Success)
 }
@@ -212,10 +191,12 @@ pub(in crate::lab) fn solution(options: &SolutionOptions) -> CommandResult {
     let lab = lab_here(options.name.as_ref().or(options.named.as_ref()), language)?;
     let of_folder = || folder::code_language(&folder::main_file(Path::new("."), language).ok()?);
     let code_language =
-        options.code_language.get().or_else(of_folder).unwrap_or(CodeLanguage::Python);
-    let files = folder::files(lab, code_language, Version::Solution, language);
+        options.code_language.get().or_else(of_folder).or_else(|| lab.code_languages().next());
+    let code_language = code_language.expect("a lab has a solution");
+    let files = folder::files(lab, code_language, Version::Solution, language)
+        .map_err(CommandError::usage)?;
     if let Some(path) = &options.write {
-        let main = escape_line(&write_folder(path, &files, language)?.to_string_lossy());
+        let main = escape_line(&folder::write(path, lab, &files, language)?.to_string_lossy());
         println!(
             "{}",
             translate!(language, "Our solution is {main}.", "Notre solution est {main}.")

@@ -1,6 +1,6 @@
 //! The result of a check, for people and as JSON. The caller escapes the text.
 
-use command::exit::Exit;
+use labs::{Failure, Grade, Lab, Page, Place, Verdict};
 use serde_json::{Value, json};
 use tester::{
     language::Language,
@@ -8,97 +8,95 @@ use tester::{
     translate,
 };
 
-use super::grade::{Check, Grade};
-use crate::lab::search::Repetition;
+use crate::lab::program_options::quote;
 
-/// The first failure of a check.
-struct Failure {
-    rule: &'static str,
-    /// The option that repeats it: `--scene NAME` or `--seed N`.
-    option: String,
-    story: String,
-}
-
-fn first_failure(grade: &Grade, language: Language) -> Option<Failure> {
-    if let Some((scene, outcome, stop)) = grade.failed_scene() {
-        let (name, story) = (scene.name, outcome.explain(language));
-        let story = translate!(
+/// The story of a failure, with a sentence that says where it happened.
+fn tell(Failure { place, rule, story }: &Failure, grade: &Grade) -> String {
+    let language = grade.plan.language;
+    let told = match place {
+        Place::Scene(Scene { name, .. }) => translate!(
             language,
             "What happened in the scene `{name}`:\n{story}",
             "Ce qui s'est passé dans la scène `{name}` :\n{story}"
-        );
-        return Some(Failure { rule: stop.name(), option: format!("--scene {name}"), story });
-    }
-    let report = grade.report()?;
-    let (rule, seed, story) = (report.failure.as_ref()?.rule(), report.seed, report.explain());
-    let mut story = translate!(
-        language,
-        "The random run with the seed {seed} breaks the rule `{rule}`.\n{story}",
-        "L'exécution aléatoire de graine {seed} viole la règle `{rule}`.\n{story}"
-    );
-    if let Some(Repetition::Differs([first, second])) =
-        grade.run.as_ref().and_then(|run| run.repetition.as_ref())
-    {
-        story += &translate!(
+        ),
+        Place::Seed(seed) => translate!(
             language,
-            "\n\nA second run of this seed differed, so your program depends on something that the lab does not \
-             control:\n  {first}\n  {second}",
-            "\n\nUne seconde exécution de cette graine a été différente : votre programme dépend de quelque chose que \
-             le TP ne contrôle pas.\n  {first}\n  {second}"
-        );
-    }
-    Some(Failure { rule, option: format!("--seed {seed}"), story })
+            "The random run with the seed {seed} breaks the rule `{rule}`.\n{story}",
+            "L'exécution aléatoire de graine {seed} viole la règle `{rule}`.\n{story}"
+        ),
+    };
+    let Some([first, second]) = &grade.difference else { return told };
+    translate!(
+        language,
+        "{told}\n\nA second run of this seed differed, so your program depends on something that the lab does not \
+         control:\n  {first}\n  {second}",
+        "{told}\n\nUne seconde exécution de cette graine a été différente : votre programme dépend de quelque chose \
+         que le TP ne contrôle pas.\n  {first}\n  {second}"
+    )
+}
+
+pub(super) const fn verdict(has_passed: bool, language: Language) -> &'static str {
+    language.choose(if has_passed { ["ok", "ok"] } else { ["FAILED", "ÉCHEC"] })
 }
 
 pub(super) fn scene_line(scene: &Scene, outcome: &Outcome, language: Language) -> String {
-    let verdict =
-        language.choose(if outcome.stop.is_none() { ["ok", "ok"] } else { ["FAILED", "ÉCHEC"] });
+    let verdict = verdict(outcome.stop.is_none(), language);
     format!("  {verdict:<6}  {:<22}  {}", scene.name, language.choose(scene.summary))
 }
 
 /// "3 of 5 scenes and 0 of 20 random runs passed."
-pub(super) fn counts(check: &Check, grade: &Grade) -> String {
+pub(super) fn counts(grade: &Grade) -> String {
+    let plan = &grade.plan;
     let (passed, scenes, valid, runs) =
-        (grade.scenes_passed(), check.scenes.len(), grade.seeds_passed, check.seed_count());
-    match (scenes, grade.run.is_some()) {
+        (grade.scenes_passed(), plan.scenes.len(), grade.seeds_passed, plan.seed_count());
+    match (scenes, grade.report.is_some()) {
         (_, false) => translate!(
-            check.language,
+            plan.language,
             "{passed} of {scenes} scenes passed.",
             "Scènes réussies : {passed} sur {scenes}."
         ),
         (0, true) => translate!(
-            check.language,
+            plan.language,
             "{valid} of {runs} random runs passed.",
             "Exécutions aléatoires réussies : {valid} sur {runs}."
         ),
         _ => translate!(
-            check.language,
+            plan.language,
             "{passed} of {scenes} scenes and {valid} of {runs} random runs passed.",
             "Scènes réussies : {passed} sur {scenes}. Exécutions aléatoires réussies : {valid} sur {runs}."
         ),
     }
 }
 
+/// The counts, and the rule that was broken first.
+pub(super) fn counts_and_rule(grade: &Grade) -> String {
+    let rule = grade.first_failure().map(|failure| format!(" ({})", failure.rule));
+    counts(grade) + &rule.unwrap_or_default()
+}
+
 /// The counts, and the story of the first failure with the commands that help. `command` repeats the check.
-pub(super) fn conclusion(check: &Check, grade: &Grade, command: &str) -> String {
-    let (language, counts) = (check.language, counts(check, grade));
-    let Some(Failure { rule, option, story }) = first_failure(grade, language) else {
-        let notes = grade
-            .report()
-            .into_iter()
-            .flat_map(|report| report.undecided.iter().chain(&report.notes));
+pub(super) fn conclusion(grade: &Grade, command: &str) -> String {
+    let (lab, language, counts) = (grade.plan.lab, grade.plan.language, counts(grade));
+    let Some(failure) = grade.first_failure() else {
+        let notes =
+            grade.report.iter().flat_map(|report| report.undecided.iter().chain(&report.notes));
         return notes.fold(counts, |text, note| format!("{text}\n{note}"));
     };
-    let (page, name) = (check.lab.page_about(rule), check.lab.name);
+    let option = match failure.place {
+        Place::Scene(scene) => format!("--scene {}", scene.name),
+        Place::Seed(seed) => format!("--seed {seed}"),
+    };
+    let (story, name) = (tell(&failure, grade), quote(&lab.argument));
+    let page = lab.page_about(failure.rule, language).how_to_read();
     translate!(
         language,
         "{counts}\n\n{story}\n\n\
-         Read why:          archipel learn {page}\n\
+         Read why:          {page}\n\
          Watch the run:     {command} {option} --play\n\
          See each message:  {command} {option} --verbose\n\
          Get a hint:        archipel lab hint {name}",
         "{counts}\n\n{story}\n\n\
-         Comprendre :          archipel learn {page}\n\
+         Comprendre :          {page}\n\
          Voir l'exécution :    {command} {option} --play\n\
          Voir chaque message : {command} {option} --verbose\n\
          Obtenir un indice :   archipel lab hint {name}"
@@ -106,14 +104,18 @@ pub(super) fn conclusion(check: &Check, grade: &Grade, command: &str) -> String 
 }
 
 /// What to do after a lab is solved.
-pub(super) fn next_steps(check: &Check, flag: &str) -> String {
-    let (language, name, page) = (check.language, check.lab.name, check.lab.page);
+pub(super) fn next_steps(lab: &Lab, flag: &str, language: Language) -> String {
+    let name = &lab.name;
+    let page = match lab.page(language) {
+        page @ Page::Book(_) => page.how_to_read(),
+        Page::File(_) => format!("archipel lab solution {} {flag}", quote(&lab.argument)),
+    };
     let solved = translate!(
         language,
-        "You have solved the lab {name}.\nCompare with our code:  archipel learn {page}",
-        "Vous avez réussi le TP {name}.\nComparer avec notre code :  archipel learn {page}"
+        "You have solved the lab {name}.\nCompare with our code:  {page}",
+        "Vous avez réussi le TP {name}.\nComparer avec notre code :  {page}"
     );
-    match labs::labs().nth(check.lab.number()).map(|next| next.name) {
+    match lab.number().and_then(|number| Lab::numbered(number + 1)).map(|next| &next.name) {
         Some(next) => translate!(
             language,
             "{solved}\nThe next lab:           cd ..; archipel lab new {next} {flag}",
@@ -123,28 +125,24 @@ pub(super) fn next_steps(check: &Check, flag: &str) -> String {
     }
 }
 
-pub(super) fn to_json(check: &Check, grade: &Grade) -> Value {
-    let failed = grade
-        .scenes
-        .iter()
-        .filter(|(_, outcome)| outcome.stop.is_some())
-        .map(|(scene, _)| scene.name);
-    let failed: Vec<&str> = failed.collect();
-    let failure = first_failure(grade, check.language).map(|Failure { rule, story, .. }| {
+pub(super) fn to_json(grade: &Grade) -> Value {
+    let plan = &grade.plan;
+    let failed: Vec<&str> = grade.failed_scenes().map(|(scene, _)| scene.name).collect();
+    let failure = grade.first_failure().map(|failure| {
         json!({
-            "rule": rule,
-            "scene": grade.failed_scene().map(|(scene, ..)| scene.name),
-            "seed": grade.report().map(|report| report.seed),
-            "story": story,
-            "page": check.lab.page_about(rule),
+            "rule": failure.rule,
+            "scene": failure.place.scene(),
+            "seed": failure.place.seed(),
+            "story": tell(&failure, grade),
+            "page": plan.lab.page_about(failure.rule, plan.language).location(),
         })
     });
     json!({
-        "lab": check.lab.name,
-        "passed": grade.exit() == Exit::Success,
-        "scenes": { "passed": grade.scenes_passed(), "total": check.scenes.len(), "failed": failed },
-        "runs": { "passed": grade.seeds_passed, "total": check.seed_count() },
-        "undecided": grade.report().and_then(|report| report.undecided.as_ref()),
+        "lab": plan.lab.name,
+        "passed": grade.verdict() == Verdict::Passed,
+        "scenes": { "passed": grade.scenes_passed(), "total": plan.scenes.len(), "failed": failed },
+        "runs": { "passed": grade.seeds_passed, "total": plan.seed_count() },
+        "undecided": grade.undecided(),
         "failure": failure,
     })
 }

@@ -1,8 +1,9 @@
-//! The preprocessor of mdBook: replaces the inserts of all pages. `course/book/README.md` describes them.
+//! The preprocessor of mdBook: adds the labs, and replaces the inserts of all pages.
+//! `course/book/README.md` describes them.
 
 use std::{io, process::ExitCode};
 
-use book::{Language, expand};
+use book::{Language, expand, file, labs_of_chapter};
 use serde_json::Value;
 
 fn main() -> ExitCode {
@@ -39,13 +40,41 @@ fn expand_items(items: &mut Value, language: Language) -> Result<(), String> {
         let Some(chapter) = item.get_mut("Chapter") else {
             continue;
         };
-        if let (Some(path), Some(text)) = (chapter["path"].as_str(), chapter["content"].as_str()) {
+        if let Some(path) = chapter["path"].as_str() {
+            let name = format!("{}/{path}", language.tag());
+            let text = file(&name).ok_or_else(|| format!("{name} is newer than this program"))?;
             let up = "../".repeat(path.matches('/').count() + 1);
             let expanded =
                 expand(text, language, &up).map_err(|error| format!("{path}: {error}"))?;
             chapter["content"] = expanded.into();
         }
+        add_labs(chapter, language);
         expand_items(&mut chapter["sub_items"], language)?;
     }
     Ok(())
+}
+
+/// Replaces the entry `{{#labs CHAPTER}}`, which is a draft to mdBook, by the labs, and numbers the pages again.
+fn add_labs(chapter: &mut Value, language: Language) {
+    let mut pages = Vec::new();
+    for page in chapter["sub_items"].as_array().into_iter().flatten() {
+        let name = page["Chapter"]["name"].as_str().unwrap_or_default();
+        let Some(name) = name.strip_prefix("{{#labs ").and_then(|rest| rest.strip_suffix("}}"))
+        else {
+            pages.push(page.clone());
+            continue;
+        };
+        pages.extend(labs_of_chapter(name, language).map(|(lab, title)| {
+            let mut page = page.clone();
+            page["Chapter"]["name"] = title.into();
+            page["Chapter"]["path"] = format!("{}.md", lab.page(language).location()).into();
+            page
+        }));
+    }
+    for (number, page) in (1..).zip(&mut pages) {
+        if let Some(last) = page.pointer_mut("/Chapter/number/1") {
+            *last = number.into();
+        }
+    }
+    chapter["sub_items"] = pages.into();
 }

@@ -151,6 +151,38 @@ fn lessons_show_their_code_in_python_and_typescript() {
 }
 
 #[test]
+fn each_lab_is_in_the_contents_and_in_its_table_and_names_pages_that_exist() {
+    for language in Language::ALL {
+        let pages = page_texts(language);
+        let text = |address: &str| {
+            pages.iter().find(|(path, _)| *path == format!("{address}.md")).map(|page| page.1)
+        };
+        for lab in labs::labs() {
+            let (name, listing) = (&lab.name, lab.listing.as_ref().expect("the course lists it"));
+            let page = text(lab.page(language).location());
+            let page = page
+                .unwrap_or_else(|| panic!("{name}: the book has no chapter {}", listing.chapter));
+            for insert in ["lab", "solution"].map(|kind| format!("{{{{#{kind} {name}}}}}")) {
+                assert!(page.contains(&insert), "the page of {name} lacks {insert}");
+            }
+            let mut table = text(&format!("{}/index", listing.chapter)).unwrap_or_default().lines();
+            let columns = table.find(|line| line.starts_with("|---"));
+            let columns = columns.map(|line| line.matches("---").count());
+            assert_eq!(columns, Some(listing.row.len()), "the cells in the `row` of {name}");
+            for page in lab.explaining_pages() {
+                assert!(text(page.location()).is_some(), "{name}: there is no {page:?}");
+            }
+        }
+        for (path, text) in &pages {
+            assert!(
+                !text.contains("{{number"),
+                "{path} asks for the number of a lab that does not exist"
+            );
+        }
+    }
+}
+
+#[test]
 fn mdbook_loads_every_widget() {
     let settings = include_str!("../../book.toml");
     for name in site_files().iter().filter(|name| name.starts_with("page/widgets/")) {

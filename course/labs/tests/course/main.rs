@@ -4,13 +4,10 @@
 
 #![expect(clippy::unwrap_used, reason = "a failed unwrap fails the test")]
 
-#[macro_use]
-mod judge;
-
-mod chat;
-mod consensus;
+mod each_lab;
+mod folders;
 mod javascript;
-mod queue;
+mod judge;
+mod manifests;
 mod raft;
-mod store;
 mod workshop;

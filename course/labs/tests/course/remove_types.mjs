@@ -15,6 +15,6 @@ source.split("\n").forEach((line, number) => {
 });
 // The lines of a starter are comments here. They may only have types in declarations.
 const untyped = lines.map((line) => line.replace(/^(\s*\/\/: +(?:const|let) \w+): [^=]+ =/, "$1 ="));
-const code = untyped.join("\n").replace(/\n{3,}/g, "\n\n").replaceAll("./node.ts", "./node.js");
+const code = untyped.join("\n").replace(/\n{3,}/g, "\n\n").replaceAll("../../library/node.ts", "./node.js");
 console.log("// @ts-nocheck: generated from the TypeScript by course/labs/tests/course/javascript.rs");
 console.log(code.trimEnd());

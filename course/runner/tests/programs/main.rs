@@ -5,7 +5,6 @@ mod benchmarks;
 mod commands;
 mod lifetime;
 mod misbehaviour;
-mod raft;
 mod real_time;
 mod samples;
 mod virtual_time;

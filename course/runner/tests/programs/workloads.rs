@@ -72,23 +72,7 @@ fn assert_solution_passes(workload: WorkloadKind, seed_count: u64) {
 #[test]
 #[ignore = "long: `cargo xtask ci --only real` runs it"]
 fn each_solution_passes_under_all_faults() {
-    // The solutions of the course's own workloads are tested with their labs.
-    use WorkloadKind::{
-        Agree, Basket, CausalOrder, PayOnce, PrimaryBackup, Quorums, Room, Shards, Shop, WorkQueue,
-    };
-    let of_course = [
-        PayOnce,
-        WorkQueue,
-        Shards,
-        PrimaryBackup,
-        Quorums,
-        Basket,
-        CausalOrder,
-        Room,
-        Agree,
-        Shop,
-    ];
-    for workload in WorkloadKind::ALL.iter().filter(|kind| !of_course.contains(kind)) {
+    for workload in WorkloadKind::OF_MAELSTROM {
         assert_solution_passes(*workload, 1);
     }
 }
@@ -146,7 +130,7 @@ fn assert_caught(options: &Options, changes: &[(&str, &str)], rule: &str, words:
     let folder = Folder::new("wrong-solution");
     let file = folder.path().join("wrong.py");
     fs::write(&file, source).unwrap();
-    fs::copy(example("node.py"), folder.path().join("node.py")).unwrap();
+    fs::copy(example("../library/node.py"), folder.path().join("node.py")).unwrap();
     let mut nodes = nodes(&file, options);
     let is_caught = |seed| {
         let report = Run::new(options, seed).unwrap().finish_with(&mut nodes);

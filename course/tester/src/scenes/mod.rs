@@ -1,7 +1,8 @@
 //! Scenes: scripted tests of one node, in which the lab plays all peers and clients.
 //!
 //! A scene leads the node straight into a situation that random faults seldom produce. It accepts every legal
-//! behaviour: it fails only if the node breaks a [`Rule`], and then tells the story of how that came about.
+//! behaviour: it fails only if the node breaks a [`Rule`], and then tells the story of how that came about. The scripts
+//! are in the folders of the labs, in `course/labs/`.
 //!
 //! ```text
 //!   Scene::play ── script ──▶ Stage ── turns ──▶ Nodes (one node)
@@ -9,6 +10,7 @@
 //! ```
 
 /// Adds a sentence to the story of a scene: `tell!(stage, "You voted for {peer}.", "Vous avez voté pour {peer}.")`.
+#[macro_export]
 macro_rules! tell {
     ($stage:expr, $english:literal, $french:literal $(,)?) => {{
         let sentence = $crate::translate!($stage.language(), $english, $french);
@@ -17,6 +19,7 @@ macro_rules! tell {
 }
 
 /// Ends the story of a scene with a sentence in both languages that says how the node has broken a rule.
+#[macro_export]
 macro_rules! fail {
     ($stage:expr, $rule:expr, $english:literal, $french:literal $(,)?) => {{
         let sentence = $crate::translate!($stage.language(), $english, $french);
@@ -25,6 +28,7 @@ macro_rules! fail {
 }
 
 /// Declares rules as `CONSTANT = "name": "English", "French";`.
+#[macro_export]
 macro_rules! rules {
     ($($constant:ident = $name:literal: $english:literal, $french:literal;)*) => {
         $(pub(crate) const $constant: $crate::scenes::Rule =
@@ -32,15 +36,9 @@ macro_rules! rules {
     };
 }
 
-mod agree;
-mod chat;
-mod queue;
-pub(crate) mod raft;
 mod report;
-mod request;
+pub mod request;
 mod stage;
-mod store;
-mod workshop;
 
 pub use stage::Stage;
 
@@ -49,66 +47,6 @@ use crate::{
     message::Message,
     turn::{Misbehaviour, Nodes},
 };
-
-/// The scenes of all labs.
-pub const SUITES: &[Suite] = &[
-    Suite { name: "chat", groups: chat::GROUPS },
-    Suite { name: "echo", groups: queue::ECHO },
-    Suite { name: "pay-once", groups: queue::PAY_ONCE },
-    Suite { name: "work-queue", groups: queue::WORK_QUEUE },
-    Suite { name: "agree", groups: agree::GROUPS },
-    Suite { name: "raft", groups: raft::GROUPS },
-    Suite { name: "store", groups: store::GROUPS },
-    Suite { name: "workshop", groups: workshop::GROUPS },
-];
-
-/// The scenes for one kind of program.
-#[derive(Clone, Copy, Debug)]
-pub struct Suite {
-    /// Its name on the command line.
-    pub name: &'static str,
-    /// Its groups, in the order in which a learner builds the program.
-    pub groups: &'static [Group],
-}
-
-impl Suite {
-    /// The suite with this name.
-    #[must_use]
-    pub fn named(name: &str) -> Option<&'static Self> {
-        SUITES.iter().find(|suite| suite.name == name)
-    }
-
-    /// All scenes, in order.
-    pub fn scenes(&self) -> impl Iterator<Item = &'static Scene> + use<> {
-        self.groups.iter().flat_map(|group| group.scenes)
-    }
-
-    /// The scenes that have one of these names or belong to a group that has. No name selects all.
-    ///
-    /// # Errors
-    /// The first name that no scene or group has.
-    pub fn select<'a>(&self, names: &'a [String]) -> Result<Vec<&'static Scene>, &'a str> {
-        let all =
-            || self.groups.iter().flat_map(|group| group.scenes.iter().map(move |s| (group, s)));
-        let fits =
-            |name: &str, (group, scene): (&Group, &Scene)| group.name == name || scene.name == name;
-        if let Some(unknown) = names.iter().find(|name| !all().any(|pair| fits(name, pair))) {
-            return Err(unknown);
-        }
-        let chosen =
-            all().filter(|pair| names.is_empty() || names.iter().any(|name| fits(name, *pair)));
-        Ok(chosen.map(|(_, scene)| scene).collect())
-    }
-}
-
-/// The scenes for one step of a lab. They need only what this step and the earlier ones have built.
-#[derive(Clone, Copy, Debug)]
-pub struct Group {
-    /// Its name on the command line.
-    pub name: &'static str,
-    /// Its scenes.
-    pub scenes: &'static [Scene],
-}
 
 /// One scripted test.
 #[derive(Clone, Copy, Debug)]

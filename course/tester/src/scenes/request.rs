@@ -14,7 +14,7 @@ use crate::{
 const REPLY_TIMEOUT_MS: u64 = 1000;
 
 /// A scene whose node has no peers.
-pub(super) const fn scene(
+pub const fn scene(
     name: &'static str,
     script: fn(&mut Stage<'_>) -> Result<(), Stop>,
     summary: [&'static str; 2],
@@ -23,18 +23,18 @@ pub(super) const fn scene(
 }
 
 /// A value from the program, short enough for a sentence.
-pub(super) fn show(value: &Value) -> String {
+pub fn show(value: &Value) -> String {
     abbreviate(value, 100)
 }
 
 /// Lets time pass, and drops what the node sends.
-pub(super) fn wait_until(stage: &mut Stage<'_>, deadline_ns: u64) -> Result<(), Stop> {
+pub fn wait_until(stage: &mut Stage<'_>, deadline_ns: u64) -> Result<(), Stop> {
     while stage.receive(deadline_ns)?.is_some() {}
     Ok(())
 }
 
 /// Why something is missing after a power cut that has lost this many records, as a sentence.
-pub(super) fn describe_loss(stage: &Stage<'_>, lost_records: usize) -> &'static str {
+pub fn describe_loss(stage: &Stage<'_>, lost_records: usize) -> &'static str {
     stage.language().choose(if lost_records == 0 {
         [
             "The power cut lost no record, so this was not on your disk, or you did not load it correctly.",
@@ -50,14 +50,15 @@ pub(super) fn describe_loss(stage: &Stage<'_>, lost_records: usize) -> &'static 
 }
 
 /// A request that has been sent to the node.
-pub(super) struct Request {
+pub struct Request {
     client: String,
     msg_id: u64,
     kind: String,
 }
 
 impl Request {
-    pub(super) fn send(stage: &mut Stage<'_>, client: &str, msg_id: u64, mut body: Value) -> Self {
+    /// Sends a request in the name of this client.
+    pub fn send(stage: &mut Stage<'_>, client: &str, msg_id: u64, mut body: Value) -> Self {
         let kind = body["type"].as_str().unwrap_or_default().to_owned();
         body["msg_id"] = json!(msg_id);
         stage.send(client, body);
@@ -65,19 +66,19 @@ impl Request {
     }
 
     /// Sends the only request of a new client.
-    pub(super) fn send_once(stage: &mut Stage<'_>, body: Value) -> Self {
+    pub fn send_once(stage: &mut Stage<'_>, body: Value) -> Self {
         let client = stage.new_client();
         Self::send(stage, &client, 1, body)
     }
 
     /// Waits for the reply, which may be an error.
-    pub(super) fn reply(&self, stage: &mut Stage<'_>) -> Result<Reply, Stop> {
+    pub fn reply(&self, stage: &mut Stage<'_>) -> Result<Reply, Stop> {
         Self::first_reply(stage, slice::from_ref(self), |_, _| Ok(())).map(|(_, reply)| reply)
     }
 
     /// Waits for the first reply to one of the requests, and returns it with the index of its request. Messages to
     /// other nodes go to `on_peer_message`.
-    pub(super) fn first_reply(
+    pub fn first_reply(
         stage: &mut Stage<'_>,
         requests: &[Self],
         mut on_peer_message: impl FnMut(&mut Stage<'_>, &Message) -> Result<(), Stop>,
@@ -132,19 +133,20 @@ impl Request {
 }
 
 /// The reply to a request of the type `kind`.
-pub(super) struct Reply {
+pub struct Reply {
     kind: String,
+    /// The body of the reply.
     pub body: Value,
 }
 
 impl Reply {
     /// True if it is an error with this code.
-    pub(super) fn is_error(&self, code: i64) -> bool {
+    pub fn is_error(&self, code: i64) -> bool {
         self.body["type"] == "error" && self.body["code"] == code
     }
 
     /// Demands that the request has succeeded.
-    pub(super) fn expect_ok(&self, stage: &mut Stage<'_>) -> Result<(), Stop> {
+    pub fn expect_ok(&self, stage: &mut Stage<'_>) -> Result<(), Stop> {
         let (kind, body) = (&self.kind, show(&self.body));
         if self.body["type"] == format!("{kind}_ok") {
             return Ok(());
@@ -158,7 +160,7 @@ impl Reply {
     }
 
     /// A field of a successful reply. `shape` says in both languages what `parse` accepts: "a number".
-    pub(super) fn field<T>(
+    pub fn field<T>(
         &self,
         stage: &mut Stage<'_>,
         name: &str,

@@ -254,7 +254,7 @@ const fn is_misunderstood(operation: &Operation) -> bool {
 }
 
 /// True if the faults of a run can keep a correct node from answering its own clients.
-pub(super) fn may_stop_nodes(options: &Options) -> bool {
+pub fn may_stop_nodes(options: &Options) -> bool {
     options.nemeses.contains(&Nemesis::Kill) || options.nemeses.contains(&Nemesis::Pause)
 }
 

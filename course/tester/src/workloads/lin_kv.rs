@@ -12,7 +12,7 @@ use kernel::Rng;
 use serde_json::{Value, json};
 
 use super::{
-    Workload, WorkloadKind,
+    CustomWorkload, Workload, WorkloadKind,
     replies::{Status, integer, show, status},
 };
 use crate::{
@@ -31,7 +31,8 @@ const WRITES_PER_KEY: usize = 50;
 const MINIMIZED_OPERATIONS_MAX: usize = 256;
 const SHOWN_OPERATIONS_MAX: usize = 12;
 
-pub(super) struct LinKv {
+/// The clients of a key/value store.
+pub struct LinKv {
     options: Options,
     key_count: u64,
     /// The number of requests after which all keys are replaced.
@@ -40,7 +41,8 @@ pub(super) struct LinKv {
 }
 
 impl LinKv {
-    pub(super) fn new(options: &Options) -> Self {
+    /// The clients of a run with these options.
+    pub fn new(options: &Options) -> Self {
         let groups = options.concurrency.div_ceil(2 * options.node_count);
         let key_count = options.key_count.unwrap_or(groups) as u64;
         let period = 2 * key_count * options.max_writes_per_key.unwrap_or(WRITES_PER_KEY) as u64;
@@ -69,7 +71,7 @@ impl Workload for LinKv {
 }
 
 /// Checks that the requests `read`, `write` and `cas` of a history are linearizable.
-pub(super) fn check(options: &Options, history: &[Operation]) -> Verdict {
+pub fn check(options: &Options, history: &[Operation]) -> Verdict {
     // Numbers stay in their order, and come after texts.
     let mut keys: BTreeMap<(Option<u64>, String), Vec<Access>> = BTreeMap::new();
     for (index, operation) in history.iter().enumerate() {
@@ -111,12 +113,14 @@ pub(super) fn check(options: &Options, history: &[Operation]) -> Verdict {
 
 /// True if errors 20 and 22 are answers in this workload.
 pub(super) const fn has_refusals(workload: WorkloadKind) -> bool {
-    use WorkloadKind::{LinKv, PrimaryBackup, Quorums, Raft, Shards};
-    matches!(workload, LinKv | Raft | Shards | PrimaryBackup | Quorums)
+    matches!(
+        workload,
+        WorkloadKind::LinKv | WorkloadKind::Custom(CustomWorkload { has_refusals: true, .. })
+    )
 }
 
 /// True if the reply is an error that reports the state of the key: it does not exist, or has another value.
-pub(super) fn is_refusal(operation: &Operation) -> bool {
+pub fn is_refusal(operation: &Operation) -> bool {
     let Outcome::Error { code, .. } = operation.outcome else { return false };
     matches!(
         (operation.kind(), code),

@@ -1,89 +1,113 @@
 //! [`Workload`]: what clients send, and what must hold. The run decides when they send it, and to which node.
 //!
 //! Each workload has a module with its requests and its checker. `replies` says what a well-formed reply is, and
-//! `general` adds the rules and figures that all workloads share.
+//! `general` adds the rules and figures that all workloads share. The workloads of the course are in the folders of
+//! its labs, in `course/labs/`.
 
-mod agree;
-mod chat;
 mod counter;
 mod echo;
 mod final_reads;
-mod general;
+pub mod general;
 mod kafka;
 mod keys;
-mod lin_kv;
-pub(crate) mod pay_once;
-mod raft;
-mod replies;
+pub mod lin_kv;
+pub mod replies;
 mod set;
-pub(crate) mod shared_rules;
-mod shop;
-mod store;
+pub mod shared_rules;
 #[cfg(test)]
 mod tests;
 mod txn;
 mod unique_ids;
-pub(crate) mod work_queue;
 
 use kernel::Rng;
-pub(crate) use replies::integer;
 use serde_json::Value;
 
-use crate::{
-    SECOND_NS,
-    history::Operation,
-    message::Message,
-    options::{Options, named_enum},
-    verdict::Verdict,
-};
+use self::replies::ReplyFields;
+use crate::{SECOND_NS, history::Operation, message::Message, options::Options, verdict::Verdict};
 
-named_enum! {
-    /// One of Maelstrom's workloads.
-    WorkloadKind {
-        /// A node returns what it was sent.
-        Echo = "echo",
-        /// Nodes generate ids that never repeat.
-        UniqueIds = "unique-ids",
-        /// Every node gets every value, with the help of a suggested topology.
-        Broadcast = "broadcast",
-        /// A set that only grows.
-        GSet = "g-set",
-        /// A counter that only grows.
-        GCounter = "g-counter",
-        /// A counter that grows and shrinks.
-        PnCounter = "pn-counter",
-        /// A linearizable key/value store.
-        LinKv = "lin-kv",
-        /// The same store, whose nodes speak the messages of the Raft labs.
-        Raft = "raft",
-        /// One decision for each topic, by a protocol of the learner's invention.
-        Agree = "agree",
-        /// Logs to which clients append, and which they poll.
-        Kafka = "kafka",
-        /// Transactions that read and write registers.
-        TxnRwRegister = "txn-rw-register",
-        /// Transactions that read lists and append to them.
-        TxnListAppend = "txn-list-append",
-        /// The course's account that charges each payment once.
-        PayOnce = "pay-once",
-        /// The course's queue that leases tasks to workers.
-        WorkQueue = "work-queue",
-        /// The course's store whose keys are divided among the nodes.
-        Shards = "shards",
-        /// The course's store with a primary and backups.
-        PrimaryBackup = "primary-backup",
-        /// The course's store that reads and writes by majorities.
-        Quorums = "quorums",
-        /// The course's set that merges after a partition.
-        Basket = "basket",
-        /// The course's chat in which answers follow their questions.
-        CausalOrder = "causal-order",
-        /// The course's chat room with numbered messages, a history, and presence.
-        Room = "room",
-        /// The course's shop and bank, which are two programs.
-        Shop = "shop",
+/// One of Maelstrom's workloads, or one of another crate.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum WorkloadKind {
+    /// A node returns what it was sent.
+    Echo,
+    /// Nodes generate ids that never repeat.
+    UniqueIds,
+    /// Every node gets every value, with the help of a suggested topology.
+    Broadcast,
+    /// A set that only grows.
+    GSet,
+    /// A counter that only grows.
+    GCounter,
+    /// A counter that grows and shrinks.
+    PnCounter,
+    /// A linearizable key/value store.
+    LinKv,
+    /// Logs to which clients append, and which they poll.
+    Kafka,
+    /// Transactions that read and write registers.
+    TxnRwRegister,
+    /// Transactions that read lists and append to them.
+    TxnListAppend,
+    /// The workload of a lab.
+    Custom(&'static CustomWorkload),
+}
+
+impl WorkloadKind {
+    /// All but the custom ones.
+    pub const OF_MAELSTROM: &[Self] = &[
+        Self::Echo,
+        Self::UniqueIds,
+        Self::Broadcast,
+        Self::GSet,
+        Self::GCounter,
+        Self::PnCounter,
+        Self::LinKv,
+        Self::Kafka,
+        Self::TxnRwRegister,
+        Self::TxnListAppend,
+    ];
+
+    /// The name on the command line.
+    #[must_use]
+    pub const fn name(self) -> &'static str {
+        match self {
+            Self::Echo => "echo",
+            Self::UniqueIds => "unique-ids",
+            Self::Broadcast => "broadcast",
+            Self::GSet => "g-set",
+            Self::GCounter => "g-counter",
+            Self::PnCounter => "pn-counter",
+            Self::LinKv => "lin-kv",
+            Self::Kafka => "kafka",
+            Self::TxnRwRegister => "txn-rw-register",
+            Self::TxnListAppend => "txn-list-append",
+            Self::Custom(custom) => custom.name,
+        }
     }
 }
+
+/// A workload that another crate defines. Its name identifies it.
+#[derive(Debug)]
+pub struct CustomWorkload {
+    /// The name on the command line.
+    pub name: &'static str,
+    /// Creates its clients, or says which option does not suit it.
+    pub create: fn(&Options) -> Created,
+    /// What a well-formed reply is.
+    pub reply_fields: ReplyFields,
+    /// True if the errors 20 and 22 are answers, as in `lin-kv`.
+    pub has_refusals: bool,
+}
+
+type Created = Result<Box<dyn Workload>, String>;
+
+impl PartialEq for CustomWorkload {
+    fn eq(&self, other: &Self) -> bool {
+        self.name == other.name
+    }
+}
+
+impl Eq for CustomWorkload {}
 
 /// The clients of a run, and their checker. A request is a body without `msg_id`.
 pub trait Workload {
@@ -133,7 +157,7 @@ pub trait Workload {
 ///
 /// # Errors
 /// A sentence that says which option does not suit the workload.
-pub fn create(options: &Options) -> Result<Box<dyn Workload>, String> {
+pub fn create(options: &Options) -> Created {
     let counts = [
         ("--node-count", Some(options.node_count), usize::MAX),
         ("--concurrency", Some(options.concurrency), usize::MAX),
@@ -158,17 +182,7 @@ pub fn create(options: &Options) -> Result<Box<dyn Workload>, String> {
             Box::new(counter::Counter::new(options))
         }
         WorkloadKind::LinKv => Box::new(lin_kv::LinKv::new(options)),
-        WorkloadKind::PayOnce => Box::new(pay_once::PayOnce::new(options)),
-        WorkloadKind::WorkQueue => Box::new(work_queue::WorkQueue::new(options)),
-        WorkloadKind::Shards => Box::new(store::Shards::new(options)),
-        WorkloadKind::PrimaryBackup => Box::new(store::PrimaryBackup::new(options)),
-        WorkloadKind::Quorums => Box::new(store::Quorums::new(options)),
-        WorkloadKind::Basket => Box::new(store::Basket::new(options)),
-        WorkloadKind::CausalOrder => Box::new(chat::CausalOrder::new(options)),
-        WorkloadKind::Room => Box::new(chat::Room::new(options)),
-        WorkloadKind::Shop => Box::new(shop::Shop::new(options)?),
-        WorkloadKind::Raft => Box::new(raft::Raft::new(options)),
-        WorkloadKind::Agree => Box::new(agree::Agree::new(options)),
+        WorkloadKind::Custom(custom) => (custom.create)(options)?,
         WorkloadKind::Kafka => Box::new(kafka::Kafka::new(options)),
         WorkloadKind::TxnRwRegister | WorkloadKind::TxnListAppend => {
             Box::new(txn::Txn::new(options))

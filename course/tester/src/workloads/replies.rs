@@ -14,7 +14,7 @@ use crate::{
 
 /// Whether a request has taken effect.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Status<'a> {
+pub enum Status<'a> {
     /// It has. This is its well-formed reply.
     Ok(&'a Value),
     /// It has not, and never will.
@@ -24,7 +24,7 @@ pub(super) enum Status<'a> {
 }
 
 /// Classifies the outcome of an operation.
-pub(super) fn status(workload: WorkloadKind, operation: &Operation) -> Status<'_> {
+pub fn status(workload: WorkloadKind, operation: &Operation) -> Status<'_> {
     match &operation.outcome {
         Outcome::Reply(body) if malformation(workload, operation, Language::English).is_none() => {
             Status::Ok(body)
@@ -35,7 +35,7 @@ pub(super) fn status(workload: WorkloadKind, operation: &Operation) -> Status<'_
 }
 
 /// The reply of an operation, if it is well formed and no error.
-pub(super) fn reply(workload: WorkloadKind, operation: &Operation) -> Option<&Value> {
+pub fn reply(workload: WorkloadKind, operation: &Operation) -> Option<&Value> {
     match status(workload, operation) {
         Status::Ok(body) => Some(body),
         Status::Failed | Status::Unknown => None,
@@ -58,11 +58,14 @@ pub(super) fn malformation(
             "son `type` est {found}, et non \"{kind}_ok\""
         ));
     }
-    // These workloads allow further fields, and their checkers examine the ones that they need.
-    if matches!(workload, WorkloadKind::PayOnce | WorkloadKind::WorkQueue | WorkloadKind::Shop) {
-        return None;
-    }
-    let field = field_of(workload, kind);
+    let own = match workload {
+        WorkloadKind::Custom(custom) => match custom.reply_fields {
+            ReplyFields::Any => return None,
+            ReplyFields::Only(fields) => fields.iter().find(|(request, ..)| *request == kind),
+        },
+        _ => None,
+    };
+    let field = own.map(|(_, name, shape)| (*name, *shape)).or_else(|| field_of(workload, kind));
     if let Some((name, shape)) = field {
         let Some(value) = body.get(name) else {
             return Some(translate!(
@@ -89,19 +92,14 @@ pub(super) fn malformation(
     ))
 }
 
-/// The only field of a reply beside its type.
+/// The only field of a reply beside its type, in Maelstrom's workloads.
 fn field_of(workload: WorkloadKind, kind: &str) -> Option<(&'static str, Shape)> {
     Some(match (workload, kind) {
         (_, "echo") => ("echo", Shape::Any),
-        (WorkloadKind::Agree, "propose") => ("decided", Shape::Any),
         (_, "generate") => ("id", Shape::Any),
-        (WorkloadKind::Broadcast | WorkloadKind::CausalOrder, "read") => ("messages", Shape::List),
+        (WorkloadKind::Broadcast, "read") => ("messages", Shape::List),
         (WorkloadKind::GSet, "read") => ("value", Shape::List),
         (WorkloadKind::GCounter | WorkloadKind::PnCounter, "read") => ("value", Shape::Integer),
-        (WorkloadKind::Basket, "read") => ("items", Shape::List),
-        (WorkloadKind::Room, "post") => ("number", Shape::Integer),
-        (WorkloadKind::Room, "who") => ("users", Shape::List),
-        (WorkloadKind::Shards, "owner") => ("node", Shape::Any),
         (_, "read") => ("value", Shape::Any),
         (_, "send") => ("offset", Shape::Integer),
         (_, "poll") => ("msgs", Shape::Messages),
@@ -111,12 +109,27 @@ fn field_of(workload: WorkloadKind, kind: &str) -> Option<(&'static str, Shape)>
     })
 }
 
-#[derive(Clone, Copy)]
-enum Shape {
+/// What the replies of a custom workload contain beside their type.
+#[derive(Clone, Copy, Debug)]
+pub enum ReplyFields {
+    /// Any fields. The checker examines those that it needs.
     Any,
+    /// For the type of a request, the name and the shape of one field. Other requests are answered as in Maelstrom.
+    Only(&'static [(&'static str, &'static str, Shape)]),
+}
+
+/// What the field of a reply must be.
+#[derive(Clone, Copy, Debug)]
+pub enum Shape {
+    /// Any JSON.
+    Any,
+    /// An integer.
     Integer,
+    /// A list.
     List,
+    /// An object with an integer for each key.
     Offsets,
+    /// An object with a list of pairs, an offset and a message, for each key.
     Messages,
 }
 
@@ -155,18 +168,18 @@ impl Shape {
 }
 
 /// The items of a list. Anything else has none.
-pub(super) fn items(list: &Value) -> &[Value] {
+pub fn items(list: &Value) -> &[Value] {
     list.as_array().map_or(&[], Vec::as_slice)
 }
 
 /// The integer that a value is, also if it is written as `5.0`.
-pub(crate) fn integer(value: &Value) -> Option<i64> {
+pub fn integer(value: &Value) -> Option<i64> {
     let is_whole = |number: &f64| number.fract() == 0.0 && number.abs() < 1e15;
     value.as_i64().or_else(|| value.as_f64().filter(is_whole).map(|number| number as i64))
 }
 
 /// A value from a program, short enough for a sentence.
-pub(super) fn show(value: &Value) -> String {
+pub fn show(value: &Value) -> String {
     abbreviate(value, 60)
 }
 

@@ -2,25 +2,20 @@
 
 use crate::{language::Language, scenes::Rule, translate, verdict::Violation};
 
-/// Declares rules as `CONSTANT = "name": "English", "French";`.
-macro_rules! shared_rules {
-    ($($constant:ident = $name:literal: $english:literal, $french:literal;)*) => {
-        $(pub(crate) const $constant: $crate::scenes::Rule =
-            $crate::scenes::Rule { name: $name, text: [$english, $french] };)*
-    };
-}
-pub(super) use shared_rules;
-
-shared_rules! {
-    REPLY = "reply":
+/// The rule for the replies of a node that has no peers.
+pub const REPLY: Rule = Rule {
+    name: "reply",
+    text: [
         "Every request gets a reply within a second. It goes to the request's `src`, repeats its `msg_id` as \
          `in_reply_to`, and has the documented type and fields.",
         "Toute requête reçoit une réponse en moins d'une seconde. Celle-ci va au `src` de la requête, reprend son \
-         `msg_id` dans `in_reply_to`, et a le type et les champs documentés.";
-}
+         `msg_id` dans `in_reply_to`, et a le type et les champs documentés.",
+    ],
+};
 
 /// A broken rule, which the operations with these indexes show.
-pub(super) fn violation(
+#[must_use]
+pub fn violation(
     rule: Rule,
     language: Language,
     summary: String,
@@ -36,7 +31,8 @@ pub(super) fn violation(
 }
 
 /// The operation with this index has not got a reply of the expected form, and no fault excuses that.
-pub(super) fn unusable_reply(language: Language, index: usize, expected: &str) -> Box<Violation> {
+#[must_use]
+pub fn unusable_reply(language: Language, index: usize, expected: &str) -> Box<Violation> {
     let summary = translate!(
         language,
         "This request should have been answered with `{expected}`.",

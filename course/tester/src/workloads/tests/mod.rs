@@ -114,12 +114,9 @@ fn generate() -> Value {
 
 #[test]
 fn an_empty_history_is_valid_for_every_workload() {
-    for workload in WorkloadKind::ALL {
+    for workload in WorkloadKind::OF_MAELSTROM {
         let mut script = Script::new(*workload);
         script.options.availability = Some(1.0);
-        if *workload == WorkloadKind::Shop {
-            (script.options.node_count, script.options.concurrency) = (2, 2);
-        }
         assert_eq!(script.verdict(), Verdict::default());
     }
 }

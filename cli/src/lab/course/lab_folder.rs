@@ -1,0 +1,108 @@
+//! Finds the lab that a command names: one of the course by its name or number, or a teacher's by the path of its
+//! folder. `course/labs/README.md` describes such a folder.
+
+use std::{fs, io, path::Path};
+
+use command::{
+    exit::{CommandError, CommandResult},
+    table::escape_line,
+};
+use labs::{FolderError, Lab, LabFolder, MANIFEST};
+use tester::{language::Language, translate};
+
+/// The lab with this name, number or path. A relative path begins at `start`.
+pub(super) fn find_lab(
+    name: &str,
+    start: &Path,
+    language: Language,
+) -> CommandResult<&'static Lab> {
+    if let Some(lab) = Lab::named(name).or_else(|| Lab::numbered(name.parse().ok()?)) {
+        return Ok(lab);
+    }
+    let path = if start == Path::new(".") { name.into() } else { start.join(name) };
+    if name.contains(['/', '\\']) || is_lab(&path) || name == "." {
+        return read_lab(&read_folder(&path, language)?);
+    }
+    let names = labs::labs().map(|lab| lab.name.as_str()).collect::<Vec<_>>().join(", ");
+    let name = escape_line(name);
+    Err(CommandError::usage(translate!(
+        language,
+        "No lab is called `{name}`. The labs are {names}. A teacher's lab is named by the path of its folder, which \
+         has a {MANIFEST}.",
+        "Aucun TP ne s'appelle `{name}`. Les TP sont {names}. Le TP d'un enseignant se désigne par le chemin de son \
+         dossier, qui contient un {MANIFEST}."
+    )))
+}
+
+/// True if this is the manifest of a lab, or a folder that has one.
+pub(super) fn is_lab(path: &Path) -> bool {
+    path.ends_with(MANIFEST) || path.join(MANIFEST).exists()
+}
+
+/// The lab that these files define. It is needed until the process ends, like those of the course.
+pub(super) fn read_lab(folder: &LabFolder) -> CommandResult<&'static Lab> {
+    Ok(Box::leak(Box::new(Lab::read(folder).map_err(folder_error)?)))
+}
+
+pub(super) fn folder_error(error: FolderError) -> CommandError {
+    CommandError::usage(escape_line(&error.to_string()))
+}
+
+/// Reads the files of a lab, which is given by its folder or by its manifest.
+pub(super) fn read_folder(path: &Path, language: Language) -> CommandResult<LabFolder> {
+    let path = path.parent().filter(|_| path.ends_with(MANIFEST)).unwrap_or(path);
+    // With a slash, a command does not take the path for the name of a lab.
+    let is_bare = path.components().count() < 2 && !path.has_root() && !path.starts_with(".");
+    let path = if is_bare && path != Path::new("..") { &Path::new(".").join(path) } else { path };
+    let shown = path.display();
+    let canonical = path.canonicalize().ok().filter(|path| path.is_dir()).ok_or_else(|| {
+        CommandError::usage(escape_line(&translate!(
+            language,
+            "There is no folder {shown}. Name the folder of the lab, which has a {MANIFEST}.",
+            "Il n'y a pas de dossier {shown}. Nommez le dossier du TP, qui contient un {MANIFEST}."
+        )))
+    })?;
+    let mut files = Vec::new();
+    for name in LabFolder::FILES {
+        match fs::read(path.join(name)) {
+            Ok(bytes) => files.push((name.to_owned(), bytes)),
+            Err(error) if error.kind() == io::ErrorKind::NotFound => {}
+            Err(error) => {
+                let message = escape_line(&format!("{}: {error}.", path.join(name).display()));
+                return Err(CommandError::from_io_error(&error, message));
+            }
+        }
+    }
+    let name = canonical.file_name().unwrap_or_default().to_string_lossy().into_owned();
+    Ok(LabFolder { name, path: shown.to_string(), files })
+}
+
+/// What names a lab in the `lab.toml` of a learner's folder, which exists. A relative path stays relative, so that
+/// both folders can be moved together.
+pub(super) fn name_from(learner: &Path, lab: &Lab) -> io::Result<String> {
+    if lab.listing.is_some() || Path::new(&lab.argument).is_absolute() {
+        return Ok(lab.argument.clone());
+    }
+    let (from, to) = (learner.canonicalize()?, Path::new(&lab.argument).canonicalize()?);
+    let shared =
+        from.components().zip(to.components()).take_while(|(one, other)| one == other).count();
+    let up = from.components().skip(shared).map(|_| "..".into());
+    let down = to.components().skip(shared).map(|part| part.as_os_str().to_string_lossy());
+    let parts: Vec<_> = up.chain(down).collect();
+    Ok(if parts.len() < 2 { format!("./{}", parts.concat()) } else { parts.join("/") })
+}
+
+/// True if this is the folder that defines the lab.
+pub(super) fn defines(folder: &Path, lab: &Lab) -> bool {
+    lab.listing.is_none()
+        && folder.canonicalize().is_ok_and(|folder| folder.to_string_lossy() == progress_key(lab))
+}
+
+/// The name under which progress is stored. A teacher's lab may be named like one of the course.
+pub(super) fn progress_key(lab: &Lab) -> String {
+    match lab.listing {
+        Some(_) => lab.name.clone(),
+        None => fs::canonicalize(&lab.argument)
+            .map_or_else(|_| lab.argument.clone(), |path| path.to_string_lossy().into_owned()),
+    }
+}

@@ -1,0 +1,161 @@
+//! The Markdown of every page, by its address. It completes the sources with what follows from the labs' folders.
+//!
+//! | source | page |
+//! |---|---|
+//! | `course/labs/NAME/en.md` | `en/CHAPTER/NAME.md`, with the lab's number in its title |
+//! | a link to or from such a file | a link between the addresses |
+//! | `{{number NAME}}`, `{{count}}` | the number of that lab, and of all labs |
+//! | `{{#labs CHAPTER}}` | the rows of a chapter's table, and in `SUMMARY.md` its entries |
+
+use std::{collections::BTreeMap, sync::LazyLock};
+
+use labs::{Lab, Listing, fill_numbers, labs};
+use tester::translate;
+
+use crate::{Language, files};
+
+/// The texts by their names, such as `en/queue-labs/echo.md`.
+pub(crate) static PAGES: LazyLock<BTreeMap<String, String>> = LazyLock::new(|| {
+    let page = |(name, text): &(&str, &str)| {
+        let source = Source::of(name)?;
+        Some((format!("{}/{}", source.language.tag(), source.address), source.complete(text)))
+    };
+    files::FILES.iter().filter_map(page).collect()
+});
+
+/// A Markdown file that becomes a page.
+struct Source<'a> {
+    /// Its path from `course/book/`.
+    path: &'a str,
+    language: Language,
+    /// The path of the page in the folder of its language.
+    address: String,
+    lab: Option<&'static Lab>,
+}
+
+impl<'a> Source<'a> {
+    fn of(path: &'a str) -> Option<Self> {
+        let stem = path.strip_suffix(".md")?;
+        let language = |tag| Language::ALL.into_iter().find(|language| language.tag() == tag);
+        let Some(in_labs) = stem.strip_prefix("../labs/") else {
+            let (tag, address) = path.split_once('/')?;
+            return Some(Self {
+                path,
+                language: language(tag)?,
+                address: address.to_owned(),
+                lab: None,
+            });
+        };
+        let (name, tag) = in_labs.split_once('/')?;
+        let (lab, language) = (Lab::named(name)?, language(tag)?);
+        let address = format!("{}.md", lab.page(language).location());
+        Some(Self { path, language, address, lab: Some(lab) })
+    }
+
+    fn complete(&self, text: &str) -> String {
+        let mut page = String::with_capacity(text.len());
+        for (index, line) in fill_numbers(text).lines().enumerate() {
+            let insert = line.split_once("{{#labs ").and_then(|(_, rest)| rest.split_once("}}"));
+            match (insert, self.lab.filter(|_| index == 0)) {
+                (Some((chapter, _)), _) => page.extend(self.list_labs(chapter)),
+                (None, Some(lab)) => page += &format!("{}\n", numbered(line, lab, self.language)),
+                (None, None) => page += &format!("{}\n", self.with_addresses(line)),
+            }
+        }
+        page
+    }
+
+    /// A line for each lab of a chapter: its entry in the table of contents, or else its row in a table.
+    fn list_labs(&self, chapter: &str) -> impl Iterator<Item = String> {
+        let language = self.language;
+        labs_of_chapter(chapter, language).map(move |(lab, title)| {
+            let link = relative(&self.address, &format!("{}.md", lab.page(language).location()));
+            match lab.listing.as_ref().filter(|_| self.address != "SUMMARY.md") {
+                Some(listing) => table_row(listing, &link, language),
+                None => format!("  - [{title}]({link})\n"),
+            }
+        })
+    }
+
+    /// A link in a source leads to another source, so that it also works in the repository.
+    fn with_addresses(&self, line: &str) -> String {
+        let mut parts = line.split("](");
+        let mut changed = parts.next().unwrap_or_default().to_owned();
+        for part in parts {
+            let (link, rest) = part.split_at(part.find([')', '#']).unwrap_or(0));
+            let path = resolve(self.path, link);
+            let target = Source::of(&path).filter(|target| self.lab.or(target.lab).is_some());
+            let link =
+                target.map_or_else(|| link.to_owned(), |it| relative(&self.address, &it.address));
+            changed += &format!("]({link}{rest}");
+        }
+        changed
+    }
+}
+
+/// The labs of a chapter, each with the title of its page.
+pub fn labs_of_chapter(
+    chapter: &str,
+    language: Language,
+) -> impl Iterator<Item = (&'static Lab, String)> {
+    let is_listed = move |lab: &&Lab| lab.listing.as_ref().is_some_and(|it| it.chapter == chapter);
+    labs().filter(is_listed).map(move |lab| {
+        let source = files::find(&format!("../labs/{}/{}.md", lab.name, language.tag()));
+        let title = source.and_then(|text| text.lines().next()).unwrap_or(&lab.name);
+        (lab, numbered(title.trim_start_matches("# "), lab, language))
+    })
+}
+
+fn numbered(title: &str, lab: &Lab, language: Language) -> String {
+    let number = lab.number().unwrap_or_default();
+    translate!(language, "{title} (lab {number})", "{title} (TP {number})")
+}
+
+fn table_row(Listing { number, row, .. }: &Listing, link: &str, language: Language) -> String {
+    let mut cells = row.iter().map(|cell| cell.get(language));
+    let label = match cells.next().unwrap_or_default() {
+        "" => number.to_string(),
+        name => translate!(language, "{number}: {name}", "{number} : {name}"),
+    };
+    cells.fold(format!("| [{label}]({link}) |"), |line, cell| format!("{line} {cell} |")) + "\n"
+}
+
+/// The path from `course/book/` that a link in the source `path` leads to.
+fn resolve(path: &str, link: &str) -> String {
+    let mut parts = vec!["book"];
+    for part in path.split('/').chain([".."]).chain(link.split('/')) {
+        match part {
+            ".." => drop(parts.pop()),
+            "." => {}
+            name => parts.push(name),
+        }
+    }
+    relative("book/index", &parts.join("/"))
+}
+
+/// The link from one file to another. Both paths begin in the same folder.
+fn relative(from: &str, to: &str) -> String {
+    match (from.split_once('/'), to.split_once('/')) {
+        (Some((folder, from)), Some((other, to))) if folder == other => relative(from, to),
+        _ => format!("{}{to}", "../".repeat(from.matches('/').count())),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::Source;
+
+    #[test]
+    fn the_page_of_a_lab_gets_its_number_and_links_to_addresses() {
+        let source = "# Shards\n[a](../one-node/en.md#b) [c](../../book/en/index.md) [d](https://e.org/f.md) [g](#h)\n";
+        assert_eq!(
+            Source::of("../labs/shards/en.md").unwrap().complete(source),
+            "# Shards (lab 6)\n[a](one-node.md#b) [c](../index.md) [d](https://e.org/f.md) [g](#h)\n"
+        );
+        let source = "[TP {{number quorums}}](../../../labs/quorums/fr.md)\n";
+        assert_eq!(
+            Source::of("fr/consistency/how-many.md").unwrap().complete(source),
+            "[TP 8](../store-labs/quorums.md)\n"
+        );
+    }
+}

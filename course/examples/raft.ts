@@ -1,1 +1,0 @@
-../labs/solutions/raft.ts

@@ -1,0 +1,244 @@
+//! `agree`: clients propose values for topics, and the nodes decide one value for each topic.
+//!
+//! The nodes have messages of their own invention, so only the replies to clients are judged. If the only faults are
+//! actions that stop or isolate a minority, every proposal to another node must get a decision.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use kernel::Rng;
+use serde_json::{Value, json};
+use tester::{
+    SECOND_NS,
+    action::{ActionKind, Links},
+    history::Operation,
+    options::Options,
+    translate,
+    verdict::{Verdict, Violation},
+    workloads::{
+        CustomWorkload, Workload, WorkloadKind,
+        replies::{ReplyFields, Shape, reply, show},
+    },
+};
+
+pub(crate) const KIND: WorkloadKind = WorkloadKind::Custom(&CustomWorkload {
+    name: "agree",
+    create: |options| Ok(Box::new(Agree::new(options))),
+    reply_fields: ReplyFields::Only(&[("propose", "decided", Shape::Any)]),
+    has_refusals: false,
+});
+
+/// So many requests in a row have the same topic, and compete for it.
+const REQUESTS_PER_TOPIC: u64 = 4;
+/// How many topics each node is asked about in the end.
+const FINAL_TOPICS: usize = 5;
+const DISHES: [&str; 4] = ["pizza", "sushi", "curry", "tacos"];
+
+struct Agree {
+    options: Options,
+    /// The topics of the final requests: first those for which a proposal has failed.
+    final_topics: Vec<Value>,
+    final_counts: BTreeMap<usize, usize>,
+}
+
+impl Agree {
+    fn new(options: &Options) -> Self {
+        let final_topics = vec![json!("dinner-0"), json!("last-dinner")];
+        Self { options: options.clone(), final_topics, final_counts: BTreeMap::new() }
+    }
+
+    fn check_proposed(&self, history: &[Operation]) -> Option<Violation> {
+        let (index, value) = decisions(history).find(|(index, value)| {
+            !proposals_for(history, &history[*index]).any(|(_, other)| {
+                other.request["value"] == **value && other.start < history[*index].end
+            })
+        })?;
+        let (language, node) = (self.options.language, history[index].node);
+        let (topic, value) = (show(topic(&history[index])), show(value));
+        Some(Violation {
+            rule: "proposed-value",
+            guarantee: translate!(
+                language,
+                "A decision must be a value that a client has proposed for that topic.",
+                "Une décision doit être une valeur qu'un client a proposée pour ce sujet."
+            ),
+            summary: translate!(
+                language,
+                "n{node} announced {value} for {topic}, but nobody had proposed that.",
+                "n{node} a annoncé {value} pour {topic}, mais personne ne l'avait proposé."
+            ),
+            evidence: vec![(index, String::new())],
+            ..Violation::default()
+        })
+    }
+
+    fn check_one_decision(&self, history: &[Operation]) -> Option<Violation> {
+        let mut firsts = BTreeMap::new();
+        let [(first, one), (second, other)] = decisions(history).find_map(|(index, value)| {
+            let first = *firsts.entry(topic(&history[index]).as_str()).or_insert((index, value));
+            (first.1 != value).then_some([first, (index, value)])
+        })?;
+        let (language, topic) = (self.options.language, show(topic(&history[first])));
+        let (node, other_node) = (history[first].node, history[second].node);
+        let (one, other) = (show(one), show(other));
+        Some(Violation {
+            rule: "one-decision",
+            guarantee: translate!(
+                language,
+                "Each topic has only one decision, on all nodes and for ever.",
+                "Chaque sujet n'a qu'une décision, sur tous les nœuds et pour toujours."
+            ),
+            summary: translate!(
+                language,
+                "For {topic}, n{node} announced {one}, and n{other_node} announced {other}. A node that takes over \
+                 must first learn from a majority what may have been decided, and make that majority refuse older \
+                 attempts. Raft's elections do both.",
+                "Pour {topic}, n{node} a annoncé {one}, et n{other_node} a annoncé {other}. Un nœud qui prend le \
+                 relais doit d'abord apprendre d'une majorité ce qui a pu être décidé, et lui faire refuser les \
+                 tentatives plus anciennes. Les élections de Raft font les deux."
+            ),
+            evidence: vec![(first, String::new()), (second, String::new())],
+            ..Violation::default()
+        })
+    }
+
+    /// The nodes that actions stop or isolate, if they are a minority and nothing else goes wrong.
+    fn absent_minority(&self) -> Option<BTreeSet<usize>> {
+        let absent = self.options.actions.iter().map(|action| match action.kind {
+            ActionKind::Node(_, node) | ActionKind::Links(_, Links::Of(node)) => Some(node),
+            ActionKind::Links(..) | ActionKind::Drop(_) => None,
+        });
+        let absent: BTreeSet<usize> = absent.collect::<Option<_>>()?;
+        (self.options.nemeses.is_empty() && 2 * absent.len() < self.options.node_count)
+            .then_some(absent)
+    }
+
+    fn check_progress(&self, history: &[Operation]) -> Option<Violation> {
+        let absent = self.absent_minority();
+        let is_present = |node| absent.as_ref().is_some_and(|absent| !absent.contains(&node));
+        let failures = history.iter().enumerate().filter(|(_, operation)| {
+            (operation.is_final || is_present(operation.node)) && decision(operation).is_none()
+        });
+        // A proposal that began after the faults makes the simpler story.
+        let faults_ns = self.options.actions.iter().map(|action| action.at_ns).max().unwrap_or(0);
+        let (index, _) = failures.min_by_key(|(_, operation)| operation.start.ns <= faults_ns)?;
+        let (language, failed) = (self.options.language, &history[index]);
+        let (node, topic) = (failed.node, show(topic(failed)));
+        let rivals = proposals_for(history, failed)
+            .filter(|(other, rival)| *other != index && rival.start < failed.end);
+        let rivals: Vec<usize> = rivals.map(|(other, _)| other).collect();
+        let decides_others = if failed.is_final {
+            decisions(history).next().is_some()
+        } else {
+            decides_new_topic(history, failed.start.ns.max(faults_ns), failed.end.ns)
+        };
+        let is_split = decides_others && !rivals.is_empty();
+        let cause = if is_split {
+            translate!(
+                language,
+                "Other topics were decided, but this one had rival proposals. If votes split or get lost, \
+                 nodes must be able to vote again. Raft calls these rounds terms.",
+                "D'autres sujets ont été décidés, mais celui-ci avait des propositions rivales. Si les \
+                 voix se partagent ou se perdent, il faut pouvoir revoter. Raft appelle ces tours des mandats."
+            )
+        } else {
+            translate!(
+                language,
+                "Does it wait for one particular node, or for all of them, or give up after one attempt? In Raft, \
+                 any majority can elect a new leader and continue.",
+                "Attend-il un nœud en particulier, ou tous les nœuds, ou renonce-t-il après un essai ? Dans Raft, \
+                 toute majorité peut élire un nouveau leader et continuer."
+            )
+        };
+        let cited = rivals.into_iter().take(if is_split { 2 } else { 0 }).chain([index]);
+        Some(Violation {
+            rule: "majority-decides",
+            guarantee: translate!(
+                language,
+                "A node that reaches a majority must answer with the decision within three seconds.",
+                "Un nœud qui peut joindre une majorité doit répondre par la décision en moins de trois secondes."
+            ),
+            summary: translate!(
+                language,
+                "n{node} gave no decision for {topic}, although it could reach a majority. {cause}",
+                "n{node} n'a donné aucune décision pour {topic}, alors qu'il pouvait joindre une majorité. {cause}"
+            ),
+            evidence: cited.map(|index| (index, String::new())).collect(),
+            ..Violation::default()
+        })
+    }
+}
+
+impl Workload for Agree {
+    fn request(&mut self, number: u64, _client: usize, rng: &mut Rng) -> Value {
+        // Some requests return to a recent topic, which a node may have missed or forgotten.
+        let age = if rng.ratio(1, 4) { rng.between(1, 8) } else { 0 };
+        let topic = format!("dinner-{}", (number / REQUESTS_PER_TOPIC).saturating_sub(age));
+        let dish = DISHES[(number % DISHES.len() as u64) as usize];
+        json!({ "type": "propose", "topic": topic, "value": format!("{dish}-{number}") })
+    }
+
+    fn follow_up(&mut self, operation: &Operation) -> Option<Value> {
+        let is_new = !self.final_topics.contains(topic(operation));
+        let has_room = self.final_topics.len() < FINAL_TOPICS;
+        if is_new && has_room && !operation.is_final && decision(operation).is_none() {
+            self.final_topics.insert(0, topic(operation).clone());
+        }
+        None
+    }
+
+    fn has_final_phase(&self) -> bool {
+        true
+    }
+
+    fn settling_ns(&self) -> u64 {
+        3 * SECOND_NS
+    }
+
+    fn final_request(&mut self, client: usize) -> Option<Value> {
+        let count = self.final_counts.entry(client).or_default();
+        let topic = self.final_topics.get(*count).filter(|_| client < self.options.node_count)?;
+        *count += 1;
+        Some(json!({ "type": "propose", "topic": topic, "value": format!("soup-{client}") }))
+    }
+
+    fn timeout_ns(&self) -> u64 {
+        3 * SECOND_NS
+    }
+
+    fn check(&self, history: &[Operation], _server_messages: u64) -> Verdict {
+        let violation = self
+            .check_proposed(history)
+            .or_else(|| self.check_one_decision(history))
+            .or_else(|| self.check_progress(history));
+        Verdict { violation, ..Verdict::default() }
+    }
+}
+
+fn topic(operation: &Operation) -> &Value {
+    &operation.request["topic"]
+}
+
+fn decision(operation: &Operation) -> Option<&Value> {
+    reply(KIND, operation).map(|body| &body["decided"])
+}
+
+/// The operations that got a decision, as their indexes and the decided values.
+fn decisions(history: &[Operation]) -> impl Iterator<Item = (usize, &Value)> {
+    history.iter().enumerate().filter_map(|(index, operation)| Some((index, decision(operation)?)))
+}
+
+/// All operations with the topic of this one, with their indexes.
+fn proposals_for<'a>(
+    history: &'a [Operation],
+    operation: &'a Operation,
+) -> impl Iterator<Item = (usize, &'a Operation)> {
+    history.iter().enumerate().filter(move |(_, other)| topic(other) == topic(operation))
+}
+
+/// True if some topic was first proposed, and decided, between these times.
+fn decides_new_topic(history: &[Operation], from_ns: u64, until_ns: u64) -> bool {
+    decisions(history).map(|(index, _)| &history[index]).any(|decided| {
+        decided.end.ns < until_ns
+            && proposals_for(history, decided).all(|(_, other)| other.start.ns > from_ns)
+    })
+}

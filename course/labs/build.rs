@@ -1,0 +1,35 @@
+//! Finds the folders of the labs, puts their manifests and solutions into the program, and declares their tests.
+
+use std::{env, fs, path::PathBuf};
+
+/// The files of a lab that the program needs. The book takes the pages, and only tests read the wrong solutions.
+const FILES: [&str; 4] = ["manifest.toml", "solution.py", "solution.ts", "solution.js"];
+
+fn main() {
+    println!("cargo::rerun-if-changed=.");
+    let root = PathBuf::from(env::var_os("CARGO_MANIFEST_DIR").expect("Cargo names this folder"));
+    let entries = fs::read_dir(&root).expect("this folder can be read").flatten();
+    let mut names: Vec<String> = entries
+        .filter(|entry| entry.path().join(FILES[0]).exists() || entry.path().join("en.md").exists())
+        .map(|entry| entry.file_name().to_string_lossy().into_owned())
+        .collect();
+    names.sort();
+    let (mut folders, mut tests) = (String::new(), String::new());
+    for name in names {
+        let is_plain = |letter: char| matches!(letter, 'a'..='z' | '0'..='9' | '-');
+        assert!(
+            name.starts_with(char::is_alphabetic) && name.chars().all(is_plain),
+            "rename the folder `{name}`: the name of a lab has small letters, digits and hyphens"
+        );
+        let paths = FILES.map(|file| (file, root.join(&name).join(file)));
+        let present = paths.iter().filter(|(_, path)| path.exists());
+        let files: Vec<String> =
+            present.map(|(file, path)| format!("({file:?}, include_bytes!({path:?}))")).collect();
+        folders += &format!("({name:?}, &[{}]),\n", files.join(", "));
+        tests += &format!("lab_tests!(r#{}, {name:?});\n", name.replace('-', "_"));
+    }
+    let out = PathBuf::from(env::var_os("OUT_DIR").expect("Cargo names a folder for what is made"));
+    for (file, text) in [("folders.rs", format!("&[\n{folders}]")), ("lab_tests.rs", tests)] {
+        fs::write(out.join(file), text).expect("Cargo's folder can be written to");
+    }
+}

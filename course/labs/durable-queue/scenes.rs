@@ -1,0 +1,111 @@
+//! Scenes in which the power fails at the moment when the queue has replied.
+
+use tester::scenes::{Scene, Stage, Stop, request::scene};
+
+use crate::registry::work_queue::workers::Workers;
+
+pub(crate) const SCENES: &[Scene] = &[
+    scene(
+        "crash-after-put",
+        crash_after_put,
+        [
+            "The power fails when you have confirmed a task.",
+            "Le courant est coupé juste après la confirmation d'une tâche.",
+        ],
+    ),
+    scene(
+        "crash-after-copy",
+        crash_after_copy,
+        [
+            "A task arrives twice, and the power fails after your first reply.",
+            "Une tâche arrive deux fois, et le courant est coupé après votre première réponse.",
+        ],
+    ),
+    scene(
+        "crash-after-take",
+        crash_after_take,
+        ["The power fails while a worker has a task.", "Le courant est coupé pendant un bail."],
+    ),
+    scene(
+        "token-after-crash",
+        token_after_crash,
+        [
+            "A worker from before the power cut reports too late.",
+            "Un worker d'avant la coupure se manifeste trop tard.",
+        ],
+    ),
+    scene(
+        "crash-after-complete",
+        crash_after_complete,
+        [
+            "The power fails when you have accepted a worker's report.",
+            "Le courant est coupé juste après la fin d'une tâche.",
+        ],
+    ),
+    scene(
+        "crash-at-every-attempt",
+        crash_at_every_attempt,
+        [
+            "The power fails during each attempt at a task.",
+            "Le courant est coupé à chaque tentative d'une tâche.",
+        ],
+    ),
+];
+
+fn crash_after_put(stage: &mut Stage<'_>) -> Result<(), Stop> {
+    let mut workers = Workers::new(stage);
+    workers.put("mail")?;
+    workers.cut_power()?;
+    workers.take().map(drop)
+}
+
+fn crash_after_copy(stage: &mut Stage<'_>) -> Result<(), Stop> {
+    let mut workers = Workers::new(stage);
+    workers.put_copies("mail", 2)?;
+    workers.cut_power()?;
+    workers.take()?;
+    workers.try_take().map(drop)
+}
+
+fn crash_after_take(stage: &mut Stage<'_>) -> Result<(), Stop> {
+    let mut workers = Workers::new(stage);
+    workers.put("mail")?;
+    let delivery = workers.take()?;
+    workers.cut_power()?;
+    workers.try_take()?;
+    workers.complete(&delivery)
+}
+
+fn token_after_crash(stage: &mut Stage<'_>) -> Result<(), Stop> {
+    let mut workers = Workers::new(stage);
+    workers.put("mail")?;
+    let first = workers.take()?;
+    workers.cut_power()?;
+    workers.wait_for_expiry()?;
+    workers.take()?;
+    workers.complete_too_late(&first)
+}
+
+fn crash_after_complete(stage: &mut Stage<'_>) -> Result<(), Stop> {
+    let mut workers = Workers::new(stage);
+    workers.put("mail")?;
+    let delivery = workers.take()?;
+    workers.complete(&delivery)?;
+    workers.cut_power()?;
+    workers.wait_for_expiry()?;
+    workers.try_take()?;
+    workers.put("mail")?;
+    workers.try_take().map(drop)
+}
+
+fn crash_at_every_attempt(stage: &mut Stage<'_>) -> Result<(), Stop> {
+    let mut workers = Workers::new(stage);
+    workers.put("poison")?;
+    for _ in 0..3 {
+        workers.take()?;
+        workers.cut_power()?;
+        workers.wait_for_expiry()?;
+    }
+    workers.try_take()?;
+    workers.expect_dead_letter(Some("poison"))
+}

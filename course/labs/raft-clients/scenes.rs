@@ -1,0 +1,201 @@
+//! Scenes about clients: forwarding, reads and copies of requests (§8).
+
+use serde_json::json;
+use tester::{fail, message::abbreviate, scenes::Stop, tell};
+
+use crate::shared::raft::{
+    cluster::{
+        Cluster, ELECTION_TIMEOUT_MIN_MS, HEARTBEAT_MS, LONG_WAIT_MS, Leader, describe_read, read,
+        write,
+    },
+    messages::{Op, Sent},
+    rules,
+};
+
+scenes! {
+    "forward", 3, forward:
+        "You follow, and a client asks you for a value that has just changed.",
+        "Vous êtes suiveur, et un client vous demande une valeur qui vient de changer.";
+    "replaced-leader", 3, replaced_leader:
+        "A client reads from you when another leader has been elected.",
+        "Un client lit chez vous alors qu'un autre leader a été élu.";
+    "copied-request", 3, copied_request:
+        "You lead, and a `forward` arrives twice.",
+        "Vous êtes leader, et un `forward` arrive deux fois.";
+    "copied-entry", 3, copied_entry:
+        "Another leader has put one request into the log twice.",
+        "Un autre leader a mis deux fois la même requête dans le journal.";
+}
+
+fn forward(cluster: &mut Cluster<'_, '_>) -> Result<(), Stop> {
+    let mut leader = cluster.new_leader("n1", &[]);
+    cluster.add_writes(&mut leader, &[1]);
+    leader.commit = 1;
+    cluster.replicate(&leader, 0)?;
+    cluster.add_writes(&mut leader, &[2]);
+    leader.commit = 2;
+    tell!(
+        cluster,
+        "You followed n1 and applied a write of 1. Then n1 and n2 committed a write of 2 without you.",
+        "Vous suiviez n1 et avez appliqué une écriture de 1. Puis n1 et n2 ont validé sans vous une \
+             écriture de 2."
+    );
+    let client = cluster.stage.request(read());
+    tell!(
+        cluster,
+        "After that, the client {client} sent you a read.",
+        "Après cela, le client {client} vous a envoyé une lecture."
+    );
+    let op = await_forward(cluster, &client)?;
+    if op.client != client
+        || op.node != "n0"
+        || op.request["type"] != "read"
+        || op.request["msg_id"] != 1
+    {
+        let op = abbreviate(&op.to_json(), 200);
+        return fail!(
+            cluster,
+            rules::FORMAT,
+            "You forwarded {op}. It must have the request's body as `request`, \"{client}\" as `client` and \
+             \"n0\" as `node`.",
+            "Vous avez transmis {op}. Il y faut le corps de la requête pour `request`, \"{client}\" pour \
+             `client` et \"n0\" pour `node`."
+        );
+    }
+    leader.push(op);
+    cluster.replicate(&leader, 1)?;
+    leader.commit = 3;
+    tell!(
+        cluster,
+        "You forwarded it. n1 sent you both entries, and then committed them.",
+        "Vous l'avez transmise. n1 vous a envoyé les deux entrées, puis les a validées."
+    );
+    await_result(cluster, &leader, &client)
+}
+
+fn await_forward(cluster: &mut Cluster<'_, '_>, client: &str) -> Result<Op, Stop> {
+    let reaction = cluster.watch(2 * HEARTBEAT_MS, |dest, sent| match sent {
+        Sent::Forward(op) if dest == "n1" => Some(op),
+        _ => None,
+    })?;
+    match (reaction, cluster.result(client), cluster.reply(client)) {
+        (_, Some(result), _) => {
+            let value = describe_read(result);
+            fail!(
+                cluster,
+                rules::FRESH_READ,
+                "You answered with {value} by yourself.",
+                "Vous avez répondu {value} de vous-même."
+            )
+        }
+        (_, _, Some(error)) => {
+            let error = abbreviate(error, 160);
+            fail!(
+                cluster,
+                rules::FORWARD,
+                "You answered {error}, although you had a leader.",
+                "Vous avez répondu {error}, alors que vous aviez un leader."
+            )
+        }
+        (Some(op), ..) => Ok(op),
+        (None, ..) => fail!(
+            cluster,
+            rules::FORWARD,
+            "You sent no `forward` to n1.",
+            "Vous n'avez envoyé aucun `forward` à n1."
+        ),
+    }
+}
+
+fn await_result(cluster: &mut Cluster<'_, '_>, leader: &Leader, client: &str) -> Result<(), Stop> {
+    for _ in 0..LONG_WAIT_MS / HEARTBEAT_MS {
+        cluster.send_append(leader.name, &leader.heartbeat());
+        cluster.wait(HEARTBEAT_MS)?;
+        if let Some(reply) = cluster.reply(client).cloned() {
+            return cluster.check_value(&reply, 2, rules::FORWARD);
+        }
+    }
+    fail!(
+        cluster,
+        rules::FORWARD,
+        "You did not answer the client.",
+        "Vous n'avez pas répondu au client."
+    )
+}
+
+fn replaced_leader(cluster: &mut Cluster<'_, '_>) -> Result<(), Stop> {
+    cluster.elect(&["n1"])?;
+    cluster.commit_write(1)?;
+    cluster.wait(2 * HEARTBEAT_MS)?;
+    cluster.connect_only(&[]);
+    // Every safe lease has ended by now, but a leader that steps down without a majority may not have done so yet.
+    cluster.wait(ELECTION_TIMEOUT_MIN_MS + 10)?;
+    tell!(
+        cluster,
+        "Then you were cut off. The others elected n1, which confirmed a write of 2.",
+        "Puis vous avez été isolé. Les autres ont élu n1, qui a confirmé une écriture de 2."
+    );
+    let client = cluster.stage.request(read());
+    cluster.wait(LONG_WAIT_MS)?;
+    match cluster.result(&client).map(describe_read) {
+        Some(value) => {
+            fail!(
+                cluster,
+                rules::FRESH_READ,
+                "After that you answered a read with {value}.",
+                "Après cela, vous avez répondu {value} à une lecture."
+            )
+        }
+        None => Ok(()),
+    }
+}
+
+fn copied_request(cluster: &mut Cluster<'_, '_>) -> Result<(), Stop> {
+    cluster.elect(&["n1"])?;
+    cluster.expect(&write(0), &json!({ "type": "write_ok" }))?;
+    let op = cluster.new_op("n1", write(1));
+    let forward = json!({ "type": "forward", "op": op.to_json() });
+    cluster.stage.send("n1", forward.clone());
+    tell!(cluster, "n1 forwarded a write of 1.", "n1 vous a transmis une écriture de 1.");
+    if !cluster.wait_until(|cluster| {
+        cluster.peer("n1").op_of(&op.client).is_some_and(|own| own.node == "n1")
+    })? {
+        return fail!(
+            cluster,
+            rules::FORWARD,
+            "You sent n1 no entry with that `op`.",
+            "Vous n'avez envoyé à n1 aucune entrée avec cette `op`."
+        );
+    }
+    cluster.expect_value(1, rules::SERVE)?;
+    cluster.commit_write(2)?;
+    cluster.stage.send("n1", forward);
+    tell!(
+        cluster,
+        "Then a late copy of the `forward` arrived.",
+        "Puis une copie tardive du `forward` est arrivée."
+    );
+    cluster.wait(2 * HEARTBEAT_MS)?;
+    cluster.expect_value(2, rules::ONCE)
+}
+
+/// A leader need not look for copies, so in a mixed cluster every node has to skip them when it applies its log.
+fn copied_entry(cluster: &mut Cluster<'_, '_>) -> Result<(), Stop> {
+    let mut leader = cluster.new_leader("n1", &[]);
+    let op = cluster.new_op("n2", write(1));
+    leader.push(op.clone());
+    cluster.add_writes(&mut leader, &[2]);
+    leader.push(op);
+    leader.commit = 3;
+    cluster.spread(&leader, &["n2"]);
+    cluster.replicate(&leader, 0)?;
+    tell!(
+        cluster,
+        "The leader n1 sent you three entries: a write of 1, a write of 2, and a copy of the first \
+             request.",
+        "Le leader n1 vous a envoyé trois entrées : une écriture de 1, une écriture de 2, et une copie de \
+             la première requête."
+    );
+    cluster.elect(&["n2"])?;
+    cluster.expect_value(2, rules::ONCE)
+}

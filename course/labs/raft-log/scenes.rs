@@ -1,0 +1,296 @@
+//! Scenes about replication (§5.3).
+
+use serde_json::json;
+use tester::{fail, message::code, scenes::Stop, tell, translate};
+
+use crate::shared::raft::{
+    cluster::{Cluster, HEARTBEAT_MS, Leader, cas, has_fields, read, write},
+    messages::{Entry, LogEnd},
+    rules,
+};
+
+scenes! {
+    "requests", 3, requests:
+        "You lead, and clients read, write and compare.",
+        "Vous êtes leader, et des clients lisent, écrivent et comparent.";
+    "lost-append", 3, lost_append:
+        "You lead, and for a while no `append` arrives.",
+        "Vous êtes leader, et pendant un moment aucun `append` n'arrive.";
+    "gap", 3, gap:
+        "An `append` overtakes the one before it.",
+        "Un `append` double celui qui le précède.";
+    "late-append", 3, late_append:
+        "A copy of an early `append` arrives after a later one.",
+        "La copie d'un ancien `append` arrive après un plus récent.";
+    "conflict", 5, conflict:
+        "A new leader has another entry than you at `prev_index`.",
+        "À `prev_index`, un nouveau leader a une autre entrée que vous.";
+    "commit-limit", 5, commit_limit:
+        "A new leader's `commit` covers an index where your entry is still wrong.",
+        "Le `commit` d'un nouveau leader couvre un index où votre entrée est encore fausse.";
+    "catch-up", 5, catch_up:
+        "You lead, and one follower has a wrong entry while another has none.",
+        "Vous êtes leader ; un suiveur a une entrée fausse, un autre n'en a aucune.";
+}
+
+fn requests(cluster: &mut Cluster<'_, '_>) -> Result<(), Stop> {
+    let error = |code| json!({ "type": "error", "code": code });
+    cluster.elect(&["n1"])?;
+    cluster.expect(&read(), &error(code::KEY_DOES_NOT_EXIST))?;
+    cluster.expect(&cas(1, 2), &error(code::KEY_DOES_NOT_EXIST))?;
+    cluster.commit_write(1)?;
+    cluster.expect(&cas(3, 4), &error(code::PRECONDITION_FAILED))?;
+    cluster.expect(&cas(1, 2), &json!({ "type": "cas_ok" }))?;
+    tell!(cluster, "You confirmed a `cas` from 1 to 2.", "Vous avez confirmé un `cas` de 1 à 2.");
+    cluster.expect_value(2, rules::SERVE)
+}
+
+fn lost_append(cluster: &mut Cluster<'_, '_>) -> Result<(), Stop> {
+    cluster.elect(&["n1"])?;
+    cluster.commit_write(1)?;
+    cluster.wait(2 * HEARTBEAT_MS)?;
+    cluster.connect_only(&[]);
+    let client = cluster.stage.request(write(2));
+    // A longer silence would allow the leader to step down.
+    tell!(
+        cluster,
+        "A client sent a write of 2, and for 40 ms all your messages to n1 and n2 were lost.",
+        "Un client a demandé d'écrire 2, et pendant 40 ms tous vos messages à n1 et n2 se sont perdus."
+    );
+    cluster.wait(40)?;
+    if cluster.result(&client).is_some() {
+        return fail!(
+            cluster,
+            rules::COMMIT_MAJORITY,
+            "You confirmed the write, which only you had.",
+            "Vous avez confirmé l'écriture, que vous étiez seul à avoir."
+        );
+    }
+    cluster.connect_only(&["n1"]);
+    if !cluster.wait_until(|cluster| cluster.peer("n1").op_of(&client).is_some())? {
+        return fail!(
+            cluster,
+            rules::REPLICATE,
+            "Then n1 answered again, but never got an entry whose `client` is {client}.",
+            "Puis n1 a de nouveau répondu, mais n'a jamais reçu d'entrée dont le `client` est {client}."
+        );
+    }
+    let mut request = write(2);
+    request["msg_id"] = json!(1);
+    let op = cluster.peer("n1").op_of(&client);
+    if !op.is_some_and(|op| has_fields(&op.request, &request) && op.node == "n0") {
+        return fail!(
+            cluster,
+            rules::FORMAT,
+            "The `op` of its entry must have {request} as `request`, and \"n0\" as `node`.",
+            "L'`op` de son entrée doit avoir {request} pour `request`, et \"n0\" pour `node`."
+        );
+    }
+    if !cluster.wait_until(|cluster| cluster.result(&client).is_some())? {
+        return fail!(
+            cluster,
+            rules::SERVE,
+            "Then n1 acknowledged the entry, but you did not confirm the write.",
+            "Puis n1 a acquitté l'entrée, mais vous n'avez pas confirmé l'écriture."
+        );
+    }
+    Ok(())
+}
+
+fn gap(cluster: &mut Cluster<'_, '_>) -> Result<(), Stop> {
+    let mut leader = cluster.new_leader("n1", &[]);
+    cluster.add_writes(&mut leader, &[1]);
+    cluster.replicate(&leader, 0)?;
+    cluster.add_writes(&mut leader, &[2, 3]);
+    tell!(
+        cluster,
+        "You got entry 1 from the leader n1. Entry 2 was lost, and entry 3 came with `prev_index` 2.",
+        "Vous avez reçu l'entrée 1 du leader n1. L'entrée 2 s'est perdue, et l'entrée 3 est arrivée avec \
+             `prev_index` 2."
+    );
+    if let Some(index) = cluster.offer("n1", &leader.append_after(2), 2)? {
+        return fail!(
+            cluster,
+            rules::MATCH,
+            "You acknowledged index {index}, although you lack entry 2.",
+            "Vous avez acquitté l'index {index}, alors qu'il vous manque l'entrée 2."
+        );
+    }
+    cluster.replicate(&leader, 2)?;
+    tell!(
+        cluster,
+        "Then you got and acknowledged all three entries.",
+        "Puis vous avez reçu et acquitté les trois entrées."
+    );
+    expect_log_end(cluster, &leader)
+}
+
+fn late_append(cluster: &mut Cluster<'_, '_>) -> Result<(), Stop> {
+    let mut leader = cluster.new_leader("n1", &[]);
+    cluster.add_writes(&mut leader, &[1]);
+    let first = leader.append_after(0);
+    cluster.replicate(&leader, 0)?;
+    cluster.add_writes(&mut leader, &[2, 3]);
+    cluster.replicate(&leader, 1)?;
+    tell!(
+        cluster,
+        "The leader n1 sent you entry 1, and then entries 2 and 3. You acknowledged all three.",
+        "Le leader n1 vous a envoyé l'entrée 1, puis les entrées 2 et 3. Vous avez acquitté les trois."
+    );
+    tell!(
+        cluster,
+        "Then a late copy of the first `append` arrived, with only entry 1.",
+        "Puis une copie tardive du premier `append` est arrivée, avec la seule entrée 1."
+    );
+    cluster.send_append("n1", &first);
+    expect_log_end(cluster, &leader)
+}
+
+/// Fails unless the node's next campaign shows that its log ends like the leader's.
+fn expect_log_end(cluster: &mut Cluster<'_, '_>, leader: &Leader) -> Result<(), Stop> {
+    let (_, end) = cluster.await_campaign()?;
+    let expected = LogEnd::of(&leader.log);
+    if end == expected {
+        return Ok(());
+    }
+    let rule = if end.index < expected.index { rules::KEEP_ENTRIES } else { rules::ACKNOWLEDGE };
+    cluster.fail(rule, describe_wrong_end(cluster, end, expected))
+}
+
+pub(crate) fn describe_wrong_end(
+    cluster: &Cluster<'_, '_>,
+    end: LogEnd,
+    expected: LogEnd,
+) -> String {
+    let (LogEnd { index, term }, expected_index, expected_term) =
+        (end, expected.index, expected.term);
+    translate!(
+        cluster.language(),
+        "In your next `request_vote`, your log ended at index {index} with term {term}, not at index \
+             {expected_index} with term {expected_term}.",
+        "Dans votre `request_vote` suivant, votre journal finissait à l'index {index} avec le mandat \
+             {term}, et non à l'index {expected_index} avec le mandat {expected_term}."
+    )
+}
+
+/// Gives the node two entries. Returns a later leader that has the first one, and another one at index 2.
+pub(crate) fn diverge(cluster: &mut Cluster<'_, '_>) -> Result<Leader, Stop> {
+    let mut old = cluster.new_leader("n1", &[]);
+    cluster.add_writes(&mut old, &[1, 2]);
+    cluster.replicate(&old, 0)?;
+    let old_term = old.term;
+    tell!(
+        cluster,
+        "n1 led term {old_term}, and sent you two entries: a write of 1 and a write of 2.",
+        "Leader du mandat {old_term}, n1 vous a envoyé deux entrées : une écriture de 1 et une écriture \
+             de 2."
+    );
+    let mut new = cluster.new_leader("n2", &old.log[..1]);
+    cluster.add_writes(&mut new, &[3]);
+    let new_term = new.term;
+    tell!(
+        cluster,
+        "n2 had only the first, won term {new_term}, and put a write of 3 at index 2.",
+        "n2 n'avait que la première ; il a gagné le mandat {new_term}, et mis une écriture de 3 à l'index \
+             2."
+    );
+    cluster.connect_only(&["n2", "n3", "n4"]);
+    Ok(new)
+}
+
+fn conflict(cluster: &mut Cluster<'_, '_>) -> Result<(), Stop> {
+    let mut leader = diverge(cluster)?;
+    leader.log.push(Entry { term: leader.term, op: None });
+    let term = leader.term;
+    tell!(
+        cluster,
+        "It sent you an empty entry 3, with `prev_index` 2 and `prev_term` {term}.",
+        "Il vous a envoyé une entrée 3 vide, avec `prev_index` 2 et `prev_term` {term}."
+    );
+    if let Some(index) = cluster.offer("n2", &leader.append_after(2), 2)? {
+        return fail!(
+            cluster,
+            rules::MATCH,
+            "You acknowledged index {index}, although your entry 2 has another term.",
+            "Vous avez acquitté l'index {index}, alors que votre entrée 2 est d'un autre mandat."
+        );
+    }
+    cluster.replicate(&leader, 2)?;
+    tell!(
+        cluster,
+        "After your rejection it sent its entry 2 as well, and you acknowledged both.",
+        "Après votre rejet, il a aussi envoyé son entrée 2, et vous avez acquitté les deux."
+    );
+    cluster.spread(&leader, &["n3", "n4"]);
+    cluster.elect(&["n3", "n4"])?;
+    cluster.expect_value(3, rules::ACKNOWLEDGE)
+}
+
+fn commit_limit(cluster: &mut Cluster<'_, '_>) -> Result<(), Stop> {
+    let mut leader = diverge(cluster)?;
+    cluster.spread(&leader, &["n3", "n4"]);
+    leader.commit = 2;
+    let mut heartbeat = leader.append_after(1);
+    heartbeat.entries.clear();
+    tell!(
+        cluster,
+        "It committed that with n3 and n4, and sent you a heartbeat with `prev_index` 1 and `commit` 2.",
+        "Il l'a validée avec n3 et n4, et vous a envoyé un battement de cœur avec `prev_index` 1 et \
+             `commit` 2."
+    );
+    if let Some(index) = cluster.offer("n2", &heartbeat, 2)? {
+        return fail!(
+            cluster,
+            rules::ACKNOWLEDGE,
+            "You acknowledged index {index}, although only entry 1 is known to match.",
+            "Vous avez acquitté l'index {index}, alors que seule l'entrée 1 concorde à coup sûr."
+        );
+    }
+    tell!(
+        cluster,
+        "Only its next `append` replaced your entry 2.",
+        "Votre entrée 2 n'a été remplacée que par son `append` suivant."
+    );
+    cluster.replicate(&leader, 1)?;
+    cluster.elect(&["n3", "n4"])?;
+    cluster.expect_value(3, rules::COMMIT_LIMIT)
+}
+
+fn catch_up(cluster: &mut Cluster<'_, '_>) -> Result<(), Stop> {
+    let mut old = cluster.new_leader("n1", &[]);
+    cluster.add_writes(&mut old, &[1, 2, 3, 4, 5]);
+    cluster.spread(&old, &[]);
+    let mut new = cluster.new_leader("n2", &old.log[..1]);
+    cluster.add_writes(&mut new, &[6, 7, 8]);
+    cluster.replicate(&new, 0)?;
+    cluster.spread(&new, &["n3"]);
+    tell!(
+        cluster,
+        "You got four entries from the leader n2. n1 had only the first of them, and others behind it.",
+        "Vous avez reçu quatre entrées du leader n2. n1 n'avait que la première, suivie d'entrées \
+             différentes."
+    );
+    tell!(cluster, "The log of n4 was empty.", "Le journal de n4 était vide.");
+    cluster.elect(&["n2", "n3"])?;
+    cluster.commit_write(9)?;
+    let request = |entry: &Entry| (entry.term, entry.op.as_ref().map(|op| op.request.clone()));
+    for name in ["n1", "n4"] {
+        let has_caught_up = |cluster: &mut Cluster<'_, '_>| {
+            let log = &cluster.peer(name).log;
+            let has_write =
+                |entry: &Entry| entry.op.as_ref().is_some_and(|op| op.request["value"] == 9);
+            log.iter().any(has_write)
+                && log.iter().take(4).map(request).eq(new.log.iter().map(request))
+        };
+        if !cluster.wait_until(has_caught_up)? {
+            return fail!(
+                cluster,
+                rules::REPLICATE,
+                "{name} answered every `append`, but two seconds later it did not have your log.",
+                "{name} a répondu à chaque `append`, mais deux secondes plus tard il n'avait toujours pas votre \
+             journal."
+            );
+        }
+    }
+    Ok(())
+}

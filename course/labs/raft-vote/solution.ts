@@ -1,0 +1,475 @@
+// A linearizable key/value store, replicated with Raft: the solution of the labs from raft-vote to raft-together.
+// A § names a section of the Raft paper. docs/lab.md describes the messages. The log is never compacted.
+
+import {
+  type Body,
+  Disk,
+  KEY_DOES_NOT_EXIST,
+  type Message,
+  Node,
+  PRECONDITION_FAILED,
+  TEMPORARILY_UNAVAILABLE,
+  type Timer,
+} from "../../library/node.ts";
+
+const HEARTBEAT_S = 0.05;
+const ELECTION_TIMEOUT_S = { min: 0.15, max: 0.3 };
+const ENTRIES_PER_APPEND_MAX = 64;
+const ENTRIES_SHOWN_MAX = 40;
+
+/** A client's request, and the node that owes the reply. */
+type Op = { request: Body; client: string; node: string };
+type Entry = { term: number; op: Op | null };
+
+type RequestVote = { type: "request_vote"; term: number; last_index: number; last_term: number };
+type Vote = { type: "vote"; term: number; granted: boolean };
+type Append = { type: "append"; term: number; prev_index: number; prev_term: number; entries: Entry[]; commit: number };
+type Appended = { type: "appended"; term: number; success: boolean; index: number };
+type PeerBody = RequestVote | Vote | Append | Appended;
+// <raft-disk>
+type DiskRecord = { term: number; voted_for: string | null } | { index: number; entries: Entry[] };
+// </raft-disk>
+
+const node = new Node();
+// <raft-disk>
+//: const disk = new Disk(node);
+const disk = new Disk<DiskRecord>(node);
+// </raft-disk>
+
+/** Returns the same text for equal JSON values. */
+function canonical(value: unknown): string {
+  const sortKeys = (_key: string, part: unknown): unknown =>
+    typeof part === "object" && part !== null && !Array.isArray(part)
+      ? Object.fromEntries(Object.entries(part).sort(([one], [other]) => (one < other ? -1 : 1)))
+      : part;
+  return JSON.stringify(value ?? null, sortKeys);
+}
+
+/** The state machine. All nodes apply the same operations in the same order, and so get the same results. */
+class Store {
+  values = new Map<string, unknown>();
+  // <raft-clients>
+  results = new Map<string, Body>();
+  // </raft-clients>
+
+  /** Returns the reply to a committed operation. */
+  apply(op: Op): Body {
+    // <raft-clients>
+    //en: The log may hold a request twice. Execute it once, and give every copy the first result.
+    //fr: Le journal peut contenir deux fois une requête. Exécutez-la une fois, et rendez toujours ce résultat.
+    //: return this.execute(op.request);
+    // A request that is in the log twice takes effect once (§8).
+    const requestId = `${op.client} ${op.request.msg_id}`;
+    const result = this.results.get(requestId) ?? this.execute(op.request);
+    this.results.set(requestId, result);
+    return result;
+    // </raft-clients>
+  }
+
+  execute(request: Body): Body {
+    const key = canonical(request.key);
+    if (request.type === "write") {
+      this.values.set(key, request.value ?? null);
+      return { type: "write_ok" };
+    }
+    if (!this.values.has(key)) return { type: "error", code: KEY_DOES_NOT_EXIST, text: "the key does not exist" };
+    if (request.type === "read") return { type: "read_ok", value: this.values.get(key) };
+    if (canonical(this.values.get(key)) !== canonical(request.from)) {
+      return { type: "error", code: PRECONDITION_FAILED, text: "the key has another value" };
+    }
+    this.values.set(key, request.to ?? null);
+    return { type: "cas_ok" };
+  }
+}
+
+/** One member of the cluster. */
+class Raft {
+  term = 0;
+  votedFor: string | null = null;
+  log: Entry[] = [{ term: 0, op: null }]; // A placeholder, so that the first entry has index 1.
+  role: "follower" | "candidate" | "leader" = "follower";
+  leader: string | null = null;
+  timer: Timer | null = null; // The next election or, in a leader, the next heartbeat.
+  votes = new Set<string>(); // In a candidate: who has voted for it in this term.
+  nextIndex: Record<string, number> = {}; // In a leader: the next entry to send to each peer.
+  matchIndex: Record<string, number> = {}; // In a leader: the last entry that each node has acknowledged.
+  commit = 0; // The entries up to this index are committed and applied.
+  store = new Store();
+  shown = "";
+
+  get lastIndex(): number {
+    return this.log.length - 1;
+  }
+
+  get lastTerm(): number {
+    return this.log[this.lastIndex].term;
+  }
+
+  get majority(): number {
+    return Math.floor(node.ids.length / 2) + 1;
+  }
+
+  /** Replaces the one timer of this node. */
+  setTimer(seconds: number, action: () => void): void {
+    this.timer?.cancel();
+    this.timer = node.after(seconds, action);
+    this.show();
+  }
+
+  /** Shows the state in the player, with the terms of the last entries. */
+  show(): void {
+    const first = Math.max(1, this.log.length - ENTRIES_SHOWN_MAX);
+    const terms = this.log.slice(first).map((entry) => entry.term);
+    const state = { role: this.role, term: this.term, commit: this.commit, first_index: first, log: terms };
+    if (JSON.stringify(state) !== this.shown) node.show(state);
+    this.shown = JSON.stringify(state);
+  }
+
+  // The state that a crash must not erase. It changes only through saveVote and saveEntries.
+
+  start(): void {
+    // <raft-disk>
+    //en: Load the term, the vote and the log from the disk. Become a follower only after that.
+    //fr: Chargez le mandat, la voix et le journal depuis le disque. Ne devenez suiveur qu'ensuite.
+    //: this.becomeFollower();
+    disk.load((records) => this.recover(records));
+    // </raft-disk>
+  }
+  // <raft-disk>
+
+  recover(records: DiskRecord[]): void {
+    for (const record of records) {
+      if ("entries" in record) this.log.splice(record.index, Infinity, ...record.entries);
+      else [this.term, this.votedFor] = [record.term, record.voted_for];
+    }
+    this.becomeFollower();
+  }
+  // </raft-disk>
+
+  saveVote(term: number, votedFor: string | null): void {
+    this.term = term;
+    this.votedFor = votedFor;
+    // <raft-disk>
+    //en: Append a record of this change to the disk.
+    //fr: Ajoutez au disque un enregistrement de ce changement.
+    disk.append({ term, voted_for: votedFor });
+    // </raft-disk>
+  }
+
+  /** Replaces the log from this index on. */
+  saveEntries(index: number, entries: Entry[]): void {
+    this.log.splice(index, Infinity, ...entries);
+    // <raft-disk>
+    //en: Append a record of this change to the disk. It may replace entries.
+    //fr: Ajoutez au disque un enregistrement de ce changement. Il peut remplacer des entrées.
+    disk.append({ index, entries });
+    // </raft-disk>
+    this.show();
+  }
+  // <raft-disk>
+
+  /** A vote or an acknowledgement is a promise, which must hold after a crash. */
+  sendAfterFlush(dest: string, body: Vote | Appended): void {
+    disk.afterFlush(() => node.send(dest, body));
+  }
+  // </raft-disk>
+
+  // Elections (§5.2)
+
+  onPeerMessage(peer: string, body: PeerBody): void {
+    // <raft-vote>
+    //en: If the message has a later term, adopt it, with no vote and no leader yet, and be a follower.
+    //fr: Si le message porte un mandat plus récent, adoptez-le, sans voix ni leader, et soyez suiveur.
+    if (body.term > this.term) {
+      this.saveVote(body.term, null);
+      this.leader = null;
+      if (this.role !== "follower") this.becomeFollower();
+    }
+    // </raft-vote>
+    if (body.type === "request_vote") this.onRequestVote(peer, body);
+    else if (body.type === "vote") this.onVote(peer, body);
+    else if (body.type === "append") this.onAppend(peer, body);
+    else this.onAppended(peer, body);
+    this.show();
+  }
+
+  becomeFollower(): void {
+    this.role = "follower";
+    this.resetElectionTimer();
+  }
+
+  /** Plans the next campaign. */
+  resetElectionTimer(): void {
+    // <raft-vote>
+    //en: Use setTimer, with a timeout within ELECTION_TIMEOUT_S.
+    //fr: Utilisez setTimer, avec un délai compris dans ELECTION_TIMEOUT_S.
+    // With equal timeouts, the nodes would campaign at the same moment and split the vote again and again.
+    const { min, max } = ELECTION_TIMEOUT_S;
+    this.setTimer(min + Math.random() * (max - min), () => this.campaign());
+    // </raft-vote>
+  }
+
+  /** Begins an election. */
+  campaign(): void {
+    // <raft-vote>
+    //en: Become a candidate in the next term, vote for yourself, and send `request_vote` to all peers.
+    //en: This election may have no winner.
+    //fr: Devenez candidat du mandat suivant, votez pour vous, et envoyez `request_vote` à tous les pairs.
+    //fr: Cette élection peut rester sans vainqueur.
+    this.role = "candidate";
+    this.leader = null;
+    this.votes.clear();
+    this.saveVote(this.term + 1, node.id);
+    this.resetElectionTimer();
+    const last = { last_index: this.lastIndex, last_term: this.lastTerm };
+    const request: RequestVote = { type: "request_vote", term: this.term, ...last };
+    // <raft-disk>
+    //en: Your own vote may count only when it is durable.
+    //fr: Votre propre voix ne peut compter qu'une fois durable.
+    //: this.askForVotes(request);
+    disk.afterFlush(() => this.askForVotes(request));
+    // </raft-disk>
+    // </raft-vote>
+  }
+  // <raft-vote>
+
+  askForVotes(request: RequestVote): void {
+    for (const peer of node.peers) node.send(peer, request);
+    this.onVote(node.id, { type: "vote", term: request.term, granted: true });
+  }
+  // </raft-vote>
+
+  /** Grants or refuses the vote. */
+  onRequestVote(candidate: string, body: RequestVote): void {
+    // <raft-vote>
+    //en: Answer with `vote`. You have one vote in each term.
+    //fr: Répondez par `vote`. Vous avez une seule voix par mandat.
+    let granted = body.term === this.term && (this.votedFor === null || this.votedFor === candidate);
+    // <raft-leaders>
+    //en: Refuse a candidate whose log is less up to date than yours.
+    //fr: Refusez un candidat dont le journal est moins à jour que le vôtre.
+    // A candidate whose log is behind may lack a committed entry (§5.4.1).
+    granted &&= body.last_term === this.lastTerm ? body.last_index >= this.lastIndex : body.last_term > this.lastTerm;
+    // </raft-leaders>
+    if (granted) {
+      this.saveVote(this.term, candidate);
+      this.resetElectionTimer();
+    }
+    // <raft-disk>
+    //en: The vote must be durable before the candidate gets it.
+    //fr: La voix doit être durable avant que le candidat la reçoive.
+    //: node.send(candidate, { type: "vote", term: this.term, granted });
+    this.sendAfterFlush(candidate, { type: "vote", term: this.term, granted });
+    // </raft-disk>
+    // </raft-vote>
+  }
+
+  /** Counts a vote. */
+  onVote(voter: string, body: Vote): void {
+    // <raft-vote>
+    //en: Call becomeLeader when a majority has voted for you. Votes can be refused, late or copied.
+    //fr: Appelez becomeLeader quand une majorité a voté pour vous. Une voix peut être refusée, tardive ou copiée.
+    if (this.role === "candidate" && body.term === this.term && body.granted) {
+      this.votes.add(voter);
+      if (this.votes.size >= this.majority) this.becomeLeader();
+    }
+    // </raft-vote>
+  }
+
+  becomeLeader(): void {
+    this.role = "leader";
+    this.leader = node.id;
+    // <raft-log>
+    //en: Set nextIndex and matchIndex. No peer has acknowledged anything in this term; you have your whole log.
+    //fr: Initialisez nextIndex et matchIndex. Aucun pair n'a rien acquitté ; vous avez tout votre journal.
+    for (const peer of node.peers) this.nextIndex[peer] = this.lastIndex + 1;
+    for (const name of node.ids) this.matchIndex[name] = name === node.id ? this.lastIndex : 0;
+    // </raft-log>
+    this.sendHeartbeats();
+  }
+
+  /** Keeps the followers from campaigning. */
+  sendHeartbeats(): void {
+    // <raft-vote>
+    //en: Call sendAppend for every peer, now and then every HEARTBEAT_S, for as long as you lead.
+    //fr: Appelez sendAppend pour chaque pair, maintenant puis toutes les HEARTBEAT_S, tant que vous êtes leader.
+    for (const peer of node.peers) this.sendAppend(peer);
+    this.setTimer(HEARTBEAT_S, () => this.sendHeartbeats());
+    // </raft-vote>
+  }
+
+  /** Follows a leader, unless its term is over. */
+  onAppend(leader: string, body: Append): void {
+    // <raft-vote>
+    //en: Refuse an earlier term. Otherwise follow this leader, and pass the body to acceptEntries.
+    //en: Answer with `appended`.
+    //fr: Refusez un mandat antérieur. Sinon, suivez ce leader, et passez le corps à acceptEntries.
+    //fr: Répondez par `appended`.
+    let answer = { success: false, index: 0 };
+    if (body.term === this.term) {
+      this.leader = leader;
+      this.becomeFollower();
+      answer = this.acceptEntries(body);
+    }
+    // <raft-disk>
+    //en: The entries must be durable before the leader counts them.
+    //fr: Les entrées doivent être durables avant que le leader les compte.
+    //: node.send(leader, { type: "appended", term: this.term, ...answer });
+    this.sendAfterFlush(leader, { type: "appended", term: this.term, ...answer });
+    // </raft-disk>
+    // </raft-vote>
+  }
+
+  // Replication (§5.3).
+
+  /** In a leader: adds an operation to the log. */
+  propose(op: Op | null): void {
+    // <raft-log>
+    //en: Save a new entry of your term, and send it to the peers. Your own copy counts towards the majority.
+    //fr: Enregistrez une entrée de votre mandat, et envoyez-la aux pairs. Votre copie compte pour la majorité.
+    this.saveEntries(this.lastIndex + 1, [{ term: this.term, op }]);
+    for (const peer of node.peers) this.sendAppend(peer);
+    // The leader acknowledges its own entry like a follower.
+    const stored: Appended = { type: "appended", term: this.term, success: true, index: this.lastIndex };
+    // <raft-disk>
+    //en: Your own copy may count only when it is durable.
+    //fr: Votre propre copie ne peut compter qu'une fois durable.
+    //: this.onAppended(node.id, stored);
+    disk.afterFlush(() => this.onAppended(node.id, stored));
+    // </raft-disk>
+    // </raft-log>
+  }
+
+  /** In a leader: sends what the peer has not acknowledged, so a heartbeat makes up for a lost message. */
+  sendAppend(peer: string): void {
+    // <raft-log>
+    //en: Send the entries from nextIndex on, with the index and the term of the entry before them.
+    //fr: Envoyez les entrées à partir de nextIndex, avec l'index et le mandat de l'entrée qui les précède.
+    //: const entries: Entry[] = [];
+    //: const previous = { prev_index: 0, prev_term: 0 };
+    const first = this.nextIndex[peer];
+    const entries = this.log.slice(first, first + ENTRIES_PER_APPEND_MAX);
+    const previous = { prev_index: first - 1, prev_term: this.log[first - 1].term };
+    // </raft-log>
+    node.send(peer, { type: "append", term: this.term, ...previous, entries, commit: this.commit } satisfies Append);
+  }
+
+  /** In a follower: handles the entries of an `append`, and returns `success` and `index` for the answer. */
+  acceptEntries(body: Append): { success: boolean; index: number } {
+    // <raft-log>
+    //en: Reject entries that do not fit your log. Otherwise save the new ones, and follow the leader's `commit`.
+    //fr: Rejetez les entrées qui ne se raccordent pas à votre journal. Sinon, enregistrez les nouvelles,
+    //fr: et suivez le `commit` du leader.
+    //: return { success: true, index: 0 };
+    const [previous, entries] = [body.prev_index, body.entries ?? []];
+    if (previous > this.lastIndex || this.log[previous].term !== body.prev_term) {
+      return { success: false, index: Math.min(previous - 1, this.lastIndex) };
+    }
+    // The log is cut only where it conflicts. Otherwise a late `append` would delete acknowledged entries.
+    const firstNew = entries.findIndex((entry, offset) => this.log[previous + 1 + offset]?.term !== entry.term);
+    if (firstNew >= 0) this.saveEntries(previous + 1 + firstNew, entries.slice(firstNew));
+    // Entries behind this index may be those of an earlier leader.
+    const confirmed = previous + entries.length;
+    this.commitThrough(Math.min(body.commit, confirmed));
+    return { success: true, index: confirmed };
+    // </raft-log>
+  }
+
+  /** In a leader: handles the answer to an `append`. */
+  onAppended(peer: string, body: Appended): void {
+    // <raft-log>
+    //en: After a rejection, try earlier entries. After a success, note the peer's progress, and commit
+    //en: what a majority has. Answers can be late or copied.
+    //fr: Après un rejet, essayez des entrées antérieures. Après un succès, notez l'avancée du pair, et validez
+    //fr: ce qu'une majorité possède. Une réponse peut être tardive ou copiée.
+    if (this.role !== "leader") return;
+    // <raft-leaders>
+    //en: An answer from an earlier term is about a log that may have been replaced since.
+    //fr: Une réponse d'un mandat antérieur parle d'un journal qui a pu être remplacé depuis.
+    if (body.term !== this.term) return;
+    // </raft-leaders>
+    if (!body.success) {
+      this.backUp(peer, body.index ?? 0);
+    } else if (body.index > this.matchIndex[peer]) {
+      this.matchIndex[peer] = body.index;
+      this.nextIndex[peer] = body.index + 1;
+      this.advanceCommit();
+    }
+    // </raft-log>
+  }
+  // <raft-log>
+
+  /** Tries an earlier entry, but none that the peer has acknowledged: the rejection may be a late one. */
+  backUp(peer: string, hint: number): void {
+    const earlier = Math.max(this.matchIndex[peer] + 1, Math.min(this.nextIndex[peer] - 1, hint + 1));
+    if (earlier < this.nextIndex[peer]) {
+      this.nextIndex[peer] = earlier;
+      this.sendAppend(peer);
+    }
+  }
+
+  advanceCommit(): void {
+    const index = Object.values(this.matchIndex).sort((one, other) => other - one)[this.majority - 1];
+    // <raft-leaders>
+    //en: A majority is not enough for an entry of an earlier term.
+    //fr: Une majorité ne suffit pas pour une entrée d'un mandat antérieur.
+    // An entry of an earlier term can still be replaced, even if a majority has it (§5.4.2, figure 8).
+    if (this.log[index].term !== this.term) return;
+    // </raft-leaders>
+    this.commitThrough(index);
+  }
+  // </raft-log>
+
+  /** Applies the entries up to this index, each once, and answers the clients of this node. */
+  commitThrough(index: number): void {
+    // <raft-log>
+    //en: Pass each `op` that is not null to store.apply. If its `node` is you, call reply with the result.
+    //fr: Passez chaque `op` autre que null à store.apply. Si son `node` est vous, appelez reply avec le résultat.
+    while (this.commit < index) {
+      this.commit += 1;
+      const { op } = this.log[this.commit];
+      if (op) {
+        const result = this.store.apply(op);
+        if (op.node === node.id) this.reply(op, result);
+      }
+    }
+    // </raft-log>
+  }
+
+  // Clients (§8). Every request goes through the log, also a read.
+
+  onRequest(message: Message): void {
+    const op: Op = { request: message.body, client: message.src, node: node.id };
+    if (this.role === "leader") this.propose(op);
+    // <raft-clients>
+    //en: If another node leads, send it the operation in a `forward`.
+    //fr: Si un autre nœud est leader, envoyez-lui l'opération dans un `forward`.
+    else if (this.leader !== null) node.send(this.leader, { type: "forward", op });
+    // </raft-clients>
+    else node.error(message, TEMPORARILY_UNAVAILABLE, "this node does not lead");
+  }
+  // <raft-clients>
+
+  onForward(op: Op): void {
+    // Any other node drops it. An error would be wrong, because a copy may have reached the leader.
+    if (this.role === "leader") this.propose(op);
+  }
+  // </raft-clients>
+
+  reply(op: Op, result: Body): void {
+    node.reply({ src: op.client, dest: node.id, body: op.request }, result);
+  }
+}
+
+const raft = new Raft();
+node.onInit(() => raft.start());
+for (const kind of ["request_vote", "vote", "append", "appended"]) {
+  node.on(kind, (message) => raft.onPeerMessage(message.src, message.body as PeerBody));
+}
+for (const kind of ["read", "write", "cas"]) node.on(kind, (message) => raft.onRequest(message));
+// <raft-clients>
+//en: Handle `forward`. It has no term, and the node that gets it may no longer lead.
+//fr: Traitez `forward`. Il ne porte pas de mandat, et le nœud qui le reçoit n'est peut-être plus leader.
+node.on("forward", (message) => raft.onForward(message.body.op as Op));
+// </raft-clients>
+node.run();

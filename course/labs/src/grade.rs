@@ -1,0 +1,327 @@
+//! [`Grade`]: the result of a check, and the one loop over scenes and seeds.
+//!
+//! The terminal, the book's page and the tests run programs in different ways, and the page cannot wait for one. So
+//! the loop calls nothing: it names the next [`Step`], and is given its result.
+//!
+//! ```text
+//!   Plan ─▶ Grade::next_step ─▶ Scene ─▶ record_scene       all scenes
+//!                            ─▶ Runs  ─▶ record_runs        then the seeds, one kind of run after the other
+//!                            ─▶ None  ─▶ verdict, first_failure
+//! ```
+
+use std::ops::RangeInclusive;
+
+use tester::{
+    language::Language,
+    options::Options,
+    report::Report,
+    scenes::{Outcome, Scene},
+};
+
+use crate::Lab;
+
+/// The seed of a program's random numbers in scenes.
+pub const SCENE_SEED: u64 = 1;
+
+/// What a check plays and runs.
+#[derive(Clone, Debug)]
+pub struct Plan {
+    /// The lab.
+    pub lab: &'static Lab,
+    /// The language of stories.
+    pub language: Language,
+    /// The scenes, in order.
+    pub scenes: Vec<&'static Scene>,
+    /// The seeds. They run only after all scenes have passed.
+    pub seeds: Option<RangeInclusive<u64>>,
+    /// True if no scene is played after one that has failed.
+    pub stops_at_first_failure: bool,
+}
+
+impl Plan {
+    /// The whole check of a lab.
+    #[must_use]
+    pub fn whole(lab: &'static Lab, language: Language) -> Self {
+        let (scenes, seeds) = (lab.scenes.clone(), Some(1..=lab.seeds));
+        Self { lab, language, scenes, seeds, stops_at_first_failure: false }
+    }
+
+    /// The same check with the seeds from 1 to `count`.
+    #[must_use]
+    pub fn with_seeds(self, count: u64) -> Self {
+        Self { seeds: Some(1..=count), ..self }
+    }
+
+    /// Only one scene or one run of this check.
+    #[must_use]
+    pub fn only(self, place: Place) -> Self {
+        match place {
+            Place::Scene(scene) => Self { scenes: vec![scene], seeds: None, ..self },
+            Place::Seed(seed) => Self { scenes: Vec::new(), seeds: Some(seed..=seed), ..self },
+        }
+    }
+
+    /// The number of random runs.
+    #[must_use]
+    pub fn seed_count(&self) -> u64 {
+        let seeds = self.seeds.as_ref().filter(|_| !self.lab.runs().is_empty());
+        seeds.map_or(0, |seeds| (seeds.end() + 1).saturating_sub(*seeds.start()))
+    }
+}
+
+/// One scene or one run of a check.
+#[derive(Clone, Copy, Debug)]
+pub enum Place {
+    /// This scene.
+    Scene(&'static Scene),
+    /// The random run with this seed.
+    Seed(u64),
+}
+
+/// What a check needs next.
+#[derive(Clone, Debug)]
+pub enum Step {
+    /// Play this scene with [`SCENE_SEED`], and call [`Grade::record_scene`].
+    Scene(&'static Scene),
+    /// Run the first of these seeds, or as many as suits, and call [`Grade::record_runs`].
+    Runs(Box<Seeds>),
+}
+
+/// Seeds of one kind of run, which can run side by side.
+#[derive(Clone, Debug)]
+pub struct Seeds {
+    /// The options of all of them.
+    pub options: Options,
+    /// The first seed.
+    pub first: u64,
+    /// The distance between them.
+    pub step: u64,
+    /// Their number, at least 1.
+    pub count: u64,
+}
+
+/// What a check says about a program.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Verdict {
+    /// No scene and no run has found a mistake.
+    Passed,
+    /// The program has broken a rule.
+    Failed,
+    /// The checker could not decide about a run.
+    Undecided,
+}
+
+/// The first failure of a check.
+#[derive(Clone, Debug)]
+pub struct Failure {
+    /// Where it happened.
+    pub place: Place,
+    /// The name of the rule, or the kind of misbehaviour.
+    pub rule: &'static str,
+    /// What happened. It may quote the program, and is not escaped.
+    pub story: String,
+}
+
+/// The result of a check, which is complete when it has no next step.
+#[derive(Clone, Debug)]
+pub struct Grade {
+    /// What is checked.
+    pub plan: Plan,
+    /// The scenes that were played.
+    pub scenes: Vec<(&'static Scene, Outcome)>,
+    /// The number of runs that have passed.
+    pub seeds_passed: u64,
+    /// The run that has failed or is undecided, or else the one that was recorded last.
+    pub report: Option<Report>,
+    /// If a second run of the failed seed differed: the first message that differs, in each of the two.
+    pub difference: Option<[String; 2]>,
+}
+
+impl Grade {
+    /// A check that has not begun.
+    #[must_use]
+    pub const fn new(plan: Plan) -> Self {
+        Self { plan, scenes: Vec::new(), seeds_passed: 0, report: None, difference: None }
+    }
+
+    /// What must be done next; `None` if the check has ended.
+    #[must_use]
+    pub fn next_step(&self) -> Option<Step> {
+        if let Some(scene) = self.plan.scenes.get(self.scenes.len()) {
+            let stop = self.scenes.last().and_then(|(_, outcome)| outcome.stop.as_ref());
+            let has_ended = stop
+                .is_some_and(|stop| self.plan.stops_at_first_failure || stop.affects_all_scenes());
+            return (!has_ended).then_some(Step::Scene(scene));
+        }
+        self.next_seeds()
+            .filter(|_| self.verdict() == Verdict::Passed)
+            .map(Box::new)
+            .map(Step::Runs)
+    }
+
+    fn next_seeds(&self) -> Option<Seeds> {
+        let Plan { lab, language, seeds, .. } = &self.plan;
+        let (kinds, total) = (lab.runs().len() as u64, self.plan.seed_count());
+        let mut passed = self.seeds_passed;
+        for kind in 0..kinds.min(total) {
+            let count = (total - kind).div_ceil(kinds);
+            if passed < count {
+                let first = seeds.as_ref()?.start() + kind + passed * kinds;
+                let options = lab.options(first, *language)?;
+                return Some(Seeds { options, first, step: kinds, count: count - passed });
+            }
+            passed -= count;
+        }
+        None
+    }
+
+    /// Takes the result of [`Step::Scene`].
+    pub fn record_scene(&mut self, scene: &'static Scene, outcome: Outcome) {
+        self.scenes.push((scene, outcome));
+    }
+
+    /// Takes the result of the first `count` seeds of [`Step::Runs`]. All have passed, except perhaps that of `report`.
+    pub fn record_runs(&mut self, count: u64, report: Report) {
+        self.seeds_passed +=
+            count - u64::from(report.failure.is_some() || report.undecided.is_some());
+        self.report = Some(report);
+    }
+
+    /// What the steps so far say about the program.
+    #[must_use]
+    pub fn verdict(&self) -> Verdict {
+        match &self.report {
+            _ if self.failed_scenes().next().is_some() => Verdict::Failed,
+            Some(report) if report.failure.is_some() => Verdict::Failed,
+            Some(report) if report.undecided.is_some() => Verdict::Undecided,
+            _ => Verdict::Passed,
+        }
+    }
+
+    /// True if all scenes of the lab have passed, and at least as many seeds as it asks for.
+    #[must_use]
+    pub fn is_solved(&self) -> bool {
+        let lab = self.plan.lab;
+        let is_whole = self.scenes.len() == lab.scenes.len() && self.seeds_passed >= lab.seeds;
+        is_whole && self.verdict() == Verdict::Passed
+    }
+
+    /// The scenes that have failed.
+    pub fn failed_scenes(&self) -> impl Iterator<Item = &(&'static Scene, Outcome)> {
+        self.scenes.iter().filter(|(_, outcome)| outcome.stop.is_some())
+    }
+
+    /// The number of scenes that have passed.
+    #[must_use]
+    pub fn scenes_passed(&self) -> usize {
+        self.scenes.len() - self.failed_scenes().count()
+    }
+
+    /// The first scene that has failed, or else the last one.
+    #[must_use]
+    pub fn shown_scene(&self) -> Option<&(&'static Scene, Outcome)> {
+        self.failed_scenes().next().or_else(|| self.scenes.last())
+    }
+
+    /// Why the checker could not decide.
+    #[must_use]
+    pub fn undecided(&self) -> Option<&str> {
+        self.report.as_ref()?.undecided.as_deref()
+    }
+
+    /// The first failure, in the language of the plan.
+    #[must_use]
+    pub fn first_failure(&self) -> Option<Failure> {
+        if let Some((scene, outcome)) = self.failed_scenes().next() {
+            let (rule, story) =
+                (outcome.stop.as_ref()?.name(), outcome.explain(self.plan.language));
+            return Some(Failure { place: Place::Scene(scene), rule, story });
+        }
+        let report = self.report.as_ref()?;
+        let rule = report.failure.as_ref()?.rule();
+        Some(Failure { place: Place::Seed(report.seed), rule, story: report.explain() })
+    }
+}
+
+impl Place {
+    /// The name of the scene, if it is one.
+    #[must_use]
+    pub const fn scene(self) -> Option<&'static str> {
+        match self {
+            Self::Scene(scene) => Some(scene.name),
+            Self::Seed(_) => None,
+        }
+    }
+
+    /// The seed, if it is a run.
+    #[must_use]
+    pub const fn seed(self) -> Option<u64> {
+        match self {
+            Self::Scene(_) => None,
+            Self::Seed(seed) => Some(seed),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use tester::{
+        language::Language,
+        scenes::{Outcome, Rule, Stop},
+    };
+
+    use super::{Grade, Lab, Plan, Step, Verdict};
+
+    /// Runs the loop with results that are made up, one seed at a time. Returns the seeds in their order.
+    fn grade(plan: Plan, failing_scene: &str, undecided_seed: u64) -> (Grade, Vec<u64>) {
+        let (mut grade, mut seeds) = (Grade::new(plan), Vec::new());
+        let outcome = |stop| Outcome { stop, story: Vec::new(), transcript: Vec::new() };
+        while let Some(step) = grade.next_step() {
+            match step {
+                Step::Scene(scene) => {
+                    let stop = Stop::Broken(Rule { name: "rule", text: [""; 2] });
+                    grade.record_scene(
+                        scene,
+                        outcome((scene.name == failing_scene).then_some(stop)),
+                    );
+                }
+                Step::Runs(next) => {
+                    let scene = grade.plan.lab.scenes[0];
+                    let mut report = outcome(None).to_report(scene, next.first, Language::English);
+                    report.undecided = (next.first == undecided_seed).then(String::new);
+                    seeds.push(next.first);
+                    grade.record_runs(1, report);
+                }
+            }
+        }
+        (grade, seeds)
+    }
+
+    /// This lab has three kinds of runs, and six seeds.
+    fn plan() -> Plan {
+        Plan::whole(Lab::named("room").unwrap(), Language::English)
+    }
+
+    #[test]
+    fn every_seed_runs_once_and_only_a_whole_check_solves_a_lab() {
+        let (whole, seeds) = grade(plan().with_seeds(7), "", 0);
+        assert_eq!((seeds, whole.is_solved()), (vec![1, 4, 7, 2, 5, 3, 6], true));
+        let (part, seeds) = grade(plan().with_seeds(2), "", 0);
+        assert_eq!((seeds, part.verdict(), part.is_solved()), (vec![1, 2], Verdict::Passed, false));
+    }
+
+    #[test]
+    fn no_seed_runs_after_a_failed_scene_or_an_undecided_run() {
+        let (first, count) = (plan().scenes[0].name, plan().scenes.len());
+        let (failed, seeds) = grade(plan(), first, 0);
+        assert_eq!(
+            (failed.verdict(), failed.scenes.len(), seeds),
+            (Verdict::Failed, count, vec![])
+        );
+        let (stopped, _) = grade(Plan { stops_at_first_failure: true, ..plan() }, first, 0);
+        assert_eq!(stopped.scenes.len(), 1);
+        let (undecided, seeds) = grade(plan(), "", 2);
+        assert_eq!((undecided.verdict(), seeds), (Verdict::Undecided, vec![1, 4, 2]));
+        assert_eq!(undecided.seeds_passed, 2);
+    }
+}

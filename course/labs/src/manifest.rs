@@ -1,0 +1,273 @@
+//! Reads a [`Lab`] from its folder. `README.md` describes the keys of the manifest.
+
+use tester::{
+    language::{Language, Translated},
+    scenes::Scene,
+};
+
+use crate::{
+    FolderError, Lab, LabFolder, Listing, Page, StarterFailure, catalog,
+    document::{Document, Field, Table},
+    registry,
+    runs::Runs,
+    source::Source,
+};
+
+/// The name of the file that makes a folder a lab.
+pub const MANIFEST: &str = "manifest.toml";
+
+/// The keys at the top of a manifest.
+pub(crate) const KEYS: &[&str] = &[
+    "title",
+    "after",
+    "chapter",
+    "row",
+    "continues",
+    "variant-of",
+    "scenes",
+    "starter-failure",
+    "seeds",
+    "supplied",
+    "all-runs",
+    "runs",
+    "hints",
+    "explanations",
+];
+
+impl Lab {
+    /// Reads a lab that is not part of the course, such as a teacher's variant.
+    ///
+    /// # Errors
+    /// The first mistake in its manifest or in the marks of its solutions, or a file that is missing.
+    pub fn read(folder: &LabFolder) -> Result<Self, FolderError> {
+        read(folder, catalog::all(), None)
+    }
+}
+
+fn manifest_of(folder: &LabFolder) -> Result<Document, FolderError> {
+    folder.document(MANIFEST)?.ok_or_else(|| {
+        folder.error(
+            MANIFEST,
+            "This file is missing. `archipel docs write-a-lab` shows what it contains.",
+        )
+    })
+}
+
+/// The lab of the course that this one comes after.
+pub(crate) fn read_predecessor(folder: &LabFolder) -> Result<Option<String>, FolderError> {
+    manifest_of(folder)?.read(|whole| whole.table(KEYS)?.read("after", lab_name))
+}
+
+/// Reads a lab, which may build on the `earlier` ones. It has a `number` if it is part of the course.
+pub(crate) fn read(
+    folder: &LabFolder,
+    earlier: &[Lab],
+    number: Option<usize>,
+) -> Result<Lab, FolderError> {
+    manifest_of(folder)?.read(|whole| {
+        let keys = whole.table(KEYS)?;
+        let find = |field| earlier_lab(field, earlier);
+        let (original, continued) = (keys.read("variant-of", find)?, keys.read("continues", find)?);
+        if let (Some(_), Some(field)) = (original, keys.get("continues")) {
+            return Err(field.error("A lab has either `continues` or `variant-of`."));
+        }
+        Manifest { folder, keys, original, continued }.read_lab(number)
+    })
+}
+
+/// A manifest, with the labs from which it takes what it does not say.
+struct Manifest<'a> {
+    folder: &'a LabFolder,
+    keys: Table<'a>,
+    /// The lab of `variant-of`.
+    original: Option<&'a Lab>,
+    /// The lab of `continues`.
+    continued: Option<&'a Lab>,
+}
+
+impl Manifest<'_> {
+    fn read_lab(&self, number: Option<usize>) -> Result<Lab, FolderError> {
+        let Self { folder, keys, original, continued } = self;
+        let title = match (keys.get("title"), original) {
+            (None, Some(original)) => original.title.clone(),
+            _ => keys.require("title")?.translated()?,
+        };
+        let listing = number.map(|number| self.read_listing(number, &title)).transpose()?;
+        let scenes = keys.read_each("scenes", read_scenes)?.map(|scenes| scenes.concat());
+        let scenes = self.or_original(scenes, |lab| &lab.scenes);
+        let runs = Runs::read(keys, original.map(|lab| &lab.runs))?;
+        if scenes.is_empty() && runs.options.is_empty() {
+            return Err(keys.field.error("A lab needs `scenes`, `[[runs]]`, or `variant-of`."));
+        }
+        let continues = match continued {
+            Some(lab) => [std::slice::from_ref(&lab.name), &lab.continues].concat(),
+            None => self.or_original(None, |lab| &lab.continues),
+        };
+        let variant_of = original.map(|lab| lab.name.clone());
+        let own_source = Source::read(folder, &[&continues[..], variant_of.as_slice()].concat())?;
+        let supplied = keys.read("supplied", |field| read_supplied(field, &runs))?;
+        let explanations = keys.read("explanations", read_explanations)?;
+        let inherited = original.or(*continued);
+        Ok(Lab {
+            name: folder.name.clone(),
+            title,
+            argument: if listing.is_some() { &folder.name } else { &folder.path }.clone(),
+            pages: self.find_pages(listing.as_ref())?,
+            listing,
+            continues,
+            variant_of,
+            starter_failure: self.read_starter_failure(&scenes, own_source.is_some())?,
+            scenes,
+            seeds: self.read_seeds(runs.options.len() as u64)?,
+            supplied: self.or_original(supplied, |lab| &lab.supplied),
+            hints: self.or_original(keys.read_each("hints", Field::translated)?, |lab| &lab.hints),
+            runs,
+            source: own_source.or_else(|| Some(inherited?.source.clone())).ok_or_else(|| {
+                folder.error("solution.py", "This file is missing. A lab needs it or solution.ts.")
+            })?,
+            explanations: explanations
+                .or_else(|| Some(inherited?.explanations.clone()))
+                .unwrap_or_default(),
+        })
+    }
+
+    fn or_original<T: Clone + Default>(&self, own: Option<T>, part: fn(&Lab) -> &T) -> T {
+        own.or_else(|| self.original.map(part).cloned()).unwrap_or_default()
+    }
+
+    fn read_listing(&self, number: usize, title: &Translated) -> Result<Listing, FolderError> {
+        let read_row = |field: Field<'_>| {
+            let [english, french] = field.in_both_languages()?.map(Field::items);
+            if english.len() != french.len() {
+                return Err(field.error("`row` needs as many cells in `fr` as in `en`."));
+            }
+            let cell = |(english, french): (Field<'_>, Field<'_>)| {
+                Ok(Translated { english: english.prose()?, french: french.prose()? })
+            };
+            english.into_iter().zip(french).map(cell).collect()
+        };
+        Ok(Listing {
+            number,
+            chapter: self.keys.require("chapter")?.text()?.to_owned(),
+            row: self.keys.read("row", read_row)?.unwrap_or_else(|| vec![title.clone()]),
+        })
+    }
+
+    fn find_pages(&self, listing: Option<&Listing>) -> Result<[Page; 2], FolderError> {
+        let folder = self.folder;
+        if let Some(Listing { chapter, .. }) = listing {
+            return Ok(Language::ALL.map(|_| Page::Book(format!("{chapter}/{}", folder.name))));
+        }
+        let page = |language: Language| {
+            let name = format!("{}.md", language.tag());
+            let exists = folder.files.iter().any(|(file, _)| *file == name);
+            exists.then(|| Page::File(folder.path_of(&name)))
+        };
+        match (Language::ALL.map(page), self.original) {
+            ([Some(english), Some(french)], _) => Ok([english, french]),
+            ([Some(only), None] | [None, Some(only)], _) => Ok([only.clone(), only]),
+            ([None, None], Some(original)) => Ok(original.pages.clone()),
+            ([None, None], None) => Err(folder
+                .error("en.md", "This file is missing. Write the task into it, or into fr.md.")),
+        }
+    }
+
+    fn read_starter_failure(
+        &self,
+        scenes: &[&Scene],
+        has_own_source: bool,
+    ) -> Result<Option<StarterFailure>, FolderError> {
+        let Some(field) = self.keys.get("starter-failure") else {
+            // Another program, or other scenes, may fail elsewhere than the original does.
+            let is_alike = !has_own_source && self.keys.get("scenes").is_none();
+            return Ok(self.or_original(None, |lab| &lab.starter_failure).filter(|_| is_alike));
+        };
+        let keys = field.table(&["scene", "rule"])?;
+        let (scene, rule) = (keys.require("scene")?.text()?, keys.require("rule")?.text()?);
+        if !scenes.iter().any(|known| known.name == scene) {
+            let names = scene_names(scenes.iter().copied());
+            return Err(
+                field.error(format!("This lab has no scene `{scene}`. Its scenes are {names}."))
+            );
+        }
+        Ok(Some(StarterFailure { scene: scene.to_owned(), rule: rule.to_owned() }))
+    }
+
+    /// Fewer seeds than kinds of runs would leave a kind out.
+    fn read_seeds(&self, kinds: u64) -> Result<u64, FolderError> {
+        let Some(field) = self.keys.get("seeds") else {
+            return Ok(if kinds == 0 {
+                0
+            } else {
+                self.or_original(None, |lab| &lab.seeds).max(kinds)
+            });
+        };
+        if kinds == 0 {
+            return Err(field.error("`seeds` counts random runs, but this lab has no `[[runs]]`."));
+        }
+        let seeds = field.argument()?.parse::<u32>().map(u64::from);
+        seeds.ok().filter(|seeds| *seeds >= kinds).ok_or_else(|| {
+            field.error(format!(
+                "`seeds` must be a whole number, and at least {kinds}: one for each `[[runs]]`."
+            ))
+        })
+    }
+}
+
+fn lab_name(field: Field<'_>) -> Result<String, FolderError> {
+    let name = field.text()?;
+    catalog::names().find(|known| *known == name).map(str::to_owned).ok_or_else(|| {
+        let names = catalog::names().collect::<Vec<_>>().join(", ");
+        field.error(format!("No lab is called `{name}`. The labs are {names}."))
+    })
+}
+
+fn earlier_lab<'a>(field: Field<'_>, earlier: &'a [Lab]) -> Result<&'a Lab, FolderError> {
+    let name = lab_name(field)?;
+    let found = earlier.iter().find(|lab| lab.name == name);
+    found.ok_or_else(|| field.error(format!("`{name}` must come before this lab.")))
+}
+
+/// Reads `LAB`, which is all scenes in the folder of that lab, or `LAB/SCENE`.
+fn read_scenes(field: Field<'_>) -> Result<Vec<&'static Scene>, FolderError> {
+    let text = field.text()?;
+    let (lab, name) = text.split_once('/').map_or((text, None), |(lab, name)| (lab, Some(name)));
+    let group = registry::groups().find(|group| group.lab == lab).ok_or_else(|| {
+        let labs = registry::groups().map(|group| group.lab).collect::<Vec<_>>().join(", ");
+        field.error(format!(
+            "There are no scenes of a lab `{lab}`. Write LAB or LAB/SCENE with one of {labs}."
+        ))
+    })?;
+    let Some(name) = name else { return Ok(group.scenes.iter().collect()) };
+    group.scenes.iter().find(|scene| scene.name == name).map(|scene| vec![scene]).ok_or_else(|| {
+        let names = scene_names(group.scenes.iter());
+        field.error(format!("`{lab}` has no scene `{name}`. Its scenes are {names}."))
+    })
+}
+
+fn scene_names<'a>(scenes: impl Iterator<Item = &'a Scene>) -> String {
+    scenes.map(|scene| scene.name).collect::<Vec<_>>().join(", ")
+}
+
+fn read_supplied(field: Field<'_>, runs: &Runs) -> Result<Vec<(usize, String)>, FolderError> {
+    let node_count =
+        runs.options.iter().map(|options| options.node_count).max().unwrap_or_default();
+    let read = |member: Field<'_>| {
+        let node = member.key.strip_prefix('n').and_then(|number| number.parse().ok());
+        let node = node.filter(|node| *node < node_count).ok_or_else(|| {
+            let message =
+                format!("No run has a node `{}`. Nodes are called n0, n1, ...", member.key);
+            member.misplaced().unwrap_or_else(|| member.error(message))
+        })?;
+        Ok((node, lab_name(member)?))
+    };
+    field.members()?.into_iter().map(read).collect()
+}
+
+fn read_explanations(field: Field<'_>) -> Result<Vec<(String, Page)>, FolderError> {
+    let read = |rule: Field<'_>| match rule.misplaced() {
+        Some(error) => Err(error),
+        None => Ok((rule.key.to_owned(), Page::Book(rule.text()?.to_owned()))),
+    };
+    field.members()?.into_iter().map(read).collect()
+}

@@ -1,0 +1,209 @@
+//! The marks in a solution, from which its starter is derived.
+//!
+//! Such a file is a working program: the solution of the last lab that it serves. Comments mark what each lab adds.
+//! TypeScript has `//` in place of `#`.
+//!
+//! ```text
+//!   # <pay-once>                 the lab that adds the following code; regions may be nested
+//!   #en: Remember the payment.   what its starter says to do here, in English
+//!   #fr: Retenez le paiement.    and in French
+//!   #: charge(amount)            a line that stands here until the lab is solved
+//!   charge_once(payment)         a line of the solution
+//!   # </pay-once>
+//!
+//!   # <from shards>              code that this lab adds too, but that its starter already has
+//!   # </from shards>
+//! ```
+
+use tester::language::Language;
+
+/// How far the learner is with the lab of a marked region.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Region {
+    Solved,
+    Current,
+    Later,
+}
+
+/// What a line of a solution is.
+enum Line<'a> {
+    /// The text between the angle brackets.
+    Open(&'a str),
+    Close(&'a str),
+    /// The tag of a language, and the text.
+    Task(&'a str, &'a str),
+    Placeholder(&'a str),
+    Code,
+}
+
+impl<'a> Line<'a> {
+    fn parse(line: &'a str, comment: &str) -> Self {
+        let Some(mark) = line.trim().strip_prefix(comment) else { return Self::Code };
+        if let Some(code) = mark.strip_prefix(':') {
+            return Self::Placeholder(code.strip_prefix(' ').unwrap_or(code));
+        }
+        let mark = mark.trim_start();
+        if let Some(name) = mark.strip_prefix('<').and_then(|rest| rest.strip_suffix('>')) {
+            return name.strip_prefix('/').map_or(Self::Open(name), Self::Close);
+        }
+        match mark.split_once(':') {
+            Some((tag @ ("en" | "fr"), task)) => Self::Task(tag, task.trim_start()),
+            _ => Self::Code,
+        }
+    }
+}
+
+/// True if the line is a mark of any kind.
+pub(crate) fn is_mark(line: &str, comment: &str) -> bool {
+    !matches!(Line::parse(line, comment), Line::Code)
+}
+
+/// Checks that the marks are paired, and that `check_lab` accepts the labs that they name.
+///
+/// # Errors
+/// The number of a line, and what is wrong with it.
+pub(crate) fn check(
+    source: &str,
+    comment: &str,
+    check_lab: impl Fn(&str) -> Result<(), String>,
+) -> Result<(), (usize, String)> {
+    let mut open = Vec::new();
+    for (number, line) in (1..).zip(source.lines()) {
+        match Line::parse(line, comment) {
+            Line::Open(name) => {
+                let lab = name.strip_prefix("from ").unwrap_or(name);
+                check_lab(lab).map_err(|message| (number, message))?;
+                open.push((number, name));
+            }
+            Line::Close(name) => match open.pop() {
+                Some((_, last)) if last == name => {}
+                Some((first, last)) => {
+                    return Err((
+                        number,
+                        format!("Write </{last}> here, to end the region of line {first}."),
+                    ));
+                }
+                None => return Err((number, format!("No <{name}> comes before this mark."))),
+            },
+            Line::Task(..) | Line::Placeholder(_) if open.is_empty() => {
+                let message =
+                    "No starter shows this line. Move it between the marks <LAB> and </LAB>.";
+                return Err((number, message.to_owned()));
+            }
+            _ => {}
+        }
+    }
+    open.pop().map_or(Ok(()), |(number, name)| {
+        Err((number, format!("This region does not end. Add `{comment} </{name}>` below it.")))
+    })
+}
+
+/// The program of a learner for whom each lab has this `state`. The marks have passed [`check`].
+pub(crate) fn render(
+    source: &str,
+    comment: &str,
+    language: Language,
+    state: impl Fn(&str) -> Region,
+) -> String {
+    let lines = || source.lines().map(|line| (line, Line::parse(line, comment)));
+    // A teacher may write in one language only.
+    let is_translated =
+        lines().any(|(_, kind)| matches!(kind, Line::Task(tag, _) if tag == language.tag()));
+    let language = if is_translated { language } else { language.other() };
+    let mut open: Vec<Region> = Vec::new();
+    let (mut text, mut is_in_task) = (String::new(), false);
+    for (line, kind) in lines() {
+        let indent = &line[..line.len() - line.trim_start().len()];
+        let (innermost, outer) = open.split_last().unwrap_or((&Region::Solved, &[]));
+        let (innermost, is_shown) =
+            (*innermost, outer.iter().all(|region| *region == Region::Solved));
+        let shown = match kind {
+            Line::Open(name) => {
+                open.push(match name.strip_prefix("from ").map(&state) {
+                    Some(Region::Current) => Region::Solved,
+                    given => given.unwrap_or_else(|| state(name)),
+                });
+                is_in_task = false;
+                None
+            }
+            Line::Close(_) => {
+                open.pop();
+                is_in_task = false;
+                None
+            }
+            Line::Task(tag, task) if innermost == Region::Current && tag == language.tag() => {
+                let label = if is_in_task { "" } else { " TODO:" };
+                is_in_task = true;
+                Some(format!("{indent}{comment}{label} {task}"))
+            }
+            Line::Placeholder(code) if innermost != Region::Solved => {
+                Some(format!("{indent}{code}"))
+            }
+            Line::Code if innermost == Region::Solved => Some(line.to_owned()),
+            Line::Task(..) | Line::Placeholder(_) | Line::Code => None,
+        };
+        if let Some(line) = shown.filter(|_| is_shown) {
+            text.push_str(line.trim_end());
+            text.push('\n');
+        }
+    }
+    text
+}
+
+#[cfg(test)]
+mod tests {
+    use tester::language::Language;
+
+    use super::{Region, render};
+
+    const SOURCE: &str = "\
+def vote():
+    # <one>
+    #en: Decide,
+    #en: and reply.
+    #fr: Décidez.
+    #: pass
+    # Once in a term.
+    # <two>
+    #en: Flush.
+    #: reply()
+    flush(reply)
+    # </two>
+    # </one>
+";
+
+    fn text(one: Region, two: Region, language: Language) -> String {
+        render(SOURCE, "#", language, |name| if name == "one" { one } else { two })
+    }
+
+    #[test]
+    fn a_starter_has_its_task_and_the_solutions_of_earlier_labs() {
+        let first = text(Region::Current, Region::Later, Language::English);
+        assert_eq!(first, "def vote():\n    # TODO: Decide,\n    # and reply.\n    pass\n");
+        let french = text(Region::Current, Region::Later, Language::French);
+        assert_eq!(french, "def vote():\n    # TODO: Décidez.\n    pass\n");
+        let second = text(Region::Solved, Region::Current, Language::English);
+        assert_eq!(second, "def vote():\n    # Once in a term.\n    # TODO: Flush.\n    reply()\n");
+    }
+
+    #[test]
+    fn a_solution_has_nothing_of_later_labs() {
+        let first = text(Region::Solved, Region::Later, Language::English);
+        assert_eq!(first, "def vote():\n    # Once in a term.\n    reply()\n");
+        let second = text(Region::Solved, Region::Solved, Language::English);
+        assert_eq!(second, "def vote():\n    # Once in a term.\n    flush(reply)\n");
+    }
+
+    #[test]
+    fn code_from_a_lab_on_is_in_its_starter_and_in_no_earlier_program() {
+        let source = "# <from two>\n#: here()\nforward()\n# </from two>\n";
+        let text = |two| render(source, "#", Language::English, |_| two);
+        assert_eq!([Region::Later, Region::Current].map(text), ["here()\n", "forward()\n"]);
+    }
+
+    #[test]
+    fn a_task_in_one_language_serves_both() {
+        let source = "#<one> \n# fr:Votez.\nvote()\n#</one>\n";
+        assert_eq!(render(source, "#", Language::English, |_| Region::Current), "# TODO: Votez.\n");
+    }
+}

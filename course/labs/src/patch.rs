@@ -1,0 +1,93 @@
+//! Programs that differ from a lab's solution in Python by a few edits: the wrong ones of `mistakes.toml`, and the
+//! correct ones of `shapes.toml`.
+
+use tester::language::Language;
+
+use crate::{
+    CodeLanguage, Failure, FolderError, Lab, LabFolder, Version,
+    document::{Field, Table},
+};
+
+/// A changed solution.
+#[derive(Clone, Debug)]
+pub struct Patch {
+    /// What it does differently.
+    pub name: String,
+    /// The whole program, in Python.
+    pub program: String,
+}
+
+/// A tempting wrong solution.
+#[derive(Clone, Debug)]
+pub struct Mistake {
+    /// Its name and its program.
+    pub patch: Patch,
+    /// The rule of its first failure.
+    pub rule: String,
+    /// A part of the English story that fits this mistake.
+    pub told: String,
+}
+
+impl Mistake {
+    /// True if a failure, in English, has the rule and the story that this mistake must get.
+    #[must_use]
+    pub fn is_explained_by(&self, failure: &Failure) -> bool {
+        let story = failure.story.split_whitespace().collect::<Vec<_>>().join(" ");
+        failure.rule == self.rule && story.contains(&self.told)
+    }
+}
+
+impl Lab {
+    /// The wrong solutions in its folder.
+    ///
+    /// # Errors
+    /// If `mistakes.toml` is malformed, or an edit does not fit the solution.
+    pub fn mistakes(&self, folder: &LabFolder) -> Result<Vec<Mistake>, FolderError> {
+        read_list(folder, "mistakes", |field| {
+            let keys = field.table(&["name", "rule", "told", "edits"])?;
+            Ok(Mistake {
+                patch: self.read_patch(&keys)?,
+                rule: keys.require("rule")?.text()?.to_owned(),
+                told: keys.read("told", Field::prose)?.unwrap_or_default(),
+            })
+        })
+    }
+
+    /// The correct solutions of another shape in its folder.
+    ///
+    /// # Errors
+    /// If `shapes.toml` is malformed, or an edit does not fit the solution.
+    pub fn shapes(&self, folder: &LabFolder) -> Result<Vec<Patch>, FolderError> {
+        read_list(folder, "shapes", |field| self.read_patch(&field.table(&["name", "edits"])?))
+    }
+
+    fn read_patch(&self, keys: &Table<'_>) -> Result<Patch, FolderError> {
+        let solution = self.program(CodeLanguage::Python, Version::Solution, Language::English);
+        let mut program = solution
+            .ok_or_else(|| keys.field.error("Edits change solution.py, which is missing."))?;
+        for edit in keys.require("edits")?.items() {
+            let texts = edit.table(&["old", "new"])?;
+            let (old, new) = (texts.require("old")?.text()?, texts.require("new")?.text()?);
+            let count = program.matches(old).count();
+            if count != 1 {
+                return Err(edit.error(format!(
+                    "The solution in Python, without its marks, must contain `old` once, not {count} times."
+                )));
+            }
+            program = program.replace(old, new);
+        }
+        Ok(Patch { name: keys.require("name")?.prose()?, program })
+    }
+}
+
+/// Reads the list in the file that is named like its only key. The file may be missing.
+fn read_list<T>(
+    folder: &LabFolder,
+    key: &'static str,
+    read: impl FnMut(Field<'_>) -> Result<T, FolderError>,
+) -> Result<Vec<T>, FolderError> {
+    let Some(document) = folder.document(&format!("{key}.toml"))? else {
+        return Ok(Vec::new());
+    };
+    document.read(|whole| Ok(whole.table(&[key])?.read_each(key, read)?.unwrap_or_default()))
+}

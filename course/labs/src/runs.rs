@@ -1,0 +1,194 @@
+//! The random runs of a manifest. Their keys are the options of `archipel lab test`, and have the same defaults.
+
+use std::{collections::BTreeSet, str::FromStr};
+
+use tester::{
+    MILLISECOND_NS, SECOND_NS,
+    options::{Nemesis, Options},
+    run::Run,
+    workloads::WorkloadKind,
+};
+
+use crate::{
+    FolderError,
+    document::{Field, Table},
+    workload_named,
+};
+
+const KEYS: &[&str] = &[
+    "workload",
+    "node-count",
+    "concurrency",
+    "rate",
+    "time-limit",
+    "latency",
+    "latency-dist",
+    "nemesis",
+    "nemesis-interval",
+    "actions",
+    "availability",
+    "topology",
+    "consistency-models",
+    "key-count",
+    "max-txn-length",
+    "max-writes-per-key",
+    "only-requests",
+];
+
+const NODE_COUNT_DEFAULT: usize = 5;
+
+/// Keys with their values. Of two with the same key, the later one counts.
+type Settings = Vec<(String, String)>;
+
+/// The kinds of random runs of a lab.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Runs {
+    pub(crate) options: Vec<Options>,
+    /// What `[all-runs]` says, and everything that each run says. A variant adds its own to them.
+    shared: Settings,
+    each: Vec<Settings>,
+}
+
+impl Runs {
+    /// Reads `[all-runs]` and `[[runs]]`. A variant that has no runs of its own changes those of its original.
+    pub(crate) fn read(manifest: &Table<'_>, original: Option<&Self>) -> Result<Self, FolderError> {
+        let original = original.cloned().unwrap_or_default();
+        let own = manifest.read("all-runs", read_settings)?.unwrap_or_default();
+        let mut runs = Self { shared: [&original.shared[..], &own].concat(), ..Self::default() };
+        match (manifest.get("runs"), manifest.get("all-runs")) {
+            (Some(list), _) => {
+                for field in list.items() {
+                    runs.add([runs.shared.clone(), read_settings(field)?].concat(), field)?;
+                }
+            }
+            (None, Some(field)) if original.each.is_empty() => {
+                return Err(
+                    field.error("`[all-runs]` has no effect without `[[runs]]`. Add that line.")
+                );
+            }
+            (None, field) => {
+                for settings in original.each {
+                    runs.add([&settings[..], &own].concat(), field.unwrap_or(manifest.field))?;
+                }
+            }
+        }
+        Ok(runs)
+    }
+
+    fn add(&mut self, settings: Settings, field: Field<'_>) -> Result<(), FolderError> {
+        // The tester names the options of a command line.
+        let options =
+            to_options(&settings).map_err(|reason| field.error(reason.replace("--", "")))?;
+        self.options.push(options);
+        self.each.push(settings);
+        Ok(())
+    }
+}
+
+/// Reads a table, and tries each of its values, so that an error has the line of its key.
+fn read_settings(field: Field<'_>) -> Result<Settings, FolderError> {
+    let mut trial = Options::new(WorkloadKind::Echo, NODE_COUNT_DEFAULT);
+    let read = |member: Field<'_>| {
+        let (key, text) = (member.key, member.argument()?);
+        set(&mut trial, key, &text)
+            .map_err(|advice| member.error(format!("`{key}` cannot be `{text}`: {advice}.")))?;
+        Ok((key.to_owned(), text))
+    };
+    field.table(KEYS)?.members.into_iter().map(read).collect()
+}
+
+fn to_options(settings: &Settings) -> Result<Options, String> {
+    let last = |wanted: &str| settings.iter().rfind(|(key, _)| key == wanted).map(|(_, text)| text);
+    let workload = workload_named(last("workload").ok_or("This run needs the key `workload`.")?)?;
+    // The number of clients depends on that of the nodes, wherever that stands.
+    let node_count = last("node-count").map_or(Ok(NODE_COUNT_DEFAULT), |text| parse_count(text))?;
+    let mut options = Options::new(workload, node_count);
+    for (key, text) in settings.iter().filter(|(key, _)| key != "node-count") {
+        set(&mut options, key, text)?;
+    }
+    Run::new(&options, 0)?;
+    Ok(options)
+}
+
+fn set(options: &mut Options, key: &str, text: &str) -> Result<(), String> {
+    match key {
+        "workload" => options.workload = workload_named(text)?,
+        "node-count" => options.node_count = parse_count(text)?,
+        "concurrency" => {
+            options.concurrency = parse_concurrency(text, options.node_count)
+                .ok_or("write a number, or a multiple of the nodes such as \"2n\"")?;
+        }
+        "rate" => options.rate = text.parse().map_err(|_| "write a number")?,
+        "time-limit" => options.time_limit_ns = parse_duration(text, SECOND_NS)?,
+        "latency" => options.latency_ns = parse_duration(text, MILLISECOND_NS)?,
+        "latency-dist" => options.latency_distribution = text.parse()?,
+        "nemesis" => {
+            options.nemeses = parse_list(text, parse_nemeses)?.into_iter().flatten().collect();
+        }
+        "nemesis-interval" => options.nemesis_interval_ns = parse_duration(text, SECOND_NS)?,
+        "actions" => options.actions = parse_list(text, FromStr::from_str)?,
+        "availability" => options.availability = Some(parse_availability(text)?),
+        "topology" => options.topology = text.parse()?,
+        "consistency-models" => options.consistency_models = parse_list(text, FromStr::from_str)?,
+        "key-count" => options.key_count = Some(parse_count(text)?),
+        "max-txn-length" => options.max_txn_length = parse_count(text)?,
+        "max-writes-per-key" => options.max_writes_per_key = Some(parse_count(text)?),
+        "only-requests" => options.requests = text.parse()?,
+        _ => unreachable!("a run has only known keys"),
+    }
+    Ok(())
+}
+
+fn parse_count(text: &str) -> Result<usize, String> {
+    text.parse().map_err(|_| "write a whole number".to_owned())
+}
+
+fn parse_list<T>(text: &str, parse: fn(&str) -> Result<T, String>) -> Result<Vec<T>, String> {
+    text.split(',').map(str::trim).filter(|item| !item.is_empty()).map(parse).collect()
+}
+
+/// Parses a duration into nanoseconds. A plain number has the unit `plain_ns`.
+fn parse_duration(text: &str, plain_ns: u64) -> Result<u64, String> {
+    let units = [("ms", MILLISECOND_NS), ("s", SECOND_NS), ("m", 60 * SECOND_NS), ("", plain_ns)];
+    let parse = |(suffix, unit_ns): (&str, u64)| {
+        let count: f64 = text.strip_suffix(suffix)?.trim_end().parse().ok()?;
+        (count.is_finite() && count >= 0.0).then(|| (count * unit_ns as f64).round() as u64)
+    };
+    let parsed = units.into_iter().find_map(parse);
+    parsed.ok_or_else(|| "write a duration, such as \"500ms\" or \"4s\"".to_owned())
+}
+
+/// Parses a number of clients, or a multiple of the nodes such as `2n`.
+#[must_use]
+pub fn parse_concurrency(text: &str, node_count: usize) -> Option<usize> {
+    match text.strip_suffix('n') {
+        Some(factor) => Some(usize::from_str(factor).ok()?.saturating_mul(node_count)),
+        None => text.parse().ok(),
+    }
+}
+
+/// Parses the share of requests that must succeed.
+///
+/// # Errors
+/// What to write instead.
+pub fn parse_availability(text: &str) -> Result<f64, String> {
+    let share = if text == "total" { Some(1.0) } else { text.parse().ok() };
+    share
+        .filter(|share| (0.0..=1.0).contains(share))
+        .ok_or_else(|| "write `total`, or a number from 0 to 1".into())
+}
+
+/// Parses a kind of fault, `all` or `none`.
+///
+/// # Errors
+/// What to write instead.
+pub fn parse_nemeses(text: &str) -> Result<BTreeSet<Nemesis>, String> {
+    match text {
+        "all" => Ok(Nemesis::ALL.iter().copied().collect()),
+        "none" => Ok(BTreeSet::new()),
+        _ => text
+            .parse()
+            .map(|nemesis| BTreeSet::from([nemesis]))
+            .map_err(|advice| format!("{advice}, or all")),
+    }
+}

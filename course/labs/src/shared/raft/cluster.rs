@@ -1,0 +1,644 @@
+//! [`Cluster`]: the peers and clients of a Raft node, and the steps from which the scenes are made.
+//!
+//! No step expects a particular next message. Each one repeats its request as a real peer would, and waits until the
+//! node has done what every correct node does sooner or later. So a node may batch, pipeline, begin a term with an
+//! empty entry, ignore candidates while it has a leader, or stop leading when no majority answers.
+
+use std::collections::BTreeMap;
+
+use serde_json::{Value, json};
+use tester::{
+    fail,
+    language::Language,
+    message::{abbreviate, code},
+    scenes::{Rule, Stage, Stop},
+    tell, translate,
+};
+
+use super::{
+    messages::{Append, Entry, LogEnd, Op, Sent},
+    referee::Referee,
+    rules,
+};
+
+pub(crate) const HEARTBEAT_MS: u64 = 50;
+pub(crate) const ELECTION_TIMEOUT_MIN_MS: u64 = 150;
+/// A wait in which every node has had an election timeout.
+pub(crate) const LONG_WAIT_MS: u64 = 400;
+/// The time after which a node has failed to do what it must.
+pub(crate) const TIMEOUT_MS: u64 = 2000;
+/// The one key that the clients use.
+const KEY: u64 = 0;
+
+pub(crate) fn write(value: u64) -> Value {
+    json!({ "type": "write", "key": KEY, "value": value })
+}
+
+pub(crate) fn read() -> Value {
+    json!({ "type": "read", "key": KEY })
+}
+
+pub(crate) fn cas(from: u64, to: u64) -> Value {
+    json!({ "type": "cas", "key": KEY, "from": from, "to": to })
+}
+
+/// A node that the lab plays. While it is connected, it answers `append` like a correct follower.
+#[derive(Default)]
+pub(crate) struct Peer {
+    pub term: u64,
+    pub log: Vec<Entry>,
+    pub is_cut_off: bool,
+    /// It stores and acknowledges no entry of this term, as if those were still waiting for its disk.
+    pub withheld_term: Option<u64>,
+}
+
+impl Peer {
+    /// Returns whether the entries fit, and the index for the answer.
+    fn append(&mut self, append: &Append) -> (bool, usize) {
+        let previous = append.previous;
+        self.term = self.term.max(append.term);
+        let fits = self.log.get(..previous.index).is_some_and(|log| LogEnd::of(log) == previous);
+        if append.term < self.term || !fits {
+            return (false, self.log.len().min(previous.index.saturating_sub(1)));
+        }
+        let mut index = previous.index;
+        for entry in
+            append.entries.iter().take_while(|entry| Some(entry.term) != self.withheld_term)
+        {
+            if self.log.get(index).is_none_or(|present| present.term != entry.term) {
+                self.log.truncate(index);
+                self.log.push(entry.clone());
+            }
+            index += 1;
+        }
+        (true, index)
+    }
+
+    /// The operation of this client in the log.
+    pub(crate) fn op_of(&self, client: &str) -> Option<&Op> {
+        self.log.iter().filter_map(|entry| entry.op.as_ref()).find(|op| op.client == client)
+    }
+}
+
+/// A peer that the lab lets lead.
+#[derive(Clone)]
+pub(crate) struct Leader {
+    pub name: &'static str,
+    pub term: u64,
+    pub log: Vec<Entry>,
+    pub commit: usize,
+}
+
+impl Leader {
+    /// The `append` with all entries behind this index.
+    pub(crate) fn append_after(&self, index: usize) -> Append {
+        let (before, entries) = self.log.split_at(index);
+        let (term, commit) = (self.term, self.commit);
+        Append { term, previous: LogEnd::of(before), entries: entries.to_vec(), commit }
+    }
+
+    pub(crate) fn heartbeat(&self) -> Append {
+        self.append_after(self.log.len())
+    }
+
+    pub(crate) fn push(&mut self, op: Op) {
+        self.log.push(Entry { term: self.term, op: Some(op) });
+    }
+}
+
+/// Everything around the node under test.
+pub(crate) struct Cluster<'s, 'n> {
+    pub stage: &'s mut Stage<'n>,
+    peers: BTreeMap<String, Peer>,
+    referee: Referee,
+    /// The latest term that the node or a peer has used.
+    term: u64,
+    /// The first reply to each client.
+    replies: BTreeMap<String, Value>,
+}
+
+impl<'s, 'n> Cluster<'s, 'n> {
+    pub(crate) fn new(stage: &'s mut Stage<'n>) -> Self {
+        let others = stage.names().iter().filter(|name| *name != stage.name());
+        let peers = others.map(|name| (name.clone(), Peer::default())).collect();
+        let referee = Referee::new(stage.names().len(), stage.language());
+        Self { stage, peers, referee, term: 0, replies: BTreeMap::new() }
+    }
+
+    pub(crate) const fn language(&self) -> Language {
+        self.stage.language()
+    }
+
+    pub(crate) fn tell(&mut self, sentence: impl Into<String>) {
+        self.stage.tell(sentence);
+    }
+
+    pub(crate) fn fail<T>(&mut self, rule: Rule, sentence: impl Into<String>) -> Result<T, Stop> {
+        Err(self.stage.fail(rule, sentence))
+    }
+
+    pub(crate) fn peer(&mut self, name: &str) -> &mut Peer {
+        self.peers.get_mut(name).expect("scripts and the stage name only peers of the cluster")
+    }
+
+    /// Connects these peers to the node, and cuts the others off.
+    pub(crate) fn connect_only(&mut self, names: &[&str]) {
+        for (name, peer) in &mut self.peers {
+            peer.is_cut_off = !names.contains(&name.as_str());
+        }
+    }
+
+    /// Cuts the power, and returns the number of records that were not flushed.
+    pub(crate) fn cut_power(&mut self) -> Result<usize, Stop> {
+        let lost_records = self.stage.cut_power()?;
+        self.referee.record_power_cut(lost_records);
+        Ok(lost_records)
+    }
+
+    /// A term that is later than all so far, also if the node has begun one and is still flushing it.
+    pub(crate) const fn new_term(&mut self) -> u64 {
+        self.skip_terms(2)
+    }
+
+    pub(crate) const fn skip_terms(&mut self, count: u64) -> u64 {
+        self.term += count;
+        self.term
+    }
+
+    /// Takes the node's next message and its receiver, checks it, and lets a connected follower answer it.
+    pub(crate) fn next(&mut self, deadline_ns: u64) -> Result<Option<(String, Sent)>, Stop> {
+        let Some(message) = self.stage.receive(deadline_ns)? else { return Ok(None) };
+        let sent = Sent::parse(&message, self.language()).or_else(|clause| {
+            let (body, dest) = (abbreviate(&message.body, 240), &message.dest);
+            fail!(
+                self,
+                rules::FORMAT,
+                "You sent {body} to {dest}, but {clause}.",
+                "Vous avez envoyé {body} à {dest}, mais {clause}."
+            )
+        })?;
+        self.term = self.term.max(sent.term().unwrap_or(0));
+        self.referee.check(&message.dest, &sent).or_else(|(rule, end)| self.fail(rule, end))?;
+        match &sent {
+            Sent::Append(append) if !self.peer(&message.dest).is_cut_off => {
+                let peer = self.peer(&message.dest);
+                let ((success, index), term) = (peer.append(append), peer.term);
+                if success {
+                    self.referee.record_acknowledgement(term, &message.dest, index);
+                }
+                self.send_appended(&message.dest, term, success, index);
+            }
+            Sent::Reply(body) if message.in_reply_to() == Some(1) => {
+                self.replies.entry(message.dest.clone()).or_insert_with(|| body.clone());
+            }
+            Sent::Reply(body) => {
+                let body = abbreviate(body, 120);
+                return fail!(
+                    self,
+                    rules::FORMAT,
+                    "You sent {body} to a client, but its `in_reply_to` must be 1.",
+                    "Vous avez envoyé {body} à un client, mais son `in_reply_to` doit valoir 1."
+                );
+            }
+            _ => {}
+        }
+        Ok(Some((message.dest, sent)))
+    }
+
+    /// Lets time pass until `pick` returns something for a message of the node, for at most this long.
+    pub(crate) fn watch<T>(
+        &mut self,
+        milliseconds: u64,
+        mut pick: impl FnMut(&str, Sent) -> Option<T>,
+    ) -> Result<Option<T>, Stop> {
+        let deadline_ns = self.stage.after_ms(milliseconds);
+        while let Some((dest, sent)) = self.next(deadline_ns)? {
+            if let Some(found) = pick(&dest, sent) {
+                return Ok(Some(found));
+            }
+        }
+        Ok(None)
+    }
+
+    pub(crate) fn wait(&mut self, milliseconds: u64) -> Result<(), Stop> {
+        self.watch(milliseconds, |_, _| None::<()>).map(drop)
+    }
+
+    /// Lets time pass until the condition holds, and returns false if it does not within the timeout.
+    pub(crate) fn wait_until(
+        &mut self,
+        mut holds: impl FnMut(&mut Self) -> bool,
+    ) -> Result<bool, Stop> {
+        let deadline_ns = self.stage.after_ms(TIMEOUT_MS);
+        while !holds(self) {
+            if self.next(deadline_ns)?.is_none() {
+                return Ok(false);
+            }
+        }
+        Ok(true)
+    }
+
+    pub(crate) fn send_vote(&mut self, voter: &str, term: u64, is_granted: bool) {
+        if is_granted {
+            self.referee.record_vote(term, voter);
+        }
+        self.stage.send(voter, json!({ "type": "vote", "term": term, "granted": is_granted }));
+    }
+
+    pub(crate) fn send_append(&mut self, leader: &str, append: &Append) {
+        self.referee.record_commit(append.commit);
+        self.stage.send(leader, append.to_json());
+    }
+
+    pub(crate) fn send_appended(&mut self, peer: &str, term: u64, success: bool, index: usize) {
+        let body = json!({ "type": "appended", "term": term, "success": success, "index": index });
+        self.stage.send(peer, body);
+    }
+}
+
+/// Elections.
+impl Cluster<'_, '_> {
+    /// Waits until the node campaigns in a new term. Returns that term, and the end of the node's log.
+    pub(crate) fn await_campaign(&mut self) -> Result<(u64, LogEnd), Stop> {
+        let before = self.term;
+        let campaign = self.watch(TIMEOUT_MS, |_, sent| match sent {
+            Sent::RequestVote { term, end } if term > before => Some((term, end)),
+            _ => None,
+        })?;
+        let Some(campaign) = campaign else {
+            return fail!(
+                self,
+                rules::CAMPAIGN,
+                "For two seconds you heard from no leader, but sent no `request_vote` for a term after {before}.",
+                "Pendant deux secondes, aucun leader ne vous a écrit, mais vous n'avez envoyé aucun \
+             `request_vote` pour un mandat postérieur à {before}."
+            );
+        };
+        Ok(campaign)
+    }
+
+    /// Lets the node win an election with the votes of these peers, and returns its term.
+    pub(crate) fn elect(&mut self, voters: &[&str]) -> Result<u64, Stop> {
+        let (before, deadline_ns) = (self.term, self.stage.after_ms(TIMEOUT_MS));
+        let (mut has_campaigned, mut asked) = (false, Vec::new());
+        while let Some((dest, sent)) = self.next(deadline_ns)? {
+            match sent {
+                Sent::RequestVote { term, .. } if term > before => {
+                    has_campaigned = true;
+                    if voters.contains(&dest.as_str()) {
+                        self.peer(&dest).term = term;
+                        self.send_vote(&dest, term, true);
+                        asked.push(dest);
+                    }
+                }
+                Sent::Append(Append { term, .. }) if term > before => {
+                    tell!(
+                        self,
+                        "You became the leader of term {term}.",
+                        "Vous êtes devenu le leader du mandat {term}."
+                    );
+                    return Ok(term);
+                }
+                _ => {}
+            }
+        }
+        let ignored = voters.iter().find(|voter| !asked.iter().any(|name| name == *voter));
+        match ignored {
+            _ if !has_campaigned => fail!(
+                self,
+                rules::CAMPAIGN,
+                "For two seconds you heard from no leader, but sent no `request_vote` for a new term.",
+                "Pendant deux secondes, aucun leader ne vous a écrit, mais vous n'avez envoyé aucun \
+             `request_vote` pour un nouveau mandat."
+            ),
+            Some(voter) => fail!(
+                self,
+                rules::CAMPAIGN,
+                "You campaigned, but never asked {voter}.",
+                "Vous vous êtes présenté, mais sans jamais demander sa voix à {voter}."
+            ),
+            None => {
+                let voters = voters.join(self.language().choose([" and ", " et "]));
+                fail!(
+                    self,
+                    rules::WIN,
+                    "You campaigned and {voters} voted for you, but you sent no `append`.",
+                    "Vous vous êtes présenté et avez reçu le vote de {voters}, mais vous n'avez envoyé aucun \
+             `append`."
+                )
+            }
+        }
+    }
+
+    /// Asks for a vote again and again, for longer than a node may ignore candidates after it had a leader. Returns as
+    /// soon as the vote is granted.
+    pub(crate) fn ask_for_vote(
+        &mut self,
+        candidate: &str,
+        term: u64,
+        end: LogEnd,
+    ) -> Result<bool, Stop> {
+        self.ask_for_vote_within(LONG_WAIT_MS, candidate, term, end)
+    }
+
+    pub(crate) fn ask_for_vote_within(
+        &mut self,
+        milliseconds: u64,
+        candidate: &str,
+        term: u64,
+        end: LogEnd,
+    ) -> Result<bool, Stop> {
+        self.term = self.term.max(term);
+        let request = json!({ "type": "request_vote", "term": term, "last_index": end.index, "last_term": end.term });
+        let is_grant = |dest: &str, sent| {
+            (dest == candidate && matches!(sent, Sent::Vote { is_granted: true, .. })).then_some(())
+        };
+        for _ in 0..milliseconds / HEARTBEAT_MS {
+            self.stage.send(candidate, request.clone());
+            if self.watch(HEARTBEAT_MS, is_grant)?.is_some() {
+                return Ok(true);
+            }
+        }
+        Ok(false)
+    }
+
+    /// Campaigns with a log that is up to date until the node grants its vote, and returns the term.
+    pub(crate) fn obtain_vote(&mut self, candidate: &str, end: LogEnd) -> Result<u64, Stop> {
+        for _ in 0..4 {
+            let term = self.skip_terms(5);
+            if self.ask_for_vote(candidate, term, end)? {
+                tell!(
+                    self,
+                    "You gave {candidate} your vote in term {term}.",
+                    "Vous avez donné votre voix à {candidate} pour le mandat {term}."
+                );
+                return Ok(term);
+            }
+        }
+        let LogEnd { index, term } = end;
+        fail!(
+            self,
+            rules::GRANT,
+            "{candidate} asked for your vote in four new terms, with `last_index` {index} and `last_term` \
+             {term}. You never granted it.",
+            "{candidate} a demandé votre voix dans quatre nouveaux mandats, avec `last_index` {index} et \
+             `last_term` {term}. Vous ne l'avez jamais accordée."
+        )
+    }
+}
+
+/// Replication from a leader that the lab plays.
+impl Cluster<'_, '_> {
+    /// Lets a peer win a new term with the votes of other peers. It begins with this log.
+    pub(crate) fn new_leader(&mut self, name: &'static str, log: &[Entry]) -> Leader {
+        Leader { name, term: self.new_term(), log: log.to_vec(), commit: 0 }
+    }
+
+    /// The request of a new client of this peer.
+    pub(crate) fn new_op(&mut self, peer: &str, mut request: Value) -> Op {
+        request["msg_id"] = json!(1);
+        Op::new(request, self.stage.new_client(), peer)
+    }
+
+    /// Adds a write of each value to the leader's log.
+    pub(crate) fn add_writes(&mut self, leader: &mut Leader, values: &[u64]) {
+        for value in values {
+            leader.push(self.new_op(leader.name, write(*value)));
+        }
+    }
+
+    /// Gives the log of a leader to itself and to these peers.
+    pub(crate) fn spread(&mut self, leader: &Leader, peers: &[&str]) {
+        for name in peers.iter().chain([&leader.name]) {
+            let peer = self.peer(name);
+            (peer.term, peer.log) = (leader.term, leader.log.clone());
+        }
+    }
+
+    /// Sends the entries behind `previous`, and earlier ones after a rejection. Returns at the moment when the node has
+    /// acknowledged the whole log.
+    pub(crate) fn replicate(&mut self, leader: &Leader, mut previous: usize) -> Result<(), Stop> {
+        let (name, term, length) = (leader.name, leader.term, leader.log.len());
+        let deadline_ns = self.stage.after_ms(TIMEOUT_MS);
+        let mut last_answer = None;
+        while self.stage.now_ns() < deadline_ns {
+            self.send_append(name, &leader.append_after(previous));
+            let answer = self.watch(HEARTBEAT_MS, |dest, sent| {
+                let is_answer =
+                    matches!(sent, Sent::Acknowledgement { .. } | Sent::Rejection { .. });
+                (dest == name && is_answer).then_some(sent)
+            })?;
+            match answer {
+                Some(Sent::Acknowledgement { term: of, index })
+                    if of == term && index == length =>
+                {
+                    return Ok(());
+                }
+                Some(Sent::Acknowledgement { term: of, index }) if of == term && index > length => {
+                    return fail!(
+                        self,
+                        rules::ACKNOWLEDGE,
+                        "You acknowledged index {index} to {name}, whose log ends at index {length}.",
+                        "Vous avez acquitté l'index {index} auprès de {name}, dont le journal finit à l'index {length}."
+                    );
+                }
+                Some(Sent::Rejection { hint, .. }) => {
+                    previous = hint.min(previous.saturating_sub(1));
+                }
+                _ => {}
+            }
+            last_answer = answer.or(last_answer);
+        }
+        self.fail_to_replicate(leader, previous, last_answer)
+    }
+
+    /// Explains, from its last answer, why the node has not acknowledged the leader's log.
+    fn fail_to_replicate(
+        &mut self,
+        leader: &Leader,
+        previous: usize,
+        last_answer: Option<Sent>,
+    ) -> Result<(), Stop> {
+        let (name, term, length) = (leader.name, leader.term, leader.log.len());
+        let (rule, reaction) = match last_answer {
+            Some(answer) if answer.term() != Some(term) => {
+                let other = answer.term().unwrap_or(0);
+                (
+                    rules::FOLLOW,
+                    translate!(
+                        self.language(),
+                        "You answered with term {other}.",
+                        "Vous avez répondu avec le mandat {other}."
+                    ),
+                )
+            }
+            Some(Sent::Acknowledgement { index, .. }) => (
+                rules::ACKNOWLEDGE,
+                translate!(
+                    self.language(),
+                    "You acknowledged only index {index}.",
+                    "Vous n'avez acquitté que l'index {index}."
+                ),
+            ),
+            Some(_) => (
+                rules::ACKNOWLEDGE,
+                translate!(
+                    self.language(),
+                    "You rejected it even with `prev_index` 0.",
+                    "Vous l'avez rejeté même avec `prev_index` 0."
+                ),
+            ),
+            None if previous > 0 => (
+                rules::REJECT,
+                translate!(
+                    self.language(),
+                    "You sent no `appended`.",
+                    "Vous n'avez envoyé aucun `appended`."
+                ),
+            ),
+            None => (
+                rules::ACKNOWLEDGE,
+                translate!(
+                    self.language(),
+                    "You sent no `appended`.",
+                    "Vous n'avez envoyé aucun `appended`."
+                ),
+            ),
+        };
+        fail!(
+            self,
+            rule,
+            "For two seconds {name}, the leader of term {term}, sent you its log, which ends at index \
+             {length}. {reaction}",
+            "Pendant deux secondes, {name}, le leader du mandat {term}, vous a envoyé son journal, qui finit \
+             à l'index {length}. {reaction}"
+        )
+    }
+
+    /// Sends an `append` that must not be accepted. Returns the index that the node acknowledges nevertheless, if that
+    /// is at least `index_min`.
+    pub(crate) fn offer(
+        &mut self,
+        leader: &str,
+        append: &Append,
+        index_min: usize,
+    ) -> Result<Option<usize>, Stop> {
+        self.send_append(leader, append);
+        self.watch(HEARTBEAT_MS + HEARTBEAT_MS / 2, |dest, sent| match sent {
+            Sent::Acknowledgement { index, .. } if dest == leader && index >= index_min => {
+                Some(index)
+            }
+            _ => None,
+        })
+    }
+}
+
+/// Clients.
+impl Cluster<'_, '_> {
+    /// The reply that this client has got, unless it is an error that says nothing about the key.
+    pub(crate) fn result(&self, client: &str) -> Option<&Value> {
+        let is_about_key = |reply: &Value| {
+            matches!(
+                reply["code"].as_i64(),
+                Some(code::KEY_DOES_NOT_EXIST | code::PRECONDITION_FAILED)
+            )
+        };
+        self.replies.get(client).filter(|reply| reply["type"] != "error" || is_about_key(reply))
+    }
+
+    pub(crate) fn reply(&self, client: &str) -> Option<&Value> {
+        self.replies.get(client)
+    }
+
+    /// Sends a request to the node as leader, and returns the result at the moment when it is sent. A new leader may
+    /// refuse requests for a while, so they are repeated after a definite error.
+    pub(crate) fn call(&mut self, request: &Value) -> Result<Value, Stop> {
+        let deadline_ns = self.stage.after_ms(TIMEOUT_MS);
+        loop {
+            let client = self.stage.request(request.clone());
+            if !self.wait_until(|cluster| cluster.reply(&client).is_some())? {
+                return fail!(
+                    self,
+                    rules::SERVE,
+                    "A client sent you {request}. A majority answered every `append`, but the client got no reply.",
+                    "Un client vous a envoyé {request}. Une majorité a répondu à chaque `append`, mais le client n'a \
+             reçu aucune réponse."
+                );
+            }
+            if let Some(result) = self.result(&client) {
+                return Ok(result.clone());
+            }
+            let error = &self.replies[&client];
+            let is_definite = error["code"].as_i64().is_some_and(code::is_definite);
+            if !is_definite || self.stage.now_ns() > deadline_ns {
+                let error = abbreviate(error, 160);
+                return fail!(
+                    self,
+                    rules::SERVE,
+                    "A client sent you {request}. You answered {error}.",
+                    "Un client vous a envoyé {request}. Vous avez répondu {error}."
+                );
+            }
+            self.wait(HEARTBEAT_MS)?;
+        }
+    }
+
+    /// Calls the node, and fails unless the result has the fields of `expected`.
+    pub(crate) fn expect(&mut self, request: &Value, expected: &Value) -> Result<(), Stop> {
+        let result = self.call(request)?;
+        if has_fields(&result, expected) {
+            return Ok(());
+        }
+        let result = abbreviate(&result, 160);
+        fail!(
+            self,
+            rules::SERVE,
+            "A client sent you {request}. You answered {result} instead of {expected}.",
+            "Un client vous a envoyé {request}. Vous avez répondu {result} au lieu de {expected}."
+        )
+    }
+
+    pub(crate) fn commit_write(&mut self, value: u64) -> Result<(), Stop> {
+        self.expect(&write(value), &json!({ "type": "write_ok" }))?;
+        tell!(
+            self,
+            "You confirmed a client's write of {value}.",
+            "Vous avez confirmé à un client l'écriture de {value}."
+        );
+        Ok(())
+    }
+
+    /// Reads the key, and fails with the rule unless it has this value.
+    pub(crate) fn expect_value(&mut self, value: u64, rule: Rule) -> Result<(), Stop> {
+        let result = self.call(&read())?;
+        self.check_value(&result, value, rule)
+    }
+
+    pub(crate) fn check_value(
+        &mut self,
+        result: &Value,
+        value: u64,
+        rule: Rule,
+    ) -> Result<(), Stop> {
+        if has_fields(result, &json!({ "type": "read_ok", "value": value })) {
+            return Ok(());
+        }
+        let found = describe_read(result);
+        fail!(
+            self,
+            rule,
+            "You answered a read with {found} instead of {value}.",
+            "Vous avez répondu {found} à une lecture, au lieu de {value}."
+        )
+    }
+}
+
+/// True if `object` has all fields of `expected`, with the same values.
+pub(crate) fn has_fields(object: &Value, expected: &Value) -> bool {
+    expected.as_object().into_iter().flatten().all(|(field, value)| object[field] == *value)
+}
+
+/// The value in the reply to a read, or else the whole reply.
+pub(crate) fn describe_read(reply: &Value) -> String {
+    abbreviate(reply.get("value").filter(|_| reply["type"] == "read_ok").unwrap_or(reply), 120)
+}

@@ -1,0 +1,106 @@
+//! The rules of Raft that the scenes and the random runs check.
+
+use tester::rules;
+
+rules! {
+    FORMAT = "format":
+        "Messages have the documented fields, so that nodes by different authors understand each other.",
+        "Les messages ont les champs documentés, pour que des nœuds d'auteurs différents se comprennent.";
+    CAMPAIGN = "campaign":
+        "A node that hears from no leader for 150 to 300 ms asks all peers for votes in a new term.",
+        "Un nœud sans nouvelles d'un leader pendant 150 à 300 ms demande leur voix à tous ses pairs, dans un nouveau \
+         mandat.";
+    WIN = "win":
+        "A candidate with the votes of a majority, its own included, leads and sends `append` at once.",
+        "Un candidat qui a les voix d'une majorité, la sienne comprise, devient leader et envoie aussitôt `append`.";
+    HEARTBEAT = "heartbeat":
+        "A leader sends `append` to every peer every 50 ms, so that none starts an election.",
+        "Un leader envoie `append` à chaque pair toutes les 50 ms, pour qu'aucun ne lance d'élection.";
+    FOLLOW = "follow":
+        "A node follows a leader whose term is at least its own, and does not campaign against it.",
+        "Un nœud suit un leader dont le mandat est au moins égal au sien, et ne se présente pas contre lui.";
+    RANDOM_TIMEOUT = "random-timeout":
+        "Election timeouts are random. Otherwise nodes campaign at the same moment and split the vote every time.",
+        "Les délais d'élection sont aléatoires. Sinon, les nœuds se présentent au même instant et se partagent les \
+         voix à chaque fois.";
+    GRANT = "grant":
+        "A node that has not voted in a term votes for a candidate whose log is up to date.",
+        "Un nœud qui n'a pas voté dans un mandat vote pour un candidat dont le journal est à jour.";
+    ONE_VOTE = "one-vote":
+        "A node votes at most once in a term. Otherwise two candidates can both win it.",
+        "Un nœud vote au plus une fois par mandat. Sinon, deux candidats peuvent gagner le même mandat.";
+    MAJORITY = "majority":
+        "A leader needs votes that a majority of different nodes has granted for its own term.",
+        "Il faut à un leader les voix d'une majorité de nœuds différents, accordées pour son propre mandat.";
+    OLD_TERM = "old-term":
+        "A node refuses or ignores messages whose term is earlier than its own.",
+        "Un nœud refuse ou ignore les messages dont le mandat est antérieur au sien.";
+    STEP_DOWN = "step-down":
+        "A node that sees a later term in any message adopts it and becomes a follower.",
+        "Un nœud qui voit un mandat plus récent, dans n'importe quel message, l'adopte et devient suiveur.";
+    REPLICATE = "replicate":
+        "A leader sends its entries until every follower has them, and goes back after a rejection.",
+        "Un leader envoie ses entrées jusqu'à ce que chaque suiveur les ait, et recule après un rejet.";
+    MATCH = "match":
+        "A follower accepts entries only if its log has an entry at `prev_index` whose term is `prev_term`.",
+        "Un suiveur n'accepte des entrées que si son journal a, à `prev_index`, une entrée du mandat `prev_term`.";
+    REJECT = "reject":
+        "A follower rejects entries that do not fit its log, so that the leader sends earlier ones.",
+        "Un suiveur rejette les entrées qui ne se raccordent pas à son journal, pour que le leader en envoie de plus \
+         anciennes.";
+    ACKNOWLEDGE = "acknowledge":
+        "A follower stores entries that fit its log, and answers with the index of the last one that matches.",
+        "Un suiveur enregistre les entrées qui se raccordent à son journal, et répond avec l'index de la dernière qui \
+         concorde.";
+    KEEP_ENTRIES = "keep-entries":
+        "A follower deletes entries only where they conflict with the leader's. The leader counts on the others.",
+        "Un suiveur ne supprime des entrées que là où elles contredisent celles du leader. Le leader compte sur les \
+         autres.";
+    COMMIT_LIMIT = "commit-limit":
+        "A follower commits no further than the last entry that the same `append` has confirmed.",
+        "Un suiveur ne valide rien au-delà de la dernière entrée que le même `append` a confirmée.";
+    COMMIT_MAJORITY = "commit-majority":
+        "A leader commits an entry, and answers its client, only after a majority has acknowledged it in this term.",
+        "Un leader ne valide une entrée, et ne répond à son client, qu'une fois qu'une majorité l'a acquittée pendant \
+         ce mandat.";
+    COMMIT_OWN_TERM = "commit-own-term":
+        "A leader counts copies only for entries of its own term. Earlier ones can still be replaced (figure 8).",
+        "Un leader ne compte les copies que pour les entrées de son mandat. Les plus anciennes peuvent encore être \
+         remplacées (figure 8).";
+    UP_TO_DATE = "up-to-date":
+        "A node votes only for a log that is as up to date as its own: the last term decides, then the length.",
+        "Un nœud ne vote que pour un journal aussi à jour que le sien : le dernier mandat décide, puis la longueur.";
+    DURABLE_VOTE = "durable-vote":
+        "The term and the vote are flushed to the disk before a node acts on them, and are loaded after a crash.",
+        "Le mandat et la voix sont rendus durables sur le disque avant qu'un nœud s'en serve, et rechargés après une \
+         panne.";
+    DURABLE_LOG = "durable-log":
+        "An entry is flushed to the disk before it is acknowledged or counted, and is loaded after a crash.",
+        "Une entrée est rendue durable sur le disque avant d'être acquittée ou comptée, et rechargée après une panne.";
+    SERVE = "serve":
+        "A leader that reaches a majority answers requests with the results of applying its log in order.",
+        "Un leader qui joint une majorité répond aux requêtes avec les résultats obtenus en appliquant son journal \
+         dans l'ordre.";
+    FORWARD = "forward":
+        "A follower forwards a request to the leader, and answers the client when it applies that entry.",
+        "Un suiveur transmet une requête au leader, et répond au client quand il applique cette entrée.";
+    FRESH_READ = "fresh-read":
+        "A read goes through the log. Without a majority, a node cannot tell whether its own data is out of date.",
+        "Une lecture passe par le journal. Sans majorité, un nœud ne peut pas savoir si ses propres données sont \
+         périmées.";
+    ONCE = "once":
+        "A request takes effect once. Its copies have the same `client` and the same `msg_id`.",
+        "Une requête ne prend effet qu'une fois. Ses copies ont le même `client` et le même `msg_id`.";
+    ONE_LEADER = "one-leader":
+        "A term has at most one leader.",
+        "Un mandat a au plus un leader.";
+    LOG_MATCHING = "log-matching":
+        "Entries with the same index and term hold the same operation, and follow the same entries.",
+        "Deux entrées de même index et de même mandat portent la même opération, et suivent les mêmes entrées.";
+    KEEP_COMMITTED = "keep-committed":
+        "A committed entry is in the log of every later leader.",
+        "Une entrée validée figure dans le journal de tous les leaders suivants.";
+    ELECT = "elect":
+        "Within two seconds after the last fault, a majority follows one leader.",
+        "Moins de deux secondes après la dernière panne, une majorité suit un même leader.";
+}

@@ -1,0 +1,213 @@
+//! `raft`: the clients of `lin-kv`, for nodes that speak the five messages of the Raft labs.
+//!
+//! A history shows a mistake only if a client happens to see it. The messages show it when it is made, so
+//! [`Invariants`] checks each of them. After the faults, the nodes must elect a leader and serve requests again.
+
+mod invariants;
+#[cfg(test)]
+mod tests;
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use kernel::Rng;
+use serde_json::{Value, json};
+use tester::{
+    SECOND_NS,
+    explain::format_time,
+    history::Operation,
+    language::Language,
+    message::{Message, abbreviate, node_name},
+    options::Options,
+    scenes::Rule,
+    translate,
+    verdict::{Verdict, Violation},
+    workloads::{
+        CustomWorkload, Workload, WorkloadKind,
+        lin_kv::{self, LinKv},
+        replies::{ReplyFields, reply},
+    },
+};
+
+use self::invariants::Invariants;
+use super::{messages::Sent, rules};
+
+pub(crate) const KIND: WorkloadKind = WorkloadKind::Custom(&CustomWorkload {
+    name: "raft",
+    create: |options| Ok(Box::new(Raft::new(options))),
+    reply_fields: ReplyFields::Only(&[]),
+    has_refusals: true,
+});
+
+/// The time after the last fault within which a majority must follow one leader.
+const ELECTION_NS_MAX: u64 = 2 * SECOND_NS;
+/// The final requests of one client. A follower may refuse them all; then the leader's clients succeed.
+const FINAL_REQUESTS_MAX: usize = 8;
+
+struct Raft {
+    store: LinKv,
+    invariants: Invariants,
+    language: Language,
+    node_count: usize,
+    time_limit_ns: u64,
+    /// The first message that broke a rule.
+    violation: Option<Violation>,
+    started: BTreeSet<usize>,
+    /// When all faults end. It is known when all nodes have answered `init`.
+    healed_ns: Option<u64>,
+    /// For each term, the nodes that have sent `append` or `appended` in the two seconds after that.
+    active: BTreeMap<u64, BTreeSet<usize>>,
+    has_clients: bool,
+    /// One final request of each kind that has not succeeded yet.
+    unanswered: Vec<Value>,
+    final_request_counts: BTreeMap<usize, usize>,
+}
+
+impl Raft {
+    fn new(options: &Options) -> Self {
+        Self {
+            store: LinKv::new(options),
+            invariants: Invariants::new(options.node_count, options.language),
+            language: options.language,
+            node_count: options.node_count,
+            time_limit_ns: options.time_limit_ns,
+            violation: None,
+            started: BTreeSet::new(),
+            healed_ns: None,
+            active: BTreeMap::new(),
+            has_clients: false,
+            unanswered: vec![
+                json!({ "type": "read", "key": 0 }),
+                json!({ "type": "write", "key": 0, "value": 1 }),
+                json!({ "type": "cas", "key": 0, "from": 1, "to": 2 }),
+            ],
+            final_request_counts: BTreeMap::new(),
+        }
+    }
+
+    fn broken(&self, rule: Rule, summary: String) -> Violation {
+        let guarantee = self.language.choose(rule.text).to_owned();
+        Violation { rule: rule.name, guarantee, summary, ..Violation::default() }
+    }
+
+    fn check_message(
+        &mut self,
+        node: usize,
+        now_ns: u64,
+        message: &Message,
+    ) -> Result<(), (Rule, String)> {
+        let sent = Sent::parse(message, self.language).map_err(|clause| {
+            let (name, time) = (node_name(node), format_time(now_ns));
+            let body = abbreviate(&message.body, 240);
+            let sentence = translate!(
+                self.language,
+                "At {time}, {name} sent {body}, but {clause}.",
+                "À {time}, {name} a envoyé {body}, mais {clause}."
+            );
+            (rules::FORMAT, sentence)
+        })?;
+        let is_after_faults = self
+            .healed_ns
+            .is_some_and(|healed_ns| (healed_ns..=healed_ns + ELECTION_NS_MAX).contains(&now_ns));
+        let is_replication =
+            matches!(sent, Sent::Append(_) | Sent::Acknowledgement { .. } | Sent::Rejection { .. });
+        if let Some(term) = sent.term().filter(|_| is_after_faults && is_replication) {
+            self.active.entry(term).or_default().insert(node);
+        }
+        self.invariants.check(node, &message.dest, now_ns, &sent)
+    }
+
+    /// A single node sends no message from which its role could be seen.
+    fn check_election(&self) -> Option<Violation> {
+        let time = format_time(self.healed_ns.filter(|_| self.node_count > 1)?);
+        let is_settled = |(term, nodes): (&u64, &BTreeSet<usize>)| {
+            nodes.len() > self.node_count / 2
+                && self.invariants.leader_of(*term).is_some_and(|leader| nodes.contains(&leader))
+        };
+        if self.active.iter().any(is_settled) {
+            return None;
+        }
+        let summary = translate!(
+            self.language,
+            "From {time} on, all nodes ran and every message arrived. Two seconds later, no majority had answered \
+             the `append` of one leader. Does every node that does not lead have a running election timer?",
+            "À partir de {time}, tous les nœuds tournaient et chaque message arrivait. Deux secondes plus tard, \
+             aucune majorité n'avait répondu à l'`append` d'un même leader. Chaque nœud qui n'est pas leader a-t-il \
+             un minuteur d'élection en cours ?"
+        );
+        Some(self.broken(rules::ELECT, summary))
+    }
+
+    fn check_final_requests(&self, history: &[Operation]) -> Option<Violation> {
+        let request = self.unanswered.first()?;
+        let index = history
+            .iter()
+            .rposition(|operation| operation.is_final && operation.request == *request)?;
+        let kind = history[index].kind();
+        let summary = translate!(
+            self.language,
+            "All faults had ended, but no node answered a `{kind}` with its result.",
+            "Toutes les pannes étaient terminées, mais aucun nœud n'a répondu à un `{kind}` par son résultat."
+        );
+        let evidence = vec![(index, String::new())];
+        Some(Violation { evidence, ..self.broken(rules::SERVE, summary) })
+    }
+}
+
+impl Workload for Raft {
+    fn request(&mut self, number: u64, client: usize, rng: &mut Rng) -> Value {
+        self.has_clients = true;
+        self.store.request(number, client, rng)
+    }
+
+    fn follow_up(&mut self, operation: &Operation) -> Option<Value> {
+        let is_answered = reply(KIND, operation).is_some() || lin_kv::is_refusal(operation);
+        if operation.is_final && is_answered {
+            self.unanswered.retain(|request| *request != operation.request);
+        }
+        None
+    }
+
+    fn observe(&mut self, node: usize, now_ns: u64, message: &Message) {
+        if message.kind() == "init_ok"
+            && self.started.insert(node)
+            && self.started.len() == self.node_count
+        {
+            self.healed_ns = Some(now_ns + self.time_limit_ns);
+        }
+        if self.violation.is_none() && message.dest.starts_with('n') {
+            let broken = self.check_message(node, now_ns, message).err();
+            self.violation = broken.map(|(rule, summary)| self.broken(rule, summary));
+        }
+    }
+
+    fn has_final_phase(&self) -> bool {
+        true
+    }
+
+    fn settling_ns(&self) -> u64 {
+        ELECTION_NS_MAX
+    }
+
+    /// A run without requests tests only elections.
+    fn final_request(&mut self, client: usize) -> Option<Value> {
+        let count = self.final_request_counts.entry(client).or_default();
+        *count += 1;
+        self.unanswered
+            .first()
+            .filter(|_| self.has_clients && *count <= FINAL_REQUESTS_MAX)
+            .cloned()
+    }
+
+    fn timeout_ns(&self) -> u64 {
+        self.store.timeout_ns()
+    }
+
+    fn check(&self, history: &[Operation], server_messages: u64) -> Verdict {
+        let mut verdict = self.store.check(history, server_messages);
+        // A broken invariant is the cause of whatever the clients have seen.
+        verdict.violation = (self.violation.clone().or(verdict.violation))
+            .or_else(|| self.check_election())
+            .or_else(|| self.check_final_requests(history));
+        verdict
+    }
+}

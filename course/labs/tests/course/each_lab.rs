@@ -1,0 +1,70 @@
+//! The tests that every lab has. The build script declares them for each folder.
+
+use archipel_labs::{CodeLanguage, Lab, Plan, Version};
+use tester::language::Language;
+
+use crate::judge::{self, assert_fails, assert_passes};
+
+macro_rules! lab_tests {
+    ($module:ident, $name:literal) => {
+        mod $module {
+            use archipel_labs::CodeLanguage;
+
+            #[test]
+            #[ignore = "takes long: `cargo xtask ci --only real` runs it"]
+            fn only_the_solution_passes_in_python() {
+                super::assert_only_the_solution_passes($name, CodeLanguage::Python);
+            }
+
+            #[test]
+            #[ignore = "needs Node: `cargo xtask ci --only real` runs it"]
+            fn only_the_solution_passes_in_typescript() {
+                super::assert_only_the_solution_passes($name, CodeLanguage::TypeScript);
+            }
+
+            #[test]
+            #[ignore = "takes long: `cargo xtask ci --only real` runs it"]
+            fn mistakes_are_explained_and_other_shapes_pass() {
+                super::assert_mistakes_are_explained_and_other_shapes_pass($name);
+            }
+        }
+    };
+}
+
+include!(concat!(env!("OUT_DIR"), "/lab_tests.rs"));
+
+fn assert_only_the_solution_passes(name: &str, code_language: CodeLanguage) {
+    let lab = Lab::named(name).unwrap();
+    let text = |version| lab.program(code_language, version, Language::English).unwrap();
+    assert_passes(lab, code_language, &text(Version::Solution), "the solution");
+    if let Some(expected) = &lab.starter_failure {
+        let failure = assert_fails(lab, code_language, &text(Version::Starter), "the starter");
+        let found = (failure.place.scene(), failure.rule);
+        assert_eq!(found, (Some(&*expected.scene), &*expected.rule), "{}", failure.story);
+    }
+    let refuses_everything = match code_language {
+        CodeLanguage::Python => "from node import Node\nNode().run()\n",
+        CodeLanguage::TypeScript => "import { Node } from \"./node.ts\";\nnew Node().run();\n",
+    };
+    let grade =
+        judge::grade_text(Plan::whole(lab, Language::English), code_language, refuses_everything);
+    assert!(
+        grade.first_failure().is_some_and(|failure| failure.rule != "exit"),
+        "{name}: refusing everything passes"
+    );
+}
+
+fn assert_mistakes_are_explained_and_other_shapes_pass(name: &str) {
+    let (lab, mut catching) = (Lab::named(name).unwrap(), Vec::new());
+    for mistake in judge::mistakes(name) {
+        let what = &mistake.patch.name;
+        let failure = assert_fails(lab, CodeLanguage::Python, &mistake.patch.program, what);
+        assert!(mistake.is_explained_by(&failure), "{what}: `{}`: {}", failure.rule, failure.story);
+        catching.extend(failure.place.scene());
+    }
+    crate::raft::assert_each_scene_is_the_first_to_catch_a_mistake(name, &catching);
+    let shapes = lab.shapes(&judge::folder(name)).unwrap();
+    for shape in shapes.into_iter().chain(crate::raft::shapes(name)) {
+        assert_passes(lab, CodeLanguage::Python, &shape.program, &shape.name);
+    }
+}

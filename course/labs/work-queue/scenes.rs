@@ -1,0 +1,168 @@
+//! Scenes in which workers die or stall.
+
+use tester::scenes::{Scene, Stage, Stop, request::scene};
+
+use super::workers::Workers;
+
+pub(crate) const SCENES: &[Scene] = &[
+    scene("two-tasks", two_tasks, ["Two workers do two tasks.", "Deux workers font deux tâches."]),
+    scene(
+        "dead-worker",
+        dead_worker,
+        ["A worker takes a task and dies.", "Un worker prend une tâche et meurt."],
+    ),
+    scene(
+        "busy-worker",
+        busy_worker,
+        ["A worker needs most of its lease.", "Un worker utilise presque tout son bail."],
+    ),
+    scene(
+        "slow-worker",
+        slow_worker,
+        [
+            "A worker reports after another one has got its task.",
+            "Un worker se manifeste alors qu'un autre a reçu sa tâche.",
+        ],
+    ),
+    scene(
+        "late-worker",
+        late_worker,
+        [
+            "A worker reports late, but nobody else has got its task.",
+            "Un worker se manifeste en retard, mais personne d'autre n'a reçu sa tâche.",
+        ],
+    ),
+    scene(
+        "poison-task",
+        poison_task,
+        ["A task kills every worker that takes it.", "Une tâche tue chaque worker qui la prend."],
+    ),
+    scene(
+        "idle-queue",
+        idle_queue,
+        [
+            "The last lease ends, and no worker asks for a task.",
+            "Le dernier bail expire, et aucun worker ne demande de tâche.",
+        ],
+    ),
+    scene(
+        "third-attempt",
+        third_attempt,
+        ["The last attempt succeeds.", "La dernière tentative réussit."],
+    ),
+    scene(
+        "repeated-put",
+        repeated_put,
+        ["A producer puts the same task again.", "Un producteur redépose la même tâche."],
+    ),
+];
+
+fn two_tasks(stage: &mut Stage<'_>) -> Result<(), Stop> {
+    let mut workers = Workers::new(stage);
+    workers.put("mail")?;
+    workers.put("invoice")?;
+    let (first, second) = (workers.take()?, workers.take()?);
+    workers.complete(&first)?;
+    workers.complete(&second)?;
+    workers.wait_for_expiry()?;
+    workers.try_take().map(drop)
+}
+
+fn dead_worker(stage: &mut Stage<'_>) -> Result<(), Stop> {
+    let mut workers = Workers::new(stage);
+    workers.put("mail")?;
+    workers.take()?;
+    workers.wait_for_expiry()?;
+    let second = workers.take()?;
+    workers.try_take()?;
+    workers.complete(&second)
+}
+
+fn busy_worker(stage: &mut Stage<'_>) -> Result<(), Stop> {
+    let mut workers = Workers::new(stage);
+    workers.put("mail")?;
+    // A lease that counts from the `put` ends during this wait.
+    workers.wait_for_expiry()?;
+    let delivery = workers.take()?;
+    workers.wait_within(&delivery)?;
+    workers.try_take()?;
+    workers.complete(&delivery)?;
+    workers.wait_for_expiry()?;
+    workers.try_take().map(drop)
+}
+
+fn slow_worker(stage: &mut Stage<'_>) -> Result<(), Stop> {
+    let mut workers = Workers::new(stage);
+    workers.put("mail")?;
+    let first = workers.take()?;
+    workers.wait_for_expiry()?;
+    workers.take()?;
+    workers.complete_too_late(&first)?;
+    // The refusal must have changed nothing.
+    workers.try_take()?;
+    workers.wait_for_expiry()?;
+    workers.take().map(drop)
+}
+
+/// The queue may accept or refuse the report, but must then act accordingly.
+fn late_worker(stage: &mut Stage<'_>) -> Result<(), Stop> {
+    let mut workers = Workers::new(stage);
+    workers.put("mail")?;
+    let delivery = workers.take()?;
+    workers.wait_for_expiry()?;
+    if workers.try_complete(&delivery)? {
+        workers.try_take().map(drop)
+    } else {
+        workers.take().map(drop)
+    }
+}
+
+fn poison_task(stage: &mut Stage<'_>) -> Result<(), Stop> {
+    let mut workers = Workers::new(stage);
+    workers.put("poison")?;
+    for _ in 0..3 {
+        workers.take()?;
+        workers.expect_dead_letter(None)?;
+        workers.wait_for_expiry()?;
+    }
+    workers.try_take()?;
+    workers.expect_dead_letter(Some("poison"))?;
+    workers.put("mail")?;
+    workers.take().map(drop)
+}
+
+/// A queue that looks for dead letters only during a `take` does not list this one.
+fn idle_queue(stage: &mut Stage<'_>) -> Result<(), Stop> {
+    let mut workers = Workers::new(stage);
+    workers.put("poison")?;
+    for _ in 0..3 {
+        workers.take()?;
+        workers.wait_for_expiry()?;
+    }
+    workers.expect_dead_letter(Some("poison"))
+}
+
+fn third_attempt(stage: &mut Stage<'_>) -> Result<(), Stop> {
+    let mut workers = Workers::new(stage);
+    workers.put("mail")?;
+    for _ in 0..2 {
+        workers.take()?;
+        workers.wait_for_expiry()?;
+    }
+    let third = workers.take()?;
+    workers.try_take()?;
+    workers.complete(&third)?;
+    workers.wait_for_expiry()?;
+    workers.expect_dead_letter(None)
+}
+
+fn repeated_put(stage: &mut Stage<'_>) -> Result<(), Stop> {
+    let mut workers = Workers::new(stage);
+    workers.put("mail")?;
+    let delivery = workers.take()?;
+    workers.put("mail")?;
+    workers.try_take()?;
+    workers.complete(&delivery)?;
+    workers.put("mail")?;
+    workers.try_take().map(drop)
+}
