@@ -176,7 +176,7 @@ pub fn create(options: &Options) -> Created {
     }
     let workload: Box<dyn Workload> = match options.workload {
         WorkloadKind::Echo => Box::new(echo::Echo::new(options)),
-        WorkloadKind::UniqueIds => Box::new(unique_ids::UniqueIds),
+        WorkloadKind::UniqueIds => Box::new(unique_ids::UniqueIds(options.language)),
         WorkloadKind::Broadcast | WorkloadKind::GSet => Box::new(set::Set::new(options)),
         WorkloadKind::GCounter | WorkloadKind::PnCounter => {
             Box::new(counter::Counter::new(options))

@@ -11,11 +11,13 @@ use super::{
 };
 use crate::{
     history::Operation,
+    language::Language,
     message::{canonical_text, node_name},
+    translate,
     verdict::{Verdict, Violation},
 };
 
-pub(super) struct UniqueIds;
+pub(super) struct UniqueIds(pub(super) Language);
 
 impl Workload for UniqueIds {
     fn request(&mut self, _number: u64, _client: usize, _rng: &mut Rng) -> Value {
@@ -31,14 +33,16 @@ impl Workload for UniqueIds {
                 continue;
             };
             if !is_rounded(&body["id"]) {
-                verdict.violation = Some(duplicate(history, first, index, &body["id"]));
+                verdict.violation = Some(duplicate(history, first, index, &body["id"], self.0));
                 break;
             }
-            verdict.undecided = Some(
+            verdict.undecided = Some(translate!(
+                self.0,
                 "Some ids are numbers of more than 64 bits whose first 16 digits are equal, and the lab cannot \
-                 compare the other digits. Send such ids as strings."
-                    .to_owned(),
-            );
+                 compare the other digits. Send such ids as strings.",
+                "Certains identifiants sont des nombres de plus de 64 bits dont les 16 premiers chiffres sont égaux, \
+                 et le TP ne peut pas comparer les autres. Envoyez-les sous forme de chaînes."
+            ));
         }
         verdict
     }
@@ -56,17 +60,37 @@ fn is_rounded(id: &Value) -> bool {
     }
 }
 
-fn duplicate(history: &[Operation], first: usize, second: usize, id: &Value) -> Violation {
+fn duplicate(
+    history: &[Operation],
+    first: usize,
+    second: usize,
+    id: &Value,
+    language: Language,
+) -> Violation {
     let (one, other) = (node_name(history[first].node), node_name(history[second].node));
+    let (id, remark) =
+        (show(id), language.choose(["it is the same id", "c'est le même identifiant"]));
     Violation {
         rule: "duplicate-id",
-        guarantee: "No id may be generated twice, by one node or by different ones.".to_owned(),
+        guarantee: translate!(
+            language,
+            "No id may be generated twice, by one node or by different ones.",
+            "Aucun identifiant ne doit être généré deux fois, ni par un même nœud, ni par deux nœuds différents."
+        ),
         summary: if one == other {
-            format!("{one} generated the id {} twice.", show(id))
+            translate!(
+                language,
+                "{one} generated the id {id} twice.",
+                "{one} a généré deux fois l'identifiant {id}."
+            )
         } else {
-            format!("Both {one} and {other} generated the id {}.", show(id))
+            translate!(
+                language,
+                "Both {one} and {other} generated the id {id}.",
+                "{one} et {other} ont tous deux généré l'identifiant {id}."
+            )
         },
-        evidence: vec![(first, String::new()), (second, "it is the same id".to_owned())],
+        evidence: vec![(first, String::new()), (second, remark.to_owned())],
         ..Violation::default()
     }
 }
