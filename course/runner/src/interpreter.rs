@@ -18,6 +18,11 @@ use crate::{process::Process, workspace::Workspace};
 /// The shims use private names of the interpreters, so they are loaded only into versions that they were tested with.
 const PYTHON_VERSIONS: RangeInclusive<(u32, u32)> = (3, 7)..=(3, 15);
 const NODE_VERSIONS: RangeInclusive<(u32, u32)> = (14, 18)..=(26, u32::MAX);
+/// The first version of Node that runs TypeScript, and the first that needs no option for it.
+const NODE_STRIPS_TYPES: (u32, u32) = (22, 6);
+const NODE_STRIPS_TYPES_BY_DEFAULT: (u32, u32) = (23, 6);
+/// From this version on, Node has options for V8's compiler Sparkplug.
+const NODE_HAS_SPARKPLUG: (u32, u32) = (18, 0);
 
 /// Each probe prints the version, the path of the executable, and `ready` if the shim loads. The one for Python leaves
 /// out the current folder, whose files could hide modules of the standard library.
@@ -123,6 +128,32 @@ impl Interpreter {
                     .to_owned(),
             )
         }
+    }
+
+    /// The options that the lab gives Node before those of the program.
+    ///
+    /// # Errors
+    /// A sentence, if the script is TypeScript and this version cannot run it.
+    pub(crate) fn node_options(&self, script: &Path) -> Result<Vec<&'static str>, String> {
+        // When its event loop is empty, Node waits for the compilers in other threads, which may wait for it to collect
+        // garbage (nodejs/node#54918). Under the shim, the loop is empty after every step.
+        let mut options = vec!["--no-concurrent-recompilation"];
+        options.extend((self.version >= NODE_HAS_SPARKPLUG).then_some("--no-concurrent-sparkplug"));
+        // The lab sends this signal to a program that hangs. The program writes its stack, and ends.
+        options.extend((self.version >= *NODE_VERSIONS.start()).then_some("--trace-sigint"));
+        let is_typescript =
+            script.extension().is_some_and(|end| end == "ts" || end == "mts" || end == "cts");
+        if !is_typescript || self.version >= NODE_STRIPS_TYPES_BY_DEFAULT {
+            return Ok(options);
+        }
+        if self.version < NODE_STRIPS_TYPES {
+            let ((major, minor), script) = (self.version, script.display());
+            return Err(format!(
+                "Node {major}.{minor} cannot run TypeScript. Install Node 22.6 or later, or compile {script} to \
+                 JavaScript."
+            ));
+        }
+        Ok([options, vec!["--experimental-strip-types", "--no-warnings"]].concat())
     }
 
     /// The command that runs the interpreter with its shim. The program's arguments must follow.

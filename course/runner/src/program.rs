@@ -19,10 +19,6 @@ use crate::{
     workspace::Workspace,
 };
 
-/// The first version of Node that runs TypeScript, and the first that needs no option for it.
-const NODE_STRIPS_TYPES: (u32, u32) = (22, 6);
-const NODE_STRIPS_TYPES_BY_DEFAULT: (u32, u32) = (23, 6);
-
 /// A program that can be started as a node. Its clones share a temporary folder, which goes with the last of them.
 #[derive(Clone, Debug)]
 pub struct Program {
@@ -35,6 +31,8 @@ pub struct Program {
     executable: PathBuf,
     arguments: Vec<OsString>,
     interpreter: Option<Interpreter>,
+    /// The file that the interpreter runs.
+    script: Option<PathBuf>,
     takes_turns: bool,
     workspace: Arc<Workspace>,
 }
@@ -65,6 +63,7 @@ impl Program {
             executable,
             arguments: all,
             interpreter: None,
+            script: None,
             takes_turns: false,
             workspace,
         };
@@ -104,29 +103,20 @@ impl Program {
         self.interpreter = Interpreter::probe(language, &self.executable, options, &self.workspace);
         let Some(interpreter) = &self.interpreter else { return Ok(()) };
         self.executable.clone_from(&interpreter.executable);
-        if is_code {
-            return Ok(());
-        }
-        if !script.exists() && !script.with_extension("js").exists() {
-            return Err(format!("The file {} does not exist.", script.display()));
-        }
         let position = options.len();
-        self.arguments[position] =
-            path::absolute(&script).unwrap_or_else(|_| script.clone()).into();
-        let is_typescript = matches!(extension(&script), "ts" | "mts" | "cts");
-        if language == Language::Python || !is_typescript || position > 0 {
-            return Ok(());
+        if !is_code {
+            if !script.exists() && !script.with_extension("js").exists() {
+                return Err(format!("The file {} does not exist.", script.display()));
+            }
+            let script = path::absolute(&script).unwrap_or_else(|_| script.clone());
+            self.arguments[position] = self.script.insert(script).clone().into();
         }
-        let (major, minor) = interpreter.version;
-        if interpreter.version < NODE_STRIPS_TYPES {
-            return Err(format!(
-                "Node {major}.{minor} cannot run TypeScript. Install Node 22.6 or later, or compile {} to JavaScript.",
-                script.display()
-            ));
-        }
-        if interpreter.version < NODE_STRIPS_TYPES_BY_DEFAULT {
-            self.arguments
-                .splice(..0, ["--experimental-strip-types".into(), "--no-warnings".into()]);
+        if language == Language::Node {
+            let mut options: Vec<OsString> =
+                interpreter.node_options(&script)?.into_iter().map(OsString::from).collect();
+            let own = self.arguments.drain(..position);
+            options.extend(own.filter(|option| !waits_for_debugger(&option.to_string_lossy())));
+            self.arguments.splice(..0, options);
         }
         Ok(())
     }
@@ -147,6 +137,10 @@ impl Program {
         &self.workspace
     }
 
+    pub(crate) fn script(&self) -> Option<&Path> {
+        self.script.as_deref()
+    }
+
     pub(crate) fn name(&self) -> &str {
         &self.name
     }
@@ -164,6 +158,12 @@ impl Program {
 
     fn with_arguments(&self, mut command: Command) -> Command {
         command.args(&self.arguments);
+        // A node that stops for a debugger would hang. `archipel lab debug` is the place for that.
+        command.env("PYTHONBREAKPOINT", "0");
+        if let Ok(options) = env::var("NODE_OPTIONS") {
+            let kept = options.split(' ').filter(|option| !waits_for_debugger(option));
+            command.env("NODE_OPTIONS", kept.collect::<Vec<_>>().join(" "));
+        }
         // `python -m` looks in the current folder, which is another one for the node.
         let position = Language::Python.count_options(&self.arguments);
         let runs_module = self.arguments.get(position).is_some_and(|argument| argument == "-m");
@@ -172,6 +172,11 @@ impl Program {
         }
         command
     }
+}
+
+/// True for an option with which Node does not start before a debugger has connected.
+fn waits_for_debugger(option: &str) -> bool {
+    matches!(option.split('=').next(), Some("--inspect-brk" | "--inspect-wait"))
 }
 
 /// Finds a file as Maelstrom does, in the current folder, or else as a shell does.

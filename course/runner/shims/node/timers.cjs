@@ -178,6 +178,11 @@ function timeoutSignal(delayMs) {
 }
 
 function install() {
+  // `using timer = setTimeout(...)` clears the timer at the end of its block.
+  const { dispose } = /** @type {any} */ (Symbol);
+  for (const { prototype } of dispose ? [Timeout, Immediate] : []) {
+    Object.assign(prototype, { [dispose]: prototype.close });
+  }
   const { custom } = builtin("util").promisify;
   Object.assign(callbacks.setTimeout, { [custom]: promises.setTimeout });
   Object.assign(callbacks.setImmediate, { [custom]: promises.setImmediate });

@@ -6,6 +6,7 @@ mod commands;
 mod lifetime;
 mod misbehaviour;
 mod real_time;
+mod runtimes;
 mod samples;
 mod virtual_time;
 mod workloads;

@@ -91,8 +91,16 @@ def _patch_datetime(module: Any) -> None:
     def today(cls: Any) -> object:
         return cls.fromtimestamp(_wall())
 
+    def pickle_as(cls: type) -> Callable[[Any], Any]:
+        """`pickle` looks a class up by its name, where it finds the stand-in. `now().date()` is of the real class."""
+        return lambda value: (cls, value.__reduce_ex__(4)[1])
+
+    import copyreg
+
     module.date = stand_in(real_date, today=today)
     module.datetime = stand_in(real_datetime, now=now, utcnow=utcnow, today=today)
+    copyreg.pickle(real_date, pickle_as(module.date))
+    copyreg.pickle(real_datetime, pickle_as(module.datetime))
 
 
 def install() -> None:

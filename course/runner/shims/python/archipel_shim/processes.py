@@ -17,25 +17,40 @@ PROCESS_ID_MIN = 5_000_000
 # The size of a thread pool depends on this number.
 PROCESSORS = 8
 
+_signal_count = 0
+
 
 def _refusal(name: str) -> Callable[..., object]:
     return lambda *_, **__: scheduler.channel.report("fork", name.encode())
+
+
+def _pause() -> None:
+    """Waits for a signal. Only the program itself sends one in virtual time."""
+    count = _signal_count
+    scheduler.block(None, lambda: _signal_count > count)
 
 
 def install(seed: int) -> None:
     """Gives the process an id that follows from the seed, and reports when it forks."""
     real_id, real_kill = os.getpid(), os.kill
     process_id = PROCESS_ID_MIN + seed % 1_000_000_000
+
+    def kill(target: int, number: int) -> None:
+        global _signal_count
+        _signal_count += target == process_id
+        real_kill(real_id if target == process_id else target, number)
+
     replace_builtins(
         os,
         getpid=lambda: process_id,
         getppid=lambda: PROCESS_ID_MIN - 1,
-        kill=lambda target, signal: real_kill(real_id if target == process_id else target, signal),
+        kill=kill,
         cpu_count=lambda: PROCESSORS,
         process_cpu_count=lambda: PROCESSORS,
     )
     for name in ("fork", "forkpty", "system", "posix_spawn", "posix_spawnp", "execv", "execve"):
         replace_builtins(os, **{name: _refusal(f"os.{name}")})
     on_import("_posixsubprocess", lambda module: replace_builtins(module, fork_exec=_refusal("subprocess")))
-    # The lab sends this signal to a program that hangs, so that the end of its log shows where.
-    faulthandler.register(__import__("_signal").SIGUSR2, all_threads=True)
+    on_import("signal", lambda module: replace_builtins(module, pause=_pause))
+    # The lab sends this signal to a program that hangs. The program writes its stack, and ends.
+    faulthandler.register(__import__("_signal").SIGUSR2, all_threads=True, chain=True)

@@ -90,7 +90,12 @@ def _patch_thread_class(threading: Any) -> None:
 
     def run(thread: Any) -> None:
         try:
-            thread.run()
+            # From Python 3.14 on, a thread has a context.
+            context = getattr(thread, "_context", None)
+            if context is None:
+                thread.run()
+            else:
+                context.run(thread.run)
         except BaseException:
             if not hasattr(thread, "_invoke_excepthook"):
                 raise
@@ -105,6 +110,10 @@ def _patch_thread_class(threading: Any) -> None:
         if thread._started.is_set():
             raise RuntimeError("threads can only be started once")
         thread._started.set()
+        if getattr(sys.flags, "thread_inherit_context", False) and thread._context is None:
+            from contextvars import copy_context
+
+            thread._context = copy_context()
         end = Lock()
         end.acquire()
         thread._ident = thread._native_id = _start_new_thread(run, (thread,))
