@@ -40,6 +40,7 @@ const PAGES: &[(&str, &str)] = &[
     ("lab", include_str!("../../docs/lab.md")),
     ("course-labs", include_str!("../../docs/course-labs.md")),
     ("write-a-lab", include_str!("../../course/labs/README.md")),
+    ("lab-debug", include_str!("../../docs/lab-debug.md")),
     ("histories", include_str!("../../docs/histories.md")),
     ("node-options", include_str!("../../docs/reference/node-options.md")),
     ("metrics", include_str!("../../docs/reference/metrics.md")),

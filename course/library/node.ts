@@ -4,11 +4,17 @@
 //   node.on("echo", (message) => node.reply(message, { type: "echo_ok", echo: message.body.echo }));
 //   node.run();
 //
-// Node 22.6 and later run TypeScript without a compiler.
+// Node 22.6 and later run TypeScript without a compiler. What the program prints with `console.log` goes to its log,
+// unless the line is a message.
 
 // This is all that the library uses of Node, so it needs no package with types.
 declare const process: {
-  stdin: { setEncoding(encoding: string): void; on(event: string, listener: (text: string) => void): void };
+  stdin: {
+    isTTY?: boolean;
+    setEncoding(encoding: string): void;
+    on(event: string, listener: (text: string) => void): void;
+  };
+  env: Record<string, string | undefined>;
   exit(code: number): never;
 };
 
@@ -25,11 +31,15 @@ export const KEY_DOES_NOT_EXIST = 20;
 export const PRECONDITION_FAILED = 22;
 export const TXN_CONFLICT = 30;
 
+/** A longer delay was probably meant in milliseconds. */
+const USUAL_SECONDS_MAX = 30;
+
 /** One node of a cluster. `id`, `ids` and `peers` are set when `init` arrives. */
 export class Node {
   id = "";
-  ids: string[] = [];
-  peers: string[] = [];
+  #ids: string[] = [];
+  #peers: string[] = [];
+  #isRunning = false;
   #handlers = new Map<string, Handler>();
   #initActions: (() => void)[] = [];
   #calls = new Map<number | undefined, Handler>();
@@ -37,23 +47,54 @@ export class Node {
   #lastMessageId = Math.floor(Math.random() * 1_000_000) * 1000;
   #held: Message[] | undefined;
 
+  /** The names of all nodes. */
+  get ids(): string[] {
+    return this.#checkedNames("ids", this.#ids);
+  }
+
+  set ids(names: string[]) {
+    this.#ids = names;
+  }
+
+  /** The names of the other nodes. */
+  get peers(): string[] {
+    return this.#checkedNames("peers", this.#peers);
+  }
+
+  set peers(names: string[]) {
+    this.#peers = names;
+  }
+
   /** Registers the handler for messages of this type. */
   on(type: string, handler: Handler): void {
+    if (typeof type !== "string") throw new TypeError(`node.on needs the type of a message, but got ${describe(type)}`);
+    requireFunction("node.on", handler);
     this.#handlers.set(type, handler);
   }
 
   /** Registers an action that runs right after the node has answered `init`. */
   onInit(action: () => void): void {
+    requireFunction("node.onInit", action);
     this.#initActions.push(action);
   }
 
   /** Sends a message, which may get lost. */
   send(dest: string, body: Body): void {
-    console.log(JSON.stringify({ src: this.id, dest, body }));
+    if (typeof dest !== "string") {
+      throw new TypeError(`a message needs the name of one receiver, but got ${describe(dest)}`);
+    }
+    requireBody(body);
+    const line = JSON.stringify({ src: this.id, dest, body });
+    if (/\{\}|null/.test(line)) JSON.stringify(body, warnOfLoss);
+    writeLine(line);
   }
 
   /** Answers a request. */
   reply(request: Message, body: Body): void {
+    if (request?.src === undefined || request.body === undefined) {
+      throw new TypeError(`a reply needs the whole request first, but got ${describe(request)}`);
+    }
+    requireBody(body);
     this.send(request.src, { ...body, in_reply_to: request.body.msg_id });
   }
 
@@ -67,6 +108,7 @@ export class Node {
    * an error with the code `TIMEOUT` instead.
    */
   call(dest: string, body: Body, onReply: Handler, timeout?: number): void {
+    requireFunction("node.call", onReply);
     const id = ++this.#lastMessageId;
     const error = { type: "error", code: TIMEOUT, text: "no reply came in time", in_reply_to: id };
     const giveUp = () => this.#handle({ src: dest, dest: this.id, body: error });
@@ -80,6 +122,7 @@ export class Node {
 
   /** Like `call`, but messages for handlers wait until `onReply` has run. */
   callExclusively(dest: string, body: Body, onReply: Handler): void {
+    requireFunction("node.callExclusively", onReply);
     const held: Message[] = [];
     this.#held = held;
     this.call(dest, body, (reply) => {
@@ -91,12 +134,14 @@ export class Node {
 
   /** Runs an action once, after a delay. */
   after(seconds: number, action: () => void): Timer {
+    checkTimer("node.after", seconds, action);
     const timeout = setTimeout(action, seconds * 1000);
     return { cancel: () => clearTimeout(timeout) };
   }
 
   /** Runs an action repeatedly, for the first time after one interval. */
   every(seconds: number, action: () => void): Timer {
+    checkTimer("node.every", seconds, action);
     const interval = setInterval(action, seconds * 1000);
     return { cancel: () => clearInterval(interval) };
   }
@@ -106,13 +151,15 @@ export class Node {
     this.send("lab", { type: "show", state });
   }
 
-  /** Writes a line to standard error. Standard output is for messages only. */
-  log(text: string): void {
-    console.error(text);
+  /** Writes any values to the log, which is standard error. */
+  log(...values: unknown[]): void {
+    console.error(...values);
   }
 
   /** Handles messages and timers until standard input ends. */
   run(): void {
+    this.#isRunning = true;
+    if (process.stdin.isTTY) this.log(greeting());
     let unfinished = "";
     process.stdin.setEncoding("utf8");
     process.stdin.on("data", (text) => {
@@ -121,6 +168,13 @@ export class Node {
       for (const line of lines) this.#handle(JSON.parse(line));
     });
     process.stdin.on("end", () => process.exit(0));
+  }
+
+  #checkedNames(property: string, names: string[]): string[] {
+    if (names.length === 0 && !this.#isRunning) {
+      warn(`node.${property} is still empty, because \`init\` has not arrived`, callerPlace());
+    }
+    return names;
   }
 
   #handle(message: Message): void {
@@ -132,14 +186,20 @@ export class Node {
     } else if (this.#held !== undefined && !isAwaited) {
       this.#held.push(message);
     } else if (handler !== undefined) {
-      handler(message);
-    } else if (msg_id !== undefined && in_reply_to === undefined) {
-      this.error(message, NOT_SUPPORTED, `this node has no handler for ${type}`);
+      const result: unknown = handler(message);
+      if (result instanceof Object && "type" in result) {
+        warn(`the handler for \`${type}\` has returned a body, which sends nothing`, "");
+      }
+    } else if (in_reply_to === undefined) {
+      const known = [...this.#handlers.keys()].map((name) => `\`${name}\``).join(", ") || "nothing";
+      warn(`\`${type}\` has no handler; there are handlers for ${known}`, "");
+      if (msg_id !== undefined) this.error(message, NOT_SUPPORTED, `this node has no handler for ${type}`);
     }
   }
 
   #initialize(request: Message): void {
     this.id = request.body.node_id as string;
+    nodeId = this.id;
     this.ids = request.body.node_ids as string[];
     this.peers = this.ids.filter((name) => name !== this.id);
     this.reply(request, { type: "init_ok" });
@@ -165,6 +225,7 @@ export class Disk<DiskRecord = unknown> {
 
   /** Runs an action as soon as all records that were appended so far are durable, at once if they are. */
   afterFlush(action: () => void): void {
+    requireFunction("disk.afterFlush", action);
     const covered = this.#appended;
     if (this.#flushed === covered) {
       action();
@@ -179,6 +240,7 @@ export class Disk<DiskRecord = unknown> {
 
   /** Passes all records to `onRecords`, oldest first. No handler runs before that. It may precede `init`. */
   load(onRecords: (records: DiskRecord[]) => void): void {
+    requireFunction("disk.load", onRecords);
     if (this.#node.id === "") {
       this.#node.onInit(() => this.load(onRecords));
       return;
@@ -193,3 +255,84 @@ export class Disk<DiskRecord = unknown> {
     if (reply.body.type !== type) throw new Error(`the disk has failed: ${JSON.stringify(reply.body)}`);
   }
 }
+
+// The rest of this file catches common slips. `archipel lab` recognizes its sentences, and adds advice.
+
+function describe(value: unknown): string {
+  return typeof value === "function" ? "a function" : String(JSON.stringify(value)).slice(0, 80);
+}
+
+function requireBody(body: unknown): void {
+  if (typeof body !== "object" || body === null || Array.isArray(body)) {
+    throw new TypeError(`a message needs a body with a \`type\`, but got ${describe(body)}`);
+  }
+}
+
+function requireFunction(user: string, value: unknown): void {
+  if (typeof value === "function") return;
+  throw new TypeError(`${user} needs a function to call later, but got ${describe(value)}`);
+}
+
+function checkTimer(user: string, seconds: number, action: unknown): void {
+  if (typeof seconds === "function") throw new TypeError(`${user} needs the seconds first, and then the function`);
+  requireFunction(user, action);
+  if (seconds > USUAL_SECONDS_MAX) warn(`this timer is due in ${Math.round(seconds)} seconds`, callerPlace());
+}
+
+/** A replacer for `JSON.stringify` that changes nothing, and warns of values that JSON cannot hold. */
+function warnOfLoss(field: string, value: unknown): unknown {
+  if (value instanceof Set || value instanceof Map) {
+    warn(`\`${field}\` is a ${value.constructor.name}, which JSON turns into {}`, callerPlace());
+  } else if (Number.isNaN(value)) {
+    warn(`\`${field}\` is NaN, which JSON turns into null`, callerPlace());
+  }
+  return value;
+}
+
+/** The line of the program that has called the library, such as "main.ts:12: ". */
+function callerPlace(): string {
+  const places = new Error().stack?.match(/[^/]+\.ts:\d+(?=:\d)/g) ?? [];
+  const place = places.find((found) => !found.startsWith("node.ts:"));
+  return place === undefined ? "" : `${place}: `;
+}
+
+const warned = new Set<string>();
+
+/** Logs something that is allowed, but is probably a slip. Each line of the program gets one warning. */
+function warn(text: string, place: string): void {
+  if (warned.has(place || text)) return;
+  warned.add(place || text);
+  console.error(`warning: ${place}${text}`);
+}
+
+function greeting(): string {
+  const { LC_ALL, LC_MESSAGES, LANG } = process.env;
+  if ((LC_ALL || LC_MESSAGES || LANG || "").startsWith("fr")) {
+    return `Ce programme est un nœud : il attend des messages en JSON sur son entrée standard.
+Pour le tester, quittez avec Ctrl-D et lancez \`archipel lab check\`.`;
+  }
+  return `This program is a node: it waits for messages in JSON on its standard input.
+To test it, leave with Ctrl-D and run \`archipel lab check\`.`;
+}
+
+const writeLine = console.log;
+let nodeId = "";
+
+function isMessage(line: string): boolean {
+  try {
+    const { id, src, dest, body } = JSON.parse(line);
+    // A message that this node has received has an `id`. It is printed in order to look at it.
+    return ![src, dest, body].includes(undefined) && (id === undefined || dest !== nodeId);
+  } catch {
+    return false;
+  }
+}
+
+/** Stands in for `console.log`, so that it writes to the log. Only messages are passed on. */
+function printLine(...values: unknown[]): void {
+  const [text] = values;
+  if (values.length === 1 && typeof text === "string" && text.split("\n").every(isMessage)) writeLine(text);
+  else console.error(...values);
+}
+
+Object.assign(console, { log: printLine, info: printLine, debug: printLine });

@@ -23,6 +23,7 @@ mod lab;
 mod lab_course;
 mod lab_scenes;
 mod lab_serve;
+mod lab_slips;
 mod listings;
 mod locks;
 mod names;

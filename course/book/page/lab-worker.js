@@ -81,7 +81,9 @@ Object.assign(window, {
       const globals = globalsOf(process);
       const names = [...library.matchAll(/^export \w+ (\w+)/gm)].map((match) => match[1]);
       const exporting = `${library.replace(/^export /gm, "")}\nreturn { ${names} };`;
-      const exported = new Function(...Object.keys(globals), exporting)(...Object.values(globals));
+      // The library changes `console.log`, so it runs only if it is imported.
+      const isImported = program.includes("./node.js");
+      const exported = isImported && new Function(...Object.keys(globals), exporting)(...Object.values(globals));
       const code = program.replace(/^import (\{[^}]*\}) from "\.\/node\.js";?/m, "const $1 = library;");
       const run = new Function(...Object.keys(globals), "library", `"use strict";${code}\n//# sourceURL=program.js`);
       run(...Object.values(globals), exported);

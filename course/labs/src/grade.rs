@@ -275,7 +275,8 @@ mod tests {
     /// Runs the loop with results that are made up, one seed at a time. Returns the seeds in their order.
     fn grade(plan: Plan, failing_scene: &str, undecided_seed: u64) -> (Grade, Vec<u64>) {
         let (mut grade, mut seeds) = (Grade::new(plan), Vec::new());
-        let outcome = |stop| Outcome { stop, story: Vec::new(), transcript: Vec::new() };
+        let outcome =
+            |stop| Outcome { stop, story: Vec::new(), clues: Vec::new(), transcript: Vec::new() };
         while let Some(step) = grade.next_step() {
             match step {
                 Step::Scene(scene) => {

@@ -5,7 +5,8 @@
 //   node.on("echo", (message) => node.reply(message, { type: "echo_ok", echo: message.body.echo }));
 //   node.run();
 //
-// Node 22.6 and later run TypeScript without a compiler.
+// Node 22.6 and later run TypeScript without a compiler. What the program prints with `console.log` goes to its log,
+// unless the line is a message.
 
 export const TIMEOUT = 0;
 export const NOT_SUPPORTED = 10;
@@ -14,11 +15,15 @@ export const KEY_DOES_NOT_EXIST = 20;
 export const PRECONDITION_FAILED = 22;
 export const TXN_CONFLICT = 30;
 
+/** A longer delay was probably meant in milliseconds. */
+const USUAL_SECONDS_MAX = 30;
+
 /** One node of a cluster. `id`, `ids` and `peers` are set when `init` arrives. */
 export class Node {
   id = "";
-  ids = [];
-  peers = [];
+  #ids = [];
+  #peers = [];
+  #isRunning = false;
   #handlers = new Map();
   #initActions = [];
   #calls = new Map();
@@ -26,23 +31,54 @@ export class Node {
   #lastMessageId = Math.floor(Math.random() * 1_000_000) * 1000;
   #held;
 
+  /** The names of all nodes. */
+  get ids() {
+    return this.#checkedNames("ids", this.#ids);
+  }
+
+  set ids(names) {
+    this.#ids = names;
+  }
+
+  /** The names of the other nodes. */
+  get peers() {
+    return this.#checkedNames("peers", this.#peers);
+  }
+
+  set peers(names) {
+    this.#peers = names;
+  }
+
   /** Registers the handler for messages of this type. */
   on(type, handler) {
+    if (typeof type !== "string") throw new TypeError(`node.on needs the type of a message, but got ${describe(type)}`);
+    requireFunction("node.on", handler);
     this.#handlers.set(type, handler);
   }
 
   /** Registers an action that runs right after the node has answered `init`. */
   onInit(action) {
+    requireFunction("node.onInit", action);
     this.#initActions.push(action);
   }
 
   /** Sends a message, which may get lost. */
   send(dest, body) {
-    console.log(JSON.stringify({ src: this.id, dest, body }));
+    if (typeof dest !== "string") {
+      throw new TypeError(`a message needs the name of one receiver, but got ${describe(dest)}`);
+    }
+    requireBody(body);
+    const line = JSON.stringify({ src: this.id, dest, body });
+    if (/\{\}|null/.test(line)) JSON.stringify(body, warnOfLoss);
+    writeLine(line);
   }
 
   /** Answers a request. */
   reply(request, body) {
+    if (request?.src === undefined || request.body === undefined) {
+      throw new TypeError(`a reply needs the whole request first, but got ${describe(request)}`);
+    }
+    requireBody(body);
     this.send(request.src, { ...body, in_reply_to: request.body.msg_id });
   }
 
@@ -56,6 +92,7 @@ export class Node {
    * an error with the code `TIMEOUT` instead.
    */
   call(dest, body, onReply, timeout) {
+    requireFunction("node.call", onReply);
     const id = ++this.#lastMessageId;
     const error = { type: "error", code: TIMEOUT, text: "no reply came in time", in_reply_to: id };
     const giveUp = () => this.#handle({ src: dest, dest: this.id, body: error });
@@ -69,6 +106,7 @@ export class Node {
 
   /** Like `call`, but messages for handlers wait until `onReply` has run. */
   callExclusively(dest, body, onReply) {
+    requireFunction("node.callExclusively", onReply);
     const held = [];
     this.#held = held;
     this.call(dest, body, (reply) => {
@@ -80,12 +118,14 @@ export class Node {
 
   /** Runs an action once, after a delay. */
   after(seconds, action) {
+    checkTimer("node.after", seconds, action);
     const timeout = setTimeout(action, seconds * 1000);
     return { cancel: () => clearTimeout(timeout) };
   }
 
   /** Runs an action repeatedly, for the first time after one interval. */
   every(seconds, action) {
+    checkTimer("node.every", seconds, action);
     const interval = setInterval(action, seconds * 1000);
     return { cancel: () => clearInterval(interval) };
   }
@@ -95,13 +135,15 @@ export class Node {
     this.send("lab", { type: "show", state });
   }
 
-  /** Writes a line to standard error. Standard output is for messages only. */
-  log(text) {
-    console.error(text);
+  /** Writes any values to the log, which is standard error. */
+  log(...values) {
+    console.error(...values);
   }
 
   /** Handles messages and timers until standard input ends. */
   run() {
+    this.#isRunning = true;
+    if (process.stdin.isTTY) this.log(greeting());
     let unfinished = "";
     process.stdin.setEncoding("utf8");
     process.stdin.on("data", (text) => {
@@ -110,6 +152,13 @@ export class Node {
       for (const line of lines) this.#handle(JSON.parse(line));
     });
     process.stdin.on("end", () => process.exit(0));
+  }
+
+  #checkedNames(property, names) {
+    if (names.length === 0 && !this.#isRunning) {
+      warn(`node.${property} is still empty, because \`init\` has not arrived`, callerPlace());
+    }
+    return names;
   }
 
   #handle(message) {
@@ -121,14 +170,20 @@ export class Node {
     } else if (this.#held !== undefined && !isAwaited) {
       this.#held.push(message);
     } else if (handler !== undefined) {
-      handler(message);
-    } else if (msg_id !== undefined && in_reply_to === undefined) {
-      this.error(message, NOT_SUPPORTED, `this node has no handler for ${type}`);
+      const result = handler(message);
+      if (result instanceof Object && "type" in result) {
+        warn(`the handler for \`${type}\` has returned a body, which sends nothing`, "");
+      }
+    } else if (in_reply_to === undefined) {
+      const known = [...this.#handlers.keys()].map((name) => `\`${name}\``).join(", ") || "nothing";
+      warn(`\`${type}\` has no handler; there are handlers for ${known}`, "");
+      if (msg_id !== undefined) this.error(message, NOT_SUPPORTED, `this node has no handler for ${type}`);
     }
   }
 
   #initialize(request) {
     this.id = request.body.node_id;
+    nodeId = this.id;
     this.ids = request.body.node_ids;
     this.peers = this.ids.filter((name) => name !== this.id);
     this.reply(request, { type: "init_ok" });
@@ -154,6 +209,7 @@ export class Disk {
 
   /** Runs an action as soon as all records that were appended so far are durable, at once if they are. */
   afterFlush(action) {
+    requireFunction("disk.afterFlush", action);
     const covered = this.#appended;
     if (this.#flushed === covered) {
       action();
@@ -168,6 +224,7 @@ export class Disk {
 
   /** Passes all records to `onRecords`, oldest first. No handler runs before that. It may precede `init`. */
   load(onRecords) {
+    requireFunction("disk.load", onRecords);
     if (this.#node.id === "") {
       this.#node.onInit(() => this.load(onRecords));
       return;
@@ -182,3 +239,84 @@ export class Disk {
     if (reply.body.type !== type) throw new Error(`the disk has failed: ${JSON.stringify(reply.body)}`);
   }
 }
+
+// The rest of this file catches common slips. `archipel lab` recognizes its sentences, and adds advice.
+
+function describe(value) {
+  return typeof value === "function" ? "a function" : String(JSON.stringify(value)).slice(0, 80);
+}
+
+function requireBody(body) {
+  if (typeof body !== "object" || body === null || Array.isArray(body)) {
+    throw new TypeError(`a message needs a body with a \`type\`, but got ${describe(body)}`);
+  }
+}
+
+function requireFunction(user, value) {
+  if (typeof value === "function") return;
+  throw new TypeError(`${user} needs a function to call later, but got ${describe(value)}`);
+}
+
+function checkTimer(user, seconds, action) {
+  if (typeof seconds === "function") throw new TypeError(`${user} needs the seconds first, and then the function`);
+  requireFunction(user, action);
+  if (seconds > USUAL_SECONDS_MAX) warn(`this timer is due in ${Math.round(seconds)} seconds`, callerPlace());
+}
+
+/** A replacer for `JSON.stringify` that changes nothing, and warns of values that JSON cannot hold. */
+function warnOfLoss(field, value) {
+  if (value instanceof Set || value instanceof Map) {
+    warn(`\`${field}\` is a ${value.constructor.name}, which JSON turns into {}`, callerPlace());
+  } else if (Number.isNaN(value)) {
+    warn(`\`${field}\` is NaN, which JSON turns into null`, callerPlace());
+  }
+  return value;
+}
+
+/** The line of the program that has called the library, such as "main.ts:12: ". */
+function callerPlace() {
+  const places = new Error().stack?.match(/[^/]+\.ts:\d+(?=:\d)/g) ?? [];
+  const place = places.find((found) => !found.startsWith("node.ts:"));
+  return place === undefined ? "" : `${place}: `;
+}
+
+const warned = new Set();
+
+/** Logs something that is allowed, but is probably a slip. Each line of the program gets one warning. */
+function warn(text, place) {
+  if (warned.has(place || text)) return;
+  warned.add(place || text);
+  console.error(`warning: ${place}${text}`);
+}
+
+function greeting() {
+  const { LC_ALL, LC_MESSAGES, LANG } = process.env;
+  if ((LC_ALL || LC_MESSAGES || LANG || "").startsWith("fr")) {
+    return `Ce programme est un nœud : il attend des messages en JSON sur son entrée standard.
+Pour le tester, quittez avec Ctrl-D et lancez \`archipel lab check\`.`;
+  }
+  return `This program is a node: it waits for messages in JSON on its standard input.
+To test it, leave with Ctrl-D and run \`archipel lab check\`.`;
+}
+
+const writeLine = console.log;
+let nodeId = "";
+
+function isMessage(line) {
+  try {
+    const { id, src, dest, body } = JSON.parse(line);
+    // A message that this node has received has an `id`. It is printed in order to look at it.
+    return ![src, dest, body].includes(undefined) && (id === undefined || dest !== nodeId);
+  } catch {
+    return false;
+  }
+}
+
+/** Stands in for `console.log`, so that it writes to the log. Only messages are passed on. */
+function printLine(...values) {
+  const [text] = values;
+  if (values.length === 1 && typeof text === "string" && text.split("\n").every(isMessage)) writeLine(text);
+  else console.error(...values);
+}
+
+Object.assign(console, { log: printLine, info: printLine, debug: printLine });

@@ -173,6 +173,7 @@ impl Check {
             sentence: format!("n{} {predicate}", turn.node),
             last_input: turn.line.clone(),
             log_end: self.log_end.clone(),
+            traceback: None,
         });
         match (&mut self.run, output) {
             (None, output) => self.replay.outputs.push(output),
@@ -257,6 +258,7 @@ impl Nodes for Replay {
                 sentence: String::new(),
                 last_input: None,
                 log_end: Vec::new(),
+                traceback: None,
             })
         })
     }

@@ -13,11 +13,14 @@ use std::{
 use rustix::{
     event::{PollFd, PollFlags, Timespec, poll},
     io::{ioctl_fionbio, ioctl_fionread},
+    process::Signal,
 };
 use serde_json::Value;
 use tester::{
+    advice,
     language::Language,
     message::{LAB, Message},
+    traceback::Activity,
     translate,
     turn::{Misbehaviour, Output},
 };
@@ -26,11 +29,15 @@ use crate::{
     limits::{Allowance, CHECK_INTERVAL, Limits},
     process::Process,
     program::Program,
+    traceback::RecentLog,
     usage::{Stall, Usage},
 };
 
 const READ_BYTES: usize = 64 << 10;
-const LOG_END_LINES: usize = 10;
+/// How long a program gets to write its stack, in its own time.
+const STACK_TIMEOUT: Duration = Duration::from_millis(500);
+/// The log of a node that has exited is read to its end, but a child may go on writing.
+const EXIT_LINES_MAX: usize = 100_000;
 const LOG_LINE_CHARACTERS_MAX: usize = 2_000;
 const QUOTE_CHARACTERS_MAX: usize = 120;
 
@@ -123,6 +130,7 @@ pub(crate) struct Connection {
     pub(crate) process: Process,
     pub(crate) limits: Limits,
     pub(crate) language: Language,
+    program: Program,
     node: usize,
     stdin: Option<File>,
     unsent: VecDeque<u8>,
@@ -133,7 +141,9 @@ pub(crate) struct Connection {
     output: Output,
     time_ns: u64,
     last_input: Option<String>,
-    log_end: VecDeque<String>,
+    log: RecentLog,
+    activity: Activity,
+    has_sent_message: bool,
 }
 
 impl Connection {
@@ -147,12 +157,20 @@ impl Connection {
         command.env_remove("PYTHONUNBUFFERED");
         let (process, pipes) = Process::spawn(command, program.workspace()).map_err(|error| {
             let sentence = format!("n{node} cannot be started with `{}`: {error}.", program.name());
-            Misbehaviour { node, kind: "exit", sentence, last_input: None, log_end: Vec::new() }
+            Misbehaviour {
+                node,
+                kind: "exit",
+                sentence,
+                last_input: None,
+                log_end: Vec::new(),
+                traceback: None,
+            }
         })?;
         Ok(Self {
             process,
             limits: program.limits,
             language: program.explains_in,
+            program: program.clone(),
             node,
             stdin: Some(without_blocking(pipes.stdin.into())),
             unsent: VecDeque::new(),
@@ -171,7 +189,9 @@ impl Connection {
             output: Output::default(),
             time_ns: 0,
             last_input: None,
-            log_end: VecDeque::new(),
+            log: RecentLog::default(),
+            activity: Activity::Unknown,
+            has_sent_message: false,
         })
     }
 
@@ -180,6 +200,12 @@ impl Connection {
         let elapsed_ns = now_ns.saturating_sub(mem::replace(&mut self.time_ns, now_ns));
         self.stdout.allowance.add_time(elapsed_ns);
         self.stderr.allowance.add_time(elapsed_ns);
+    }
+
+    /// Notes what the node does in the turn that begins, for the case that it fails.
+    pub(crate) const fn begin_turn(&mut self, activity: Activity) {
+        self.activity = activity;
+        self.log.begin_turn();
     }
 
     /// Writes a line, or queues it if the pipe is full. `message` is the message that it holds.
@@ -293,10 +319,7 @@ impl Connection {
 
     fn add_log_line(&mut self, line: &[u8]) {
         let line = shorten(line.strip_suffix(b"\r").unwrap_or(line), LOG_LINE_CHARACTERS_MAX);
-        if self.log_end.len() == LOG_END_LINES {
-            self.log_end.pop_front();
-        }
-        self.log_end.push_back(line.clone());
+        self.log.push(line.clone());
         self.output.log.push(line);
     }
 
@@ -304,6 +327,7 @@ impl Connection {
     pub(crate) fn accept(&mut self, line: &[u8]) -> Result<Option<Value>, Misbehaviour> {
         let mut message = Message::parse(line)
             .map_err(|error| self.blame("bad-line", &error.blame(&quote(line), self.language)))?;
+        self.has_sent_message = true;
         match (message.dest == LAB, message.kind()) {
             (false, _) => self.output.messages.push(message),
             (true, "show") => self.output.shown = Some(message.body["state"].take()),
@@ -352,6 +376,7 @@ impl Connection {
 
     fn blame_exit(&mut self, status: ExitStatus) -> Misbehaviour {
         let language = self.language;
+        while self.collect_log() > 0 && self.output.log.len() < EXIT_LINES_MAX {}
         let how = match (status.code(), status.signal().unwrap_or_default()) {
             (Some(code), _) => translate!(
                 language,
@@ -369,7 +394,53 @@ impl Connection {
             "{how}. A node must run until its standard input ends.",
             "{how}. Un nœud doit tourner jusqu'à la fin de son entrée standard."
         );
-        self.blame("exit", &text)
+        let mut misbehaviour = self.blame("exit", &text);
+        if !status.success() {
+            misbehaviour.traceback = self.log.traceback(&self.program, self.activity());
+        }
+        if misbehaviour.traceback.is_some() {
+            let node = self.node;
+            misbehaviour.sentence =
+                translate!(language, "n{node} has crashed.", "n{node} a planté.");
+        } else if status.success() && !self.has_sent_message {
+            misbehaviour.sentence += &format!(" {}", language.choose(advice::RUN_IS_MISSING));
+        }
+        misbehaviour
+    }
+
+    const fn activity(&self) -> Activity {
+        match self.activity {
+            Activity::Handling if !self.has_sent_message => Activity::Starting,
+            activity => activity,
+        }
+    }
+
+    /// Adds the place at which the node is now. `signal` makes its interpreter write the stack, and end.
+    pub(crate) fn locate(&mut self, misbehaviour: Misbehaviour, signal: Signal) -> Misbehaviour {
+        self.process.signal(signal);
+        let (mut stall, mut checked_at) = (Stall::default(), Instant::now());
+        while self.stderr.pipe.is_some() && stall.beyond(STACK_TIMEOUT).is_none() {
+            self.wait(CHECK_INTERVAL);
+            // It may be blocked in a write. What it writes now is not kept, since it has no limit.
+            self.stdout.read(&mut self.scratch);
+            self.stdout.take_rest();
+            self.collect_log();
+            self.finish_long_log_line();
+            self.output.log.clear();
+            if checked_at.elapsed() >= CHECK_INTERVAL {
+                stall.extend(&Usage::of(&self.process));
+                checked_at = Instant::now();
+            }
+        }
+        let traceback = self.log.traceback(&self.program, self.activity());
+        let log_end = if traceback.is_some() { self.log.end() } else { misbehaviour.log_end };
+        Misbehaviour { log_end, traceback, ..misbehaviour }
+    }
+
+    fn finish_long_log_line(&mut self) {
+        if self.stderr.rest().len() > READ_BYTES {
+            self.finish_log_line();
+        }
     }
 
     pub(crate) fn blame_missing_flush(&mut self, line: &[u8]) -> Misbehaviour {
@@ -401,7 +472,8 @@ impl Connection {
             kind,
             sentence: format!("n{} {predicate}", self.node),
             last_input: self.last_input.clone(),
-            log_end: self.log_end.iter().cloned().collect(),
+            log_end: self.log.end(),
+            traceback: None,
         }
     }
 }

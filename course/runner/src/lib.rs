@@ -9,6 +9,7 @@
 //! written to a temporary folder.
 
 mod connection;
+mod installation;
 mod interpreter;
 mod limits;
 mod lockstep;
@@ -16,12 +17,15 @@ mod paced;
 mod process;
 mod program;
 mod real_time;
+mod traceback;
 mod usage;
 mod workspace;
 
+pub use installation::installation_advice;
 pub use limits::Limits;
 pub use lockstep::Lockstep;
 pub use paced::Paced;
 pub use process::{Pipes, Process};
 pub use program::{Program, Time, TimeWish, choose_time, let_take_turns};
 pub use real_time::run_in_real_time;
+pub use traceback::RecentLog;

@@ -15,6 +15,7 @@ use serde_json::Value;
 use tester::{
     MILLISECOND_NS,
     message::Message,
+    traceback::Activity,
     translate,
     turn::{Clock, Misbehaviour, Nodes, Output},
 };
@@ -29,8 +30,6 @@ use crate::{
 
 /// Begins what a shim tells the lab. JSON never contains this byte.
 const SHIM_MARK: u8 = 0x1e;
-/// How long a Python program that hangs gets to write its stack.
-const STACK_TIMEOUT: Duration = Duration::from_millis(200);
 /// How long a line may stay without its end, in virtual time. The shim for Python allows as much for a flush.
 const UNFINISHED_NS_MAX: u64 = 900 * MILLISECOND_NS;
 
@@ -108,8 +107,7 @@ impl Nodes for Lockstep {
     ) -> Result<Output, Misbehaviour> {
         let running = self.nodes[node].as_mut().expect("only a node that was started gets a turn");
         running.begin_turn(node, clock, message);
-        // A node that has misbehaved must not go on filling the memory.
-        running.finish_turn().inspect_err(|_| running.connection.process.signal(Signal::KILL))
+        running.finish_turn().map_err(|misbehaviour| running.end(misbehaviour))
     }
 
     fn kill(&mut self, node: usize) {
@@ -133,6 +131,9 @@ impl Node {
             );
             format!(r#"{{"src":"lab","dest":"n{node}","body":{body}}}"#)
         };
+        let activity =
+            if message.is_some() { Activity::Handling } else { Activity::Timer(monotonic_ns) };
+        self.connection.begin_turn(activity);
         self.connection.set_time(monotonic_ns);
         self.connection.send(&line, message);
     }
@@ -166,6 +167,21 @@ impl Node {
                 self.connection.check_exit()?;
             }
         }
+    }
+
+    /// Kills a node that has misbehaved, so that it does not go on filling the memory. Finds an endless loop first.
+    fn end(&mut self, misbehaviour: Misbehaviour) -> Misbehaviour {
+        let misbehaviour = match (misbehaviour.kind, self.shim) {
+            ("hang" | "flood" | "memory", Some(Language::Python)) => {
+                self.connection.locate(misbehaviour, Signal::USR2)
+            }
+            ("hang" | "flood" | "memory", Some(Language::Node)) => {
+                self.connection.locate(misbehaviour, Signal::INT)
+            }
+            _ => misbehaviour,
+        };
+        self.connection.process.signal(Signal::KILL);
+        misbehaviour
     }
 
     fn handle_line(&mut self, line: &[u8]) -> Result<Option<Idle>, Misbehaviour> {
@@ -241,10 +257,6 @@ impl Node {
     }
 
     fn blame_hang(&mut self, what: &str, is_computing: bool) -> Misbehaviour {
-        if self.shim == Some(Language::Python) {
-            self.connection.process.signal(Signal::USR2);
-            self.connection.await_line(STACK_TIMEOUT);
-        }
         let advice = match (self.shim, is_computing) {
             (Some(_), true) => [
                 "Look for an endless loop. If the loop waits for another thread, use --real-time.",

@@ -198,7 +198,7 @@ fn find_file(name: &OsStr) -> Result<PathBuf, String> {
     })
 }
 
-fn find_on_path(name: &Path) -> Option<PathBuf> {
+pub(crate) fn find_on_path(name: &Path) -> Option<PathBuf> {
     if name.as_os_str().as_bytes().contains(&b'/') {
         return path::absolute(name).ok().filter(|path| is_executable(path));
     }

@@ -237,7 +237,8 @@ impl Node {
     }
 
     fn blame_hang(&mut self, what: &str) -> Misbehaviour {
-        self.connection
-            .blame("hang", &format!("hangs: it {what}. Look for an endless loop or a deadlock."))
+        let text = format!("hangs: it {what}. Look for an endless loop or a deadlock.");
+        let misbehaviour = self.connection.blame("hang", &text);
+        self.connection.locate(misbehaviour, Signal::INT)
     }
 }

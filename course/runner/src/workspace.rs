@@ -63,6 +63,7 @@ const SHIM_FILES: &[(&str, &str)] = shim_files![
     "python/archipel_shim/processes.py",
     "python/archipel_shim/randomness.py",
     "python/archipel_shim/scheduler.py",
+    "python/archipel_shim/slips.py",
     "python/archipel_shim/threads.py",
 ];
 

@@ -2,7 +2,7 @@
 
 use std::{fmt, io, net::SocketAddr, path::PathBuf};
 
-use tester::turn::Misbehaviour;
+use tester::{language::Language, turn::Misbehaviour};
 
 /// Why a node could not start, or has stopped. It is displayed as sentences, which are not escaped.
 #[derive(Debug)]
@@ -91,6 +91,9 @@ impl fmt::Display for ServeError {
                     "The node has stopped, because its disk {} has failed: {error}.",
                     path.display()
                 )
+            }
+            Self::Program(crash @ Misbehaviour { traceback: Some(_), .. }) => {
+                crash.explain(Language::English)
             }
             Self::Program(Misbehaviour { sentence, last_input, log_end, .. }) => {
                 let mut lines = vec![sentence.clone()];

@@ -46,7 +46,7 @@ pub(crate) async fn respond(
     let (request, mut fields) = translate(&head.method, path, &body)?;
     request::check(&request, &router.request_types)?;
     let reply = call(&router, request, request_timeout).await?;
-    let Value::Object(reply) = reply else { return Err(unknown_outcome()) };
+    let Value::Object(reply) = reply else { return Err(unknown_outcome(&router)) };
     for (name, value) in reply {
         if name != "in_reply_to" && name != "msg_id" {
             fields[name] = value;
@@ -146,14 +146,22 @@ async fn call(
         return Err(request::busy());
     }
     let reply = timeout(limit, client.bodies.next()).await.ok().flatten();
-    let reply: Value =
-        reply.and_then(|text| serde_json::from_slice(&text).ok()).ok_or_else(unknown_outcome)?;
+    let reply: Value = reply
+        .and_then(|text| serde_json::from_slice(&text).ok())
+        .ok_or_else(|| unknown_outcome(router))?;
     if reply["type"] == "error" { Err(error_of(&reply)) } else { Ok(reply) }
 }
 
-fn unknown_outcome() -> ApiError {
-    let message = "The program has not replied in time. The outcome is unknown: the request may have been carried out, \
-                   or may still be.";
+fn unknown_outcome(router: &Router) -> ApiError {
+    let message = match router.failure() {
+        Some(failure) => format!(
+            "{failure} The node stops, and its log has the details. The outcome is unknown: the request may have been \
+             carried out."
+        ),
+        None => "The program has not replied in time. The outcome is unknown: the request may have been carried out, \
+                 or may still be."
+            .to_owned(),
+    };
     ApiError::new(StatusCode::GATEWAY_TIMEOUT, "unknown", message)
 }
 

@@ -1,7 +1,6 @@
 //! Starts the program, serves its standard streams, and finds out when it misbehaves.
 
 use std::{
-    collections::VecDeque,
     io,
     os::unix::process::ExitStatusExt,
     pin::pin,
@@ -10,10 +9,11 @@ use std::{
 };
 
 use bytes::Bytes;
-use runner::{Limits, Pipes, Process};
+use runner::{Limits, Pipes, Process, RecentLog};
 use tester::{
     disk,
     message::{Message, init_body},
+    traceback::Activity,
     turn::Misbehaviour,
 };
 use tokio::{
@@ -33,7 +33,6 @@ use crate::{
 const CHECK_INTERVAL: Duration = Duration::from_millis(250);
 /// How long the end of the log may take to arrive after the program was killed.
 const LOG_END_TIMEOUT: Duration = Duration::from_secs(5);
-const LOG_END_LINES: usize = 10;
 /// A longer line of the log is split.
 const LOG_LINE_BYTES_MAX: usize = 4 << 10;
 const QUOTE_BYTES_MAX: usize = 300;
@@ -48,14 +47,25 @@ pub(crate) async fn run(
     (input, disk): (LineReceiver, mpsc::Sender<Message>),
     ready: oneshot::Sender<()>,
 ) -> Result<(), ServeError> {
-    let (last_input, log_end) = (Mutex::new(None::<Bytes>), Mutex::new(VecDeque::new()));
+    let (last_input, log_end) = (Mutex::new(None::<Bytes>), Mutex::new(RecentLog::default()));
     let blame = |(kind, predicate): Fault| {
+        let log = lock(&log_end);
+        let traceback =
+            log.traceback(&config.program, Activity::Unknown).filter(|_| kind == "exit");
+        let predicate = if traceback.is_some() { "has crashed.".to_owned() } else { predicate };
+        // Clients get the error, but not the program's output, which may hold the data of others.
+        let error = traceback.as_ref().map(|traceback| format!(": {}", traceback.summary()));
+        router.set_failure(match kind {
+            "exit" => format!("The program has crashed{}.", error.unwrap_or_default()),
+            _ => format!("The program was stopped for breaking the rule `{kind}`."),
+        });
         ServeError::Program(Misbehaviour {
             node: router.names.iter().position(|name| *name == router.name).unwrap_or_default(),
             kind,
             sentence: format!("{} {predicate}", router.name),
             last_input: lock(&last_input).as_deref().map(quote),
-            log_end: lock(&log_end).drain(..).collect(),
+            log_end: log.end(),
+            traceback,
         })
     };
     // The program is killed before its pipes are closed, or it would log errors about them.
@@ -200,7 +210,7 @@ async fn watch(process: &mut Process, limits: &Limits) -> Fault {
 }
 
 /// Logs the lines of standard error, and keeps the last ones.
-async fn copy_log(stderr: pipe::Receiver, node: &str, log_end: &Mutex<VecDeque<String>>) {
+async fn copy_log(stderr: pipe::Receiver, node: &str, log_end: &Mutex<RecentLog>) {
     let mut stderr = BufReader::new(stderr);
     loop {
         let line = match read_line(&mut stderr, LOG_LINE_BYTES_MAX).await {
@@ -210,11 +220,7 @@ async fn copy_log(stderr: pipe::Receiver, node: &str, log_end: &Mutex<VecDeque<S
         };
         let line = String::from_utf8_lossy(line.trim_ascii_end()).into_owned();
         tracing::info!("{node}: {line}");
-        let mut log_end = lock(log_end);
-        if log_end.len() == LOG_END_LINES {
-            log_end.pop_front();
-        }
-        log_end.push_back(line);
+        lock(log_end).push(line);
     }
 }
 

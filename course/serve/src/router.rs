@@ -6,7 +6,7 @@
 use std::{
     collections::{BTreeMap, BTreeSet},
     sync::{
-        Arc, Mutex, MutexGuard, PoisonError,
+        Arc, Mutex, MutexGuard, OnceLock, PoisonError,
         atomic::{AtomicBool, AtomicU64, Ordering},
     },
 };
@@ -59,6 +59,8 @@ pub(crate) struct Router {
     /// The `state` of the last `show` message.
     shown: Mutex<Value>,
     warnings: Mutex<BTreeSet<String>>,
+    /// A sentence for clients about why the program has ended.
+    failure: OnceLock<String>,
 }
 
 #[derive(Debug)]
@@ -102,6 +104,7 @@ impl Router {
             message_count: AtomicU64::new(0),
             shown: Mutex::default(),
             warnings: Mutex::default(),
+            failure: OnceLock::new(),
         }
     }
 
@@ -112,6 +115,15 @@ impl Router {
         let (queue, bodies) = line_queue();
         lock(&self.clients).insert(name.clone(), ClientQueue { queue, wants_one_reply });
         Client { name, router: Arc::clone(self), bodies }
+    }
+
+    /// Records why the program has ended, for the clients that still wait.
+    pub(crate) fn set_failure(&self, sentence: String) {
+        self.failure.get_or_init(|| sentence);
+    }
+
+    pub(crate) fn failure(&self) -> Option<&str> {
+        self.failure.get().map(String::as_str)
     }
 
     /// Ends the queues of all clients.

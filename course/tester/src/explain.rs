@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 use serde_json::Value;
 
 use crate::{
-    MILLISECOND_NS, SECOND_NS,
+    MILLISECOND_NS, SECOND_NS, advice,
     history::{Operation, Outcome},
     language::Language,
     message::abbreviate,
@@ -161,7 +161,7 @@ impl Event {
 }
 
 /// A line of a program, indented and cut.
-fn quote_line(line: &str) -> String {
+pub(crate) fn quote_line(line: &str) -> String {
     match line.char_indices().nth(300) {
         Some((end, _)) => format!("  {}…", &line[..end]),
         None => format!("  {line}"),
@@ -169,9 +169,13 @@ fn quote_line(line: &str) -> String {
 }
 
 impl Misbehaviour {
-    /// Its sentence, the last input and the end of the log, in several lines.
+    /// Its sentence, its traceback if it has one, the last input and the log, in several lines.
     #[must_use]
     pub fn explain(&self, language: Language) -> String {
+        if let Some(traceback) = &self.traceback {
+            let details = traceback.explain(self.last_input.as_deref(), language);
+            return format!("{}\n\n{details}", self.sentence);
+        }
         let mut lines = vec![self.sentence.clone()];
         if let Some(input) = &self.last_input {
             let title = translate!(language, "Its last input:", "Sa dernière entrée :");
@@ -204,10 +208,12 @@ impl Report {
                     .map(|(ns, text)| format!("{:>10}  {text}", format_time(ns)));
                 let story = story.collect::<Vec<_>>().join("\n");
                 let stricter = violation.stricter.clone().unwrap_or_default();
+                let log = self.trace.steps.iter().flat_map(|step| &step.log);
                 let parts = [
                     format!("{}\n{}", violation.guarantee, violation.summary),
                     story,
                     self.log_of_silent_node(violation).unwrap_or_default(),
+                    advice::explain_warnings(log, self.options.language).join("\n\n"),
                     stricter,
                 ];
                 parts.into_iter().filter(|part| !part.is_empty()).collect::<Vec<_>>().join("\n\n")

@@ -15,6 +15,7 @@
 //! [`scenes`] test one node by a script instead, and [`playback`] shows a report in the player.
 
 pub mod action;
+pub mod advice;
 pub mod disk;
 pub mod explain;
 pub mod fault;
@@ -29,6 +30,7 @@ pub mod scenes;
 pub mod services;
 pub mod shrink;
 pub mod trace;
+pub mod traceback;
 pub mod turn;
 pub mod verdict;
 pub mod workloads;

@@ -152,8 +152,29 @@ impl LineError {
     pub fn blame(&self, quoted: &str, language: Language) -> String {
         let advice = language.choose(if quoted.starts_with("{'") {
             [
-                "JSON needs double quotes: print `json.dumps(message)`.",
-                "JSON exige des guillemets doubles : affichez `json.dumps(message)`.",
+                "JSON needs double quotes: print `json.dumps(message)`. To log it instead, use `node.log(...)` or \
+                 `print(..., file=sys.stderr)`.",
+                "JSON exige des guillemets doubles : affichez `json.dumps(message)`. Pour un log, utilisez \
+                 `node.log(...)` ou `print(..., file=sys.stderr)`.",
+            ]
+        } else if quoted.starts_with("[object Object]") || quoted.starts_with("{ src:") || quoted == "{" {
+            [
+                "A message is JSON on one line: print `JSON.stringify(message)` or `json.dumps(message)`, without \
+                 indentation.",
+                "Un message est du JSON sur une seule ligne : affichez `JSON.stringify(message)` ou \
+                 `json.dumps(message)`, sans indentation.",
+            ]
+        } else if *self == Self::NotJson {
+            [
+                "Standard output is for messages only. Log with `node.log(...)`, `print(..., file=sys.stderr)` or \
+                 `console.error(...)`.",
+                "La sortie standard est réservée aux messages. Pour vos logs, utilisez `node.log(...)`, \
+                 `print(..., file=sys.stderr)` ou `console.error(...)`.",
+            ]
+        } else if *self != Self::NotAnObject {
+            [
+                "A message has the form {\"src\": ..., \"dest\": ..., \"body\": {...}}.",
+                "Un message a la forme {\"src\": ..., \"dest\": ..., \"body\": {...}}.",
             ]
         } else {
             [

@@ -9,7 +9,7 @@
 
 use serde_json::Value;
 
-use crate::message::Message;
+use crate::{message::Message, traceback::Traceback};
 
 /// The wall clock at the start of a run, in nanoseconds since 1970: the first second of 2025.
 pub const EPOCH_NS: u64 = 1_735_689_600 * crate::SECOND_NS;
@@ -57,6 +57,8 @@ pub struct Misbehaviour {
     pub last_input: Option<String>,
     /// The last lines of its standard error.
     pub log_end: Vec<String>,
+    /// Where it has crashed or hangs, if its interpreter has said so.
+    pub traceback: Option<Box<Traceback>>,
 }
 
 /// Nodes that take turns in virtual time.

@@ -19,6 +19,8 @@ pub(super) const LABS: &[&str] = &[
     "wrong_list_transactions_are_caught",
     "wrong_register_transactions_are_caught",
     "python_waits_in_virtual_time_in_every_style",
+    // What a learner is told after a slip
+    "slips_in_typescript_get_their_advice",
 ];
 
 pub(super) const FAULTS: &[&str] = &[

@@ -274,16 +274,5 @@ fn require_interpreter(
     if !is_unusable {
         return program.map(|program| explained(program, language));
     }
-    let (name, command, site) = if is_python {
-        ("Python 3.9", "python3", "https://www.python.org")
-    } else {
-        ("Node.js 22.6", "node", "https://nodejs.org")
-    };
-    Err(translate!(
-        language,
-        "The command `{command}` is missing or too old. Install {name} or later, from {site} or with your package \
-         manager, and check with `{command} --version`.",
-        "La commande `{command}` est absente ou trop ancienne. Installez {name} ou une version plus récente, depuis \
-         {site} ou avec votre gestionnaire de paquets, puis vérifiez avec `{command} --version`."
-    ))
+    Err(runner::installation_advice(is_python, language))
 }

@@ -85,10 +85,9 @@ fn an_endless_loop_is_a_hang_and_python_shows_where() {
     let limits = Limits { stall: Duration::from_secs(1), ..LIMITS };
     let [in_virtual_time, _] =
         check("compute", limits, "hang", "n0 hangs: it has computed for 1 s without");
-    assert!(
-        in_virtual_time.log_end.iter().any(|line| line.ends_with("in misbehave")),
-        "{in_virtual_time:?}"
-    );
+    let frames = in_virtual_time.traceback.unwrap().frames;
+    assert!(["for _ in range(10**10):", "pass"].contains(&&*frames[0].source), "{frames:?}");
+    assert_eq!((&*frames[1].file, &*frames[1].source), ("misbehaving.py", "misbehave(reply)"));
 }
 
 #[test]
@@ -126,7 +125,7 @@ fn a_fork_is_reported_also_if_the_children_leave_the_group() {
 fn node_programs_misbehave_in_virtual_time_as_in_real_time() {
     let cases = [
         ("", "n0 has exited with the code 0."),
-        ("setTimeout(() => { throw new Error('late') }, 5000)", "n0 has exited with the code 1."),
+        ("setTimeout(() => { throw new Error('late') }, 5000)", "n0 has crashed."),
         ("process.stdin.on('data', () => process.stdin.pause())", "n0 has exited with the code 0."),
         (
             "process.stdin.on('data', () => process.stdout.write('{}'))",

@@ -1,4 +1,4 @@
-//! What differs between the versions of Python and Node. `cargo xtask ci --only runtimes` runs the oldest and the newest.
+//! What differs between versions of Python and Node. `cargo xtask ci --only runtimes` runs the oldest and the newest.
 
 use std::{ffi::OsString, fs, path::Path};
 

@@ -324,6 +324,6 @@ impl Run {
             )
         });
         let log_end = self.nodes[node].log_end.iter().cloned().collect();
-        self.fail(Misbehaviour { node, kind, sentence, last_input, log_end });
+        self.fail(Misbehaviour { node, kind, sentence, last_input, log_end, traceback: None });
     }
 }

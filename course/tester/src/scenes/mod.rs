@@ -36,6 +36,7 @@ macro_rules! rules {
     };
 }
 
+mod clues;
 mod report;
 pub mod request;
 mod stage;
@@ -118,12 +119,14 @@ pub struct Outcome {
     pub stop: Option<Stop>,
     /// What happened, in sentences that address the node as "you".
     pub story: Vec<String>,
+    /// Paragraphs about what may have led to a broken rule, and the end of the node's log.
+    pub clues: Vec<String>,
     /// Everything that happened, with the virtual time in nanoseconds.
     pub transcript: Vec<(u64, Event)>,
 }
 
 impl Outcome {
-    /// The story with a sentence on each line, and then the rule that was broken.
+    /// The story with a sentence on each line, the rule that was broken, and the clues.
     #[must_use]
     pub fn explain(&self, language: Language) -> String {
         let story = self
@@ -140,7 +143,8 @@ impl Outcome {
                     .to_owned()
             }
             Some(Stop::Broken(Rule { name, text })) => {
-                let text = language.choose(*text);
+                let text = [language.choose(*text).to_owned()];
+                let text = [&text[..], &self.clues].concat().join("\n\n");
                 crate::translate!(
                     language,
                     "{story}\nThe rule `{name}`: {text}",

@@ -9,9 +9,9 @@ use std::collections::{BTreeMap, VecDeque};
 use kernel::Rng;
 use serde_json::{Value, json};
 
-use super::{Event, Outcome, Rule, Stop};
+use super::{Event, Outcome, Rule, Stop, clues::Ending};
 use crate::{
-    MILLISECOND_NS, SECOND_NS,
+    MILLISECOND_NS, SECOND_NS, advice,
     disk::{self, Disk, DiskReply},
     language::Language,
     message::{Message, abbreviate, init_body, node_name},
@@ -59,6 +59,10 @@ pub struct Stage<'a> {
     position: usize,
     now_ns: u64,
     wake_ns: Option<u64>,
+    /// When the node first asked for `wake_ns`.
+    wake_set_ns: u64,
+    /// True if the script's last wait for a message was in vain.
+    has_timed_out: bool,
     disk: Disk,
     /// By the time of arrival, then in the order of sending.
     deliveries: BTreeMap<(u64, u64), Delivery>,
@@ -86,6 +90,8 @@ impl<'a> Stage<'a> {
             position: 0,
             now_ns: 0,
             wake_ns: None,
+            wake_set_ns: 0,
+            has_timed_out: false,
             disk: Disk::default(),
             deliveries: BTreeMap::new(),
             delivery_count: 0,
@@ -175,6 +181,7 @@ impl<'a> Stage<'a> {
                 if arrival_ns == Some(next_ns) { self.deliveries.pop_first() } else { None };
             self.take_turn(delivery.map(|(_, delivery)| delivery))?;
         }
+        self.has_timed_out = self.sent.is_empty();
         Ok(self.sent.pop_front())
     }
 
@@ -240,11 +247,12 @@ impl<'a> Stage<'a> {
                 ));
             }
         }
+        let advice = self.language.choose(advice::RUN_IS_MISSING);
         Err(fail!(
             self,
             INIT,
-            "You did not answer `init` within 10 seconds.",
-            "Vous n'avez pas répondu à `init` en 10 secondes."
+            "You did not answer `init` within 10 seconds. {advice}",
+            "Vous n'avez pas répondu à `init` en 10 secondes. {advice}"
         ))
     }
 
@@ -254,7 +262,15 @@ impl<'a> Stage<'a> {
             Event::Told(sentence) => Some(sentence.clone()),
             _ => None,
         });
-        Outcome { stop, story: sentences.collect(), transcript: self.transcript }
+        let ending = Ending {
+            transcript: &self.transcript,
+            names: &self.names,
+            has_timed_out: self.has_timed_out,
+            timer_delay_ns: self.wake_ns.map(|wake_ns| wake_ns.saturating_sub(self.wake_set_ns)),
+            language: self.language,
+        };
+        let clues = if matches!(stop, Some(Stop::Broken(_))) { ending.clues() } else { Vec::new() };
+        Outcome { stop, story: sentences.collect(), clues, transcript: self.transcript }
     }
 
     fn deliver(&mut self, delay_ns: u64, message: Message, flushed: Option<usize>) {
@@ -286,6 +302,13 @@ impl<'a> Stage<'a> {
         }
         let message = delivery.as_ref().map(|delivery| &delivery.message);
         let output = self.nodes.turn(0, Clock::at(self.now_ns), message)?;
+        // A program computes the time of its timer anew in each turn, which may round it differently.
+        let in_ms = |wake_ns: Option<u64>| {
+            wake_ns.map(|ns| ns.saturating_add(MILLISECOND_NS / 2) / MILLISECOND_NS)
+        };
+        if in_ms(output.wake_ns) != in_ms(self.wake_ns) {
+            self.wake_set_ns = self.now_ns;
+        }
         self.wake_ns = output.wake_ns;
         for line in output.log {
             self.written_bytes += line.len() + 1;

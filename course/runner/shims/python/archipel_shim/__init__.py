@@ -6,7 +6,7 @@ node ends. Everything that waits, reads a clock or draws random numbers is repla
 The shim is loaded at every start of a node, so it imports little: it patches a module when the program imports it.
 """
 
-from . import clocks, descriptors, processes, randomness, threads
+from . import clocks, descriptors, processes, randomness, slips, threads
 from .channel import Channel
 from .scheduler import scheduler
 
@@ -19,3 +19,4 @@ def install(seed: int, monotonic_ns: int, wall_ns: int) -> None:
     threads.install()
     descriptors.install()
     processes.install(seed)
+    slips.install()

@@ -6,6 +6,7 @@ import time
 
 from .patching import on_import, replace_builtins
 from .scheduler import scheduler
+from .slips import warn_in_handler
 
 TYPE_CHECKING = False
 if TYPE_CHECKING:
@@ -58,6 +59,7 @@ def _sleep(seconds: float) -> None:
     if seconds == 0:
         scheduler.give_way()
     else:
+        warn_in_handler("time.sleep")
         scheduler.block(scheduler.deadline_after(seconds))
 
 

@@ -14,6 +14,7 @@ import sys
 
 from .patching import replace, replace_builtins
 from .scheduler import scheduler
+from .slips import warn_in_handler
 
 TYPE_CHECKING = False
 if TYPE_CHECKING:
@@ -164,6 +165,7 @@ class _Input(io.BufferedIOBase):
         return self._take(min(self._buffer.find(b"\n") + 1 or size, size))
 
     def _fill(self) -> bool:
+        warn_in_handler("reading standard input")
         try:
             data = _read_when_ready(0, 1 << 16)
         except BlockingIOError:

@@ -1,0 +1,61 @@
+//! What a learner is told if the interpreter for the labs is missing or too old.
+
+use std::{
+    path::Path,
+    process::{Command, Stdio},
+};
+
+use tester::{language::Language, translate};
+
+use crate::program::find_on_path;
+
+/// Says which version of Python or Node.js was found, and how to get one that runs the labs.
+#[must_use]
+pub fn installation_advice(is_python: bool, language: Language) -> String {
+    let (command, needed, site, manager, install) = if is_python {
+        (
+            "python3",
+            "Python 3.9",
+            "https://www.python.org",
+            "uv (https://docs.astral.sh/uv)",
+            "uv python install --default",
+        )
+    } else {
+        (
+            "node",
+            "Node.js 22.6",
+            "https://nodejs.org",
+            "nvm (https://github.com/nvm-sh/nvm)",
+            "nvm install 24",
+        )
+    };
+    let found = find_on_path(Path::new(command)).and_then(|path| Some((version_of(&path)?, path)));
+    let problem = match found.as_ref().map(|(version, path)| (version, path.display())) {
+        Some((version, path)) => translate!(
+            language,
+            "The command `{command}` is too old: {path} has version {version}.",
+            "La commande `{command}` est trop ancienne : {path} est en version {version}."
+        ),
+        None => translate!(
+            language,
+            "The command `{command}` is missing.",
+            "La commande `{command}` est absente."
+        ),
+    };
+    translate!(
+        language,
+        "{problem} Install {needed} or later from {site}, or with {manager}: `{install}`. Then open a new terminal, \
+         and check with `{command} --version`.",
+        "{problem} Installez {needed} ou une version plus récente depuis {site}, ou avec {manager} : `{install}`. \
+         Ouvrez ensuite un nouveau terminal, et vérifiez avec `{command} --version`."
+    )
+}
+
+/// "20.11.1" from "v20.11.1", and "3.8.2" from "Python 3.8.2".
+fn version_of(executable: &Path) -> Option<String> {
+    let output = Command::new(executable).arg("--version").stdin(Stdio::null()).output().ok()?;
+    let text = String::from_utf8_lossy(&output.stdout);
+    text.split([' ', 'v', '\n'])
+        .find(|word| word.starts_with(|first: char| first.is_ascii_digit()))
+        .map(str::to_owned)
+}

@@ -1,0 +1,72 @@
+//! Python's tracebacks, and the stacks that `faulthandler` writes.
+//!
+//! ```text
+//!   Traceback (most recent call last):           Current thread 0x7f3c (most recent call first):
+//!     File "/a/main.py", line 9, in pay            File "/a/main.py", line 9 in pay
+//!       amount = message["amount"]
+//!   KeyError: 'amount'
+//! ```
+//! A syntax error in the program itself has no first line.
+
+use std::path::PathBuf;
+
+use super::Parsed;
+
+const HEADER: &str = "Traceback (most recent call last):";
+const STACK_HEADER: &str = " (most recent call first):";
+/// These stand between the tracebacks of an exception and of its cause.
+const CHAIN_LINKS: [&str; 2] =
+    ["During handling of the above exception", "The above exception was the direct cause"];
+
+pub(super) fn parse(lines: &[&str]) -> Option<Parsed> {
+    parse_stacks(lines).or_else(|| parse_exception(lines))
+}
+
+fn place(line: &str) -> Option<(PathBuf, usize)> {
+    let (file, rest) = line.strip_prefix("  File \"")?.rsplit_once("\", line ")?;
+    Some((file.into(), rest.split([',', ' ']).next()?.parse().ok()?))
+}
+
+fn parse_exception(lines: &[&str]) -> Option<Parsed> {
+    let is_detail = |line: &&&str| line.starts_with("  ");
+    let last = lines.iter().rposition(|line| place(line).is_some())?;
+    let block = last - lines[..last].iter().rev().take_while(is_detail).count();
+    let first = (block..=last).find(|index| place(lines[*index]).is_some())?;
+    let error = lines[last..].iter().skip_while(is_detail).map(|line| (*line).to_owned());
+    // The lab interrupts a program that hangs in real time.
+    let error = error.filter(|line| line != "KeyboardInterrupt").collect();
+    let places = lines[first..=last].iter().rev().filter_map(|line| place(line)).collect();
+    let mut start = first - usize::from(first > 0 && lines[first - 1].ends_with(HEADER));
+    while start >= 2 && CHAIN_LINKS.iter().any(|link| lines[start - 2].starts_with(link)) {
+        start = lines[..start].iter().rposition(|line| line.ends_with(HEADER)).unwrap_or(0);
+    }
+    Some(Parsed { start, error, places })
+}
+
+/// Each thread has a stack. The one that hangs is not waiting in the shim's scheduler.
+fn parse_stacks(lines: &[&str]) -> Option<Parsed> {
+    let start = lines.iter().position(|line| line.ends_with(STACK_HEADER))?;
+    let mut stacks = lines[start..]
+        .split(|line| line.ends_with(STACK_HEADER))
+        .map(|stack| stack.iter().filter_map(|line| place(line)).collect::<Vec<_>>());
+    let places = stacks.find(|stack| {
+        stack.first().is_some_and(|(file, _)| !file.ends_with("archipel_shim/scheduler.py"))
+    })?;
+    Some(Parsed { start, error: Vec::new(), places })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::{Parsed, parse};
+
+    #[test]
+    fn of_chained_exceptions_the_last_one_counts_and_none_is_part_of_the_log() {
+        let log = "  indented log\nTraceback (most recent call last):\n  File \"/a.py\", line 1, in f\nKeyError: 1\n\n\
+                   During handling of the above exception, another exception occurred:\n\n\
+                   Traceback (most recent call last):\n  File \"/a.py\", line 9, in <module>\n    f()\n  \
+                   File \"/b.py\", line 3, in f\nValueError: no";
+        let places = vec![("/b.py".into(), 3), ("/a.py".into(), 9)];
+        let expected = Parsed { start: 1, error: vec!["ValueError: no".to_owned()], places };
+        assert_eq!(parse(&log.lines().collect::<Vec<_>>()), Some(expected));
+    }
+}

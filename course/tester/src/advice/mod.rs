@@ -1,0 +1,163 @@
+//! Advice for the ordinary slips of a learner, in both languages.
+//!
+//! A slip is recognized by a phrase: in the error of the interpreter or the library (`errors`), or in a warning that
+//! the library or the shim has logged (`warnings`). `cli/tests/real/slips` has a program for each.
+
+mod errors;
+mod warnings;
+
+use serde_json::Value;
+
+use crate::{explain::quote_line, language::Language, traceback::Traceback, translate};
+
+/// Begins a line of the log in which the library or the shim describes a likely slip.
+const WARNING_MARK: &str = "warning: ";
+/// The most warnings in an explanation.
+const WARNINGS_MAX: usize = 3;
+
+/// For a program that has ended, or waits, without having answered `init`.
+pub const RUN_IS_MISSING: [&str; 2] = [
+    "If you use the library, the last line of your program must be `node.run()`, with its parentheses, and outside \
+     any function.",
+    "Si vous utilisez la bibliothèque, la dernière ligne du programme doit être `node.run()`, avec ses parenthèses, \
+     et hors de toute fonction.",
+];
+
+/// A slip that a text shows.
+struct Slip {
+    /// The text contains one of these phrases.
+    signs: &'static [&'static str],
+    /// What to change, in English and in French.
+    advice: [&'static str; 2],
+}
+
+fn find(slips: &[Slip], text: &str, language: Language) -> Option<&'static str> {
+    let slip = slips.iter().find(|slip| slip.signs.iter().any(|sign| text.contains(sign)))?;
+    Some(language.choose(slip.advice))
+}
+
+/// What to change in a program that has crashed while it handled `input`.
+pub(crate) fn for_traceback(
+    traceback: &Traceback,
+    input: Option<&str>,
+    language: Language,
+) -> Option<String> {
+    let error = traceback.error.first()?;
+    let source = traceback.frames.first().map_or("", |frame| &frame.source);
+    let about_field =
+        || for_missing_field(error, source, &serde_json::from_str(input?).ok()?, language);
+    about_field().or_else(|| find(errors::SLIPS, error, language).map(str::to_owned))
+}
+
+/// Python's `KeyError`, if the line looks for a field of the message in the wrong place or by a wrong name.
+fn for_missing_field(
+    error: &str,
+    source: &str,
+    input: &Value,
+    language: Language,
+) -> Option<String> {
+    let key = error.strip_prefix("KeyError: '")?.strip_suffix('\'')?;
+    let (body, source) = (input["body"].as_object()?, source.replace('\'', "\""));
+    if !source.contains(&format!("[\"{key}\"]")) {
+        return None;
+    }
+    let is_read_from_body = source.contains(&format!("[\"body\"][\"{key}\"]"));
+    if body.contains_key(key) {
+        return (!is_read_from_body).then(|| {
+            translate!(
+                language,
+                "The fields of a message are in its body: `message[\"body\"][\"{key}\"]`.",
+                "Les champs d'un message sont dans son corps : `message[\"body\"][\"{key}\"]`."
+            )
+        });
+    }
+    if is_read_from_body && input.get(key).is_some() {
+        return Some(translate!(
+            language,
+            "`{key}` is beside the body, not in it: `message[\"{key}\"]`.",
+            "`{key}` se trouve à côté du corps, et non dedans : `message[\"{key}\"]`."
+        ));
+    }
+    let similar = body.keys().find(|field| is_misspelling(key, field))?;
+    Some(translate!(
+        language,
+        "The body has no field `{key}`, but it has `{similar}`.",
+        "Le corps n'a pas de champ `{key}`, mais il a `{similar}`."
+    ))
+}
+
+/// The advice for a line of a log, if it is a warning of the library or the shim.
+pub(crate) fn for_warning(line: &str, language: Language) -> Option<&'static str> {
+    find(warnings::SLIPS, line.strip_prefix(WARNING_MARK)?, language)
+}
+
+/// A paragraph for each of the first warnings in a log, with its advice.
+pub(crate) fn explain_warnings<'a>(
+    log: impl Iterator<Item = &'a String>,
+    language: Language,
+) -> Vec<String> {
+    let mut found: Vec<(&str, &str)> = Vec::new();
+    for (line, advice) in log.filter_map(|line| Some((line, for_warning(line, language)?))) {
+        if found.len() < WARNINGS_MAX && found.iter().all(|(_, earlier)| *earlier != advice) {
+            found.push((&line[WARNING_MARK.len()..], advice));
+        }
+    }
+    let title = language.choose(["This may be the cause:", "Voici peut-être la cause :"]);
+    found
+        .iter()
+        .map(|(warning, advice)| format!("{title}\n{}\n{advice}", quote_line(warning)))
+        .collect()
+}
+
+/// True if two names differ, but only in case, in separators, or in a few letters.
+pub(crate) fn is_misspelling(one: &str, other: &str) -> bool {
+    const LETTERS_MAX: usize = 40;
+    let letters = |name: &str| -> Vec<char> {
+        name.to_lowercase()
+            .chars()
+            .filter(|letter| letter.is_alphanumeric())
+            .take(LETTERS_MAX)
+            .collect()
+    };
+    // `gossip_ok` is the reply to `gossip`.
+    let is_reply = |reply: &str, request: &str| reply.strip_suffix("_ok") == Some(request);
+    let (first, second) = (letters(one), letters(other));
+    let edits_max = if first.len().min(second.len()) < 5 { 1 } else { 2 };
+    one != other
+        && !is_reply(one, other)
+        && !is_reply(other, one)
+        && edit_distance(&first, &second) <= edits_max
+}
+
+/// Levenshtein's distance.
+fn edit_distance(first: &[char], second: &[char]) -> usize {
+    let mut row: Vec<usize> = (0..=second.len()).collect();
+    for (index, letter) in first.iter().enumerate() {
+        let mut diagonal = std::mem::replace(&mut row[0], index + 1);
+        for (column, other) in second.iter().enumerate() {
+            let best =
+                (diagonal + usize::from(letter != other)).min(row[column].min(row[column + 1]) + 1);
+            diagonal = std::mem::replace(&mut row[column + 1], best);
+        }
+    }
+    row[second.len()]
+}
+
+#[cfg(test)]
+mod tests {
+    use super::is_misspelling;
+
+    #[test]
+    fn a_misspelling_is_close_to_the_name_and_is_not_its_reply() {
+        for (one, other) in
+            [("gosip", "gossip"), ("requestVote", "request_vote"), ("gossip-ok", "gossip_ok")]
+        {
+            assert!(is_misspelling(one, other), "{one}");
+        }
+        for (one, other) in
+            [("gossip", "gossip"), ("gossip_ok", "gossip"), ("put", "pay"), ("read", "write")]
+        {
+            assert!(!is_misspelling(one, other), "{one}");
+        }
+    }
+}

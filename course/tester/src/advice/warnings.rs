@@ -1,0 +1,75 @@
+//! The slips of which the library or the shim warns in the log. A correct program may do the same, so they are shown
+//! only with a failure.
+
+use super::Slip;
+
+/// The first one that fits is used.
+pub(super) const SLIPS: &[Slip] = &[
+    Slip {
+        signs: &["has returned a body"],
+        advice: [
+            "What a handler returns is not used. Send the reply with `node.reply(message, body)`.",
+            "Ce qu'un gestionnaire renvoie n'est pas utilisé. Envoyez la réponse avec `node.reply(message, body)`.",
+        ],
+    },
+    Slip {
+        signs: &["has no handler; there are"],
+        advice: [
+            "Register a handler for this type with `node.on`, above `node.run()`. If you have one, compare the \
+             spelling.",
+            "Enregistrez un gestionnaire pour ce type avec `node.on`, au-dessus de `node.run()`. Si vous en avez un, \
+             comparez l'orthographe.",
+        ],
+    },
+    Slip {
+        signs: &["this timer is due in"],
+        advice: [
+            "The library counts in seconds. For 200 milliseconds, write 0.2.",
+            "La bibliothèque compte en secondes. Pour 200 millisecondes, écrivez 0.2.",
+        ],
+    },
+    Slip {
+        signs: &["is still empty, because `init`"],
+        advice: [
+            "The names of the nodes arrive with `init`, after the program has started. Read them in a handler, or in \
+             a function that you pass to `node.on_init` (`node.onInit` in TypeScript).",
+            "Les noms des nœuds arrivent avec `init`, après le démarrage du programme. Lisez-les dans un \
+             gestionnaire, ou dans une fonction passée à `node.on_init` (`node.onInit` en TypeScript).",
+        ],
+    },
+    Slip {
+        signs: &["which JSON turns into {}"],
+        advice: [
+            "Send a Set as an array, `[...set]`, and a Map as an object, `Object.fromEntries(map)`.",
+            "Envoyez un Set sous forme de tableau, `[...set]`, et une Map sous forme d'objet, \
+             `Object.fromEntries(map)`.",
+        ],
+    },
+    Slip {
+        signs: &["is NaN, which JSON"],
+        advice: [
+            "NaN comes from computing with `undefined`, such as a misspelt field or a variable without a value. The \
+             fields of a message are in `message.body`.",
+            "NaN vient d'un calcul avec `undefined`, par exemple un champ mal écrit ou une variable sans valeur. Les \
+             champs d'un message sont dans `message.body`.",
+        ],
+    },
+    Slip {
+        signs: &["time.sleep blocks the node"],
+        advice: [
+            "While a handler sleeps, the node handles no message and no timer. Remove the sleep. To do something \
+             later, use `node.after(seconds, action)` or `node.every(seconds, action)`.",
+            "Pendant qu'un gestionnaire dort, le nœud ne traite ni message ni minuteur. Retirez ce `sleep`. Pour agir \
+             plus tard, utilisez `node.after(seconds, action)` ou `node.every(seconds, action)`.",
+        ],
+    },
+    Slip {
+        signs: &["reading standard input blocks the node"],
+        advice: [
+            "Standard input carries the messages, and only the library may read it. Remove this call. To stop and \
+             look at your variables, use `archipel lab debug`.",
+            "L'entrée standard transporte les messages, et seule la bibliothèque doit la lire. Retirez cet appel. \
+             Pour vous arrêter et regarder vos variables, utilisez `archipel lab debug`.",
+        ],
+    },
+];

@@ -1,0 +1,117 @@
+//! Clues to a broken rule that its script does not know: warnings, a misspelt message, a distant timer, and the log.
+
+use std::collections::BTreeSet;
+
+use super::Event;
+use crate::{
+    SECOND_NS, advice,
+    explain::{format_body, quote_line},
+    language::Language,
+    message::Message,
+    run::LOG_END_LINES,
+    translate,
+};
+
+/// No scene waits this long for a message that a timer sends.
+const DISTANT_NS: u64 = 10 * SECOND_NS;
+
+/// How a scene has ended.
+pub(super) struct Ending<'a> {
+    pub(super) transcript: &'a [(u64, Event)],
+    /// The names of the nodes.
+    pub(super) names: &'a [String],
+    /// True if the script's last wait for a message was in vain.
+    pub(super) has_timed_out: bool,
+    /// The delay with which the node has set its next timer.
+    pub(super) timer_delay_ns: Option<u64>,
+    pub(super) language: Language,
+}
+
+impl Ending<'_> {
+    /// A paragraph for each clue.
+    pub(super) fn clues(&self) -> Vec<String> {
+        let mut clues = advice::explain_warnings(self.log(), self.language);
+        if self.has_timed_out && clues.is_empty() {
+            clues.extend(self.other_message().into_iter().chain(self.distant_timer()));
+        }
+        clues.extend(self.log_end());
+        clues
+    }
+
+    fn events(&self) -> impl DoubleEndedIterator<Item = &Event> {
+        self.transcript.iter().map(|(_, event)| event)
+    }
+
+    fn log(&self) -> impl Iterator<Item = &String> {
+        self.events()
+            .filter_map(|event| if let Event::Logged(line) = event { Some(line) } else { None })
+    }
+
+    fn log_end(&self) -> Option<String> {
+        let own = self.log().filter(|line| advice::for_warning(line, self.language).is_none());
+        let log: Vec<&String> = own.collect();
+        let end =
+            log[log.len().saturating_sub(LOG_END_LINES)..].iter().map(|line| quote_line(line));
+        let end = end.collect::<Vec<_>>().join("\n");
+        (!log.is_empty()).then(|| {
+            translate!(
+                self.language,
+                "The end of your log:\n{end}",
+                "La fin de votre sortie d'erreur :\n{end}"
+            )
+        })
+    }
+
+    /// What the node has sent to its peers in place of the message that the last sentence of the story misses.
+    fn other_message(&self) -> Option<String> {
+        let sentence = self.events().rev().find_map(|event| match event {
+            Event::Told(sentence) => Some(sentence),
+            _ => None,
+        })?;
+        let wanted: Vec<&str> = sentence.split('`').skip(1).step_by(2).collect();
+        let to_peers = self.events().rev().filter_map(|event| match event {
+            Event::Sent(message) if self.names.contains(&message.dest) => Some(message),
+            _ => None,
+        });
+        let sent: Vec<&Message> = to_peers.collect();
+        let kinds: BTreeSet<&str> = sent.iter().map(|message| message.kind()).collect();
+        let mut missing = wanted.iter().filter(|name| !kinds.contains(**name));
+        let misspelt = missing.find_map(|name| {
+            Some((
+                name,
+                kinds
+                    .iter()
+                    .find(|kind| !wanted.contains(kind) && advice::is_misspelling(kind, name))?,
+            ))
+        });
+        if let Some((name, kind)) = misspelt {
+            return Some(translate!(
+                self.language,
+                "You sent `{kind}`. Did you mean `{name}`?",
+                "Vous avez envoyé `{kind}`. Vouliez-vous dire `{name}` ?"
+            ));
+        }
+        let closest = sent
+            .iter()
+            .find(|message| wanted.contains(&message.kind()))
+            .or_else(|| sent.first())?;
+        let (dest, body) = (&closest.dest, quote_line(&format_body(&closest.body)));
+        Some(translate!(
+            self.language,
+            "For comparison, you did send this to {dest}:\n{body}",
+            "Pour comparer, vous avez bien envoyé ceci à {dest} :\n{body}"
+        ))
+    }
+
+    fn distant_timer(&self) -> Option<String> {
+        let seconds = (self.timer_delay_ns.filter(|delay_ns| *delay_ns >= DISTANT_NS)?
+            + SECOND_NS / 2)
+            / SECOND_NS;
+        Some(translate!(
+            self.language,
+            "Your next timer was set to {seconds} seconds. If you meant milliseconds: the library counts in seconds.",
+            "Votre prochain minuteur était réglé sur {seconds} secondes. Si vous pensiez à des millisecondes : la \
+             bibliothèque compte en secondes."
+        ))
+    }
+}

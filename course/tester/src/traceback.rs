@@ -1,0 +1,114 @@
+//! [`Traceback`]: where a program has crashed or hangs, in the lines that its author wrote.
+
+use crate::{
+    advice,
+    explain::{format_time, quote_line},
+    language::Language,
+    translate,
+};
+
+/// The error of a program and its own frames. Those of the library, the shim and the runtime are left out.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Traceback {
+    /// The lines of the error, as the interpreter wrote them. A program that hangs has none.
+    pub error: Vec<String>,
+    /// The innermost frame comes first.
+    pub frames: Vec<Frame>,
+    /// What the program was doing.
+    pub activity: Activity,
+    /// What it logged before the error: in this turn, or in real time the last lines.
+    pub log: Vec<String>,
+}
+
+/// A line of a program.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Frame {
+    /// The path of the file, from the program's folder.
+    pub file: String,
+    /// The number of the line, from 1.
+    pub line: usize,
+    /// The line without its indentation, or nothing if the file cannot be read.
+    pub source: String,
+}
+
+/// What a program was doing when it failed.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Activity {
+    /// It had not written a message yet.
+    Starting,
+    /// It was handling its last input.
+    Handling,
+    /// Its turn at this time had no message.
+    Timer(u64),
+    /// It ran in real time, which has no turns.
+    Unknown,
+}
+
+impl Traceback {
+    /// The error and its place in one line: "KeyError: 'amount' (main.py, line 14)".
+    #[must_use]
+    pub fn summary(&self) -> String {
+        let place =
+            self.frames.first().map(|frame| format!("({}, line {})", frame.file, frame.line));
+        self.error.first().cloned().into_iter().chain(place).collect::<Vec<_>>().join(" ")
+    }
+
+    /// The error, the frames, advice, the input and the log, as paragraphs.
+    pub(crate) fn explain(&self, last_input: Option<&str>, language: Language) -> String {
+        let quote = |lines: &[String]| {
+            lines.iter().map(|line| quote_line(line)).collect::<Vec<_>>().join("\n")
+        };
+        let frames = self.frames.iter().enumerate().map(|(depth, Frame { file, line, source })| {
+            let place = match depth {
+                0 => translate!(language, "In {file}, line {line}:", "Dans {file}, ligne {line} :"),
+                _ => translate!(
+                    language,
+                    "Called from {file}, line {line}:",
+                    "Appelé depuis {file}, ligne {line} :"
+                ),
+            };
+            format!("{place}\n{}", quote_line(source))
+        });
+        let title = language.choose(match self.activity {
+            Activity::Unknown => ["The end of its log:", "La fin de sa sortie d'erreur :"],
+            _ => ["What it logged in this turn:", "Sa sortie d'erreur pendant ce tour :"],
+        });
+        let paragraphs = [
+            quote(&self.error),
+            frames.collect::<Vec<_>>().join("\n"),
+            advice::for_traceback(self, last_input, language).unwrap_or_default(),
+            self.describe_activity(last_input, language).unwrap_or_default(),
+            if self.log.is_empty() {
+                String::new()
+            } else {
+                format!("{title}\n{}", quote(&self.log))
+            },
+        ];
+        paragraphs.into_iter().filter(|text| !text.is_empty()).collect::<Vec<_>>().join("\n\n")
+    }
+
+    fn describe_activity(&self, last_input: Option<&str>, language: Language) -> Option<String> {
+        let title = match self.activity {
+            Activity::Starting => {
+                return Some(translate!(
+                    language,
+                    "It was starting, and had not answered `init` yet.",
+                    "Il démarrait, et n'avait pas encore répondu à `init`."
+                ));
+            }
+            Activity::Handling => {
+                translate!(language, "It was handling this message:", "Il traitait ce message :")
+            }
+            Activity::Timer(at_ns) => {
+                let time = format_time(at_ns);
+                translate!(
+                    language,
+                    "It was running a timer, at {time}. Its last message before that:",
+                    "Il exécutait un minuteur, à {time}. Son dernier message auparavant :"
+                )
+            }
+            Activity::Unknown => translate!(language, "Its last input:", "Sa dernière entrée :"),
+        };
+        Some(format!("{title}\n{}", quote_line(last_input?)))
+    }
+}
