@@ -21,6 +21,7 @@ mod play;
 mod protocol;
 mod python;
 mod release;
+mod runtimes;
 mod rustup;
 mod scripts;
 mod simulate;

@@ -5,7 +5,7 @@ use std::{path::Path, process::Command};
 use super::{samples, workspace};
 use crate::{
     bom, book, compose, foreign, kubernetes, long, next_version, nextest, package, packages, play,
-    protocol, release, scripts, simulate, tidy,
+    protocol, release, runtimes, scripts, simulate, tidy,
 };
 
 /// The step that runs the README's test command.
@@ -153,6 +153,8 @@ pub(super) const STEPS: &[Step] = &[
         levels: FULL, lane: Clusters, after: &["next", TOOLS], needs: nextest::needs, work: Tests(long::upgrade) },
     Step { name: "course", holds: "`archipel lab check` accepts the solution of every lab, in both languages",
         levels: FULL, lane: Clusters, after: &[TEST, TOOLS], needs: samples::needs_node, work: Tests(long::course) },
+    Step { name: "runtimes", holds: "the labs work with the oldest and the newest supported Python and Node",
+        levels: FULL, lane: Clusters, after: &[TEST, TOOLS], needs: runtimes::needs, work: Tests(runtimes::tests) },
     Step { name: "package", holds: "the archive, the Debian package and `cargo install` give a program that works",
         levels: FULL, lane: Clusters, after: &[TEST, TOOLS, "release"], needs: package::needs,
         work: Check(package::check) },

@@ -1,0 +1,52 @@
+//! Runs the tests of the shims, of learners' slips and of the debugger with the oldest and the newest supported
+//! versions of Python and Node.
+
+use std::{env, path::Path, process::Command};
+
+use crate::{
+    conda,
+    long::THREADS,
+    nextest::{self, Tests},
+    python,
+};
+
+/// Packages of conda-forge: the oldest version that gets a shim, the oldest for the labs, and the newest for both.
+const PYTHONS: [&str; 3] = ["python=3.7", "python=3.9", "python=3.15"];
+const NODES: [&str; 3] = ["nodejs=14.18", "nodejs=22.6", "nodejs=26"];
+
+const TESTS: &str = "(package(archipel-runner) & test(/^(runtimes|virtual_time)::|node_programs_misbehave/)) \
+                     | test(/::lab_(slips|debug)::/)";
+
+fn environment(package: &str) -> String {
+    package.replace('=', "-")
+}
+
+/// Installs the interpreters.
+///
+/// # Errors
+/// If one cannot be installed.
+pub(crate) fn needs(root: &Path) -> Result<(), String> {
+    nextest::needs(root)?;
+    PYTHONS
+        .iter()
+        .chain(&NODES)
+        .try_for_each(|package| conda::install(root, &environment(package), &[package]))
+}
+
+/// Returns the command that runs the tests with all of them.
+///
+/// # Errors
+/// If the tests cannot be built.
+pub(crate) fn tests(root: &Path) -> Result<Command, String> {
+    let mut tests = nextest::command(root, Tests::All, TESTS, THREADS)?;
+    for (name, packages, program) in
+        [("PYTHONS", PYTHONS, "bin/python3"), ("NODES", NODES, "bin/node")]
+    {
+        let paths =
+            packages.map(|package| python::folder(root, &environment(package)).join(program));
+        let join = |paths| env::join_paths(paths).map_err(|error| error.to_string());
+        tests.env(format!("ARCHIPEL_{name}"), join(&paths[..])?);
+        tests.env(format!("ARCHIPEL_COURSE_{name}"), join(&paths[1..])?);
+    }
+    Ok(tests)
+}
