@@ -90,7 +90,7 @@ fn cited_code(text: &str) -> impl Iterator<Item = &str> {
 /// The first line number and the text of an item, or of a whole file.
 fn excerpt(root: &Path, citation: &str) -> (usize, String) {
     let (path, name) = citation.split_once('#').unwrap_or((citation, ""));
-    println!("cargo::rerun-if-changed=../{path}");
+    println!("cargo::rerun-if-changed=../../{path}");
     let source = fs::read_to_string(root.join(path))
         .unwrap_or_else(|error| panic!("a page cites `{citation}`: {error}"));
     let found = if name.is_empty() {

@@ -51,7 +51,8 @@ impl FormatVersion {
     /// 11. The store has the commands of Redis 7.4 and some of Redis 8, among them hash fields that expire.
     /// 12. The store keeps new keys in sorted runs on disk.
     /// 13. No new bytes, but the store changes a member of a collection with less counted work, and a score in place.
-    /// 14. The store executes a pipeline of reads, writes and transactions as one entry.
+    /// 14. Calls that share the key of a lock withdraw from it one by one. An entry is refused if its results take far
+    ///     more memory than its input. Times from an absurd clock are distrusted. A flush may have a journal.
     pub const LATEST: Self = Self(14);
 
     /// The format that the group writes, according to its tables.

@@ -59,7 +59,7 @@ impl Writer {
 
     const NEEDS_SPACE: RequestError = RequestError::Refused(Refusal::DiskFull);
 
-/// Submits the writes of several clients once, as one log entry with the pops that they serve. Each gets its own
+    /// Submits the writes of several clients once, as one log entry with the pops that they serve. Each gets its own
     /// result.
     pub(super) fn submit_writes(
         &self,
