@@ -167,11 +167,10 @@ impl Interpreter {
             Language::Python => without_address_randomization(&self.executable),
             Language::Node => Command::new(&self.executable),
         };
-        let Clock { monotonic_ns, wall_ns } = clock;
-        command.env("ARCHIPEL_LAB_SHIM", format!("{seed} {monotonic_ns} {wall_ns}"));
+        command.env("ARCHIPEL_LAB_SHIM", start_line(seed, clock));
         match self.language {
             Language::Python => {
-                command.env("PYTHONHASHSEED", (seed >> 32 ^ seed & 0xffff_ffff).to_string());
+                command.env("PYTHONHASHSEED", hash_seed(seed));
                 command.env("PYTHONDONTWRITEBYTECODE", "1");
                 prepend_python_path(&mut command, &workspace.shims().join("python"));
             }
@@ -181,6 +180,21 @@ impl Interpreter {
         }
         command
     }
+}
+
+/// What a shim is told when it starts.
+pub(crate) fn start_line(seed: u64, Clock { monotonic_ns, wall_ns }: Clock) -> String {
+    format!("{seed} {monotonic_ns} {wall_ns}")
+}
+
+/// What a shim is told in each turn.
+pub(crate) fn turn_line(Clock { monotonic_ns, wall_ns }: Clock, message: Option<&str>) -> String {
+    format!("{monotonic_ns} {wall_ns} {}", message.unwrap_or_default())
+}
+
+/// The value of `PYTHONHASHSEED`, on which the order of a set of strings depends.
+pub(crate) fn hash_seed(seed: u64) -> String {
+    (seed >> 32 ^ seed & 0xffff_ffff).to_string()
 }
 
 /// Lets Python look for modules in `folder` first.

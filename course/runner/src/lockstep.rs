@@ -22,7 +22,7 @@ use tester::{
 
 use crate::{
     connection::{Connection, quote},
-    interpreter::Language,
+    interpreter::{Language, turn_line},
     limits::CHECK_INTERVAL,
     program::{Program, let_take_turns},
     usage::{Stall, Usage},
@@ -123,7 +123,7 @@ impl Node {
         self.turn_count += 1;
         self.now_ns = monotonic_ns;
         let line = if self.shim.is_some() {
-            format!("{monotonic_ns} {wall_ns} {}", message.as_deref().unwrap_or_default())
+            turn_line(clock, message.as_deref())
         } else {
             let message = message.as_deref().unwrap_or("null");
             let body = format!(

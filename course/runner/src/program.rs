@@ -141,6 +141,15 @@ impl Program {
         self.script.as_deref()
     }
 
+    /// Its interpreter, and the options that come before the script.
+    pub(crate) fn interpreter_command(&self) -> (&Path, &[OsString]) {
+        let is_script = |argument: &OsString| Some(Path::new(argument)) == self.script();
+        (
+            &self.executable,
+            &self.arguments[..self.arguments.iter().position(is_script).unwrap_or(0)],
+        )
+    }
+
     pub(crate) fn name(&self) -> &str {
         &self.name
     }

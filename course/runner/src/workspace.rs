@@ -49,10 +49,12 @@ const SHIM_FILES: &[(&str, &str)] = shim_files![
     "node/loop.cjs",
     "node/processes.cjs",
     "node/randomness.cjs",
+    "node/replay.cjs",
     "node/runtime.cjs",
     "node/shim.cjs",
     "node/streams.cjs",
     "node/timers.cjs",
+    "python/replay.py",
     "python/sitecustomize.py",
     "python/archipel_shim/__init__.py",
     "python/archipel_shim/channel.py",
@@ -62,10 +64,20 @@ const SHIM_FILES: &[(&str, &str)] = shim_files![
     "python/archipel_shim/probe.py",
     "python/archipel_shim/processes.py",
     "python/archipel_shim/randomness.py",
+    "python/archipel_shim/replay.py",
     "python/archipel_shim/scheduler.py",
     "python/archipel_shim/slips.py",
     "python/archipel_shim/threads.py",
 ];
+
+/// Writes the shims into a folder.
+pub(crate) fn write_shims(folder: &Path) -> io::Result<()> {
+    SHIM_FILES.iter().try_for_each(|(path, text)| {
+        let path = folder.join(path);
+        fs::create_dir_all(path.parent().unwrap_or(folder))?;
+        fs::write(path, text)
+    })
+}
 
 /// A folder that only this user can read, with the shims and the working folders of the nodes.
 #[derive(Debug)]
@@ -107,12 +119,13 @@ impl Workspace {
         })?;
         let watchdog = Mutex::new(Watchdog { process, groups: BTreeSet::new() });
         let workspace = Self { folder, start_count: AtomicU64::new(0), watchdog };
-        for (path, text) in SHIM_FILES {
-            let path = workspace.shims().join(path);
-            fs::create_dir_all(path.parent().unwrap_or_else(|| Path::new("/")))?;
-            fs::write(path, text)?;
-        }
+        write_shims(&workspace.shims())?;
         Ok(workspace)
+    }
+
+    /// True if a file is in this folder, and so goes with it.
+    pub(crate) fn contains(&self, file: &Path) -> bool {
+        file.starts_with(&self.folder)
     }
 
     /// The folder of the shims.

@@ -24,6 +24,7 @@ pub mod language;
 pub mod message;
 pub mod options;
 pub mod playback;
+pub mod recording;
 pub mod report;
 pub mod run;
 pub mod scenes;

@@ -20,4 +20,4 @@ function replace(target, properties) {
 // Loading the module `process` would create the real standard streams, which makes their pipes non-blocking.
 const { process, Buffer } = /** @type {any} */ (globalThis);
 
-module.exports = { builtin, replace, process, Buffer };
+module.exports = { builtin, replace, process, Buffer, shimFolder: thisModule.path };

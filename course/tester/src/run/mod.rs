@@ -34,7 +34,7 @@ use crate::{
     services::Services,
     trace::{Event, Trace},
     turn::{Command, Misbehaviour, Nodes, Output},
-    verdict::Verdict,
+    verdict::{Verdict, Violation},
     workloads::{self, Workload},
 };
 pub(crate) use network::Network;
@@ -254,6 +254,14 @@ impl Run {
             verdict.notes.push(note.to_owned());
         }
         (verdict.violation.take().map(Failure::Violation), verdict)
+    }
+
+    /// True if the messages of the nodes so far show this violation, without any request of a client.
+    pub(crate) fn has_observed(&self, violation: &Violation) -> bool {
+        self.workload
+            .check(&[], 0)
+            .violation
+            .is_some_and(|found| found.summary == violation.summary)
     }
 
     /// The time since the run began.

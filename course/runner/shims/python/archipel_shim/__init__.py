@@ -6,14 +6,16 @@ node ends. Everything that waits, reads a clock or draws random numbers is repla
 The shim is loaded at every start of a node, so it imports little: it patches a module when the program imports it.
 """
 
+from __future__ import annotations
+
 from . import clocks, descriptors, processes, randomness, slips, threads
 from .channel import Channel
 from .scheduler import scheduler
 
 
-def install(seed: int, monotonic_ns: int, wall_ns: int) -> None:
+def install(seed: int, monotonic_ns: int, wall_ns: int, *, channel: Channel | None = None) -> None:
     """Replaces the parts of the standard library that depend on the world outside."""
-    scheduler.begin(Channel(), monotonic_ns, wall_ns)
+    scheduler.begin(channel or Channel(), monotonic_ns, wall_ns)
     randomness.install(seed)
     clocks.install()
     threads.install()

@@ -23,7 +23,7 @@ def look_at_context():
     found["thread_has_context"] = variable.get()
 
 
-if sys.version_info[:2] >= (3, 14):  # noqa: UP036 (the test runs older versions too)
+if sys.version_info[:2] >= (3, 14):
     thread = threading.Thread(target=look_at_context, context=context)
 else:
     thread = threading.Thread(target=context.run, args=(look_at_context,))
