@@ -1,7 +1,7 @@
 //! `archipel lab`: runs anybody's program under faults, and judges it. `docs/lab.md` is the manual.
 //!
 //! ```text
-//!   course                           the labs of the course: `new`, `check`, `hint` and `solution`
+//!   course                           the labs of the course: `new`, `check`, `debug`, `hint` and `solution`
 //!   program_options  run_options     which programs run; Maelstrom's options and ours
 //!   test ─▶ search ─▶ summary        many seeds, and a failure repeated and shrunk; the result for people or as JSON
 //!   play                             one run in the player
@@ -30,6 +30,7 @@ use command::exit::CommandResult;
 pub(crate) enum LabCommand {
     New(course::starter::NewOptions),
     Check(Box<course::check::CheckOptions>),
+    Debug(course::debug::DebugOptions),
     Hint(course::starter::HintOptions),
     Solution(course::starter::SolutionOptions),
     Test(Box<test::TestOptions>),
@@ -44,6 +45,7 @@ pub(crate) fn run(command: &LabCommand) -> CommandResult {
     match command {
         LabCommand::New(options) => course::starter::new(options),
         LabCommand::Check(options) => course::check::run(options),
+        LabCommand::Debug(options) => course::debug::run(options),
         LabCommand::Hint(options) => course::starter::hint(options),
         LabCommand::Solution(options) => course::starter::solution(options),
         LabCommand::Test(options) => test::run(options),

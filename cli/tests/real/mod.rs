@@ -21,6 +21,7 @@ mod joining;
 mod keys;
 mod lab;
 mod lab_course;
+mod lab_debug;
 mod lab_scenes;
 mod lab_serve;
 mod lab_slips;

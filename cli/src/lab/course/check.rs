@@ -151,11 +151,7 @@ fn modification_times(folder: &Path) -> Vec<(PathBuf, Option<(SystemTime, u64)>)
 
 impl CheckOptions {
     fn folder(&self) -> &Path {
-        match self.path.parent().filter(|_| !self.path.is_dir()) {
-            Some(parent) if parent.as_os_str().is_empty() => Path::new("."),
-            Some(parent) => parent,
-            None => &self.path,
-        }
+        folder_of(&self.path)
     }
 
     /// This command, without the options that choose a part or an output.
@@ -172,27 +168,11 @@ impl CheckOptions {
 
     /// The scenes and seeds that the options choose.
     fn plan(&self, lab: &'static Lab, language: Language) -> Result<Plan, String> {
-        let whole = Plan::whole(lab, language);
-        if let Some(name) = &self.scene {
-            let scene = lab.scenes.iter().find(|scene| scene.name == name).ok_or_else(|| {
-                let names =
-                    lab.scenes.iter().map(|scene| scene.name).collect::<Vec<_>>().join(", ");
-                translate!(
-                    language,
-                    "This lab has no scene `{name}`. Its scenes are {names}.",
-                    "Ce TP n'a pas de scène `{name}`. Ses scènes sont {names}."
-                )
-            })?;
-            return Ok(whole.only(Place::Scene(scene)));
-        }
-        match (self.seed, self.seeds) {
-            (Some(_), _) if lab.runs().is_empty() => {
-                Err(translate!(language, "This lab has only scenes.", "Ce TP n'a que des scènes."))
-            }
-            (Some(seed), _) => Ok(whole.only(Place::Seed(seed.into()))),
-            (None, Some(count)) => Ok(whole.with_seeds(count.get().into())),
-            (None, None) => Ok(whole),
-        }
+        let plan = plan(lab, self.scene.as_deref(), self.seed, language)?;
+        Ok(match self.seeds {
+            Some(count) => plan.with_seeds(count.get().into()),
+            None => plan,
+        })
     }
 
     fn prepare(&self, lab: &'static Lab, path: &Path, language: Language) -> Result<Check, String> {
@@ -282,8 +262,45 @@ impl CheckOptions {
     }
 }
 
+/// The folder of a lab or of a program.
+pub(super) fn folder_of(path: &Path) -> &Path {
+    match path.parent().filter(|_| !path.is_dir()) {
+        Some(parent) if parent.as_os_str().is_empty() => Path::new("."),
+        Some(parent) => parent,
+        None => path,
+    }
+}
+
+/// The whole check of a lab, or only this scene or seed.
+pub(super) fn plan(
+    lab: &'static Lab,
+    scene: Option<&str>,
+    seed: Option<u32>,
+    language: Language,
+) -> Result<Plan, String> {
+    let whole = Plan::whole(lab, language);
+    if let Some(name) = scene {
+        let scene = lab.scenes.iter().find(|scene| scene.name == name).ok_or_else(|| {
+            let names = lab.scenes.iter().map(|scene| scene.name).collect::<Vec<_>>().join(", ");
+            translate!(
+                language,
+                "This lab has no scene `{name}`. Its scenes are {names}.",
+                "Ce TP n'a pas de scène `{name}`. Ses scènes sont {names}."
+            )
+        })?;
+        return Ok(whole.only(Place::Scene(scene)));
+    }
+    match seed {
+        Some(_) if lab.runs().is_empty() => {
+            Err(translate!(language, "This lab has only scenes.", "Ce TP n'a que des scènes."))
+        }
+        Some(seed) => Ok(whole.only(Place::Seed(seed.into()))),
+        None => Ok(whole),
+    }
+}
+
 /// The language of a program, or Python if it has another one.
-fn code_language(path: &Path) -> CodeLanguage {
+pub(super) fn code_language(path: &Path) -> CodeLanguage {
     let file = folder::main_file(path, Language::English).ok();
     file.and_then(|file| folder::code_language(&file)).unwrap_or(CodeLanguage::Python)
 }

@@ -5,9 +5,11 @@
 //!   check ─▶ lab_folder, folder   finds the lab; finds the learner's programs
 //!         ─▶ grade ─▶ text        plays the scenes and runs the seeds; the result for people, and as JSON
 //!         ─▶ submissions, review  the same for a class's programs, and for those in a lab's own folder
+//!   debug                         replays the node that has failed in a debugger
 //! ```
 
 pub(super) mod check;
+pub(super) mod debug;
 mod folder;
 mod grade;
 mod lab_folder;

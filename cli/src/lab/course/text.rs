@@ -88,18 +88,27 @@ pub(super) fn conclusion(grade: &Grade, command: &str) -> String {
     };
     let (story, name) = (tell(&failure, grade), quote(&lab.argument));
     let page = lab.page_about(failure.rule, language).how_to_read();
+    // The debugger replays only the learner's own cluster, in virtual time.
+    let debug = match command.replacen("check", "debug", 1) {
+        debug if debug.contains(" --node ") || debug.contains(" --real-time") => String::new(),
+        debug => translate!(
+            language,
+            "Step through it:   {debug} {option}\n",
+            "Suivre pas à pas :    {debug} {option}\n"
+        ),
+    };
     translate!(
         language,
         "{counts}\n\n{story}\n\n\
          Read why:          {page}\n\
          Watch the run:     {command} {option} --play\n\
          See each message:  {command} {option} --verbose\n\
-         Get a hint:        archipel lab hint {name}",
+         {debug}Get a hint:        archipel lab hint {name}",
         "{counts}\n\n{story}\n\n\
          Comprendre :          {page}\n\
          Voir l'exécution :    {command} {option} --play\n\
          Voir chaque message : {command} {option} --verbose\n\
-         Obtenir un indice :   archipel lab hint {name}"
+         {debug}Obtenir un indice :   archipel lab hint {name}"
     )
 }
 

@@ -1,0 +1,244 @@
+//! `archipel lab debug`: records the node that has failed, and replays it in a debugger. `docs/lab-debug.md` is the
+//! manual.
+
+use std::{
+    io,
+    net::{Ipv4Addr, TcpListener},
+    num::NonZero,
+    os::unix::process::CommandExt,
+    path::PathBuf,
+};
+
+use clap::Args;
+use command::{
+    exit::{CommandError, CommandResult, Exit},
+    progress::Progress,
+    table::{escape_line, escape_lines},
+};
+use labs::{Grade, Plan, SCENE_SEED};
+use runner::{Lockstep, Replay, TimeWish};
+use tester::{language::Language, recording::Recording, translate};
+
+use super::{LanguageOption, check, folder, grade::Check};
+
+/// Replay the failure of a lab in a debugger, which stops before the turn that broke the rule.
+///
+/// The node that has failed gets the same messages, times and random numbers again, in one ordinary process without
+/// time limits. Python runs in pdb, and TypeScript in `node inspect`. `archipel docs lab-debug` explains more.
+#[derive(Args, Debug)]
+#[command(after_help = "\
+Examples:
+  archipel lab debug                      the first failure of `archipel lab check`
+  archipel lab debug --scene lost-reply --turn 2
+  archipel lab debug --seed 3 --of n1
+  archipel lab debug --editor             then press F5 in VS Code
+  archipel lab debug --again              the same inputs, after an edit")]
+pub(crate) struct DebugOptions {
+    /// The folder of a lab, or a program.
+    #[arg(value_name = "PATH", default_value = ".")]
+    path: PathBuf,
+    /// The lab. By default, it is the one in the folder's lab.toml.
+    #[arg(long, value_name = "LAB")]
+    lab: Option<String>,
+    /// Replay this scene, even if it passes.
+    #[arg(long, value_name = "NAME", conflicts_with_all = ["seed", "of"])]
+    scene: Option<String>,
+    /// Replay the random run with this seed, even if it passes.
+    #[arg(long, value_name = "N")]
+    seed: Option<u32>,
+    /// Replay this node of a random run, such as n1, instead of the one at which the run fails.
+    #[arg(long, value_name = "NODE", value_parser = node_index)]
+    of: Option<usize>,
+    /// Stop before this turn. The first one handles `init`.
+    #[arg(long, value_name = "N")]
+    turn: Option<NonZero<usize>>,
+    /// Replay the last recording with the program as it is now, and say where it stops fitting.
+    #[arg(long, conflicts_with_all = ["scene", "seed", "of", "turn", "editor"])]
+    again: bool,
+    /// Only write the recording, for the debugger of an editor.
+    #[arg(long)]
+    editor: bool,
+    /// For TypeScript: wait for a debugger such as chrome://inspect, instead of starting `node inspect`.
+    #[arg(long, conflicts_with = "editor")]
+    inspect: bool,
+    #[command(flatten)]
+    language: LanguageOption,
+}
+
+fn node_index(name: &str) -> Result<usize, &'static str> {
+    name.strip_prefix('n')
+        .and_then(|index| index.parse().ok())
+        .ok_or("a node has a name such as n1")
+}
+
+pub(in crate::lab) fn run(options: &DebugOptions) -> CommandResult {
+    let language = options.language.get();
+    let check = options.prepare(language)?;
+    let replay = Replay::new(&check.own).map_err(CommandError::usage)?;
+    if options.inspect && replay.is_python() {
+        return Err(CommandError::usage(translate!(
+            language,
+            "--inspect is for TypeScript. Python runs in pdb, or with --editor in an editor.",
+            "--inspect est réservé à TypeScript. Python tourne dans pdb, ou dans un éditeur avec --editor."
+        )));
+    }
+    if options.again && !replay.is_saved() {
+        return Err(CommandError::usage(translate!(
+            language,
+            "There is no recording yet. Run `archipel lab debug` without --again.",
+            "Il n'y a pas encore d'enregistrement. Lancez `archipel lab debug` sans --again."
+        )));
+    }
+    if !options.again {
+        let grade = check.run(&Progress::new(false), |_, _| {})?;
+        let failure = grade.first_failure();
+        if failure.is_none() && options.scene.is_none() && options.seed.is_none() {
+            let nothing = [
+                "Nothing fails. To replay something that passes, name it with --scene or --seed.",
+                "Rien n'échoue. Pour rejouer ce qui réussit, nommez-le avec --scene ou --seed.",
+            ];
+            println!("{}", language.choose(nothing));
+            return Ok(Exit::Success);
+        }
+        let recording = options.choose_turn(options.record(&check, &grade)?, language)?;
+        let is_configured = (replay.save(&recording, language, escape_line))
+            .and_then(|()| replay.configure_editor())
+            .map_err(|error| cannot_save(&error, language))?;
+        failure.iter().for_each(|failure| println!("{}\n", escape_lines(&failure.story)));
+        println!("{}", escape_line(&describe(&recording, language)));
+        if options.editor {
+            println!("{}", editor_advice(is_configured, language));
+            return Ok(Exit::Success);
+        }
+    }
+    println!("{}\n", options.debugger_advice(&replay, language));
+    let mut command = replay.command(&options.node_debugger());
+    drop(check);
+    // The debugger takes the place of this process, so Ctrl-C goes to it alone.
+    let error = command.exec();
+    let interpreter = command.get_program().display();
+    Err(CommandError::from_io_error(&error, format!("{interpreter}: {error}.")))
+}
+
+impl DebugOptions {
+    /// The check that finds the failure.
+    fn prepare(&self, language: Language) -> CommandResult<Check> {
+        let lab = folder::choose_lab(self.lab.as_deref(), check::folder_of(&self.path), language)?;
+        let prepare = || {
+            let plan = check::plan(lab, self.scene.as_deref(), self.seed, language)?;
+            let own = folder::load(&self.path, language)?;
+            let others = folder::load_supplied(lab, check::code_language(&self.path), language)?;
+            let plan = Plan { stops_at_first_failure: true, ..plan };
+            Ok::<_, String>(Check::new(plan, own, others, TimeWish::Automatic))
+        };
+        prepare().map_err(CommandError::usage)
+    }
+
+    /// Repeats the run or the scene with which the check has ended.
+    fn record(&self, check: &Check, grade: &Grade) -> CommandResult<Recording> {
+        let lockstep = |programs| Lockstep::new(programs).map_err(CommandError::usage);
+        let is_wanted = |node| {
+            self.of.is_none_or(|of| of == node)
+                && check.others.iter().all(|(other, _)| *other != node)
+        };
+        let recording = match (&grade.report, grade.shown_scene()) {
+            (Some(report), _) => {
+                let programs = check.setup(report.options.clone(), report.seed).programs;
+                Recording::of_run(report, &mut lockstep(programs)?, is_wanted)
+            }
+            (None, Some((scene, _))) => {
+                Recording::of_scene(scene, &mut lockstep(vec![check.own.clone()])?, SCENE_SEED)
+            }
+            (None, None) => None,
+        };
+        recording.ok_or_else(|| {
+            CommandError::usage(translate!(
+                check.plan.language,
+                "There is nothing to replay: your program has had no turn as this node. Name another one with --of.",
+                "Il n'y a rien à rejouer : votre programme n'a eu aucun tour sur ce nœud. Nommez-en un autre avec --of."
+            ))
+        })
+    }
+
+    fn choose_turn(&self, recording: Recording, language: Language) -> CommandResult<Recording> {
+        let (stop, count) =
+            (self.turn.map_or(recording.stop, |turn| turn.get() - 1), recording.turns.len());
+        if stop >= count {
+            return Err(CommandError::usage(translate!(
+                language,
+                "The recording ends with turn {count}.",
+                "L'enregistrement se termine au tour {count}."
+            )));
+        }
+        Ok(Recording { stop, ..recording })
+    }
+
+    /// The arguments that start Node's debugger.
+    fn node_debugger(&self) -> Vec<String> {
+        if self.inspect {
+            return vec!["--inspect-wait".to_owned()];
+        }
+        // Another debugger may have Node's usual port.
+        let free =
+            TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).and_then(|listener| listener.local_addr());
+        ["inspect".to_owned()]
+            .into_iter()
+            .chain(free.map(|free| format!("--port={}", free.port())))
+            .collect()
+    }
+
+    fn debugger_advice(&self, replay: &Replay, language: Language) -> &'static str {
+        language.choose(if replay.is_python() {
+            [
+                "In pdb: `n` runs a line, `s` steps into a call, `p NAME` prints, `c` continues, and `q` quits.",
+                "Dans pdb : `n` exécute une ligne, `s` entre dans un appel, `p NOM` affiche, `c` continue, `q` quitte.",
+            ]
+        } else if self.inspect {
+            [
+                "Open chrome://inspect in Chrome, or attach another debugger. Ctrl-C quits.",
+                "Ouvrez chrome://inspect dans Chrome, ou attachez un autre débogueur. Ctrl-C quitte.",
+            ]
+        } else {
+            [
+                "In `node inspect`: `n` runs a line, `s` steps into a call, `exec NAME` prints, `c` continues, and \
+                 `.exit` quits.",
+                "Dans `node inspect` : `n` exécute une ligne, `s` entre dans un appel, `exec NOM` affiche, \
+                 `c` continue et `.exit` quitte.",
+            ]
+        })
+    }
+}
+
+fn describe(recording: &Recording, language: Language) -> String {
+    let (name, stop, count) = (recording.node_name(), recording.stop + 1, recording.turns.len());
+    translate!(
+        language,
+        "The replay of {name} stops before turn {stop} of {count}. --turn chooses another one.",
+        "Le rejeu de {name} s'arrête avant le tour {stop} sur {count}. --turn en choisit un autre."
+    )
+}
+
+fn editor_advice(is_configured: bool, language: Language) -> String {
+    let name = Replay::CONFIGURATION;
+    if is_configured {
+        return translate!(
+            language,
+            "Open the lab's folder in VS Code, and start the configuration \"{name}\" with F5.",
+            "Ouvrez le dossier du TP dans VS Code, et lancez la configuration « {name} » avec F5."
+        );
+    }
+    translate!(
+        language,
+        "Copy the configuration \"{name}\" from .archipel/launch.json into your .vscode/launch.json, and start it.",
+        "Copiez la configuration « {name} » de .archipel/launch.json dans votre .vscode/launch.json, et lancez-la."
+    )
+}
+
+fn cannot_save(error: &io::Error, language: Language) -> CommandError {
+    let message = translate!(
+        language,
+        "The recording cannot be written beside the program: {error}.",
+        "Impossible d'écrire l'enregistrement à côté du programme : {error}."
+    );
+    CommandError::from_io_error(error, message)
+}
