@@ -51,6 +51,7 @@ fn pdb_stops_before_the_turn_that_broke_the_rule_and_an_edit_is_noticed() {
 }
 
 #[test]
+#[ignore = "long: `cargo xtask ci --only real` runs it"]
 fn a_crash_is_examined_where_it_has_left_the_own_code() {
     for python in pythons() {
         let folder = LabFolder::new("pay-once", &python);
@@ -130,7 +131,7 @@ fn node_inspect_stops_before_the_turn_that_broke_the_rule_and_an_edit_is_noticed
         folder
             .change("if (true)", "if (balance < 1000) { debugger; }\n  if (!answers.has(payment))");
         let steps =
-            [("  const payment", "c"), ("> 14   if (balance", "c"), ("records it again", ".exit")];
+            [("  const payment", "c"), ("break in main.ts:13", "c"), ("records it again", ".exit")];
         let output = inspect(&folder, "--again", &steps);
         let (then, now) = output.split_once("Now it sends:").unwrap();
         assert!(then.contains(":940") && now.contains(":970"), "{output}");

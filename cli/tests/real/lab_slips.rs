@@ -212,6 +212,7 @@ fn assert_outputs(language: &str, interpreters: &[PathBuf], hang: bool) {
 }
 
 #[test]
+#[ignore = "long: `cargo xtask ci --only real` runs it"]
 fn slips_in_python_get_their_advice() {
     assert_outputs("python", &pythons(), false);
 }

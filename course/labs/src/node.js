@@ -15,6 +15,7 @@ export const KEY_DOES_NOT_EXIST = 20;
 export const PRECONDITION_FAILED = 22;
 export const TXN_CONFLICT = 30;
 
+const SERVICES = ["disk", "lab", "lin-kv", "lin-tso", "lww-kv", "seq-kv"];
 /** A longer delay was probably meant in milliseconds. */
 const USUAL_SECONDS_MAX = 30;
 
@@ -68,6 +69,9 @@ export class Node {
       throw new TypeError(`a message needs the name of one receiver, but got ${describe(dest)}`);
     }
     requireBody(body);
+    if (!this.#ids.includes(dest) && !SERVICES.includes(dest) && !dest.startsWith("c")) {
+      warn(`the receiver \`${dest}\` is not the name of a node`, callerPlace());
+    }
     const line = JSON.stringify({ src: this.id, dest, body });
     if (/\{\}|null/.test(line)) JSON.stringify(body, warnOfLoss);
     writeLine(line);

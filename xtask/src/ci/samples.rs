@@ -20,6 +20,7 @@ pub(super) const LABS: &[&str] = &[
     "wrong_register_transactions_are_caught",
     "python_waits_in_virtual_time_in_every_style",
     // What a learner is told after a slip
+    "slips_in_python_get_their_advice",
     "slips_in_typescript_get_their_advice",
     "node_inspect_stops_before_the_turn_that_broke_the_rule_and_an_edit_is_noticed",
 ];

@@ -78,7 +78,17 @@ fn for_missing_field(
             "`{key}` se trouve à côté du corps, et non dedans : `message[\"{key}\"]`."
         ));
     }
-    let similar = body.keys().find(|field| is_misspelling(key, field))?;
+    let Some(similar) = body.keys().find(|field| is_misspelling(key, field)) else {
+        return is_read_from_body.then(|| {
+            translate!(
+                language,
+                "This message has no field `{key}`. Its sender must add it, or your handler must test for it, and \
+                 answer with `node.error`.",
+                "Ce message n'a pas de champ `{key}`. Son expéditeur doit l'ajouter, ou votre gestionnaire doit le \
+                 vérifier, et répondre par `node.error`."
+            )
+        });
+    };
     Some(translate!(
         language,
         "The body has no field `{key}`, but it has `{similar}`.",

@@ -1,4 +1,4 @@
-//! Clues to a broken rule that its script does not know: warnings, a misspelt message, a distant timer, and the log.
+//! Clues to a failure that its script does not know: warnings, a misspelt message, a distant timer, and the log.
 
 use std::collections::BTreeSet;
 
@@ -36,6 +36,22 @@ impl Ending<'_> {
         }
         clues.extend(self.log_end());
         clues
+    }
+
+    /// The node's own message to which a peer has just replied. A peer repeats its mistakes, which may crash the node.
+    pub(super) fn answered_message(&self) -> Option<String> {
+        let Event::Received(reply) = self.events().next_back()? else { return None };
+        let kind = reply.kind().strip_suffix("_ok").filter(|_| self.names.contains(&reply.src))?;
+        let request = self.events().rev().find_map(|event| match event {
+            Event::Sent(sent) if sent.dest == reply.src && sent.kind() == kind => Some(sent),
+            _ => None,
+        })?;
+        let (peer, body) = (&reply.src, quote_line(&format_body(&request.body)));
+        Some(translate!(
+            self.language,
+            "That message is a reply. Check the fields of the last `{kind}` that you sent to {peer}:\n{body}",
+            "Ce message est une réponse. Vérifiez les champs de votre dernier `{kind}` envoyé à {peer} :\n{body}"
+        ))
     }
 
     fn events(&self) -> impl DoubleEndedIterator<Item = &Event> {

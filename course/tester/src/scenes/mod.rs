@@ -119,7 +119,7 @@ pub struct Outcome {
     pub stop: Option<Stop>,
     /// What happened, in sentences that address the node as "you".
     pub story: Vec<String>,
-    /// Paragraphs about what may have led to a broken rule, and the end of the node's log.
+    /// Paragraphs about what may have led to the failure, and the end of the node's log.
     pub clues: Vec<String>,
     /// Everything that happened, with the virtual time in nanoseconds.
     pub transcript: Vec<(u64, Event)>,
@@ -138,9 +138,8 @@ impl Outcome {
         match &self.stop {
             None => story,
             Some(Stop::Misbehaviour(misbehaviour)) => {
-                format!("{story}\n{}", misbehaviour.explain(language))
-                    .trim_start_matches('\n')
-                    .to_owned()
+                let paragraphs = [&[misbehaviour.explain(language)][..], &self.clues].concat();
+                format!("{story}\n{}", paragraphs.join("\n\n")).trim_start_matches('\n').to_owned()
             }
             Some(Stop::Broken(Rule { name, text })) => {
                 let text = [language.choose(*text).to_owned()];

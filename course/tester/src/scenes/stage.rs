@@ -269,7 +269,13 @@ impl<'a> Stage<'a> {
             timer_delay_ns: self.wake_ns.map(|wake_ns| wake_ns.saturating_sub(self.wake_set_ns)),
             language: self.language,
         };
-        let clues = if matches!(stop, Some(Stop::Broken(_))) { ending.clues() } else { Vec::new() };
+        let clues = match &stop {
+            Some(Stop::Broken(_)) => ending.clues(),
+            Some(Stop::Misbehaviour(found)) if found.traceback.is_some() => {
+                ending.answered_message().into_iter().collect()
+            }
+            _ => Vec::new(),
+        };
         Outcome { stop, story: sentences.collect(), clues, transcript: self.transcript }
     }
 
