@@ -171,14 +171,18 @@ fn output_of(slip: &toml::Value, interpreter: &Path) -> String {
     }
 }
 
-/// An output without the wording of the interpreter's errors, which differs between its versions.
+/// The paragraphs of an output, without what differs between the versions of an interpreter: the wording of an error,
+/// and whether the line of a decorator is its own or that of its function.
 fn without_wording(output: &str) -> Vec<&str> {
     let is_error =
-        |line: &str| line.starts_with("  ") && line.split(':').next().unwrap().contains("Error");
-    let lines = output
-        .lines()
-        .filter(|line| !line.starts_with("  This file is being treated as an ES module"));
-    lines.map(|line| if is_error(line) { "an error" } else { line }).collect()
+        |text: &str| text.starts_with("  ") && text.split(':').next().unwrap().contains("Error");
+    let is_decorator = |text: &str| text.contains("\n  @node.on") || text.contains("def pay(");
+    let mask = |text| match text {
+        _ if is_error(text) => "an error",
+        _ if is_decorator(text) => "a decorator",
+        _ => text,
+    };
+    output.split("\n\n").map(mask).collect()
 }
 
 /// Compares the outputs of the slips that hang, or of all others.

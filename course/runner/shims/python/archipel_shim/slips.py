@@ -41,7 +41,7 @@ def warn_in_handler(action: str) -> None:
     """Warns of an action that blocks, if the library has called the code that does it."""
     frame = sys._getframe().f_back
     while frame:
-        if frame.f_code.co_name in _DISPATCHERS and frame.f_globals.get("__name__") == "node":
+        if frame.f_code.co_name in _DISPATCHERS and os.path.basename(frame.f_code.co_filename) == "node.py":
             _warn(f"{action} blocks the node")
             return
         frame = frame.f_back
