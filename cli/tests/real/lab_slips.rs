@@ -1,8 +1,8 @@
 //! Sixty ordinary slips of a learner, and what the program says to each.
 //!
 //! `slips/python.toml` and `slips/typescript.toml` list them. The output of each is the file with its number in
-//! `slips/python/` or `slips/typescript/`, and must be enough to tell what to change. `UPDATE_GOLDENFILES=1` writes
-//! these files again.
+//! `slips/golden/python/` or `slips/golden/typescript/`, and must be enough to tell what to change.
+//! `UPDATE_GOLDENFILES=1` writes these files again.
 //!
 //! | field | meaning |
 //! |---|---|
@@ -196,7 +196,7 @@ fn assert_outputs(language: &str, interpreters: &[PathBuf], hang: bool) {
     for (number, slip) in slips.iter().filter(|(_, slip)| hangs(slip) == hang) {
         for interpreter in interpreters {
             let (output, path) =
-                (output_of(slip, interpreter), format!("{SLIPS}/{language}/{number}.txt"));
+                (output_of(slip, interpreter), format!("{SLIPS}/golden/{language}/{number}.txt"));
             let output = format!("{}\n", output.trim_end());
             if env::var_os("UPDATE_GOLDENFILES").is_some() {
                 fs::write(&path, &output).unwrap();

@@ -7,6 +7,7 @@ import json
 import os
 import pdb  # noqa: T100 (this file is the debugger)
 import shutil
+import signal
 import sys
 import tempfile
 import traceback
@@ -39,6 +40,8 @@ class Terminal(pdb.Pdb):
     def __init__(self, own: OwnCode) -> None:
         super().__init__(stdin=os.fdopen(os.dup(0)), stdout=os.fdopen(os.dup(1), "w", buffering=1))
         self._own = own
+        # Ctrl-C stops an endless loop in the debugger, also before its first stop.
+        signal.signal(signal.SIGINT, self.sigint_handler)  # type: ignore[arg-type]
 
     def stop_here(self, frame: FrameType) -> bool:
         return self._own.has(frame) and super().stop_here(frame)
