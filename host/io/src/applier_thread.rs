@@ -86,6 +86,8 @@ pub(crate) struct ApplierThread<N: Node, S> {
     pub(crate) should_flush: bool,
     /// When the last flush began.
     pub(crate) flush_start: Instant,
+    /// By how many bytes the tables had grown then.
+    pub(crate) flush_growth_bytes: i64,
     pub(crate) outputs: Vec<ApplierOutput>,
     pub(crate) last_report: LastReport,
     /// The entry at which an earlier process stopped, until this one has applied it.
@@ -383,9 +385,9 @@ impl<N: Node, S: StateMachine> ApplierThread<N, S> {
         self.applier.set_flush_bytes(bytes.min(self.shared.space.flush_bytes_max() / 2));
     }
 
-    /// True if the writes in memory may need as much disk space as a flush should.
-    fn has_filled_flush_space(&self) -> bool {
-        let (writes, bytes) = (self.applier.active_writes(), self.applier.active_bytes());
+    /// True if the writes in memory may need as much disk space as a flush should, when so many of them copy a page.
+    fn has_filled_flush_space(&self, writes: usize) -> bool {
+        let bytes = self.applier.active_bytes();
         let needed = transaction_space(writes, bytes, self.shared.metrics.tables_file_bytes.get());
         needed >= self.shared.space.flush_bytes_max()
     }
@@ -393,13 +395,18 @@ impl<N: Node, S: StateMachine> ApplierThread<N, S> {
     /// True if more writes could exceed the space on the disk. A flush that has no space itself delays nothing, because
     /// reads wait for all earlier entries.
     fn must_wait_for_space(&self) -> bool {
-        self.has_filled_flush_space() && self.shared.metrics.tables_lack_space.get() == 0
+        // New pairs may split a page each. Other writes need only the space of their journal, if flushes have steps.
+        let needs_pages = self.applier.growth_bytes() > self.flush_growth_bytes
+            || !self.shared.space.allows_steps.load(Ordering::Relaxed);
+        self.has_filled_flush_space(if needs_pages { self.applier.active_writes() } else { 0 })
+            && self.shared.metrics.tables_lack_space.get() == 0
     }
 
     fn begin_flush(&mut self, force: bool) {
-        let force = force || self.should_flush || self.has_filled_flush_space();
+        let force =
+            force || self.should_flush || self.has_filled_flush_space(self.applier.active_writes());
         if let Some(flush) = self.applier.flush(force || self.should_rewrite) {
-            self.should_flush = false;
+            (self.should_flush, self.flush_growth_bytes) = (false, flush.growth_bytes);
             let (database, rewrite) =
                 (Arc::clone(&self.database), std::mem::take(&mut self.should_rewrite));
             self.shared.queues.flushes.push(FlushWork { database, flush, rewrite });

@@ -180,6 +180,7 @@ where
         should_rewrite: false,
         should_flush: false,
         flush_start: std::time::Instant::now(),
+        flush_growth_bytes: 0,
         outputs: Vec::new(),
         last_report: LastReport::default(),
         fatal_index: None,

@@ -35,7 +35,7 @@ impl SmallCluster {
         let disks = sizes.iter().enumerate().map(mount).collect();
         let redis_ports =
             if system == "store" { cluster.add_ports("--redis-address") } else { Vec::new() };
-        let options = [&["--system", system], options].concat();
+        let options = [&["--system", system, "--request-timeout-ms", "60000"], options].concat();
         if system == "dynamo" {
             cluster.add_options(&options);
             cluster.start_all();

@@ -2,7 +2,7 @@
 //! the space on the disk, and reclaims some if that is short.
 
 use std::{
-    sync::Arc,
+    sync::{Arc, atomic::Ordering},
     time::{Duration, Instant as SystemInstant},
 };
 
@@ -174,7 +174,9 @@ impl<N: Node> FlushThread<N> {
         let step_bytes = self.shared.space.flush_bytes_max();
         // On a small disk few writes may collect during a flush, so requests soon wait for it.
         set_hurried(step_bytes < 4 * self.shared.limits.flush_bytes_max);
-        let has_steps = needed > 2 * step_bytes && database.allows_steps()?;
+        let allows_steps = database.allows_steps()?;
+        self.shared.space.allows_steps.store(allows_steps, Ordering::Relaxed);
+        let has_steps = allows_steps && needed > 2 * step_bytes;
         if !self.wait_for_space(
             database,
             if has_steps { 2 * bytes } else { needed.min(2 * (bytes + step_bytes)) },

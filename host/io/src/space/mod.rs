@@ -7,7 +7,7 @@
 mod backup_views;
 mod ballast;
 
-use std::sync::Mutex;
+use std::sync::{Mutex, atomic::AtomicBool};
 
 use kernel::{DiskSpace, LogDiskStatus, Node, ReadView};
 use replica::{DiskUse, SpaceGauge};
@@ -37,6 +37,8 @@ pub(crate) struct Space {
     /// Held during a measurement, and while the number of segments changes.
     measuring: Mutex<()>,
     backups: BackupViews,
+    /// True if the last flush could have had steps.
+    pub(crate) allows_steps: AtomicBool,
     /// The fixed part of the reserve, in bytes. The sizes of steps and margins are fractions of it.
     pub(crate) reserve_bytes: u64,
     /// The same with one segment of the log.
@@ -57,6 +59,7 @@ impl Space {
             ballast: Mutex::new(ballast),
             measuring: Mutex::default(),
             backups: BackupViews::default(),
+            allows_steps: AtomicBool::new(false),
             reserve_bytes,
             ballast_bytes,
         }

@@ -1,6 +1,6 @@
 //! Disks that the nodes' own files fill, while nodes are killed. After deletions, a full cluster accepts writes again.
 
-use clusters::{Kv, RaftCluster, Store, System, WorkQueue};
+use archipel_clusters::{Kv, RaftCluster, Store, System, WorkQueue};
 use engine::{ExternalResult, NodeAction, ScheduledAction, ScriptedAction, Settings, Simulation};
 use kernel::{Bytes, NodeId, Refusal, Rng, Wire};
 use raft::Request;
