@@ -4,14 +4,14 @@
 //! space as on a host, from the same [`SpaceGauge`].
 
 use kernel::{
-    DiskSpace, Input, LogDiskStatus, Node, NodeId, StateMachine,
+    DiskSpace, Input, LogDiskStatus, Node, NodeId, Refusal, StateMachine, Ticket,
     tables::{Flush, pair_bytes},
 };
-use replica::{DiskUse, SpaceGauge};
+use replica::{DiskUse, RequestError, SpaceGauge};
 
 use crate::{
-    computer::RequestOf, finding::Finding, settings::DiskSettings,
-    simulated_system::SimulatedSystem, simulation::Simulation,
+    clients::AttemptResult, computer::RequestOf, external::ExternalResult, finding::Finding,
+    settings::DiskSettings, simulated_system::SimulatedSystem, simulation::Simulation,
 };
 
 /// The reserve of a simulated node, in segments. That of a host has two, too.
@@ -84,6 +84,13 @@ impl<C: SimulatedSystem> Simulation<C> {
             disk.available_bytes >= flush.changes.pair_bytes()
         };
         self.disk_use(node).zip(flush).is_none_or(fits)
+    }
+
+    /// Refuses a request before the node sees it, as a host does.
+    pub(crate) fn refuse_for_space(&mut self, node: NodeId, ticket: Ticket) -> Result<(), Finding> {
+        let refusal = RequestError::Refused(Refusal::DiskFull);
+        self.end_external(node, ticket, || ExternalResult::Failed(refusal));
+        self.request_ended(node, ticket, AttemptResult::Refused)
     }
 
     /// True if a node refuses this request for lack of space.

@@ -106,11 +106,7 @@ impl<C: SimulatedSystem> Simulation<C> {
             .plan(timer_ns + lag_ns, Event::Process { peer: me, event: ProcessEvent::Timer });
     }
 
-    pub(crate) fn execute(
-        &mut self,
-        me: PeerId,
-        effect: Effect<MessageOf<C>>,
-    ) -> Result<(), Finding> {
+    fn execute(&mut self, me: PeerId, effect: Effect<MessageOf<C>>) -> Result<(), Finding> {
         self.trace_effect(me, &effect);
         let node = me.node;
         match effect {

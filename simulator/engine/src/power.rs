@@ -305,12 +305,8 @@ impl<C: SimulatedSystem> Simulation<C> {
         process.tickets_issued += 1;
         let ticket = kernel::Ticket(process.tickets_issued);
         process.requests.insert(ticket, pending);
-        let me = process.me;
         if self.lacks_space_for(node, &request) {
-            return self.execute(
-                me,
-                kernel::Effect::Refused { ticket, refusal: kernel::Refusal::DiskFull },
-            );
+            return self.refuse_for_space(node, ticket);
         }
         let input = kernel::Input::Request { ticket, request, wall_ms };
         if self.computer(node).backlog.is_some() {

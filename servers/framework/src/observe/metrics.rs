@@ -89,6 +89,9 @@ fn raft_metrics(node: &NodeHandle, page: &mut MetricsPage) {
     }
 }
 
+const DISK_ROOM_HELP: &str =
+    "Bytes that the node can still store before it refuses writes that add data; 0 while it does.";
+
 fn host_metrics(server: &CommonServer, page: &mut MetricsPage) {
     let host = server.node.metrics();
     page.counter("log_flushes_total", "Flushes of the log (fdatasync).", host.fsyncs);
@@ -138,11 +141,7 @@ fn host_metrics(server: &CommonServer, page: &mut MetricsPage) {
         host.elections_started,
     );
     page.counter("leaderships_total", "Elections won by this node.", host.leaderships);
-    page.gauge(
-        "disk_room_bytes",
-        "Bytes that the node can still store before it refuses writes that add data; 0 while it does.",
-        host.disk_room_bytes,
-    );
+    page.gauge("disk_room_bytes", DISK_ROOM_HELP, host.disk_room_bytes);
     page.gauge("log_queue_bytes", "Bytes waiting to be written to the log.", host.log_queue_bytes);
     page.gauge("apply_queue_bytes", "Bytes waiting to be applied.", host.apply_queue_bytes);
     page.gauge(
