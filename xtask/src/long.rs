@@ -15,7 +15,7 @@ pub(crate) const BROWSER: &str = "(test(/^play::/) & package(archipel))";
 pub(crate) const UPGRADE: &str = "test(a_new_version)";
 /// Tests that start no process.
 const MODELS: &str = "(test(/^(seeds|bugs|images|tables)::/) \
-                      | not package(/^archipel(-tests|-host|-bbolt|-book|-programs|-course)?$/))";
+                      | not package(/^archipel(-tests|-host-io|-bbolt|-book|-runner|-labs)?$/))";
 const PAGES: &str = "test(/^deploy::/)";
 const COURSE: &str = "test(lab_check_accepts_every_solution)";
 

@@ -57,8 +57,6 @@ impl Writer {
         self.waiters.pops.take_served_by(writes.iter().flat_map(|write| write.iter()))
     }
 
-    const NEEDS_SPACE: RequestError = RequestError::Refused(Refusal::DiskFull);
-
     /// Submits the writes of several clients once, as one log entry with the pops that they serve. Each gets its own
     /// result.
     pub(super) fn submit_writes(
