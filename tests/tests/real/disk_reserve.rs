@@ -22,8 +22,9 @@ const ROOM: &str = "archipel_disk_room_bytes";
 
 /// Nodes of one system, each with a small disk.
 pub(super) struct SmallCluster {
-    pub(super) cluster: Cluster,
+    /// They are unmounted first, so that the cluster can remove its folder.
     pub(super) disks: Vec<SmallDisk>,
+    pub(super) cluster: Cluster,
     redis_ports: Vec<u16>,
 }
 
@@ -43,7 +44,7 @@ impl SmallCluster {
             cluster.start_all_steady(&options);
             cluster.wait_for_latest_format();
         }
-        Self { cluster, disks, redis_ports }
+        Self { disks, cluster, redis_ports }
     }
 
     fn restart(&mut self) {
