@@ -218,7 +218,9 @@ fn lab_name(field: Field<'_>) -> Result<String, FolderError> {
     let name = field.text()?;
     catalog::names().find(|known| *known == name).map(str::to_owned).ok_or_else(|| {
         let names = catalog::names().collect::<Vec<_>>().join(", ");
-        field.error(format!("No lab is called `{name}`. The labs are {names}."))
+        field.error(format!(
+            "No lab is called `{name}`. This key names a lab of the course: {names}."
+        ))
     })
 }
 

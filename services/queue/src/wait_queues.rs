@@ -215,7 +215,7 @@ impl WaitQueues {
             match change {
                 ReadyChange::Queue(queue) => due.extend(self.waiting.of_type(queue, None).cloned()),
                 ReadyChange::Type(queue, kind) => {
-                    due.extend(self.waiting.of_type(queue, Some(kind)).cloned())
+                    due.extend(self.waiting.of_type(queue, Some(kind)).cloned());
                 }
                 ReadyChange::Resumed(queue) => due.extend(self.waiting.of_queue(queue).cloned()),
             }

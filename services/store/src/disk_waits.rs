@@ -19,7 +19,10 @@ const FIRST_PAUSE: Duration = Duration::from_millis(1);
 
 /// The waits that last. A task asks the leader as long as this is `Some`.
 #[derive(Debug, Default)]
-pub(super) struct DiskWaits(Mutex<Option<Vec<(Goal, oneshot::Sender<()>)>>>);
+pub(super) struct DiskWaits(Mutex<Option<Vec<Wait>>>);
+
+/// A goal, and the channel on which its client learns that it is reached.
+type Wait = (Goal, oneshot::Sender<()>);
 
 /// An entry, and how many disks must have it.
 #[derive(Clone, Copy, Debug)]
@@ -54,7 +57,7 @@ impl Disks {
 }
 
 impl DiskWaits {
-    fn waits(&self) -> MutexGuard<'_, Option<Vec<(Goal, oneshot::Sender<()>)>>> {
+    fn waits(&self) -> MutexGuard<'_, Option<Vec<Wait>>> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 

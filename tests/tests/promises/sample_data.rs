@@ -1,6 +1,8 @@
 //! The data that is written to the stored folder of a new format: at least one example of everything that a system
 //! stores. Whoever adds a format also adds an example of its purpose here.
 
+#![expect(clippy::unwrap_used, reason = "a failed unwrap fails the test")]
+
 use std::{
     io::{Read, Write},
     net::TcpStream,

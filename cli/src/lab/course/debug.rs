@@ -28,7 +28,7 @@ use super::{LanguageOption, check, folder, grade::Check};
 #[derive(Args, Debug)]
 #[command(after_help = "\
 Examples:
-  archipel lab debug                      the first failure of `archipel lab check`
+  archipel lab debug                      the first failure of the check
   archipel lab debug --scene lost-reply --turn 2
   archipel lab debug --seed 3 --of n1
   archipel lab debug --editor             then press F5 in VS Code

@@ -117,8 +117,10 @@ pub(super) fn choose_lab(
     let text = fs::read(&path).map_err(|_| {
         CommandError::usage(translate!(
             language,
-            "There is no {file}. Go into the folder that `archipel lab new` has written, or name the lab with --lab.",
-            "Il n'y a pas de {file}. Allez dans le dossier créé par `archipel lab new`, ou nommez le TP avec --lab."
+            "There is no {file}. Go into the folder that `archipel lab new` has written, or name the lab with --lab. \
+             A teacher's lab needs a manifest.toml.",
+            "Il n'y a pas de {file}. Allez dans le dossier créé par `archipel lab new`, ou nommez le TP avec --lab. \
+             Le TP d'un enseignant doit avoir un manifest.toml."
         ))
     })?;
     let table: Option<toml::Table> =
@@ -134,7 +136,8 @@ pub(super) fn choose_lab(
         return Err(CommandError::usage(escape_line(&translate!(
             language,
             "{file} names the folder {name}, which does not exist. Correct that line, or name the lab with --lab.",
-            "{file} désigne le dossier {name}, qui n'existe pas. Corrigez cette ligne, ou nommez le TP avec --lab."
+            "{file} désigne le dossier {name}, qui n'existe pas. Corrigez cette ligne, ou nommez le TP avec --lab. \
+             Le TP d'un enseignant doit avoir un manifest.toml."
         ))));
     }
     find_lab(name, folder, language)

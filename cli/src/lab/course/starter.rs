@@ -174,11 +174,14 @@ pub(in crate::lab) fn hint(options: &HintOptions) -> CommandResult {
         )
     );
     if number == count {
-        let last = [
-            "That was the last hint. `archipel lab solution` shows our solution.",
-            "C'était le dernier indice. `archipel lab solution` montre notre solution.",
-        ];
-        println!("\n{}", language.choose(last));
+        let named = options.name.as_ref().or(options.named.as_ref());
+        let name = named.map(|name| format!(" {}", escape_line(&quote(name)))).unwrap_or_default();
+        let last = translate!(
+            language,
+            "That was the last hint. `archipel lab solution{name}` shows our solution.",
+            "C'était le dernier indice. `archipel lab solution{name}` montre notre solution."
+        );
+        println!("\n{last}");
     }
     if number == seen + 1 {
         CourseProgress::update(|progress| progress.set_hints_seen(&key, number));

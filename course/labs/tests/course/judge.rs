@@ -80,7 +80,7 @@ pub(crate) fn grade(plan: Plan, own: &Program, others: &[(usize, Program)]) -> G
     while let Some(step) = grade.next_step() {
         match step {
             Step::Scene(scene) => {
-                grade.record_scene(scene, scene.play(&mut node, SCENE_SEED, language))
+                grade.record_scene(scene, scene.play(&mut node, SCENE_SEED, language));
             }
             Step::Runs(seeds) => {
                 let program = |node| others.iter().find(|(other, _)| *other == node);
@@ -129,8 +129,8 @@ pub(crate) fn assert_passes(
     text: &str,
     what: &str,
 ) {
-    let seeds =
-        env::var("ARCHIPEL_SEEDS").map_or(lab.runs().len() as u64, |count| count.parse().unwrap());
+    let seeds = env::var("ARCHIPEL_SEEDS")
+        .map_or_else(|_| lab.runs().len() as u64, |count| count.parse().unwrap());
     let grade =
         grade_text(Plan::whole(lab, Language::English).with_seeds(seeds), code_language, text);
     let story = grade.first_failure().map(|failure| (failure.place.seed(), failure.story));

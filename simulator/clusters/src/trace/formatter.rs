@@ -123,7 +123,7 @@ impl TraceFormatter {
                 );
             }
             TraceEvent::Healed => {
-                self.push_line(at_ns, Lane::Environment, "everything is healed".into())
+                self.push_line(at_ns, Lane::Environment, "everything is healed".into());
             }
             TraceEvent::FindingReported { finding, .. } => {
                 self.finished_lines.extend(self.pending_input.take());

@@ -1,5 +1,7 @@
 //! Disks that the nodes' own files fill, while nodes are killed. After deletions, a full cluster accepts writes again.
 
+#![expect(clippy::unwrap_used, reason = "a failed unwrap fails the test")]
+
 use archipel_clusters::{Kv, RaftCluster, Store, System, WorkQueue};
 use engine::{ExternalResult, NodeAction, ScheduledAction, ScriptedAction, Settings, Simulation};
 use kernel::{Bytes, NodeId, Refusal, Rng, Wire};

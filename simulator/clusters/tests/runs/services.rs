@@ -55,6 +55,7 @@ fn blocked_clients_subscribers_and_caches_miss_nothing() {
             "checked_barriers",
             "claimed_entries",
             "invalidations",
+            "ordered_pops",
             "popped_items",
             "received_messages",
             "woken_reads",

@@ -164,6 +164,7 @@ fn every_command_of_the_key_value_store_stays_within_a_turn() {
         Command::Auth(kv::auth::AuthChange::AddRole { name: "r".repeat(100_000) }),
         Command::RaiseAlarm(alarm),
         Command::DisarmAlarm(alarm),
+        Command::Withdraw { key: numbered("key", 0), created: 2 },
     ]);
 }
 
