@@ -11,8 +11,8 @@ use std::{
 use crate::{conda, files, output_of, python, succeed::succeed};
 
 const EXEMPT: &str = include_str!("../exempt-scripts.txt");
-/// Only files of this commit can be exempt.
-const LAST_UNCHECKED_COMMIT: &str = "0e31c52c";
+/// Only files in this version of the list can be exempt. It has the scripts of 0e31c52c, in their present folders.
+const LONGEST_LIST: &str = "f955c01:xtask/exempt-scripts.txt";
 
 const FROM_PYPI: &[&str] = &["ruff==0.17.8", "mypy==2.5.0"];
 const FROM_CONDA_FORGE: &[&str] = &["biome=2.4.10", "typescript=5.9.3"];
@@ -39,7 +39,7 @@ pub(crate) fn needs(root: &Path) -> Result<(), String> {
 pub(crate) fn check(root: &Path) -> Result<(), String> {
     let present = files::source_files(root)?;
     let mut git = Command::new("git");
-    git.args(["ls-tree", "-r", "--name-only", LAST_UNCHECKED_COMMIT]).current_dir(root);
+    git.args(["show", LONGEST_LIST]).current_dir(root);
     let exempt = exempt_files(EXEMPT, &present, &output_of(&mut git)?)?;
     let checked = present.iter().map(String::as_str).filter(|path| !exempt.contains(path));
     check_files(root, root, &checked.collect::<Vec<&str>>())
