@@ -36,12 +36,12 @@ impl SmallCluster {
         let disks = sizes.iter().enumerate().map(mount).collect();
         let redis_ports =
             if system == "store" { cluster.add_ports("--redis-address") } else { Vec::new() };
-        let options = [&["--system", system, "--request-timeout-ms", "60000"], options].concat();
+        let options = [&["--system", system], options].concat();
         if system == "dynamo" {
             cluster.add_options(&options);
             cluster.start_all();
         } else {
-            cluster.start_all_steady(&options);
+            cluster.start_all_steady(&[&options[..], &["--request-timeout-ms", "60000"]].concat());
             cluster.wait_for_latest_format();
         }
         Self { disks, cluster, redis_ports }
@@ -54,6 +54,13 @@ impl SmallCluster {
 
     fn redis(&self, index: usize) -> Connection {
         Connection::open(self.redis_ports[index]).unwrap()
+    }
+
+    /// Fills the disk of a store. Its ballast can still have room for one segment, which the store then uses up itself.
+    fn leave_only_the_reserve(&self) {
+        self.disks[0].fill();
+        let (mut redis, value) = (self.redis(0), large_value());
+        assert!((1000..3000).any(|number| !set(&mut redis, number..number + 1, &value)));
     }
 
     /// What the tables of the first node take on its disk.
@@ -202,8 +209,7 @@ fn a_backup_is_ended_before_clients_are_refused() {
 fn a_full_node_that_is_not_written_to_can_be_backed_up() {
     let nodes = SmallCluster::start("store", &[100], &OPTIONS);
     assert!(set(&mut nodes.redis(0), 0..100, "kept"));
-    nodes.disks[0].fill();
-    wait_until("the disk is full", || nodes.cluster.metric(0, ROOM) == 0);
+    nodes.leave_only_the_reserve();
     let file = nodes.cluster.folder.join("full.backup").display().to_string();
     archipel(&["backup", &file, "--cluster", &nodes.cluster.addresses()]).success();
 }
@@ -212,8 +218,7 @@ fn a_full_node_that_is_not_written_to_can_be_backed_up() {
 #[ignore = "needs root: `cargo xtask ci --only real` runs it"]
 fn a_refused_write_of_one_client_does_not_refuse_the_deletion_of_another() {
     let nodes = SmallCluster::start("store", &[100], &OPTIONS);
-    nodes.disks[0].fill();
-    wait_until("the disk is full", || nodes.cluster.status(0).unwrap()["diskFull"] == true);
+    nodes.leave_only_the_reserve();
     let mut clients: Vec<Connection> = (0..16).map(|_| nodes.redis(0)).collect();
     let commands = [encode(&["SET", "a", "b"]), encode(&["DEL", "a"])];
     for _ in 0..20 {

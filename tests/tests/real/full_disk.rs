@@ -63,10 +63,12 @@ impl SmallDisk {
     pub(crate) fn fill(&self) {
         let mut file = File::options().create(true).append(true).open(self.filler()).unwrap();
         let piece = vec![1; 64 << 10];
-        let is_full = (0..PIECES_MAX).any(|_| file.write_all(&piece).is_err());
-        assert!(is_full, "this is not the small disk");
-        // Some file systems notice only now what fits, and free the rest.
-        let is_still_full = |_| file.sync_all().is_ok() && file.write_all(&piece).is_err();
+        // Some file systems notice only at a flush what fits, and free the rest. A node frees its ballast meanwhile.
+        let is_still_full = |_| {
+            let is_full = (0..PIECES_MAX).any(|_| file.write_all(&piece).is_err());
+            assert!(is_full, "this is not the small disk");
+            file.sync_all().is_ok() && file.write_all(&piece).is_err()
+        };
         assert!((0..20).any(is_still_full), "the disk gets no fuller");
     }
 

@@ -75,7 +75,10 @@ fn a_slip_in_a_manifest_is_named_with_its_line() {
         ("[[hints]]\nen = 'a'\nseeds = 3", "line 5: `seeds` is inside a table. Move it above"),
         ("[explanations]\nseeds = 3", "line 4: `seeds` is inside a table."),
         ("hints = [1]", "line 3: `hints` must be a text in quotes, but has the type integer."),
-        ("variant-of = 'pay_once'", "line 3: No lab is called `pay_once`. This key names a lab of the course: "),
+        (
+            "variant-of = 'pay_once'",
+            "line 3: No lab is called `pay_once`. This key names a lab of the course: ",
+        ),
         ("variant-of = 'echo'\ncontinues = 'echo'", "line 4: A lab has either"),
         (
             "starter-failure = { scene = 'helo', rule = 'reply' }",
