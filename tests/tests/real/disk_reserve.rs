@@ -209,7 +209,9 @@ fn a_backup_is_ended_before_clients_are_refused() {
 fn a_full_node_that_is_not_written_to_can_be_backed_up() {
     let nodes = SmallCluster::start("store", &[100], &OPTIONS);
     assert!(set(&mut nodes.redis(0), 0..100, "kept"));
-    nodes.leave_only_the_reserve();
+    nodes.disks[0].fill();
+    // The ballast can still have room for one segment.
+    wait_until("the disk is full", || nodes.cluster.metric(0, ROOM) <= 9 * MIB);
     let file = nodes.cluster.folder.join("full.backup").display().to_string();
     archipel(&["backup", &file, "--cluster", &nodes.cluster.addresses()]).success();
 }
