@@ -138,6 +138,7 @@ impl History {
         key: &Key,
         object: Option<&Object>,
         lost: &BTreeSet<NodeId>,
+        has_absurd_clocks: bool,
     ) -> Result<u64, Finding> {
         // Clients never see more than one. The others remain until the next read or write, and are counted then.
         let mut object = object.cloned();
@@ -153,8 +154,9 @@ impl History {
                 continue;
             }
             discarded += 1;
-            // The numbers of updates can be a little ahead of the clock.
-            let is_later = won.is_some_and(|won| won.at_ns + SECOND < change.sent_ns);
+            // The numbers of updates can be a little ahead of the clock. If clocks are wrong, any write may win.
+            let is_later =
+                !has_absurd_clocks && won.is_some_and(|won| won.at_ns + SECOND < change.sent_ns);
             if !has_deletion && (shown.is_empty() || is_later) {
                 let text = format!("write {id} of {key:?} was the last one, and {shown:?} has won");
                 return Err(Finding::Safety(text));

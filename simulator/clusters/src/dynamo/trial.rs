@@ -358,7 +358,12 @@ impl Trial {
             match key.kind {
                 Kind::Counter => history.check_sum(&key, object, lost)?,
                 _ if clients::keeps_last_write(&key) => {
-                    missing += history.check_last_write(&key, object, lost)?;
+                    missing += history.check_last_write(
+                        &key,
+                        object,
+                        lost,
+                        self.settings.has_absurd_clocks,
+                    )?;
                 }
                 _ => history.check_end(&key, object, lost)?,
             }
