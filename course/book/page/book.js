@@ -178,7 +178,7 @@ window.archipelElements = {
   /** Opens the answers and hints for printing, since nobody can click them on paper. */
   let openedForPrint = [];
   addEventListener("beforeprint", () => {
-    openedForPrint = [...document.querySelectorAll("details:not([open], .solution, .optional, #contents *)")];
+    openedForPrint = [...document.querySelectorAll("details:not([open], .solution, .optional, .windows, #contents *)")];
     for (const details of openedForPrint) details.open = true;
   });
   addEventListener("afterprint", () => { for (const details of openedForPrint) details.open = false; });

@@ -80,6 +80,9 @@
       tabs.prepend(bar);
     }
     ["Python", ...chosenLanguages()].forEach(showLanguage);
+    for (const note of document.querySelectorAll("details.windows")) {
+      note.toggleAttribute("open", navigator.userAgent.includes("Windows"));
+    }
     // mdBook has no <article>, and buttons of its own.
     document.querySelectorAll("article pre > code:not(.language-text, .language-txt)").forEach(addCopyButton);
   });

@@ -70,7 +70,7 @@ fn listing(path: &str, line: usize, text: &str, language: Language) -> (&'static
 fn how_to_run(path: &str, language: Language) -> Option<String> {
     let name = path.strip_prefix("course/book/programs/")?;
     let run = match name.rsplit_once('.')? {
-        (_, "py") => format!("<code>python3 examples/{name}</code>"),
+        (_, "py") => format!("<code>python3 examples/{name}</code> (Windows: <code>py</code>)"),
         (_, "ts") => format!("<code>node examples/{name}</code> (Node 24)"),
         (stem, "rs") => {
             format!("<code>rustc --edition 2024 examples/{name} &amp;&amp; ./{stem}</code>")

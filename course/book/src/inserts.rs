@@ -8,7 +8,7 @@ use crate::{
     Answers, Choice, Exercise, Language, Question, Task, Translated, code, diagrams, exercises,
     figures, file, glossary, lab_inserts, load,
     markdown::{escape, keep_punctuation, render_inline},
-    questions, sessions,
+    questions, sessions, windows,
 };
 
 /// The controls of a cluster in which the reader causes faults.
@@ -17,13 +17,13 @@ const ALL_CONTROLS: &str = "play,step,time,faults,break";
 /// Replaces the inserts of a page. `up` leads from the page to the folder that contains `play/`.
 ///
 /// # Errors
-/// The first insert that does not exist.
+/// The first insert that does not exist, or command that readers on Windows could not type.
 pub fn expand(page: &str, language: Language, up: &str) -> Result<String, String> {
     let mut expanded = String::with_capacity(page.len());
     let mut is_code = false;
     // Links such as `play:#story=election` lead to a page of `archipel play`.
     let page = page.replace("](play:", &format!("]({up}play/index.html"));
-    for line in page.lines() {
+    for line in windows::with_notes(&page, language, up)?.lines() {
         match line.strip_prefix("{{#").and_then(|rest| rest.strip_suffix("}}")) {
             Some(insert) => {
                 let html = expand_insert(insert, language, up);

@@ -30,6 +30,7 @@ mod script_item;
 mod search;
 mod sessions;
 mod site;
+mod windows;
 
 /// The files of the book and the code that it cites, by the build script.
 mod files {

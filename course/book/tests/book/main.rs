@@ -5,3 +5,4 @@ mod pages;
 mod programs;
 mod sessions;
 mod tables;
+mod windows;
