@@ -2,6 +2,10 @@
 #
 #   docker build -t archipel -f deploy/Dockerfile .
 #
+# The image for learners also has Python, Node and a shell:
+#
+#   docker build -t archipel-learn -f deploy/Dockerfile --target learn .
+#
 # To use a program that was built elsewhere, replace the first stage by a folder with the program, its bill of materials
 # and an empty folder `data`:
 #
@@ -26,6 +30,24 @@ FROM build AS build-examples
 RUN cd /source && target="$(uname -m)-unknown-linux-musl" \
     && cargo build --locked --release --package archipel-client --examples --target "$target" \
     && cp "target/$target/release/examples/producer" "target/$target/release/examples/worker" /
+
+FROM node:24-trixie-slim AS learn-node
+
+# For learners: the course, Python, Node, and the tools that the book's commands use.
+FROM python:3.13-slim-trixie AS learn
+RUN apt-get update \
+    && apt-get install --yes --no-install-recommends curl git libstdc++6 procps tini \
+    && rm -rf /var/lib/apt/lists/* \
+    && useradd --uid 1000 --create-home --home-dir /course --shell /bin/bash learner
+COPY --from=learn-node /usr/local/bin/node /usr/local/bin/node
+COPY --from=build /archipel /usr/local/bin/archipel
+RUN chmod 755 /usr/local/bin/archipel && archipel --version && node --version
+USER learner
+WORKDIR /course
+EXPOSE 7500
+# The first process of a container would ignore Ctrl-C, and would have to collect the programs that a lab has killed.
+ENTRYPOINT ["tini", "--"]
+CMD ["archipel", "learn", "--listen", "0.0.0.0", "--no-open"]
 
 FROM scratch AS examples
 COPY --from=build-examples /producer /worker /usr/local/bin/

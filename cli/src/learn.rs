@@ -34,6 +34,7 @@ Examples:
   archipel learn --lang fr
   archipel learn queue-labs/echo
   archipel learn --examples examples    writes the programs of the pages
+  archipel learn --compose linux        writes a container for the lessons
   archipel learn --out site             writes the course for any web server")]
 pub(crate) struct LearnOptions {
     /// The page to open, such as queue-labs/echo.
@@ -63,12 +64,18 @@ pub(crate) struct LearnOptions {
     /// Write the programs of the pages to this folder. Files that exist are kept.
     #[arg(long, value_name = "FOLDER", conflicts_with_all = ["page", "port", "no_open", "lang", "out"])]
     examples: Option<PathBuf>,
+    /// Write the files of the course's container to this folder: a Linux with bash, archipel, Python and Node.
+    #[arg(long, value_name = "FOLDER", exclusive = true)]
+    compose: Option<PathBuf>,
 }
 
 /// Runs the command.
 pub(crate) fn run(options: &LearnOptions) -> CommandResult {
     if options.session {
         return lab::run_page_session();
+    }
+    if let Some(folder) = &options.compose {
+        return lab::write_course_container(folder);
     }
     if let Some(folder) = &options.examples {
         return write_examples(folder);

@@ -5,8 +5,10 @@
 //!   Dockerfile           an image of Python or Node.js, the folder, and the command
 //!   compose.yaml         the nodes, each with a volume and a port on loopback
 //!   .dockerignore        unless there is one
-//!   .archipel/archipel   a copy of this program, so that the build needs no registry for it
+//!   .archipel/archipel   a copy of archipel for Linux, so that the build needs no registry for it
 //! ```
+//!
+//! `archipel learn --compose` writes the same kinds of files for the course's container.
 
 use std::{
     env,
@@ -22,8 +24,10 @@ use command::{
 };
 use serde_json::json;
 
-/// The folder for the copy of this program.
+/// The folder for the copy of archipel.
 const OWN_FOLDER: &str = ".archipel";
+/// The packages for macOS and Windows install the program for Linux under this name, beside their own.
+const LINUX_PROGRAM: &str = "archipel-linux";
 /// What does not belong into the image: history, secrets, and the disks of nodes that ran without containers.
 const IGNORED: &str = ".git\n.env\n.venv\n**/__pycache__\narchipel-lab\n";
 
@@ -53,7 +57,7 @@ pub(crate) struct ComposeOptions {
     #[arg(long, value_name = "IMAGE", value_parser = image_name)]
     base_image: Option<String>,
 
-    /// Copy archipel from this image, instead of copying the program that is running.
+    /// Copy archipel from this image, instead of from this installation.
     #[arg(long, value_name = "IMAGE", value_parser = image_name)]
     archipel_image: Option<String>,
 
@@ -75,32 +79,10 @@ fn image_name(text: &str) -> Result<String, String> {
 /// Writes the files, unless one of them exists.
 pub(crate) fn run(options: &ComposeOptions) -> CommandResult {
     let folder = options.file.parent().unwrap_or_else(|| Path::new(""));
-    let mut files =
+    let files =
         vec![("Dockerfile", dockerfile(options, folder)?), ("compose.yaml", compose_file(options))];
-    let exists = |name: &str| folder.join(name).symlink_metadata().is_ok();
-    // Compose would take one of these and ignore the others.
-    let taken =
-        ["Dockerfile", "compose.yaml", "compose.yml", "docker-compose.yaml", "docker-compose.yml"];
-    let own_folder = options.archipel_image.is_none().then_some(OWN_FOLDER);
-    let existing: Vec<_> =
-        taken.into_iter().chain(own_folder).filter(|name| exists(name)).collect();
-    if !existing.is_empty() {
-        return Err(CommandError::usage(format!(
-            "Nothing was written, because the program's folder has {} already. Move or remove that first.",
-            existing.join(", ")
-        )));
-    }
-    if !exists(".dockerignore") {
-        files.push((".dockerignore", IGNORED.to_owned()));
-    }
-    write(folder, &files, own_folder).map_err(|error| {
-        let message =
-            format!("The files cannot be written beside {}: {error}.", options.file.display());
-        CommandError::from_io_error(&error, message)
-    })?;
-    for name in files.iter().map(|(name, _)| *name).chain(own_folder) {
-        println!("Wrote {}", escape_line(&folder.join(name).to_string_lossy()));
-    }
+    let program = options.archipel_image.is_none().then(require_linux_program).transpose()?;
+    write_new(folder, files, program.as_deref())?;
     println!(
         "Run `docker compose up --build --detach --wait` in that folder. Then open n0 at http://localhost:{}.",
         options.port
@@ -108,11 +90,82 @@ pub(crate) fn run(options: &ComposeOptions) -> CommandResult {
     Ok(Exit::Success)
 }
 
-fn write(folder: &Path, files: &[(&str, String)], own_folder: Option<&str>) -> io::Result<()> {
-    if let Some(own_folder) = own_folder.map(|name| folder.join(name)) {
-        fs::create_dir(&own_folder)?;
+/// Writes the files of the course's container, unless one of them exists.
+pub(crate) fn write_course_container(folder: &Path) -> CommandResult {
+    let compose_file = include_str!("course-compose.yaml").to_owned();
+    let files = vec![("Dockerfile", course_dockerfile()), ("compose.yaml", compose_file)];
+    write_new(folder, files, Some(&require_linux_program()?))?;
+    println!(
+        "In that folder, `docker compose run --rm --service-ports course` opens a terminal, and `docker compose up` \
+         serves the book."
+    );
+    Ok(Exit::Success)
+}
+
+/// The stages of the learners' image, with the copied program in place of one that is built from the sources.
+fn course_dockerfile() -> String {
+    let stages = include_str!("../../../deploy/Dockerfile").split("\n\n");
+    let stages: Vec<&str> = stages.filter(|stage| stage.contains(" AS learn")).collect();
+    stages.join("\n\n").replace("--from=build /archipel", &format!("{OWN_FOLDER}/archipel")) + "\n"
+}
+
+/// The program for containers: the one that a package has installed beside this one, or on Linux this one.
+pub(super) fn linux_program() -> Option<PathBuf> {
+    let running = env::current_exe().ok()?;
+    // uv, pipx and npm put a link or a copy on the path.
+    let places = [running.canonicalize().ok(), Some(running.clone())];
+    let mut installed = places.into_iter().flatten().map(|path| path.with_file_name(LINUX_PROGRAM));
+    installed.find(|path| path.is_file()).or_else(|| cfg!(target_os = "linux").then_some(running))
+}
+
+fn require_linux_program() -> CommandResult<PathBuf> {
+    linux_program().ok_or_else(|| {
+        CommandError::usage(format!(
+            "Containers need archipel for Linux, and there is no file {LINUX_PROGRAM} beside this program. Install a \
+             wheel or an npm package, which has both: see `archipel docs install`."
+        ))
+    })
+}
+
+/// Writes the files and a copy of the program, and names them.
+fn write_new(
+    folder: &Path,
+    mut files: Vec<(&str, String)>,
+    program: Option<&Path>,
+) -> CommandResult<()> {
+    let exists = |name: &str| folder.join(name).symlink_metadata().is_ok();
+    // Compose would take one of these and ignore the others.
+    let taken =
+        ["Dockerfile", "compose.yaml", "compose.yml", "docker-compose.yaml", "docker-compose.yml"];
+    let own_folder = program.map(|_| OWN_FOLDER);
+    let existing: Vec<_> =
+        taken.into_iter().chain(own_folder).filter(|name| exists(name)).collect();
+    if !existing.is_empty() {
+        return Err(CommandError::usage(format!(
+            "Nothing was written, because the folder has {} already. Move or remove that first.",
+            existing.join(", ")
+        )));
+    }
+    if !exists(".dockerignore") {
+        files.push((".dockerignore", IGNORED.to_owned()));
+    }
+    write(folder, &files, program).map_err(|error| {
+        let folder = Path::new(".").join(folder);
+        let message = format!("The files cannot be written to {}: {error}.", folder.display());
+        CommandError::from_io_error(&error, message)
+    })?;
+    for name in files.iter().map(|(name, _)| *name).chain(own_folder) {
+        println!("Wrote {}", escape_line(&folder.join(name).to_string_lossy()));
+    }
+    Ok(())
+}
+
+fn write(folder: &Path, files: &[(&str, String)], program: Option<&Path>) -> io::Result<()> {
+    if let Some(program) = program {
+        let own_folder = folder.join(OWN_FOLDER);
+        fs::create_dir_all(&own_folder)?;
         fs::write(own_folder.join(".gitignore"), "*\n")?;
-        fs::copy(env::current_exe()?, own_folder.join("archipel"))?;
+        fs::copy(program, own_folder.join("archipel"))?;
     }
     files.iter().try_for_each(|(name, text)| {
         File::create_new(folder.join(name))?.write_all(text.as_bytes())

@@ -24,6 +24,7 @@ use std::ffi::OsString;
 
 use clap::Subcommand;
 use command::exit::CommandResult;
+pub(crate) use compose::write_course_container;
 pub(crate) use course::page::{Machine, session::run as run_page_session};
 
 /// Build the systems of the course yourself, or test any program under faults, as Jepsen's Maelstrom does.
@@ -35,6 +36,7 @@ pub(crate) enum LabCommand {
     Debug(course::debug::DebugOptions),
     Hint(course::hint::HintOptions),
     Solution(course::starter::SolutionOptions),
+    Doctor(course::doctor::DoctorOptions),
     Test(Box<test::TestOptions>),
     Play(Box<play::PlayOptions>),
     Serve(Box<serve::ServeOptions>),
@@ -51,6 +53,7 @@ pub(crate) fn run(command: &LabCommand) -> CommandResult {
         LabCommand::Debug(options) => course::debug::run(options),
         LabCommand::Hint(options) => course::hint::run(options),
         LabCommand::Solution(options) => course::starter::solution(options),
+        LabCommand::Doctor(options) => course::doctor::run(options),
         LabCommand::Test(options) => test::run(options),
         LabCommand::Play(options) => play::run(options),
         LabCommand::Serve(options) => command::block_on(serve::run(options)),

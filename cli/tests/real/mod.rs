@@ -27,6 +27,7 @@ mod lab_loop;
 mod lab_maelstrom;
 mod lab_scenes;
 mod lab_serve;
+mod lab_setup;
 mod lab_slips;
 mod listings;
 mod locks;

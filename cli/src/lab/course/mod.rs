@@ -9,11 +9,13 @@
 //!         ─▶ show, watch          the trace and the player; again after each save, with keys
 //!   page                          the same folders and checks for the book's page, through `archipel learn`
 //!   debug                         replays the node that has failed in a debugger
+//!   doctor                        what is installed for the labs and for Compose
 //! ```
 
 mod carry_over;
 pub(super) mod check;
 pub(super) mod debug;
+pub(super) mod doctor;
 mod extras;
 mod folder;
 mod grade;

@@ -1,0 +1,222 @@
+//! `archipel lab doctor`: what this machine has and lacks for the labs and for Compose.
+
+use std::{env, fs, process::Stdio, time::Duration};
+
+use clap::Args;
+use command::{
+    exit::{CommandResult, Exit},
+    table::{escape_line, print_json},
+};
+use labs::CodeLanguage;
+use serde_json::{Value, json};
+use tester::{language::Language, translate};
+
+use super::{LanguageOption, folder::load_text};
+use crate::lab::compose::linux_program;
+
+/// While Docker Desktop starts, its commands do not return.
+const TIMEOUT: Duration = Duration::from_secs(20);
+
+/// Check what this machine has for the labs and for Docker Compose, and say how to install the rest.
+///
+/// The exit code is 1 if the labs run in neither Python nor TypeScript. Nothing is installed or changed.
+#[derive(Args, Debug)]
+#[command(after_help = "\
+Examples:
+  archipel lab doctor
+  archipel lab doctor --json")]
+pub(crate) struct DoctorOptions {
+    /// Print JSON.
+    #[arg(long)]
+    json: bool,
+    #[command(flatten)]
+    language: LanguageOption,
+}
+
+/// The name of a requirement, and either what was found or what to do.
+type Finding = (&'static str, Result<String, String>);
+
+pub(in crate::lab) fn run(options: &DoctorOptions) -> CommandResult {
+    let language = options.language.get();
+    let labs = CodeLanguage::ALL.map(|code_language| interpreter(code_language, language));
+    let release = fs::read_to_string("/etc/os-release").unwrap_or_default();
+    let system = System::of(env::consts::OS, &release);
+    let compose = command::block_on(async { Ok(for_compose(system, language).await) })?;
+    let runs_labs = labs.iter().any(|(_, result)| result.is_ok());
+    if options.json {
+        print_json(&json!({ "labs": to_json(&labs), "compose": to_json(&compose) }));
+    } else {
+        let titles = [
+            ["For the labs, one of these is enough:", "Pour les TP, l'un des deux suffit :"],
+            ["\nTo deploy a lab with Compose:", "\nPour déployer un TP avec Compose :"],
+        ];
+        for (title, findings) in titles.into_iter().zip([&labs[..], &compose]) {
+            println!("{}", language.choose(title));
+            findings.iter().for_each(|finding| print(finding, language));
+        }
+        println!("\n{}", next_step(&labs, language));
+    }
+    Ok(if runs_labs { Exit::Success } else { Exit::Missing })
+}
+
+fn print((name, result): &Finding, language: Language) {
+    let (state, text) = match result {
+        Ok(found) => ("ok", found),
+        Err(advice) => (language.choose(["missing", "absent"]), advice),
+    };
+    println!("  {state:<8} {name:<11} {}", escape_line(text));
+}
+
+fn to_json(findings: &[Finding]) -> Value {
+    let object = |(name, result): &Finding| match result {
+        Ok(found) => json!({ "name": name, "ok": true, "found": found }),
+        Err(advice) => json!({ "name": name, "ok": false, "advice": advice }),
+    };
+    findings.iter().map(object).collect()
+}
+
+fn next_step(labs: &[Finding], language: Language) -> String {
+    let Some(flag) = labs.iter().find(|(_, it)| it.is_ok()).map(|(name, _)| name.to_lowercase())
+    else {
+        return translate!(
+            language,
+            "The labs cannot run in this terminal yet.",
+            "Les TP ne peuvent pas encore tourner dans ce terminal."
+        );
+    };
+    translate!(
+        language,
+        "You can begin:  archipel lab new echo --{flag}",
+        "Vous pouvez commencer :  archipel lab new echo --{flag}"
+    )
+}
+
+/// Loads an empty program, so that the result is that of `archipel lab check`.
+fn interpreter(code_language: CodeLanguage, language: Language) -> Finding {
+    let name = if code_language == CodeLanguage::Python { "Python" } else { "Node.js" };
+    let found = load_text("", code_language, language).and_then(|program| {
+        let (major, minor) = program.interpreter_version().ok_or_else(|| {
+            runner::installation_advice(code_language == CodeLanguage::Python, language)
+        })?;
+        Ok(format!("{name} {major}.{minor}"))
+    });
+    (code_language.name(), found)
+}
+
+async fn for_compose(system: System, language: Language) -> Vec<Finding> {
+    let install = |how: &str| translate!(language, "Install it: {how}", "Pour l'installer : {how}");
+    let docker = first_line("docker", &["--version"]).await.map_err(|_| install(system.docker));
+    let mut findings = vec![("Docker", docker.clone())];
+    if docker.is_ok() {
+        let engine = first_line("docker", &["ps", "--quiet"]).await;
+        let responds = language.choose(["It responds.", "Il répond."]).to_owned();
+        let engine = engine.map_err(|error| engine_advice(&error, system, language));
+        findings.push(("Engine", engine.map(|_| responds)));
+        let compose = first_line("docker", &["compose", "version"]).await;
+        findings.push(("Compose", compose.map_err(|_| install(system.docker))));
+    }
+    let curl = first_line("curl", &["--version"]).await.map_err(|_| install(system.curl));
+    findings.push(("curl", curl.map(|line| line.split(' ').take(2).collect::<Vec<_>>().join(" "))));
+    let program = linux_program().map(|path| path.display().to_string()).ok_or_else(|| {
+        translate!(
+            language,
+            "Containers need archipel for Linux. A wheel or an npm package has it: see `archipel docs install`.",
+            "Les conteneurs ont besoin d'archipel pour Linux. Un paquet wheel ou npm le contient : voyez `archipel \
+             docs install`."
+        )
+    });
+    findings.push(("archipel", program));
+    findings
+}
+
+fn engine_advice(error: &str, system: System, language: Language) -> String {
+    if system.has_docker_desktop {
+        translate!(
+            language,
+            "Open Docker Desktop, and wait until it has started.",
+            "Ouvrez Docker Desktop, et attendez qu'il ait démarré."
+        )
+    } else if error.contains("permission denied") {
+        translate!(
+            language,
+            "You may not use it. Run `sudo usermod -aG docker $USER`, and log in again.",
+            "Vous n'y avez pas accès. Lancez `sudo usermod -aG docker $USER`, puis rouvrez votre session."
+        )
+    } else {
+        translate!(
+            language,
+            "Start it: `sudo systemctl start docker`, or open Docker Desktop.",
+            "Démarrez-le : `sudo systemctl start docker`, ou ouvrez Docker Desktop."
+        )
+    }
+}
+
+/// The first line that a program prints, or its error output if it fails.
+async fn first_line(program: &str, arguments: &[&str]) -> Result<String, String> {
+    let mut command = tokio::process::Command::new(program);
+    command.args(arguments).stdin(Stdio::null()).kill_on_drop(true);
+    let output = tokio::time::timeout(TIMEOUT, command.output()).await;
+    let output = output.map_err(|error| error.to_string())?.map_err(|error| error.to_string())?;
+    if !output.status.success() {
+        return Err(String::from_utf8_lossy(&output.stderr).into_owned());
+    }
+    Ok(String::from_utf8_lossy(&output.stdout).lines().next().unwrap_or_default().to_owned())
+}
+
+/// How programs are installed on an operating system.
+#[derive(Clone, Copy)]
+struct System {
+    /// Installs Docker with Compose 2.
+    docker: &'static str,
+    curl: &'static str,
+    has_docker_desktop: bool,
+}
+
+impl System {
+    /// `release` is the text of `/etc/os-release`.
+    fn of(os: &str, release: &str) -> Self {
+        const INSTRUCTIONS: &str = "https://docs.docker.com/engine/install/";
+        const APT_CURL: &str = "`sudo apt install curl`";
+        let field = |name: &str| {
+            let value = release.lines().find_map(|line| line.strip_prefix(name)?.strip_prefix('='));
+            value.unwrap_or_default().trim_matches('"')
+        };
+        let is =
+            |name: &str| field("ID") == name || field("ID_LIKE").split(' ').any(|it| it == name);
+        // Before version 13, Debian has only Compose 1.
+        let is_old = field("VERSION_ID").parse::<u32>().is_ok_and(|version| version < 13);
+        let (docker, curl) = match os {
+            "windows" => ("`winget install Docker.DockerDesktop`", "`winget install cURL.cURL`"),
+            "macos" => ("`brew install --cask docker-desktop`", "`brew install curl`"),
+            _ if is("ubuntu") => ("`sudo apt install docker.io docker-compose-v2`", APT_CURL),
+            _ if is("debian") && is_old => (INSTRUCTIONS, APT_CURL),
+            _ if is("debian") => ("`sudo apt install docker.io docker-compose`", APT_CURL),
+            _ if field("ID") == "fedora" => {
+                ("`sudo dnf install moby-engine docker-compose`", "`sudo dnf install curl`")
+            }
+            _ if is("arch") => ("`sudo pacman -S docker docker-compose`", "`sudo pacman -S curl`"),
+            _ => (INSTRUCTIONS, "https://curl.se/download.html"),
+        };
+        Self { docker, curl, has_docker_desktop: matches!(os, "windows" | "macos") }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::System;
+
+    #[test]
+    fn each_system_has_its_own_way_to_docker() {
+        for (os, release, expected) in [
+            ("windows", "", "winget"),
+            ("macos", "", "brew"),
+            ("linux", "ID=linuxmint\nID_LIKE=\"ubuntu debian\"\n", "docker-compose-v2"),
+            ("linux", "VERSION_ID=\"13\"\nID=debian\n", "docker.io docker-compose`"),
+            ("linux", "VERSION_ID=\"12\"\nID=debian\n", "https://"),
+            ("linux", "ID=fedora\n", "dnf"),
+            ("linux", "", "https://"),
+        ] {
+            assert!(System::of(os, release).docker.contains(expected), "{os} {release}");
+        }
+    }
+}

@@ -1,0 +1,80 @@
+//! What a learner sets up: `archipel lab doctor`, and the files for containers.
+
+use std::{fs, os::unix::fs::symlink, path::Path};
+
+use harness::{CommandResult, Folder, archipel, command, program, run};
+use serde_json::Value;
+
+/// Runs the doctor with only the programs in this folder.
+fn doctor(programs: &Path, options: &[&str]) -> CommandResult {
+    let mut doctor = command(format!("PATH={}", programs.display()));
+    run(doctor.arg(program()).args(["lab", "doctor"]).args(options).env("LC_ALL", "C.UTF-8"))
+}
+
+/// Creates a script. Another process writes it, because a file cannot run while a fork of this one has it open.
+fn write_script(path: &Path, text: &str) {
+    let mut shell = command("sh");
+    shell.args(["-c", "printf '#!/bin/sh\\n%s\\n' \"$2\" > \"$1\" && chmod +x \"$1\"", "sh"]);
+    run(shell.arg(path).arg(text)).success();
+}
+
+#[test]
+fn the_doctor_names_what_is_missing_and_fails_only_without_any_language() {
+    let folder = Folder::new("lab-doctor");
+    let nothing = doctor(&folder, &[]);
+    assert_eq!(nothing.code, Some(1), "{nothing:?}");
+    for name in ["Python", "TypeScript", "Docker", "curl"] {
+        assert!(nothing.stdout.contains(&format!("missing  {name} ")), "{nothing:?}");
+    }
+    assert!(doctor(&folder, &["--lang", "fr"]).stdout.contains("Pour l'installer"));
+
+    let python = run(command("python3").args(["-c", "import sys; print(sys.executable)"]));
+    symlink(python.success().trim(), folder.join("python3")).unwrap();
+    assert!(doctor(&folder, &[]).success().ends_with("archipel lab new echo --python\n"));
+}
+
+#[test]
+fn the_doctor_tells_a_stopped_engine_from_a_forbidden_one() {
+    let folder = Folder::new("lab-doctor");
+    for (error, advice) in [("Cannot connect", "systemctl"), ("permission denied", "usermod")] {
+        let docker =
+            format!("[ $1 = --version ] && echo Docker 28 && exit; echo {error} >&2; exit 1");
+        write_script(&folder.join("docker"), &docker);
+        let report: Value = serde_json::from_str(&doctor(&folder, &["--json"]).stdout).unwrap();
+        let [docker, engine, compose] = [0, 1, 2].map(|index| &report["compose"][index]);
+        assert_eq!(docker["found"], "Docker 28");
+        assert!(engine["advice"].as_str().unwrap().contains(advice), "{report}");
+        assert_eq!((&compose["name"], &compose["ok"]), (&"Compose".into(), &false.into()));
+    }
+}
+
+#[test]
+fn containers_get_the_linux_program_that_a_package_has_installed() {
+    let folder = Folder::new("lab-package");
+    fs::create_dir(folder.join("package")).unwrap();
+    run(command("cp").arg(program()).arg(folder.join("package/archipel"))).success();
+    fs::write(folder.join("package/archipel-linux"), "for Linux").unwrap();
+    symlink("package/archipel", folder.join("archipel")).unwrap();
+    fs::write(folder.join("main.py"), "").unwrap();
+    for (line, copy) in [("lab compose main.py", "."), ("learn --compose my/linux", "my/linux")] {
+        let mut installed = command(folder.join("archipel"));
+        run(installed.args(line.split(' ')).current_dir(folder.path())).success();
+        let copy = folder.join(copy).join(".archipel/archipel");
+        assert_eq!(fs::read_to_string(copy).unwrap(), "for Linux");
+    }
+}
+
+#[test]
+fn the_courses_container_needs_no_sources_and_replaces_no_file() {
+    let folder = Folder::new("course-container");
+    let write = || run(archipel().args(["learn", "--compose"]).arg(folder.path()));
+    write().success();
+    let dockerfile = fs::read_to_string(folder.join("Dockerfile")).unwrap();
+    assert!(dockerfile.contains("\nCOPY .archipel/archipel /usr/local/bin/archipel\n"));
+    assert!(dockerfile.starts_with("FROM node:") && !dockerfile.contains("cargo"), "{dockerfile}");
+    let compose = fs::read_to_string(folder.join("compose.yaml")).unwrap();
+    for ports in compose.lines().filter(|line| line.contains("ports: [")) {
+        assert_eq!(ports.matches("\"127.0.0.1:").count(), ports.split(',').count(), "{ports}");
+    }
+    write().expect(2, "has Dockerfile, compose.yaml, .archipel already");
+}
