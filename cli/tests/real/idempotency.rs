@@ -83,3 +83,26 @@ fn a_repeat_may_wait_for_more_disks_than_the_first_attempt() {
     let known = send(port, "PUT", "/key/a?ack=all", key, " 1 ");
     assert_eq!(known.status, 200, "{}", known.text);
 }
+
+#[test]
+fn a_write_whose_key_is_ignored_gets_a_warning() {
+    let key = "x-client-id: a\r\nx-serial: 1\r\n";
+    let is_warned = |response: &Response| {
+        response
+            .header("warning")
+            .is_some_and(|text| text.contains("ignores x-client-id and x-serial"))
+    };
+    let (_node, port) = start_node("dynamo", &[]);
+    let add = |headers, body| send(port, "POST", "/counter/c", headers, body);
+    for sum in [1, 2] {
+        let added = add(key, r#"{"add": 1}"#);
+        assert!(added.body["value"] == sum && is_warned(&added), "{added:?}");
+    }
+    assert!(is_warned(&add(key, r#"{"add": "one"}"#)), "an error has it too");
+    assert!(!is_warned(&add("", r#"{"add": 1}"#)));
+    assert!(!is_warned(&send(port, "GET", "/counter/c", key, "")));
+
+    let (_node, port) = start_node("queue", &[]);
+    assert!(!is_warned(&send(port, "POST", "/task", key, r#"{"type": "a", "payload": 1}"#)));
+    assert!(is_warned(&send(port, "POST", "/dequeue", key, "{}")));
+}

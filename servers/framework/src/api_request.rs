@@ -6,7 +6,7 @@ use api::node::CLIENT_BYTES_MAX;
 use api::{Field, Input};
 use base64::{Engine, prelude::BASE64_STANDARD};
 use bytes::Bytes;
-use hyper::HeaderMap;
+use hyper::{HeaderMap, header::HeaderValue};
 use kernel::{ClientId, Session};
 use serde_json::{Map, Value, value::RawValue};
 use xxhash_rust::xxh3::xxh3_128;
@@ -101,6 +101,17 @@ impl ApiRequest {
             return Ok(None);
         }
         session_of(&self.headers)
+    }
+
+    /// The header `Warning` for a write with an idempotency key that its route ignores. Such a write cannot be refused:
+    /// clients, ours among them, send a key with every write.
+    pub(crate) fn ignored_key_warning(&self) -> Option<HeaderValue> {
+        const WARNING: &str = "299 - \"This route ignores X-Client-Id and X-Serial: \
+                               a repeated request is executed again.\"";
+        let has_key =
+            || ["x-client-id", "x-serial"].into_iter().any(|name| self.headers.contains_key(name));
+        let is_ignored = !self.route.is_read_only && !self.route.has_session() && has_key();
+        is_ignored.then(|| HeaderValue::from_static(WARNING))
     }
 
     /// The value of a header, which must be UTF-8 text.

@@ -12,7 +12,7 @@ use std::{
 
 use bytes::Bytes;
 use http_body_util::Full;
-use hyper::{Request, Response, StatusCode, body::Incoming};
+use hyper::{Request, Response, StatusCode, body::Incoming, header::WARNING};
 use kernel::{ClusterId, FormatVersion};
 use tls::Credentials;
 use tokio::{
@@ -359,7 +359,14 @@ impl CommonServer {
         request.query.check_names((route.query)())?;
         request.session()?;
         let time_limit = self.limits.response_timeout + route.action.wait_time(&request)?;
-        self.execute(&request, Instant::now() + time_limit).await
+        let result = self.execute(&request, Instant::now() + time_limit).await;
+        // Errors get the warning too, because they are what makes a client repeat its request.
+        match request.ignored_key_warning() {
+            Some(warning) => {
+                Ok(result.unwrap_or_else(ApiError::into_api_response).header(WARNING, warning))
+            }
+            None => result,
+        }
     }
 
     /// Executes a request, and reserves memory for a large response until the client has received it. If there is none,
