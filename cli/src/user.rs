@@ -217,10 +217,11 @@ fn write(file: &Path, lines: &[String]) -> CommandResult<()> {
         .and_then(|mut file| file.write_all(text.as_bytes()).and_then(|()| file.sync_all()));
     let path = file.display();
     result.map_err(|error| CommandError::usage(format!("{path} cannot be written: {error}.")))?;
-    if let Err(reason) = Users::open(&temporary) {
+    let users = Users::open(&temporary).map_err(|reason| {
         let _ = fs::remove_file(&temporary);
-        return Err(CommandError::usage(format!("{path} has not been changed. {reason}")));
-    }
+        CommandError::usage(format!("{path} has not been changed. {reason}"))
+    })?;
+    users.warnings().iter().for_each(|warning| eprintln!("archipel: {warning}"));
     fs::rename(&temporary, file)
         .map_err(|error| CommandError::usage(format!("{path} cannot be written: {error}.")))
 }

@@ -126,7 +126,9 @@ fn check(
     addresses: &Addresses,
     identity: Option<&FolderIdentity>,
 ) -> CommandResult {
-    Security::open(&options.security)?;
+    for warning in Security::open(&options.security)?.warnings() {
+        eprintln!("archipel: {warning}");
+    }
     options.traces.as_deref().map(traces::address).transpose()?;
     if options.join.is_empty() || identity.is_some() {
         plan::first_member(options, addresses, identity)?;

@@ -137,10 +137,20 @@ impl Security {
         })
     }
 
-    /// Reloads the files whenever they change, for as long as the node runs.
+    /// What is valid in the files, but probably a mistake.
+    pub(crate) fn warnings(&self) -> Vec<String> {
+        self.users.as_deref().map(Users::warnings).unwrap_or_default()
+    }
+
+    /// Reloads the files whenever they change, for as long as the node runs, and logs each of their warnings once.
     pub(crate) async fn reload_on_change(self) {
-        let mut last_warning = String::new();
+        let (mut last_warning, mut logged) = (String::new(), Vec::new());
         loop {
+            let warnings = self.warnings();
+            for warning in warnings.iter().filter(|warning| !logged.contains(*warning)) {
+                tracing::warn!("{warning}");
+            }
+            logged = warnings;
             sleep(POLL_INTERVAL).await;
             let credentials =
                 self.credentials.as_ref().map_or(Ok(false), |credentials| credentials.reload());

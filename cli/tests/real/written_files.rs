@@ -70,6 +70,42 @@ fn permissions_and_names_read_back_from_the_users_file() {
 }
 
 #[test]
+fn a_permission_that_looks_like_a_list_or_a_pattern_gets_a_warning() {
+    let folder = Folder::new("doubtful-users");
+    let (file, data) = (folder.join("users"), folder.join("data"));
+    for (permission, advice) in [
+        ("write:a,read:b", "separate them with spaces"),
+        ("write:a,", "separate them with spaces"),
+        ("write:a;b", "separate them with spaces"),
+        ("write:*mail", "only at the end"),
+        ("write:'mail*'", "only at the end"),
+        ("write:\u{201c}mail\u{201d}", "quotes are part"),
+        ("write:mail*", ""),
+    ] {
+        let edited =
+            harness::run(archipel().args(["user", "role", "m", permission, "--file"]).arg(&file));
+        let mut check = archipel();
+        check
+            .args(["node", "--system", "queue", "--check", "--users"])
+            .arg(&file)
+            .arg("--dir")
+            .arg(&data);
+        for result in [edited, harness::run(&mut check)] {
+            assert!(
+                result.status.success() && result.stderr.contains(advice),
+                "{permission}: {result:?}"
+            );
+            assert_eq!(
+                result.stderr.contains("exactly as written"),
+                !advice.is_empty(),
+                "{result:?}"
+            );
+        }
+        assert!(fs::read_to_string(&file).unwrap().contains(&format!("role m {permission}\n")));
+    }
+}
+
+#[test]
 fn a_users_file_with_comments_permits_only_what_it_names() {
     let may_read = |permissions: &str, name: &'static str| {
         let text =

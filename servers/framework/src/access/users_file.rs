@@ -183,6 +183,22 @@ impl Users {
         self.changes.subscribe()
     }
 
+    /// A sentence for each permission that is valid, but probably does not permit what was meant.
+    #[must_use]
+    pub fn warnings(&self) -> Vec<String> {
+        let config = self.config();
+        let mut warnings = Vec::new();
+        for (role, permissions) in &config.roles {
+            for NamePermission { names, .. } in permissions {
+                warnings.extend(likely_mistake(names).map(|advice| {
+                    format!("The role {role:?} has a permission for the name {names:?}, exactly as written. {advice}")
+                }));
+            }
+        }
+        warnings.dedup();
+        warnings
+    }
+
     /// The names of all users.
     #[must_use]
     pub fn names(&self) -> Vec<String> {
@@ -289,6 +305,19 @@ impl NamePermission {
             Some(prefix) => target.starts_with(prefix.as_bytes()),
             None => target == self.names.as_bytes(),
         }
+    }
+}
+
+/// Advice for a name that looks like a list, a pattern or a quotation. All its characters are allowed in names.
+fn likely_mistake(names: &str) -> Option<&'static str> {
+    const QUOTES: [char; 6] = ['"', '\'', '\u{2018}', '\u{2019}', '\u{201c}', '\u{201d}'];
+    if names.contains([',', ';']) {
+        Some("If you meant several permissions, separate them with spaces only: write:a read:b.")
+    } else if names.strip_suffix('*').unwrap_or(names).contains('*') {
+        Some("A * stands for any text only at the end of a name.")
+    } else {
+        (names.starts_with(QUOTES) || names.ends_with(QUOTES))
+            .then_some("The quotes are part of that name.")
     }
 }
 
