@@ -1,9 +1,59 @@
-//! Restores numbers that a float cannot represent: 100000000000000000001 and 100000000000000000002 are different
-//! values.
+//! Compares numbers by their exact value: 1 and 1.0 are the same, but 100000000000000000001 and 100000000000000000002
+//! are not, although a float cannot tell them apart.
 
 use std::collections::BTreeMap;
 
-use serde_json::{Value, value::RawValue};
+use serde_json::{Number, Value, value::RawValue};
+
+/// A number as its sign, its significant digits and its exponent.
+type Decimal = (bool, String, i64);
+
+/// Gives the spellings of a number the same bytes. A string stands for a number only if the history has that number
+/// too: by themselves, `"1"` and `"1.0"` are different.
+#[derive(Debug, Default)]
+pub(crate) struct Numbers(BTreeMap<Decimal, Spellings>);
+
+#[derive(Debug)]
+struct Spellings {
+    first: Box<str>,
+    /// The first two different strings.
+    strings: [Option<Box<str>>; 2],
+    has_number: bool,
+}
+
+impl Numbers {
+    /// The bytes that the checker compares for a JSON number with this text, or for a string.
+    ///
+    /// # Errors
+    /// If a number would be equal to two strings that are not equal to each other.
+    pub(crate) fn bytes(&mut self, text: &str, is_number: bool) -> Result<Vec<u8>, String> {
+        let is_numeral = is_number
+            || (text.starts_with(|first: char| first == '-' || first.is_ascii_digit())
+                && text.ends_with(|last: char| last.is_ascii_digit())
+                && text.parse::<Number>().is_ok());
+        let Some(value) = is_numeral.then(|| decimal(text)).flatten() else {
+            return Ok(text.into());
+        };
+        let new = || Spellings { first: text.into(), strings: [None, None], has_number: false };
+        let known = self.0.entry(value).or_insert_with(new);
+        let is_free_or_same =
+            |string: &&mut Option<Box<str>>| string.as_deref().is_none_or(|it| it == text);
+        if is_number {
+            known.has_number = true;
+        } else if let Some(string) = known.strings.iter_mut().find(is_free_or_same) {
+            *string = Some(text.into());
+        }
+        match &known.strings {
+            [Some(one), Some(other)] if known.has_number => Err(format!(
+                "the history has the strings {one:?} and {other:?}, and a number that could be either; write all of \
+                 them as strings, or all as numbers"
+            )),
+            _ => {
+                Ok(if known.has_number { known.first.as_bytes() } else { text.as_bytes() }.to_vec())
+            }
+        }
+    }
+}
 
 /// Replaces each number in `value` that is not exact with the text of its digits. `text` is the JSON from which the
 /// value was parsed. The checker treats a number and the text of its digits as equal.
@@ -37,7 +87,7 @@ fn may_be_inexact(value: &Value) -> bool {
 
 /// Splits a number into its sign, its significant digits and its exponent, so that different spellings compare as
 /// equal.
-fn decimal(number: &str) -> Option<(bool, String, i64)> {
+fn decimal(number: &str) -> Option<Decimal> {
     let number = number.trim();
     let (mantissa, exponent) = number.split_once(['e', 'E']).unwrap_or((number, "0"));
     let (is_negative, mantissa) = match mantissa.strip_prefix('-') {
@@ -51,11 +101,10 @@ fn decimal(number: &str) -> Option<(bool, String, i64)> {
         - i64::try_from(fraction.len()).ok()?;
     let exponent: i64 = exponent.trim_start_matches('+').parse().ok()?;
     let significant = significant.trim_start_matches('0');
-    Some((
-        is_negative,
-        significant.to_owned(),
-        if significant.is_empty() { 0 } else { exponent + shift },
-    ))
+    if significant.is_empty() {
+        return Some((false, String::new(), 0));
+    }
+    Some((is_negative, significant.to_owned(), exponent.checked_add(shift)?))
 }
 
 #[cfg(test)]

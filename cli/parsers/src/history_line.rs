@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use checker::{Event, EventKind, OpInput, OpOutput, Process};
 use serde_json::{Map, Value, json};
 
-use super::exact;
+use super::exact::{self, Numbers};
 
 /// The most values in a line. An event has only a few fields, and parsing more would need much memory.
 const JSON_PARTS_MAX: usize = 1_000;
@@ -56,6 +56,10 @@ impl Function {
 #[derive(Debug, Default)]
 pub struct Lines {
     pending: BTreeMap<Process, Function>,
+    /// Whether the invocations so far have keys.
+    has_keys: Option<bool>,
+    keys: Numbers,
+    values: Numbers,
 }
 
 impl Lines {
@@ -98,8 +102,8 @@ impl Lines {
         let kind = fields.get("type").and_then(Value::as_str);
         if kind == Some("invoke") {
             let function = parse_function(fields)?;
-            let op = parse_input(function, fields)?;
-            let kind = EventKind::Invoke { key: parse_key(fields)?, op };
+            let op = parse_input(function, fields, &mut self.values)?;
+            let kind = EventKind::Invoke { key: self.parse_key(fields)?, op };
             self.pending.insert(process, function);
             return Ok(kind);
         }
@@ -124,9 +128,28 @@ impl Lines {
             ));
         }
         match kind {
-            Some("ok") => parse_output(function, fields).map(EventKind::Ok),
+            Some("ok") => parse_output(function, fields, &mut self.values).map(EventKind::Ok),
             Some("fail") => Ok(EventKind::Fail),
             _ => Ok(EventKind::Info),
+        }
+    }
+
+    /// All invocations have a key, or none has. Otherwise a misspelt field would count as another key.
+    fn parse_key(&mut self, fields: &Map<String, Value>) -> Result<Vec<u8>, String> {
+        check_spelling(fields, "key")?;
+        let key = fields.get("key");
+        match (key, *self.has_keys.get_or_insert(key.is_some())) {
+            (None, false) => Ok(Vec::new()),
+            (Some(key), true) => parse_bytes(key, &mut self.keys, || {
+                format!("\"key\" must be a string or a number, and is {key}")
+            }),
+            (None, true) => {
+                Err("it has no \"key\", but earlier invocations have one; add it".to_owned())
+            }
+            (Some(_), false) => Err(
+                "it has a \"key\", but the first invocation has none; give each invocation its key"
+                    .to_owned(),
+            ),
         }
     }
 }
@@ -206,54 +229,59 @@ fn parse_function(fields: &Map<String, Value>) -> Result<Function, String> {
     })
 }
 
-fn parse_key(fields: &Map<String, Value>) -> Result<Vec<u8>, String> {
-    match fields.get("key") {
-        None => Ok(Vec::new()),
-        Some(key) => parse_bytes(key)
-            .ok_or_else(|| format!("\"key\" must be a string or a number, and is {key}")),
+/// Refuses a field such as `"Key"` in place of an optional one, because ignoring it would change the verdict.
+fn check_spelling(fields: &Map<String, Value>, name: &str) -> Result<(), String> {
+    let is_similar =
+        |field: &&String| field.trim().trim_start_matches(':').eq_ignore_ascii_case(name);
+    match fields.keys().find(is_similar).filter(|_| !fields.contains_key(name)) {
+        Some(field) => Err(format!("the field {field:?} must be written {name:?}")),
+        None => Ok(()),
     }
 }
 
-fn parse_input(function: Function, fields: &Map<String, Value>) -> Result<OpInput, String> {
-    let value = fields.get("value");
+fn parse_input(
+    function: Function,
+    fields: &Map<String, Value>,
+    numbers: &mut Numbers,
+) -> Result<OpInput, String> {
+    let error = |expected: &str| format!("{expected}, and is {}", describe_field(fields, "value"));
+    let value = fields.get("value").unwrap_or(&Value::Null);
     match function {
         Function::Read => Ok(OpInput::Read),
         Function::Delete => Ok(OpInput::Delete),
-        Function::Write => value.and_then(parse_bytes).map(OpInput::Write).ok_or_else(|| {
-            format!(
-                "the \"value\" of a write must be a string or a number, and is {}",
-                describe_field(fields, "value")
-            )
-        }),
-        Function::CompareAndSet => parse_compare_and_set(value).ok_or_else(|| {
-            format!(
-                "the \"value\" of a cas must be [expected, new], and is {}",
-                describe_field(fields, "value")
-            )
-        }),
+        Function::Write => {
+            let error = || error("the \"value\" of a write must be a string or a number");
+            parse_bytes(value, numbers, error).map(OpInput::Write)
+        }
+        Function::CompareAndSet => {
+            let error = || error("the \"value\" of a cas must be [expected, new]");
+            let Some([expected, new]) = value.as_array().map(Vec::as_slice) else {
+                return Err(error());
+            };
+            let expected = parse_optional(expected, numbers, error)?;
+            Ok(OpInput::CompareAndSet { expected, new: parse_bytes(new, numbers, error)? })
+        }
     }
 }
 
-fn parse_compare_and_set(value: Option<&Value>) -> Option<OpInput> {
-    let [expected, new] = value?.as_array()?.as_slice() else {
-        return None;
-    };
-    Some(OpInput::CompareAndSet { expected: parse_optional(expected)?, new: parse_bytes(new)? })
-}
-
-fn parse_output(function: Function, fields: &Map<String, Value>) -> Result<OpOutput, String> {
+fn parse_output(
+    function: Function,
+    fields: &Map<String, Value>,
+    numbers: &mut Numbers,
+) -> Result<OpOutput, String> {
     let value = fields.get("value");
     let error = |expected: &str| format!("{expected}, and is {}", describe_field(fields, "value"));
     match (function, value) {
         (Function::Read, _) => {
-            value.and_then(parse_optional).map(OpOutput::Found).ok_or_else(|| {
+            let error = || {
                 error("the \"value\" of the response to a read must be a string, a number or null")
-            })
+            };
+            parse_optional(value.ok_or_else(error)?, numbers, error).map(OpOutput::Found)
         }
         (Function::Write, _) => Ok(OpOutput::Written),
         (Function::CompareAndSet, Some(Value::Bool(false))) => Ok(OpOutput::Mismatch),
         (Function::CompareAndSet, None | Some(Value::Bool(true) | Value::Array(_))) => {
-            Ok(OpOutput::Written)
+            check_spelling(fields, "value").map(|()| OpOutput::Written)
         }
         (Function::CompareAndSet, _) => {
             Err(error("the \"value\" of the response to a cas must be true, false or missing"))
@@ -265,17 +293,31 @@ fn parse_output(function: Function, fields: &Map<String, Value>) -> Result<OpOut
     }
 }
 
-/// Parses a value that may be null, which is `Some(None)`. Returns `None` if it is invalid.
-fn parse_optional(value: &Value) -> Option<Option<Vec<u8>>> {
-    if value.is_null() { Some(None) } else { parse_bytes(value).map(Some) }
+/// Like [`parse_bytes`], for a value that may be null.
+fn parse_optional(
+    value: &Value,
+    numbers: &mut Numbers,
+    error: impl FnOnce() -> String,
+) -> Result<Option<Vec<u8>>, String> {
+    if value.is_null() { Ok(None) } else { parse_bytes(value, numbers, error).map(Some) }
 }
 
-fn parse_bytes(value: &Value) -> Option<Vec<u8>> {
+/// Parses a key or a value. `error` makes the message for JSON of another type.
+fn parse_bytes(
+    value: &Value,
+    numbers: &mut Numbers,
+    error: impl FnOnce() -> String,
+) -> Result<Vec<u8>, String> {
     match value {
-        Value::String(text) => Some(text.clone().into_bytes()),
-        Value::Number(number) => Some(number.to_string().into_bytes()),
-        Value::Object(fields) if fields.len() == 1 => parse_hex(fields.get("hex")?.as_str()?),
-        _ => None,
+        Value::String(text) => numbers.bytes(text, false),
+        Value::Number(number) => numbers.bytes(&number.to_string(), true),
+        Value::Object(fields) if fields.len() == 1 => {
+            let bytes =
+                fields.get("hex").and_then(Value::as_str).and_then(parse_hex).ok_or_else(error)?;
+            String::from_utf8(bytes)
+                .map_or_else(|binary| Ok(binary.into_bytes()), |text| numbers.bytes(&text, false))
+        }
+        _ => Err(error()),
     }
 }
 
@@ -341,6 +383,74 @@ mod tests {
                 &format!(r#"{{"process":1,"type":"ok",{fields}}}"#),
             ]);
             assert_eq!(swap[1], EventKind::Ok(response));
+        }
+    }
+
+    /// The events of writes that have each of these JSON texts as their key and value.
+    fn written(values: &[&str]) -> Result<Vec<EventKind>, String> {
+        let mut lines = Lines::default();
+        let line = |value| {
+            format!(r#"{{"process":1,"type":"invoke","f":"write","key":{value},"value":{value}}}"#)
+        };
+        values.iter().map(|value| lines.read(&line(value)).map(|event| event.kind)).collect()
+    }
+
+    #[test]
+    fn a_number_is_the_same_however_it_is_written() {
+        let is_same = |one, other| {
+            let (forwards, backwards) =
+                (written(&[one, other]).unwrap(), written(&[other, one]).unwrap());
+            assert_eq!(forwards[0] == forwards[1], backwards[0] == backwards[1], "{one}, {other}");
+            forwards[0] == forwards[1]
+        };
+        for (one, other) in [
+            ("1", "1.0"),
+            ("1000", "1e3"),
+            ("0", "-0.0"),
+            ("1", r#""1""#),
+            ("1", r#""1.0""#),
+            ("1.0", r#""1""#),
+            ("1.50", r#""1.50""#),
+            ("1.0", r#"{"hex":"31"}"#),
+            ("9007199254740993", "9007199254740993.0"),
+        ] {
+            assert!(is_same(one, other), "{one}, {other}");
+        }
+        for (one, other) in [
+            ("1", "-1"),
+            ("1", "10"),
+            ("1", "0.1"),
+            ("1", r#""01""#),
+            ("1", r#"" 1""#),
+            (r#""1""#, r#""1.0""#),
+            ("100000000000000000001", "100000000000000000002"),
+            ("0", "1.5e-9223372036854775808"),
+        ] {
+            assert!(!is_same(one, other), "{one}, {other}");
+        }
+        for values in [["1", r#""1""#, r#""1.0""#], [r#""1""#, r#""1.0""#, "1"]] {
+            assert!(written(&values).unwrap_err().contains("could be either"));
+        }
+    }
+
+    #[test]
+    fn a_misspelt_optional_field_is_not_ignored() {
+        let read = |key: &str| format!(r#"{{"process":1,"type":"invoke","f":"read",{key}:"x"}}"#);
+        let swap = r#"{"process":1,"type":"invoke","f":"cas","value":[1,2]}"#.to_owned();
+        for (first, second, message) in [
+            (read(r#""key""#), read(r#""Key""#), r#"the field "Key" must be written "key""#),
+            (read(r#""note""#), read(r#""key ""#), r#"the field "key " must be written "key""#),
+            (read(r#""key""#), read(r#""kye""#), "earlier invocations have one"),
+            (read(r#""kye""#), read(r#""key""#), "the first invocation has none"),
+            (
+                swap,
+                r#"{"process":1,"type":"ok","Value":false}"#.to_owned(),
+                r#"must be written "value""#,
+            ),
+        ] {
+            let mut lines = Lines::default();
+            lines.read(&first).unwrap();
+            assert!(lines.read(&second).unwrap_err().contains(message), "{first} {second}");
         }
     }
 
