@@ -20,6 +20,13 @@ impl Route {
         format!("{} {}", self.method, self.path)
     }
 
+    /// A link to the route's section of a page, or of the current one if `page` is empty.
+    fn link(&self, page: &str) -> String {
+        let title = self.title();
+        let anchor = title.to_lowercase().replace(['/', '{', '}', '.'], "").replace(' ', "-");
+        format!("[`{title}`]({page}#{anchor})")
+    }
+
     fn has(&self, example: &Example) -> bool {
         let (patterns, segments) = (self.path.split('/'), example.path.split('/'));
         self.method == example.method
@@ -64,7 +71,7 @@ pub(super) fn shared_routes() -> Vec<Route> {
 
 /// The page of the routes that every node has.
 pub(super) fn shared_page(shared: &[Route], examples: &[Example]) -> String {
-    page(&document("kv"), shared, examples)
+    page(&document("kv"), shared, examples, Described::default())
 }
 
 /// The page of the other routes of a system. Each of them needs an example.
@@ -76,20 +83,27 @@ pub(super) fn system_page(system: &str, shared: &[Route], examples: &[Example]) 
         let has_example = examples.iter().any(|example| route.has(example));
         assert!(has_example, "add {} to examples/{system}.txt", route.title());
     }
-    page(&document, &routes, examples)
+    // A system may have its own variant of a shared route.
+    let mut described = Described { page: "http.md", ..Described::default() };
+    for route in shared {
+        section(route, &mut Types::default(), &mut described);
+    }
+    page(&document, &routes, examples, Described { page: "", ..described })
 }
 
-fn page(document: &Value, routes: &[Route], examples: &[Example]) -> String {
-    let overview = |route: &Route| {
-        let title = route.title();
-        let anchor = title.to_lowercase().replace(['/', '{', '}', '.'], "").replace(' ', "-");
-        vec![format!("[`{title}`](#{anchor})"), text(&route.operation["summary"]).to_owned()]
-    };
+fn page(
+    document: &Value,
+    routes: &[Route],
+    examples: &[Example],
+    mut described: Described,
+) -> String {
+    let overview =
+        |route: &Route| vec![route.link(""), text(&route.operation["summary"]).to_owned()];
     let rows: Vec<_> = routes.iter().map(overview).collect();
     let mut page = format!("## Routes\n\n{}", table(&["route", "what it does"], &rows));
     let mut types = Types::default();
     for route in routes {
-        page.push_str(&section(route, &mut types));
+        page.push_str(&section(route, &mut types, &mut described));
         let own = examples.iter().filter(|example| route.has(example));
         let lines: String = own.map(|example| example.text.as_str()).collect();
         if !lines.is_empty() {
@@ -99,7 +113,7 @@ fn page(document: &Value, routes: &[Route], examples: &[Example]) -> String {
     page + &types.sections(&document["components"]["schemas"])
 }
 
-fn section(route: &Route, types: &mut Types) -> String {
+fn section(route: &Route, types: &mut Types, described: &mut Described) -> String {
     let operation = &route.operation;
     let mut section = format!("### `{}`\n\n{}.", route.title(), text(&operation["summary"]));
     let mut rows = Vec::new();
@@ -116,9 +130,7 @@ fn section(route: &Route, types: &mut Types) -> String {
     section.push_str("\n\n");
     let body = &operation["requestBody"]["content"]["application/json"]["schema"];
     rows.extend(types.fields("", body));
-    if !rows.is_empty() {
-        section.push_str(&table(&["request", "type", "meaning"], &rows));
-    }
+    section.push_str(&described.table(route, "request", &rows));
     for (status, response) in entries(&operation["responses"]).filter(|it| it.0.starts_with('2')) {
         let (media_type, content) = entries(&response["content"]).next().unzip();
         let schema = content.map_or(&Value::Null, |content| &content["schema"]);
@@ -129,12 +141,54 @@ fn section(route: &Route, types: &mut Types) -> String {
         };
         let headers = entries(&response["headers"]).map(|(name, _)| format!(", header `{name}`"));
         section.push_str(&format!("Response {status}: {body}{}.\n\n", headers.collect::<String>()));
-        let rows = types.fields("", schema);
-        if !rows.is_empty() {
-            section.push_str(&table(&["field", "type", "meaning"], &rows));
-        }
+        section.push_str(&described.table(route, "field", &types.fields("", schema)));
     }
     section
+}
+
+/// The rows of a field and of the fields within it.
+type Field = Vec<Vec<String>>;
+
+/// The tables so far. A later route links to one of them instead of repeating its rows.
+#[derive(Default)]
+struct Described {
+    /// The page of the next tables, or nothing for the current one.
+    page: &'static str,
+    /// The link to each table, the heading of its first column, and its fields.
+    tables: Vec<(String, &'static str, Vec<Field>)>,
+}
+
+impl Described {
+    /// Fewer rows are repeated, which is quicker to read than a link.
+    const SHARED_ROWS_MIN: usize = 3;
+
+    fn table(&mut self, route: &Route, heading: &'static str, rows: &[Vec<String>]) -> String {
+        let is_nested = |row: &Vec<String>| row[0].contains('.');
+        let mut fields: Vec<Field> =
+            rows.chunk_by(|_, next| is_nested(next)).map(<[_]>::to_vec).collect();
+        let mut sentences = String::new();
+        for (link, _, known) in self.tables.iter().filter(|(_, other, _)| *other == heading) {
+            let shared: Vec<&Field> = fields.iter().filter(|field| known.contains(field)).collect();
+            // Without a description, equal names need not mean the same.
+            let is_described =
+                shared.iter().any(|field| field.iter().any(|row| !row[2].is_empty()));
+            if is_described
+                && shared.iter().map(|field| field.len()).sum::<usize>() >= Self::SHARED_ROWS_MIN
+            {
+                let names: Vec<&str> =
+                    shared.iter().filter_map(|field| field[0][0].split(' ').next()).collect();
+                sentences.push_str(&format!("As in {link}: {}.\n\n", names.join(", ")));
+                fields.retain(|field| !known.contains(field));
+            }
+        }
+        let rows = fields.concat();
+        self.tables.push((route.link(self.page), heading, fields));
+        if rows.is_empty() {
+            sentences
+        } else {
+            sentences + &table(&[heading, "type", "meaning"], &rows)
+        }
+    }
 }
 
 /// Describes schemas, and collects the named ones to which the descriptions link.
