@@ -1,5 +1,5 @@
-//! `archipel docs`: the pages for operators and users, which the program contains. They describe its own version, and
-//! are there without a network.
+//! `archipel docs`: the pages for learners, users and operators, which the program contains. They describe its own
+//! version, and are there without a network.
 
 use clap::{Args, builder::PossibleValuesParser};
 use command::{
@@ -10,6 +10,16 @@ use command::{
 /// The pages by name.
 const PAGES: &[(&str, &str)] = &[
     ("install", include_str!("../../docs/install.md")),
+    ("learn", include_str!("../../docs/learn.md")),
+    ("course-labs", include_str!("../../docs/course-labs.md")),
+    ("labs-in-the-page", include_str!("../../docs/labs-in-the-page.md")),
+    ("lab-debug", include_str!("../../docs/lab-debug.md")),
+    ("lab", include_str!("../../docs/lab.md")),
+    ("lab-serve", include_str!("../../docs/lab-serve.md")),
+    ("write-a-lab", include_str!("../../course/labs/README.md")),
+    ("play", include_str!("../../docs/play.md")),
+    ("faults", include_str!("../../docs/faults.md")),
+    ("histories", include_str!("../../docs/histories.md")),
     ("operation", include_str!("../../docs/deploy/README.md")),
     ("hosts", include_str!("../../docs/deploy/hosts.md")),
     ("containers", include_str!("../../docs/deploy/containers.md")),
@@ -34,15 +44,7 @@ const PAGES: &[(&str, &str)] = &[
     ("dht", include_str!("../../docs/dht.md")),
     ("shop", include_str!("../../docs/shop.md")),
     ("dynamo", include_str!("../../docs/dynamo.md")),
-    ("lab-serve", include_str!("../../docs/lab-serve.md")),
-    ("faults", include_str!("../../docs/faults.md")),
-    ("play", include_str!("../../docs/play.md")),
-    ("lab", include_str!("../../docs/lab.md")),
-    ("course-labs", include_str!("../../docs/course-labs.md")),
-    ("labs-in-the-page", include_str!("../../docs/labs-in-the-page.md")),
-    ("write-a-lab", include_str!("../../course/labs/README.md")),
-    ("lab-debug", include_str!("../../docs/lab-debug.md")),
-    ("histories", include_str!("../../docs/histories.md")),
+    ("reference", include_str!("../../docs/reference/README.md")),
     ("node-options", include_str!("../../docs/reference/node-options.md")),
     ("metrics", include_str!("../../docs/reference/metrics.md")),
     ("errors", include_str!("../../docs/reference/errors.md")),
@@ -56,6 +58,11 @@ const PAGES: &[(&str, &str)] = &[
     ("http-dynamo", include_str!("../../docs/reference/http-dynamo.md")),
     ("websocket", include_str!("../../docs/reference/websocket.md")),
     ("glossary", include_str!("../../docs/glossary.md")),
+    ("speed", include_str!("../../docs/speed.md")),
+    ("dht-simulated", include_str!("../../docs/dht-simulated.md")),
+    ("mistakes", include_str!("../../docs/mistakes.md")),
+    ("contract", include_str!("../../docs/contract.md")),
+    ("proofs", include_str!("../../docs/proofs.md")),
 ];
 
 /// Read the documentation, which is part of this program.
@@ -67,7 +74,7 @@ Examples:
   archipel docs
   archipel docs replace-disk | less")]
 pub(crate) struct DocsOptions {
-    /// The name of a page. A link such as `hosts.md` leads to the page `hosts`.
+    /// The name of a page. A link such as `hosts.md` leads to the page `hosts`, and `deploy/README.md` to `operation`.
     #[arg(value_parser = PossibleValuesParser::new(page_names()), hide_possible_values = true)]
     page: Option<String>,
 }
@@ -135,16 +142,19 @@ mod tests {
         assert!(references > 5, "{references}");
     }
 
+    /// So each link between two of them leads to a page that `archipel docs` prints.
     #[test]
-    fn all_pages_for_operators_are_included() {
-        let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("../docs/deploy");
-        for entry in fs::read_dir(folder).unwrap() {
-            let text = fs::read_to_string(entry.unwrap().path()).unwrap();
-            assert!(
-                PAGES.iter().any(|(_, page)| *page == text),
-                "{}",
-                text.lines().next().unwrap()
-            );
+    fn all_pages_for_users_are_included() {
+        const FOR_DEVELOPERS: [&str; 2] = ["fuzzing.md", "packages.md"];
+        let docs = Path::new(env!("CARGO_MANIFEST_DIR")).join("../docs");
+        let entries =
+            [".", "deploy", "reference"].map(|folder| fs::read_dir(docs.join(folder)).unwrap());
+        for path in entries.into_iter().flatten().map(|entry| entry.unwrap().path()) {
+            let is_page = path.extension().is_some_and(|extension| extension == "md");
+            if is_page && !FOR_DEVELOPERS.iter().any(|name| path.ends_with(name)) {
+                let text = fs::read_to_string(&path).unwrap();
+                assert!(PAGES.iter().any(|(_, page)| *page == text), "{}", path.display());
+            }
         }
     }
 }

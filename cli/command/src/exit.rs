@@ -16,10 +16,11 @@ pub const TABLE: &str = "\
 Exit codes:
   0  success
   1  the key or task does not exist or is not as expected, tasks have failed,
-     or the lab has found a run invalid
+     or a lab or a history has failed its check
   2  the command, configuration or data folder is wrong; nothing was done
   3  not done: no node responded, or there is no majority; try again
-  4  unknown: the write may or may not have happened
+  4  unknown: a write or a fault may or may not have happened, or the check of
+     a lab or a history could not decide
   5  not done: the cluster refused the request
   6  the data of this node is damaged; the other nodes still have it
   7  `archipel doctor` found a problem, but the cluster serves clients
@@ -42,7 +43,7 @@ pub enum Exit {
     Usage = 2,
     /// Nothing was done, but a retry may succeed.
     Unavailable = 3,
-    /// The outcome of a write is unknown.
+    /// The outcome of a write is unknown, or a check could not decide.
     Unknown = 4,
     /// The cluster refused the request. The same request will be refused again.
     Refused = 5,

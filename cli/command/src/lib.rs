@@ -5,6 +5,7 @@ pub mod cluster;
 pub mod duration;
 pub mod exit;
 pub mod live_lines;
+pub mod number;
 pub mod plot;
 pub mod progress;
 pub mod status;

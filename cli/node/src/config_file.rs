@@ -211,7 +211,10 @@ fn check_value(setting: &Arg, text: &str) -> Result<(), String> {
     let values = setting.get_possible_values();
     let values: Vec<&str> = values.iter().map(clap::builder::PossibleValue::get_name).collect();
     Err(match std::error::Error::source(&error) {
-        Some(reason) => format!("{text:?}: {reason}"),
+        Some(reason) => match command::number::advice(reason) {
+            Some(advice) => format!("{text:?}: {advice}"),
+            None => format!("{text:?}: {reason}"),
+        },
         None if values.is_empty() => format!("{text:?}: {}", error.kind()),
         None => format!("{text:?} is not one of {}", values.join(", ")),
     })

@@ -72,6 +72,8 @@ mod tests {
         for (line, reason) in [
             ("port = 70000", "is not in 1..=65535"),
             ("port = [1, 2]", "one value"),
+            ("max-connections = \"10k\"", "write a whole number in digits"),
+            ("memory-mib = \"512KB\"", "a size such as 512MiB"),
             ("port = ", "is not TOML"),
             ("system = \"chess\"", "is not one of kv, queue, redis"),
             ("learner = 1", "true or false"),

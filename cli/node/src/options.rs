@@ -11,6 +11,7 @@ use clap::{Args, ValueEnum, builder::RangedI64ValueParser};
 use command::{
     cluster::DEFAULT_PORT,
     duration::{self, HOUR, MILLISECOND, MINUTE, SECOND},
+    number::mib_parser,
 };
 
 use crate::{
@@ -227,7 +228,7 @@ pub struct NodeOptions {
         long,
         value_name = "MIB",
         default_value_t = 16,
-        value_parser = clap::value_parser!(u64).range(8..=1024),
+        value_parser = mib_parser(8..=1024),
         help_heading = "Data"
     )]
     pub(crate) segment_mib: u64,
@@ -238,7 +239,7 @@ pub struct NodeOptions {
     #[arg(
         long,
         value_name = "MIB",
-        value_parser = clap::value_parser!(u64).range(MIB_MIN..=1 << 16),
+        value_parser = mib_parser(MIB_MIN..=1 << 16),
         help_heading = "Data"
     )]
     pub(crate) memory_mib: Option<u64>,
@@ -248,7 +249,7 @@ pub struct NodeOptions {
         long,
         value_name = "MIB",
         default_value_t = 64,
-        value_parser = clap::value_parser!(u64).range(1..=1 << 20),
+        value_parser = mib_parser(1..=1 << 20),
         help_heading = "Data"
     )]
     pub(crate) cache_mib: u64,
@@ -259,7 +260,7 @@ pub struct NodeOptions {
         long,
         value_name = "MIB",
         default_value_t = 64,
-        value_parser = clap::value_parser!(u64).range(1..=1 << 20),
+        value_parser = mib_parser(1..=1 << 20),
         help_heading = "Data"
     )]
     pub(crate) retain_mib: u64,
@@ -270,7 +271,7 @@ pub struct NodeOptions {
     #[arg(
         long,
         value_name = "MIB",
-        value_parser = clap::value_parser!(u64).range(1..=1 << 30),
+        value_parser = mib_parser(1..=1 << 30),
         help_heading = "Data"
     )]
     pub(crate) quota_mib: Option<u64>,
@@ -341,7 +342,8 @@ pub struct NodeOptions {
     )]
     pub(crate) request_timeout: Duration,
 
-    /// How long a client's connection may be idle, and how long a request may take to arrive.
+    /// How long a request may take to arrive, and a response to be read. A connection that is idle between requests
+    /// stays open.
     #[arg(
         long,
         alias = "client-timeout-ms",

@@ -6,6 +6,7 @@ use clap::Command;
 
 /// The heading of each group, with its commands.
 const GROUPS: [(&str, &[&str]); 4] = [
+    ("Learn", &["learn", "lab", "exercise", "play", "fault", "sim", "check", "replay"]),
     ("Run", &["up", "node", "shop", "dht"]),
     ("Use", &["kv", "queue", "chat", "dynamo", "docs", "openapi", "completions", "man"]),
     (
@@ -15,7 +16,6 @@ const GROUPS: [(&str, &[&str]); 4] = [
             "certs", "user", "bench",
         ],
     ),
-    ("Learn", &["learn", "exercise", "lab", "play", "fault", "sim", "check", "replay"]),
 ];
 
 /// The width of the column of names, with the spaces around it.

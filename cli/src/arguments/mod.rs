@@ -50,19 +50,25 @@ use crate::{
     user::UserCommand,
 };
 
-/// Real distributed systems that you can run, break and understand.
+/// A course on distributed systems, with labs, a simulator and real servers.
 ///
-/// Start three nodes on this machine with `archipel up`. Then read and write with `archipel kv` in another terminal,
-/// and kill nodes while you do.
+/// `archipel learn` opens the course. `archipel lab new echo --python` creates the first lab, and `archipel lab check`
+/// tests your code. `archipel up` starts a real cluster on this machine.
 ///
 /// Durations are written as 500ms, 30s, 10m, 2h or 1h30m. The commands and options of earlier versions still work; with
 /// ARCHIPEL_HELP=all, the help lists them too.
 #[derive(Debug, Parser)]
-#[command(name = "archipel", version, arg_required_else_help = true, after_help = exit::TABLE, max_term_width = 100)]
+#[command(name = "archipel", version = version(), arg_required_else_help = true)]
+#[command(after_help = exit::TABLE, max_term_width = 100)]
 pub(crate) struct Arguments {
     /// The subcommand.
     #[command(subcommand)]
     pub(crate) command: Command,
+}
+
+/// The release, and the newest format of data and messages that it writes.
+fn version() -> String {
+    format!("{} (format {})", env!("CARGO_PKG_VERSION"), kernel::FormatVersion::LATEST.0)
 }
 
 /// All subcommands. The comment of their options is their help text.
@@ -171,7 +177,18 @@ fn improve_error(error: clap::Error, args: &[OsString]) -> clap::Error {
         let listed = old_names::listed(Arguments::command());
         return listed.try_get_matches_from(args).err().unwrap_or(error);
     }
-    suggest_group(error, args)
+    explain_number(&error).unwrap_or_else(|| suggest_group(error, args))
+}
+
+/// The error in plain words, if it is about a value that is no number.
+fn explain_number(error: &clap::Error) -> Option<clap::Error> {
+    let advice = command::number::advice(std::error::Error::source(error)?)?;
+    let (value, option) =
+        (error.get(ContextKind::InvalidValue)?, error.get(ContextKind::InvalidArg)?);
+    Some(clap::Error::raw(
+        error.kind(),
+        format!("invalid value '{value}' for '{option}': {advice}\n"),
+    ))
 }
 
 /// Adds a suggestion to the error about `archipel put`: the command is `archipel kv put`.

@@ -173,6 +173,67 @@ fn old_spellings_mean_the_same_as_the_current_ones() {
 }
 
 #[test]
+fn the_number_of_nodes_has_both_names_in_every_command() {
+    const NAMES: [&str; 2] = ["nodes", "node-count"];
+    let mut count = 0;
+    for (path, command) in visible_commands() {
+        let longs: Vec<&str> = command.get_arguments().filter_map(Arg::get_long).collect();
+        let aliases: Vec<&str> =
+            command.get_arguments().filter_map(Arg::get_aliases).flatten().collect();
+        if NAMES.iter().any(|name| longs.contains(name)) {
+            assert!(
+                NAMES.iter().all(|name| longs.contains(name) || aliases.contains(name)),
+                "{path}"
+            );
+            count += 1;
+        }
+    }
+    assert!(count >= 10, "{count}");
+}
+
+#[test]
+fn every_size_accepts_units() {
+    let mut sizes = visible_options();
+    sizes.retain(|(path, _)| path.ends_with("-mib"));
+    assert!(sizes.len() >= 7, "{}", sizes.len());
+    for (path, option) in sizes {
+        let alone = Arg::new("value").value_parser(option.get_value_parser().clone());
+        let matches = Command::new("test").arg(alone).try_get_matches_from(["test", "512MB"]);
+        assert_eq!(
+            matches.ok().and_then(|it| it.get_one::<u64>("value").copied()),
+            Some(512),
+            "{path}"
+        );
+    }
+}
+
+#[test]
+fn a_value_that_is_no_number_gets_advice() {
+    for line in ["node --port 30o0", "kv list --limit 1,000", "dht up --nodes many"] {
+        let error = Arguments::command().try_get_matches_from(words(line)).unwrap_err();
+        let error = super::improve_error(error, &words(line));
+        let text = error.to_string();
+        assert!(
+            error.exit_code() == 2 && text.contains(line.rsplit(' ').next().unwrap()),
+            "{text}"
+        );
+        assert!(text.contains("write a whole number in digits"), "{text}");
+    }
+}
+
+#[test]
+fn the_help_begins_with_the_course_and_the_version_names_the_format() {
+    let mut root = super::command();
+    let help = root.render_help().to_string();
+    assert!(
+        help.starts_with("A course")
+            && help.find("\nLearn:").unwrap() < help.find("\nRun:").unwrap()
+    );
+    let format = kernel::FormatVersion::LATEST.0;
+    assert!(root.render_version().ends_with(&format!(" (format {format})\n")));
+}
+
+#[test]
 fn a_renamed_duration_needs_a_unit() {
     for line in ["queue put x --ttl 10", "queue put x --ttl=10", "node --heartbeat-interval 10"] {
         assert!(parse(words(line)).unwrap_err().message.contains("write 10ms, 10s"), "{line}");

@@ -46,7 +46,8 @@ pub(crate) struct CheckOptions {
         long = "max-memory-mib",
         alias = "memory-mib-max",
         default_value_t = 1024,
-        value_name = "MIB"
+        value_name = "MIB",
+        value_parser = command::number::mib_parser(0..=u64::MAX)
     )]
     memory_mib_max: u64,
     /// The most steps of a search, after which the result is unknown.

@@ -32,7 +32,7 @@ pub(crate) struct RingOptions {
     #[arg(long = "position", alias = "place", value_name = "POSITION", default_values_t = [100, 150, 200])]
     positions: Vec<u8>,
     /// The number of nodes before another one joins.
-    #[arg(long, default_value_t = 3, value_parser = clap::value_parser!(u32).range(1..=100))]
+    #[arg(long, alias = "node-count", default_value_t = 3, value_parser = clap::value_parser!(u32).range(1..=100))]
     nodes: u32,
     /// How many positions each node has on the ring with virtual nodes.
     #[arg(long, default_value_t = 128, value_parser = clap::value_parser!(u32).range(1..=1000))]

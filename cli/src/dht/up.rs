@@ -26,7 +26,7 @@ Examples:
   archipel dht put hello --node 127.0.0.1:6885")]
 pub(crate) struct UpOptions {
     /// The number of nodes.
-    #[arg(long, default_value_t = 20, value_parser = clap::value_parser!(u16).range(1..=500))]
+    #[arg(long, alias = "node-count", default_value_t = 20, value_parser = clap::value_parser!(u16).range(1..=500))]
     nodes: u16,
     /// The port of the first node. The others use the ports after it.
     #[arg(long, default_value_t = DEFAULT_PORT, value_parser = clap::value_parser!(u16).range(1..))]

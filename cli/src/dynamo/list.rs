@@ -24,6 +24,9 @@ Examples:
 pub(crate) struct ListOptions {
     /// The beginning of the names. Default: all keys.
     prefix: Option<String>,
+    /// The same as PREFIX.
+    #[arg(long = "prefix", value_name = "PREFIX", conflicts_with = "prefix")]
+    prefix_option: Option<String>,
     /// Also print the values, as JSON.
     #[arg(long)]
     values: bool,
@@ -36,7 +39,8 @@ pub(crate) struct ListOptions {
 
 pub(super) async fn run(options: &ListOptions) -> CommandResult {
     let cluster = options.cluster.cluster()?;
-    let prefix = encode(options.prefix.as_deref().unwrap_or_default());
+    let prefix =
+        encode(options.prefix.as_deref().or(options.prefix_option.as_deref()).unwrap_or_default());
     let nodes = options.read_quorum.map(|count| format!("&r={count}")).unwrap_or_default();
     let path = format!("/keys?prefix={prefix}&values={}{nodes}", options.values);
     let mut next = Some(String::new());

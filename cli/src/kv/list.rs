@@ -20,10 +20,13 @@ const PAGE: u32 = 1000;
 #[command(after_help = "\
 Examples:
   archipel kv list
-  archipel kv list --keys-only --prefix user/
+  archipel kv list user/ --keys-only
   archipel kv list --prefix user/ --limit 20 --json")]
 pub(crate) struct ListOptions {
     /// List only keys with this prefix.
+    #[arg(value_name = "PREFIX", conflicts_with = "prefix")]
+    prefix_argument: Option<String>,
+    /// The same as PREFIX.
     #[arg(long, default_value = "")]
     prefix: String,
     /// List only keys after this one.
@@ -100,7 +103,8 @@ async fn page(
     limit: u32,
 ) -> CommandResult<Value> {
     let kind = if options.keys_only { "keys" } else { "kv" };
-    let mut path = format!("/{kind}?limit={limit}&prefix={}", client::encode(&options.prefix));
+    let prefix = options.prefix_argument.as_ref().unwrap_or(&options.prefix);
+    let mut path = format!("/{kind}?limit={limit}&prefix={}", client::encode(prefix));
     path.push_str(after.unwrap_or_default());
     if options.stale {
         path.push_str("&consistency=stale");

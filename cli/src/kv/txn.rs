@@ -46,7 +46,8 @@ pub(super) async fn run(options: &TxnOptions) -> CommandResult {
     let mut bytes = Vec::new();
     stdin().read_to_end(&mut bytes).map_err(|error| read_error(error.to_string()))?;
     let text = text_encoding::decode_lines(bytes).map_err(|wrong| read_error(wrong.to_string()))?;
-    let body = api::to_json(&transaction(&text).map_err(CommandError::usage)?);
+    let transaction = transaction(&text).map_err(CommandError::usage)?;
+    let body = api::to_json(&transaction);
     let reply = options
         .cluster
         .cluster()?
@@ -54,13 +55,22 @@ pub(super) async fn run(options: &TxnOptions) -> CommandResult {
         .await?
         .error_for_status()?;
     let TxnResponse { succeeded, responses, .. } = api::read(&reply.body);
+    let is_empty = text.trim().is_empty();
+    if is_empty {
+        eprintln!(
+            "archipel: Standard input is empty, so nothing was checked or changed. `archipel kv txn --help` shows a \
+             transaction."
+        );
+    }
     if options.cluster.json {
         print_json(&reply.body);
-    } else {
-        println!(
-            "{}",
-            if succeeded { "All conditions hold." } else { "A condition does not hold." }
-        );
+    } else if !is_empty {
+        let verdict = match (succeeded, transaction.compare.is_empty()) {
+            (true, true) => "There are no conditions.",
+            (true, false) => "All conditions hold.",
+            (false, _) => "A condition does not hold.",
+        };
+        println!("{verdict}");
         responses.iter().for_each(print);
     }
     Ok(if succeeded { Exit::Success } else { Exit::Missing })

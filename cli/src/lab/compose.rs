@@ -46,7 +46,8 @@ pub(crate) struct ComposeOptions {
     file: PathBuf,
 
     /// The number of nodes.
-    #[arg(long, value_name = "COUNT", default_value_t = 3, value_parser = value_parser!(u16).range(1..=100))]
+    #[arg(long, alias = "nodes", value_name = "COUNT", default_value_t = 3,
+        value_parser = value_parser!(u16).range(1..=100))]
     node_count: u16,
 
     /// The port of the first node on this machine. The others get the next ones.

@@ -12,6 +12,7 @@ use clap::{Args, value_parser};
 use command::{
     duration::{self, HOUR, MILLISECOND, MINUTE},
     exit::{CommandError, CommandResult, Exit},
+    number::mib_parser,
     stop_signals::StopSignals,
 };
 use framework::origin::Origins;
@@ -102,7 +103,7 @@ pub(crate) struct ServeOptions {
     requests_per_second: Option<u32>,
 
     /// The memory that the program may use, in MiB. Beyond it, the node stops.
-    #[arg(long, value_name = "MIB", default_value_t = 1024, value_parser = value_parser!(u64).range(16..=1 << 20))]
+    #[arg(long, value_name = "MIB", default_value_t = 1024, value_parser = mib_parser(16..=1 << 20))]
     memory_mib: u64,
 
     /// The only types of requests that clients may send, such as read,write,cas. Default: all, including the types that

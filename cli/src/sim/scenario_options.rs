@@ -96,6 +96,7 @@ fn arguments(spec: OptionSpec) -> impl Iterator<Item = Arg> {
         Some(value) if name == "mutant" => {
             named(name).value_name(value).num_args(0..=1).default_missing_value("")
         }
+        Some(value) if name == "nodes" => named(name).value_name(value).alias("node-count"),
         Some(value) => named(name).value_name(value),
         None => switch(name),
     };

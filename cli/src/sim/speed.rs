@@ -25,7 +25,7 @@ Examples:
   archipel bench sim --nodes 3 --duration 1s --json")]
 pub(crate) struct SimBenchOptions {
     /// The cluster sizes to measure.
-    #[arg(long, value_name = "COUNT,...", value_delimiter = ',', default_value = "3,5,7",
+    #[arg(long, alias = "node-count", value_name = "COUNT,...", value_delimiter = ',', default_value = "3,5,7",
         value_parser = clap::value_parser!(u64).range(1..))]
     nodes: Vec<u64>,
     /// How long each size is measured.

@@ -43,7 +43,7 @@ pub struct UpOptions {
     pub system: Option<System>,
 
     /// The number of nodes: 1, 3 or 5. Default: as in --dir, or 3 for a new cluster.
-    #[arg(long, value_name = "COUNT", value_parser = ["1", "3", "5"])]
+    #[arg(long, alias = "node-count", value_name = "COUNT", value_parser = ["1", "3", "5"])]
     pub nodes: Option<String>,
 
     /// With --system dynamo: N, the number of nodes that store each key, from 1 to 7. Default: as in --dir, or 3 for a

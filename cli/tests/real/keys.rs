@@ -44,6 +44,9 @@ fn keys_are_binary_safe_and_can_be_watched_locked_and_expired() {
     assert!(shell.feed(&["kv", "put", "a/long", "-"], &[b'x'; 70_000]).status.success());
     assert_eq!(shell.run(&["kv", "list"]).1.lines().count(), 3);
     assert_eq!(shell.run(&["kv", "list", "--keys-only"]).1, "a/long\na/odd");
+    for prefix in ["a/o", "--prefix=a/o"] {
+        assert_eq!(shell.run(&["kv", "list", prefix, "--keys-only"]).1, "a/odd");
+    }
     assert_eq!(shell.run(&["kv", "delete", "--prefix", "a/"]), (0, "Deleted 2 keys.".to_owned()));
     watched.wait_for_line("4 delete a/odd");
     assert_eq!(shell.run(&["kv", "delete", "--prefix", "a/"]).0, 1);
@@ -60,6 +63,11 @@ fn keys_are_binary_safe_and_can_be_watched_locked_and_expired() {
     assert_eq!(shell.run(&["kv", "put", "a/from", "5"]).0, 0);
     assert_eq!(shell.feed(&["kv", "txn"], text).code, Some(0));
     assert_eq!(shell.run(&["kv", "get", "a/to"]).1, "1 é");
+    for empty in ["", "\u{feff} \r\n\r\n"] {
+        let output = shell.feed(&["kv", "txn"], empty.as_bytes());
+        assert!(output.stdout.is_empty() && output.stderr.contains("input is empty"), "{output:?}");
+    }
+    assert_eq!(shell.feed(&["kv", "txn"], b"\nget none\n").stdout, "There are no conditions.\n");
     let windows = String::from_utf8_lossy(text).replace('\n', "\r\n");
     let saved = ["\u{feff}", &windows].concat();
     let output = shell.feed(&["kv", "txn"], saved.as_bytes());

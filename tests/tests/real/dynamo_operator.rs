@@ -112,12 +112,14 @@ fn a_listing_has_each_key_once_while_a_node_is_down_and_the_metrics_show_the_rep
         assert_eq!(client.get(&format!("/keys?{query}")).unwrap().status, 400, "{query}");
     }
     let address = cluster.nodes[1].address();
-    let exported = wait_for("an export", || {
-        let result = archipel(&["dynamo", "list", "b", "--values", "--cluster", &address]);
-        result.status.success().then_some(result.stdout)
-    });
-    let exported: Value = serde_json::from_str(&exported).unwrap();
-    assert_eq!(exported, json!({ "key": "b", "kind": "set", "elements": ["x"] }));
+    for prefix in ["b", "--prefix=b"] {
+        let exported = wait_for("an export", || {
+            let result = archipel(&["dynamo", "list", prefix, "--values", "--cluster", &address]);
+            result.status.success().then_some(result.stdout)
+        });
+        let exported: Value = serde_json::from_str(&exported).unwrap();
+        assert_eq!(exported, json!({ "key": "b", "kind": "set", "elements": ["x"] }));
+    }
 
     assert!(total(&cluster, &[0], "siblings_count") >= 45);
     assert!(total(&cluster, &[0], "object_bytes_sum") > 45);

@@ -34,7 +34,7 @@ Examples:
   archipel sim --system dht      small networks from many seeds, with checks")]
 pub(crate) struct DhtSimOptions {
     /// The number of nodes, including hostile ones.
-    #[arg(long, value_name = "LIST", default_value = "1000", value_delimiter = ',',
+    #[arg(long, alias = "node-count", value_name = "LIST", default_value = "1000", value_delimiter = ',',
         value_parser = value_parser!(u64).range(5..=100_000))]
     nodes: Vec<u64>,
     /// The percentage of nodes that are replaced by new ones per hour.
