@@ -16,6 +16,7 @@ mod socket;
 pub mod stream;
 #[cfg(test)]
 mod tests;
+mod write_timeout;
 
 use std::{
     fmt,

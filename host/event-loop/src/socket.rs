@@ -2,7 +2,7 @@
 
 use std::{
     future::poll_fn,
-    io::{self, ErrorKind},
+    io::{self, ErrorKind, Write},
     mem, net,
     os::fd::{AsRawFd, RawFd},
     pin::{Pin, pin},
@@ -15,7 +15,7 @@ use bytes::BytesMut;
 use kernel::tables::{COPIED_BYTES_PER_UNIT, copy_cost};
 use rustix::{
     io::{Errno, ioctl_fionread},
-    net::{RecvFlags, SendFlags, recv, send},
+    net::{RecvFlags, recv},
 };
 use tokio::{
     io::{AsyncReadExt, AsyncWrite},
@@ -23,7 +23,10 @@ use tokio::{
 };
 
 use super::context::{self, LoopContext, Readiness};
-use crate::stream::{Stream, set_idle_timeouts, socket};
+use crate::{
+    stream::{Stream, set_idle_timeouts, socket},
+    write_timeout::WriteTimer,
+};
 
 /// How many bytes an event loop reads from a socket at a time.
 pub const READ_BYTES_MAX: usize = 64 << 10;
@@ -39,7 +42,13 @@ const REQUEST_BYTES_PER_UNIT: usize = 8;
 
 /// A connection with or without TLS. Only its own task uses it, which may read and write at the same time.
 #[derive(Clone, Debug)]
-pub struct Socket(Arc<Mutex<State>>);
+pub struct Socket(Arc<Shared>);
+
+#[derive(Debug)]
+struct Shared {
+    state: Mutex<State>,
+    write_timer: Mutex<WriteTimer>,
+}
 
 #[derive(Debug)]
 enum State {
@@ -55,7 +64,8 @@ impl Socket {
     #[must_use]
     pub fn new(stream: Stream) -> Self {
         let _ = socket(&stream).set_nodelay(true);
-        Self(Arc::new(Mutex::new(State::Tokio(stream))))
+        let state = Mutex::new(State::Tokio(stream));
+        Self(Arc::new(Shared { state, write_timer: Mutex::default() }))
     }
 
     /// Continues on the event loop, unless the connection uses TLS. The task must await nothing else meanwhile.
@@ -87,7 +97,10 @@ impl Socket {
     pub fn write(&self, bytes: &[u8]) -> impl Future<Output = io::Result<usize>> {
         poll_fn(move |task| match &mut *self.state() {
             State::Loop(stream) => context::with(|context| write_now(context, stream, bytes)),
-            state => state.tokio_stream()?.poll_write(task, bytes),
+            state => {
+                let written = state.tokio_stream()?.poll_write(task, bytes);
+                self.write_timer().check(task, written)
+            }
         })
     }
 
@@ -95,7 +108,10 @@ impl Socket {
     pub fn flush(&self) -> impl Future<Output = io::Result<()>> {
         poll_fn(|task: &mut Context<'_>| match context::is_current() {
             true => Poll::Ready(Ok(())),
-            false => self.state().tokio_stream()?.poll_flush(task),
+            false => {
+                let flushed = self.state().tokio_stream()?.poll_flush(task);
+                self.write_timer().check(task, flushed)
+            }
         })
     }
 
@@ -118,8 +134,9 @@ impl Socket {
         }
     }
 
-    /// Lets the system close the connection if the client reads nothing for this long.
+    /// Ends the connection if the client reads nothing for this long.
     pub fn set_idle_timeouts(&self, timeout: Duration) {
+        self.write_timer().set_timeout(timeout);
         match &*self.state() {
             State::Tokio(stream) => set_idle_timeouts(socket(stream), timeout),
             State::Loop(stream) => set_idle_timeouts(stream, timeout),
@@ -160,7 +177,11 @@ impl Socket {
     }
 
     fn state(&self) -> MutexGuard<'_, State> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        self.0.state.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    fn write_timer(&self) -> MutexGuard<'_, WriteTimer> {
+        self.0.write_timer.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
@@ -205,14 +226,14 @@ fn read_now(
 
 fn write_now(
     context: &mut LoopContext,
-    stream: &net::TcpStream,
+    mut stream: &net::TcpStream,
     bytes: &[u8],
 ) -> Poll<io::Result<usize>> {
     if bytes.len() <= context.budget.bytes_left(COPIED_BYTES_PER_UNIT).max(SMALL_WRITE_BYTES) {
         context.budget.count(SYSTEM_CALL_COST + copy_cost(bytes.len()));
-        match send(stream, bytes, SendFlags::NOSIGNAL) {
-            Err(Errno::WOULDBLOCK) => {}
-            result => return Poll::Ready(Ok(result?)),
+        match stream.write(bytes) {
+            Err(error) if error.kind() == ErrorKind::WouldBlock => {}
+            result => return Poll::Ready(result),
         }
     }
     context.running.is_leaving = true;

@@ -1,8 +1,6 @@
 //! [`Stream`]: a client's connection with or without TLS.
 
-use std::{os::fd::AsFd, time::Duration};
-
-use rustix::net::sockopt;
+pub use host_io::set_idle_timeouts;
 use tokio::{
     io,
     net::{
@@ -12,6 +10,8 @@ use tokio::{
 };
 use tokio_rustls::server::TlsStream;
 use tokio_util::either::Either;
+
+pub use crate::write_timeout::WriteTimeout;
 
 type Session = Box<TlsStream<TcpStream>>;
 
@@ -42,15 +42,4 @@ pub fn split(stream: Stream) -> (ReadHalf, WriteHalf) {
             (Either::Right(read), Either::Right(write))
         }
     }
-}
-
-/// Closes connections whose client does not accept any data for `client_timeout`: no client may occupy memory and a
-/// connection slot for as long as it likes. TCP keepalive also detects clients that have disappeared without closing
-/// the connection.
-pub fn set_idle_timeouts(stream: &impl AsFd, client_timeout: Duration) {
-    let silence_ms = u32::try_from(client_timeout.as_millis()).unwrap_or(u32::MAX);
-    // If this option fails, such a client keeps its slot. That is no reason to refuse it.
-    let _ = sockopt::set_tcp_user_timeout(stream, silence_ms);
-    let _ = sockopt::set_tcp_keepidle(stream, client_timeout.max(Duration::from_secs(1)));
-    let _ = sockopt::set_socket_keepalive(stream, true);
 }

@@ -1,8 +1,10 @@
 //! [`HostConfig`]: the configuration of a host, with all its limits.
 
 use std::{
+    collections::BTreeMap,
     fmt,
     io::{self, Write},
+    net::SocketAddr,
     path::PathBuf,
     sync::Arc,
     time::Duration,
@@ -140,6 +142,8 @@ pub struct HostConfig {
     pub peer_listen: String,
     /// `host:port` at which other nodes reach this one; if empty, the address that it listens on.
     pub peer_advertised: String,
+    /// For the address of another node, a proxy through which this node connects to it.
+    pub peer_routes: BTreeMap<SocketAddr, SocketAddr>,
     /// Certificates for connections between nodes; without them, TLS is not used.
     pub credentials: Option<Arc<Credentials>>,
     /// All limits.
@@ -164,6 +168,7 @@ impl HostConfig {
             start_mode,
             peer_listen: String::from("127.0.0.1:0"),
             peer_advertised: String::new(),
+            peer_routes: BTreeMap::new(),
             credentials: None,
             limits: Limits::default(),
             notices: NoticeSink::default(),

@@ -14,9 +14,9 @@ use std::{
 
 use bytes::Bytes;
 use log::{DiskOperation, SegmentNumber};
-use rustix::fs::FallocateFlags;
 
 use crate::{
+    file_system::preallocate,
     folder::{Layout, flush_folder},
     paced_sync::PacedSync,
     private_files::create_private_file,
@@ -132,13 +132,6 @@ pub(crate) fn remove_segment(layout: &Layout, segment: SegmentNumber) -> io::Res
     flush_folder(&layout.log())
 }
 
-/// Free space for this process on the disk that contains `path`, in bytes, as reported by the file system. Quotas are
-/// not included.
-pub(crate) fn free_bytes(path: &Path) -> io::Result<u64> {
-    let stats = rustix::fs::statvfs(path)?;
-    Ok(stats.f_bavail.saturating_mul(stats.f_frsize))
-}
-
 /// True if the data folder has no space left, because of the disk or a quota.
 pub(crate) fn is_disk_full(layout: &Layout) -> bool {
     const PROBE_BYTES: u64 = 1 << 20;
@@ -151,25 +144,10 @@ pub(crate) fn is_disk_full(layout: &Layout) -> bool {
 /// Allocates space for a file without writing it, which also respects quotas. Errors other than a full disk are
 /// ignored, because not every file system supports this.
 fn allocate(file: &File, bytes_len: u64) -> io::Result<()> {
-    let reserved = rustix::fs::fallocate(file, FallocateFlags::empty(), 0, bytes_len);
-    match reserved.map_err(io::Error::from) {
+    match preallocate(file, bytes_len) {
         Err(error) if is_full(&error) => Err(error),
         _ => Ok(()),
     }
-}
-
-/// True if the file system overwrites files in place, so that writing over zeros needs no new space. Copy-on-write file
-/// systems, such as btrfs and ZFS, allocate new space for every write before they free the old one.
-pub(crate) fn overwrites_in_place(path: &Path) -> bool {
-    // Ext2 to ext4, XFS, F2FS, tmpfs and overlayfs.
-    #[cfg(target_os = "linux")]
-    const IN_PLACE: [u64; 5] = [0xef53, 0x5846_5342, 0xf2f5_2010, 0x0102_1994, 0x794c_7630];
-    #[cfg(target_os = "linux")]
-    return rustix::fs::statfs(path).is_ok_and(|stats| {
-        IN_PLACE.iter().any(|kind| i128::from(*kind) == i128::from(stats.f_type))
-    });
-    #[cfg(not(target_os = "linux"))]
-    return true;
 }
 
 /// True if the error means that the disk is full, not that it is broken.
@@ -182,7 +160,7 @@ mod tests {
     use bytes::Bytes;
     use log::{DiskOperation, SegmentNumber};
 
-    use super::{Disk, free_bytes};
+    use super::Disk;
     use crate::{folder::Layout, scratch::scratch};
 
     const SEGMENT: SegmentNumber = SegmentNumber(1);
@@ -234,10 +212,5 @@ mod tests {
         let create = DiskOperation::Create { segment: SEGMENT, bytes_len: 512 };
         assert!(disk.execute(&create).is_err());
         assert!(std::fs::read_dir(disk.layout.temporary("")).unwrap().next().is_none());
-    }
-
-    #[test]
-    fn free_space_can_be_read() {
-        assert!(free_bytes(&scratch("disk-room")).unwrap() > 0);
     }
 }

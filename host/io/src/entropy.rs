@@ -1,10 +1,6 @@
 //! Random numbers from the operating system, for ids and seeds. A running node has no other source of randomness.
 
 use kernel::{ClientId, ClusterId, DiskId};
-use rustix::{
-    io::retry_on_intr,
-    rand::{GetRandomFlags, getrandom},
-};
 
 /// A random id for a new cluster.
 #[must_use]
@@ -36,9 +32,7 @@ pub(crate) fn random_disk_id() -> DiskId {
 
 fn random_bytes<const COUNT: usize>() -> [u8; COUNT] {
     let mut bytes = [0; COUNT];
-    // Such a short request is always answered completely. It opens no file, so it also works when the limit of open
-    // files is reached.
-    let result = retry_on_intr(|| getrandom(&mut bytes, GetRandomFlags::empty()));
-    assert_eq!(result, Ok(COUNT), "the system has a source of randomness");
+    // This opens no file, so it also works when the limit of open files is reached.
+    getrandom::fill(&mut bytes).expect("the system has a source of randomness");
     bytes
 }

@@ -236,7 +236,7 @@ impl<N: Hosted> Handle<N> {
     /// Free space on the disk of the data folder, in bytes; `None` if it is unknown.
     #[must_use]
     pub fn free_disk_bytes(&self) -> Option<u64> {
-        crate::disk::free_bytes(self.shared.layout.root()).ok()
+        crate::file_system::free_bytes(self.shared.layout.root()).ok()
     }
 
     /// The last inputs of the node, as [`LastInputs`](crate::LastInputs) decodes them. The node only makes a copy; it

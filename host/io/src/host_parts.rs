@@ -18,8 +18,8 @@ use crate::{
     config::HostConfig,
     consensus_thread::{ConsensusThread, LoopState},
     database::{FlushThread, NodeOwner, VerifyThread},
-    disk::overwrites_in_place,
     entropy::random_u64,
+    file_system::overwrites_in_place,
     folder::Folder,
     generations::Generations,
     inbox::Inbox,
@@ -93,7 +93,8 @@ impl HostParts {
             TransportLimits::of(&config.limits),
             (Arc::clone(&metrics), config.notices.clone(), random_u64()),
         )?
-        .with_credentials(config.credentials);
+        .with_credentials(config.credentials)
+        .with_routes(config.peer_routes);
         let shared = Arc::new(Shared {
             me,
             clock,

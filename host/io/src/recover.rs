@@ -23,6 +23,7 @@ use crate::{
     config::{HostConfig, StartMode},
     database::{self, FileDatabase},
     disk::{Disk, is_disk_full},
+    file_system::settle_failed_flush,
     folder::{Folder, Layout},
     start_error::StartError,
 };
@@ -287,13 +288,11 @@ fn read_log(config: &HostConfig, folder: &Folder) -> Result<Recovered, StartErro
 
 fn read_segment(layout: &Layout, segment: SegmentNumber) -> Result<Bytes, StartError> {
     let path = layout.segment(segment);
+    let cannot_read = |error| StartError::cannot_read(&path, error);
+    let mut file = File::open(&path).map_err(cannot_read)?;
+    settle_failed_flush(&file).map_err(|error| StartError::cannot_write(&path, error))?;
     let mut bytes = Vec::new();
-    let result = File::open(&path).and_then(|mut file| {
-        // After a failed write, the page cache of the system may contain data that is not on the disk.
-        let _ = rustix::fs::fadvise(&file, 0, None, rustix::fs::Advice::DontNeed);
-        file.read_to_end(&mut bytes)
-    });
-    result.map_err(|error| StartError::cannot_read(path, error))?;
+    file.read_to_end(&mut bytes).map_err(cannot_read)?;
     Ok(Bytes::from(bytes))
 }
 

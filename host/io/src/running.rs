@@ -194,9 +194,10 @@ fn write_last_inputs(layout: &Layout, me: PeerId, file: &[u8]) -> String {
 
 /// Lowers the priority of a background thread, so that threads that serve requests run first.
 pub fn lower_priority() {
-    const NICE: i32 = 5;
+    // Only Linux has a nice value for each thread.
     #[cfg(target_os = "linux")]
     {
+        const NICE: i32 = 5;
         // Without permission the priority stays as it is, which does no harm.
         let _ = rustix::process::setpriority_process(Some(rustix::thread::gettid()), NICE);
     }

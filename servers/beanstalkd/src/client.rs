@@ -26,7 +26,7 @@ use framework::{
     origin::is_http_line,
     rate_limiter::RateLimiter,
     server::{sleep_until_deadline, wait_for_stop},
-    stream::{ReadHalf, Stream, socket, split},
+    stream::{ReadHalf, Stream, WriteTimeout, socket, split},
 };
 
 /// The bytes to read at a time.
@@ -129,8 +129,10 @@ impl Client {
         mut stop: watch::Receiver<bool>,
     ) -> io::Result<()> {
         socket(&stream).set_nodelay(true)?;
-        set_idle_timeouts(socket(&stream), self.server.node_server.limits.client_timeout);
-        let (mut input, mut output) = split(stream);
+        let client_timeout = self.server.node_server.limits.client_timeout;
+        set_idle_timeouts(socket(&stream), client_timeout);
+        let (mut input, output) = split(stream);
+        let mut output = WriteTimeout::new(output, client_timeout);
         let mut replies = Vec::new();
         loop {
             let is_open =

@@ -42,7 +42,7 @@ use crate::{
     rate_limiter::RateLimiter,
     server::wait_for_stop,
     shared_port::{ProtocolUpgrade, SharedPortProtocol, StreamedBody},
-    stream::{Stream, socket},
+    stream::{Stream, WriteTimeout, socket},
 };
 
 /// Size limit of a request's head in bytes.
@@ -170,7 +170,7 @@ pub(crate) async fn serve_http1<F>(
     F: Future<Output = Result<Response<Either<Full<Bytes>, StreamedBody>>, Infallible>>,
 {
     let upgrade = Mutex::new(None);
-    let stream = CountingStream::new(stream);
+    let stream = CountingStream::new(WriteTimeout::new(stream, limits.client_timeout));
     let (bytes_read, read_at_last_request) = (stream.bytes_read(), AtomicU64::new(0));
     // Boxed, so that an idle connection keeps no memory for a request.
     let service = service_fn(|request: Request<Incoming>| {

@@ -40,6 +40,7 @@ pub mod outcome;
 mod pages;
 pub mod parse_time;
 pub mod percent;
+pub mod process_usage;
 pub mod rate_limiter;
 mod recording;
 pub mod response;

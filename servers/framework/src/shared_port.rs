@@ -12,7 +12,10 @@ use hyper::{Request, Response, body::Incoming};
 use tokio::sync::watch;
 
 use crate::{
-    client_info::ClientInfo, handshake::AcceptedConnection, stream::Stream, system::BoxFuture,
+    client_info::ClientInfo,
+    handshake::AcceptedConnection,
+    stream::{Stream, WriteTimeout},
+    system::BoxFuture,
 };
 
 /// The body of its responses, which may be a stream.
@@ -47,13 +50,18 @@ pub trait SharedPortProtocol: Debug + Send + Sync {
 pub struct ProtocolUpgrade(Arc<Mutex<Option<UpgradeHandler>>>);
 
 /// Receives the connection, the data that the client has already sent in the new protocol, and the stop signal.
-type UpgradeHandler =
-    Box<dyn FnOnce(Stream, Bytes, watch::Receiver<bool>) -> BoxFuture<'static, ()> + Send>;
+type UpgradeHandler = Box<
+    dyn FnOnce(WriteTimeout<Stream>, Bytes, watch::Receiver<bool>) -> BoxFuture<'static, ()> + Send,
+>;
 
 impl ProtocolUpgrade {
     /// Creates an upgrade that continues with `handler`.
     pub fn new(
-        handler: impl FnOnce(Stream, Bytes, watch::Receiver<bool>) -> BoxFuture<'static, ()>
+        handler: impl FnOnce(
+            WriteTimeout<Stream>,
+            Bytes,
+            watch::Receiver<bool>,
+        ) -> BoxFuture<'static, ()>
         + Send
         + 'static,
     ) -> Self {

@@ -26,12 +26,16 @@ use tokio_tungstenite::{
 };
 
 use crate::{
-    ClientInfo, error::ApiError, response::ApiResponse, shared_port::ProtocolUpgrade,
-    stream::Stream, system::BoxFuture,
+    ClientInfo,
+    error::ApiError,
+    response::ApiResponse,
+    shared_port::ProtocolUpgrade,
+    stream::{Stream, WriteTimeout},
+    system::BoxFuture,
 };
 
 /// A WebSocket connection.
-pub type WebSocket = WebSocketStream<Stream>;
+pub type WebSocket = WebSocketStream<WriteTimeout<Stream>>;
 
 /// Serves a WebSocket client. The arguments are the node's server, the client's address and certificate, its
 /// connection, the subprotocol that was negotiated, and a signal that becomes true when the node stops.

@@ -2,7 +2,11 @@
 
 use bytes::{Buf, BytesMut};
 use framework::websocket::{self, WebSocket};
-use framework::{error::ApiError, server::sleep_until_deadline, stream::Stream};
+use framework::{
+    error::ApiError,
+    server::sleep_until_deadline,
+    stream::{Stream, WriteTimeout},
+};
 use futures_util::{SinkExt, StreamExt};
 use tokio::{
     io::{AsyncReadExt, AsyncWriteExt},
@@ -42,7 +46,7 @@ impl From<Disconnected> for ApiError {
 /// A connection that carries lines.
 pub(crate) enum LineStream {
     Plain {
-        stream: Stream,
+        stream: WriteTimeout<Stream>,
         received: BytesMut,
         is_skipping: bool,
         unsent: Vec<u8>,
@@ -60,6 +64,7 @@ pub(crate) enum LineStream {
 impl LineStream {
     /// A connection without WebSocket. Each line must arrive within `timeout`.
     pub(crate) fn plain(stream: Stream, timeout: Duration) -> Self {
+        let stream = WriteTimeout::new(stream, timeout);
         let (received, unsent) = (BytesMut::new(), Vec::new());
         Self::Plain { stream, received, is_skipping: false, unsent, timeout, line_started_at: None }
     }

@@ -17,7 +17,7 @@ use super::{
     yielding::set_hurried,
 };
 use crate::{
-    applier_thread::ApplierWork, disk::free_bytes, inbox::Event, running::lower_priority,
+    applier_thread::ApplierWork, file_system::free_bytes, inbox::Event, running::lower_priority,
     shared::Shared,
 };
 

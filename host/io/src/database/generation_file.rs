@@ -22,7 +22,11 @@ use super::{
     paced_file::PacedFile,
     yielding::yield_if_due,
 };
-use crate::{disk::free_bytes, folder::flush_folder, private_files::private_options};
+use crate::{
+    file_system::{free_bytes, settle_failed_flush},
+    folder::flush_folder,
+    private_files::private_options,
+};
 
 /// How long a thread waits for another one to report the first error of the file.
 const REPORT_TIMEOUT: Duration = Duration::from_millis(500);
@@ -194,10 +198,9 @@ impl DatabaseFile for TablesFile {
     }
 
     fn open(&self) -> Result<PacedFile, FatalError> {
-        // After a failed flush, the page cache of the system may contain data that is not on the disk. A new process
-        // that trusted it would compact the log too far.
+        // A new process that trusted data which is only in the page cache would compact the log too far.
         if let Ok(file) = fs::File::open(&self.path) {
-            let _ = rustix::fs::fadvise(&file, 0, None, rustix::fs::Advice::DontNeed);
+            settle_failed_flush(&file).map_err(DatabaseError::from).map_err(fatal_error)?;
         }
         if self.is_read_only {
             let file = fs::File::open(&self.path).and_then(OverlayFile::new);

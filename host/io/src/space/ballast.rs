@@ -10,9 +10,10 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use rustix::fs::FallocateFlags;
-
-use crate::{disk::free_bytes, private_files::private_options};
+use crate::{
+    file_system::{free_bytes, preallocate},
+    private_files::private_options,
+};
 
 /// This part is only released for a start, in bytes.
 const START_BYTES: u64 = 2 << 20;
@@ -62,7 +63,7 @@ impl Ballast {
             .min(START_BYTES.saturating_add(self.reserve_bytes));
         if length > before
             && let Ok(file) = self.open()
-            && rustix::fs::fallocate(&file, FallocateFlags::empty(), 0, length).is_err()
+            && preallocate(&file, length).is_err()
         {
             let _ = file.set_len(before);
         }

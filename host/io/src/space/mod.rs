@@ -14,7 +14,7 @@ use replica::{DiskUse, SpaceGauge};
 
 use crate::{
     config::Limits,
-    disk::{free_bytes, overwrites_in_place},
+    file_system::{free_bytes, overwrites_in_place},
     folder::Layout,
     inbox::Event,
     mailbox::lock,

@@ -115,6 +115,8 @@ pub(crate) struct Transport {
     identity: NodeIdentity,
     /// Certificates, if connections between nodes use TLS.
     credentials: Option<Arc<Credentials>>,
+    /// The addresses that are dialed in place of others.
+    routes: BTreeMap<SocketAddr, SocketAddr>,
     limits: TransportLimits,
     known_peers: KnownPeers,
     members: BTreeSet<NodeId>,
@@ -153,6 +155,7 @@ impl Transport {
             listener,
             identity,
             credentials: None,
+            routes: BTreeMap::new(),
             limits,
             known_peers,
             members: BTreeSet::new(),
@@ -178,6 +181,11 @@ impl Transport {
     /// Uses TLS for all connections between nodes if there are credentials.
     pub(crate) fn with_credentials(self, credentials: Option<Arc<Credentials>>) -> Self {
         Self { credentials, ..self }
+    }
+
+    /// Connects to the second address of a route in place of the first.
+    pub(crate) fn with_routes(self, routes: BTreeMap<SocketAddr, SocketAddr>) -> Self {
+        Self { routes, ..self }
     }
 
     /// The status of all links. Other threads can read it.
@@ -392,6 +400,7 @@ impl Transport {
         self.tokens.remove(&link.token());
         let token = self.new_token();
         self.tokens.insert(token, link.node());
+        let address = self.routes.get(&address).copied().unwrap_or(address);
         if link.dial(&self.registry, token, address, now).is_err() {
             self.link_failed(link, now);
         }

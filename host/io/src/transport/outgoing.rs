@@ -10,6 +10,7 @@ use std::{
 
 use kernel::{GroupId, Instant, NodeId, Wire, Writer};
 use mio::{Interest, Registry, Token, net::TcpStream};
+use socket2::SockRef;
 use tls::Credentials;
 
 use super::{
@@ -19,7 +20,7 @@ use super::{
     link_status::{LinkState, LinkStatus},
     stream::Stream,
 };
-use crate::GROUP;
+use crate::{GROUP, dead_connections::set_silence_timeout};
 
 /// Time limit for connecting, and for a DNS lookup: each takes one round trip.
 const CONNECT_MAX: Duration = Duration::from_secs(1);
@@ -218,8 +219,7 @@ impl Outgoing {
     ) -> io::Result<()> {
         let mut stream = TcpStream::connect(address)?;
         stream.set_nodelay(true)?;
-        let silence_ms = u32::try_from(SILENCE_MAX.as_millis()).expect("a few seconds");
-        rustix::net::sockopt::set_tcp_user_timeout(&stream, silence_ms)?;
+        set_silence_timeout(&SockRef::from(&stream), SILENCE_MAX)?;
         registry.register(&mut stream, token, Interest::READABLE | Interest::WRITABLE)?;
         let config = self.credentials.as_ref().map(|credentials| credentials.for_dialing());
         let host = self.address.rsplit_once(':').map_or("", |(host, _)| host);

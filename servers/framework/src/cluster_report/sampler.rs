@@ -1,7 +1,6 @@
 //! Takes a sample of the node's metrics when a second of the wall clock begins.
 
 use std::{
-    fs,
     sync::{Arc, atomic::Ordering},
     time::Duration,
 };
@@ -11,7 +10,11 @@ use host_io::HostMetrics;
 use tokio::time::{Instant, sleep};
 
 use super::history::Sample;
-use crate::{node_handle::NodeHandle, node_server::CommonServer, observe::resident_bytes};
+use crate::{
+    node_handle::NodeHandle,
+    node_server::CommonServer,
+    process_usage::{cpu_time, resident_bytes},
+};
 
 /// Keeps the history of `server`. Never returns.
 pub(crate) async fn keep_history(server: Arc<CommonServer>) {
@@ -83,24 +86,5 @@ fn sample(
 
 /// The processor time that this process has used, in milliseconds.
 fn processor_ms() -> Option<u64> {
-    let stat = fs::read_to_string("/proc/self/stat").ok()?;
-    // The name of the program is in parentheses, and may contain spaces.
-    let (_, fields) = stat.rsplit_once(')')?;
-    let mut times = fields.split_whitespace().skip(11).map_while(|field| field.parse().ok());
-    let ticks: u64 = times.next().and_then(|user: u64| Some(user + times.next()?))?;
-    Some(ticks * 1000 / rustix::param::clock_ticks_per_second())
-}
-
-#[cfg(test)]
-mod tests {
-    use std::time::{Duration, Instant};
-
-    use super::processor_ms;
-
-    #[test]
-    fn the_processor_time_increases_with_work() {
-        let (before, started_at) = (processor_ms().unwrap(), Instant::now());
-        while started_at.elapsed() < Duration::from_secs(10) && processor_ms().unwrap() == before {}
-        assert!(processor_ms().unwrap() > before);
-    }
+    cpu_time().and_then(|time| (time.user + time.system).as_millis().try_into().ok())
 }

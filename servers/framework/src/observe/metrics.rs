@@ -4,7 +4,6 @@
 
 use std::{
     fmt::Write as _,
-    fs,
     sync::{Arc, atomic::Ordering},
 };
 
@@ -15,6 +14,7 @@ use crate::{
     members::member_name,
     node_handle::{NodeHandle, NodeKind},
     node_server::CommonServer,
+    process_usage::{open_files, resident_bytes},
     response::ApiResponse,
 };
 
@@ -201,19 +201,12 @@ fn process_metrics(page: &mut MetricsPage) {
     if let Some(bytes) = resident_bytes() {
         page.gauge("resident_memory_bytes", "Resident memory of this process.", bytes);
     }
-    if let Ok(open) = fs::read_dir("/proc/self/fd") {
-        page.gauge("open_fds", "Open file descriptors.", open.count() as u64);
+    if let Some(open) = open_files() {
+        page.gauge("open_fds", "Open file descriptors.", open);
     }
     if let Some(limit) = getrlimit(Resource::Nofile).current {
         page.gauge("max_fds", "Maximum number of open file descriptors.", limit);
     }
-}
-
-/// The resident memory of this process, as reported by the system.
-pub(crate) fn resident_bytes() -> Option<u64> {
-    let statm = fs::read_to_string("/proc/self/statm").ok()?;
-    let pages: u64 = statm.split_whitespace().nth(1)?.parse().ok()?;
-    Some(pages * rustix::param::page_size() as u64)
 }
 
 /// Converts microseconds to seconds.

@@ -9,7 +9,7 @@ mod status;
 pub(crate) use health::{health, ready};
 pub(crate) use index::index;
 pub use metrics::MetricsPage;
-pub(crate) use metrics::{metrics, resident_bytes};
+pub(crate) use metrics::metrics;
 pub(crate) use probe::{health_with_parameters, livez, readyz};
 pub(crate) use status::status;
 pub use status::{link_json, machine_json, node_json};
