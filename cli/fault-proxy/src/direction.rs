@@ -1,7 +1,7 @@
 //! One direction of a link, with its open connections.
 
 use std::{
-    io::{self, Read, Write},
+    io::{self, ErrorKind, Read, Write},
     net::{Ipv4Addr, Shutdown, TcpStream},
     sync::{
         Arc, Condvar, Mutex, MutexGuard, PoisonError, Weak,
@@ -12,10 +12,7 @@ use std::{
     time::{Duration, Instant},
 };
 
-use rustix::{
-    event::{PollFd, PollFlags, Timespec, poll},
-    net::sockopt::set_socket_linger,
-};
+use rustix::net::sockopt::set_socket_linger;
 
 /// How much is forwarded at once.
 const BUFFER_BYTES: usize = 64 << 10;
@@ -93,19 +90,19 @@ impl Direction {
         }
     }
 
-    /// Forwards a connection to a port of this machine, until one of the nodes closes it. `port` is called when the
-    /// connection can pass, because the receiver may restart on another port during a cut.
+    /// Forwards a connection to a port of this machine, until one of the nodes closes it.
     ///
     /// # Errors
     /// If the receiver cannot be reached.
-    pub fn forward(&self, sender: TcpStream, port: impl FnOnce() -> u16) -> io::Result<()> {
-        if !self.wait_for_link(&sender) || self.is_removed() {
+    pub(crate) fn forward(&self, sender: TcpStream, port: u16) -> io::Result<()> {
+        let Some(early) = self.wait_for_link(&sender).filter(|_| !self.is_removed()) else {
             return Ok(());
-        }
+        };
         thread::sleep(self.delay());
-        let receiver = TcpStream::connect((Ipv4Addr::LOCALHOST, port()))?;
+        let mut receiver = TcpStream::connect((Ipv4Addr::LOCALHOST, port))?;
         sender.set_nodelay(true)?;
         receiver.set_nodelay(true)?;
+        receiver.write_all(&early)?;
         self.carry(Connection { sender, receiver });
         Ok(())
     }
@@ -179,17 +176,16 @@ impl Direction {
         self.silence_max.is_none_or(|max| cut_at.elapsed() < max)
     }
 
-    /// Waits until a new connection can pass. False if the node gives it up before.
-    fn wait_for_link(&self, sender: &TcpStream) -> bool {
-        let mut connections = self.connections();
+    /// Waits until a new connection can pass, and returns what it has sent meanwhile. `None` if the node gives it up
+    /// before.
+    fn wait_for_link(&self, sender: &TcpStream) -> Option<Vec<u8>> {
+        let (mut connections, mut early) = (self.connections(), Vec::new());
         while self.is_cut() {
             let waited = self.restored.wait_timeout(connections, POLL_INTERVAL);
             (connections, _) = waited.unwrap_or_else(PoisonError::into_inner);
-            if is_closed(sender) {
-                return false;
-            }
+            read_available(sender, &mut early).ok()?;
         }
-        true
+        Some(early)
     }
 
     fn connections(&self) -> MutexGuard<'_, Vec<Weak<Connection>>> {
@@ -207,10 +203,15 @@ impl Direction {
     }
 }
 
-/// True if the other side has closed a connection, even if it has sent something before.
-fn is_closed(stream: &TcpStream) -> bool {
-    let mut polled = [PollFd::new(stream, PollFlags::RDHUP)];
-    poll(&mut polled, Some(&Timespec::default())).is_ok_and(|count| count > 0)
+/// Reads what has arrived, until `received` has [`BUFFER_BYTES`]. Fails if the other side has closed the connection,
+/// which only shows after what it has sent.
+fn read_available(stream: &TcpStream, received: &mut Vec<u8>) -> io::Result<()> {
+    stream.set_nonblocking(true)?;
+    match stream.take((BUFFER_BYTES - received.len()) as u64).read_to_end(received) {
+        Ok(_) if received.len() < BUFFER_BYTES => Err(ErrorKind::UnexpectedEof.into()),
+        Err(error) if error.kind() != ErrorKind::WouldBlock => Err(error),
+        _ => stream.set_nonblocking(false),
+    }
 }
 
 #[cfg(test)]
@@ -223,7 +224,9 @@ mod tests {
         time::Duration,
     };
 
-    use super::{Connection, Direction, is_closed};
+    use rustix::io::ioctl_fionread;
+
+    use super::{Connection, Direction, read_available};
 
     fn pair() -> (TcpStream, TcpStream) {
         let listener = TcpListener::bind("127.0.0.1:0").unwrap();
@@ -257,11 +260,30 @@ mod tests {
     fn a_connection_that_a_node_gives_up_does_not_wait_for_its_link() {
         let direction = Direction::default();
         let (mut node, sender) = pair();
-        assert!(direction.wait_for_link(&sender));
+        assert!(direction.wait_for_link(&sender).is_some());
         direction.set_cut(true);
         node.write_all(b"hello").unwrap();
-        assert!(!is_closed(&sender));
+        assert!(read_available(&sender, &mut Vec::new()).is_ok());
         drop(node);
-        assert!(!direction.wait_for_link(&sender));
+        assert!(direction.wait_for_link(&sender).is_none());
+    }
+
+    #[test]
+    fn what_a_new_connection_sends_during_a_cut_arrives_after_it() {
+        let direction = Direction::default();
+        let (listener, (mut node1, sender)) = (TcpListener::bind("127.0.0.1:0").unwrap(), pair());
+        direction.set_cut(true);
+        node1.write_all(b"hello").unwrap();
+        let (watched, mut received) = (sender.try_clone().unwrap(), [0; 5]);
+        watched.peek(&mut [0]).unwrap();
+        thread::scope(|scope| {
+            scope.spawn(|| direction.forward(sender, listener.local_addr().unwrap().port()));
+            while ioctl_fionread(&watched).unwrap() > 0 {
+                thread::yield_now();
+            }
+            direction.set_cut(false);
+            listener.accept().unwrap().0.read_exact(&mut received).unwrap();
+        });
+        assert_eq!(&received, b"hello");
     }
 }

@@ -29,13 +29,21 @@ impl Link {
     /// # Errors
     /// If there is no free port.
     pub fn open(to: u16) -> io::Result<Self> {
+        Self::open_with(to, Arc::default())
+    }
+
+    /// Like [`Link::open`], with a direction that exists already.
+    ///
+    /// # Errors
+    /// If there is no free port.
+    pub fn open_with(to: u16, direction: Arc<Direction>) -> io::Result<Self> {
         let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0))?;
-        let link = Self { port: listener.local_addr()?.port(), direction: Arc::default() };
+        let link = Self { port: listener.local_addr()?.port(), direction };
         let direction = Arc::clone(&link.direction);
         thread::spawn(move || {
             for sender in listener.incoming().take_while(|_| !direction.is_removed()).flatten() {
                 let direction = Arc::clone(&direction);
-                thread::spawn(move || direction.forward(sender, || to));
+                thread::spawn(move || direction.forward(sender, to));
             }
         });
         Ok(link)

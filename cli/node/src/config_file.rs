@@ -20,7 +20,8 @@ use toml::{Spanned, Value};
 use super::config_values::{check_unit, current_form};
 
 /// Options that only make sense on the command line.
-const COMMAND_LINE_ONLY: [&str; 5] = ["config", "print_config", "check", "help", "stop_with_stdin"];
+const COMMAND_LINE_ONLY: [&str; 6] =
+    ["config", "print_config", "check", "help", "stop_with_stdin", "peer_route"];
 
 /// A key of the file with its value.
 struct Line {

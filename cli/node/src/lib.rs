@@ -86,6 +86,11 @@ pub fn run(options: &NodeOptions, matches: &ArgMatches, pages: Pages) -> Command
         restore::before_start(options)?;
         identity = read_identity()?;
     }
+    if framework::process_usage::resident_bytes().is_none() {
+        tracing::warn!(
+            "/proc cannot be read, so this node reports no memory and no processor time."
+        );
+    }
     // The first use of a transparent huge page stops its thread for milliseconds. A node also works if this fails.
     #[cfg(target_os = "linux")]
     let _ = rustix::thread::disable_transparent_huge_pages(true);

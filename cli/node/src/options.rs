@@ -47,6 +47,13 @@ fn parse_host_and_port(text: &str) -> Result<String, String> {
     }
 }
 
+/// Parses `address=proxy`.
+fn parse_route(text: &str) -> Result<(SocketAddr, SocketAddr), &'static str> {
+    let route =
+        text.split_once('=').and_then(|(to, proxy)| to.parse().ok().zip(proxy.parse().ok()));
+    route.ok_or("write ip:port=ip:port")
+}
+
 /// Run one node until Ctrl-C or a signal stops it.
 ///
 /// To create a new cluster, start each of its initial members with the names and addresses of the others (--peers). To
@@ -416,6 +423,11 @@ pub struct NodeOptions {
     /// Stop when standard input is closed, so that the node does not outlive the process that started it.
     #[arg(long, hide = true)]
     pub(crate) stop_with_stdin: bool,
+
+    /// Connect to the node with the first address through a proxy with the second, so that `archipel up` can cut the
+    /// link.
+    #[arg(long, hide = true, value_name = "ADDRESS=PROXY", value_parser = parse_route)]
+    pub(crate) peer_route: Vec<(SocketAddr, SocketAddr)>,
 }
 
 /// The format of log lines.

@@ -270,6 +270,7 @@ pub(crate) fn host_config(
     config.system = options.system.name().to_owned();
     config.peer_listen.clone_from(&addresses.peer_listen);
     config.peer_advertised.clone_from(&addresses.peer);
+    config.peer_routes = options.peer_route.iter().copied().collect();
     config.limits.segment_bytes = options.segment_mib * MIB;
     config.limits.tables_cache_bytes =
         usize::try_from(options.cache_mib * MIB).unwrap_or(usize::MAX);

@@ -27,7 +27,7 @@ const VARIABLES: [(&str, &str); 5] = [
 ];
 
 /// Hidden commands and options with which the program calls itself. Users cannot rely on them.
-const INTERNAL: [&str; 3] = ["supervise", "guard", "stop_with_stdin"];
+const INTERNAL: [&str; 4] = ["supervise", "guard", "stop_with_stdin", "peer_route"];
 
 /// True if the help is to list old names and hidden options.
 pub(super) fn are_listed() -> bool {

@@ -1,9 +1,9 @@
-//! Processor time of the nodes that run on this machine, from Linux' `/proc`.
+//! Processor time of the nodes that run on this machine.
 
-use std::{fs, net::SocketAddr};
+use std::net::SocketAddr;
 
-use rustix::param::clock_ticks_per_second;
 use serde_json::Value;
+use supervisor::process_table;
 
 /// The nodes' processes on this machine.
 #[derive(Debug, Default)]
@@ -33,8 +33,11 @@ impl Processes {
 
     /// The processor time since each process started.
     pub(super) fn processor_times(&self) -> ProcessorTimes {
-        let with_time =
-            |process: &Process| Some((process.name.clone(), read_processor_time(process.id)?));
+        let table = process_table::running().unwrap_or_default();
+        let with_time = |process: &Process| {
+            let running = table.iter().find(|running| u64::from(running.id) == process.id)?;
+            Some((process.name.clone(), running.cpu_time.as_micros().try_into().ok()?))
+        };
         self.all.iter().filter_map(with_time).collect()
     }
 
@@ -47,14 +50,4 @@ impl Processes {
         }
         times
     }
-}
-
-fn read_processor_time(id: u64) -> Option<u64> {
-    let text = fs::read_to_string(format!("/proc/{id}/stat")).ok()?;
-    // The name in parentheses may contain spaces. User and system time are the 12th and 13th field after it.
-    let (_, fields) = text.rsplit_once(')')?;
-    let mut fields = fields.split_whitespace().skip(11);
-    let mut ticks = || fields.next()?.parse::<u64>().ok();
-    let ticks = ticks()? + ticks()?;
-    Some(ticks * 1_000_000 / clock_ticks_per_second())
 }

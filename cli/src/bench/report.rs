@@ -155,7 +155,7 @@ impl StepRow {
             at(0.999),
             self.measured.latencies.max().to_string(),
             self.measured.failed.to_string(),
-            processor.join(", "),
+            if processor.is_empty() { "not measured".to_owned() } else { processor.join(", ") },
         ]
     }
 

@@ -5,17 +5,14 @@
 //!   holds the      on TERMINATE, sends SIGTERM to all of them
 //!   lock           on KILL, or when `kv lock` has died, kills all of them
 //! ```
-//! All processes stay in the shell's process group, so the command can use the terminal, and Ctrl-C reaches it. A
-//! process can ask for a signal when its parent dies, but its children do not inherit that. So the supervisor adopts
-//! orphans (it is a subreaper) and kills all its descendants.
+//! All processes stay in the shell's process group, so the command can use the terminal, and Ctrl-C reaches it. So
+//! the supervisor cannot kill a process group, and keeps track of its descendants instead.
 
 use std::{
-    collections::HashMap,
+    convert::Infallible,
     fs, io,
     os::unix::process::CommandExt,
     process::{self, ExitStatus},
-    thread,
-    time::Duration,
 };
 
 use clap::Args;
@@ -24,13 +21,13 @@ use command::{
     stop_signals::{StopSignal, StopSignals},
 };
 use rustix::{
-    process::{Pid, Signal, getpgrp, getpid, getppid, kill_process},
+    process::{Pid, Signal, getpgrp, getpid, kill_process},
     termios::tcgetpgrp,
 };
+use supervisor::{descendants::Descendants, parent, process_table};
 use tokio::{
     process::{Child, Command},
     signal::unix::{SignalKind, signal},
-    time::sleep,
 };
 
 use crate::queue::own_executable;
@@ -39,9 +36,6 @@ use crate::queue::own_executable;
 const TERMINATE: Signal = Signal::USR1;
 /// Tells the supervisor to kill the command.
 const KILL: Signal = Signal::USR2;
-
-/// How often to check whether all processes have ended.
-const POLL_INTERVAL: Duration = Duration::from_millis(20);
 
 /// Run a command for as long as the parent process lives.
 #[derive(Args, Debug)]
@@ -58,14 +52,23 @@ pub(crate) struct SuperviseOptions {
 
 /// The supervisor's process, as seen by `archipel kv lock`.
 #[derive(Debug)]
-pub(super) struct Supervised(Child);
+pub(super) struct Supervised {
+    supervisor: Child,
+    descendants: Descendants,
+}
 
 impl Supervised {
     /// Starts the command with these environment variables.
     pub(super) fn start(command: &[String], variables: [(&str, String); 2]) -> io::Result<Self> {
-        adopt_orphans()?;
-        let mut supervisor = supervisor_command(false, command);
-        supervisor.envs(variables).spawn().map(Self)
+        if process_table::running().is_none() {
+            eprintln!(
+                "archipel: The processes of this machine cannot be listed. If the lock is lost, the command is \
+                 killed, but not what it has started. On Linux, mount /proc."
+            );
+        }
+        let descendants = Descendants::track()?;
+        let supervisor = supervisor_command(false, command).envs(variables).spawn()?;
+        Ok(Self { supervisor, descendants })
     }
 
     /// Waits until the command has ended, and returns its exit code as a shell would. If this process is asked to stop,
@@ -75,11 +78,11 @@ impl Supervised {
         let _ignored = signal(SignalKind::quit())?;
         loop {
             tokio::select! {
-                status = self.0.wait() => {
+                status = self.supervisor.wait() => {
                     let status = status?;
                     if status.code().is_none() {
                         // Somebody has killed the supervisor, so its children are ours now.
-                        kill_all(None);
+                        self.descendants.kill(None);
                     }
                     return Ok(exit_code(status));
                 }
@@ -89,6 +92,7 @@ impl Supervised {
                         self.send(TERMINATE);
                     }
                 }
+                never = self.descendants.follow() => match never {},
             }
         }
     }
@@ -96,12 +100,12 @@ impl Supervised {
     /// Kills the command and everything that it has started.
     pub(super) async fn kill(&mut self) {
         self.send(KILL);
-        let _ = self.0.wait().await;
-        kill_all(None);
+        let _ = self.supervisor.wait().await;
+        self.descendants.kill(None);
     }
 
     fn send(&self, signal: Signal) {
-        if let Some(supervisor) = self.0.id().and_then(pid) {
+        if let Some(supervisor) = self.supervisor.id().and_then(pid) {
             let _ = kill_process(supervisor, signal);
         }
     }
@@ -114,43 +118,45 @@ pub(super) async fn run(options: &SuperviseOptions) -> CommandResult {
     Err(CommandError::usage(format!("The command {program:?} cannot be started: {error}.")))
 }
 
-/// Replaces this process with the command, which is killed if the supervisor dies.
-fn exec(options: &SuperviseOptions) -> io::Result<std::convert::Infallible> {
-    signal_on_death_of(options.parent, Signal::KILL)?;
+/// Replaces this process with the command, which Linux kills if the supervisor dies.
+fn exec(options: &SuperviseOptions) -> io::Result<Infallible> {
+    parent::die_with(options.parent)?;
     let (program, args) = options.command.split_first().ok_or(io::ErrorKind::InvalidInput)?;
     Err(process::Command::new(program).args(args).exec())
 }
 
-async fn supervise(options: &SuperviseOptions) -> io::Result<std::convert::Infallible> {
+async fn supervise(options: &SuperviseOptions) -> io::Result<Infallible> {
     let mut terminate = signal(SignalKind::user_defined1())?;
     let mut kill = signal(SignalKind::user_defined2())?;
     let _ignored = (ignore_terminal_signals()?, signal(SignalKind::terminate())?);
-    adopt_orphans()?;
-    signal_on_death_of(options.parent, KILL)?;
+    let mut descendants = Descendants::track()?;
+    parent::when_ended(options.parent, || {
+        let _ = kill_process(getpid(), KILL);
+    })?;
     let mut child = supervisor_command(true, &options.command).spawn()?;
-    let command = child.id().and_then(pid);
     let status = async {
         let mut is_terminating = false;
         loop {
             tokio::select! {
                 status = child.wait() => {
                     // A shell may end at once, and its children a moment later.
-                    while is_terminating && !descendants(getpid()).is_empty() {
-                        sleep(POLL_INTERVAL).await;
+                    if is_terminating {
+                        descendants.wait().await;
                     }
                     return status;
                 }
                 _ = terminate.recv() => {
                     is_terminating = true;
-                    signal_all(command, Signal::TERM);
+                    descendants.signal(child.id(), Signal::TERM);
                 }
+                never = descendants.follow() => match never {},
             }
         }
     };
     let exit_code = tokio::select! {
         status = status => exit_code(status?),
         _ = kill.recv() => {
-            kill_all(command);
+            descendants.kill(child.id());
             128 + Signal::KILL.as_raw()
         }
     };
@@ -185,73 +191,6 @@ fn exit_code(status: ExitStatus) -> i32 {
     status.code().unwrap_or_else(|| 128 + status.signal().unwrap_or(Exit::InternalError as i32))
 }
 
-/// Kills `command` and all descendants of this process, until none is left.
-fn kill_all(command: Option<Pid>) {
-    signal_all(command, Signal::KILL);
-    while !descendants(getpid()).is_empty() {
-        thread::sleep(POLL_INTERVAL);
-        signal_all(None, Signal::KILL);
-    }
-}
-
-fn signal_all(command: Option<Pid>, signal: Signal) {
-    let mut all = descendants(getpid());
-    // On systems without /proc, only the command itself is known.
-    all.extend(command.filter(|command| !all.contains(command)));
-    for process in all {
-        let _ = kill_process(process, signal);
-    }
-}
-
-/// All running descendants of `process`: its children, their children, and so on.
-fn descendants(process: Pid) -> Vec<Pid> {
-    let mut children: HashMap<Pid, Vec<Pid>> = HashMap::new();
-    for entry in fs::read_dir("/proc").into_iter().flatten().flatten() {
-        let child = entry.file_name().to_str().and_then(|name| name.parse().ok()).and_then(pid);
-        let Some((child, parent)) = child.zip(parent_of(&entry.path().join("stat"))) else {
-            continue;
-        };
-        children.entry(parent).or_default().push(child);
-    }
-    let mut descendants = children.remove(&process).unwrap_or_default();
-    let mut visited = 0;
-    while let Some(next) = descendants.get(visited) {
-        descendants.extend(children.remove(next).unwrap_or_default());
-        visited += 1;
-    }
-    descendants
-}
-
-/// The parent of a running process, from a line such as `17 (a name) S 1 ...` (proc_pid_stat(5)).
-fn parent_of(stat: &std::path::Path) -> Option<Pid> {
-    let stat = fs::read(stat).ok()?;
-    let name_end = stat.iter().rposition(|byte| *byte == b')')?;
-    let rest = String::from_utf8_lossy(&stat[name_end + 1..]).into_owned();
-    let mut fields = rest.split_ascii_whitespace();
-    let state = fields.next()?;
-    let parent = fields.next()?.parse().ok().and_then(pid);
-    parent.filter(|_| !matches!(state, "Z" | "X"))
-}
-
 fn pid(id: u32) -> Option<Pid> {
     i32::try_from(id).ok().and_then(Pid::from_raw)
-}
-
-/// Makes this process the parent of its descendants whose own parent has ended.
-fn adopt_orphans() -> io::Result<()> {
-    #[cfg(target_os = "linux")]
-    rustix::process::set_child_subreaper(Some(getpid()))?;
-    Ok(())
-}
-
-/// Asks for a signal when `parent`, which must be this process's parent, dies.
-fn signal_on_death_of(parent: u32, signal: Signal) -> io::Result<()> {
-    #[cfg(target_os = "linux")]
-    rustix::process::set_parent_process_death_signal(Some(signal))?;
-    #[cfg(not(target_os = "linux"))]
-    let _ = signal;
-    match getppid() == pid(parent) {
-        true => Ok(()),
-        false => Err(io::Error::other("the parent process has ended")),
-    }
 }

@@ -12,9 +12,11 @@
 //!   supervisor    all processes, and the status of each node
 //!   view          a live table on a terminal, otherwise a line for each change
 //! ```
+//! [`descendants`], [`parent`] and [`process_table`] are for other commands that supervise processes.
 
 mod certificates;
 mod controls;
+pub mod descendants;
 mod faults;
 mod folder;
 mod health;
@@ -22,14 +24,16 @@ mod links;
 mod links_switch;
 mod options;
 pub mod own_nodes;
+pub mod parent;
 mod ports;
 mod process;
+pub mod process_table;
 mod supervisor;
 mod view;
 
 pub use controls::{Access, AccessFile, Action, ActionKind};
 pub use options::{DEFAULT_FOLDER, UpOptions};
-pub use process::spawn_node;
+pub use process::{own_path, spawn_node};
 
 use std::pin::Pin;
 

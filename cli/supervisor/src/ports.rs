@@ -18,6 +18,9 @@ use crate::folder::ClusterFolder;
 const RELEASE_TIMEOUT: Duration = Duration::from_secs(3);
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
 
+/// The ports for outgoing connections on a system that does not report them: those of RFC 6335, which macOS uses.
+const DYNAMIC_PORTS: RangeInclusive<u16> = 49_152..=65_535;
+
 /// The warning about outgoing ports is printed once. `archipel shop` starts several clusters with neighbouring ports.
 static WARNING: Once = Once::new();
 
@@ -45,9 +48,8 @@ fn parse_range(text: &str) -> Option<RangeInclusive<u16>> {
 pub(crate) async fn check(folder: &ClusterFolder) -> CommandResult<()> {
     let ports = || (0..folder.nodes()).flat_map(|node| folder.ports().of_node(node).with_users());
     let range = fs::read_to_string("/proc/sys/net/ipv4/ip_local_port_range").unwrap_or_default();
-    if let Some(outgoing) = parse_range(&range)
-        && let Some((port, _)) = ports().find(|(port, _)| outgoing.contains(port))
-    {
+    let outgoing = parse_range(&range).unwrap_or(DYNAMIC_PORTS);
+    if let Some((port, _)) = ports().find(|(port, _)| outgoing.contains(port)) {
         WARNING.call_once(|| {
             eprintln!(
                 "archipel: This machine uses the ports from {} to {} for outgoing connections, and port {port} is one \

@@ -221,12 +221,17 @@ impl Process {
     }
 }
 
+/// The path of this program. Linux without `/proc` does not report it, so there it is the name by which it was started.
+pub fn own_path() -> PathBuf {
+    env::current_exe().unwrap_or_else(|_| env::args_os().next().unwrap_or_default().into())
+}
+
 /// Starts `archipel node` with these arguments and this log file.
 ///
 /// Standard input is a pipe that closes when this process ends for any reason; then the node stops. The node has a
 /// process group of its own, because Ctrl-C is for this process, which then stops the nodes.
 pub fn spawn_node(args: &[String], log: File) -> io::Result<Child> {
-    let mut command = Command::new(env::current_exe()?);
+    let mut command = Command::new(own_path());
     for variable in REMOVED_VARIABLES {
         command.env_remove(variable);
     }

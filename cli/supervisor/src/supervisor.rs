@@ -1,8 +1,8 @@
 //! Starts the nodes of a cluster, watches them, and restarts those that end.
 
 use std::{
-    fs, io,
-    net::{Ipv4Addr, SocketAddrV4, TcpListener},
+    fs,
+    net::{Ipv4Addr, SocketAddrV4},
     sync::Arc,
     time::{Duration, Instant},
 };
@@ -214,7 +214,6 @@ impl Supervisor {
     fn check_process(&mut self, index: usize) -> CommandResult<()> {
         if let Some(end) = self.processes[index].try_wait() {
             self.healths[index] = None;
-            self.links.set_process(index, None);
             self.handle_end(index, &end)?;
         }
         if self.processes[index].should_start() {
@@ -237,7 +236,6 @@ impl Supervisor {
             )
         })?;
         let id = process.process_id().unwrap_or_default();
-        self.links.set_process(index, Some(id));
         let event = format!("{} started as process {id}.", process.name);
         self.event(&event);
         Ok(())
@@ -263,7 +261,10 @@ impl Supervisor {
             format!("--system={}", self.folder.system()),
         ];
         args.extend(self.folder.replicas().map(|replicas| format!("--replicas={replicas}")));
-        args.extend(self.peer_port_args(index)?);
+        args.push(format!("--peer-port={}", ports.peer));
+        if self.forwards_links {
+            args.extend(self.route_args(index)?);
+        }
         let protocol = self.folder.system().spec().native_protocol;
         if let (Some(port), Some(protocol)) = (ports.native, protocol) {
             args.push(format!("{}=127.0.0.1:{port}", protocol.option));
@@ -288,24 +289,19 @@ impl Supervisor {
         Ok(args)
     }
 
-    /// The port on which a node listens for the others. If this process forwards their connections, the node gets
-    /// another port than the one at which they reach it.
-    fn peer_port_args(&self, index: usize) -> CommandResult<Vec<String>> {
-        let port = self.ports(index).peer;
-        if !self.forwards_links {
-            return Ok(vec![format!("--peer-port={port}")]);
+    /// The arguments with which a node connects to the others through this process.
+    fn route_args(&self, index: usize) -> CommandResult<Vec<String>> {
+        // Routes apply to the address that a node advertises, which `--host` would change.
+        let mut args = vec![format!("--peer-advertised=127.0.0.1:{}", self.ports(index).peer)];
+        for peer in (0..self.processes.len()).filter(|peer| *peer != index) {
+            let port = self.ports(peer).peer;
+            let proxy = self.links.forward(index, peer, port).map_err(|error| {
+                let message = format!("The port {port} of 127.0.0.1 cannot be forwarded: {error}.");
+                CommandError::from_io_error(&error, message)
+            })?;
+            args.push(format!("--peer-route=127.0.0.1:{port}=127.0.0.1:{proxy}"));
         }
-        let port_error = |error: io::Error| {
-            let message = format!("The port {port} of 127.0.0.1 cannot be forwarded: {error}.");
-            CommandError::from_io_error(&error, message)
-        };
-        if !self.links.is_forwarding(index) {
-            self.links.start_forwarding(index, port).map_err(port_error)?;
-        }
-        let free = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).and_then(|it| it.local_addr());
-        let free = free.map_err(port_error)?.port();
-        self.links.set_port(index, free);
-        Ok(vec![format!("--peer-port={free}"), format!("--peer-advertised=127.0.0.1:{port}")])
+        Ok(args)
     }
 
     /// Reports that a process has ended, and decides whether it can be restarted.

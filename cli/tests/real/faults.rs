@@ -60,9 +60,13 @@ fn a_cut_link_stops_replication_until_it_is_restored() {
 #[test]
 fn an_isolated_leader_is_replaced() {
     let (folder, port) = (Folder::new("isolated"), free_ports(3));
-    let up = Up::start(folder.path(), port, 3, &[]);
+    isolate_leader(&folder, &Up::start(folder.path(), port, 3, &[]));
+}
+
+/// Isolates the leader of three nodes until another one leads, and heals its links.
+pub(super) fn isolate_leader(folder: &Folder, up: &Up) {
     let (old, before) = up.leader();
-    let state = change(&folder, &["isolate", &format!("node{}", old - port + 1)]);
+    let state = change(folder, &["isolate", &format!("node{}", old - up.port + 1)]);
     assert_eq!(state["cutLinks"].as_array().map(Vec::len), Some(4), "{state}");
     let new = wait_for("another node leads", || {
         let others = up.ports().filter(|port| *port != old);
@@ -70,7 +74,8 @@ fn an_isolated_leader_is_replaced() {
     });
     assert!(new.1["term"].as_u64() > before["term"].as_u64());
     put_key(new.0, "foo", "x");
-    change(&folder, &["heal"]);
+    assert!(!has(old, "foo"));
+    change(folder, &["heal"]);
     wait_until("the old leader has caught up", || has(old, "foo"));
 }
 

@@ -50,4 +50,5 @@ mod sim;
 mod slow_readers;
 mod up;
 mod users;
+mod without_proc;
 mod written_files;

@@ -38,6 +38,8 @@ impl Report {
                 "The node needs {:.1} KB of memory for each connection.",
                 bytes_per_connection as f64 / 1000.0
             );
+        } else {
+            println!("The node's memory is only measured if it runs on this machine, under Linux.");
         }
         println!();
         let mut table = Table::new(&[

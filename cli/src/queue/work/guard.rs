@@ -5,7 +5,7 @@
 //! command has ended.
 
 use std::{
-    env,
+    io,
     path::PathBuf,
     process::{Command, ExitStatus, exit},
 };
@@ -15,6 +15,8 @@ use command::{
     exit::{CommandError, CommandResult, Exit},
     stop_signals::StopSignals,
 };
+use rustix::process::{Signal, getpgrp, kill_process_group};
+use supervisor::{own_path, parent};
 
 /// Run a command for as long as the parent process lives.
 #[derive(Args, Debug)]
@@ -25,10 +27,10 @@ pub(crate) struct GuardOptions {
     command: String,
 }
 
-/// The path of this program, which works even after the file has been replaced by another version.
+/// The path of this program, which on Linux works even after the file has been replaced by another version.
 pub(crate) fn own_executable() -> PathBuf {
     let itself = PathBuf::from("/proc/self/exe");
-    if itself.exists() { itself } else { env::current_exe().unwrap_or_default() }
+    if itself.exists() { itself } else { own_path() }
 }
 
 /// The arguments that start a guard for `command`.
@@ -46,41 +48,11 @@ pub(in crate::queue) fn run(options: &GuardOptions) -> CommandResult {
     }
 }
 
-#[cfg(target_os = "linux")]
-fn run_guarded(options: &GuardOptions) -> std::io::Result<ExitStatus> {
-    use rustix::{
-        event::{PollFd, PollFlags, poll},
-        io::Errno,
-        process::{Pid, PidfdFlags, Signal, getpgrp, getppid, kill_process_group, pidfd_open},
-    };
-
-    let open_process = |process: u32| {
-        let process = i32::try_from(process).ok().and_then(Pid::from_raw).ok_or(Errno::SRCH)?;
-        pidfd_open(process, PidfdFlags::empty())
-    };
-    let worker = open_process(options.worker)?;
-    if getppid().map(Pid::as_raw_nonzero).map(i32::from) != i32::try_from(options.worker).ok() {
-        // The worker has been killed already, and its process id may have been reused.
-        return Err(Errno::SRCH.into());
-    }
-    let mut child = Command::new("sh").args(["-c", &options.command]).spawn()?;
-    let sh = open_process(child.id())?;
-    loop {
-        let mut poll_fds = [&worker, &sh].map(|process| PollFd::new(process, PollFlags::IN));
-        match poll(&mut poll_fds, None) {
-            Err(Errno::INTR) => {}
-            Err(error) => return Err(error.into()),
-            Ok(_) if poll_fds[1].revents().is_empty() => {
-                // This also kills the guard itself, which is in the same process group.
-                kill_process_group(getpgrp(), Signal::KILL)?;
-            }
-            Ok(_) => return child.wait(),
-        }
-    }
-}
-
-#[cfg(not(target_os = "linux"))]
-fn run_guarded(options: &GuardOptions) -> std::io::Result<ExitStatus> {
+fn run_guarded(options: &GuardOptions) -> io::Result<ExitStatus> {
+    // This also kills the guard itself, which is in the same process group.
+    parent::when_ended(options.worker, || {
+        let _ = kill_process_group(getpgrp(), Signal::KILL);
+    })?;
     Command::new("sh").args(["-c", &options.command]).status()
 }
 
