@@ -5,6 +5,7 @@ mod book;
 mod ci;
 mod compose;
 mod conda;
+mod cross;
 mod debian;
 mod files;
 mod foreign;

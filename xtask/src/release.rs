@@ -7,24 +7,43 @@ use std::{
     process::Command,
 };
 
-use crate::{once, play, rustup, succeed::succeed};
+use crate::{
+    cross::{self, Target},
+    once, play,
+    succeed::succeed,
+};
 
 /// The Cargo profile of releases.
 pub(crate) const PROFILE: &str = "dist";
 
-/// Installs the compiler targets.
+/// The variable that names the folder with the modules for browsers. Only Debian can build all of them, so a Mac needs
+/// it to be set.
+const MODULES: &str = "ARCHIPEL_PLAY_MODULES";
+
+/// Installs the compilers for [`program`].
 ///
 /// # Errors
 /// If one cannot be installed.
 pub(crate) fn needs(root: &Path) -> Result<(), String> {
-    play::needs_target(root)?;
-    rustup::require_target(root, &target())
+    needs_for(root, Target::linux_of_this_machine())
 }
 
-/// Builds the program and returns its path. The examples for the work queue are in `examples` beside it.
+/// Installs the compilers for [`program_for`].
 ///
 /// # Errors
-/// If a compiler target cannot be installed, or a build fails.
+/// If one cannot be installed.
+pub(crate) fn needs_for(root: &Path, target: Target) -> Result<(), String> {
+    if env::var_os(MODULES).is_none() {
+        play::needs_target(root)?;
+    }
+    cross::cargo(root, "build", target).map(drop)
+}
+
+/// Builds the static program for Linux on this processor, and returns its path. The examples for the work queue are in
+/// `examples` beside it.
+///
+/// # Errors
+/// As for [`program_for`].
 pub(crate) fn program(root: &Path) -> Result<PathBuf, String> {
     program_with_profile(root, PROFILE)
 }
@@ -32,34 +51,51 @@ pub(crate) fn program(root: &Path) -> Result<PathBuf, String> {
 /// Like [`program`], with another Cargo profile.
 ///
 /// # Errors
-/// As for [`program`].
+/// As for [`program_for`].
 pub(crate) fn program_with_profile(root: &Path, profile: &str) -> Result<PathBuf, String> {
-    let mut build = cargo(root, "build", profile)?;
-    // In separate builds, dependencies would have different features and be built twice.
-    build.args(["--package", "archipel", "--package", "archipel-client"]);
-    once::in_run(profile, || succeed(build.args(["--bin", "archipel", "--examples"])))?;
-    // Cargo names the folder of this profile differently.
-    let folder = if profile == "dev" { "debug" } else { profile };
-    Ok(crate::target_folder(root).join(target()).join(folder).join("archipel"))
+    program_for(root, Target::linux_of_this_machine(), profile)
 }
 
-/// Returns a Cargo command with the settings of a release.
+/// Builds the program for a target with a Cargo profile, and returns its path.
 ///
 /// # Errors
-/// If a compiler target cannot be installed, or the cluster for browsers cannot be built.
-pub(crate) fn cargo(root: &Path, action: &str, profile: &str) -> Result<Command, String> {
-    needs(root)?;
-    let mut cargo = crate::cargo();
-    cargo.args([action, "--locked", "--profile", profile, "--target", &target()]);
-    // The variable replaces the flags for direct calls in `.cargo/config.toml`.
-    let flags = [&without_local_paths(root), "-Crelro-level=partial", "-Clink-arg=-znow"];
-    cargo.env("CARGO_ENCODED_RUSTFLAGS", flags.join("\x1f"));
-    cargo.env("ARCHIPEL_PLAY_MODULES", play::modules(root)?).current_dir(root);
-    Ok(cargo)
+/// If a compiler cannot be installed, or a build fails.
+pub(crate) fn program_for(root: &Path, target: Target, profile: &str) -> Result<PathBuf, String> {
+    once::in_run(&format!("{}-{profile}", target.triple()), || {
+        let mut build = cargo_for(root, "build", target, profile)?;
+        build.args(["--package", "archipel", "--bin", "archipel"]);
+        if target == Target::linux_of_this_machine() {
+            // In separate builds, dependencies would have different features and be built twice.
+            build.args(["--package", "archipel-client", "--examples"]);
+        }
+        succeed(&mut build)
+    })?;
+    // Cargo names the folder of this profile differently.
+    let folder = if profile == "dev" { "debug" } else { profile };
+    Ok(crate::target_folder(root).join(target.triple()).join(folder).join(target.program_name()))
 }
 
-fn target() -> String {
-    format!("{}-unknown-linux-musl", env::consts::ARCH)
+/// Returns a Cargo command with the settings of [`program`].
+///
+/// # Errors
+/// If a compiler cannot be installed, or the cluster for browsers cannot be built.
+pub(crate) fn cargo(root: &Path, action: &str, profile: &str) -> Result<Command, String> {
+    cargo_for(root, action, Target::linux_of_this_machine(), profile)
+}
+
+fn cargo_for(root: &Path, action: &str, target: Target, profile: &str) -> Result<Command, String> {
+    let mut cargo = cross::cargo(root, action, target)?;
+    cargo.args(["--locked", "--profile", profile]);
+    // The variable replaces the flags in `.cargo/config.toml`.
+    let local_paths = without_local_paths(root);
+    let flags = [&[local_paths.as_str()], target.flags()].concat();
+    cargo.env("CARGO_ENCODED_RUSTFLAGS", flags.join("\x1f"));
+    let modules = match env::var_os(MODULES) {
+        Some(folder) => root.join(folder),
+        None => play::modules(root)?,
+    };
+    cargo.env(MODULES, modules);
+    Ok(cargo)
 }
 
 /// Compiler options that remove local paths from the program. Otherwise each machine would build a different file.

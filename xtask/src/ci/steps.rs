@@ -4,8 +4,8 @@ use std::{path::Path, process::Command};
 
 use super::{samples, workspace};
 use crate::{
-    bom, book, compose, foreign, kubernetes, long, next_version, nextest, package, packages, play,
-    protocol, release, runtimes, scripts, simulate, tidy,
+    bom, book, compose, cross, foreign, kubernetes, long, next_version, nextest, package, packages,
+    play, protocol, release, runtimes, scripts, simulate, tidy,
 };
 
 /// The step that runs the README's test command.
@@ -171,6 +171,12 @@ pub(super) const STEPS: &[Step] = &[
     Step { name: "bare-metal", holds: "the core builds without an operating system",
         levels: FULL, lane: Idle, after: &[TOOLS, "upgrade"], needs: workspace::needs_bare_metal,
         work: Check(workspace::bare_metal) },
+    Step { name: "macos", holds: "the program for a Mac links, is signed, and needs only the system's libraries",
+        levels: FULL, lane: Idle, after: &[TOOLS, "release"], needs: cross::steps::needs_macos,
+        work: Check(cross::steps::macos) },
+    Step { name: "arm", holds: "the program for Linux on ARM runs a lab and a cluster under qemu",
+        levels: FULL, lane: Idle, after: &[TOOLS, "release"], needs: cross::steps::needs_arm,
+        work: Check(cross::steps::arm) },
     Step { name: "book", holds: "mdBook builds the course, without a dead link",
         levels: FULL, lane: Idle, after: &[TEST, TOOLS], needs: book::install, work: Check(book::run) },
     Step { name: "packages", holds: "licences, versions and sources of third-party packages follow deny.toml",

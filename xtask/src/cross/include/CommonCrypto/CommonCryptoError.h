@@ -1,0 +1,2 @@
+/* mimalloc includes this header of macOS, which zig lacks. Only what it uses is declared. */
+enum { kCCSuccess = 0 };
