@@ -36,7 +36,7 @@ pub(crate) fn needs_for(root: &Path, target: Target) -> Result<(), String> {
     if env::var_os(MODULES).is_none() {
         play::needs_target(root)?;
     }
-    cross::cargo(root, "build", target).map(drop)
+    cross::cargo(root, "build", target, &[]).map(drop)
 }
 
 /// Builds the static program for Linux on this processor, and returns its path. The examples for the work queue are in
@@ -84,12 +84,8 @@ pub(crate) fn cargo(root: &Path, action: &str, profile: &str) -> Result<Command,
 }
 
 fn cargo_for(root: &Path, action: &str, target: Target, profile: &str) -> Result<Command, String> {
-    let mut cargo = cross::cargo(root, action, target)?;
+    let mut cargo = cross::cargo(root, action, target, &without_local_paths(root))?;
     cargo.args(["--locked", "--profile", profile]);
-    // The variable replaces the flags in `.cargo/config.toml`.
-    let local_paths = without_local_paths(root);
-    let flags = [&[local_paths.as_str()], target.flags()].concat();
-    cargo.env("CARGO_ENCODED_RUSTFLAGS", flags.join("\x1f"));
     let modules = match env::var_os(MODULES) {
         Some(folder) => root.join(folder),
         None => play::modules(root)?,
@@ -99,11 +95,9 @@ fn cargo_for(root: &Path, action: &str, target: Target, profile: &str) -> Result
 }
 
 /// Compiler options that remove local paths from the program. Otherwise each machine would build a different file.
-fn without_local_paths(root: &Path) -> String {
+fn without_local_paths(root: &Path) -> [String; 2] {
     let home = env::var_os("CARGO_HOME").map(PathBuf::from);
     let home = home.or_else(|| Some(env::home_dir()?.join(".cargo"))).unwrap_or_default();
     let prefixes = [(root.to_path_buf(), "archipel"), (home, "cargo")];
-    prefixes
-        .map(|(path, name)| format!("--remap-path-prefix={}={name}", path.display()))
-        .join("\x1f")
+    prefixes.map(|(path, name)| format!("--remap-path-prefix={}={name}", path.display()))
 }

@@ -2,7 +2,7 @@
 //!
 //! | target | C compiler and linker |
 //! |---|---|
-//! | Linux, static with musl | zig, which has musl's headers |
+//! | Linux, static with musl | zig, which has musl's headers; Rust's own linker |
 //! | macOS | zig, which needs no SDK; on a Mac, Apple's |
 //! | Windows | MinGW |
 //!
@@ -10,7 +10,7 @@
 
 pub(crate) mod steps;
 
-use std::{env, path::Path, process::Command};
+use std::{env, ffi::OsStr, path::Path, process::Command};
 
 use crate::{conda, debian, python, rustup};
 
@@ -20,6 +20,9 @@ const ZIG: [&str; 2] = ["ziglang==0.15.2", "cargo-zigbuild==0.24.0"];
 /// The oldest Rust of which conda-forge has the standard library for a Mac. The others are built from its sources.
 const RUST_FROM_CONDA_FORGE: [&str; 3] =
     ["rust=1.96.0", "rust-src=1.96.0", "rust-std-aarch64-apple-darwin=1.96.0"];
+
+/// The flags for direct calls between crates, which `.cargo/config.toml` explains.
+const DIRECT_CALLS: &[&str] = &["-Crelro-level=partial", "-Clink-arg=-znow"];
 
 /// Headers of macOS that zig lacks.
 const MACOS_HEADERS: &str = "xtask/src/cross/include";
@@ -73,16 +76,8 @@ impl Target {
         if matches!(self, Self::Windows) { "archipel.exe" } else { "archipel" }
     }
 
-    /// The options for rustc.
-    pub(crate) const fn flags(self) -> &'static [&'static str] {
-        match self {
-            // zig links its own musl. The other two are the flags for direct calls in `.cargo/config.toml`.
-            Self::LinuxX86 => {
-                &["-Clink-self-contained=no", "-Crelro-level=partial", "-Clink-arg=-Wl,-z,now"]
-            }
-            Self::LinuxArm => &["-Clink-self-contained=no"],
-            Self::MacArm | Self::MacX86 | Self::Windows => &[],
-        }
+    const fn is_linux(self) -> bool {
+        matches!(self, Self::LinuxX86 | Self::LinuxArm)
     }
 
     const fn is_mac(self) -> bool {
@@ -95,39 +90,66 @@ impl Target {
     }
 }
 
-/// Installs the compilers for a target, and returns `cargo ACTION --target TARGET` with them.
+/// Installs the compilers for a target, and returns `cargo ACTION --target TARGET` with them and with `flags` for rustc.
 ///
 /// # Errors
 /// If one cannot be installed.
-pub(crate) fn cargo(root: &Path, action: &str, target: Target) -> Result<Command, String> {
-    let Err(reason) = rustup::require_target(root, target.triple()) else {
-        return with_c_compiler(root, &crate::cargo(), action, target);
+pub(crate) fn cargo(
+    root: &Path,
+    action: &str,
+    target: Target,
+    flags: &[String],
+) -> Result<Command, String> {
+    let (mut cargo, own_flags) = match rustup::require_target(root, target.triple()) {
+        Ok(()) => cargo_of_rustup(root, action, target)?,
+        Err(reason) => cargo_of_conda_forge(root, action, target)
+            .map_err(|error| format!("{reason}\n{error}"))?,
     };
-    conda::install(root, "rust-cross", &RUST_FROM_CONDA_FORGE)
-        .map_err(|error| format!("{reason}\n{error}"))?;
+    // The variable replaces the flags in `.cargo/config.toml`.
+    let flags: Vec<&str> = flags.iter().map(String::as_str).chain(own_flags.to_vec()).collect();
+    cargo.env("CARGO_ENCODED_RUSTFLAGS", flags.join("\x1f"));
+    Ok(cargo)
+}
+
+/// A call of Cargo, and the flags for rustc that it needs.
+type Build = (Command, &'static [&'static str]);
+
+fn cargo_of_rustup(root: &Path, action: &str, target: Target) -> Result<Build, String> {
+    let mut cargo = with_c_compiler(root, crate::cargo().get_program(), action, target)?;
+    if target.is_linux() {
+        // Rust brings its own musl, so zig only compiles.
+        let triple = target.triple().replace('-', "_").to_uppercase();
+        cargo.env(format!("CARGO_TARGET_{triple}_LINKER"), "rust-lld");
+    }
+    Ok((cargo, if target == Target::LinuxX86 { DIRECT_CALLS } else { &[] }))
+}
+
+fn cargo_of_conda_forge(root: &Path, action: &str, target: Target) -> Result<Build, String> {
+    conda::install(root, "rust-cross", &RUST_FROM_CONDA_FORGE)?;
     let programs = python::folder(root, "rust-cross/bin");
-    let mut cargo = with_c_compiler(root, &Command::new(programs.join("cargo")), action, target)?;
+    let mut cargo = with_c_compiler(root, programs.join("cargo").as_os_str(), action, target)?;
     cargo.env("RUSTC", programs.join("rustc"));
     if target != Target::MacArm {
         cargo.arg("-Zbuild-std").env("RUSTC_BOOTSTRAP", "1");
     }
-    Ok(cargo)
+    // This Rust has no musl, so zig links its own.
+    Ok((cargo, if target.is_linux() { &["-Clink-self-contained=no"] } else { &[] }))
 }
 
 /// A call of this Cargo with a C compiler and a linker for the target.
 fn with_c_compiler(
     root: &Path,
-    cargo: &Command,
+    cargo: &OsStr,
     action: &str,
     target: Target,
 ) -> Result<Command, String> {
-    let mut command = Command::new(cargo.get_program());
+    let mut command = Command::new(cargo);
     if target == Target::Windows {
         debian::install(&["gcc-mingw-w64-x86-64-win32"])?;
     } else if !(target.is_mac() && Target::this_machine().is_mac()) {
         let programs = python::install(root, "zig", &ZIG)?.join("bin");
         command = Command::new(programs.join("cargo-zigbuild"));
-        command.env("CARGO", cargo.get_program());
+        command.env("CARGO", cargo);
         command.env("CARGO_ZIGBUILD_PYTHON_PATH", programs.join("python"));
         // `.cargo/config.toml` names the machine's own compiler, which cargo-zigbuild would not replace.
         command.env_remove(target.variable("CC"));
