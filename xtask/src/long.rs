@@ -49,6 +49,15 @@ pub(crate) fn real(root: &Path) -> Result<Command, String> {
     Ok(tests)
 }
 
+/// Installs what [`models`] needs: the tests of the supervisor's crate also read `ps`.
+///
+/// # Errors
+/// If something cannot be installed.
+pub(crate) fn needs_models(root: &Path) -> Result<(), String> {
+    debian::install(&["procps"])?;
+    nextest::needs(root)
+}
+
 /// Long simulations, the regression corpus, the mutants that are built in, and comparisons with models.
 ///
 /// # Errors

@@ -90,7 +90,7 @@ impl Target {
     }
 }
 
-/// Installs the compilers for a target, and returns `cargo ACTION --target TARGET` with them and with `flags` for rustc.
+/// Installs the compilers for a target, and returns `cargo ACTION --target TARGET`. `flags` are for rustc.
 ///
 /// # Errors
 /// If one cannot be installed.
