@@ -32,8 +32,8 @@ fn a_session_is_followed_part_by_part_and_the_contents_count_them() {
     wait_for_parts(&mut browser, "summary");
     browser.evaluate("document.querySelector('.turn').scrollIntoView()");
     let progress = "document.querySelector('.session > [open] .progress').textContent";
-    browser.wait_for(&format!("{progress} === '2/7'"));
-    // The test was read too, but it needs the check.
+    browser.wait_for(&format!("{progress} === '1/7'"));
+    // The exercise and the test were read too, but they need the check.
     browser.evaluate(
         "document.dispatchEvent(new CustomEvent('archipel-solved', { detail: 'broadcast' }))",
     );

@@ -151,7 +151,9 @@ window.archipelElements = {
   }
 
   /** Shows the verdict on a run with a bug in its code: the broken guarantee, and where the bug first had an effect. */
-  function showVerdict(exercise, { found, differs, hasActions }) {
+  function showVerdict(exercise, { found: violation, differs, hasActions }) {
+    // Without a difference, only the simulator's own requests after the run have exposed the bug.
+    const found = differs && violation;
     const feedback = exercise.querySelector(".feedback");
     feedback.className = `feedback ${found ? "good" : "bad"}`;
     const lines = [element("p", {}, found ? texts.broken : hasActions ? texts.kept : texts.noFault)];

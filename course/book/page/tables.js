@@ -1,6 +1,9 @@
 // A table that is too wide for its page, as on a phone, shows each row as a block. Nothing is then hidden at the side.
 
 (() => {
+  /** A table with more columns has rows of numbers, which are easier to read by scrolling. */
+  const COLUMNS_MAX = 7;
+
   /** @param {HTMLTableElement} table */
   function labelCells(table) {
     const heads = [...(table.tHead?.rows[0].cells ?? [])].map(({ textContent }) => textContent ?? "");
@@ -10,7 +13,8 @@
   /** @param {HTMLTableElement} table */
   function fit(table) {
     table.classList.remove("stacked");
-    table.classList.toggle("stacked", table.scrollWidth > table.clientWidth);
+    const hasFewColumns = table.rows[0].cells.length <= COLUMNS_MAX;
+    table.classList.toggle("stacked", hasFewColumns && table.scrollWidth > table.clientWidth);
   }
 
   document.addEventListener("DOMContentLoaded", () => {

@@ -80,7 +80,7 @@ fn how_to_run(path: &str, language: Language) -> Option<String> {
     let write = "<code>archipel learn --examples examples</code>";
     Some(translate!(
         language,
-        "To run the program: {write}, then {run}",
-        "Pour lancer le programme\u{a0}: {write}, puis {run}"
+        "To run the whole program in a terminal: {write}, then {run}",
+        "Pour lancer tout le programme dans un terminal\u{a0}: {write}, puis {run}"
     ))
 }

@@ -50,7 +50,8 @@ pub enum Task {
 /// The result of an attempt to break a mutant.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Grade {
-    /// The broken guarantee; nothing if the mutant has kept them all.
+    /// The broken guarantee; nothing if the mutant has kept them all. It does not count without a difference, since
+    /// then only the simulator's own requests after the run have exposed the bug.
     pub broken: Option<String>,
     /// The first event at which the mutant does something else than the correct code, if there is one: what was
     /// expected, and on the next line what happened instead.
@@ -68,7 +69,8 @@ impl Task {
         let request = json!({ "ask": "whole", "language": language.tag() });
         let run = SimulatedRun::open(&scenario)?.ask(&request)?;
         let text = |name: &str| run[name].as_str().map(str::to_owned);
-        Ok(Grade { broken: text("found"), difference: text("differs") })
+        let difference = text("differs");
+        Ok(Grade { broken: text("found").filter(|_| difference.is_some()), difference })
     }
 }
 

@@ -2,7 +2,7 @@
 //!
 //! A link has `data-tasks`: the names that `page/book.js` must have stored before the link gets its tick.
 
-use std::{collections::BTreeMap, sync::LazyLock};
+use std::{collections::{BTreeMap, BTreeSet}, sync::LazyLock};
 
 use tester::translate;
 
@@ -32,10 +32,12 @@ fn questions_in(text: &str) -> String {
     text.lines().filter_map(insert_of).filter_map(name).collect()
 }
 
-/// The labs that a text asks the reader to pass.
+/// The labs that a text asks the reader to pass. A first attempt, as in `{{#lab agree 9}}`, is meant to fail.
 fn labs_in(text: &str) -> Vec<&str> {
-    let inserts = text.lines().filter_map(insert_of).filter(|(kind, _)| *kind == "solution");
-    inserts.map(|(_, name)| name).collect()
+    let inserts = text.lines().filter_map(insert_of);
+    let labs = inserts.filter(|(kind, _)| ["lab", "solution"].contains(kind));
+    let names = labs.map(|(_, name)| name.trim_end_matches(" short"));
+    names.filter(|name| !name.contains(' ')).collect::<BTreeSet<_>>().into_iter().collect()
 }
 
 /// What earns a tick, by the path of a page, or by `PATH#PART` for a part of a session. That name itself stands for

@@ -11,7 +11,7 @@ for line in sys.stdin:
         print(json.dumps({"src": request["dest"], "dest": request["src"], "body": reply}), flush=True)
     elif body["type"] == "echo":
         # <echo>
-        #en: Answer with `echo_ok`, and return the field `echo` of the request.
+        #en: Print a reply of the type `echo_ok`, with the field `echo` of the request.
         #fr: Répondez par `echo_ok`, en renvoyant le champ `echo` de la requête.
         #: print("received", body, file=sys.stderr)
         reply = {"type": "echo_ok", "in_reply_to": body["msg_id"], "echo": body["echo"]}

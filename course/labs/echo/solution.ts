@@ -14,7 +14,7 @@ function handle(request: Message): void {
     console.log(JSON.stringify({ src: request.dest, dest: request.src, body: reply }));
   } else if (body.type === "echo") {
     // <echo>
-    //en: Answer with `echo_ok`, and return the field `echo` of the request.
+    //en: Print a reply of the type `echo_ok`, with the field `echo` of the request.
     //fr: Répondez par `echo_ok`, en renvoyant le champ `echo` de la requête.
     //: console.error("received", JSON.stringify(body));
     const reply = { type: "echo_ok", in_reply_to: body.msg_id, echo: body.echo };

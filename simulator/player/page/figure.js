@@ -27,7 +27,7 @@ import { describeStep } from "./captions.js";
 import { openCluster } from "./cluster.js";
 import { button, element } from "./elements.js";
 import { Key } from "./key.js";
-import { castSize, retell, setNames } from "./names.js";
+import { castSize, nameReport, retell, setNames } from "./names.js";
 import { Offer } from "./offer.js";
 import { Picture } from "./picture.js";
 import { parsePlaces } from "./places.js";
@@ -337,7 +337,8 @@ function drawQuestion({ text, answers = [], right, until }) {
 /** Runs the scenario to its end. `differs` is the first effect of a bug in the code, if the scenario has a mutant. */
 async function checkScenario() {
   const { found, differs } = await player.check();
-  postToParent("archipel-verdict", { found, differs, hasActions: player.about.scenario.includes("--actions") });
+  const hasActions = player.about.scenario.includes("--actions");
+  postToParent("archipel-verdict", { found: nameReport(found), differs: nameReport(differs), hasActions });
 }
 
 const MESSAGES = {

@@ -37,6 +37,10 @@ export const castSize = (count) =>
 export const withNames = (text) => text.replace(IDENTIFIER, (_, identifier, equals, value) =>
   (equals ? `${nameOf(identifier)}${hasName(value) ? " = " : equals}${nameOf(value)}` : nameOf(identifier)));
 
+/** A report of the simulator, in which clients have numbers. @param {string | null} text */
+export const nameReport = (text) => text && withNames(text)
+  .replace(/\b(?:le )?client (\d+)/gi, (client, id) => (hasName(`c${id}`) ? clientName(id) : client));
+
 /** @param {string} text */
 export const withValueNames = (text) => text.replace(/\b\d+\b/g, nameOf);
 

@@ -59,6 +59,14 @@ fn every_question_has_one_right_answer() {
 }
 
 #[test]
+fn a_bug_that_only_the_final_requests_expose_solves_no_exercise() {
+    let exercise = exercises().iter().find(|exercise| exercise.id == "deadly-task").unwrap();
+    let Task::Break { scenario, .. } = &exercise.task else { panic!("it has a bug") };
+    let grade = Task::grade(scenario, "1000:write:0@1,1100:read:0@1", Language::English);
+    assert_eq!(grade.unwrap().broken, None);
+}
+
+#[test]
 fn every_exercise_fails_as_handed_out_and_passes_with_its_solution() {
     for exercise in exercises() {
         match &exercise.task {
