@@ -266,8 +266,8 @@ fn slow_backup(cluster: &mut Cluster<'_, '_>) -> Result<(), Stop> {
     let request = cluster.begin(write(KEY, "Ada"));
     tell!(
         cluster,
-        "Then Ada wrote \"Ada\". Your copies reached n1, but not n2.",
-        "Puis Ada a écrit \"Ada\". Vos copies ont atteint n1, mais pas n2."
+        "Then Ada wrote \"Ada\". The network let copies through to n1, but not to n2.",
+        "Puis Ada a écrit \"Ada\". Le réseau a laissé passer les copies vers n1, mais pas vers n2."
     );
     if !cluster.run_until(300, |cluster| cluster.is_answered(&request))? {
         for (backup, reply) in cluster.peers.last_replies.clone() {

@@ -61,8 +61,10 @@ class Replica:
         # <short primary-backup>
         #en: on_reply gets a `copy_ok`, or else an error after the timeout: then send that copy again. Remember
         #en: which backups are missing. Call `confirm` when none is, which is at once if there are no backups.
+        #en: Each write needs its own set of the missing ones.
         #fr: on_reply reçoit un `copy_ok`, ou une erreur après le délai : renvoyez alors la copie. Retenez quels
         #fr: secondaires manquent. Appelez `confirm` quand aucun ne manque, donc aussitôt s'il n'y en a pas.
+        #fr: Chaque écriture a besoin de son propre ensemble de manquants.
         #: def on_reply(reply: Message) -> None:
         #:     pass
         #:

@@ -58,8 +58,10 @@ function replicate(copy: Copy, confirm: () => void): void {
   // <short primary-backup>
   //en: onReply gets a `copy_ok`, or else an error after the timeout: then send that copy again. Remember
   //en: which backups are missing. Call `confirm` when none is, which is at once if there are no backups.
+  //en: Each write needs its own set of the missing ones.
   //fr: onReply reçoit un `copy_ok`, ou une erreur après le délai : renvoyez alors la copie. Retenez quels
   //fr: secondaires manquent. Appelez `confirm` quand aucun ne manque, donc aussitôt s'il n'y en a pas.
+  //fr: Chaque écriture a besoin de son propre ensemble de manquants.
   //: const onReply = (reply: Message): void => {};
   //: for (const backup of backups) node.call(backup, copy, onReply, RESEND_AFTER_S);
   //: confirm();

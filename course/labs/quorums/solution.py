@@ -94,7 +94,10 @@ def find_newest(request: Message, on_newest: Callable[[Body], None]) -> None:
     # <short quorums>
     #en: (3) Pass on the reply with the highest `version`, not the first one.
     #fr: (3) Transmettez la réponse dont la `version` est la plus haute, et non la première.
-    #: ask_majority(request, get, lambda replies: on_newest(replies[0]))
+    #: def highest(replies: list[Body]) -> Body:
+    #:     return replies[0]
+    #:
+    #: ask_majority(request, get, lambda replies: on_newest(highest(replies)))
     ask_majority(request, get, lambda replies: on_newest(max(replies, key=lambda reply: reply["version"])))
     # </short quorums>
 
@@ -120,10 +123,10 @@ def write(request: Message) -> None:
     #: )
     def on_newest(newest: Body) -> None:
         # <short quorums>
-        #en: (4) Choose a number above that of `newest`, and a string that no other write has: a client never
-        #en: uses a message id twice.
+        #en: (4) Choose a number above that of `newest`, and a string that no other write has: the request's
+        #en: `src` and `msg_id` together are one.
         #fr: (4) Choisissez un nombre supérieur à celui de `newest`, et une chaîne qu'aucune autre écriture ne
-        #fr: porte : un client n'utilise jamais deux fois le même numéro de message.
+        #fr: porte : le `src` et le `msg_id` de la requête, réunis, en forment une.
         #: version = [1, ""]
         # Concurrent writes may choose the same number. The name of the request tells them apart.
         version = [newest["version"][0] + 1, f"{request['src']} {request['body']['msg_id']}"]

@@ -112,10 +112,10 @@ function write(request: Message): void {
   //: );
   findNewest(request, (newest) => {
     // <short quorums>
-    //en: (4) Choose a number above that of `newest`, and a string that no other write has: a client never uses a
-    //en: message id twice.
-    //fr: (4) Choisissez un nombre supérieur à celui de `newest`, et une chaîne qu'aucune autre écriture ne porte
-    //fr: : un client n'utilise jamais deux fois le même numéro de message.
+    //en: (4) Choose a number above that of `newest`, and a string that no other write has: the request's `src`
+    //en: and `msg_id` together are one.
+    //fr: (4) Choisissez un nombre supérieur à celui de `newest`, et une chaîne qu'aucune autre écriture ne
+    //fr: porte : le `src` et le `msg_id` de la requête, réunis, en forment une.
     //: const version: Version = [1, ""];
     // Concurrent writes may choose the same number. The name of the request tells them apart.
     const version: Version = [newest.version[0] + 1, `${request.src} ${request.body.msg_id}`];
