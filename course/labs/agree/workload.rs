@@ -149,9 +149,9 @@ impl Agree {
             translate!(
                 language,
                 "Other topics were decided, but this one had rival proposals. If votes split or get lost, \
-                 nodes must be able to vote again. Raft calls these rounds terms.",
+                 nodes must be able to vote again.",
                 "D'autres sujets ont été décidés, mais celui-ci avait des propositions rivales. Si les \
-                 voix se partagent ou se perdent, il faut pouvoir revoter. Raft appelle ces tours des mandats."
+                 voix se partagent ou se perdent, il faut pouvoir revoter."
             )
         } else {
             translate!(

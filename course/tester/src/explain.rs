@@ -262,8 +262,18 @@ impl Report {
             lines.extend(texts.into_iter().map(|text| (*at_ns, usize::MAX, 1, text)));
         }
         let steps = &self.trace.steps[..self.failing_step().map_or(0, |last| last + 1)];
+        let language = self.options.language;
+        let has_action = steps.iter().any(|step| matches!(step.event, Event::Action(_)));
         let faults = steps.iter().filter_map(|step| {
-            let text = step.event.describe_fault(self.options.language)?;
+            let text = match step.event {
+                // The end of an action's fault has no event of its own.
+                Event::TimeLimit if has_action => translate!(
+                    language,
+                    "All faults are over, and every node runs.",
+                    "Toutes les pannes sont terminées, et tous les nœuds tournent."
+                ),
+                _ => step.event.describe_fault(language)?,
+            };
             concerns_facts(&text, violation).then_some((step.at_ns, step.sent.start, 0, text))
         });
         let faults: Vec<_> = faults.collect();
