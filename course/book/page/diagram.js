@@ -460,6 +460,9 @@
     new ResizeObserver(() => requestAnimationFrame(draw)).observe(place);
   }
 
+  /** How each widget's latest sequence is drawn for a new width. @type {WeakMap<HTMLElement, () => void>} */
+  const redrawings = new WeakMap();
+
   /**
    * For widgets: draws a sequence without sentences and buttons into a place.
    * @type {(place: HTMLElement, parts: string[], lines: string[]) => void}
@@ -469,6 +472,8 @@
     const { head, panels, used } = drawSequence(parse(parts.join("\n")), [parse(lines.join("\n"))], width);
     panels[0].setAttribute("height", `${Math.max(120, Number(panels[0].getAttribute("height")))}`);
     place.replaceChildren(head ?? "", ...panels, drawKey(used, []));
+    if (!redrawings.has(place)) addEventListener("resize", () => redrawings.get(place)?.());
+    redrawings.set(place, () => drawInto(place, parts, lines));
   }
   Object.assign(window, { archipelSequence: drawInto });
 

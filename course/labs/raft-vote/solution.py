@@ -373,7 +373,7 @@ class Raft:
                 self.save_entries(index, entries[index - previous - 1 :])
                 break
         # </short raft-log>
-        # Entries behind this index may be those of an earlier leader.
+        # Entries after `confirmed` may be those of an earlier leader.
         confirmed = previous + len(entries)
         # <short raft-log>
         #en: (Session 10, step 4) Call `self.commit_through` with the leader's `commit`, but not beyond

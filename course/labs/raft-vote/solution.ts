@@ -407,7 +407,7 @@ class Raft {
     const firstNew = entries.findIndex((entry, offset) => this.log[previous + 1 + offset]?.term !== entry.term);
     if (firstNew >= 0) this.saveEntries(previous + 1 + firstNew, entries.slice(firstNew));
     // </short raft-log>
-    // Entries behind this index may be those of an earlier leader.
+    // Entries after `confirmed` may be those of an earlier leader.
     const confirmed = previous + entries.length;
     // <short raft-log>
     //en: (Session 10, step 4) Call `this.commitThrough` with the leader's `commit`, but not beyond `confirmed`.

@@ -55,9 +55,10 @@ rules! {
         "Un suiveur enregistre les entrées qui se raccordent à son journal, et répond avec l'index de la dernière qui \
          concorde.";
     KEEP_ENTRIES = "keep-entries":
-        "A follower deletes entries only where they conflict with the leader's. The leader counts on the others.",
-        "Un suiveur ne supprime des entrées que là où elles contredisent celles du leader. Le leader compte sur les \
-         autres.";
+        "A follower stores the entries that it acknowledges, and deletes entries only where they conflict with the \
+         leader's. The leader counts on the others.",
+        "Un suiveur stocke les entrées qu'il acquitte, et n'en supprime que là où elles contredisent celles du \
+         leader. Le leader compte sur les autres.";
     COMMIT_LIMIT = "commit-limit":
         "A follower commits no further than the last entry that the same `append` has confirmed.",
         "Un suiveur ne valide rien au-delà de la dernière entrée que le même `append` a confirmée.";
