@@ -16,7 +16,15 @@ const EDITOR_MODULES: [&str; 6] = [
     "licences.txt",
 ];
 
+/// The stack of the main thread on Linux and macOS. Windows would give it only 1 MiB.
+const STACK_BYTES: usize = 8 << 20;
+
 fn main() {
+    if env::var_os("CARGO_CFG_WINDOWS").is_some() {
+        let is_msvc = env::var("CARGO_CFG_TARGET_ENV").is_ok_and(|name| name == "msvc");
+        let option = if is_msvc { "/STACK:" } else { "-Wl,--stack," };
+        println!("cargo::rustc-link-arg-bins={option}{STACK_BYTES}");
+    }
     println!("cargo::rerun-if-env-changed=ARCHIPEL_PLAY_MODULES");
     let folder = env::var("ARCHIPEL_PLAY_MODULES").unwrap_or_else(|_| BUILT.to_owned());
     println!("cargo::rerun-if-changed={folder}");

@@ -1,10 +1,11 @@
 //! [`CourseProgress`]: the labs and exercises that this user has solved in a terminal, and the hints that were shown.
 //!
-//! It is the file `archipel/course.json` below `XDG_STATE_HOME`, or below `~/.local/state`. Losing it loses no work.
+//! It is the file `archipel/course.json` below `XDG_STATE_HOME`, or else below `~/.local/state`, which on Windows is
+//! `%LOCALAPPDATA%`. Losing it loses no work.
 
-use std::{env, fs, io, path::PathBuf, process};
+use std::{fs, io, path::PathBuf, process};
 
-use command::table::escape_line;
+use command::{desktop, table::escape_line};
 use serde_json::{Map, Value, json};
 
 /// For the name of each lab and exercise: `solved`, the broken `rule`, and the number of `hints` and `hints:RULE`.
@@ -87,8 +88,5 @@ fn hints_field(rule: Option<&str>) -> String {
 }
 
 fn path() -> Option<PathBuf> {
-    let variable = |name| env::var_os(name).map(PathBuf::from).filter(|path| path.is_absolute());
-    let state =
-        variable("XDG_STATE_HOME").or_else(|| Some(variable("HOME")?.join(".local/state")))?;
-    Some(state.join("archipel/course.json"))
+    Some(desktop::state_folder()?.join("archipel").join("course.json"))
 }

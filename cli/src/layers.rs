@@ -40,7 +40,7 @@ const LAYERS: &[Layer] = &[
     },
     Layer {
         name: "command",
-        place: "cli/src/arguments/mod.rs",
+        place: "cli/src/server_commands/present.rs",
         has_row: |system, _| Arguments::command().find_subcommand(system).is_some(),
         exceptions: &[
             ("bank", "`archipel shop` runs it"),

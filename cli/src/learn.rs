@@ -1,7 +1,6 @@
 //! `archipel learn`: the course. Its figures are the cluster of `archipel play`.
 
 use std::{
-    env,
     net::{IpAddr, Ipv4Addr, SocketAddr, TcpListener},
     path::{self, Path, PathBuf},
 };
@@ -9,6 +8,7 @@ use std::{
 use book::{Language, example_programs, site_file, site_files};
 use clap::Args;
 use command::{
+    desktop,
     exit::{CommandError, CommandResult, Exit},
     table::escape_line,
 };
@@ -108,7 +108,7 @@ pub(crate) fn run(options: &LearnOptions) -> CommandResult {
 }
 
 fn serve(options: &LearnOptions, page: &str) -> CommandResult {
-    let folder = options.dir.canonicalize().or_else(|_| path::absolute(&options.dir));
+    let folder = dunce::canonicalize(&options.dir).or_else(|_| path::absolute(&options.dir));
     let machine =
         Machine::new(folder.map_err(|error| CommandError::usage(format!("--dir: {error}.")))?);
     // A failed lab names a page, and the course is often open already.
@@ -136,7 +136,7 @@ fn serve(options: &LearnOptions, page: &str) -> CommandResult {
     );
     println!("{text}");
     if !options.no_open {
-        play::open(&page);
+        desktop::open_in_browser(&page);
     }
     play::serve(listener, site, Some(machine))
 }
@@ -154,9 +154,9 @@ fn write_examples(folder: &Path) -> CommandResult {
 
 /// The requested language, or that of the terminal.
 pub(crate) fn language(requested: Option<&str>) -> Language {
-    let of_terminal =
-        || ["LC_ALL", "LC_MESSAGES", "LANG"].into_iter().find_map(|name| env::var(name).ok());
-    Language::from_tag(&requested.map(str::to_owned).or_else(of_terminal).unwrap_or_default())
+    Language::from_tag(
+        &requested.map(str::to_owned).or_else(desktop::language_tag).unwrap_or_default(),
+    )
 }
 
 fn find(name: &str, find_play_file: fn(&str) -> Option<ServedFile>) -> Option<ServedFile> {

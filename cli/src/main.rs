@@ -1,41 +1,68 @@
 //! archipel: real distributed systems that you can run, break and understand.
 
 mod arguments;
-mod backup;
-mod bench;
-mod certs;
-mod chat;
 mod check;
 mod completions;
 mod course_progress;
-mod dht;
 mod docs;
-mod doctor;
-mod dynamo;
 mod exercise;
-mod export;
-mod fault;
-mod import;
-mod kv;
 mod lab;
-#[cfg(test)]
-mod layers;
-mod leader;
 mod learn;
-mod line_reader;
 mod manual;
-mod member;
-mod openapi;
-mod output_file;
 mod play;
-mod queue;
-mod replay;
-mod restore;
-mod send_once;
+mod server_commands;
 mod sim;
+
+// The commands of the servers, which Windows does not have.
+#[cfg(unix)]
+mod backup;
+#[cfg(unix)]
+mod bench;
+#[cfg(unix)]
+mod certs;
+#[cfg(unix)]
+mod chat;
+#[cfg(unix)]
+mod dht;
+#[cfg(unix)]
+mod doctor;
+#[cfg(unix)]
+mod dynamo;
+#[cfg(unix)]
+mod export;
+#[cfg(unix)]
+mod fault;
+#[cfg(unix)]
+mod import;
+#[cfg(unix)]
+mod kv;
+#[cfg(unix)]
+mod leader;
+#[cfg(unix)]
+mod line_reader;
+#[cfg(unix)]
+mod member;
+#[cfg(unix)]
+mod openapi;
+#[cfg(unix)]
+mod output_file;
+#[cfg(unix)]
+mod queue;
+#[cfg(unix)]
+mod replay;
+#[cfg(unix)]
+mod restore;
+#[cfg(unix)]
+mod send_once;
+#[cfg(unix)]
 mod status;
+#[cfg(unix)]
 mod store;
+#[cfg(unix)]
 mod user;
+
+#[cfg(all(test, unix))]
+mod layers;
 
 use std::{
     io::{self, Write},
@@ -44,13 +71,13 @@ use std::{
 
 use clap::CommandFactory;
 use command::{
-    block_on,
+    desktop,
     exit::{self, CommandError, CommandResult, Exit},
     stop_signals, table,
 };
 use serde_json::json;
 
-use arguments::{Arguments, Command, ParsedArguments, parse_node_options};
+use arguments::{Arguments, Command, ParsedArguments};
 
 /// mimalloc is fast where many small blocks are allocated in one thread and freed in another.
 #[global_allocator]
@@ -58,6 +85,7 @@ static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 
 fn main() -> ExitCode {
     exit::handle_closed_stdout();
+    desktop::prepare_console();
     stop_signals::stop_in_container();
     let parsed = arguments::parse(std::env::args_os().collect());
     let wants_json = parsed.as_ref().is_ok_and(ParsedArguments::wants_json);
@@ -78,35 +106,13 @@ fn fail(error: &CommandError, wants_json: bool) -> Exit {
 
 fn run(ParsedArguments { command, matches }: ParsedArguments) -> CommandResult {
     match command {
-        Command::Up(options) => supervisor::run(&options),
-        Command::Node(options) => node::run(&options, &matches, play::pages_of_node()),
-        Command::Import(options) => import::run(&options, parse_node_options),
-        Command::Export(options) => block_on(export::run(&options)),
-        Command::Backup(options) => block_on(backup::run(&options)),
-        Command::Restore(options) => restore::run(&options, parse_node_options),
-        Command::Certs(command) => certs::run(&command),
-        Command::User(command) => user::run(&command),
-        Command::Kv(command) => block_on(kv::run(&command)),
-        Command::Queue(command) => block_on(queue::run(&command)),
-        Command::Store(command) => block_on(store::run(&command)),
-        Command::Chat(command) => block_on(chat::run(&command)),
-        Command::Shop(options) => shop_demo::run(&options),
-        Command::Dynamo(command) => block_on(dynamo::run(&command)),
-        Command::Status(options) => block_on(status::run(&options)),
-        Command::Fault(command) => block_on(fault::run(&command)),
-        Command::Doctor(options) => block_on(doctor::run(&options, &matches)),
-        Command::Member(command) => block_on(member::run(&command)),
-        Command::Leader(command) => block_on(leader::run(&command)),
-        Command::Bench(command) => bench::run(&command),
-        Command::Dht(command) => dht::run(&command),
+        Command::Server(command) => server_commands::run(command, &matches),
         Command::Check(options) => check::run(&options),
         Command::Sim(options) => sim::run(&options),
         Command::Lab(command) => lab::run(&command),
         Command::Learn(options) => learn::run(&options),
         Command::Exercise(options) => exercise::run(&options),
         Command::Play(options) => play::run(&options),
-        Command::Replay(options) => replay::run(&options),
-        Command::Openapi(options) => openapi::run(&options),
         Command::Completions(options) => completions::run(&options, &Arguments::command()),
         Command::Man(options) => manual::run(&options, Arguments::command()),
         Command::Docs(options) => docs::run(&options),

@@ -15,6 +15,7 @@ declare const process: {
     on(event: string, listener: (text: string) => void): void;
   };
   env: Record<string, string | undefined>;
+  platform: string;
   exit(code: number): never;
 };
 
@@ -311,12 +312,13 @@ function warn(text: string, place: string): void {
 
 function greeting(): string {
   const { LC_ALL, LC_MESSAGES, LANG } = process.env;
+  const key = process.platform === "win32" ? "Ctrl-C" : "Ctrl-D";
   if ((LC_ALL || LC_MESSAGES || LANG || "").startsWith("fr")) {
     return `Ce programme est un nœud : il attend des messages en JSON sur son entrée standard.
-Pour le tester, quittez avec Ctrl-D et lancez \`archipel lab check\`.`;
+Pour le tester, quittez avec ${key} et lancez \`archipel lab check\`.`;
   }
   return `This program is a node: it waits for messages in JSON on its standard input.
-To test it, leave with Ctrl-D and run \`archipel lab check\`.`;
+To test it, leave with ${key} and run \`archipel lab check\`.`;
 }
 
 const writeLine = console.log;

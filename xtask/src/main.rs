@@ -33,6 +33,7 @@ mod succeed;
 mod tidy;
 mod upgrade;
 mod versus;
+mod windows;
 mod zoo;
 
 use std::{
@@ -71,6 +72,8 @@ Development tasks of this project.
                                which are installed first: --against etcd, --members N, --seeds N, --quick
   cargo xtask package          write an archive and a .deb with the program, its manual and the systemd unit, and
                                print how to install them: --profile NAME
+  cargo xtask windows          build the program for Windows, and test the course under Wine: [--program FILE]
+                               [TEST...], such as Labs or Solutions.test_echo_python
   cargo xtask bom              write the bill of materials of the released program, as a CycloneDX document
   cargo xtask protocol         generate the Rust types of etcd's messages from the proto files
   cargo xtask compose          build the images, start the compose files and run the course's exercises, which needs
@@ -108,6 +111,7 @@ fn main() -> ExitCode {
         ["zoo", rest @ ..] => zoo::plan(rest).and_then(|plan| zoo::run(&root, &plan)),
         ["foreign", rest @ ..] => foreign::plan(rest).and_then(|plan| foreign::run(&root, &plan)),
         ["package", rest @ ..] => package::run(&root, rest),
+        ["windows", rest @ ..] => windows::run(&root, rest),
         ["bom"] => bom::run(&root),
         ["protocol"] => protocol::write(&root),
         ["compose", rest @ ..] => compose::plan(rest).and_then(|built| compose::run(&root, built)),

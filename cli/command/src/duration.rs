@@ -1,6 +1,8 @@
 //! Durations in options and configuration files: `500ms`, `10m`, `2h`, `1h30m`.
 
-use std::{ops::RangeInclusive, time::Duration};
+use std::{any::TypeId, ops::RangeInclusive, time::Duration};
+
+use clap::Arg;
 
 /// A millisecond. This and the other units are numbers of milliseconds.
 pub const MILLISECOND: u64 = 1;
@@ -49,6 +51,19 @@ pub fn format(duration: Duration) -> String {
         Some((unit, name)) => format!("{}{name}", ms / unit),
         None => format!("{ms}ms"),
     }
+}
+
+/// Refuses a bare number under the current name of an option whose old name gave the unit. Otherwise `--ttl 10` would
+/// be ten seconds in `kv put`, and ten milliseconds in `queue put`, where it used to be `--ttl-ms`.
+pub fn check_unit(option: &Arg, value: &str) -> Result<(), String> {
+    let was_renamed = option.get_aliases().is_some_and(|aliases| !aliases.is_empty());
+    let is_duration = option.get_value_parser().type_id() == TypeId::of::<Duration>();
+    if was_renamed && is_duration && matches!(value.parse::<u64>(), Ok(1..)) {
+        return Err(format!(
+            "{value} has no unit; write {value}ms, {value}s, {value}m or {value}h"
+        ));
+    }
+    Ok(())
 }
 
 #[cfg(test)]

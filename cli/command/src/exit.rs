@@ -76,6 +76,9 @@ impl From<Exit> for ExitCode {
     }
 }
 
+/// The system's codes for a pipe without a reader: `ERROR_BROKEN_PIPE` and `ERROR_NO_DATA`, or `EPIPE`.
+const CLOSED_PIPE_ERRORS: &[i32] = if cfg!(windows) { &[109, 232] } else { &[32] };
+
 /// Exits quietly when the reader of standard output has closed the pipe, as in `archipel kv list | head`. If standard
 /// output fails for another reason, prints an error and exits. Without this hook, `println!` would panic.
 pub fn handle_closed_stdout() {
@@ -86,10 +89,11 @@ pub fn handle_closed_stdout() {
             return;
         }
         let message = info.payload_as_str().unwrap_or_default();
-        if message.starts_with("failed printing to stdout: Broken pipe") {
-            process::exit(Exit::Success as i32);
-        }
         if let Some(reason) = message.strip_prefix("failed printing to stdout: ") {
+            if CLOSED_PIPE_ERRORS.iter().any(|code| reason.ends_with(&format!("(os error {code})")))
+            {
+                process::exit(Exit::Success as i32);
+            }
             let _ = writeln!(io::stderr(), "archipel: The output could not be written: {reason}.");
             process::exit(Exit::OutputError as i32);
         }

@@ -1,13 +1,19 @@
 //! What all commands of `archipel` share: exit codes, output, signals, and the options that name a cluster.
 
+#[cfg(unix)]
 pub mod authority;
 pub mod cluster;
+pub mod desktop;
 pub mod duration;
 pub mod exit;
 pub mod live_lines;
+pub mod log_lines;
 pub mod number;
+pub mod origin_options;
+pub mod peer;
 pub mod plot;
 pub mod progress;
+pub mod shell;
 pub mod status;
 pub mod stop_signals;
 pub mod table;

@@ -5,8 +5,8 @@ use std::{
     iter,
 };
 
-use rustix::termios::tcgetwinsize;
 use serde_json::Value;
+use terminal_size::terminal_size_of;
 
 /// The number of spaces between columns.
 const GAP: usize = 2;
@@ -85,16 +85,12 @@ pub fn terminal_width() -> usize {
     if !stdout.is_terminal() {
         return usize::MAX;
     }
-    let columns = tcgetwinsize(&stdout).map_or(80, |size| usize::from(size.ws_col));
-    if columns == 0 { 80 } else { columns }
+    terminal_size_of(stdout).map_or(80, |(width, _)| width.0.into())
 }
 
 /// The height of the terminal in lines; unlimited if standard output is not a terminal.
 pub fn terminal_height() -> usize {
-    match tcgetwinsize(io::stdout()) {
-        Ok(size) if size.ws_row > 0 => usize::from(size.ws_row),
-        _ => usize::MAX,
-    }
+    terminal_size_of(io::stdout()).map_or(usize::MAX, |(_, height)| height.0.into())
 }
 
 /// Cuts `text` to `width` characters, with an ellipsis at the end.

@@ -7,20 +7,13 @@ use command::duration;
 
 use crate::{SampleRate, system::System};
 
-/// Refuses a bare number under the current name of an option whose old name gave the unit. Otherwise `--ttl 10` would
-/// be ten seconds in `kv put`, and ten milliseconds in `queue put`, where it used to be `--ttl-ms`.
+/// Refuses a value that has the unit of an option's old name.
 pub fn check_unit(option: &Arg, value: &str) -> Result<(), String> {
-    let was_renamed = option.get_aliases().is_some_and(|aliases| !aliases.is_empty());
-    let kind = option.get_value_parser().type_id();
-    match value.parse::<u64>() {
-        Ok(1..) if was_renamed && kind == TypeId::of::<Duration>() => {
-            Err(format!("{value} has no unit; write {value}ms, {value}s, {value}m or {value}h"))
-        }
-        Ok(2..) if kind == TypeId::of::<SampleRate>() => {
-            Err("write a fraction from 0 to 1, such as 0.01, or a percentage".to_owned())
-        }
-        _ => Ok(()),
+    let is_rate = option.get_value_parser().type_id() == TypeId::of::<SampleRate>();
+    if is_rate && matches!(value.parse::<u64>(), Ok(2..)) {
+        return Err("write a fraction from 0 to 1, such as 0.01, or a percentage".to_owned());
     }
+    duration::check_unit(option, value)
 }
 
 /// A value as TOML, if it may have been given in an old form, which the current key does not accept.

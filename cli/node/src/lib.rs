@@ -13,16 +13,13 @@ mod config_values;
 pub mod fuzzing;
 mod join;
 mod leaderless;
-mod log_lines;
 mod memory;
 mod options;
-mod peer;
 pub mod plan;
 pub mod recording;
 pub mod restore;
 mod run;
 mod security;
-pub mod session_thread;
 mod status_log;
 mod stop;
 pub mod system;
@@ -32,17 +29,18 @@ use std::path::Path;
 
 use clap::ArgMatches;
 use command::exit::{CommandError, CommandResult, Exit};
+pub use command::{
+    origin_options::OriginOptions,
+    peer::{PEER_PORT_OFFSET, Peer},
+};
 use host_io::{FolderIdentity, HostConfig, StartError, StartMode};
 
 pub use config_values::check_unit;
-pub use log_lines::init_plain as init_plain_log;
-use options::CLUSTER_TOKEN;
+use options::{CLUSTER_TOKEN, LogFormat};
 pub use options::{NodeOptions, node_command, replicas_parser};
-pub use peer::{PEER_PORT_OFFSET, Peer};
 use plan::Addresses;
 use run::start_error;
 pub use run::{Pages, folder_error};
-pub use security::OriginOptions;
 use security::Security;
 use traces::SampleRate;
 
@@ -81,7 +79,7 @@ pub fn run(options: &NodeOptions, matches: &ArgMatches, pages: Pages) -> Command
     if options.check {
         return check(options, &addresses, identity.as_ref());
     }
-    log_lines::init(options.log, options.log_level);
+    command::log_lines::init(options.log_level.into(), options.log == LogFormat::Json);
     if identity.is_none() {
         restore::before_start(options)?;
         identity = read_identity()?;

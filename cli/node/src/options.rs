@@ -12,11 +12,11 @@ use command::{
     cluster::DEFAULT_PORT,
     duration::{self, HOUR, MILLISECOND, MINUTE, SECOND},
     number::mib_parser,
+    peer::Peer,
 };
 
 use crate::{
     memory::MIB_MIN,
-    peer::Peer,
     security::SecurityOptions,
     system::{self, System},
     traces::SampleRate,
@@ -450,6 +450,17 @@ pub(crate) enum LogLevel {
     Info,
     /// What a developer wants to know.
     Debug,
+}
+
+impl From<LogLevel> for tracing::Level {
+    fn from(level: LogLevel) -> Self {
+        match level {
+            LogLevel::Error => Self::ERROR,
+            LogLevel::Warn => Self::WARN,
+            LogLevel::Info => Self::INFO,
+            LogLevel::Debug => Self::DEBUG,
+        }
+    }
 }
 
 const EXAMPLES: &str = "\

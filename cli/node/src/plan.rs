@@ -2,7 +2,10 @@
 
 use std::{collections::BTreeMap, net::IpAddr, path::PathBuf};
 
-use command::exit::{CommandError, CommandResult};
+use command::{
+    exit::{CommandError, CommandResult},
+    peer::{PEER_PORT_OFFSET, Peer, host_in_address},
+};
 use host_io::StartMode;
 use kernel::{ClusterId, DiskId, Member, Membership, NodeId};
 use xxhash_rust::xxh3::{xxh3_64, xxh3_128};
@@ -10,7 +13,6 @@ use xxhash_rust::xxh3::{xxh3_64, xxh3_128};
 use crate::{
     leaderless,
     options::{CLUSTER_TOKEN, NodeOptions},
-    peer::{PEER_PORT_OFFSET, Peer, host_in_address},
     system,
 };
 

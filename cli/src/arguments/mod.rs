@@ -3,10 +3,10 @@
 mod groups;
 mod old_names;
 mod service_links;
-#[cfg(test)]
+#[cfg(all(test, unix))]
 mod tests;
 
-use std::{ffi::OsString, path::PathBuf};
+use std::ffi::OsString;
 
 use clap::{
     ArgMatches, CommandFactory, FromArgMatches, Parser, Subcommand,
@@ -14,40 +14,18 @@ use clap::{
     error::{ContextKind, ContextValue, ErrorKind},
 };
 use command::exit::{self, CommandError, CommandResult};
-use node::{NodeOptions, config_file, node_command};
-use shop_demo::ShopOptions;
-use supervisor::UpOptions;
 
 use crate::{
-    backup::BackupOptions,
-    bench::BenchCommand,
-    certs::CertsCommand,
-    chat::ChatCommand,
     check::CheckOptions,
     completions::CompletionsOptions,
-    dht::DhtCommand,
     docs::DocsOptions,
-    doctor::DoctorOptions,
-    dynamo::DynamoCommand,
     exercise::ExerciseOptions,
-    export::ExportOptions,
-    fault::FaultCommand,
-    import::ImportOptions,
-    kv::KvCommand,
     lab::{self, LabCommand},
-    leader::LeaderCommand,
     learn::LearnOptions,
     manual::ManOptions,
-    member::MemberCommand,
-    openapi::OpenapiOptions,
     play::PlayOptions,
-    queue::QueueCommand,
-    replay::ReplayOptions,
-    restore::RestoreOptions,
+    server_commands::{self, ServerCommand},
     sim::SimOptions,
-    status::StatusOptions,
-    store::StoreCommand,
-    user::UserCommand,
 };
 
 /// A course on distributed systems, with labs, a simulator and real servers.
@@ -74,39 +52,8 @@ fn version() -> String {
 /// All subcommands. The comment of their options is their help text.
 #[derive(Debug, Subcommand)]
 pub(crate) enum Command {
-    Up(UpOptions),
-    Node(Box<NodeOptions>),
-    Import(Box<ImportOptions>),
-    Export(ExportOptions),
-    Backup(BackupOptions),
-    Restore(RestoreOptions),
-    #[command(subcommand)]
-    Certs(CertsCommand),
-    #[command(subcommand)]
-    User(UserCommand),
-    #[command(subcommand)]
-    Kv(KvCommand),
-    #[command(subcommand)]
-    Queue(QueueCommand),
-    #[command(subcommand, hide = true)]
-    Store(StoreCommand),
-    #[command(subcommand)]
-    Chat(ChatCommand),
-    Shop(ShopOptions),
-    #[command(subcommand)]
-    Dynamo(DynamoCommand),
-    Status(StatusOptions),
-    Doctor(DoctorOptions),
-    #[command(subcommand)]
-    Fault(FaultCommand),
-    #[command(subcommand)]
-    Member(MemberCommand),
-    #[command(subcommand)]
-    Leader(LeaderCommand),
-    #[command(subcommand)]
-    Dht(DhtCommand),
-    #[command(subcommand)]
-    Bench(BenchCommand),
+    #[command(flatten)]
+    Server(ServerCommand),
     Check(CheckOptions),
     Learn(LearnOptions),
     Exercise(ExerciseOptions),
@@ -114,8 +61,6 @@ pub(crate) enum Command {
     Lab(LabCommand),
     Play(Box<PlayOptions>),
     Sim(Box<SimOptions>),
-    Replay(ReplayOptions),
-    Openapi(OpenapiOptions),
     Completions(CompletionsOptions),
     Man(ManOptions),
     Docs(DocsOptions),
@@ -153,19 +98,9 @@ pub(crate) fn parse(mut args: Vec<OsString>) -> CommandResult<ParsedArguments> {
     lab::repair_dashes(&mut args);
     let mut root = command();
     let matches = root.try_get_matches_from_mut(&args);
-    let mut matches = matches.unwrap_or_else(|error| improve_error(error, &args).exit());
+    let matches = matches.unwrap_or_else(|error| improve_error(error, &args).exit());
     old_names::check_units(&root, &matches, &args).map_err(CommandError::usage)?;
-    if let Some(("node", node)) = matches.subcommand()
-        && let Some(path) = node.get_one::<PathBuf>("config")
-    {
-        let flags = config_file::flags(path, &node_command(), node)?;
-        let position =
-            1 + args.iter().position(|arg| arg == "node").expect("clap has just found it");
-        let (before, after) = args.split_at(position);
-        let all_args = before.iter().chain(&flags).chain(after).cloned();
-        let all_matches = command().try_get_matches_from(all_args);
-        matches = all_matches.map_err(|error| config_file::combination_error(path, &error))?;
-    }
+    let matches = server_commands::with_config_file(matches, &args)?;
     service_links::warn(&matches);
     let parsed = Arguments::from_arg_matches(&matches).unwrap_or_else(|error| error.exit());
     Ok(ParsedArguments { command: parsed.command, matches })
@@ -208,14 +143,4 @@ fn suggest_group(mut error: clap::Error, args: &[OsString]) -> clap::Error {
         error.insert(ContextKind::Suggested, ContextValue::StyledStrs(vec![suggestion]));
     }
     error
-}
-
-/// Parses the options after the two dashes like those of `archipel node`, including a configuration file.
-pub(crate) fn parse_node_options(args: &[String]) -> CommandResult<NodeOptions> {
-    let before = ["archipel", "node"].into_iter().map(OsString::from);
-    let args = before.chain(args.iter().map(OsString::from)).collect();
-    match parse(args)?.command {
-        Command::Node(node) => Ok(*node),
-        _ => unreachable!("the command is node"),
-    }
 }

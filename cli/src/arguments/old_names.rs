@@ -13,9 +13,9 @@ use clap::{
     Arg, ArgMatches, Command,
     builder::{PossibleValue, PossibleValuesParser},
 };
-use node::check_unit;
 
 use super::service_links;
+use crate::server_commands::check_unit;
 
 /// The current and the old name of environment variables.
 const VARIABLES: [(&str, &str); 5] = [

@@ -11,6 +11,7 @@
 
 mod compose;
 mod course;
+mod lab_file;
 mod play;
 mod program_options;
 mod run_options;

@@ -7,8 +7,8 @@ use command::{
     exit::{CommandError, CommandResult},
     progress::Progress,
 };
-use node::session_thread::Session;
 use player::address_hash;
+use session_thread::Session;
 use tester::{
     language::Language, options::Options, playback::LabSession, report::Report, translate,
 };

@@ -3,6 +3,7 @@
 use std::ffi::OsString;
 
 use clap::Args;
+pub(super) use command::shell::quote;
 use command::{
     exit::{CommandError, CommandResult},
     table::escape_line,
@@ -55,17 +56,6 @@ pub(crate) fn choose_time(programs: &[Program], wish: TimeWish) -> bool {
     time.is_virtual
 }
 
-/// A word for a POSIX shell.
-pub(super) fn quote(word: &str) -> String {
-    let is_plain =
-        |character: char| character.is_ascii_alphanumeric() || "-_./,:=+@%".contains(character);
-    if !word.is_empty() && word.chars().all(is_plain) {
-        word.to_owned()
-    } else {
-        format!("'{}'", word.replace('\'', r"'\''"))
-    }
-}
-
 /// Splits a command into words at spaces that are not in quotes. No shell is involved, so nothing is expanded.
 pub(super) fn split_words(command: &str) -> Result<Vec<OsString>, String> {
     let (mut words, mut word, mut open_quote) = (Vec::new(), None::<String>, None);
@@ -90,7 +80,7 @@ pub(super) fn split_words(command: &str) -> Result<Vec<OsString>, String> {
 
 #[cfg(test)]
 mod tests {
-    use super::{quote, split_words};
+    use super::split_words;
 
     #[test]
     fn quotes_keep_a_word_together() {
@@ -100,7 +90,5 @@ mod tests {
         );
         assert!(split_words("python3 'node.py").is_err());
         assert!(split_words(" ").is_err());
-        assert_eq!(quote("./a.py"), "./a.py");
-        assert_eq!(quote("it's $HOME"), r"'it'\''s $HOME'");
     }
 }

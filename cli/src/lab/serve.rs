@@ -12,16 +12,19 @@ use clap::{Args, value_parser};
 use command::{
     duration::{self, HOUR, MILLISECOND, MINUTE},
     exit::{CommandError, CommandResult, Exit},
+    log_lines,
     number::mib_parser,
+    origin_options::OriginOptions,
+    peer::{PEER_PORT_OFFSET, Peer},
     stop_signals::StopSignals,
 };
 use framework::origin::Origins;
 use labs::{Lab, Witness};
-use node::{OriginOptions, PEER_PORT_OFFSET, Peer, init_plain_log};
 use runner::Program;
 use serve::{Config, Page, Secret, ServeError};
 
-use crate::play::pages_of_node;
+use super::lab_file;
+use crate::play::CLUSTER_PAGE;
 
 /// The port for clients, unless an option names another one.
 const DEFAULT_PORT: u16 = 3001;
@@ -131,12 +134,13 @@ pub(crate) struct ServeOptions {
 }
 
 fn secret(text: &str) -> Result<Secret, String> {
-    if text.trim().chars().count() < SECRET_CHARACTERS_MIN {
+    let secret = Secret::new(text);
+    if secret.character_count() < SECRET_CHARACTERS_MIN {
         return Err(format!(
             "a secret has at least {SECRET_CHARACTERS_MIN} characters; put several words in quotes"
         ));
     }
-    Ok(Secret::new(text))
+    Ok(secret)
 }
 
 fn judged_lab(name: &str) -> Result<&'static Lab, String> {
@@ -153,16 +157,14 @@ fn judged_lab(name: &str) -> Result<&'static Lab, String> {
 /// The lab in the `lab.toml` beside the program.
 fn lab_beside(command: &[OsString]) -> Option<String> {
     let program = command.iter().map(Path::new).rfind(|word| word.is_file())?;
-    let text = fs::read_to_string(program.with_file_name("lab.toml")).ok()?;
-    let table: toml::Table = text.trim_start_matches('\u{feff}').parse().ok()?;
-    Some(table.get("lab")?.as_str()?.to_owned())
+    lab_file::parse(fs::read(program.with_file_name(lab_file::NAME)).ok()?)
 }
 
 /// Serves the program until a signal arrives.
 pub(crate) async fn run(options: &ServeOptions) -> CommandResult {
     let config = configure(options)?;
     let mut signals = StopSignals::listen()?;
-    init_plain_log();
+    log_lines::init(tracing::Level::INFO, false);
     let stop = async {
         let signal = signals.next().await;
         tracing::info!("The node stops after {}.", signal.name());
@@ -216,7 +218,7 @@ fn configure(options: &ServeOptions) -> CommandResult<Config> {
         peer_address: SocketAddr::new(address, peer_port),
         secret: options.secret.clone(),
         rules_of: options.lab,
-        page: Page { lab, shared_files: pages_of_node().cluster },
+        page: Page { lab, shared_files: &CLUSTER_PAGE },
         request_types: options.request_types.clone(),
         limits: framework::Limits {
             connections_max: framework::raise_open_files(options.max_connections),
@@ -260,7 +262,7 @@ fn loopback_address(peer: &Peer) -> Option<IpAddr> {
 mod tests {
     use clap::{Args, Command, FromArgMatches};
 
-    use super::{ServeOptions, configure};
+    use super::{ServeOptions, configure, secret};
 
     /// The two addresses to listen on and those of the peers, or the error.
     fn addresses(line: &str) -> String {
@@ -293,6 +295,12 @@ mod tests {
         let line = "--peers n1=192.0.2.1:3001 --secret seven-green-otters";
         assert_eq!(addresses(line), r#"127.0.0.1:3001 0.0.0.0:4001 ["192.0.2.1:4001"]"#);
         assert!(addresses(&format!("{line} --trust-network")).starts_with("0.0.0.0:3001"));
+    }
+
+    #[test]
+    fn spaces_do_not_make_a_secret_longer() {
+        assert!(secret("a           b").is_err());
+        assert!(secret("ten green otters").is_ok());
     }
 
     #[test]

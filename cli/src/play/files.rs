@@ -3,7 +3,6 @@
 use std::sync::LazyLock;
 
 use framework::PageFile;
-use node::Pages;
 use player::ModuleNames;
 
 use super::serve::ServedFile;
@@ -32,12 +31,14 @@ static WITH_MODULES: LazyLock<Vec<PageFile>> = LazyLock::new(|| {
 });
 
 /// The page without the modules: `archipel play` runs the cluster.
-static WITHOUT_MODULES: LazyLock<Vec<PageFile>> = LazyLock::new(|| text_files(None).collect());
+pub(crate) static WITHOUT_MODULES: LazyLock<Vec<PageFile>> =
+    LazyLock::new(|| text_files(None).collect());
 
 /// The files that the page for the running cluster shares with this one.
 const SHARED: [&str; 2] = ["elements.js", "base.css"];
 
-static CLUSTER_PAGE: LazyLock<Vec<PageFile>> = LazyLock::new(|| {
+/// The page for the running cluster.
+pub(crate) static CLUSTER_PAGE: LazyLock<Vec<PageFile>> = LazyLock::new(|| {
     let shared = text_files(None).filter(|file| SHARED.contains(&file.name));
     shared.chain(cluster_page::FILES.iter().copied()).collect()
 });
@@ -53,16 +54,6 @@ fn text_files(modules: Option<ModuleNames<'static>>) -> impl Iterator<Item = Pag
 /// The files for any web server; `None` if the program was built without the modules.
 pub(crate) fn pages() -> Option<&'static [PageFile]> {
     if CLUSTER.is_empty() { None } else { Some(&WITH_MODULES) }
-}
-
-/// The pages that a node serves. Without the modules, `/play/` says how to get them.
-pub(crate) fn pages_of_node() -> Pages {
-    const NOTICE: &[PageFile] = &[PageFile {
-        name: "index.html",
-        content_type: "text/html; charset=utf-8",
-        bytes: include_bytes!("without_modules.html"),
-    }];
-    Pages { play: pages().unwrap_or(NOTICE), cluster: &CLUSTER_PAGE, replay: &WITHOUT_MODULES }
 }
 
 /// Finds a file of the page whose cluster runs in the browser.

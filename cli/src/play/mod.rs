@@ -17,24 +17,26 @@ use std::{
     fs, io,
     net::{Ipv4Addr, SocketAddr, TcpListener},
     path::{Path, PathBuf},
-    process,
 };
 
 use clap::Args;
-use client::Cluster;
 use command::{
     cluster::EntryOptions,
+    desktop::open_in_browser,
     exit::{CommandError, CommandResult, Exit},
-    table::escape_line,
 };
 pub(crate) use editor::EDITOR_FILES;
 use framework::PageFile;
-use node::recording::{self, CollectedRecordings};
 use player::address_hash;
 
-use crate::sim::{ScenarioOptions, print_mutants};
+use crate::{
+    server_commands::load_recording,
+    sim::{ScenarioOptions, print_mutants},
+};
 
-pub(crate) use files::{file_with_modules, file_without_modules, pages, pages_of_node};
+#[cfg(unix)]
+pub(crate) use files::WITHOUT_MODULES;
+pub(crate) use files::{CLUSTER_PAGE, file_with_modules, file_without_modules, pages};
 pub(crate) use runs::Runs;
 pub(crate) use serve::{ServedFile, Site, serve};
 
@@ -75,6 +77,16 @@ pub(crate) struct PlayOptions {
     /// Write the page to this folder, for any web server.
     #[arg(long, value_name = "FOLDER", conflicts_with_all = ["port", "no_open", "native"])]
     out: Option<PathBuf>,
+    #[command(flatten)]
+    recordings: RecordingOptions,
+    /// The scenario to open.
+    #[command(flatten)]
+    scenario: ScenarioOptions,
+}
+
+// The options for the recordings of a real cluster.
+#[derive(Args, Debug)]
+pub(crate) struct RecordingOptions {
     /// Show the last inputs of a running cluster, given the address of a node. If the cluster has users, only those
     /// with the role root may see them.
     #[arg(
@@ -84,10 +96,10 @@ pub(crate) struct PlayOptions {
         help_heading = "Recordings",
         conflicts_with_all = ["out", "recording"]
     )]
-    cluster: Vec<String>,
+    pub(crate) cluster: Vec<String>,
     /// Save the last inputs to this folder instead of showing them. The files contain data of all users.
     #[arg(long, value_name = "FOLDER", help_heading = "Recordings", requires = "cluster")]
-    save: Option<PathBuf>,
+    pub(crate) save: Option<PathBuf>,
     /// Show saved inputs: files, or a folder with them. A node that stops because of a violated invariant also leaves
     /// such a file in its data folder.
     #[arg(
@@ -97,12 +109,9 @@ pub(crate) struct PlayOptions {
         help_heading = "Recordings",
         conflicts_with = "out"
     )]
-    recording: Vec<PathBuf>,
+    pub(crate) recording: Vec<PathBuf>,
     #[command(flatten)]
-    entry: EntryOptions,
-    /// The scenario to open.
-    #[command(flatten)]
-    scenario: ScenarioOptions,
+    pub(crate) entry: EntryOptions,
 }
 
 /// Runs the command.
@@ -120,7 +129,7 @@ pub(crate) fn run(options: &PlayOptions) -> CommandResult {
         print_mutants();
         return Ok(Exit::Success);
     }
-    if !options.cluster.is_empty() || !options.recording.is_empty() {
+    if !options.recordings.cluster.is_empty() || !options.recordings.recording.is_empty() {
         return show_recording(options);
     }
     let address = address(&options.scenario)?;
@@ -144,42 +153,13 @@ fn show_recording(options: &PlayOptions) -> CommandResult {
             "A recording is no simulation, so it has no scenario. Leave the options of the scenario out.",
         ));
     }
-    let recording = if options.cluster.is_empty() {
-        recording::read_files(&options.recording)?
-    } else {
-        let collected = command::block_on(collect(options))?;
-        for missing in collected.missing() {
-            eprintln!(
-                "{} has no recording. {}",
-                escape_line(&missing.name),
-                escape_line(&missing.reason)
-            );
-        }
-        if let Some(folder) = &options.save {
-            let names = collected.save(folder)?;
-            println!(
-                "Saved to {}: {}. `archipel play --recording {0}` shows them. They contain data of all users.",
-                folder.display(),
-                names.join(", ")
-            );
-            return Ok(Exit::Success);
-        }
-        collected.decode()?
-    };
-    let site = Site { find: file_without_modules, runs: Some(Runs::of_recording(recording)) };
+    let Some(runs) = load_recording(&options.recordings)? else { return Ok(Exit::Success) };
+    let site = Site { find: file_without_modules, runs: Some(runs) };
     serve_and_open(site, options.port, !options.no_open, |port| {
         let page = format!("http://127.0.0.1:{port}/#recording");
         println!("The recording is at {page}\nStop with Ctrl-C.");
         page
     })
-}
-
-async fn collect(options: &PlayOptions) -> CommandResult<CollectedRecordings> {
-    let addresses = options.cluster.iter().map(|text| client::address(text));
-    let cluster = Cluster::new(addresses.collect::<Result<Vec<_>, _>>()?);
-    let cluster = cluster.with_entry(options.entry.entry()?);
-    let members = recording::request_members(&cluster).await?;
-    Ok(CollectedRecordings::request(&cluster, members).await)
 }
 
 /// The hash of the page's address. Without options, the page chooses a cluster.
@@ -208,7 +188,7 @@ pub(crate) fn serve_and_open(
     let listener = listen((Ipv4Addr::LOCALHOST, port).into())?;
     let page = announce(listener.local_addr().map_or(port, |address| address.port()));
     if opens_browser {
-        open(&page);
+        open_in_browser(&page);
     }
     serve(listener, site, None)
 }
@@ -247,16 +227,4 @@ pub(crate) fn files_for_web_servers() -> CommandResult<impl Iterator<Item = &'st
              and build the program again, or use a released package. Without --out, this command works as it is.",
         )
     })
-}
-
-/// Opens the page in the default browser, if there is one. The address has been printed in any case.
-pub(crate) fn open(page: &str) {
-    let program = if cfg!(target_os = "macos") { "open" } else { "xdg-open" };
-    let null = process::Stdio::null;
-    let _ = process::Command::new(program)
-        .arg(page)
-        .stdin(null())
-        .stdout(null())
-        .stderr(null())
-        .spawn();
 }

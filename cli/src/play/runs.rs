@@ -12,8 +12,8 @@ use std::{
     time::Duration,
 };
 
-use node::session_thread::{Session, SessionThread, store_panic_location};
-use player::{PlaySession, Recording};
+use player::PlaySession;
+use session_thread::{Session, SessionThread, store_panic_location};
 
 /// The most tabs with a run. Another one closes the run that was used least recently.
 const RUNS_MAX: usize = 16;
@@ -49,11 +49,6 @@ impl Runs {
     pub(crate) fn new() -> Self {
         set_hook(Box::new(store_panic_location));
         Self::default()
-    }
-
-    /// The same, for pages that show this recording.
-    pub(crate) fn of_recording(recording: Recording) -> Self {
-        Self::of_sessions(move || Box::new(PlaySession::with_recording(recording.clone())))
     }
 
     /// The same, for pages with other sessions.

@@ -3,6 +3,7 @@
 
 use std::{
     convert::Infallible,
+    io::ErrorKind::{ConnectionAborted, ConnectionReset},
     net::{IpAddr, TcpListener},
     sync::Arc,
 };
@@ -74,7 +75,14 @@ pub(crate) fn serve(listener: TcpListener, site: Site, machine: Option<Machine>)
         let is_on_loopback = listener.local_addr().map_err(server_error)?.ip().is_loopback();
         let server = Arc::new(Server { site, machine, is_on_loopback });
         loop {
-            let (stream, _) = listener.accept().await.map_err(server_error)?;
+            let stream = match listener.accept().await {
+                Ok((stream, _)) => stream,
+                // On macOS and Windows, this is a browser that has disconnected while it waited.
+                Err(error) if matches!(error.kind(), ConnectionAborted | ConnectionReset) => {
+                    continue;
+                }
+                Err(error) => return Err(server_error(error)),
+            };
             let server = Arc::clone(&server);
             tokio::spawn(async move {
                 let service = service_fn(|request| {

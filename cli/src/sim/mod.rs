@@ -18,12 +18,14 @@ mod progress;
 mod scenario_options;
 mod search;
 mod single_run;
+#[cfg(unix)]
 mod speed;
 mod summary;
 
 pub(crate) use mutants::print_mutants;
 pub(crate) use options::SimOptions;
 pub(crate) use scenario_options::ScenarioOptions;
+#[cfg(unix)]
 pub(crate) use speed::{SimBenchOptions, bench};
 
 use command::exit::{CommandError, CommandResult, Exit};

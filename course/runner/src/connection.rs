@@ -2,19 +2,11 @@
 
 use std::{
     collections::VecDeque,
-    fs::File,
-    io::{ErrorKind, Read, Write},
     mem,
-    os::{fd::OwnedFd, unix::process::ExitStatusExt},
     process::{Command, ExitStatus},
     time::{Duration, Instant},
 };
 
-use rustix::{
-    event::{PollFd, PollFlags, Timespec, poll},
-    io::{ioctl_fionbio, ioctl_fionread},
-    process::Signal,
-};
 use serde_json::Value;
 pub(crate) use tester::blame::quote;
 use tester::{
@@ -29,13 +21,18 @@ use tester::{
 
 use crate::{
     limits::{Allowance, CHECK_INTERVAL, Limits},
-    process::Process,
+    os::{
+        Signal,
+        pipes::{self, Interest, Reader, Writer, wait_for_any},
+    },
+    process::{Process, describe_exit},
     program::Program,
     traceback::{RecentLog, read_beside},
     usage::{Stall, Usage},
 };
 
-const READ_BYTES: usize = 64 << 10;
+/// While a program writes its stack, a longer line is cut.
+const LINE_BYTES_MAX: usize = 64 << 10;
 /// How long a program gets to write its stack, in its own time.
 const STACK_TIMEOUT: Duration = Duration::from_millis(500);
 /// The log of a node that has exited is read to its end, but a child may go on writing.
@@ -45,7 +42,7 @@ const EXIT_LINES_MAX: usize = 100_000;
 #[derive(Debug)]
 struct Stream {
     /// `None` once the node has closed it.
-    pipe: Option<File>,
+    pipe: Option<Reader>,
     name: [&'static str; 2],
     buffer: Vec<u8>,
     /// Where the next line begins, and how far there is no line break after that.
@@ -55,25 +52,18 @@ struct Stream {
 }
 
 impl Stream {
-    fn new(pipe: OwnedFd, name: [&'static str; 2], limits: &Limits) -> Self {
-        let (pipe, allowance) = (Some(without_blocking(pipe)), Allowance::new(limits.burst_bytes));
+    fn new(pipe: Reader, name: [&'static str; 2], limits: &Limits) -> Self {
+        let (pipe, allowance) = (Some(pipe), Allowance::new(limits.burst_bytes));
         Self { pipe, name, buffer: Vec::new(), line_start: 0, searched: 0, allowance }
     }
 
     /// Reads once, and returns the number of bytes.
-    fn read(&mut self, scratch: &mut [u8]) -> usize {
+    fn read(&mut self) -> usize {
         self.buffer.drain(..self.line_start);
         self.searched -= mem::take(&mut self.line_start);
-        match self.pipe.as_mut().map(|pipe| pipe.read(scratch)) {
-            Some(Ok(count @ 1..)) => {
-                self.buffer.extend_from_slice(&scratch[..count]);
-                return count;
-            }
-            Some(Err(error))
-                if matches!(error.kind(), ErrorKind::WouldBlock | ErrorKind::Interrupted) => {}
-            _ => self.pipe = None,
-        }
-        0
+        let count = self.pipe.as_mut().and_then(|pipe| pipe.read(&mut self.buffer));
+        self.pipe.take_if(|_| count.is_none());
+        count.unwrap_or(0)
     }
 
     fn next_line(&mut self) -> Option<Vec<u8>> {
@@ -82,7 +72,8 @@ impl Stream {
             self.searched = self.buffer.len();
             return None;
         };
-        let line = self.buffer[self.line_start..self.searched + offset].to_vec();
+        let line = &self.buffer[self.line_start..self.searched + offset];
+        let line = line.strip_suffix(b"\r").unwrap_or(line).to_vec();
         self.searched += offset + 1;
         self.line_start = self.searched;
         Some(line)
@@ -113,11 +104,6 @@ impl Stream {
     }
 }
 
-fn without_blocking(pipe: OwnedFd) -> File {
-    ioctl_fionbio(&pipe, true).expect("a pipe can be made non-blocking");
-    File::from(pipe)
-}
-
 /// A running node.
 #[derive(Debug)]
 pub(crate) struct Connection {
@@ -126,12 +112,11 @@ pub(crate) struct Connection {
     pub(crate) language: Language,
     program: Program,
     node: usize,
-    stdin: Option<File>,
+    stdin: Option<Writer>,
     unsent: VecDeque<u8>,
     sent_bytes: u64,
     stdout: Stream,
     stderr: Stream,
-    scratch: Vec<u8>,
     output: Output,
     time_ns: u64,
     last_input: Option<String>,
@@ -149,7 +134,9 @@ impl Connection {
     ) -> Result<Self, Misbehaviour> {
         // Many images set this variable. It would hide a missing flush, which then shows on another machine.
         command.env_remove("PYTHONUNBUFFERED");
-        let (process, pipes) = Process::spawn(command, program.workspace()).map_err(|error| {
+        let started = pipes::attach(&mut command)
+            .and_then(|pipes| Ok((Process::spawn(command, program.workspace())?, pipes)));
+        let (process, (stdin, stdout, stderr)) = started.map_err(|error| {
             let sentence = format!("n{node} cannot be started with `{}`: {error}.", program.name());
             Misbehaviour {
                 node,
@@ -166,12 +153,11 @@ impl Connection {
             language: program.explains_in,
             program: program.clone(),
             node,
-            stdin: Some(without_blocking(pipes.stdin.into())),
+            stdin: Some(stdin),
             unsent: VecDeque::new(),
             sent_bytes: 0,
-            stdout: Stream::new(pipes.stdout.into(), blame::STANDARD_OUTPUT, &program.limits),
-            stderr: Stream::new(pipes.stderr.into(), blame::STANDARD_ERROR, &program.limits),
-            scratch: vec![0; READ_BYTES],
+            stdout: Stream::new(stdout, blame::STANDARD_OUTPUT, &program.limits),
+            stderr: Stream::new(stderr, blame::STANDARD_ERROR, &program.limits),
             output: Output::default(),
             time_ns: 0,
             last_input: None,
@@ -209,13 +195,11 @@ impl Connection {
     pub(crate) fn write_unsent(&mut self) {
         let Some(stdin) = self.stdin.as_mut().filter(|_| !self.unsent.is_empty()) else { return };
         match stdin.write(self.unsent.make_contiguous()) {
-            Ok(count) => {
+            Some(count) => {
                 self.unsent.drain(..count);
                 self.sent_bytes += count as u64;
             }
-            Err(error)
-                if matches!(error.kind(), ErrorKind::WouldBlock | ErrorKind::Interrupted) => {}
-            Err(_) => self.stdin = None,
+            None => self.stdin = None,
         }
     }
 
@@ -225,21 +209,20 @@ impl Connection {
 
     /// How many bytes the node has read, and whether more wait for it.
     pub(crate) fn input_progress(&self) -> (u64, bool) {
-        let in_pipe = self.stdin.as_ref().and_then(|stdin| ioctl_fionread(stdin).ok()).unwrap_or(0);
+        let in_pipe = self.stdin.as_ref().map_or(0, Writer::unread_bytes);
         (self.sent_bytes.saturating_sub(in_pipe), in_pipe > 0 || !self.unsent.is_empty())
     }
 
     /// The pipes for which it is worth waiting.
-    pub(crate) fn poll_fds(&self) -> impl Iterator<Item = PollFd<'_>> {
+    pub(crate) fn interests(&self) -> impl Iterator<Item = Interest<'_>> {
         let stdin = self.stdin.as_ref().filter(|_| !self.unsent.is_empty());
         let readable = [&self.stdout.pipe, &self.stderr.pipe].into_iter().flatten();
-        let readable = readable.map(|pipe| PollFd::new(pipe, PollFlags::IN));
-        readable.chain(stdin.map(|pipe| PollFd::new(pipe, PollFlags::OUT)))
+        readable.map(Reader::interest).chain(stdin.map(Writer::interest))
     }
 
     /// Waits until a pipe is ready, or for `timeout`.
     pub(crate) fn wait(&self, timeout: Duration) {
-        wait_for_any(&mut self.poll_fds().collect::<Vec<_>>(), timeout);
+        wait_for_any(&mut self.interests().collect::<Vec<_>>(), timeout);
     }
 
     /// Lets a node that has failed go on for `limit` of its own time, or until it exits or writes a line to standard
@@ -264,7 +247,7 @@ impl Connection {
 
     /// Reads once from standard output, and returns its complete lines.
     pub(crate) fn read_lines(&mut self) -> Result<Vec<Vec<u8>>, Misbehaviour> {
-        let bytes = self.stdout.read(&mut self.scratch) as u64;
+        let bytes = self.stdout.read() as u64;
         let lines: Vec<_> = std::iter::from_fn(|| self.stdout.next_line()).collect();
         match self.stdout.charge(
             bytes + Allowance::LINE_BYTES * lines.len() as u64,
@@ -285,9 +268,9 @@ impl Connection {
         }
     }
 
-    /// Returns the cost of what was read. One read empties a pipe of the usual size.
+    /// Returns the cost of what was read.
     fn collect_log(&mut self) -> u64 {
-        let mut bytes = self.stderr.read(&mut self.scratch) as u64;
+        let mut bytes = self.stderr.read() as u64;
         while let Some(line) = self.stderr.next_line() {
             bytes += Allowance::LINE_BYTES;
             self.add_log_line(&line);
@@ -304,7 +287,7 @@ impl Connection {
     }
 
     fn add_log_line(&mut self, line: &[u8]) {
-        let line = shorten(line.strip_suffix(b"\r").unwrap_or(line), LOG_LINE_CHARACTERS_MAX);
+        let line = shorten(line, LOG_LINE_CHARACTERS_MAX);
         let read = |name: &str| read_beside(&self.program, name);
         let notes = advice::annotate(&line, read, self.last_input.as_deref(), self.language);
         self.log.push(line.clone());
@@ -347,8 +330,7 @@ impl Connection {
         if let Some((kind, text)) = usage.excess(&self.limits) {
             return Err(self.blame(kind, &text));
         }
-        let has_unread_output =
-            self.stdout.pipe.as_ref().is_some_and(|pipe| ioctl_fionread(pipe).unwrap_or(0) > 0);
+        let has_unread_output = self.stdout.pipe.as_ref().is_some_and(Reader::has_unread_bytes);
         match self.process.exit_status() {
             Some(status) if !has_unread_output => Err(self.blame_exit(status)),
             _ => Ok(()),
@@ -363,7 +345,7 @@ impl Connection {
     fn blame_exit(&mut self, status: ExitStatus) -> Misbehaviour {
         let language = self.language;
         while self.collect_log() > 0 && self.output.log.len() < EXIT_LINES_MAX {}
-        let text = blame::ended(status.code().unwrap_or_default(), status.signal(), language);
+        let text = describe_exit(status, language);
         let mut misbehaviour = self.blame("exit", &text);
         if !status.success() {
             misbehaviour.traceback = self.log.traceback(&self.program, self.activity());
@@ -387,10 +369,12 @@ impl Connection {
     pub(crate) fn locate(&mut self, misbehaviour: Misbehaviour, signal: Signal) -> Misbehaviour {
         self.process.signal(signal);
         let (mut stall, mut checked_at) = (Stall::default(), Instant::now());
-        while self.stderr.pipe.is_some() && stall.beyond(STACK_TIMEOUT).is_none() {
+        let mut has_ended = false;
+        while !has_ended && self.stderr.pipe.is_some() && stall.beyond(STACK_TIMEOUT).is_none() {
+            has_ended = self.is_stdout_closed() && self.process.exit_status().is_some();
             self.wait(CHECK_INTERVAL);
             // It may be blocked in a write. What it writes now is not kept, since it has no limit.
-            self.stdout.read(&mut self.scratch);
+            self.stdout.read();
             self.stdout.take_rest();
             self.collect_log();
             self.finish_long_log_line();
@@ -406,7 +390,7 @@ impl Connection {
     }
 
     fn finish_long_log_line(&mut self) {
-        if self.stderr.rest().len() > READ_BYTES {
+        if self.stderr.rest().len() > LINE_BYTES_MAX {
             self.finish_log_line();
         }
     }
@@ -432,13 +416,6 @@ impl Connection {
             traceback: None,
         }
     }
-}
-
-/// Waits until one of the pipes is ready, or for `timeout`. A signal can end the wait early.
-pub(crate) fn wait_for_any(pipes: &mut [PollFd<'_>], timeout: Duration) {
-    let timeout =
-        Timespec::try_from(timeout).expect("no wait is longer than the interval between checks");
-    let _ = poll(pipes, Some(&timeout));
 }
 
 pub(crate) fn size_text(bytes: u64) -> String {

@@ -1,6 +1,7 @@
 //! What a learner is told if the interpreter for the labs is missing or too old.
 
 use std::{
+    env,
     path::Path,
     process::{Command, Stdio},
 };
@@ -12,22 +13,18 @@ use crate::program::find_on_path;
 /// Says which version of Python or Node.js was found, and how to get one that runs the labs.
 #[must_use]
 pub fn installation_advice(is_python: bool, language: Language) -> String {
-    let (command, needed, site, manager, install) = if is_python {
-        (
-            "python3",
-            "Python 3.9",
-            "https://www.python.org",
-            "uv (https://docs.astral.sh/uv)",
-            "uv python install --default",
-        )
+    let (command, needed, site) = if is_python {
+        (if cfg!(windows) { "python" } else { "python3" }, "Python 3.9", "https://www.python.org")
     } else {
-        (
-            "node",
-            "Node.js 22.6",
-            "https://nodejs.org",
-            "nvm (https://github.com/nvm-sh/nvm)",
-            "nvm install 24",
-        )
+        ("node", "Node.js 22.6", "https://nodejs.org")
+    };
+    let (manager, install) = match (env::consts::OS, is_python) {
+        ("windows", true) => ("winget", "winget install Python.Python.3.13"),
+        ("windows", false) => ("winget", "winget install OpenJS.NodeJS.LTS"),
+        ("macos", true) => ("Homebrew (https://brew.sh)", "brew install python"),
+        ("macos", false) => ("Homebrew (https://brew.sh)", "brew install node"),
+        (_, true) => ("uv (https://docs.astral.sh/uv)", "uv python install --default"),
+        (_, false) => ("nvm (https://github.com/nvm-sh/nvm)", "nvm install 24"),
     };
     let found = find_on_path(Path::new(command)).and_then(|path| Some((version_of(&path)?, path)));
     let problem = match found.as_ref().map(|(version, path)| (version, path.display())) {
@@ -55,7 +52,7 @@ pub fn installation_advice(is_python: bool, language: Language) -> String {
 fn version_of(executable: &Path) -> Option<String> {
     let output = Command::new(executable).arg("--version").stdin(Stdio::null()).output().ok()?;
     let text = String::from_utf8_lossy(&output.stdout);
-    text.split([' ', 'v', '\n'])
+    text.split([' ', 'v', '\r', '\n'])
         .find(|word| word.starts_with(|first: char| first.is_ascii_digit()))
         .map(str::to_owned)
 }

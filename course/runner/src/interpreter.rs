@@ -3,17 +3,16 @@
 use std::{
     env,
     ffi::{OsStr, OsString},
-    io::Read,
     ops::RangeInclusive,
     path::{Path, PathBuf},
     process::{Command, Stdio},
     sync::{Arc, OnceLock},
+    time::{Duration, Instant},
 };
 
-use rustix::event::{PollFd, PollFlags, Timespec, poll};
 use tester::turn::Clock;
 
-use crate::{process::Process, workspace::Workspace};
+use crate::{os::pipes, process::Process, workspace::Workspace};
 
 /// The shims use private names of the interpreters, so they are loaded only into versions that they were tested with.
 const PYTHON_VERSIONS: RangeInclusive<(u32, u32)> = (3, 7)..=(3, 15);
@@ -25,12 +24,14 @@ const NODE_STRIPS_TYPES_BY_DEFAULT: (u32, u32) = (23, 6);
 const NODE_HAS_SPARKPLUG: (u32, u32) = (18, 0);
 
 /// Each probe prints the version, the path of the executable, and `ready` if the shim loads. The one for Python leaves
-/// out the current folder, whose files could hide modules of the standard library.
+/// out the current folder, whose files could hide modules of the standard library. It also prints the executable that a
+/// virtual environment is based on.
 const PYTHON_PROBE: &str = "import sys; sys.path[:] = filter(None, sys.path); print('%d.%d' % sys.version_info[:2]); \
-                            print(sys.executable); import archipel_shim.probe; print('ready')";
+                            print(sys.executable); import archipel_shim.probe; print('ready'); \
+                            print(getattr(sys, '_base_executable', ''))";
 const NODE_PROBE: &str =
     "console.log([process.versions.node, process.execPath, 'ready'].join('\\n'))";
-const PROBE_TIMEOUT: Timespec = Timespec { tv_sec: 60, tv_nsec: 0 };
+const PROBE_TIMEOUT: Duration = Duration::from_secs(60);
 const PROBE_BYTES_MAX: usize = 1 << 16;
 
 /// The environment variable that asks a shim for virtual time, and holds its [`start_line`].
@@ -44,13 +45,15 @@ pub(crate) enum Language {
 }
 
 impl Language {
-    /// The language of an executable such as `/usr/bin/python3.12`.
+    /// The language of an executable such as `/usr/bin/python3.12` or `py.exe`.
     pub(crate) fn of_executable(path: &Path) -> Option<Self> {
-        let name = path.file_name()?.to_str()?;
-        match name
+        let name = path.file_name()?.to_str()?.to_ascii_lowercase();
+        let stem = [".exe", ".cmd", ".bat"].iter().find_map(|ending| name.strip_suffix(ending));
+        match stem
+            .unwrap_or(&name)
             .trim_end_matches(|character: char| character.is_ascii_digit() || character == '.')
         {
-            "python" | "pypy" => Some(Self::Python),
+            "python" | "pypy" | "py" => Some(Self::Python),
             "node" | "nodejs" => Some(Self::Node),
             _ => None,
         }
@@ -82,6 +85,8 @@ pub(crate) struct Interpreter {
     /// The executable itself. A version manager's wrapper is slow, and chooses by the current folder.
     pub(crate) executable: PathBuf,
     loads_shim: bool,
+    /// The real interpreter, if the executable only starts it, as that of a virtual environment does on Windows.
+    redirects_to: Option<PathBuf>,
 }
 
 impl Interpreter {
@@ -111,7 +116,16 @@ impl Interpreter {
         let mut numbers = lines.next()?.split('.').map(|number| number.parse().ok());
         let version = (numbers.next()??, numbers.next()??);
         let executable = Some(PathBuf::from(lines.next()?)).filter(|path| path.is_file())?;
-        Some(Self { language, version, executable, loads_shim: lines.next() == Some("ready") })
+        let loads_shim = lines.next() == Some("ready");
+        let base =
+            lines.next().map(PathBuf::from).filter(|base| *base != executable && base.is_file());
+        Some(Self {
+            language,
+            version,
+            executable,
+            loads_shim,
+            redirects_to: base.filter(|_| cfg!(windows)),
+        })
     }
 
     /// Why this interpreter cannot have virtual time, as a clause.
@@ -166,9 +180,15 @@ impl Interpreter {
         seed: u64,
         clock: Clock,
     ) -> Command {
-        let mut command = match self.language {
-            Language::Python => without_address_randomization(&self.executable),
-            Language::Node => Command::new(&self.executable),
+        let mut command = match (self.language, &self.redirects_to) {
+            // Python's `multiprocessing` does the same. The lab then measures the process that runs the program.
+            (Language::Python, Some(real)) => {
+                let mut command = Command::new(real);
+                command.env("__PYVENV_LAUNCHER__", &self.executable);
+                command
+            }
+            (Language::Python, None) => without_address_randomization(&self.executable),
+            (Language::Node, _) => Command::new(&self.executable),
         };
         command.env(START_VARIABLE, start_line(seed, clock));
         match self.language {
@@ -237,7 +257,7 @@ fn without_address_randomization(executable: &Path) -> Command {
         trial.arg("true").stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::null());
         trial.status().is_ok_and(|status| status.success())
     };
-    if !*IS_POSSIBLE.get_or_init(is_possible) {
+    if !cfg!(target_os = "linux") || !*IS_POSSIBLE.get_or_init(is_possible) {
         return Command::new(executable);
     }
     let mut command = setarch();
@@ -245,18 +265,16 @@ fn without_address_randomization(executable: &Path) -> Command {
     command
 }
 
-fn output_of(command: Command, workspace: &Arc<Workspace>) -> Option<String> {
-    let (_process, mut pipes) = Process::spawn(command, workspace).ok()?;
-    drop(pipes.stdin);
-    let (mut output, mut buffer) = (Vec::new(), [0; 4096]);
-    while output.len() < PROBE_BYTES_MAX {
-        if poll(&mut [PollFd::new(&pipes.stdout, PollFlags::IN)], Some(&PROBE_TIMEOUT)) == Ok(0) {
-            return None;
-        }
-        match pipes.stdout.read(&mut buffer).ok()? {
-            0 => break,
-            count => output.extend_from_slice(&buffer[..count]),
-        }
+fn output_of(mut command: Command, workspace: &Arc<Workspace>) -> Option<String> {
+    let (stdin, mut stdout, _stderr) = pipes::attach(&mut command).ok()?;
+    let _process = Process::spawn(command, workspace).ok()?;
+    drop(stdin);
+    let (mut output, deadline) = (Vec::new(), Instant::now() + PROBE_TIMEOUT);
+    while output.len() < PROBE_BYTES_MAX && stdout.read(&mut output).is_some() {
+        pipes::wait_for_any(
+            &mut [stdout.interest()],
+            deadline.checked_duration_since(Instant::now())?,
+        );
     }
     String::from_utf8(output).ok()
 }

@@ -2,7 +2,7 @@
 //!
 //! ```text
 //!   Lockstep ─────────┬─▶ Connection ─▶ Process ─▶ interpreter + shim + program
-//!   run_in_real_time ─┘   lines and     process group and folder, which
+//!   run_in_real_time ─┘   lines and     processes and folder, which
 //!                         limits        end with the lab
 //! ```
 //! The shims in `shims/` give unchanged Python and Node programs, and WebAssembly modules, virtual time. They are part
@@ -13,6 +13,7 @@ mod installation;
 mod interpreter;
 mod limits;
 mod lockstep;
+mod os;
 mod paced;
 mod process;
 mod program;
@@ -28,7 +29,7 @@ pub use installation::installation_advice;
 pub use limits::Limits;
 pub use lockstep::Lockstep;
 pub use paced::Paced;
-pub use process::{Pipes, Process};
+pub use process::{Pipes, Process, describe_exit};
 pub use program::{Program, Time, TimeWish, choose_time, let_take_turns};
 pub use real_time::run_in_real_time;
 pub use replay::Replay;

@@ -13,7 +13,6 @@ use std::{
     time::{Duration, Instant},
 };
 
-use rustix::process::Signal;
 use serde_json::Value;
 use tester::{
     MILLISECOND_NS,
@@ -27,6 +26,7 @@ use crate::{
     connection::{Connection, quote},
     interpreter::{Language, turn_line},
     limits::CHECK_INTERVAL,
+    os::Signal,
     program::{Program, let_take_turns},
     usage::{Stall, Usage},
 };
@@ -191,14 +191,14 @@ impl Node {
     fn end(&mut self, misbehaviour: Misbehaviour) -> Misbehaviour {
         let misbehaviour = match (misbehaviour.kind, self.shim) {
             ("hang" | "flood" | "memory", Some(Language::Python)) => {
-                self.connection.locate(misbehaviour, Signal::USR2)
+                self.connection.locate(misbehaviour, Signal::WriteStack)
             }
             ("hang" | "flood" | "memory", Some(Language::Node)) => {
-                self.connection.locate(misbehaviour, Signal::INT)
+                self.connection.locate(misbehaviour, Signal::Interrupt)
             }
             _ => misbehaviour,
         };
-        self.connection.process.signal(Signal::KILL);
+        self.connection.process.signal(Signal::Kill);
         misbehaviour
     }
 
@@ -269,18 +269,18 @@ impl Node {
         stall.extend(&usage);
         let limit = self.connection.limits.stall * if self.turn_count == 1 { 2 } else { 1 };
         match stall.beyond(limit) {
-            Some(what) if !has_turn_ended => Err(self.blame_hang(&what, stall.computing >= limit)),
+            Some(what) if !has_turn_ended => Err(self.blame_hang(&what, stall.is_blocked(limit))),
             _ => Ok(()),
         }
     }
 
-    fn blame_hang(&mut self, what: &str, is_computing: bool) -> Misbehaviour {
-        let advice = match (self.shim, is_computing) {
-            (Some(_), true) => [
+    fn blame_hang(&mut self, what: &str, is_blocked: bool) -> Misbehaviour {
+        let advice = match (self.shim, is_blocked) {
+            (Some(_), false) => [
                 "Look for an endless loop. If the loop waits for another thread, use --real-time.",
                 "Cherchez une boucle infinie. Si elle attend un autre thread, utilisez --real-time.",
             ],
-            (Some(_), false) => [
+            (Some(_), true) => [
                 "It waits for something that has no virtual time, such as a socket: use --real-time.",
                 "Il attend quelque chose qui n'a pas de temps virtuel, comme un socket : utilisez --real-time.",
             ],

@@ -94,7 +94,7 @@ impl Node {
                 self.connection.check_exit()?;
             }
             if self.checked_at.elapsed() >= CHECK_INTERVAL {
-                let usage = Usage::of_all(&[&self.connection.process]).remove(0);
+                let usage = Usage::of(&self.connection.process);
                 self.checked_at = Instant::now();
                 self.connection.check(&usage)?;
             }

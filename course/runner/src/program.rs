@@ -5,7 +5,6 @@ use std::{
     ffi::{OsStr, OsString},
     fs::{self, File},
     io::Read,
-    os::unix::{ffi::OsStrExt, fs::PermissionsExt},
     path::{self, Path, PathBuf},
     process::Command,
     sync::Arc,
@@ -16,6 +15,7 @@ use tester::turn::Clock;
 use crate::{
     interpreter::{Interpreter, Language, START_VARIABLE, append_python_path, start_line},
     limits::Limits,
+    os::executables::{candidates, is_executable},
     wasi,
     workspace::Workspace,
 };
@@ -96,7 +96,7 @@ impl Program {
         Ok(program)
     }
 
-    /// Writes files with these names into a temporary folder. The first one is the program.
+    /// Writes files with these names into a temporary folder. The first one is the program. A name may have folders.
     ///
     /// # Errors
     /// A sentence that says why they cannot be written, or what is missing.
@@ -106,7 +106,9 @@ impl Program {
         let workspace = Workspace::shared().map_err(cannot_write)?;
         let folder = workspace.create_working_folder().map_err(cannot_write)?;
         for (name, bytes) in files {
-            fs::write(folder.join(name), bytes).map_err(cannot_write)?;
+            let path = folder.join(name);
+            fs::create_dir_all(path.parent().unwrap_or(&folder)).map_err(cannot_write)?;
+            fs::write(path, bytes).map_err(cannot_write)?;
         }
         Self::new(files.iter().take(1).map(|(name, _)| folder.join(name).into()).collect())
     }
@@ -121,7 +123,7 @@ impl Program {
         let (options, rest) = self.arguments.split_at(language.count_options(&self.arguments));
         // A compiled program may be called `node` too.
         let Some(script) = rest.first().map(PathBuf::from) else { return Ok(()) };
-        let is_code = script.as_os_str().as_bytes().starts_with(b"-");
+        let is_code = script.as_os_str().as_encoded_bytes().starts_with(b"-");
         self.interpreter = Interpreter::probe(language, &self.executable, options, &self.workspace);
         let Some(interpreter) = &self.interpreter else { return Ok(()) };
         self.executable.clone_from(&interpreter.executable);
@@ -139,6 +141,9 @@ impl Program {
             let own = self.arguments.drain(..position);
             options.extend(own.filter(|option| !waits_for_debugger(&option.to_string_lossy())));
             self.arguments.splice(..0, options);
+        } else if self.arguments[0].to_str().is_some_and(chooses_python_version) {
+            // The launcher has made its choice, and the interpreter itself is started from now on.
+            self.arguments.remove(0);
         }
         Ok(())
     }
@@ -211,6 +216,11 @@ impl Program {
     }
 }
 
+/// True for `-3.12` and `-V:3.12`, which are options of the launcher `py`.
+fn chooses_python_version(option: &str) -> bool {
+    option.starts_with("-3") || option.starts_with("-V:")
+}
+
 /// True for an option with which Node does not start before a debugger has connected.
 fn waits_for_debugger(option: &str) -> bool {
     matches!(option.split('=').next(), Some("--inspect-brk" | "--inspect-wait"))
@@ -225,7 +235,7 @@ fn find_file(name: &OsStr) -> Result<PathBuf, String> {
     }
     find_on_path(path).ok_or_else(|| match path.is_dir() {
         true => format!("{} is a folder. Name the file of the program.", path.display()),
-        false if name.as_bytes().contains(&b' ') => {
+        false if name.as_encoded_bytes().contains(&b' ') => {
             format!(
                 "The program {0} does not exist. If that is a command, write it last: `-- {0}`.",
                 path.display()
@@ -236,18 +246,16 @@ fn find_file(name: &OsStr) -> Result<PathBuf, String> {
 }
 
 pub(crate) fn find_on_path(name: &Path) -> Option<PathBuf> {
-    if name.as_os_str().as_bytes().contains(&b'/') {
-        return path::absolute(name).ok().filter(|path| is_executable(path));
-    }
-    let folders = env::var_os("PATH").unwrap_or_default();
-    let path = env::split_paths(&folders)
-        .map(|folder| folder.join(name))
-        .find(|path| is_executable(path))?;
-    path::absolute(path).ok()
+    let folders = if has_separator(name.as_os_str()) {
+        vec![PathBuf::new()]
+    } else {
+        env::split_paths(&env::var_os("PATH").unwrap_or_default()).collect()
+    };
+    path::absolute(candidates(name, folders).into_iter().find(|path| is_executable(path))?).ok()
 }
 
-fn is_executable(path: &Path) -> bool {
-    fs::metadata(path).is_ok_and(|file| file.is_file() && file.permissions().mode() & 0o111 != 0)
+fn has_separator(word: &OsStr) -> bool {
+    word.to_string_lossy().contains(path::is_separator)
 }
 
 fn extension(path: &Path) -> &str {
@@ -290,6 +298,7 @@ fn interpreter_of(file: &Path, head: &[u8]) -> Result<Option<(PathBuf, Vec<OsStr
                 ));
             }
             "sh" => "sh",
+            "bat" | "cmd" if cfg!(windows) => return Ok(None),
             // Shells and Java, and so Maelstrom, run an executable text without `#!` as a shell script.
             _ if is_text && is_executable(file) => "sh",
             _ if is_executable(file) => return Ok(None),
@@ -322,14 +331,14 @@ fn interpreter_of(file: &Path, head: &[u8]) -> Result<Option<(PathBuf, Vec<OsStr
 /// A node runs in an empty folder, so an argument that names a file in the current one must name it in full. A bare
 /// word is left alone, since it may only happen to be the name of a file.
 fn make_absolute_if_path(argument: &mut OsString) {
-    let bytes = argument.as_bytes();
-    let value_start =
-        bytes.iter().position(|byte| *byte == b'=').filter(|_| bytes.starts_with(b"-"));
-    let (option, value) = bytes.split_at(value_start.map_or(0, |position| position + 1));
-    let path = Path::new(OsStr::from_bytes(value));
-    let looks_like_path = value.contains(&b'/') || value.contains(&b'.');
-    if let Some(path) = path::absolute(path).ok().filter(|path| looks_like_path && path.exists()) {
-        *argument = [OsStr::from_bytes(option), path.as_os_str()].join(OsStr::new(""));
+    let text = argument.to_str().filter(|text| text.starts_with('-'));
+    let (option, value) = match text.and_then(|text| Some(text.split_at(text.find('=')? + 1))) {
+        Some((option, value)) => (option, OsStr::new(value)),
+        None => ("", argument.as_os_str()),
+    };
+    let looks_like_path = has_separator(value) || value.as_encoded_bytes().contains(&b'.');
+    if let Some(path) = path::absolute(value).ok().filter(|path| looks_like_path && path.exists()) {
+        *argument = [OsStr::new(option), path.as_os_str()].join(OsStr::new(""));
     }
 }
 

@@ -2,7 +2,6 @@
 
 use std::time::{Duration, Instant};
 
-use rustix::process::Signal;
 use tester::{
     message::Message,
     report::{Failure, Report},
@@ -11,8 +10,14 @@ use tester::{
 };
 
 use crate::{
-    connection::{Connection, wait_for_any},
+    connection::Connection,
     limits::CHECK_INTERVAL,
+    os::{
+        Signal,
+        group::CAN_PAUSE,
+        measure::measure,
+        pipes::{is_ready, wait_for_any},
+    },
     program::Program,
     usage::{Stall, Usage},
 };
@@ -31,7 +36,7 @@ pub fn run_in_real_time(run: Run, programs: &[Program]) -> Report {
     let result = cluster.run_to_end();
     let Cluster { mut run, mut nodes, .. } = cluster;
     // Judging can take long, and the nodes must not fill the memory meanwhile.
-    nodes.iter().flatten().for_each(|node| node.connection.process.signal(Signal::STOP));
+    nodes.iter_mut().flatten().for_each(|node| node.connection.process.signal(Signal::Pause));
     result.unwrap_or_else(|misbehaviour| run.fail(misbehaviour));
     let mut report = run.into_report();
     if matches!(report.failure, Some(Failure::Violation(_))) || report.undecided.is_some() {
@@ -107,11 +112,13 @@ impl Cluster<'_> {
     fn wait(&self, timeout: Duration) -> Vec<usize> {
         let (mut owners, mut pipes) = (Vec::new(), Vec::new());
         for (index, node) in self.nodes.iter().enumerate() {
-            pipes.extend(node.iter().flat_map(|node| node.connection.poll_fds()));
+            // If a paused node goes on running, what it writes waits until it is resumed.
+            let served = node.iter().filter(|node| CAN_PAUSE || !node.is_paused);
+            pipes.extend(served.flat_map(|node| node.connection.interests()));
             owners.resize(pipes.len(), index);
         }
         wait_for_any(&mut pipes, timeout);
-        let ready = owners.into_iter().zip(&pipes).filter(|(_, pipe)| !pipe.revents().is_empty());
+        let ready = owners.into_iter().zip(&pipes).filter(|(_, pipe)| is_ready(pipe));
         let mut ready: Vec<usize> = ready.map(|(owner, _)| owner).collect();
         ready.dedup();
         ready
@@ -129,7 +136,7 @@ impl Cluster<'_> {
     fn check(&mut self) -> Result<(), Misbehaviour> {
         let processes: Vec<_> =
             self.nodes.iter().flatten().map(|node| &node.connection.process).collect();
-        let usages = Usage::of_all(&processes);
+        let usages = measure(&processes);
         self.checked_at = Instant::now();
         self.nodes.iter_mut().flatten().zip(&usages).try_for_each(|(node, usage)| node.check(usage))
     }
@@ -172,7 +179,7 @@ impl Node {
 
     fn set_paused(&mut self, is_paused: bool) {
         self.is_paused = is_paused;
-        self.connection.process.signal(if is_paused { Signal::STOP } else { Signal::CONT });
+        self.connection.process.signal(if is_paused { Signal::Pause } else { Signal::Resume });
     }
 
     fn exchange(&mut self) -> Result<Output, Misbehaviour> {
@@ -239,6 +246,36 @@ impl Node {
     fn blame_hang(&mut self, what: &str) -> Misbehaviour {
         let text = format!("hangs: it {what}. Look for an endless loop or a deadlock.");
         let misbehaviour = self.connection.blame("hang", &text);
-        self.connection.locate(misbehaviour, Signal::INT)
+        self.connection.locate(misbehaviour, Signal::Interrupt)
+    }
+}
+
+#[cfg(all(test, target_os = "linux"))]
+mod tests {
+    use std::fs;
+
+    use harness::wait_until;
+    use tester::{options::Options, workloads::WorkloadKind};
+
+    use super::{Cluster, Command, Connection, Instant, Node, Program, Run};
+
+    #[test]
+    fn a_paused_node_does_not_run_until_it_is_resumed() {
+        let program = Program::new(vec!["cat".into()]).unwrap();
+        let connection = Connection::open(0, &program, program.command_in_real_time()).unwrap();
+        let stat = format!("/proc/{}/stat", connection.process.id());
+        let is_stopped = || fs::read_to_string(&stat).unwrap().contains(") T ");
+        let mut cluster = Cluster {
+            run: Run::new(&Options::new(WorkloadKind::Echo, 1), 1).unwrap(),
+            programs: &[],
+            nodes: vec![Some(Node::new(connection))],
+            began_at: Instant::now(),
+            checked_at: Instant::now(),
+        };
+        assert!(!is_stopped());
+        cluster.execute(Command::Pause(0)).unwrap();
+        wait_until("the node has stopped", is_stopped);
+        cluster.execute(Command::Resume(0)).unwrap();
+        wait_until("the node runs again", || !is_stopped());
     }
 }

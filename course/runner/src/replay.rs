@@ -4,7 +4,7 @@
 //!   main.py
 //!   .archipel/recording.json     the turns, what the node sent in each, and the sentences of the replay
 //!             shims/             with python/replay.py and node/replay.cjs, which take the place of the lab
-//!             python.env         the seed of Python's hashes, for an editor
+//!             python.env         the seed of Python's hashes and its encoding, for an editor
 //!             launch.json        the configuration for an editor
 //!   .vscode/launch.json          the same, unless this file exists
 //! ```
@@ -70,8 +70,8 @@ impl Replay {
                  dossier de `archipel lab new`."
             ));
         }
-        let script =
-            script.canonicalize().map_err(|error| format!("{}: {error}.", script.display()))?;
+        let script = dunce::canonicalize(script)
+            .map_err(|error| format!("{}: {error}.", script.display()))?;
         let (executable, options) = program.interpreter_command();
         Ok(Self {
             folder: script.with_file_name(FOLDER),
@@ -129,7 +129,7 @@ impl Replay {
         fs::write(self.folder.join(".gitignore"), "*\n")?;
         fs::write(
             self.folder.join("python.env"),
-            format!("PYTHONHASHSEED={}\n", hash_seed(recording.seed)),
+            format!("PYTHONHASHSEED={}\nPYTHONUTF8=1\n", hash_seed(recording.seed)),
         )?;
         fs::write(self.folder.join("recording.json"), file.to_string())
     }
@@ -178,6 +178,7 @@ impl Replay {
             command
                 .args(&self.options)
                 .arg(self.folder.join(PYTHON_ENTRY))
+                .env("PYTHONUTF8", "1")
                 .env_remove("PYTHONUNBUFFERED");
         } else {
             command

@@ -1,43 +1,22 @@
-//! [`Workspace`]: the lab's temporary folder, and the watchdog that cleans up after the lab.
-//!
-//! ```text
-//!   lab ══ pipe: the process groups of the nodes ══▶ watchdog
-//! ```
-//! The pipe closes however the lab ends, also by `kill -9`. The watchdog then kills the groups, and removes the folder.
-//! On Linux it also finds processes that have left their group, by a variable that they have inherited.
+//! [`Workspace`]: the lab's temporary folder.
 
 use std::{
-    collections::BTreeSet,
-    env,
-    fs::{self, DirBuilder},
+    env, fs,
     hash::{BuildHasher, RandomState},
-    io::{self, Write},
-    os::unix::{fs::DirBuilderExt, process::CommandExt},
+    io,
     path::{self, Path, PathBuf},
-    process::{Child, Command, Stdio},
     sync::{
         Arc, Mutex, PoisonError, Weak,
         atomic::{AtomicU64, Ordering},
     },
 };
 
+use crate::os::cleaner::Cleaner;
+
+/// How the name of each workspace begins.
+pub(crate) const FOLDER_PREFIX: &str = "archipel-lab-";
 /// The environment variable that holds the working folder of a node, and so marks all its processes.
 pub(crate) const FOLDER_VARIABLE: &str = "ARCHIPEL_LAB_FOLDER";
-
-/// Its arguments are the folder and [`FOLDER_VARIABLE`]. Each line of its input lists all groups.
-const WATCHDOG: &str = r#"
-trap '' HUP INT QUIT TERM
-PATH=$PATH:/usr/bin:/bin
-groups=
-while read -r line; do groups=$line; done
-for group in $groups; do kill -s KILL -- "-$group"; done
-for round in 1 2 3 4 5 6 7 8 9 10; do
-    marked=$(grep -lsF "$2=$1/" /proc/[0-9]*/environ)
-    [ -n "$marked" ] || break
-    for file in $marked; do file=${file#/proc/}; kill -s KILL "${file%/environ}"; done
-done
-rm -rf "$1" || { sleep 1; chmod -R u+rwx "$1"; rm -rf "$1"; }
-"#;
 
 macro_rules! shim_files {
     ($($path:literal,)*) => { &[$(($path, include_str!(concat!("../shims/", $path)))),*] };
@@ -61,6 +40,7 @@ const SHIM_FILES: &[(&str, &str)] = shim_files![
     "python/archipel_shim/clocks.py",
     "python/archipel_shim/descriptors.py",
     "python/archipel_shim/patching.py",
+    "python/archipel_shim/posix.py",
     "python/archipel_shim/probe.py",
     "python/archipel_shim/processes.py",
     "python/archipel_shim/randomness.py",
@@ -68,6 +48,7 @@ const SHIM_FILES: &[(&str, &str)] = shim_files![
     "python/archipel_shim/scheduler.py",
     "python/archipel_shim/slips.py",
     "python/archipel_shim/threads.py",
+    "python/archipel_shim/windows.py",
     "wasi/calls.cjs",
     "wasi/run.cjs",
     "wasi/worlds.cjs",
@@ -87,13 +68,7 @@ pub(crate) fn write_shims(folder: &Path) -> io::Result<()> {
 pub(crate) struct Workspace {
     folder: PathBuf,
     start_count: AtomicU64,
-    watchdog: Mutex<Watchdog>,
-}
-
-#[derive(Debug)]
-struct Watchdog {
-    process: Child,
-    groups: BTreeSet<u32>,
+    pub(crate) cleaner: Cleaner,
 }
 
 impl Workspace {
@@ -111,17 +86,11 @@ impl Workspace {
 
     fn create() -> io::Result<Self> {
         // All names have a fixed length. Otherwise the addresses of a program's objects would depend on them.
-        let name = format!("archipel-lab-{:016x}", RandomState::new().hash_one(std::process::id()));
+        let name =
+            format!("{FOLDER_PREFIX}{:016x}", RandomState::new().hash_one(std::process::id()));
         let folder = path::absolute(env::temp_dir())?.join(name);
-        DirBuilder::new().mode(0o700).create(&folder)?;
-        let mut shell = Command::new("/bin/sh");
-        shell.args(["-c", WATCHDOG, "archipel-lab-watchdog"]).arg(&folder).arg(FOLDER_VARIABLE);
-        shell.stdin(Stdio::piped()).stdout(Stdio::null()).stderr(Stdio::null());
-        let process = shell.current_dir("/").process_group(0).spawn().inspect_err(|_| {
-            let _ = fs::remove_dir(&folder);
-        })?;
-        let watchdog = Mutex::new(Watchdog { process, groups: BTreeSet::new() });
-        let workspace = Self { folder, start_count: AtomicU64::new(0), watchdog };
+        let cleaner = Cleaner::create_folder(&folder)?;
+        let workspace = Self { folder, start_count: AtomicU64::new(0), cleaner };
         write_shims(&workspace.shims())?;
         Ok(workspace)
     }
@@ -143,26 +112,11 @@ impl Workspace {
         fs::create_dir(&folder)?;
         Ok(folder)
     }
-
-    /// Tells the watchdog whether it has to kill a process group.
-    pub(crate) fn set_watched(&self, group: u32, is_watched: bool) {
-        let mut watchdog = self.watchdog.lock().unwrap_or_else(PoisonError::into_inner);
-        if is_watched {
-            watchdog.groups.insert(group);
-        } else {
-            watchdog.groups.remove(&group);
-        }
-        let line = watchdog.groups.iter().map(u32::to_string).collect::<Vec<_>>().join(" ") + "\n";
-        if let Some(pipe) = &mut watchdog.process.stdin {
-            let _ = pipe.write_all(line.as_bytes());
-        }
-    }
 }
 
 impl Drop for Workspace {
     fn drop(&mut self) {
-        // Waiting closes the pipe first.
-        let _ = self.watchdog.get_mut().unwrap_or_else(PoisonError::into_inner).process.wait();
+        self.cleaner.finish();
         let _ = fs::remove_dir_all(&self.folder);
     }
 }

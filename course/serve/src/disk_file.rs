@@ -11,10 +11,10 @@
 use std::{
     fs::{self, File, TryLockError},
     io::{self, Write},
-    os::unix::fs::FileExt,
     path::{Path, PathBuf},
 };
 
+use host_io::FileExt;
 use kernel::checksum::crc32c_of;
 
 use crate::ServeError;
@@ -119,7 +119,7 @@ fn create(folder: &Path, path: &Path, header: &str) -> io::Result<()> {
     file.write_all(header.as_bytes())?;
     file.sync_all()?;
     fs::rename(unfinished, path)?;
-    File::open(folder)?.sync_all()
+    host_io::flush_folder(folder)
 }
 
 /// The node that the header names, if the file is a disk.

@@ -41,6 +41,12 @@ impl Secret {
         Self(text.split_whitespace().collect::<Vec<_>>().join(" "))
     }
 
+    /// Its length, with one space between its words.
+    #[must_use]
+    pub fn character_count(&self) -> usize {
+        self.0.chars().count()
+    }
+
     /// The HMAC of one side, whose `role` keeps it from being sent back as that of the other.
     fn hmac(&self, role: &str, hello: &Message, challenge: &Value) -> Hmac<Sha256> {
         let mut hmac =

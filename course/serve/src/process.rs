@@ -2,23 +2,23 @@
 
 use std::{
     io,
-    os::unix::process::ExitStatusExt,
     pin::pin,
     sync::{Arc, Mutex},
     time::Duration,
 };
 
 use bytes::Bytes;
-use runner::{Limits, Pipes, Process, RecentLog};
+use runner::{Limits, Pipes, Process, RecentLog, describe_exit};
 use tester::{
     disk,
+    language::Language,
     message::{Message, init_body},
     traceback::Activity,
     turn::Misbehaviour,
 };
 use tokio::{
-    io::{AsyncWriteExt, BufReader},
-    net::unix::pipe,
+    io::{AsyncWrite, AsyncWriteExt, BufReader},
+    process::{ChildStderr, ChildStdin, ChildStdout},
     sync::{mpsc, oneshot},
     time::{sleep, timeout},
 };
@@ -93,11 +93,10 @@ pub(crate) async fn run(
     Err(blame(fault))
 }
 
-fn start(config: &Config) -> io::Result<((pipe::Sender, pipe::Receiver, pipe::Receiver), Process)> {
+fn start(config: &Config) -> io::Result<((ChildStdin, ChildStdout, ChildStderr), Process)> {
     let (process, Pipes { stdin, stdout, stderr }) = Process::start(&config.program)?;
-    let stdin = pipe::Sender::from_owned_fd(stdin.into())?;
-    let stdout = pipe::Receiver::from_owned_fd(stdout.into())?;
-    Ok(((stdin, stdout, pipe::Receiver::from_owned_fd(stderr.into())?), process))
+    let (stdin, stdout) = (ChildStdin::from_std(stdin)?, ChildStdout::from_std(stdout)?);
+    Ok(((stdin, stdout, ChildStderr::from_std(stderr)?), process))
 }
 
 /// Sends `init`, and fires `ready` when the program has answered it.
@@ -123,7 +122,7 @@ async fn initialize(router: &Arc<Router>, ready: oneshot::Sender<()>, limit: Dur
 }
 
 async fn read_output(
-    stdout: &mut pipe::Receiver,
+    stdout: &mut ChildStdout,
     router: &Router,
     disk: &mpsc::Sender<Message>,
     limit: Duration,
@@ -165,7 +164,7 @@ async fn read_output(
 }
 
 async fn write_input(
-    stdin: &mut pipe::Sender,
+    stdin: &mut (impl AsyncWrite + Unpin),
     mut input: LineReceiver,
     last_input: &Mutex<Option<Bytes>>,
     limit: Duration,
@@ -197,11 +196,7 @@ async fn watch(process: &mut Process, limits: &Limits) -> Fault {
     loop {
         sleep(CHECK_INTERVAL).await;
         if let Some(status) = process.exit_status() {
-            let how = match status.code() {
-                Some(code) => format!("has exited with the code {code}"),
-                None => format!("was ended by signal {}", status.signal().unwrap_or_default()),
-            };
-            return ("exit", format!("{how}. A node must run until its standard input ends."));
+            return ("exit", describe_exit(status, Language::English));
         }
         if let Some(fault) = process.excess(limits) {
             return fault;
@@ -210,7 +205,7 @@ async fn watch(process: &mut Process, limits: &Limits) -> Fault {
 }
 
 /// Logs the lines of standard error, and keeps the last ones.
-async fn copy_log(stderr: pipe::Receiver, node: &str, log_end: &Mutex<RecentLog>) {
+async fn copy_log(stderr: ChildStderr, node: &str, log_end: &Mutex<RecentLog>) {
     let mut stderr = BufReader::new(stderr);
     loop {
         let line = match read_line(&mut stderr, LOG_LINE_BYTES_MAX).await {
@@ -233,12 +228,12 @@ fn quote(line: &[u8]) -> String {
 
 #[cfg(test)]
 mod tests {
-    use super::{Duration, Mutex, pipe, write_input};
+    use super::{Duration, Mutex, write_input};
     use crate::queue::line_queue;
 
     #[tokio::test]
     async fn a_program_that_leaves_its_full_input_unread_hangs() {
-        let ((mut stdin, _unread), (sender, input)) = (pipe::pipe().unwrap(), line_queue());
+        let ((mut stdin, _unread), (sender, input)) = (tokio::io::duplex(64 << 10), line_queue());
         assert!(sender.offer(vec![b'x'; 2 << 20].into(), 1));
         let fault =
             write_input(&mut stdin, input, &Mutex::default(), Duration::from_millis(1)).await;

@@ -4,7 +4,6 @@ use std::{
     future::poll_fn,
     io::{self, ErrorKind, Write},
     mem, net,
-    os::fd::{AsRawFd, RawFd},
     pin::{Pin, pin},
     sync::{Arc, Mutex, MutexGuard, PoisonError},
     task::{Context, Poll},
@@ -14,6 +13,7 @@ use std::{
 use bytes::BytesMut;
 use kernel::tables::{COPIED_BYTES_PER_UNIT, copy_cost};
 use rustix::{
+    fd::{AsRawFd, RawFd},
     io::{Errno, ioctl_fionread},
     net::{RecvFlags, recv},
 };

@@ -8,7 +8,6 @@ use std::{
     collections::BTreeMap,
     fs::{self, File},
     io,
-    os::unix::fs::FileExt,
     path::Path,
 };
 
@@ -16,7 +15,7 @@ use bytes::Bytes;
 use log::{DiskOperation, SegmentNumber};
 
 use crate::{
-    file_system::preallocate,
+    file_system::{FileExt, preallocate},
     folder::{Layout, flush_folder},
     paced_sync::PacedSync,
     private_files::create_private_file,

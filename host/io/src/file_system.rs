@@ -2,9 +2,38 @@
 //!
 //! Flushes do not: on macOS, Rust's `sync_data` and `sync_all` use `F_FULLFSYNC`, which also empties the drive's cache.
 
-use std::{fs::File, io, path::Path};
+pub use std::os::unix::fs::FileExt;
+use std::{
+    fs::{File, Metadata},
+    io,
+    os::unix::fs::MetadataExt,
+    path::Path,
+};
 
-use rustix::fs::{FallocateFlags, fallocate};
+use rustix::fs::{FallocateFlags, SeekFrom, fallocate, seek};
+
+/// Makes created, renamed and deleted files in a folder durable.
+///
+/// # Errors
+/// An error of the system.
+pub fn flush_folder(path: &Path) -> io::Result<()> {
+    File::open(path)?.sync_all()
+}
+
+/// The bytes that a file takes on the disk.
+pub(crate) fn allocated_bytes(metadata: &Metadata) -> u64 {
+    metadata.blocks() * 512
+}
+
+/// How many bytes before `end` take no space on the disk yet.
+pub(crate) fn hole_bytes_before(file: &File, end: u64) -> u64 {
+    let (mut position, mut bytes) = (0, 0);
+    while let Some(hole) = seek(file, SeekFrom::Hole(position)).ok().filter(|at| *at < end) {
+        position = seek(file, SeekFrom::Data(hole)).map_or(end, |data| data.min(end));
+        bytes += position - hole;
+    }
+    bytes
+}
 
 /// Free space for this process on the disk that contains `path`, in bytes, as reported by the file system. Quotas are
 /// not included.

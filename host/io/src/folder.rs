@@ -29,6 +29,7 @@ use std::{
 use kernel::{DiskId, Generation, Incarnation, NodeId};
 use log::SegmentNumber;
 
+pub(crate) use crate::file_system::flush_folder;
 use crate::{
     config::{HostConfig, StartMode},
     entropy::random_disk_id,
@@ -191,11 +192,6 @@ impl Layout {
         self.replace(&path, file.encode().as_bytes())
             .map_err(|error| StartError::cannot_write(path, error))
     }
-}
-
-/// Makes created, renamed and deleted files in a folder durable.
-pub(crate) fn flush_folder(path: &Path) -> io::Result<()> {
-    File::open(path)?.sync_all()
 }
 
 /// A data folder that is locked by this process.

@@ -20,6 +20,8 @@
 //!
 //! [`DatagramHost`] runs nodes that have no log and communicate by datagrams.
 //!
+//! No node runs on Windows. The crate compiles there, with the files in `windows/`, for `archipel lab serve`.
+//!
 //! Use [`start()`] to start a node, and its [`Handle`] to send requests.
 
 mod applier_thread;
@@ -35,6 +37,7 @@ mod dead_connections;
 mod disk;
 mod entropy;
 mod fatal_entry;
+#[cfg_attr(windows, path = "windows/file_system.rs")]
 mod file_system;
 mod folder;
 mod generations;
@@ -50,6 +53,7 @@ mod mailbox;
 mod metrics;
 mod orphaned_files;
 mod paced_sync;
+#[cfg_attr(windows, path = "windows/private_files.rs")]
 mod private_files;
 mod reactor;
 mod recover;
@@ -60,6 +64,9 @@ mod segment_thread;
 mod shared;
 mod short_work;
 mod snapshot_thread;
+#[cfg(windows)]
+#[path = "windows/source_fd.rs"]
+mod source_fd;
 mod space;
 mod start;
 mod start_error;
@@ -78,6 +85,7 @@ pub use datagram::{DatagramHost, DatagramResponse, DatagramSocket};
 pub use dead_connections::{DETECTS_STALLED_READERS, set_idle_timeouts};
 pub use entropy::{random_client_id, random_cluster_id, random_secret, random_u64};
 pub use fatal_entry::{FatalEntry, fatal_entry, refuse_fatal_entry};
+pub use file_system::{FileExt, flush_folder};
 pub use folder::{known_disks, read_identity};
 pub use handle::Handle;
 pub use identity::FolderIdentity;

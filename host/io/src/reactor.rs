@@ -11,7 +11,6 @@ use std::{
     fmt,
     future::poll_fn,
     io,
-    os::fd::RawFd,
     panic::{AssertUnwindSafe, catch_unwind},
     pin::Pin,
     sync::{
@@ -23,8 +22,13 @@ use std::{
 };
 
 use kernel::{Budget, FatalError, Instant};
-use mio::{Events, Interest, Poll, Registry, Token, unix::SourceFd};
+#[cfg(unix)]
+use mio::unix::SourceFd;
+use mio::{Events, Interest, Poll, Registry, Token};
+use rustix::fd::RawFd;
 
+#[cfg(windows)]
+use crate::source_fd::SourceFd;
 use crate::{clock::Clock, mailbox::lock, running::broken_invariant, transport::WAKER, turn::Turn};
 
 /// The tokens from this one on belong to the task's sockets.

@@ -30,6 +30,9 @@ pub fn listen_advice(error: &io::Error) -> &'static str {
         io::ErrorKind::AddrNotAvailable => {
             "This machine does not have that address. Correct it, or add it to a network interface."
         }
+        io::ErrorKind::PermissionDenied if cfg!(windows) => {
+            "Windows has reserved this port, for example for WSL or Docker: choose another one."
+        }
         io::ErrorKind::PermissionDenied => {
             "Ports below 1024 are often reserved for the superuser: choose a higher one."
         }

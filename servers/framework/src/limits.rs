@@ -3,8 +3,6 @@
 
 use std::time::Duration;
 
-use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
-
 /// Files that a node needs in addition to client connections: log, tables and peers.
 const OTHER_OPEN_FILES: u64 = 256;
 
@@ -60,7 +58,17 @@ impl Default for Limits {
 /// many clients can be served.
 #[must_use]
 pub fn raise_open_files(connections: u32) -> u32 {
-    let needed = u64::from(connections) + OTHER_OPEN_FILES;
+    let open_files_max =
+        raise_open_files_limit(u64::from(connections) + OTHER_OPEN_FILES).unwrap_or(u64::MAX);
+    let clients = open_files_max.saturating_sub(OTHER_OPEN_FILES).max(16).min(connections.into());
+    u32::try_from(clients).expect("not more than requested")
+}
+
+/// Raises the limit of open files to at least `needed`, if that is allowed. Returns the limit, if there is one.
+#[cfg(unix)]
+pub(crate) fn raise_open_files_limit(needed: u64) -> Option<u64> {
+    use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
+
     let limit = getrlimit(Resource::Nofile);
     let allowed = limit.maximum.unwrap_or(u64::MAX).min(needed);
     if limit.current.is_some_and(|current| current < allowed) {
@@ -69,9 +77,13 @@ pub fn raise_open_files(connections: u32) -> u32 {
             tracing::warn!("The limit of open files cannot be raised: {error}.");
         }
     }
-    let open_files_max = getrlimit(Resource::Nofile).current.unwrap_or(u64::MAX);
-    let clients = open_files_max.saturating_sub(OTHER_OPEN_FILES).max(16).min(connections.into());
-    u32::try_from(clients).expect("not more than requested")
+    getrlimit(Resource::Nofile).current
+}
+
+/// Windows has no such limit.
+#[cfg(windows)]
+pub(crate) const fn raise_open_files_limit(_needed: u64) -> Option<u64> {
+    None
 }
 
 #[cfg(test)]

@@ -5,7 +5,7 @@ use std::{path::Path, process::Command};
 use super::{samples, workspace};
 use crate::{
     bom, book, compose, cross, foreign, kubernetes, long, next_version, nextest, package, packages,
-    play, protocol, release, runtimes, scripts, simulate, tidy,
+    play, protocol, release, runtimes, scripts, simulate, tidy, windows,
 };
 
 /// The step that runs the README's test command.
@@ -177,6 +177,9 @@ pub(super) const STEPS: &[Step] = &[
     Step { name: "arm", holds: "the program for Linux on ARM runs a lab and a cluster under qemu",
         levels: FULL, lane: Idle, after: &[TOOLS, "release"], needs: cross::steps::needs_arm,
         work: Check(cross::steps::arm) },
+    Step { name: "windows", holds: "the program for Windows runs the course and all solutions under Wine",
+        levels: FULL, lane: Idle, after: &[TOOLS, "release"], needs: windows::needs,
+        work: Check(|root| windows::run(root, &[])) },
     Step { name: "book", holds: "mdBook builds the course, without a dead link",
         levels: FULL, lane: Idle, after: &[TEST, TOOLS], needs: book::install, work: Check(book::run) },
     Step { name: "packages", holds: "licences, versions and sources of third-party packages follow deny.toml",

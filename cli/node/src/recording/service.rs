@@ -16,7 +16,7 @@ use tls::Credentials;
 use tokio::task::spawn_blocking;
 
 use super::{CollectedRecordings, MemberAddress, members_of};
-use crate::session_thread::SessionThread;
+use session_thread::SessionThread;
 
 /// A replay ends after so long without a request: the browser may have crashed.
 const IDLE_TIMEOUT: Duration = Duration::from_secs(600);

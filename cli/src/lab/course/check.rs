@@ -143,11 +143,14 @@ impl CheckOptions {
 
     /// The arguments of that command.
     pub(super) fn arguments(&self) -> Vec<String> {
-        let mut words = Vec::new();
-        words.extend(
-            (self.path != Path::new(".")).then(|| self.path.to_string_lossy().into_owned()),
-        );
-        words.extend(self.lab.iter().flat_map(|lab| ["--lab".to_owned(), lab.clone()]));
+        let path = (self.path != Path::new(".")).then(|| self.path.to_string_lossy().into_owned());
+        path.into_iter().chain(self.cluster_options(self.lab.as_deref())).collect()
+    }
+
+    /// The options that choose this lab, the programs of the other nodes and the kind of time.
+    fn cluster_options(&self, lab: Option<&str>) -> Vec<String> {
+        let mut words: Vec<String> =
+            lab.into_iter().flat_map(|lab| ["--lab", lab]).map(str::to_owned).collect();
         words.extend(self.node.iter().flat_map(|node| ["--node".to_owned(), node.clone()]));
         words.extend(self.real_time.then(|| "--real-time".to_owned()));
         words
@@ -250,14 +253,12 @@ impl CheckOptions {
             ("seeds", self.seeds.map(NonZero::get)),
             ("first-seed", self.first_seed),
         ];
-        let mut arguments = vec![format!("--lab={}", lab.argument)];
+        let mut arguments = self.cluster_options(Some(&lab.argument));
         arguments.extend(
             numbers.iter().filter_map(|(name, number)| Some(format!("--{name}={}", (*number)?))),
         );
         arguments.extend(self.scene.iter().map(|scene| format!("--scene={scene}")));
         arguments.extend(self.part.iter().map(|part| format!("--part={part}")));
-        arguments.extend(self.node.iter().map(|node| format!("--node={node}")));
-        arguments.extend(self.real_time.then(|| "--real-time".to_owned()));
         let plan = self.plan(lab, language).map_err(CommandError::usage)?;
         Grading { options: &self.grading, plan, arguments, wants_json: self.json }.run(&self.path)
     }

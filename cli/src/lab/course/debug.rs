@@ -5,7 +5,6 @@ use std::{
     io,
     net::{Ipv4Addr, TcpListener},
     num::NonZero,
-    os::unix::process::CommandExt,
     path::PathBuf,
 };
 
@@ -13,6 +12,7 @@ use clap::Args;
 use command::{
     exit::{CommandError, CommandResult, Exit},
     progress::Progress,
+    shell,
     table::{escape_line, escape_lines},
 };
 use labs::{Grade, Plan, SCENE_SEED};
@@ -117,8 +117,7 @@ pub(in crate::lab) fn run(options: &DebugOptions) -> CommandResult {
     println!("{}\n", options.debugger_advice(&replay, language));
     let mut command = replay.command(&options.node_debugger());
     drop(check);
-    // The debugger takes the place of this process, so Ctrl-C goes to it alone.
-    let error = command.exec();
+    let error = shell::hand_over(&mut command);
     let interpreter = command.get_program().display();
     Err(CommandError::from_io_error(&error, format!("{interpreter}: {error}.")))
 }

@@ -25,9 +25,11 @@ use tester::{language::Language, translate};
 use super::{
     extras,
     lab_folder::{self, find_lab},
+    modules,
 };
+use crate::lab::lab_file;
 
-pub(super) const LAB_FILE: &str = "lab.toml";
+pub(super) const LAB_FILE: &str = lab_file::NAME;
 const MAIN_FILES: [&str; 3] = ["main.py", "main.ts", "main.js"];
 const PYTHON_MIN: (u32, u32) = (3, 9);
 
@@ -100,13 +102,13 @@ pub(super) fn write(
     let write_all = || -> io::Result<()> {
         fs::create_dir_all(path)?;
         let name = toml::Value::from(lab_folder::name_from(path, lab)?);
-        let lab_file = (LAB_FILE.to_owned(), format!("lab = {name}\n"));
+        let naming = (LAB_FILE.to_owned(), format!("lab = {name}\n"));
         let extras =
             code_language(&main).map(|code| extras::files(lab, code, language)).unwrap_or_default();
         if is_untouched {
             fs::remove_file(&main)?;
         }
-        for (name, text) in files.iter().chain([&lab_file]).chain(&extras) {
+        for (name, text) in files.iter().chain([&naming]).chain(&extras) {
             let file = path.join(name);
             fs::create_dir_all(file.parent().unwrap_or(path))?;
             if file.symlink_metadata().is_err() {
@@ -150,9 +152,7 @@ pub(super) fn choose_lab(
              Le TP d'un enseignant doit avoir un manifest.toml."
         ))
     })?;
-    let table: Option<toml::Table> =
-        String::from_utf8_lossy(&text).trim_start_matches('\u{feff}').parse().ok();
-    let name = table.as_ref().and_then(|table| table.get("lab")?.as_str()).ok_or_else(|| {
+    let name = &lab_file::parse(text).ok_or_else(|| {
         CommandError::usage(translate!(
             language,
             "{file} must be UTF-8, with a line such as lab = \"echo\".",
@@ -223,7 +223,8 @@ pub(super) fn code_language(file: &Path) -> Option<CodeLanguage> {
     }
 }
 
-/// The program in a file or a folder. A file that has no library beside it is copied to a folder with ours.
+/// The program in a file or a folder. A file that has no library beside it is copied to a folder with ours, together
+/// with its modules.
 pub(super) fn load(path: &Path, language: Language) -> Result<Program, String> {
     let file = main_file(path, language)?;
     let Some(code_language) = code_language(&file) else {
@@ -232,17 +233,17 @@ pub(super) fn load(path: &Path, language: Language) -> Result<Program, String> {
     };
     let companions = code_language.companions();
     let text = fs::read(&file).map_err(|error| format!("{}: {error}.", file.display()))?;
-    let imports = ["from node import", "import node", "./node.ts"];
-    let uses_library = imports.iter().any(|import| String::from_utf8_lossy(&text).contains(import));
-    let program = if uses_library && !file.with_file_name(companions[0].0).exists() {
-        let name = format!("main.{}", file.extension().unwrap_or_default().to_string_lossy());
-        let companions = companions.iter().map(|(name, text)| (*name, text.as_bytes()));
-        Program::from_files(
-            &[(&*name, &text[..])].into_iter().chain(companions).collect::<Vec<_>>(),
-        )
-    } else {
-        Program::new(vec![file.into()])
-    };
+    let lacks_library = !file.with_file_name(companions[0].0).exists();
+    let files = if lacks_library { modules::with_imported(&file, text) } else { Vec::new() };
+    let program =
+        if files.iter().any(|(_, text)| modules::imports_library(&String::from_utf8_lossy(text))) {
+            let own = files.iter().map(|(name, text)| (name.as_str(), &text[..]));
+            let companions = companions.iter().map(|(name, text)| (*name, text.as_bytes()));
+            let is_missing = |(name, _): &(&str, &[u8])| files.iter().all(|(own, _)| own != name);
+            Program::from_files(&own.chain(companions.filter(is_missing)).collect::<Vec<_>>())
+        } else {
+            Program::new(vec![file.into()])
+        };
     require_interpreter(program, code_language, language)
 }
 

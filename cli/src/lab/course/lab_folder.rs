@@ -86,6 +86,10 @@ pub(super) fn name_from(learner: &Path, lab: &Lab) -> io::Result<String> {
     let (from, to) = (learner.canonicalize()?, Path::new(&lab.argument).canonicalize()?);
     let shared =
         from.components().zip(to.components()).take_while(|(one, other)| one == other).count();
+    if shared == 0 {
+        // They are on different drives.
+        return Ok(dunce::simplified(&to).to_string_lossy().into_owned());
+    }
     let up = from.components().skip(shared).map(|_| "..".into());
     let down = to.components().skip(shared).map(|part| part.as_os_str().to_string_lossy());
     let parts: Vec<_> = up.chain(down).collect();

@@ -3,7 +3,7 @@
 //! ```text
 //!   list, hint                    the labs with the learner's progress; the next hint
 //!   starter ─▶ carry_over, extras `new` and `solution`; the learner's earlier program; README and editor settings
-//!   check ─▶ lab_folder, folder   finds the lab; finds the learner's programs
+//!   check ─▶ lab_folder, folder   finds the lab; finds the learner's programs, and their `modules`
 //!         ─▶ grade ─▶ text        plays the scenes and runs the seeds; the result for people, and as JSON
 //!         ─▶ grading, review      the same for a class's programs, and for those in a lab's own folder
 //!         ─▶ show, watch          the trace and the player; again after each save, with keys
@@ -23,6 +23,7 @@ mod grading;
 pub(super) mod hint;
 mod lab_folder;
 pub(super) mod list;
+mod modules;
 pub(super) mod page;
 mod review;
 mod show;

@@ -8,11 +8,12 @@ import os
 import pdb  # noqa: T100 (this file is the debugger)
 import shutil
 import signal
+import subprocess
 import sys
 import tempfile
 import traceback
 from types import FrameType, ModuleType
-from typing import IO, Any
+from typing import IO, Any, NoReturn
 
 FOLDER = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 
@@ -27,7 +28,8 @@ class OwnCode:
 
     def __init__(self, program: str) -> None:
         self._folder = os.path.dirname(program) + os.sep
-        self._others = (os.path.join(self._folder, "node.py"), FOLDER + os.sep, sys.prefix + os.sep + "lib")
+        libraries = (os.path.join(sys.prefix, name) for name in ("lib", "Lib"))
+        self._others = (os.path.join(self._folder, "node.py"), FOLDER + os.sep, *libraries)
 
     def has(self, frame: FrameType | None) -> bool:
         file = frame.f_code.co_filename if frame else ""
@@ -109,7 +111,9 @@ def redirect_streams(turns: list[dict[str, Any]]) -> IO[bytes]:
     with tempfile.NamedTemporaryFile() as output:
         os.dup2(output.fileno(), 1)
         sys.stdout = os.fdopen(1, "w", encoding="utf-8", closefd=False)
-        return open(output.name, "rb")
+        # Windows opens a temporary file again only with this flag.
+        temporary = getattr(os, "O_TEMPORARY", 0)
+        return open(output.name, "rb", opener=lambda name, flags: os.open(name, flags | temporary))
 
 
 def run(program: str) -> None:
@@ -127,12 +131,22 @@ def run(program: str) -> None:
     exec(code, vars(module))  # noqa: S102 (running it is the purpose)
 
 
+def restart(variables: dict[str, str]) -> NoReturn:
+    """Runs this file again with other environment variables."""
+    command = [sys.executable, __file__]
+    if sys.platform != "win32":
+        os.execve(sys.executable, command, variables)
+    # There `execve` would return to the shell at once. Ctrl-C is meant for the debugger.
+    signal.signal(signal.SIGINT, lambda *_: None)
+    sys.exit(subprocess.call(command, env=variables))
+
+
 def main() -> None:
     with open(os.path.join(FOLDER, "recording.json"), encoding="utf-8") as file:
         recording = json.load(file)
     if os.environ.get("PYTHONHASHSEED") != recording["hashSeed"]:
         # The order of a set of strings depends on it.
-        os.execve(sys.executable, [sys.executable, __file__], {**os.environ, "PYTHONHASHSEED": recording["hashSeed"]})
+        restart({**os.environ, "PYTHONHASHSEED": recording["hashSeed"], "PYTHONUTF8": "1"})
     program = os.path.join(os.path.dirname(FOLDER), recording["program"])
     own = OwnCode(program)
     terminal = None if "pydevd" in sys.modules else Terminal(own)

@@ -8,7 +8,7 @@ mod python;
 use std::{
     collections::VecDeque,
     fs,
-    path::{Path, PathBuf},
+    path::{MAIN_SEPARATOR, Path, PathBuf},
 };
 
 use tester::{
@@ -26,8 +26,8 @@ const ERROR_LINES_MAX: usize = 5;
 const FRAMES_MAX: usize = 4;
 const LIBRARY_FILES: [&str; 2] = ["node.py", "node.ts"];
 /// Parts of the paths of files that the program's author has not written.
-const FOREIGN_PATHS: [&str; 5] =
-    ["/shims/python/", "/shims/node/", "/lib/python", "/lib64/python", "/node_modules/"];
+const FOREIGN_PATHS: [&str; 6] =
+    ["/shims/python/", "/shims/node/", "/lib/python", "/lib64/python", "/Lib/", "/node_modules/"];
 
 /// A traceback as an interpreter has written it.
 #[derive(Debug, PartialEq, Eq)]
@@ -74,8 +74,10 @@ impl RecentLog {
         let lines: Vec<&str> = self.lines.iter().skip(earlier).map(String::as_str).collect();
         let Parsed { start, error, places } =
             python::parse(&lines).or_else(|| node::parse(&lines))?;
-        let script =
-            program.script().and_then(|script| script.canonicalize().ok()).unwrap_or_default();
+        let script = program
+            .script()
+            .and_then(|script| dunce::canonicalize(script).ok())
+            .unwrap_or_default();
         let mut frames: Vec<Frame> = Vec::new();
         for frame in
             places.iter().filter_map(|(file, line)| own_frame(file, *line, &script, &lines))
@@ -88,7 +90,7 @@ impl RecentLog {
         }
         let folder = script.parent().filter(|folder| folder.parent().is_some());
         let shorten = |line: &String| match folder {
-            Some(folder) => line.replace(&format!("{}/", folder.display()), ""),
+            Some(folder) => line.replace(&format!("{}{MAIN_SEPARATOR}", folder.display()), ""),
             None => line.clone(),
         };
         let error: Vec<String> = error.iter().take(ERROR_LINES_MAX).map(shorten).collect();
@@ -112,12 +114,11 @@ pub(crate) fn read_beside(program: &Program, name: &str) -> Option<String> {
 /// The frame with its source, unless it is in the library, a shim, a package or the runtime.
 fn own_frame(file: &Path, line: usize, script: &Path, log: &[&str]) -> Option<Frame> {
     let is_named = !file.as_os_str().is_empty();
-    let file = Some(if is_named { file } else { script })
-        .filter(|file| file.is_absolute())?
-        .canonicalize()
-        .ok()?;
+    let file = Some(if is_named { file } else { script }).filter(|file| file.is_absolute())?;
+    let file = dunce::canonicalize(file).ok()?;
+    let with_slashes = file.to_string_lossy().replace(MAIN_SEPARATOR, "/");
     let is_foreign = LIBRARY_FILES.iter().any(|name| file.ends_with(name))
-        || FOREIGN_PATHS.iter().any(|part| file.to_string_lossy().contains(part));
+        || FOREIGN_PATHS.iter().any(|part| with_slashes.contains(part));
     if is_foreign && file != script {
         return None;
     }

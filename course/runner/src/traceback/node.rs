@@ -11,7 +11,7 @@
 //! ```
 //! The last form is how early versions of Node 22 report TypeScript that they cannot read. It names no file.
 
-use std::{ffi::OsString, os::unix::ffi::OsStringExt, path::PathBuf};
+use std::path::{Path, PathBuf};
 
 use super::Parsed;
 
@@ -93,7 +93,8 @@ fn place(text: &str) -> Option<(PathBuf, usize)> {
     let (file, line) = text.rsplit_once(':')?;
     let file = match file.strip_prefix("file://") {
         Some(path) => decode_url_path(path),
-        None if ["/", "node:", "[eval]"].iter().any(|start| file.starts_with(start)) => file.into(),
+        None if Path::new(file).is_absolute() => file.into(),
+        None if file.starts_with("node:") || file.starts_with("[eval]") => file.into(),
         None => return None,
     };
     Some((file, line.parse().ok()?))
@@ -107,12 +108,15 @@ fn decode_url_path(path: &str) -> PathBuf {
         bytes.extend(u8::from_str_radix(digits, 16));
         bytes.extend(rest.bytes());
     }
-    OsString::from_vec(bytes).into()
+    let path = String::from_utf8_lossy(&bytes);
+    // On Windows, a slash precedes the drive: `/C:/Users`.
+    let with_drive = path.strip_prefix('/').filter(|rest| rest.get(1..3) == Some(":/"));
+    with_drive.unwrap_or(&path).into()
 }
 
 #[cfg(test)]
 mod tests {
-    use super::{Parsed, parse};
+    use super::{Parsed, parse, place};
 
     #[test]
     fn a_thrown_string_in_a_folder_with_accents_has_its_place() {
@@ -121,5 +125,6 @@ mod tests {
         let places = vec![("/mes tâches/main.ts".into(), 7)];
         let expected = Parsed { start: 1, error: vec!["no".to_owned()], places };
         assert_eq!(parse(&log.lines().collect::<Vec<_>>()), Some(expected));
+        assert_eq!(place("file:///C:/a%20b/main.ts:7"), Some(("C:/a b/main.ts".into(), 7)));
     }
 }

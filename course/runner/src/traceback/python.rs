@@ -48,16 +48,44 @@ fn parse_stacks(lines: &[&str]) -> Option<Parsed> {
     let start = lines.iter().position(|line| line.ends_with(STACK_HEADER))?;
     let mut stacks = lines[start..]
         .split(|line| line.ends_with(STACK_HEADER))
-        .map(|stack| stack.iter().filter_map(|line| place(line)).collect::<Vec<_>>());
+        .map(|stack| stack.iter().filter_map(|line| place(line)).map(unescape).collect::<Vec<_>>());
     let places = stacks.find(|stack| {
         stack.first().is_some_and(|(file, _)| !file.ends_with("archipel_shim/scheduler.py"))
     })?;
     Some(Parsed { start, error: Vec::new(), places })
 }
 
+/// `faulthandler` writes each character beyond ASCII as `\xe9`, `\u0153` or `\U0001f600`.
+fn unescape((file, line): (PathBuf, usize)) -> (PathBuf, usize) {
+    // On Windows, the shim writes the stack, and a backslash separates folders.
+    if cfg!(windows) {
+        return (file, line);
+    }
+    let decode = |part: &str| {
+        let count =
+            [("x", 2), ("u", 4), ("U", 8)].into_iter().find(|(kind, _)| part.starts_with(kind))?.1;
+        let (digits, rest) = part[1..].split_at_checked(count)?;
+        Some(format!("{}{rest}", char::from_u32(u32::from_str_radix(digits, 16).ok()?)?))
+    };
+    let text = file.to_string_lossy();
+    let mut parts = text.split('\\');
+    let mut path = parts.next().unwrap_or_default().to_owned();
+    path.extend(parts.map(|part| decode(part).unwrap_or_else(|| format!("\\{part}"))));
+    (path.into(), line)
+}
+
 #[cfg(test)]
 mod tests {
     use super::{Parsed, parse};
+
+    #[test]
+    fn a_stack_in_a_folder_with_accents_has_its_place() {
+        let log = [
+            "Current thread 0x1 (most recent call first):",
+            r#"  File "/t\xe2che/\u0153uf\q.py", line 9 in pay"#,
+        ];
+        assert_eq!(parse(&log).unwrap().places, [(r"/tâche/œuf\q.py".into(), 9)]);
+    }
 
     #[test]
     fn of_chained_exceptions_the_last_one_counts_and_none_is_part_of_the_log() {

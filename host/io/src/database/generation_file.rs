@@ -2,7 +2,6 @@
 
 use std::{
     fmt, fs,
-    os::unix::fs::MetadataExt,
     path::{Path, PathBuf},
     sync::{
         Arc, OnceLock,
@@ -14,7 +13,6 @@ use std::{
 
 use ::storage::{DatabaseError, DatabaseFile, FileBackend, TablesDatabase, fatal_error};
 use kernel::{FatalError, TablesMeta};
-use rustix::fs::{SeekFrom, seek};
 
 use super::{
     file_owner::{FileOwner, OwnerCell},
@@ -23,7 +21,7 @@ use super::{
     yielding::yield_if_due,
 };
 use crate::{
-    file_system::{free_bytes, settle_failed_flush},
+    file_system::{allocated_bytes, free_bytes, hole_bytes_before, settle_failed_flush},
     folder::flush_folder,
     private_files::private_options,
 };
@@ -144,18 +142,12 @@ impl TablesFile {
 
     /// The bytes that it takes on the disk. redb extends the file long before it writes there.
     pub(crate) fn disk_bytes(&self) -> u64 {
-        fs::metadata(&self.path).map_or(0, |metadata| metadata.blocks() * 512)
+        fs::metadata(&self.path).map_or(0, |metadata| allocated_bytes(&metadata))
     }
 
     /// How many bytes before `end` take no space on the disk yet.
     pub(crate) fn hole_bytes_before(&self, end: u64) -> u64 {
-        let Ok(file) = fs::File::open(&self.path) else { return 0 };
-        let (mut position, mut bytes) = (0, 0);
-        while let Some(hole) = seek(&file, SeekFrom::Hole(position)).ok().filter(|at| *at < end) {
-            position = seek(&file, SeekFrom::Data(hole)).map_or(end, |data| data.min(end));
-            bytes += position - hole;
-        }
-        bytes
+        fs::File::open(&self.path).map_or(0, |file| hole_bytes_before(&file, end))
     }
 
     /// The folder that contains the file.

@@ -3,11 +3,11 @@
 //! redb writes to every file that it opens, and repairs one that was not closed cleanly. A rescued disk is mounted
 //! read-only, and must stay as it is.
 
-use std::{collections::BTreeMap, fs::File, io, ops::Range, os::unix::fs::FileExt, sync::Mutex};
+use std::{collections::BTreeMap, fs::File, io, ops::Range, sync::Mutex};
 
 use ::storage::StorageBackend;
 
-use crate::mailbox::lock;
+use crate::{file_system::FileExt, mailbox::lock};
 
 const BLOCK_BYTES: usize = 4096;
 

@@ -6,12 +6,11 @@
 use std::{
     fs::{self, File},
     io,
-    os::unix::fs::MetadataExt,
     path::{Path, PathBuf},
 };
 
 use crate::{
-    file_system::{free_bytes, preallocate},
+    file_system::{allocated_bytes, free_bytes, preallocate},
     private_files::private_options,
 };
 
@@ -72,7 +71,7 @@ impl Ballast {
     /// Its size on the disk. A file system that cannot allocate in advance may still report the full length.
     fn bytes(&self) -> u64 {
         let metadata = fs::metadata(path_in(&self.folder));
-        metadata.map_or(0, |metadata| metadata.len().min(metadata.blocks() * 512))
+        metadata.map_or(0, |metadata| metadata.len().min(allocated_bytes(&metadata)))
     }
 
     fn open(&self) -> io::Result<File> {

@@ -8,9 +8,9 @@ use std::{
 };
 
 use host_io::Times;
-use rustix::process::{Resource, getrlimit};
 
 use crate::{
+    limits::raise_open_files_limit,
     members::member_name,
     node_handle::{NodeHandle, NodeKind},
     node_server::CommonServer,
@@ -204,7 +204,7 @@ fn process_metrics(page: &mut MetricsPage) {
     if let Some(open) = open_files() {
         page.gauge("open_fds", "Open file descriptors.", open);
     }
-    if let Some(limit) = getrlimit(Resource::Nofile).current {
+    if let Some(limit) = raise_open_files_limit(0) {
         page.gauge("max_fds", "Maximum number of open file descriptors.", limit);
     }
 }

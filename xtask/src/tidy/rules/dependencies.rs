@@ -73,7 +73,7 @@ fn layer(folder: &str) -> u8 {
         | "cli/fault-proxy" => 0,
         "core/log" | "host/io" | "servers/framework" | "course/runner" | "tests/harness" => 1,
         "servers/system-access" | "host/event-loop" | "simulator/engine" | "simulator/mutants" => 2,
-        "course/labs" => 2,
+        "course/labs" | "cli/session-thread" => 2,
         "simulator/player" | "cli/supervisor" => 4,
         "cli/shop-demo" => 5,
         "cli" => 6,

@@ -13,6 +13,8 @@ use bytes::Bytes;
 use rawzip::{CompressionMethod, ZipArchive};
 use tester::{language::Language, translate};
 
+use super::program::PROGRAM_ENDINGS;
+
 /// The size of a zip file with the submissions of a class.
 const EXPORT_BYTES_MAX: u64 = 1 << 30;
 /// The number of entries in a zip file, including those that are left out.
@@ -226,7 +228,8 @@ impl Reader {
             }
         };
         let kind = extension(&name);
-        if size > OTHER_FILE_BYTES_MAX && !["zip", "py", "ts", "js"].contains(&kind.as_str()) {
+        if size > OTHER_FILE_BYTES_MAX && kind != "zip" && !PROGRAM_ENDINGS.contains(&kind.as_str())
+        {
             return Ok(());
         }
         let bytes = self.load(&item.content, size, &name)?;

@@ -211,8 +211,9 @@ impl Grading<'_> {
             .map_err(|error| links.iter().fold(error, |error, links| format!("{error} {links}")))?;
         let copy = scratch.path().join("submission");
         write_files(&copy, &files).map_err(unusable)?;
-        let mut result =
-            self.check(&copy.join(&choice.path), scratch.path()).map_err(unusable)??;
+        let mut result = self
+            .check(&copy.join(portable_name(&choice.path)), scratch.path())
+            .map_err(unusable)??;
         let others = (!choice.others.is_empty()).then(|| {
             let names = program::list(choice.others.iter().map(String::as_str));
             translate!(
@@ -297,10 +298,14 @@ fn find(path: &Path, language: Language) -> Result<Vec<Submission>, String> {
     Ok(submissions)
 }
 
+/// On Windows, a part with a colon would name a drive or a stream, and the other characters are not allowed.
+fn portable_name(name: &str) -> String {
+    name.replace([':', '*', '?', '"', '<', '>', '|'], "_")
+}
+
 fn write_files(folder: &Path, files: &Files) -> io::Result<()> {
     files.iter().try_for_each(|(name, bytes)| {
-        // On Windows, a part with a colon would name a drive or a stream.
-        let path = folder.join(name.replace(':', "_"));
+        let path = folder.join(portable_name(name));
         fs::create_dir_all(path.parent().unwrap_or(folder))?;
         fs::write(path, bytes)
     })

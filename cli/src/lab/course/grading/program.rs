@@ -7,9 +7,9 @@ use labs::{CodeLanguage, Lab, Version};
 use tester::{language::Language, translate};
 
 use super::files::{Files, extension};
+use crate::lab::{course::modules::imports_library, lab_file};
 
-/// How a program imports the library.
-const IMPORTS: [&str; 3] = ["from node import", "import node", "./node.ts"];
+pub(super) const PROGRAM_ENDINGS: [&str; 4] = ["py", "ts", "js", "wasm"];
 /// The number of files that a message names.
 const NAMES_MAX: usize = 6;
 
@@ -24,7 +24,7 @@ pub(super) struct Choice {
     pub(super) others: Vec<String>,
 }
 
-/// A file of Python, TypeScript or JavaScript.
+/// A file of Python, TypeScript, JavaScript or WebAssembly.
 struct Source<'a> {
     path: &'a str,
     /// With a slash at the end, unless it is empty.
@@ -40,7 +40,7 @@ impl<'a> Source<'a> {
         // Notepad and some browsers add this ending.
         let name = name.strip_suffix(".txt").unwrap_or(name);
         let (stem, ending) = (name.rsplit_once('.')?.0, extension(name));
-        let is_source = ["py", "ts", "js"].contains(&ending.as_str()) && !name.ends_with(".d.ts");
+        let is_source = PROGRAM_ENDINGS.contains(&ending.as_str()) && !name.ends_with(".d.ts");
         is_source.then(|| Self { path, folder, stem, ending, text: decode(bytes) })
     }
 
@@ -64,9 +64,8 @@ impl<'a> Source<'a> {
 
     /// The name of the lab in the `lab.toml` beside it.
     fn lab(&self, files: &Files) -> Option<String> {
-        let table: toml::Table =
-            decode(files.get(&format!("{}lab.toml", self.folder))?).parse().ok()?;
-        Some(table.get("lab")?.as_str()?.rsplit('/').next()?.to_owned())
+        let bytes = files.get(&format!("{}{}", self.folder, lab_file::NAME))?;
+        Some(lab_file::parse(bytes.to_vec())?.rsplit(['/', '\\']).next()?.to_owned())
     }
 }
 
@@ -80,7 +79,9 @@ fn decode(bytes: &[u8]) -> String {
 }
 
 pub(super) fn is_main_name(name: &str) -> bool {
-    matches!(name.to_lowercase().as_str(), "main.py" | "main.ts" | "main.js")
+    name.to_lowercase()
+        .strip_prefix("main.")
+        .is_some_and(|ending| PROGRAM_ENDINGS.contains(&ending))
 }
 
 /// Chooses the program, renames it to `main`, and adds the library if that is missing.
@@ -95,6 +96,10 @@ pub(super) fn choose(files: &mut Files, lab: &Lab, language: Language) -> Result
     prefer(&mut candidates, |it| it.folder.split('/').any(|part| part == lab.name));
     prefer(&mut candidates, |it| is_main(it) || it.has_main_loop());
     prefer(&mut candidates, |it| !it.is_starter(lab));
+    // As in a learner's own folder, WebAssembly counts only if there is no `main` in another language.
+    if candidates.iter().any(|it| is_main(it) && it.ending != "wasm") {
+        candidates.retain(|it| it.ending != "wasm");
+    }
     candidates.sort_by_key(|it| (!is_main(it), it.path.len()));
     let mut texts = BTreeSet::new();
     candidates.retain(|it| texts.insert(&it.text));
@@ -116,8 +121,7 @@ pub(super) fn choose(files: &mut Files, lab: &Lab, language: Language) -> Result
     files.retain(|name, _| !name.eq_ignore_ascii_case(&path) || name == chosen.path);
     let program = files.remove(chosen.path).unwrap_or_default();
     files.insert(path.clone(), program);
-    let imports = |it: &Source<'_>| IMPORTS.iter().any(|import| it.text.contains(import));
-    if sources.iter().any(imports) {
+    if chosen.ending != "wasm" && sources.iter().any(|it| imports_library(&it.text)) {
         for (name, text) in chosen.code_language().companions() {
             let companion = files.entry(format!("{}{name}", chosen.folder));
             companion.or_insert_with(|| Bytes::from_static(text.as_bytes()));
@@ -201,6 +205,13 @@ mod tests {
         );
         assert_eq!(chosen(&[("Main.PY.txt", PROGRAM)]), "Main.PY.txt: main.py node.py");
         assert_eq!(chosen(&[("node.py", PROGRAM)]), "node.py: main.py node.py");
+    }
+
+    #[test]
+    fn a_module_of_webassembly_is_a_program() {
+        let module = ("main.wasm", "\0asm import node");
+        assert_eq!(chosen(&[module, ("main.go", "")]), "main.wasm: main.go main.wasm");
+        assert!(chosen(&[module, ("main.py", PROGRAM)]).starts_with("main.py:"));
     }
 
     #[test]

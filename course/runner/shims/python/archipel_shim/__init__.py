@@ -9,7 +9,7 @@ The shim is loaded at every start of a node, so it imports little: it patches a 
 from __future__ import annotations
 
 from . import clocks, descriptors, processes, randomness, slips, threads
-from .channel import Channel
+from .channel import Channel, system
 from .scheduler import scheduler
 
 
@@ -22,3 +22,4 @@ def install(seed: int, monotonic_ns: int, wall_ns: int, *, channel: Channel | No
     descriptors.install()
     processes.install(seed)
     slips.install()
+    system.install()

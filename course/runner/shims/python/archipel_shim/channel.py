@@ -3,8 +3,6 @@ r"""The exchange with the lab.
     lab to shim:  MONOTONIC_NS WALL_NS [MESSAGE [\x1e MESSAGE]...]\n
     shim to lab:  the program's own output, and then \x1e WAKE_NS \n, or \x1e - \n without a timer,
                   or \x1e ! KIND DETAIL \n if the program has misbehaved
-
-The program's standard input is a pipe of the shim, so that `select` and its relatives work on it as usual.
 """
 
 from __future__ import annotations
@@ -12,11 +10,18 @@ from __future__ import annotations
 import os
 import sys
 from io import TextIOWrapper
-from select import POLLIN, poll, select
+from select import select
+
+if sys.platform == "win32":
+    from . import windows as system
+else:
+    from . import posix as system
 
 TYPE_CHECKING = False
 if TYPE_CHECKING:
     from typing import NoReturn
+
+__all__ = ["Channel", "system"]
 
 # A program may flush a little later than it writes, for example in another thread.
 FLUSH_DELAY_MAX_NS = 900_000_000
@@ -28,11 +33,7 @@ class Channel:
     def __init__(self) -> None:
         self._from_lab = os.fdopen(os.dup(0), "rb")
         self._to_lab = os.dup(1)
-        read_end, self._to_program = os.pipe()
-        os.dup2(read_end, 0)
-        os.set_blocking(self._to_program, False)
-        self._unread = poll()
-        self._unread.register(read_end, POLLIN)
+        self._write_input, self._has_unread_input = system.redirect_input()
         self.undelivered: list[bytes] = []
         # Text goes straight into the buffer of bytes, so that is the only place where it can be forgotten.
         if isinstance(sys.stdout, TextIOWrapper):
@@ -66,10 +67,10 @@ class Channel:
         Normally it holds one message at a time. Many programs call `select` and then `readline`, and would overlook a
         second line that has moved into the stream's buffer.
         """
-        while self.undelivered and (everything or not self._unread.poll(0)):
+        while self.undelivered and (everything or not self._has_unread_input()):
             message = self.undelivered[0]
             try:
-                written = os.write(self._to_program, message)
+                written = self._write_input(message)
             except BlockingIOError:
                 return
             if written < len(message):

@@ -12,6 +12,7 @@ import os
 import select
 import sys
 
+from .channel import system
 from .patching import replace, replace_builtins
 from .scheduler import scheduler
 from .slips import warn_in_handler
@@ -23,8 +24,10 @@ if TYPE_CHECKING:
 
 STDIN_PATHS = ("/dev/stdin", "/dev/fd/0", "/proc/self/fd/0")
 
-_real_open, _real_read, _real_set_blocking = io.open, os.read, os.set_blocking
-_real_select, _real_poll = select.select, select.poll
+_real_open = io.open
+# Not every system has these. Their replacements are then not installed.
+_real_set_blocking: Any = getattr(os, "set_blocking", None)
+_real_poll: Any = getattr(select, "poll", None)
 
 
 def _wait_for(find: Callable[[], Any], seconds: float | None) -> Any:
@@ -56,7 +59,7 @@ def _select(readers: Any, writers: Any, errors: Any, timeout: float | None = Non
         raise ValueError("timeout must be non-negative")
 
     def find() -> Any:
-        found = _real_select(readers, writers, errors, 0)
+        found = system.select_now(readers, writers, errors, 0)
         return found if any(found) else None
 
     return _wait_for(find, timeout) or ([], [], [])
@@ -99,16 +102,15 @@ class _Epoll:
 
 
 def _read_when_ready(descriptor: int, size: int) -> bytes:
-    readable = _real_poll()
-    readable.register(descriptor, select.POLLIN)
+    is_readable = system.readiness(descriptor)
     scheduler.channel.deliver()
     # Another task may read first, so the condition is checked again after each wait.
-    while not readable.poll(0):
-        if not os.get_blocking(descriptor):
+    while not is_readable():
+        if not system.is_blocking(descriptor):
             scheduler.look()
             break
-        scheduler.block(None, lambda: readable.poll(0))
-    return _real_read(descriptor, size)
+        scheduler.block(None, is_readable)
+    return system.read(descriptor, size)
 
 
 def _read(descriptor: int, size: int) -> bytes:
@@ -118,7 +120,7 @@ def _read(descriptor: int, size: int) -> bytes:
 
 def _set_blocking(descriptor: int, blocking: bool) -> None:
     """Output stays blocking. Otherwise it would depend on the lab's speed how much a write takes."""
-    if not any(os.path.sameopenfile(descriptor, output) for output in (1, 2)):
+    if not any(system.is_same_file(descriptor, output) for output in (1, 2)):
         _real_set_blocking(descriptor, blocking)
 
 
@@ -187,7 +189,7 @@ class _RawInput(_Input):
 
 
 def _is_stdin(file: object) -> bool:
-    return os.path.sameopenfile(file, 0) if isinstance(file, int) else file in STDIN_PATHS
+    return system.is_same_file(file, 0) if isinstance(file, int) else file in STDIN_PATHS
 
 
 def _open(file: Any, mode: str = "r", buffering: int = -1, encoding: Any = None, *others: Any, **keywords: Any) -> Any:

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import faulthandler
 import os
 
 from .patching import on_import, replace_builtins
@@ -51,6 +50,5 @@ def install(seed: int) -> None:
     for name in ("fork", "forkpty", "system", "posix_spawn", "posix_spawnp", "execv", "execve"):
         replace_builtins(os, **{name: _refusal(f"os.{name}")})
     on_import("_posixsubprocess", lambda module: replace_builtins(module, fork_exec=_refusal("subprocess")))
+    on_import("_winapi", lambda module: replace_builtins(module, CreateProcess=_refusal("subprocess")))
     on_import("signal", lambda module: replace_builtins(module, pause=_pause))
-    # The lab sends this signal to a program that hangs. The program writes its stack, and ends.
-    faulthandler.register(__import__("_signal").SIGUSR2, all_threads=True, chain=True)

@@ -1,36 +1,26 @@
-//! The node's log: one line on standard error for each event.
+//! A node's log: one line on standard error for each event.
 
 use std::io::{self, Write};
 
-use command::table::{escape_json, escape_line};
 use tracing::Level;
 use tracing_subscriber::fmt;
 
-use crate::options::{LogFormat, LogLevel};
+use crate::table::{escape_json, escape_line};
 
-/// Starts writing log lines.
-pub(crate) fn init(format: LogFormat, level: LogLevel) {
-    let level = match level {
-        LogLevel::Error => Level::ERROR,
-        LogLevel::Warn => Level::WARN,
-        LogLevel::Info => Level::INFO,
-        LogLevel::Debug => Level::DEBUG,
-    };
+/// Starts writing log lines, for people or as JSON.
+pub fn init(level: Level, is_json: bool) {
     let lines = fmt().with_max_level(level).with_target(false).with_ansi(false);
     // If a line cannot be written, it is lost, and the node goes on.
     let lines = lines.log_internal_errors(false);
-    match format {
-        LogFormat::Human => lines.with_writer(|| LineWriter(io::stderr(), escape_line)).init(),
-        LogFormat::Json => {
-            let lines = lines.json().flatten_event(true);
-            lines.with_writer(|| LineWriter(io::stderr(), escape_json)).init();
-        }
+    if is_json {
+        lines
+            .json()
+            .flatten_event(true)
+            .with_writer(|| LineWriter(io::stderr(), escape_json))
+            .init();
+    } else {
+        lines.with_writer(|| LineWriter(io::stderr(), escape_line)).init();
     }
-}
-
-/// Starts writing log lines for people, for a command that has no options for them.
-pub fn init_plain() {
-    init(LogFormat::Human, LogLevel::Info);
 }
 
 /// Writes each event as one line. Names of peers and clients are escaped: they must neither look like another event nor

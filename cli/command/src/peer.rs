@@ -61,7 +61,7 @@ impl FromStr for Peer {
 }
 
 /// A host as it precedes a port: an IPv6 address has brackets there, `[::1]:3000`.
-pub(crate) fn host_in_address(host: &str) -> String {
+pub fn host_in_address(host: &str) -> String {
     if host.parse::<Ipv6Addr>().is_ok() { format!("[{host}]") } else { host.to_owned() }
 }
 

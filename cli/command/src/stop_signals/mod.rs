@@ -7,8 +7,13 @@
 //! ```
 //! By default they end a process, unless it is the first one of a container: see [`stop_in_container`].
 
+#[cfg(unix)]
+mod unix;
+#[cfg(windows)]
+mod windows;
+
 use std::{
-    fs, process,
+    process,
     sync::{
         atomic::{AtomicBool, Ordering},
         mpsc,
@@ -16,8 +21,10 @@ use std::{
     thread,
 };
 
-use tokio::signal::unix::{Signal, SignalKind, signal};
-
+#[cfg(unix)]
+use self::unix::Signals;
+#[cfg(windows)]
+use self::windows::Signals;
 use crate::exit::{CommandError, CommandResult, Exit};
 
 /// True once a command handles the signals itself.
@@ -79,12 +86,7 @@ pub fn stop_in_container() {
 
 /// Receives the signals that ask to stop. While such a value exists, they do not end the process.
 #[derive(Debug)]
-pub struct StopSignals {
-    interrupt: Signal,
-    terminate: Signal,
-    /// `None` if the process was started to ignore this signal, as `nohup` does.
-    hang_up: Option<Signal>,
-}
+pub struct StopSignals(Signals);
 
 impl StopSignals {
     /// Begins to listen.
@@ -94,57 +96,13 @@ impl StopSignals {
     }
 
     fn subscribe() -> CommandResult<Self> {
-        let listen = |kind| {
-            signal(kind).map_err(|error| {
-                let message = format!("Signals cannot be received: {error}.");
-                CommandError::new(Exit::InternalError, message)
-            })
-        };
-        let hang_up = (!ignores_hang_up()).then(|| listen(SignalKind::hangup())).transpose()?;
-        Ok(Self {
-            interrupt: listen(SignalKind::interrupt())?,
-            terminate: listen(SignalKind::terminate())?,
-            hang_up,
+        Signals::subscribe().map(Self).map_err(|error| {
+            CommandError::new(Exit::InternalError, format!("Signals cannot be received: {error}."))
         })
     }
 
     /// Waits for the next signal.
     pub async fn next(&mut self) -> StopSignal {
-        let hang_up = async {
-            match &mut self.hang_up {
-                Some(hang_up) => hang_up.recv().await,
-                None => std::future::pending().await,
-            }
-        };
-        tokio::select! {
-            _ = self.interrupt.recv() => StopSignal::Interrupt,
-            _ = self.terminate.recv() => StopSignal::Terminate,
-            _ = hang_up => StopSignal::HangUp,
-        }
-    }
-}
-
-/// True if this process ignores SIGHUP.
-fn ignores_hang_up() -> bool {
-    let status = fs::read_to_string("/proc/self/status").unwrap_or_default();
-    is_hang_up_ignored(&status)
-}
-
-/// Reads the mask of ignored signals in `/proc/self/status`. Its lowest bit is signal 1, SIGHUP.
-fn is_hang_up_ignored(status: &str) -> bool {
-    let mask = status.lines().find_map(|line| line.strip_prefix("SigIgn:"));
-    mask.and_then(|mask| u64::from_str_radix(mask.trim(), 16).ok())
-        .is_some_and(|mask| mask & 1 == 1)
-}
-
-#[cfg(test)]
-mod tests {
-    use super::is_hang_up_ignored;
-
-    #[test]
-    fn a_process_under_nohup_ignores_the_end_of_its_terminal() {
-        assert!(is_hang_up_ignored("Name:\tarchipel\nSigIgn:\t0000000000001001\nSigCgt:\t0\n"));
-        assert!(!is_hang_up_ignored("Name:\tarchipel\nSigIgn:\t0000000000001000\nSigCgt:\t1\n"));
-        assert!(!is_hang_up_ignored(""));
+        self.0.next().await
     }
 }

@@ -1,0 +1,45 @@
+//! `lab.toml`: the file in a learner's folder that names the lab.
+
+use framework::text_encoding::decode_lines;
+
+pub(super) const NAME: &str = "lab.toml";
+
+/// The name or the path of the lab. The line may have been copied from a web page or typed in a word processor, so
+/// spaces and double quotes of all kinds are accepted.
+pub(super) fn parse(bytes: Vec<u8>) -> Option<String> {
+    let text = decode_lines(bytes).ok()?;
+    let to_plain = |character| match character {
+        '“' | '”' | '«' | '»' => '"',
+        '\u{200b}' | '\u{feff}' => ' ',
+        _ if character.is_whitespace() && !character.is_ascii() => ' ',
+        _ => character,
+    };
+    let as_typed = text.parse::<toml::Table>();
+    let table =
+        as_typed.or_else(|_| text.chars().map(to_plain).collect::<String>().parse()).ok()?;
+    Some(table.get("lab")?.as_str()?.trim().to_owned())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::parse;
+
+    #[test]
+    fn the_line_may_have_been_saved_by_any_editor() {
+        for text in [
+            "lab = 'echo'",
+            "\u{feff}lab = \"echo\"\r\n",
+            "lab\u{a0}=\u{202f}\"echo\"\u{a0}",
+            "lab = \"echo\u{a0}\"",
+            "lab = «\u{a0}echo\u{a0}»",
+            "lab = “echo”\r",
+        ] {
+            assert_eq!(parse(text.into()).as_deref(), Some("echo"), "{text:?}");
+            let utf16 =
+                format!("\u{feff}{text}").encode_utf16().flat_map(u16::to_le_bytes).collect();
+            assert_eq!(parse(utf16).as_deref(), Some("echo"), "{text:?}");
+        }
+        assert_eq!(parse("lab = '../«\u{a0}TP'".into()).as_deref(), Some("../«\u{a0}TP"));
+        assert_eq!(parse("lab = echo".into()), None);
+    }
+}

@@ -1,0 +1,43 @@
+//! The recordings of a real cluster, for `archipel play --cluster` and `--recording`.
+
+use client::Cluster;
+use command::{exit::CommandResult, table::escape_line};
+use node::recording::{self, CollectedRecordings};
+use player::PlaySession;
+
+use crate::play::{RecordingOptions, Runs};
+
+/// The last inputs of a running cluster, or those in files; `None` if they were only to be saved.
+pub(crate) fn load_recording(options: &RecordingOptions) -> CommandResult<Option<Runs>> {
+    let recording = if options.cluster.is_empty() {
+        recording::read_files(&options.recording)?
+    } else {
+        let collected = command::block_on(collect(options))?;
+        for missing in collected.missing() {
+            eprintln!(
+                "{} has no recording. {}",
+                escape_line(&missing.name),
+                escape_line(&missing.reason)
+            );
+        }
+        if let Some(folder) = &options.save {
+            let names = collected.save(folder)?;
+            println!(
+                "Saved to {}: {}. `archipel play --recording {0}` shows them. They contain data of all users.",
+                folder.display(),
+                names.join(", ")
+            );
+            return Ok(None);
+        }
+        collected.decode()?
+    };
+    Ok(Some(Runs::of_sessions(move || Box::new(PlaySession::with_recording(recording.clone())))))
+}
+
+async fn collect(options: &RecordingOptions) -> CommandResult<CollectedRecordings> {
+    let addresses = options.cluster.iter().map(|text| client::address(text));
+    let cluster = Cluster::new(addresses.collect::<Result<Vec<_>, _>>()?);
+    let cluster = cluster.with_entry(options.entry.entry()?);
+    let members = recording::request_members(&cluster).await?;
+    Ok(CollectedRecordings::request(&cluster, members).await)
+}

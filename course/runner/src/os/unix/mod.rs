@@ -1,0 +1,9 @@
+//! Processes and pipes on Linux and macOS.
+
+pub(crate) mod cleaner;
+pub(crate) mod executables;
+pub(crate) mod group;
+pub(crate) mod measure;
+pub(crate) mod pipes;
+mod proc_fs;
+mod ps;

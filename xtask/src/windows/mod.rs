@@ -1,0 +1,85 @@
+//! `cargo xtask windows`: builds the program for Windows, and tests it under Wine with Python and Node for Windows.
+
+use std::{
+    io,
+    path::{Path, PathBuf},
+    process::{Command, ExitStatus, Stdio},
+};
+
+use crate::{conda, cross::Target, debian, python, release, succeed::succeed};
+
+const INTERPRETERS: [&str; 3] = ["--platform=win-64", "python=3.12", "nodejs=22"];
+const TESTS: &str = "tests/portable/test_course.py";
+const MISSING_FUNCTION: &str = "xtask/src/windows/process_prng.c";
+
+/// Installs the compilers, Wine and the interpreters.
+///
+/// # Errors
+/// If one cannot be installed.
+pub(crate) fn needs(root: &Path) -> Result<(), String> {
+    release::needs_for(root, Target::Windows)?;
+    needs_wine(root)
+}
+
+fn needs_wine(root: &Path) -> Result<(), String> {
+    debian::install(&["gcc-mingw-w64-x86-64-win32", "wine", "wine64"])?;
+    conda::install(root, "windows-interpreters", &INTERPRETERS)?;
+    let prefix = python::folder(root, "wine");
+    python::create_once(&prefix, &["a folder for Wine"], || {
+        succeed(wine(root).args(["winecfg", "-v", "win10"]))?;
+        let mut compiler = Command::new("x86_64-w64-mingw32-gcc");
+        compiler
+            .args(["-shared", "-o"])
+            .arg(prefix.join("drive_c/windows/system32/bcryptprimitives.dll"));
+        succeed(compiler.arg(root.join(MISSING_FUNCTION)).arg("-ladvapi32"))
+    })
+}
+
+/// Runs the task with its arguments: `[--program FILE] [TEST...]`.
+///
+/// # Errors
+/// If the program cannot be built, or a test fails.
+pub(crate) fn run(root: &Path, args: &[&str]) -> Result<(), String> {
+    let (program, tests) = match args {
+        ["--program", file, tests @ ..] => {
+            (Path::new(file).canonicalize().map_err(|error| format!("{file}: {error}"))?, tests)
+        }
+        tests => (release::program_for(root, Target::Windows, release::PROFILE)?, tests),
+    };
+    needs_wine(root)?;
+    let mut python = wine(root);
+    python.arg(interpreters(root).join("python.exe")).arg(TESTS).arg(in_wine(&program));
+    python.arg("--verbose").args(tests);
+    let status = run_with_pipes(python).map_err(|error| format!("Wine did not start: {error}"))?;
+    if status.success() { Ok(()) } else { Err(format!("{TESTS} ended with {status}")) }
+}
+
+/// Under Wine, Python cannot start if one of its standard streams is a file.
+fn run_with_pipes(mut command: Command) -> io::Result<ExitStatus> {
+    let (mut output, end) = io::pipe()?;
+    let mut child = command.stdin(Stdio::piped()).stdout(end.try_clone()?).stderr(end).spawn()?;
+    drop(command);
+    io::copy(&mut output, &mut io::stdout())?;
+    child.wait()
+}
+
+fn interpreters(root: &Path) -> PathBuf {
+    python::folder(root, "windows-interpreters")
+}
+
+/// Wine's drive Z: is the root of this machine.
+fn in_wine(path: &Path) -> String {
+    format!("Z:{}", path.display()).replace('/', "\\")
+}
+
+fn wine(root: &Path) -> Command {
+    let mut wine = Command::new("wine");
+    wine.current_dir(root).env("WINEPREFIX", python::folder(root, "wine")).env("WINEDEBUG", "-all");
+    // Wine would offer to download .NET and a browser, and add entries to the desktop's menu.
+    wine.env("WINEDLLOVERRIDES", "mscoree,mshtml,winemenubuilder.exe=");
+    let folders = [interpreters(root), interpreters(root).join("Library/bin")];
+    wine.env("WINEPATH", folders.map(|folder| in_wine(&folder)).join(";"));
+    // The locale decides the encoding of file names.
+    wine.env("LC_ALL", "C.UTF-8");
+    wine
+}
