@@ -34,6 +34,7 @@ mod tidy;
 mod upgrade;
 mod versus;
 mod windows;
+mod workflows;
 mod zoo;
 
 use std::{
@@ -70,14 +71,14 @@ Development tasks of this project.
                                a file with a line for each renamed name: the old one, a tab, the new one
   cargo xtask foreign          compare ours with etcd, beanstalkd and Redis, and test third-party clients and peers,
                                which are installed first: --against etcd, --members N, --seeds N, --quick
-  cargo xtask package          write an archive and a .deb with the program, its manual and the systemd unit, and
-                               print how to install them: --profile NAME
+  cargo xtask package          write wheels, npm packages, archives and .deb files to target/packages: --target all or
+                               a triple, --profile NAME, --url URL where they will be, --test; or name built programs
   cargo xtask windows          build the program for Windows, and test the course under Wine: [--program FILE]
                                [TEST...], such as Labs or Solutions.test_echo_python
   cargo xtask bom              write the bill of materials of the released program, as a CycloneDX document
   cargo xtask protocol         generate the Rust types of etcd's messages from the proto files
   cargo xtask compose          build the images, start the compose files and run the course's exercises, which needs
-                               a Docker engine: --build-in-docker
+                               a Docker engine: --build-in-docker; --course PROGRAM tries only the learners' containers
   cargo xtask versus           all systems beside their peers, with ratios of requests per second, of the 99th
                                percentile and of CPU time: --only kv,mixes, --rounds N, --archipel FILE; see --help
   cargo xtask versus etcd      benchmark ours, etcd and a server that does almost nothing, in turns, on this
@@ -114,6 +115,7 @@ fn main() -> ExitCode {
         ["windows", rest @ ..] => windows::run(&root, rest),
         ["bom"] => bom::run(&root),
         ["protocol"] => protocol::write(&root),
+        ["compose", "--course", program] => compose::course::check(&root, Path::new(program)),
         ["compose", rest @ ..] => compose::plan(rest).and_then(|built| compose::run(&root, built)),
         ["versus", "etcd", rest @ ..] => versus::etcd(&root, rest),
         ["versus", "queue", rest @ ..] => versus::queue(&root, rest),

@@ -64,7 +64,10 @@ pub(crate) fn unpack_sources(root: &Path, package: &str) -> Result<(), String> {
 }
 
 /// Installs uv, and returns the folder with it and pip.
-fn installers(root: &Path) -> Result<PathBuf, String> {
+///
+/// # Errors
+/// If it cannot be installed.
+pub(crate) fn installers(root: &Path) -> Result<PathBuf, String> {
     let environment = folder(root, "uv");
     create_once(&environment, &[UV], || {
         // Debian has Python's module for virtual environments in a separate package.

@@ -13,7 +13,7 @@ use std::{
     process::Command,
 };
 
-use crate::{lab_modules, python};
+use crate::{cross::Target, lab_modules, python};
 
 /// The name of the document, which is beside the program or in its image.
 pub(crate) const NAME: &str = "archipel.cdx.json";
@@ -46,9 +46,17 @@ pub(crate) fn run(root: &Path) -> Result<(), String> {
 /// # Errors
 /// As [`run`].
 pub(crate) fn write(root: &Path, folder: &Path) -> Result<PathBuf, String> {
+    write_for(root, &[Target::linux_of_this_machine()], folder)
+}
+
+/// Like [`write()`], for a package with the programs of these targets.
+///
+/// # Errors
+/// As [`run`].
+pub(crate) fn write_for(root: &Path, targets: &[Target], folder: &Path) -> Result<PathBuf, String> {
     // The first call lists the packages linked into the program, the second also those that its build needs.
-    let linked = tree::read(root, "normal,no-proc-macro")?;
-    let all = tree::read(root, "normal,build")?;
+    let linked = tree::read(root, targets, "normal,no-proc-macro")?;
+    let all = tree::read(root, targets, "normal,build")?;
     let lock = fs::read_to_string(root.join("Cargo.lock"))
         .map_err(|error| format!("Cargo.lock cannot be read: {error}"))?;
     let document = document::of(&linked, &all, &lock);

@@ -5,7 +5,7 @@ use std::{
     path::Path,
 };
 
-use crate::output_of;
+use crate::{cross::Target, output_of};
 
 /// Depth, name with version and location, licence, repository.
 const FORMAT: &str = "\t{p}\t{l}\t{r}";
@@ -28,11 +28,11 @@ pub(super) struct Package {
 ///
 /// # Errors
 /// If Cargo fails.
-pub(super) fn read(root: &Path, edges: &str) -> Result<Packages, String> {
-    let target = format!("{}-unknown-linux-musl", std::env::consts::ARCH);
+pub(super) fn read(root: &Path, targets: &[Target], edges: &str) -> Result<Packages, String> {
     let mut cargo = crate::cargo();
     cargo
-        .args(["tree", "--locked", "--package", "archipel", "--target", &target])
+        .args(["tree", "--locked", "--package", "archipel"])
+        .args(targets.iter().flat_map(|target| ["--target", target.triple()]))
         .args(["--edges", edges, "--prefix", "depth", "--format", FORMAT])
         .current_dir(root);
     of_lines(&output_of(&mut cargo)?)
@@ -44,7 +44,8 @@ pub(super) fn read(root: &Path, edges: &str) -> Result<Packages, String> {
 fn of_lines(text: &str) -> Option<Packages> {
     let mut packages = Packages::new();
     let mut above: Vec<String> = Vec::new();
-    for line in text.lines() {
+    // An empty line separates the trees of two targets.
+    for line in text.lines().filter(|line| !line.is_empty()) {
         let mut fields = line.split('\t');
         let depth: usize = fields.next()?.parse().ok()?;
         let mut words = fields.next()?.split(' ');

@@ -5,7 +5,7 @@ use std::{path::Path, process::Command};
 use super::{samples, workspace};
 use crate::{
     bom, book, compose, cross, foreign, kubernetes, long, next_version, nextest, package, packages,
-    play, protocol, release, runtimes, scripts, simulate, tidy, windows,
+    play, protocol, release, runtimes, scripts, simulate, tidy, windows, workflows,
 };
 
 /// The step that runs the README's test command.
@@ -144,7 +144,7 @@ pub(super) const STEPS: &[Step] = &[
         work: Tests(play::tests) },
     Step { name: "real", holds: "the long tests, with kills, cuts and bad disks, and the examples in all languages",
         levels: FULL, lane: Clusters, after: &[TEST, TOOLS], needs: long::needs, work: Tests(long::real) },
-    Step { name: "compose", holds: "the image and the compose files work, and pass the course's exercises",
+    Step { name: "compose", holds: "the images and the compose files work, also with the book's PowerShell",
         levels: FULL, lane: Clusters, after: &[TEST, TOOLS, "release", "browser"], needs: compose::needs,
         work: Check(compose::run_here) },
     Step { name: "pages", holds: "every command in the documentation and the course works",
@@ -155,7 +155,7 @@ pub(super) const STEPS: &[Step] = &[
         levels: FULL, lane: Clusters, after: &[TEST, TOOLS], needs: samples::needs_node, work: Tests(long::course) },
     Step { name: "runtimes", holds: "the labs work with the oldest and the newest supported Python and Node",
         levels: FULL, lane: Clusters, after: &[TEST, TOOLS], needs: runtimes::needs, work: Tests(runtimes::tests) },
-    Step { name: "package", holds: "the archive, the Debian package and `cargo install` give a program that works",
+    Step { name: "package", holds: "wheel, npm packages, archive, .deb and `cargo install` give a program that works",
         levels: FULL, lane: Clusters, after: &[TEST, TOOLS, "release"], needs: package::needs,
         work: Check(package::check) },
 
@@ -191,6 +191,8 @@ pub(super) const STEPS: &[Step] = &[
         levels: FULL, lane: Idle, after: &[TOOLS], needs: bom::needs, work: Check(bom::check) },
     Step { name: "kubernetes", holds: "the manifests for Kubernetes are valid",
         levels: FULL, lane: Idle, after: &[TOOLS], needs: kubernetes::needs, work: Check(kubernetes::check) },
+    Step { name: "workflows", holds: "actionlint reports nothing in the workflows for GitHub",
+        levels: FULL, lane: Idle, after: &[TOOLS], needs: workflows::needs, work: Check(workflows::check) },
     Step { name: "protocol", holds: "the generated Rust for etcd's messages is up to date",
         levels: FULL, lane: Idle, after: &[TOOLS, "clients"], needs: nothing, work: Check(protocol::check) },
 ];

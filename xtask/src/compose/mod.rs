@@ -7,6 +7,7 @@
 
 mod chat;
 mod cluster;
+pub(crate) mod course;
 mod dht;
 mod dynamo;
 mod engine;
@@ -22,7 +23,7 @@ use std::path::Path;
 use cluster::{Cluster, Layout};
 use engine::Engine;
 
-use crate::debian;
+use crate::{debian, release};
 
 /// Where the programs in the images are built.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -46,17 +47,19 @@ pub(crate) fn plan(args: &[&str]) -> Result<ProgramSource, String> {
 ///
 /// # Errors
 /// If there is no Docker engine or no Compose.
-pub(crate) fn needs(_: &Path) -> Result<(), String> {
+pub(crate) fn needs(root: &Path) -> Result<(), String> {
     Engine::find()?;
+    course::needs(root)?;
     debian::install(&["haproxy"])
 }
 
-/// Builds the images from local programs and runs the exercises.
+/// Builds the images from local programs and runs the exercises, and then tries the containers of learners.
 ///
 /// # Errors
 /// As [`run`].
 pub(crate) fn run_here(root: &Path) -> Result<(), String> {
-    run(root, ProgramSource::LocalCargo)
+    run(root, ProgramSource::LocalCargo)?;
+    course::check(root, &release::program(root)?)
 }
 
 /// The course's key/value clusters.

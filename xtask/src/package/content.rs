@@ -11,7 +11,7 @@
 
 use std::{fs, io, path::Path, process::Command};
 
-use super::{output_of, succeed};
+use super::{output_of, program::Program};
 use crate::bom;
 
 /// The completion file of each shell.
@@ -21,14 +21,17 @@ const COMPLETIONS: [(&str, &str); 3] = [
     ("fish", "share/fish/vendor_completions.d/archipel.fish"),
 ];
 
-/// Fills a new folder with the program and everything that belongs to it.
-pub(super) fn fill(root: &Path, program: &Path, tree: &Path) -> Result<(), String> {
-    let made = tree.join("bin/archipel");
+/// Fills a new folder with the program and everything that belongs to it. `local` is a program that runs here.
+pub(super) fn fill(
+    root: &Path,
+    program: &Program,
+    local: &Path,
+    tree: &Path,
+) -> Result<(), String> {
     let folders = ["bin", "lib/systemd/system", "share/doc/archipel"];
     let wrong = |error: io::Error| format!("{}: {error}", tree.display());
     folders.iter().try_for_each(|folder| fs::create_dir_all(tree.join(folder))).map_err(wrong)?;
-    // Function names are kept for crash reports.
-    succeed(Command::new("strip").args(["--strip-debug", "-o"]).args([&made, program]))?;
+    fs::copy(&program.path, tree.join("bin/archipel")).map_err(wrong)?;
     for (from, to) in [
         ("LICENSE", "LICENSE"),
         ("deploy/first-steps.md", "README.md"),
@@ -38,12 +41,12 @@ pub(super) fn fill(root: &Path, program: &Path, tree: &Path) -> Result<(), Strin
     ] {
         fs::copy(root.join(from), tree.join(to)).map_err(|error| format!("{from}: {error}"))?;
     }
-    output_of(Command::new(&made).arg("man").arg(tree.join("share/man/man1")))?;
+    output_of(Command::new(local).arg("man").arg(tree.join("share/man/man1")))?;
     for (shell, path) in COMPLETIONS {
-        let script = output_of(Command::new(&made).args(["completions", shell]))?;
+        let script = output_of(Command::new(local).args(["completions", shell]))?;
         let file = tree.join(path);
         let folder = file.parent().expect("each place is in a folder");
         fs::create_dir_all(folder).and_then(|()| fs::write(&file, script)).map_err(wrong)?;
     }
-    bom::write(root, &tree.join("share/doc/archipel")).map(drop)
+    bom::write_for(root, &[program.target], &tree.join("share/doc/archipel")).map(drop)
 }

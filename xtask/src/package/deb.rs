@@ -1,7 +1,7 @@
 //! Writes a Debian package: three files in an `ar` archive. `ar` is installed wherever programs can be linked.
 
 use std::{
-    env, fs, io,
+    fs, io,
     path::{Path, PathBuf},
     process::Command,
 };
@@ -20,14 +20,10 @@ pub(super) fn write(
     root: &Path,
     work: &Path,
     tree: &Path,
+    architecture: &str,
     time: u64,
     into: &Path,
 ) -> Result<PathBuf, String> {
-    let architecture = match env::consts::ARCH {
-        "x86_64" => "amd64",
-        "aarch64" => "arm64",
-        other => other,
-    };
     let wrong = |error: io::Error| format!("{}: {error}", work.display());
     let (data, control) = (work.join("data"), work.join("control"));
     move_files(tree, &data).map_err(wrong)?;

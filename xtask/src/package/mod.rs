@@ -1,77 +1,189 @@
-//! `cargo xtask package`: writes the release as an archive for any Linux and as a Debian package.
+//! `cargo xtask package`: writes the release as wheels and npm packages, and for Linux also as an archive and a Debian
+//! package.
 //!
 //! ```text
-//!   content      the files, where they stand below /usr/local
-//!   deb          the same where Debian has them, and what it wants to know
-//!   pack         tar: the same sources give the same bytes
-//!   smoke_test   what is installed starts a cluster from an empty folder
-//!   steps        all of it tried, in every check
+//!   program         where a built program runs, by its header
+//!   learners        wheels and npm packages
+//!   content         the files of the archive, as they are below /usr/local
+//!   deb             the same in Debian's folders, with its metadata
+//!   pack            tar: the same sources give the same bytes
+//!   learners_test   each way to install leads to a lab's verdict
+//!   smoke_test      what is installed starts a cluster from an empty folder
+//!   steps           the step of the full level
 //! ```
 
 mod content;
 mod deb;
+mod learners;
+mod learners_test;
 mod pack;
+mod program;
 mod smoke_test;
 mod steps;
 
 use std::{
-    env, fs,
+    fs,
     path::{Path, PathBuf},
     process::{Command, Stdio},
 };
 
 use harness::Folder;
+use program::Program;
 pub(crate) use steps::{check, needs};
 
-use crate::{output_of, release};
+use crate::{cross::Target, output_of, release};
 
 /// The version of all crates, including the program.
 const VERSION: &str = env!("CARGO_PKG_VERSION");
 
-/// The files that were written.
-struct Packages {
-    archive: PathBuf,
-    deb: PathBuf,
+const USAGE: &str = "package takes --target NAME, --profile NAME, --url URL, --test and programs.";
+
+/// What the command line asks for.
+#[derive(Debug, PartialEq, Eq)]
+struct Plan<'a> {
+    profile: &'a str,
+    /// The programs to build.
+    targets: Vec<Target>,
+    /// The programs that are built already.
+    built: Vec<&'a str>,
+    /// The folder on the web that will have the packages.
+    url: Option<&'a str>,
+    /// Whether to install and try the packages for this machine.
+    tests: bool,
 }
 
-/// Parses `[--profile NAME]`, and writes the packages to the target folder.
+fn plan<'a>(mut args: &[&'a str]) -> Result<Plan<'a>, String> {
+    let mut plan =
+        Plan { profile: release::PROFILE, targets: vec![], built: vec![], url: None, tests: false };
+    while let [first, rest @ ..] = args {
+        let has_value = first.starts_with('-') && *first != "--test";
+        args = rest.get(usize::from(has_value)..).unwrap_or_default();
+        match (*first, rest.first().copied()) {
+            ("--test", _) => plan.tests = true,
+            ("--profile", Some(name)) => plan.profile = name,
+            ("--url", Some(url)) if url.contains("://") => plan.url = Some(url),
+            ("--target", Some("all")) => plan.targets.extend(Target::ALL),
+            ("--target", Some(triple)) => {
+                let target = Target::from_triple(triple).ok_or_else(|| {
+                    format!("the targets are: all, {}", Target::ALL.map(Target::triple).join(", "))
+                })?;
+                plan.targets.extend([target, learners::linux_for(target)]);
+            }
+            (file, _) if !file.starts_with('-') => plan.built.push(file),
+            _ => return Err(USAGE.to_owned()),
+        }
+    }
+    if plan.tests && plan.url.is_some() {
+        return Err(
+            "--test needs packages that find each other as files: leave out --url.".to_owned()
+        );
+    }
+    if plan.targets.is_empty() && plan.built.is_empty() {
+        plan.targets.push(Target::linux_of_this_machine());
+    }
+    plan.targets = Target::ALL.into_iter().filter(|it| plan.targets.contains(it)).collect();
+    Ok(plan)
+}
+
+/// Writes the packages to the folder `packages` in the target folder.
 ///
 /// # Errors
-/// If something cannot be built or written.
+/// If an argument is wrong, or something cannot be built or written.
 pub(crate) fn run(root: &Path, args: &[&str]) -> Result<(), String> {
-    let profile = match args {
-        [] => release::PROFILE,
-        ["--profile", name] => name,
-        _ => return Err("package takes --profile NAME; without it, that is dist.".to_owned()),
-    };
-    let Packages { archive, deb } = write(root, profile, &crate::target_folder(root))?;
-    for file in [&archive, &deb] {
+    let plan = plan(args)?;
+    let work = Folder::new("programs");
+    let built = plan.built.iter().map(|file| Ok(PathBuf::from(file)));
+    let new = plan.targets.iter().map(|target| release::program_for(root, *target, plan.profile));
+    let programs = built.chain(new).map(|path| Program::strip(&path?, &work));
+    let programs = programs.collect::<Result<Vec<_>, _>>()?;
+    let into = crate::target_folder(root).join("packages");
+    let files = write(root, &programs, plan.url, &into)?;
+    for file in &files {
         let bytes = fs::metadata(file).map_err(|error| format!("{}: {error}", file.display()))?;
         println!("{:>6} KiB  {}", bytes.len() / 1024, file.display());
     }
-    println!(
-        "\nThe first works on any Linux; its README explains the installation. On Debian and its \
-         derivatives:\n\n  sudo apt install {}",
-        deb.display()
-    );
+    println!("\ndocs/install.md says how to install each of them.");
+    if plan.tests {
+        needs(root)?;
+        steps::check_written(root, find(&programs, Target::linux_of_this_machine())?, &files)?;
+    }
     Ok(())
 }
 
-/// Builds the program with a Cargo profile, and writes the packages to a folder.
-fn write(root: &Path, profile: &str, into: &Path) -> Result<Packages, String> {
-    let program = release::program_with_profile(root, profile)?;
-    let name = format!("archipel-{VERSION}-{}", env::consts::ARCH);
+fn find(programs: &[Program], target: Target) -> Result<&Program, String> {
+    let found = programs.iter().find(|program| program.target == target);
+    found.ok_or_else(|| {
+        format!(
+            "the program for {} is missing: the packages for macOS and Windows need it for containers",
+            target.triple()
+        )
+    })
+}
+
+/// Writes all packages of the programs to a folder, and returns their files.
+fn write(
+    root: &Path,
+    programs: &[Program],
+    url: Option<&str>,
+    into: &Path,
+) -> Result<Vec<PathBuf>, String> {
+    let linux = programs.iter().map(|it| find(programs, learners::linux_for(it.target)));
+    let pairs = programs.iter().zip(linux.collect::<Result<Vec<_>, _>>()?);
+    fs::create_dir_all(into).map_err(|error| format!("{}: {error}", into.display()))?;
+    let time = pack::time(root)?;
+    let mut files = vec![learners::write_chooser(root, programs, url, time, into)?];
+    // The manual is written by a program that runs here.
+    let local = find(programs, Target::linux_of_this_machine()).ok();
+    for (program, linux) in pairs {
+        files.extend(learners::write(root, (program, linux), time, into)?);
+        if let Some(local) = local.filter(|_| program.target == linux.target) {
+            files.extend(write_for_servers(root, (program, local), time, into)?);
+        }
+    }
+    Ok(files)
+}
+
+/// Writes the archive and the Debian package of a program for Linux.
+fn write_for_servers(
+    root: &Path,
+    (program, local): (&Program, &Program),
+    time: u64,
+    into: &Path,
+) -> Result<[PathBuf; 2], String> {
+    let (processor, for_debian) = processor_names(program.target);
+    let name = format!("archipel-{VERSION}-{processor}");
     let work = Folder::new("package");
     let tree = work.join(&name);
-    content::fill(root, &program, &tree)?;
-    let time = pack::time(root)?;
+    content::fill(root, program, &local.path, &tree)?;
     let archive = into.join(format!("{name}.tar.gz"));
     pack::tar(&work, &name, time, &archive)?;
-    let deb = deb::write(root, &work, &tree, time, into)?;
-    Ok(Packages { archive, deb })
+    Ok([archive, deb::write(root, &work, &tree, for_debian, time, into)?])
+}
+
+/// The processor of a Linux target, as `uname` and as Debian name it.
+fn processor_names(target: Target) -> (&'static str, &'static str) {
+    if target == Target::LinuxArm { ("aarch64", "arm64") } else { ("x86_64", "amd64") }
 }
 
 /// Runs a command that must succeed.
 fn succeed(command: &mut Command) -> Result<(), String> {
     output_of(command.stdout(Stdio::inherit())).map(drop)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::{Target, plan};
+
+    #[test]
+    fn a_target_brings_the_program_for_its_containers() {
+        let targets = |args| plan(args).map(|plan| plan.targets);
+        assert_eq!(targets(&[]), Ok(vec![Target::linux_of_this_machine()]));
+        let mac = ["--target", "aarch64-apple-darwin", "--test"];
+        assert_eq!(targets(&mac), Ok(vec![Target::LinuxArm, Target::MacArm]));
+        assert_eq!(targets(&["--target", "all", "--target", "all"]), Ok(Target::ALL.to_vec()));
+        assert_eq!(targets(&["--test", "built/archipel"]), Ok(vec![]));
+        for wrong in [&["--target"][..], &["--target", "mac"], &["--url", "here"], &["--fast"]] {
+            assert!(plan(wrong).is_err(), "{wrong:?}");
+        }
+    }
 }

@@ -1,8 +1,8 @@
 //! Tries an installed program: starts a cluster in an empty folder, and checks that its data survives a restart.
 
-use std::path::Path;
+use std::process::Command;
 
-use harness::{Folder, Process, Signal, command, free_ports};
+use harness::{Folder, Process, Signal, free_ports};
 
 use super::VERSION;
 
@@ -10,14 +10,13 @@ use super::VERSION;
 ///
 /// # Panics
 /// If one of these fails.
-pub(super) fn run(program: &Path) {
-    let output = |args: &[&str]| harness::run(command(program).args(args)).success();
-    assert_eq!(output(&["--version"]), format!("archipel {VERSION}\n"));
+pub(super) fn run(archipel: &dyn Fn() -> Command) {
+    let output = |args: &[&str]| harness::run(archipel().args(args)).success();
+    assert_eq!(output(&["--version"]).split_whitespace().nth(1), Some(VERSION));
     let folder = Folder::new("smoke-test");
     let port = free_ports(3).to_string();
     let with_cluster = |options: &[&str], request: &[&str]| {
-        let mut up =
-            Process::watch(command(program).arg("up").args(options).current_dir(folder.path()));
+        let mut up = Process::watch(archipel().arg("up").args(options).current_dir(folder.path()));
         up.wait_for_line("All nodes are up");
         let response = output(&[request, &["--cluster", &port]].concat());
         up.signal(Signal::INT);

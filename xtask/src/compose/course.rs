@@ -1,0 +1,200 @@
+//! The containers of learners: the course's container, and a lab under Compose. The commands come from the book's notes
+//! for Windows, and are typed into PowerShell.
+
+use std::{
+    env, fs,
+    os::unix::fs::symlink,
+    path::{Path, PathBuf},
+    process::Command,
+};
+
+use harness::{Folder, Process, TIMEOUT, command, run, run_within};
+
+use super::engine::{Engine, run_program};
+use crate::{conda, debian, foreign, python};
+
+/// The book needs Compose 2, which Debian 12 lacks.
+const TOOLS: [&str; 2] = ["docker-compose=2.40.1", "powershell=7.6.6"];
+/// The base images, each with a script that builds a replacement from the folder of installed programs.
+const BASE_IMAGES: [(&str, &str); 2] = [
+    ("python:3.13-slim-trixie", "tar -c -C trixie --exclude='*.deb' . | docker import - $0"),
+    (
+        "node:24-trixie-slim",
+        "printf 'FROM python:3.13-slim-trixie\\nCOPY node /usr/local/bin/' > node/Dockerfile && \
+         tar -ch -C node Dockerfile -C bin node | docker build --tag $0 -",
+    ),
+];
+
+/// Installs Compose, PowerShell, and what replaces the base images.
+///
+/// # Errors
+/// If one cannot be installed.
+pub(super) fn needs(root: &Path) -> Result<(), String> {
+    conda::install(root, "course-containers", &TOOLS)?;
+    foreign::install_environments(root, &["node"])?;
+    debian::install(&["curl", "debootstrap"])?;
+    let system = python::folder(root, "trixie");
+    python::create_once(&system, &["Debian 13 with Python"], || {
+        let _ = fs::remove_dir_all(&system);
+        let mut debootstrap = Command::new("debootstrap");
+        debootstrap.args(["--variant=minbase", "--include=python3", "trixie"]).arg(&system);
+        crate::output_of(&mut debootstrap).map(drop)
+    })
+}
+
+/// Tries the containers with a program for Linux.
+///
+/// # Errors
+/// If a requirement is missing.
+///
+/// # Panics
+/// If a command fails, or prints something else than the book says.
+pub(crate) fn check(root: &Path, program: &Path) -> Result<(), String> {
+    Engine::find()?;
+    needs(root)?;
+    let _images = BaseImages::provide(root)?;
+    let learner =
+        Learner::new(root, program).map_err(|error| format!("{}: {error}", program.display()))?;
+    learner.run(".", "archipel learn --compose linux");
+    learner.run("linux", "docker compose build");
+    let book = Process::watch(&mut learner.command("linux", "docker compose up"));
+    let line = book.wait_for_line("The course is at http://127.0.0.1:7500/");
+    let secret = line.rsplit("#token=").next().unwrap_or_default();
+    let progress = format!(
+        "curl.exe -sf -X POST -H 'Authorization: Bearer {secret}' 127.0.0.1:7500/learn/progress"
+    );
+    for language in ["python", "typescript"] {
+        let inside = "docker compose exec -T book archipel lab";
+        learner.run(
+            "linux",
+            &format!(
+                "{inside} solution echo --{language} --write {language}; {inside} check {language}"
+            ),
+        );
+    }
+    assert_eq!(learner.run("linux", &progress).trim(), r#"{"solved":["echo"]}"#);
+    println!("compose: the course's container serves the book, and checks labs in both languages");
+    let page = |name| learner.run(".", &format!("curl.exe -sf 127.0.0.1:7500/en/{name}.html"));
+    deploy_lab(&learner, &page("queue-labs/deploy"));
+    start_cluster(&learner, &page("distributed-systems/one-of-many"));
+    Ok(())
+}
+
+/// Follows the page that deploys the queue.
+fn deploy_lab(learner: &Learner, page: &str) {
+    learner.run(".", "archipel lab solution durable-queue --python --write queue");
+    learner.run("queue", "archipel lab compose main.py --node-count 1");
+    let commands = blocks(page, "powershell").concat();
+    let transcript = blocks(page, "shell").concat();
+    let replies: Vec<&str> =
+        transcript.lines().filter(|line| line.starts_with("{\"type\"")).collect();
+    assert!(replies.len() > 3, "{transcript}");
+    // The first mode passes arguments as Windows PowerShell 5.1 does.
+    for mode in ["Legacy", "Standard"] {
+        let output = learner
+            .run("queue", &format!("$PSNativeCommandArgumentPassing = '{mode}'\n{commands}"));
+        let mut rest = output.as_str();
+        for reply in &replies {
+            rest = rest.split_once(reply).unwrap_or_else(|| panic!("{reply} is not in {output}")).1;
+        }
+    }
+    println!("compose: a lab is deployed with the book's commands for PowerShell");
+}
+
+/// Starts a lesson's cluster, reaches it from outside, and enters its container.
+fn start_cluster(learner: &Learner, page: &str) {
+    let [start, enter, ..] = &blocks(page, "powershell")[..] else { panic!("no note in {page}") };
+    let cluster = Process::watch(&mut learner.command("linux", start));
+    cluster.wait_for_line("All nodes are up");
+    learner.run(".", "curl.exe -sf localhost:3003/status");
+    let kill = "-c 'kill -9 $(cat pizzeria/node1.pid) && archipel queue stats'";
+    learner.run("linux", &format!("{} {kill}", enter.trim()));
+    println!("compose: `archipel up` runs in the course's container");
+}
+
+/// The texts of a page's code blocks of one kind.
+fn blocks(page: &str, kind: &str) -> Vec<String> {
+    let text = |rest: &str| {
+        let html = rest.split("</code>").next().unwrap_or_default();
+        html.replace("&quot;", "\"").replace("&lt;", "<").replace("&gt;", ">").replace("&amp;", "&")
+    };
+    page.split(&format!("<code class=\"language-{kind}\">")).skip(1).map(text).collect()
+}
+
+/// A home folder with archipel and Compose. Its containers and volumes are removed when this is dropped.
+struct Learner {
+    home: Folder,
+    powershell: PathBuf,
+}
+
+impl Learner {
+    fn new(root: &Path, program: &Path) -> std::io::Result<Self> {
+        let (home, tools) = (Folder::new("course"), python::folder(root, "course-containers/bin"));
+        for (link, target) in [
+            ("bin/archipel", program.canonicalize()?),
+            ("bin/curl.exe", "/usr/bin/curl".into()),
+            (".docker/cli-plugins/docker-compose", tools.join("docker-compose")),
+        ] {
+            fs::create_dir_all(home.join(link).with_file_name(""))?;
+            symlink(target, home.join(link))?;
+        }
+        Ok(Self { home, powershell: tools.join("pwsh") })
+    }
+
+    fn command(&self, folder: &str, script: &str) -> Command {
+        let path =
+            format!("{}:{}", self.home.join("bin").display(), env::var("PATH").unwrap_or_default());
+        let mut powershell = command(&self.powershell);
+        let strict =
+            "$ErrorActionPreference = 'Stop'; $PSNativeCommandUseErrorActionPreference = $true";
+        powershell.args(["-NoProfile", "-Command", &format!("{strict}\n{script}")]);
+        powershell.env("HOME", self.home.path()).env("PATH", path).env("LC_ALL", "C.UTF-8");
+        powershell.env("POWERSHELL_TELEMETRY_OPTOUT", "1").env("POWERSHELL_UPDATECHECK", "Off");
+        powershell.env("DOTNET_SYSTEM_GLOBALIZATION_INVARIANT", "1");
+        // BuildKit would ask the registry about the base images.
+        powershell.env("DOCKER_BUILDKIT", "0");
+        let project = format!("archipel-learner-{}", folder.replace('.', "home"));
+        powershell.env("COMPOSE_PROJECT_NAME", project).current_dir(self.home.join(folder));
+        powershell
+    }
+
+    fn run(&self, folder: &str, script: &str) -> String {
+        run_within(10 * TIMEOUT, &mut self.command(folder, script)).success()
+    }
+}
+
+impl Drop for Learner {
+    fn drop(&mut self) {
+        let down = "docker compose --profile terminal down --volumes --remove-orphans --rmi all";
+        for folder in ["linux", "queue"].into_iter().filter(|it| self.home.join(it).exists()) {
+            run(&mut self.command(folder, down));
+        }
+    }
+}
+
+/// The base images that the engine lacked. Nothing is pulled: Debian 13 with Python or Node replaces them.
+/// They are removed when this is dropped, so that nobody takes them for the real ones.
+struct BaseImages(Vec<&'static str>);
+
+impl BaseImages {
+    fn provide(root: &Path) -> Result<Self, String> {
+        let mut images = Self(Vec::new());
+        for (name, script) in BASE_IMAGES {
+            if run_program("docker", ["image", "inspect", name]).is_err() {
+                let mut bash = Command::new("bash");
+                bash.args(["-o", "pipefail", "-c", script, name]).env("DOCKER_BUILDKIT", "0");
+                crate::output_of(bash.current_dir(python::folder(root, "")))?;
+                images.0.push(name);
+            }
+        }
+        Ok(images)
+    }
+}
+
+impl Drop for BaseImages {
+    fn drop(&mut self) {
+        for name in self.0.iter().rev() {
+            let _ = run_program("docker", ["rmi", name]);
+        }
+    }
+}

@@ -1,0 +1,107 @@
+//! Installs the packages for learners in each documented way, and takes the first steps of the course without Rust.
+
+use std::{
+    ffi::OsStr,
+    fs,
+    path::{Path, PathBuf},
+    process::Command,
+};
+
+use harness::{Folder, Process, Signal, command, run};
+
+use super::{
+    learners::{npm_file, wheel_file},
+    program::Program,
+    smoke_test,
+};
+use crate::{debian, foreign, python};
+
+/// Installs uv, Node with npm, and curl.
+pub(super) fn needs(root: &Path) -> Result<(), String> {
+    foreign::install_environments(root, &["node"])?;
+    python::installers(root)?;
+    debian::install(&["curl", "python3"])
+}
+
+/// Tries the packages of a program, which are in the folder `packages`.
+///
+/// # Panics
+/// If an installation or a command fails.
+pub(super) fn check(root: &Path, program: &Program, packages: &Path) -> Result<(), String> {
+    let (installers, wheel) = (python::installers(root)?, packages.join(wheel_file(program)));
+    let node = python::folder(root, "node/bin/node").canonicalize();
+    let node = node.map_err(|error| format!("Node is not installed: {error}"))?;
+    let learner = || Learner { home: Folder::new("learner"), node: node.clone() };
+
+    let with_pip = learner();
+    let venv = with_pip.home.join("venv");
+    let mut create = with_pip.command(installers.join("python"));
+    run(create.args(["-m", "venv"]).arg(&venv)).success();
+    run(with_pip.command(venv.join("bin/pip")).args(["install", "--no-index"]).arg(&wheel))
+        .success();
+    with_pip.begin_course("pip", &|| with_pip.command(venv.join("bin/archipel")), "python");
+
+    let with_uvx = learner();
+    let uvx = || {
+        let mut uvx = with_uvx.command(installers.join("uvx"));
+        uvx.args(["--offline", "--from"]).arg(&wheel).arg("archipel");
+        uvx
+    };
+    with_uvx.begin_course("uvx", &uvx, "python");
+
+    let with_uv = learner();
+    let mut install = with_uv.command(installers.join("uv"));
+    run(install.args(["tool", "install", "--offline"]).arg(&wheel)).success();
+    let installed = with_uv.home.join(".local/bin/archipel");
+    with_uv.begin_course("uv tool install", &|| with_uv.command(&installed), "python");
+
+    for file in [Some(program.target), None].map(npm_file) {
+        let with_npm = learner();
+        let mut npm = with_npm.command(&node);
+        npm.arg(node.with_file_name("../lib/node_modules/npm/bin/npm-cli.js"));
+        npm.args(["install", "--global", "--offline", "--prefix"]).arg(with_npm.home.path());
+        run(npm.arg(packages.join(&file))).success();
+        let installed = with_npm.home.join("bin/archipel");
+        with_npm.begin_course(&file, &|| with_npm.command(&installed), "typescript");
+    }
+    Ok(())
+}
+
+/// Somebody with an empty home folder, and only Node and the system's programs on the path.
+struct Learner {
+    home: Folder,
+    node: PathBuf,
+}
+
+impl Learner {
+    fn command(&self, program: impl AsRef<OsStr>) -> Command {
+        let path = format!("{}:/usr/bin:/bin", self.node.with_file_name("").display());
+        let mut command = command(program);
+        command.env_clear().env("PATH", path).env("HOME", self.home.path());
+        command.current_dir(self.home.path());
+        command
+    }
+
+    fn begin_course(&self, way: &str, archipel: &dyn Fn() -> Command, language: &str) {
+        run(archipel().args(["lab", "new", "echo", &format!("--{language}")])).success();
+        let verdict = run(archipel().args(["lab", "check", "echo"]));
+        assert_eq!(verdict.code, Some(1), "{way}: the starter is judged, and fails: {verdict:?}");
+        let mut solution = archipel();
+        let solution = run(solution.args(["lab", "solution", "echo", &format!("--{language}")]));
+        let main = if language == "python" { "echo/main.py" } else { "echo/main.ts" };
+        fs::write(self.home.join(main), solution.success()).expect("the lab's folder exists");
+        run(archipel().args(["lab", "check", "echo"])).success();
+
+        let learn = Process::watch(archipel().args(["learn", "--no-open", "--port", "0"]));
+        let line = learn.wait_for_line("The course is at");
+        let address = line.rsplit(' ').next().unwrap_or_default();
+        let page = run(self.command("curl").args(["--silent", "--fail", address])).success();
+        assert!(page.contains("<article"), "{way}: {page}");
+        learn.signal(Signal::TERM);
+        // Only a program with the book's modules can write the site.
+        run(archipel().args(["learn", "--out", "site"])).success();
+
+        smoke_test::run(archipel);
+        println!("package: {way}: `lab new`, `lab check`, `learn` and `up` work");
+    }
+}
