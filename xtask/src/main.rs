@@ -78,7 +78,7 @@ Development tasks of this project.
   cargo xtask bom              write the bill of materials of the released program, as a CycloneDX document
   cargo xtask protocol         generate the Rust types of etcd's messages from the proto files
   cargo xtask compose          build the images, start the compose files and run the course's exercises, which needs
-                               a Docker engine: --build-in-docker; --course PROGRAM tries only the learners' containers
+                               a Docker engine: --build-in-docker; --course PROGRAM tries only those for learners
   cargo xtask versus           all systems beside their peers, with ratios of requests per second, of the 99th
                                percentile and of CPU time: --only kv,mixes, --rounds N, --archipel FILE; see --help
   cargo xtask versus etcd      benchmark ours, etcd and a server that does almost nothing, in turns, on this

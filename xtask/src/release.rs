@@ -45,15 +45,7 @@ pub(crate) fn needs_for(root: &Path, target: Target) -> Result<(), String> {
 /// # Errors
 /// As for [`program_for`].
 pub(crate) fn program(root: &Path) -> Result<PathBuf, String> {
-    program_with_profile(root, PROFILE)
-}
-
-/// Like [`program`], with another Cargo profile.
-///
-/// # Errors
-/// As for [`program_for`].
-pub(crate) fn program_with_profile(root: &Path, profile: &str) -> Result<PathBuf, String> {
-    program_for(root, Target::linux_of_this_machine(), profile)
+    program_for(root, Target::linux_of_this_machine(), PROFILE)
 }
 
 /// Builds the program for a target with a Cargo profile, and returns its path.

@@ -104,11 +104,14 @@ fn deploy_lab(learner: &Learner, page: &str) {
 /// Starts a lesson's cluster, reaches it from outside, and enters its container.
 fn start_cluster(learner: &Learner, page: &str) {
     let [start, enter, ..] = &blocks(page, "powershell")[..] else { panic!("no note in {page}") };
-    let cluster = Process::watch(&mut learner.command("linux", start));
+    let mut cluster = Process::watch(&mut learner.command("linux", start));
     cluster.wait_for_line("All nodes are up");
     learner.run(".", "curl.exe -sf localhost:3003/status");
     let kill = "-c 'kill -9 $(cat pizzeria/node1.pid) && archipel queue stats'";
     learner.run("linux", &format!("{} {kill}", enter.trim()));
+    // Compose waits until the container is removed. Otherwise its volume would still be in use, and would remain.
+    run(&mut learner.command("linux", &format!("{} -c 'kill 1'", enter.trim())));
+    assert!(cluster.wait().success(), "{}", cluster.output());
     println!("compose: `archipel up` runs in the course's container");
 }
 
@@ -153,7 +156,7 @@ impl Learner {
         powershell.env("DOTNET_SYSTEM_GLOBALIZATION_INVARIANT", "1");
         // BuildKit would ask the registry about the base images.
         powershell.env("DOCKER_BUILDKIT", "0");
-        let project = format!("archipel-learner-{}", folder.replace('.', "home"));
+        let project = format!("archipel-learner-{}-{folder}", std::process::id());
         powershell.env("COMPOSE_PROJECT_NAME", project).current_dir(self.home.join(folder));
         powershell
     }
