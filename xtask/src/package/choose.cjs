@@ -2,6 +2,7 @@
 // Runs the program of the package that npm has installed for this system.
 
 /** @type {any} */
+// @ts-expect-error: the checks have no types of Node.
 const load = require;
 const { process } = /** @type {any} */ (globalThis);
 
