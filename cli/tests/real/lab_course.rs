@@ -96,6 +96,20 @@ fn a_starter_fails_where_its_comment_says_and_a_solution_counts_as_progress() {
 }
 
 #[test]
+fn a_short_starter_gets_no_hint_about_its_ready_made_code() {
+    let learner = Learner::new();
+    for (options, expected) in [
+        ("--dir whole", "Hint 1 of 4: Begin with the backup."),
+        ("--dir short --short --lang fr", "Hint 1 of 2: On the primary, "),
+    ] {
+        learner.run(".", &format!("lab new primary-backup --python {options}")).success();
+        let folder = options.split(' ').nth(1).unwrap();
+        let hint = learner.run(folder, "lab hint --number 1").success();
+        assert!(hint.starts_with(expected), "{hint}");
+    }
+}
+
+#[test]
 fn hints_come_one_at_a_time() {
     let learner = Learner::new();
     for number in [1, 2] {

@@ -45,7 +45,8 @@ fn editor(lab: &Lab, version: Version, language: Language, up: &str) -> String {
         let text = crate::markdown::render_inline(text.get(language));
         format!("<details><summary>{hint} {number}</summary><p>{text}</p></details>")
     };
-    let hints = (1..).zip(&lab.hints).map(folded).collect::<Vec<_>>().concat();
+    let hints = if version == Version::ShortStarter { &lab.short_hints } else { &lab.hints };
+    let hints = (1..).zip(hints).map(folded).collect::<Vec<_>>().concat();
     let panel = |code_language: CodeLanguage| {
         // An empty line would end the block of HTML.
         let starter =

@@ -34,6 +34,8 @@ pub struct Lab {
     pub supplied: Vec<(usize, String)>,
     /// Hints, from the smallest to the one that almost gives the solution away.
     pub hints: Vec<Translated>,
+    /// Those that are about what the short starter leaves to do.
+    pub short_hints: Vec<Translated>,
     /// Its own hints for rules, then those of each lab that it builds on.
     pub(crate) rule_hints: Vec<Vec<RuleHint>>,
     pub(crate) runs: Runs,

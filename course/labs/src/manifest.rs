@@ -32,6 +32,7 @@ pub(crate) const KEYS: &[&str] = &[
     "all-runs",
     "runs",
     "hints",
+    "short-hints",
     hints::KEY,
     "explanations",
 ];
@@ -110,6 +111,7 @@ impl Manifest<'_> {
         let supplied = keys.read("supplied", |field| read_supplied(field, &runs))?;
         let explanations = keys.read("explanations", read_explanations)?;
         let inherited = original.or(*continued);
+        let hints = self.or_original(keys.read_each("hints", Field::translated)?, |lab| &lab.hints);
         Ok(Lab {
             name: folder.name.clone(),
             title,
@@ -122,7 +124,8 @@ impl Manifest<'_> {
             scenes,
             seeds: self.read_seeds(runs.options.len() as u64)?,
             supplied: self.or_original(supplied, |lab| &lab.supplied),
-            hints: self.or_original(keys.read_each("hints", Field::translated)?, |lab| &lab.hints),
+            short_hints: self.read_short_hints(&hints)?,
+            hints,
             rule_hints: self.read_rule_hints(number.is_some())?,
             runs,
             source: own_source.or_else(|| Some(inherited?.source.clone())).ok_or_else(|| {
@@ -136,6 +139,18 @@ impl Manifest<'_> {
 
     fn or_original<T: Clone + Default>(&self, own: Option<T>, part: fn(&Lab) -> &T) -> T {
         own.or_else(|| self.original.map(part).cloned()).unwrap_or_default()
+    }
+
+    fn read_short_hints(&self, hints: &[Translated]) -> Result<Vec<Translated>, FolderError> {
+        let numbered = |field: Field<'_>| {
+            let index = field.argument()?.parse::<usize>().ok().and_then(|it| it.checked_sub(1));
+            index.and_then(|index| hints.get(index)).cloned().ok_or_else(|| {
+                field.error(format!("`short-hints` lists numbers from 1 to {}.", hints.len()))
+            })
+        };
+        let original = self.original.filter(|_| self.keys.get("hints").is_none());
+        let by_default = || original.map_or(hints, |lab| &lab.short_hints).to_vec();
+        Ok(self.keys.read_each("short-hints", numbered)?.unwrap_or_else(by_default))
     }
 
     /// A variant with hints of its own shows no others, which might give away more than its teacher wants.

@@ -1,6 +1,9 @@
 //! Derives starters and solutions from the files `solution.py` and `solution.ts` of a lab. `marks` explains how.
 
-use tester::{language::Language, translate};
+use tester::{
+    language::{Language, Translated},
+    translate,
+};
 
 use crate::{
     FolderError, Lab, LabFolder, StarterFailure, catalog, fill_numbers,
@@ -74,6 +77,12 @@ pub enum Version {
     ShortSolution,
 }
 
+/// The last line of a short starter's header, in English and in French.
+const SHORT_NOTE: [&str; 2] = [
+    "This is the short starter: all other code is ready-made.",
+    "Ceci est le programme de départ court : tout le reste du code est fourni.",
+];
+
 /// The solutions of a lab with their marks. It has at least one.
 #[derive(Clone, Debug)]
 pub(crate) struct Source {
@@ -135,6 +144,13 @@ impl Lab {
         self.code_languages().all(|it| self.source.get(it).is_some_and(|text| text.contains(&mark)))
     }
 
+    /// The hints for the task, for a learner who has this program.
+    #[must_use]
+    pub fn hints_for(&self, program: &str) -> &[Translated] {
+        let is_short = SHORT_NOTE.iter().any(|note| program.contains(note));
+        if is_short { &self.short_hints } else { &self.hints }
+    }
+
     /// The whole text of its starter or its solution; `None` if the lab does not have this programming language.
     #[must_use]
     pub fn program(
@@ -162,12 +178,13 @@ impl Lab {
     fn header_text(&self, version: Version, language: Language) -> String {
         let first = self.heading(language);
         if version == Version::ShortStarter {
+            let note = language.choose(SHORT_NOTE);
             return translate!(
                 language,
                 "{first}\n\nComplete the places that are marked TODO, and run `archipel lab check` in this folder.\n\
-                 This is the short starter: all other code is ready-made.",
+                 {note}",
                 "{first}\n\nComplétez les endroits marqués TODO, puis lancez `archipel lab check` dans ce dossier.\n\
-                 Ceci est le programme de départ court : tout le reste du code est fourni."
+                 {note}"
             );
         }
         let failure = self.starter_failure.as_ref().filter(|_| version == Version::Starter);

@@ -1,6 +1,6 @@
 //! `archipel lab hint`: the next hint for the rule that the last check has found broken, or for the lab's task.
 
-use std::{num::NonZero, path::Path};
+use std::{fs, num::NonZero, path::Path};
 
 use clap::Args;
 use command::{
@@ -8,7 +8,10 @@ use command::{
     table::{escape_line, escape_lines},
 };
 use labs::Lab;
-use tester::{language::Language, translate};
+use tester::{
+    language::{Language, Translated},
+    translate,
+};
 
 use super::{LanguageOption, folder, lab_folder};
 use crate::{course_progress::CourseProgress, lab::program_options::quote};
@@ -44,7 +47,7 @@ pub(in crate::lab) fn run(options: &HintOptions) -> CommandResult {
         (options.language.get(), options.name.as_ref().or(options.named.as_ref()));
     let lab = folder::choose_lab(named.map(String::as_str), Path::new("."), language)?;
     let argument = named.map(|name| format!(" {}", quote(name))).unwrap_or_default();
-    let hints = Hints { lab, argument, language };
+    let hints = Hints::new(lab, Path::new("."), argument, language);
     let text = match (&options.rule, options.number) {
         (Some(rule), number) => hints.about_rule(rule, number),
         (None, Some(number)) => hints.about_task(Some(number)),
@@ -56,13 +59,26 @@ pub(in crate::lab) fn run(options: &HintOptions) -> CommandResult {
 
 /// The hints of a lab. Each function returns a text, or why there is none, and notes that the hint was shown.
 pub(super) struct Hints {
-    pub(super) lab: &'static Lab,
+    lab: &'static Lab,
+    of_task: &'static [Translated],
     /// What names the lab in a command, after a space; nothing in its folder.
-    pub(super) argument: String,
-    pub(super) language: Language,
+    argument: String,
+    language: Language,
 }
 
 impl Hints {
+    /// The hints for the learner whose program or folder is at `path`.
+    pub(super) fn new(
+        lab: &'static Lab,
+        path: &Path,
+        argument: String,
+        language: Language,
+    ) -> Self {
+        let main = folder::main_file(path, language).ok();
+        let program = main.and_then(|file| fs::read_to_string(file).ok()).unwrap_or_default();
+        Self { lab, of_task: lab.hints_for(&program), argument, language }
+    }
+
     fn key(&self) -> String {
         lab_folder::progress_key(self.lab)
     }
@@ -83,7 +99,7 @@ impl Hints {
     }
 
     fn goes_on_after(&self, rule: &str) -> bool {
-        !self.lab.inherits_rule(rule) && !self.lab.hints.is_empty()
+        !self.lab.inherits_rule(rule) && !self.of_task.is_empty()
     }
 
     /// The number of the hint to show, if there is such a hint.
@@ -117,7 +133,7 @@ impl Hints {
             "Hint {number} of {count} for the rule `{rule}`: {hint}",
             "Indice {number} sur {count} pour la règle `{rule}` : {hint}"
         );
-        Ok(if number < count || self.lab.hints.is_empty() {
+        Ok(if number < count || self.of_task.is_empty() {
             text
         } else if self.goes_on_after(rule) {
             translate!(
@@ -137,11 +153,11 @@ impl Hints {
     }
 
     fn about_task(&self, number: Option<NonZero<usize>>) -> Result<String, String> {
-        let (Self { lab, argument, language }, count) = (self, self.lab.hints.len());
+        let (Self { argument, language, .. }, count) = (self, self.of_task.len());
         let number = self.choose(None, number, count).ok_or_else(|| {
             translate!(language, "This lab has {count} hints.", "Ce TP a {count} indices.")
         })?;
-        let hint = lab.hints[number - 1].get(*language);
+        let hint = self.of_task[number - 1].get(*language);
         let text = translate!(
             language,
             "Hint {number} of {count}: {hint}",

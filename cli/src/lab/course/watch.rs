@@ -125,7 +125,7 @@ impl Watch {
             ('h', checked) => {
                 let failure = checked.as_ref().and_then(|(_, grade)| grade.first_failure());
                 let argument = format!(" {}", quote(&self.lab.argument));
-                let hints = Hints { lab: self.lab, argument, language: self.language };
+                let hints = Hints::new(self.lab, self.options.folder(), argument, self.language);
                 println!("\n{}", escape_lines(&hints.next(failure.map(|failure| failure.rule))?));
             }
             ('p', Some(checked)) => {

@@ -74,6 +74,7 @@ fn a_slip_in_a_manifest_is_named_with_its_line() {
         ("[[hints]]\nde = 'a'", "line 4: There is no key `de` here. The keys are en, fr."),
         ("[[hints]]\nen = 'a'\nseeds = 3", "line 5: `seeds` is inside a table. Move it above"),
         ("[explanations]\nseeds = 3", "line 4: `seeds` is inside a table."),
+        ("hints = ['a']\nshort-hints = [2]", "line 4: `short-hints` lists numbers from 1 to 1."),
         ("hints = [1]", "line 3: `hints` must be a text in quotes, but has the type integer."),
         (
             "variant-of = 'pay_once'",
