@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use serde_json::{Value, json};
 
 use super::tree::{Package, Packages};
+use crate::lab_modules::{COMPONENTS, Component};
 
 /// Our packages, which are in no registry, have names that begin like this.
 const OURS: &str = "archipel";
@@ -28,9 +29,14 @@ pub(super) fn of(linked: &Packages, all: &Packages, lock: &str) -> String {
             }
             component
         })
+        .chain(COMPONENTS.iter().map(component_of_modules))
         .collect();
-    let dependencies: Vec<Value> =
-        all.iter().map(|(id, package)| json!({ "ref": id, "dependsOn": package.needs })).collect();
+    let dependency = |(id, package): (&String, &Package)| {
+        let in_modules = COMPONENTS.iter().map(|component| component.url).filter(|_| id == program);
+        let needs: Value = package.needs.iter().map(String::as_str).chain(in_modules).collect();
+        json!({ "ref": id, "dependsOn": needs })
+    };
+    let dependencies: Vec<Value> = all.iter().map(dependency).collect();
     let document = json!({
         "bomFormat": "CycloneDX",
         "specVersion": "1.6",
@@ -55,6 +61,20 @@ fn component(id: &str, package: &Package, kind: &str) -> Value {
         component["externalReferences"] = json!([{ "type": "vcs", "url": package.repository }]);
     }
     component
+}
+
+fn component_of_modules(component: &Component) -> Value {
+    let (name, version) = component.name_and_version();
+    json!({
+        "type": "library",
+        "bom-ref": component.url,
+        "name": name,
+        "version": version,
+        "licenses": [{ "expression": component.licence }],
+        "scope": "required",
+        "purl": component.url,
+        "hashes": [{ "alg": "SHA-256", "content": component.hash }],
+    })
 }
 
 /// The checksums of packages from a registry, by name and version.
@@ -103,5 +123,8 @@ mod tests {
         assert_eq!(bytes["licenses"][0]["expression"], "MIT OR Apache-2.0");
         assert_eq!(document["metadata"]["component"]["name"], "archipel");
         assert_eq!(document["dependencies"][0]["dependsOn"][1], "cc@1.0.0");
+        let python = &document["components"][2];
+        assert_eq!((&python["name"], &python["scope"]), (&"cpython".into(), &"required".into()));
+        assert_eq!(document["dependencies"][0]["dependsOn"][2], python["bom-ref"]);
     }
 }

@@ -15,9 +15,6 @@ use crate::output_of;
 /// The names of licence files begin like this.
 const NAMES: [&str; 5] = ["LICENSE", "LICENCE", "COPYING", "COPYRIGHT", "NOTICE"];
 
-const HEAD: &str =
-    "archipel contains the packages below. Each licence follows the packages that use it.\n";
-
 /// The licence texts of all third-party packages.
 ///
 /// # Errors
@@ -36,7 +33,7 @@ pub(super) fn text(root: &Path, packages: &Packages) -> Result<String, String> {
         let texts = if texts.is_empty() { vec![package.licence.clone()] } else { texts };
         texts.into_iter().for_each(|text| owners.entry(text).or_default().push(owner.clone()));
     }
-    let mut all = String::from(HEAD);
+    let mut all = String::new();
     let mut sections: Vec<(Vec<String>, String)> =
         owners.into_iter().map(|(text, owners)| (owners, text)).collect();
     sections.sort_unstable();
@@ -49,7 +46,9 @@ pub(super) fn text(root: &Path, packages: &Packages) -> Result<String, String> {
 /// The source folder of each third-party package, by name and version.
 fn folders(root: &Path) -> Result<BTreeMap<String, PathBuf>, String> {
     let mut cargo = crate::cargo();
-    cargo.args(["metadata", "--format-version", "1", "--locked"]).current_dir(root);
+    cargo
+        .args(["metadata", "--format-version", "1", "--locked", "--all-features"])
+        .current_dir(root);
     of_metadata(&output_of(&mut cargo)?)
         .ok_or_else(|| "the output of `cargo metadata` has an unknown format".to_owned())
 }

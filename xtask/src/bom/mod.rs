@@ -13,13 +13,15 @@ use std::{
     process::Command,
 };
 
-use crate::{cross::Target, lab_modules, python};
+use crate::{cross::Target, lab_modules, play, python};
 
 /// The name of the document, which is beside the program or in its image.
 pub(crate) const NAME: &str = "archipel.cdx.json";
 
 /// The licence texts of third-party packages, in the same folder.
 const LICENCES: &str = "third-party-licences.txt";
+const LICENCES_HEAD: &str =
+    "archipel contains the packages below. Each licence follows the packages that use it.\n";
 
 /// A package with the CycloneDX schemas and a validator.
 const VALIDATOR: &str = "cyclonedx-python-lib[json-validation]==11.14.0";
@@ -60,7 +62,7 @@ pub(crate) fn write_for(root: &Path, targets: &[Target], folder: &Path) -> Resul
     let lock = fs::read_to_string(root.join("Cargo.lock"))
         .map_err(|error| format!("Cargo.lock cannot be read: {error}"))?;
     let document = document::of(&linked, &all, &lock);
-    let mut licences = licences::text(root, &linked)?;
+    let mut licences = LICENCES_HEAD.to_owned() + &licences::text(root, &linked)?;
     // A program that was built with the modules for browsers contains these programs too.
     let of_modules = crate::target_folder(root).join("play/modules").join(lab_modules::LICENCES);
     licences.extend(fs::read_to_string(of_modules).map(|text| format!("\n{text}")));
@@ -70,6 +72,16 @@ pub(crate) fn write_for(root: &Path, targets: &[Target], folder: &Path) -> Resul
         .and_then(|()| fs::write(folder.join(LICENCES), licences));
     written.map_err(|error| format!("{}: {error}", folder.display()))?;
     Ok(file)
+}
+
+/// The licence texts of the packages of Rust in the modules for browsers, which a site must have.
+///
+/// # Errors
+/// If Cargo fails.
+pub(crate) fn licences_of_modules(root: &Path) -> Result<String, String> {
+    let workspace = root.join(play::PACKAGE);
+    let options = ["--all-features", "--target", play::TARGET, "--edges", "normal,no-proc-macro"];
+    licences::text(&workspace, &tree::read_with(&workspace, &options)?)
 }
 
 /// Installs the validator if it is missing.

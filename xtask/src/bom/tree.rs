@@ -29,12 +29,19 @@ pub(super) struct Package {
 /// # Errors
 /// If Cargo fails.
 pub(super) fn read(root: &Path, targets: &[Target], edges: &str) -> Result<Packages, String> {
+    let mut options = vec!["--package", "archipel", "--edges", edges];
+    options.extend(targets.iter().flat_map(|target| ["--target", target.triple()]));
+    read_with(root, &options)
+}
+
+/// Reads the packages that these options of `cargo tree` choose in a workspace.
+///
+/// # Errors
+/// If Cargo fails.
+pub(super) fn read_with(workspace: &Path, options: &[&str]) -> Result<Packages, String> {
     let mut cargo = crate::cargo();
-    cargo
-        .args(["tree", "--locked", "--package", "archipel"])
-        .args(targets.iter().flat_map(|target| ["--target", target.triple()]))
-        .args(["--edges", edges, "--prefix", "depth", "--format", FORMAT])
-        .current_dir(root);
+    cargo.args(["tree", "--locked", "--prefix", "depth", "--format", FORMAT]).args(options);
+    cargo.current_dir(workspace);
     of_lines(&output_of(&mut cargo)?)
         .ok_or_else(|| "the output of `cargo tree` has an unknown format".to_owned())
 }

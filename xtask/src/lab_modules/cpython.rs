@@ -11,10 +11,10 @@ use super::{Pinned, check_hash, unpack};
 use crate::{debian, files, python, succeed::succeed};
 
 /// All revisions of Debian 12's package have the same original archive.
-const SOURCES: Pinned =
+pub(super) const SOURCES: Pinned =
     ("python3.11", "2411c74bda5bbcfcddaf4531f66d1adc73f247f529aee981b029513aefdbf849");
-const SOURCE_FOLDER: &str = "Python-3.11.2";
-const LIBRARIES: [Pinned; 2] = [
+pub(super) const SOURCE_FOLDER: &str = "Python-3.11.2";
+pub(super) const LIBRARIES: [Pinned; 2] = [
     (
         "wasi-libc=0.0~git20220510.9886d3d-2",
         "513e25eeca77f7e31adf928b684714dd656cc6bc70c2970abfe3b4117e3b736f",
@@ -88,7 +88,7 @@ fn compile(folder: &Path, sources: &Path) -> Result<(), String> {
         format!("--with-build-python={BUILD_PYTHON}"),
         format!("CC={COMPILER}"),
         format!("LDFLAGS={LINKER_OPTIONS}"),
-        "OPT=-DNDEBUG -fwrapv -Os".to_owned(),
+        "OPT=-DNDEBUG -fwrapv -Os -w".to_owned(),
     ]);
     configure.env("CONFIG_SITE", sources.join("Tools/wasm/config.site-wasm32-wasi"));
     succeed(configure.current_dir(sources).stdout(Stdio::null()))?;

@@ -12,7 +12,7 @@ use std::{
 
 use serde_json::Value;
 
-use crate::{conda, debian, files, output_of, play::pack, python};
+use crate::{bom, conda, debian, files, output_of, play::pack, python};
 
 /// A package of Debian 12 with its version, and the SHA-256 hash of its file.
 type Pinned = (&'static str, &'static str);
@@ -39,6 +39,45 @@ const AMARO_HASH: &str = "b878f771a6e0aa2a134c000f4b139fc629f35fa6190d66eb0fc599
 /// The file with the licences, among the modules.
 pub(crate) const LICENCES: &str = "licences.txt";
 
+/// Another project's program in the modules, as the bill of materials lists it.
+pub(crate) struct Component {
+    /// Its package URL, which ends with `/NAME@VERSION`.
+    pub(crate) url: &'static str,
+    /// An SPDX expression.
+    pub(crate) licence: &'static str,
+    /// The SHA-256 hash of the file that the build takes it from.
+    pub(crate) hash: &'static str,
+}
+
+/// All of them. Packages of Rust are not among them, since the program itself contains those too.
+pub(crate) const COMPONENTS: [Component; 5] = [
+    Component {
+        url: "pkg:generic/cpython@3.11.2",
+        licence: "Python-2.0",
+        hash: cpython::SOURCES.1,
+    },
+    Component {
+        url: "pkg:deb/debian/wasi-libc@0.0~git20220510.9886d3d-2",
+        licence: "MIT AND BSD-2-Clause AND CC0-1.0",
+        hash: cpython::LIBRARIES[0].1,
+    },
+    Component {
+        url: "pkg:generic/compiler-rt@14.0.6",
+        licence: "Apache-2.0 WITH LLVM-exception",
+        hash: cpython::LIBRARIES[1].1,
+    },
+    Component { url: "pkg:npm/amaro@1.1.9", licence: "MIT AND Apache-2.0", hash: AMARO_HASH },
+    Component { url: "pkg:npm/codemirror@5.65.0", licence: "MIT", hash: CODEMIRROR.1 },
+];
+
+impl Component {
+    /// Its name and its version.
+    pub(crate) fn name_and_version(&self) -> (&'static str, &'static str) {
+        let last = self.url.rsplit('/').next().and_then(|last| last.split_once('@'));
+        last.expect("a package URL ends with a name and a version")
+    }
+}
+
 /// Returns the names and contents of the files that `cli/build.rs` puts into the program.
 ///
 /// # Errors
@@ -64,6 +103,7 @@ pub(crate) fn build(root: &Path) -> Result<Vec<(&'static str, Vec<u8>)>, String>
     ];
     let licences =
         licences.map(|(name, text)| format!("\n{}\n\n{name}\n\n{}\n", "=".repeat(80), text.trim()));
+    let (licences, of_rust) = (licences.concat(), bom::licences_of_modules(root)?);
     Ok(vec![
         ("python.wasm.gz", pack(&python.module)?),
         ("python-library.bin.gz", pack(&python.library)?),
@@ -72,7 +112,7 @@ pub(crate) fn build(root: &Path) -> Result<Vec<(&'static str, Vec<u8>)>, String>
         ("codemirror-style.css", of_codemirror("lib/codemirror.css")?.into()),
         (
             LICENCES,
-            format!("The labs in the book's page use the programs below.\n{}", licences.concat())
+            format!("The book's figures and labs use the programs below.\n{licences}{of_rust}")
                 .into(),
         ),
     ])
@@ -143,7 +183,21 @@ fn read(path: &Path) -> Result<String, String> {
 mod tests {
     use harness::Folder;
 
-    use super::check_hash;
+    use super::{CODEMIRROR, COMPONENTS, Component, check_hash, cpython};
+
+    #[test]
+    fn the_bill_of_materials_has_the_pinned_versions() {
+        let [python, libc, compiler_rt, _, codemirror] =
+            COMPONENTS.each_ref().map(Component::name_and_version).map(|(_, version)| version);
+        for (pinned, version) in [
+            (cpython::SOURCE_FOLDER, python),
+            (cpython::LIBRARIES[0].0, libc),
+            (cpython::LIBRARIES[1].0, compiler_rt),
+            (CODEMIRROR.0, codemirror),
+        ] {
+            assert!(pinned.contains(version), "{pinned} is not version {version}");
+        }
+    }
 
     #[test]
     fn a_file_with_another_hash_is_refused() {
