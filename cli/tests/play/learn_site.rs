@@ -1,6 +1,10 @@
 //! The labs on the static site: a plain file server has it below a path, and programs run in the browser.
 
-use std::{env, fs, path::Path, time::Instant};
+use std::{
+    env, fs,
+    path::{Path, PathBuf},
+    time::Instant,
+};
 
 use harness::{Folder, Process, archipel, command, require_program};
 use labs::{CodeLanguage, Lab, LabFolder, Version, labs};
@@ -65,6 +69,10 @@ fn named(name: &str) -> &'static Lab {
     Lab::named(name).unwrap()
 }
 
+fn folder_of(lab: &str) -> PathBuf {
+    Path::new(env!("CARGO_MANIFEST_DIR")).join("../course/labs").join(lab)
+}
+
 /// `ARCHIPEL_LABS=echo,bank` chooses some.
 fn check_every_lab(code_language: CodeLanguage) {
     let (site, mut browser) = (Site::start(), Browser::start());
@@ -105,6 +113,66 @@ fn on_the_site_each_starter_fails_and_each_solution_passes_in_typescript() {
     check_every_lab(TypeScript);
 }
 
+/// Programs in `course/labs` that use asyncio, promises or polling.
+const SHAPES: [(&str, CodeLanguage, &str); 5] = [
+    ("echo", Python, "asyncio_batches.py"),
+    ("echo", TypeScript, "late_replies.ts"),
+    ("work-queue", Python, "polling.py"),
+    ("agree", Python, "asyncio_paxos.py"),
+    ("room", TypeScript, "promises.ts"),
+];
+
+/// The beginning of a solution of `echo`.
+const ANSWER: &str = "import asyncio, io, json, logging, os, sys
+def answer(line):
+    message = json.loads(line)
+    body = message['body']
+    body = {**body, 'type': body['type'] + '_ok', 'in_reply_to': body['msg_id']}
+    return json.dumps({'src': message['dest'], 'dest': message['src'], 'body': body}) + '\\n'
+";
+
+/// Its end: ways to read and write that work in a terminal.
+const LOOPS: [&str; 5] = [
+    "def main():\n    for line in sys.stdin: print(answer(line), end='', flush=True)\nmain()",
+    "while True: os.write(1, answer(input()).encode())",
+    "sys.stdout = io.TextIOWrapper(sys.stdout.buffer, line_buffering=True)\n\
+     for line in sys.stdin.buffer: sys.stdout.writelines([answer(line)])",
+    // The task of a node that has ended must not write into the output of the next one.
+    "async def main():\n    try:\n        while True: \
+     print(answer(await asyncio.to_thread(sys.stdin.readline)), end='', flush=True)\n    \
+     finally: print('ended', flush=True)\nimport gc; gc.collect(); asyncio.run(main())",
+    // The program goes on after its event loop has ended.
+    "asyncio.run(asyncio.sleep(0.01))\nfor line in open(0): print(answer(line), end='', flush=True)",
+];
+
+#[test]
+#[ignore = "needs Chromium and the modules for browsers: `cargo xtask ci --only play` runs it"]
+fn on_the_site_correct_programs_of_other_shapes_pass() {
+    let (site, mut browser) = (Site::start(), Browser::start());
+    let shapes = SHAPES.map(|(name, code_language, file)| {
+        let program = fs::read_to_string(folder_of(name).join("shapes").join(file)).unwrap();
+        (name, code_language, program.replace("../../../library/", "./"))
+    });
+    let loops = LOOPS.map(|end| ("echo", Python, format!("{ANSWER}{end}\n")));
+    for (name, code_language, program) in loops.into_iter().chain(shapes) {
+        open_lab(&mut browser, &site.page(named(name)), code_language);
+        let passed = check(&mut browser, &program);
+        assert!(passed.starts_with("You have solved"), "{program}\n{passed}");
+    }
+}
+
+#[test]
+#[ignore = "needs the modules for browsers: `cargo xtask ci --only play` runs it"]
+fn the_site_has_the_licences_of_its_modules() {
+    let site = Site::start();
+    let text = fs::read_to_string(site.folder.join("course/play/editor/licences.txt")).unwrap();
+    for owner in
+        ["Python Software Foundation", "Amaro contributors", "Marijn Haverbeke", "serde_json"]
+    {
+        assert!(text.contains(owner), "{owner}");
+    }
+}
+
 /// A lab, a text in its solution, and what replaces it.
 const SLIPS: [(&str, CodeLanguage, &str, &str); 13] = [
     ("echo", Python, "message), flush=True)", "message))"),
@@ -139,10 +207,7 @@ fn on_the_site_a_wrong_solution_gets_the_story_of_the_terminal() {
         )
     });
     let mistakes = ["pay-once", "durable-queue", "shards", "quorums", "raft-vote"].map(|name| {
-        let path = Path::new(env!("CARGO_MANIFEST_DIR"))
-            .join("../course/labs")
-            .join(name)
-            .join("mistakes.toml");
+        let path = folder_of(name).join("mistakes.toml");
         let files = vec![("mistakes.toml".to_owned(), fs::read(path).unwrap())];
         let folder = LabFolder { name: name.to_owned(), path: name.to_owned(), files };
         (named(name), Python, named(name).mistakes(&folder).unwrap().pop().unwrap().patch.program)
@@ -172,10 +237,15 @@ fn on_the_site_a_program_can_be_stopped_and_reaches_nothing() {
     assert!(check(&mut browser, "\nwhile True: pass\n").contains("endless loop"));
     assert_eq!(browser.evaluate("learner.markedLine()"), "while True: pass");
     assert!(check(&mut browser, "while True: print('a' * 999)").contains("floods standard output"));
-    assert!(
-        check(&mut browser, "import asyncio")
-            .contains("uses `asyncio`, which this page does not have")
-    );
+    for (name, line) in [
+        ("socket", "import socket"),
+        ("threading", "import threading; threading.Timer(1, print).start()"),
+        ("open", "open('log.txt', 'w')"),
+    ] {
+        let refused = check(&mut browser, &format!("import asyncio\n{line}"));
+        assert!(refused.contains(&format!("uses `{name}`, which this page does not")), "{refused}");
+        assert_eq!(browser.evaluate("learner.markedLine()"), line);
+    }
 
     open_lab(&mut browser, &site.page(named("echo")), TypeScript);
     assert!(
@@ -336,18 +406,23 @@ fn task_code_and_result_fit_a_laptop_and_a_phone() {
 fn firefox_runs_a_lab_in_each_language() {
     require_program("firefox-esr");
     let (site, profile, lab) = (Site::start(), Folder::new("firefox"), named("pay-once"));
-    let solutions = CodeLanguage::ALL.map(|it| (it.name(), code(lab, it, Version::Solution)));
+    let [python, typescript] = CodeLanguage::ALL.map(|it| code(lab, it, Version::Solution));
+    let checks = [
+        ("python", "Python", python),
+        ("typescript", "TypeScript", format!("{typescript}const word = 'await'; // a new Promise")),
+        ("async", "TypeScript", format!("{typescript}await 1;")),
+    ];
     // The page reports to the log of the file server.
     let script = format!(
         "{LEARNER}
-        for (const [language, solution] of {}) {{
+        for (const [name, language, solution] of {}) {{
             await learner.choose(language);
             learner.type(solution);
             document.querySelector('.lab .run').click();
             await learner.until(() => !learner.isChecking());
-            await fetch(`?${{language}}=${{document.querySelector('.lab .result').textContent}}`);
+            await fetch(`?${{name}}=${{document.querySelector('.lab .result').textContent}}`);
         }}",
-        json!(solutions)
+        json!(checks)
     );
     let page = site.folder.join("course/en/queue-labs/pay-once.html");
     fs::write(page.with_file_name("learner.js"), script).unwrap();
@@ -366,8 +441,10 @@ fn firefox_runs_a_lab_in_each_language() {
         .arg(site.page(lab));
     let _firefox =
         Process::watch(firefox.env("HOME", profile.path()).env("TMPDIR", profile.path()));
-    for (language, _) in solutions {
-        let line = site.server.wait_for_line(&format!("?{language}="));
-        assert!(line.contains("=You%20have%20solved"), "{line}");
+    for (name, ..) in checks {
+        let line = site.server.wait_for_line(&format!("?{name}="));
+        // Only recent versions have JavaScript Promise Integration.
+        let is_refused = name == "async" && line.contains("=This%20browser%20cannot%20check");
+        assert!(line.contains("=You%20have%20solved") || is_refused, "{line}");
     }
 }

@@ -3,9 +3,9 @@
 `course/labs/src/page_nodes.rs` lists the requests. Clocks and random numbers are those of the shim in
 `course/runner/shims/python`, so a run is the same as in a terminal.
 
-A program that must wait is unwound by `Suspended`. Two places keep no state on the stack, so the next turn continues
-there: the library's `Node.run`, and a loop over `sys.stdin` at the top level. A program that waits anywhere else starts
-again, and is given all its turns so far.
+A program that must wait is unwound by `Suspended`. Three places keep no state on the stack, so the next turn continues
+there: the library's `Node.run`, a loop over `sys.stdin` at the top level, and asyncio's loop in `event_loop.py`. A
+program that waits anywhere else starts again, and is given all its turns so far.
 """
 
 # ruff: noqa: S102, BLE001 - It runs programs, and reports whatever they raise.
@@ -14,7 +14,9 @@ from __future__ import annotations
 
 import _imp
 import _thread
+import atexit
 import builtins
+import gc
 import io
 import json
 import os
@@ -32,7 +34,10 @@ if TYPE_CHECKING:
 PROGRAM, LIBRARY = "main.py", "node.py"
 UPTIME_NS = 1000 * 10**9
 # Each process has its own copy of these modules, because they have state.
-OWN_MODULES = ("__main__", "node", "random", "secrets", "uuid")
+OWN_MODULES = ("__main__", "logging", "node", "random", "secrets", "uuid")
+# asyncio imports these, but uses them only for what its loop in the page lacks.
+STAND_INS = ("signal", "socket", "subprocess")
+EVENT_LOOP = "asyncio.unix_events"
 # What one turn may write to a stream, and what a line costs beside its characters.
 WRITTEN_MAX, LINE_COST = 32 << 20, 300
 BUFFER_SIZE = 8192
@@ -46,7 +51,11 @@ class Suspended(BaseException):
     """The turn has ended."""
 
 
-class Output:
+class Restart(BaseException):
+    """The turn needs the stack that an earlier one has unwound."""
+
+
+class Output(io.IOBase):
     """Standard output or standard error."""
 
     encoding = "utf-8"
@@ -76,27 +85,48 @@ class Output:
     def clear(self) -> None:
         self.flushed, self.cost = [], 0
 
-    def isatty(self) -> bool:
-        return False
+    def writable(self) -> bool:
+        return True
+
+    def fileno(self) -> int:
+        return 1 if self.name == "out" else 2
+
+    def close(self) -> None:
+        """A wrapper that the program has put around it closes it as garbage."""
 
     def reconfigure(self, *, line_buffering: bool = False, **_: object) -> None:
         self.is_buffered = self.is_buffered and not line_buffering
 
 
 class Input:
-    """Standard input."""
+    """Standard input, as text or as bytes. It never ends."""
 
-    def readline(self, *, resume: Callable[[], object] | None = None) -> str:
+    encoding = "utf-8"
+
+    def __init__(self, *, is_binary: bool = False) -> None:
+        self.is_binary = is_binary
+        self.buffer: Input = self if is_binary else Input(is_binary=True)
+
+    def readline(self, *, resume: Callable[[], object] | None = None) -> str | bytes:
         warn_in_handler("reading standard input")
         current.wait(None, wants_input=True, resume=resume)
-        return current.inbox.pop(0)
+        line = current.inbox.pop(0)
+        return line.encode() if self.is_binary else line
 
-    def __iter__(self) -> Iterator[str]:
+    __next__ = readline
+
+    def __iter__(self) -> Iterator[str | bytes]:
         resume = continuation_of_loop(sys._getframe(1))
         return iter(lambda: self.readline(resume=resume), "")
 
-    def read(self) -> str:
-        return "".join(self)
+    def read(self) -> None:
+        while True:
+            self.readline()
+
+    readlines = read
+
+    def reconfigure(self, **_: object) -> None:
+        pass
 
     def fileno(self) -> int:
         return 0
@@ -127,22 +157,28 @@ class Process:
         self.out, self.log = Output("out", is_buffered=True), Output("log", is_buffered=False)
         self.streams: tuple[Any, Any] = (self.out, self.log)
         self.modules = {"__main__": ModuleType("__main__")}
+        self.loop: Any = None
 
-    def take_turn(self, now_ns: int, wall_ns: int, line: str) -> dict[str, object] | None:
+    def take_turn(self, now_ns: int, wall_ns: int, line: str) -> dict[str, object]:
         global current
         current, self.response = self, None
         self.turns.append((now_ns, wall_ns, line))
+        while self.response is None:
+            self.enter()
+        return self.response
+
+    def enter(self) -> None:
         if self.resume is None:
             self.reset()
         sys.modules.update(self.modules)
         sys.stdout, sys.stderr = self.streams
+        vars(sys).update(__stdout__=self.out, __stderr__=self.log)
         try:
             self.run()
         except Suspended:
             pass
         self.streams = (sys.stdout, sys.stderr)
         self.modules = {name: sys.modules.pop(name) for name in OWN_MODULES if name in sys.modules}
-        return self.response
 
     def run(self) -> None:
         end: dict[str, object] = {"kind": "exit", "code": 0}
@@ -152,6 +188,9 @@ class Process:
             else:
                 self.resume()
         except Suspended:
+            return
+        except Restart:
+            self.resume = None
             return
         except SystemExit as error:
             end["code"] = error.code if isinstance(error.code, int) else int(error.code is not None)
@@ -163,7 +202,7 @@ class Process:
     def wait(self, deadline_ns: int | None, *, wants_input: bool, resume: Callable[[], object] | None = None) -> None:
         while not (wants_input and self.inbox) and (deadline_ns is None or self.now_ns < deadline_ns):
             if self.position == len(self.turns):
-                self.resume = resume
+                self.resume = resume if self.response is None else None
                 self.end_turn(wake=deadline_ns)
             # What the program writes while it starts belongs to its first turn.
             if self.position > 0:
@@ -189,7 +228,8 @@ class Process:
         return self.last_reading_ns
 
 
-current = Process("", 0, 0, 0)
+current = NOBODY = Process("", 0, 0, 0)
+interrupted = (current, sys.stdout, sys.stderr)
 processes: dict[str, Process] = {}
 sources: dict[str, Any] = {}
 codes: dict[str, CodeType] = {}
@@ -224,14 +264,14 @@ def lines_of_stack(frame: FrameType) -> list[int]:
 
 
 def describe_error(error: BaseException) -> dict[str, object]:
-    if isinstance(error, ModuleNotFoundError) and error.name in sys.stdlib_module_names:
-        return {"kind": "unavailable", "name": error.name}
     lines: list[int] = []
     traceback: TracebackType | None = error.__traceback__
     while traceback:
         if traceback.tb_frame.f_code.co_filename == PROGRAM:
             lines.insert(0, traceback.tb_lineno)
         traceback = traceback.tb_next
+    if isinstance(error, ModuleNotFoundError) and (error.name or "").split(".")[0] in sys.stdlib_module_names:
+        return {"kind": "unavailable", "name": error.name, "lines": lines}
     if isinstance(error, SyntaxError) and error.filename == PROGRAM and error.lineno:
         lines.insert(0, error.lineno)
     # Only the interpreter's own display suggests similar names.
@@ -272,6 +312,28 @@ def read(descriptor: int, size: int) -> bytes:
     return text.encode()
 
 
+def write(descriptor: int, data: bytes) -> int:
+    stream = current.out if descriptor == 1 else current.log
+    stream.write(bytes(data))
+    stream.flush()
+    return len(data)
+
+
+def read_line(prompt: object = "") -> str:
+    print(prompt, end="", flush=True)
+    return sys.stdin.readline().removesuffix("\n")
+
+
+def open_file(file: Any, mode: str = "r", *_: object, **__: object) -> Any:
+    if file in (0, "/dev/stdin"):
+        return Input(is_binary="b" in mode)
+    if file in (1, 2):
+        return current.out if file == 1 else current.log
+    if mode.startswith("r"):
+        raise FileNotFoundError(2, "No such file or directory", file)
+    end_as_unavailable("open")
+
+
 def sleep(seconds: float) -> None:
     if seconds > 0:
         warn_in_handler("time.sleep")
@@ -290,24 +352,42 @@ def counter_ns() -> int:
     return UPTIME_NS + current.distinct_ns()
 
 
-def start_thread(*_: object) -> NoReturn:
-    current.end_turn(end={"kind": "unavailable", "name": "threading"})
+def end_as_unavailable(name: str) -> NoReturn:
+    current.end_turn(end={"kind": "unavailable", "name": name, "lines": lines_of_stack(sys._getframe())})
+
+
+def mute_finalizers(phase: str, _: object) -> None:
+    """The garbage of a process that has ended may run code, such as a task's `finally`, in the turn of another."""
+    global current, interrupted
+    if phase == "start":
+        interrupted = (current, sys.stdout, sys.stderr)
+        current, sys.stdout, sys.stderr = NOBODY, io.StringIO(), io.StringIO()
+    else:
+        current, sys.stdout, sys.stderr = interrupted
 
 
 class OwnModules:
-    """Imports the library, and gives `random` and `uuid` the process's source of random numbers."""
+    """Imports the library and the event loop, and gives `random` and `uuid` the process's source of random numbers."""
 
     def find_spec(self, name: str, *_: object) -> ModuleSpec | None:
         loader: Any = self
-        return ModuleSpec(name, loader) if name in ("node", "random", "uuid") else None
+        if name == "asyncio":
+            stand_in = ModuleType("stand-in")
+            vars(stand_in).update(__getattr__=lambda _: 0)
+            sys.modules.update(dict.fromkeys(STAND_INS, stand_in))
+        return ModuleSpec(name, loader) if name in ("node", "random", "uuid", EVENT_LOOP) else None
 
     def create_module(self, spec: ModuleSpec) -> None:
         return None
 
     def exec_module(self, module: Any) -> None:
         name = module.__name__
-        exec(compiled(sources["library"], LIBRARY) if name == "node" else _imp.get_frozen_object(name), vars(module))
-        if name == "uuid":
+        source, file = {"node": ("library", LIBRARY), EVENT_LOOP: ("event_loop", "event_loop.py")}.get(name, ("", ""))
+        exec(compiled(sources[source], file) if source else _imp.get_frozen_object(name), vars(module))
+        if name == EVENT_LOOP:
+            for stand_in in STAND_INS:
+                del sys.modules[stand_in]
+        elif name == "uuid":
             address = current.random.getrandbits(48) | 1 << 40
             module.getnode = lambda: address
         elif name == "random":
@@ -349,6 +429,8 @@ def respond(request: str) -> str:
         processes[node] = Process(sources["programs"][int(program)], int(seed), int(now), int(wall))
     elif verb == "kill":
         processes.pop(rest, None)
+        # It would keep each process's `logging`.
+        atexit._clear()
     elif verb == "sources":
         sources.update(json.loads(rest))
     elif verb == "locate":
@@ -360,10 +442,10 @@ def install() -> None:
     """Replaces everything that waits, reads a clock or draws random numbers."""
     sys.modules["select"] = ModuleType("select")
     sys.modules["driver"] = sys.modules.pop("__main__")
-    vars(sys.modules["select"]).update(select=select)
-    vars(os).update(read=read, urandom=random_bytes, isatty=lambda _: False)
-    vars(_thread).update(start_new_thread=start_thread)
-    vars(builtins).update(exit=sys.exit, quit=sys.exit)
+    vars(sys.modules["select"]).update(select=select, poll=lambda: end_as_unavailable("select.poll"))
+    vars(os).update(read=read, write=write, urandom=random_bytes, isatty=lambda _: False, set_blocking=lambda *_: None)
+    vars(_thread).update(start_new_thread=lambda *_: end_as_unavailable("threading"))
+    vars(builtins).update(exit=sys.exit, quit=sys.exit, input=read_line, open=open_file)
     vars(time).update(
         sleep=sleep,
         time=lambda: wall_ns() / 1e9,
@@ -374,12 +456,14 @@ def install() -> None:
         perf_counter_ns=counter_ns,
     )
     vars(sys).update(
+        argv=[PROGRAM],
         stdin=Input(),
         respond=respond,
         meta_path=[OwnModules(), *sys.meta_path],
         breakpointhook=lambda: warn("this breakpoint stops only in `archipel lab debug`"),
     )
     sys.setrecursionlimit(1000)
+    gc.callbacks.append(mute_finalizers)
 
 
 install()

@@ -19,7 +19,7 @@ export const loadText = async (/** @type {string} */ name) => (await fetchFile(n
 const loaded = new Map();
 
 /**
- * Loads a module, or the driver for Python. The page decompresses it, so that any web server can serve it.
+ * Loads a module, or a file of the driver for Python. The page decompresses it, so that any web server can serve it.
  * @param {string} name
  */
 export async function loadFile(name) {

@@ -3,7 +3,7 @@
 //   lab, program ─▶ editor                       CodeMirror, or a text area
 //                ─▶ draft, archive               the saved program; a lab's folder as a ZIP file
 //                ─▶ machine                      `archipel learn` runs it with the reader's Python or Node
-//                ─▶ sandbox ─▶ worker ─▶ python  or the browser runs it, with driver.py
+//                ─▶ sandbox ─▶ worker ─▶ python  or the browser runs it, with driver.py and event_loop.py
 //                                     ─▶ node    with typescript and node-globals
 
 import { startLab } from "./lab.js";

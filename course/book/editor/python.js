@@ -43,6 +43,10 @@ export async function startPython(files) {
     fd_prestat_get: () => BAD_DESCRIPTOR,
     fd_fdstat_get: describeStream(24, 0),
     fd_filestat_get: describeStream(64, 16),
+    clock_res_get(_clock, address) {
+      view().setBigUint64(address, 1n, true);
+      return SUCCESS;
+    },
     clock_time_get(_clock, _precision, address) {
       view().setBigUint64(address, BigInt(lastTurn.split(" ")[3]), true);
       return SUCCESS;
@@ -78,12 +82,14 @@ export async function startPython(files) {
   }
   if (python.start(store(new Uint8Array(files.driver))) !== 0) throw new Error(`Python has not started: ${printed}`);
 
-  return {
-    call(request) {
-      if (request.startsWith("turn")) lastTurn = request;
-      const address = python.respond(store(encoder.encode(request)));
-      if (address === 0) throw new Error(`Python has failed: ${printed}`);
-      return decoder.decode(bytes().subarray(address, bytes().indexOf(0, address)));
-    },
-  };
+  /** @param {string} request */
+  function call(request) {
+    if (request.startsWith("turn")) lastTurn = request;
+    const address = python.respond(store(encoder.encode(request)));
+    if (address === 0) throw new Error(`Python has failed: ${printed}`);
+    return decoder.decode(bytes().subarray(address, bytes().indexOf(0, address)));
+  }
+
+  call(`sources ${JSON.stringify({ event_loop: decoder.decode(files.event_loop) })}`);
+  return { call };
 }

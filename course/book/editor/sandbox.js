@@ -28,10 +28,10 @@ const FRAME = `<meta http-equiv="Content-Security-Policy"
 /** True if the site has what programs need to run in the browser. */
 export const hasSandbox = Boolean(modules.python);
 
-/** @param {string} program */
+/** Comments, strings and types do not count: Paxos has promises too. @param {string} program */
 function usesPromises(program) {
-  const code = program.replace(/^\s*\/\/.*|\/\*[\s\S]*?\*\//gm, "");
-  return /\b(async|await|Promise|queueMicrotask|nextTick)\b|\/promises\b/.test(code);
+  const code = program.replace(/\/\/.*|\/\*[\s\S]*?\*\/|(["'])(?:\\.|(?!\1).)*\1/g, "");
+  return /\b(async|await|new Promise|Promise(?=\.\w)|queueMicrotask|nextTick)\b|\.then\(/.test(code);
 }
 
 /**
@@ -40,7 +40,7 @@ function usesPromises(program) {
  * @returns {Promise<import("./worker.js").Setup>}
  */
 async function prepare({ ask, language, program = "" }, hangs) {
-  const runtime = language === "Python" ? ["python", "python-library", "driver"] : ["amaro"];
+  const runtime = language === "Python" ? ["python", "python-library", "driver", "event_loop"] : ["amaro"];
   const names = { run: runtime, check: ["course", ...runtime] }[ask] ?? ["course"];
   const isAsync = names.includes("amaro") && (ask === "run" || usesPromises(program));
   if (isAsync && ask === "check" && !("Suspending" in WebAssembly)) throw new Error(texts.noPromises);

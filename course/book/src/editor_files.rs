@@ -18,6 +18,7 @@ pub fn editor_files() -> impl Iterator<Item = (String, &'static str)> {
         "draft.js",
         "driver.py",
         "editor.js",
+        "event_loop.py",
         "files.js",
         "lab.js",
         "machine.js",

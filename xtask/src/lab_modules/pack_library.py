@@ -12,12 +12,17 @@ from pathlib import Path
 
 # Modules, and packages with all their modules. The interpreter itself contains `os`, `io`, `abc` and a few more.
 NAMES = """
-    __future__ _compat_pickle _pydecimal _strptime _weakrefset ast base64 bisect calendar collections contextlib
-    contextvars copy copyreg dataclasses datetime decimal dis encodings/__init__ encodings/aliases encodings/ascii
-    encodings/latin_1 encodings/unicode_escape encodings/utf_8 enum fnmatch fractions functools graphlib hashlib heapq
-    hmac importlib/__init__ importlib/_abc inspect json keyword linecache locale logging/__init__ numbers opcode
-    operator pickle platform pprint queue random re reprlib secrets statistics string struct textwrap threading token
-    tokenize traceback types typing uuid warnings weakref
+    __future__ _compat_pickle _pydecimal _strptime _weakrefset ast asyncio/__init__ asyncio/base_events
+    asyncio/base_futures asyncio/base_tasks asyncio/constants asyncio/coroutines asyncio/events asyncio/exceptions
+    asyncio/format_helpers asyncio/futures asyncio/locks asyncio/log asyncio/mixins asyncio/protocols asyncio/queues
+    asyncio/runners asyncio/sslproto asyncio/staggered asyncio/streams asyncio/subprocess asyncio/taskgroups
+    asyncio/tasks asyncio/threads asyncio/timeouts asyncio/transports asyncio/trsock base64 bisect calendar
+    collections concurrent/__init__ concurrent/futures/__init__ concurrent/futures/_base contextlib contextvars copy
+    copyreg dataclasses datetime decimal dis encodings/__init__ encodings/aliases encodings/ascii encodings/latin_1
+    encodings/unicode_escape encodings/utf_8 enum fnmatch fractions functools graphlib hashlib heapq hmac
+    importlib/__init__ importlib/_abc inspect json keyword linecache locale logging/__init__ numbers opcode operator
+    pickle platform pprint queue random re reprlib secrets statistics string struct textwrap threading token tokenize
+    traceback types typing uuid warnings weakref
 """
 
 library, output = Path(sys.argv[1]), Path(sys.argv[2])
