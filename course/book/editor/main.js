@@ -4,7 +4,7 @@
 //                ─▶ draft, archive               the saved program; a lab's folder as a ZIP file
 //                ─▶ machine                      `archipel learn` runs it with the reader's Python or Node
 //                ─▶ sandbox ─▶ worker ─▶ python  or the browser runs it, with driver.py and event_loop.py
-//                                     ─▶ node    with typescript and node-globals
+//                                     ─▶ node    with typescript, node-globals and digest
 
 import { startLab } from "./lab.js";
 import { machine } from "./machine.js";

@@ -11,16 +11,17 @@
  * @property {((line: string) => void)[]} readers
  * @property {(stream: "out" | "log", text: string) => void} write
  * @property {(code: number) => never} exit
- * @property {<Value>(work: Promise<Value>) => Promise<Value>} track The turn does not end before this real work.
+ * @property {(name: string) => never} endAsUnavailable
  */
 
 /**
  * Returns the global names of a process, and Node's modules by their names.
  * @param {Process} process
  * @param {bigint} seed
+ * @param {ReturnType<typeof import("./digest.js").createDigest>} digest
  * @returns {{ globals: Record<string, unknown>, builtins: Record<string, object> }}
  */
-export function createGlobals(process, seed) {
+export function createGlobals(process, seed, digest) {
   const [MILLISECOND_NS, DEPTH_MAX] = [1e6, 2];
 
   // The generator xoshiro128** by Blackman and Vigna.
@@ -41,8 +42,13 @@ export function createGlobals(process, seed) {
 
   const crypto = {
     subtle: {
-      /** @type {(algorithm: string, data: BufferSource) => Promise<ArrayBuffer>} */
-      digest: (algorithm, data) => process.track(self.crypto.subtle.digest(algorithm, data)),
+      /** @type {(algorithm: string, data: BufferSource) => Promise<ArrayBufferLike>} */
+      async digest(algorithm, data) {
+        const name = algorithm.toLowerCase().replace("-", "");
+        if (name !== "sha1" && name !== "sha256") return process.endAsUnavailable(algorithm);
+        const view = ArrayBuffer.isView(data) ? data : new DataView(data);
+        return digest(name, new Uint8Array(view.buffer, view.byteOffset, view.byteLength)).buffer;
+      },
     },
     /** @param {ArrayBufferView} target */
     getRandomValues(target) {

@@ -4,12 +4,13 @@
 /**
  * @typedef {import("./typescript.js").Module} Module
  * @typedef {import("./node-globals.js").Process & { start: (() => void) | null }} Process
+ * @typedef {ReturnType<typeof import("./node-globals.js").createGlobals>} Globals
  * @typedef {{ kind: string, [field: string]: unknown }} End
  */
 
 /**
  * @param {ReturnType<typeof import("./typescript.js").loadCompiler>} compile
- * @param {typeof import("./node-globals.js").createGlobals} createGlobals
+ * @param {(process: Process, seed: bigint) => Globals} createGlobals
  * @param {{ isAsync: boolean, watchesLoops: boolean }} options A turn of an async program returns a promise.
  * @returns {import("./worker.js").Runtime}
  */
@@ -24,8 +25,6 @@ export function startNode(compile, createGlobals, { isAsync, watchesLoops }) {
   const processes = new Map();
   /** @type {Map<string, Module>} */
   const modules = new Map();
-  /** @type {Promise<unknown>[]} */
-  const pending = [];
   let sources = { library: "", programs: [""] };
   /** @type {{ out: string, log: string, wake?: number, end?: End }} */
   let response = { out: "", log: "" };
@@ -157,10 +156,7 @@ export function startNode(compile, createGlobals, { isAsync, watchesLoops }) {
   async function takeAsyncTurn(callbacks) {
     for (const callback of callbacks) {
       attempt(callback);
-      do {
-        await Promise.allSettled(pending.splice(0));
-        await nextTask();
-      } while (pending.length > 0);
+      await nextTask();
       // A rejection that nothing handles is reported in a task of its own.
       await nextTask();
     }
@@ -186,10 +182,7 @@ export function startNode(compile, createGlobals, { isAsync, watchesLoops }) {
         const process = {
           nowNs: Number(now), wallMs: Number(wall.slice(0, -6)), timers: new Set(), readers: [], write,
           exit: (code) => endProcess({ kind: "exit", code }),
-          track(work) {
-            pending.push(work);
-            return work;
-          },
+          endAsUnavailable: (name) => endProcess({ kind: "unavailable", name }),
           start: () => runProgram(process, sources.programs[Number(program)], BigInt(seed)),
         };
         processes.set(node, process);

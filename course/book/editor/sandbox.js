@@ -1,5 +1,6 @@
 // Runs programs in the browser: in a worker, inside a frame that has an origin of its own and may connect nowhere.
 
+import { createDigest } from "./digest.js";
 import { loadFile, modules } from "./files.js";
 import { createGlobals } from "./node-globals.js";
 import { startNode } from "./node.js";
@@ -54,7 +55,7 @@ async function startWorker(setup) {
   frame.setAttribute("sandbox", "allow-scripts");
   await new Promise((resolve) => document.body.append(Object.assign(frame, { onload: resolve })));
   const [requests, control] = [new MessageChannel(), new MessageChannel()];
-  const script = `(${runWorker})(${startPython}, ${startNode}, ${loadCompiler}, ${createGlobals})`;
+  const script = `(${runWorker})(${startPython}, ${startNode}, ${loadCompiler}, ${createGlobals}, ${createDigest})`;
   frame.contentWindow?.postMessage({ script, setup }, "*", [requests.port2, control.port2]);
   control.port1.onmessage = () => frame.remove();
   return { port: requests.port1, stop: () => control.port1.postMessage(null) };

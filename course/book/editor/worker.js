@@ -23,8 +23,9 @@
  * @param {typeof import("./node.js").startNode} startNode
  * @param {typeof import("./typescript.js").loadCompiler} loadCompiler
  * @param {typeof import("./node-globals.js").createGlobals} createGlobals
+ * @param {typeof import("./digest.js").createDigest} createDigest
  */
-export function runWorker(startPython, startNode, loadCompiler, createGlobals) {
+export function runWorker(startPython, startNode, loadCompiler, createGlobals, createDigest) {
   /** What a lesson's program may print, and the turns that it may take. */
   const [OUTPUT_MAX, TURNS_MAX] = [64 << 10, 10_000];
   const [encoder, decoder] = [new TextEncoder(), new TextDecoder()];
@@ -32,8 +33,9 @@ export function runWorker(startPython, startNode, loadCompiler, createGlobals) {
   /** @type {(setup: Setup) => Promise<Runtime> | Runtime | null} */
   function startRuntime({ files, isAsync, hangs }) {
     if (files.python) return startPython(files);
-    const options = { isAsync, watchesLoops: Object.keys(hangs).length > 0 };
-    return files.amaro ? startNode(loadCompiler(files.amaro), createGlobals, options) : null;
+    if (!files.amaro) return null;
+    const [options, digest] = [{ isAsync, watchesLoops: Object.keys(hangs).length > 0 }, createDigest()];
+    return startNode(loadCompiler(files.amaro), (process, seed) => createGlobals(process, seed, digest), options);
   }
 
   /**

@@ -15,6 +15,7 @@ macro_rules! scripts {
 pub fn editor_files() -> impl Iterator<Item = (String, &'static str)> {
     let scripts = scripts![
         "archive.js",
+        "digest.js",
         "draft.js",
         "driver.py",
         "editor.js",
