@@ -68,7 +68,9 @@ impl Client {
     /// The error for a command that the cluster's format does not allow, or may not allow.
     pub(super) fn format_error(&self, spec: &CommandSpec, args: &[Bytes]) -> Option<String> {
         let written = self.server.node_server.written_format();
-        if self.lacks_format(spec, args) {
+        if written >= FormatVersion::LATEST {
+            None
+        } else if self.lacks_format(spec, args) {
             Some(NO_MAJORITY.to_owned())
         } else if spec.required_format(args) <= written {
             None

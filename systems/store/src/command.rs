@@ -284,7 +284,8 @@ impl Wire for CommandArgs {
 
     fn decode(reader: &mut Reader) -> Result<Self, DecodeError> {
         let count = reader.take_u32()?;
-        let mut args = Vec::new();
+        // Each argument has a length.
+        let mut args = Vec::with_capacity((count as usize).min(reader.remaining() / 4));
         for _ in 0..count {
             args.push(reader.take_bytes()?);
         }

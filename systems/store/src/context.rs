@@ -10,6 +10,7 @@ use bytes::Bytes;
 use kernel::{FatalError, FormatVersion, Rng};
 
 use crate::{
+    commands::lookup_command,
     hashes::Hash,
     keyspace::{Keyspace, PreviousEntry},
     reply::Reply,
@@ -113,9 +114,9 @@ impl<'r> CommandContext<'r, '_> {
         self.args.get(count..).unwrap_or_default()
     }
 
-    /// The name of the command in lower case, for messages.
-    pub(crate) fn name(&self) -> String {
-        String::from_utf8_lossy(&self.args[0]).to_lowercase()
+    /// The name of the command in lower case.
+    pub(crate) fn name(&self) -> &'static str {
+        lookup_command(&self.args[0]).expect("only a known command is executed").name
     }
 
     pub(crate) fn wrong_arity<T>(&self) -> Result<T, CommandError> {

@@ -23,6 +23,9 @@ use crate::{
 /// Since this format expired and evicted keys are counted.
 pub(crate) const COUNTS_REMOVED_KEYS: FormatVersion = FormatVersion(7);
 
+/// The bytes before the key in the name of its row.
+const ROW_PREFIX_BYTES: usize = 9;
+
 /// The current time by both clocks.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Now {
@@ -73,6 +76,24 @@ pub(crate) struct Keyspace<'t> {
     pub(crate) permissions: Option<Permissions>,
     /// The commands that the scripts of a batch execute, if the batch asks for them.
     pub(crate) script_trace: Option<ScriptTrace>,
+    pub(crate) last_row_key: LastRowKey,
+}
+
+/// The last result of [`row_key`]. Most commands read a key and then write it, and the next one often has it too.
+#[derive(Debug, Default)]
+pub(crate) struct LastRowKey(Vec<u8>);
+
+impl LastRowKey {
+    fn of(&mut self, namespace: u8, key: &[u8]) -> &[u8] {
+        if self.0.first() != Some(&namespace) || self.0[ROW_PREFIX_BYTES..] != *key {
+            self.0.clear();
+            self.0.reserve(ROW_PREFIX_BYTES + key.len());
+            self.0.push(namespace);
+            self.0.extend_from_slice(&scan_position(key).to_be_bytes());
+            self.0.extend_from_slice(key);
+        }
+        &self.0
+    }
 }
 
 impl Now {
@@ -107,6 +128,7 @@ impl<'t> Keyspace<'t> {
             memory: MemoryCheck::default(),
             permissions: None,
             script_trace: None,
+            last_row_key: LastRowKey::default(),
         }
     }
 
@@ -120,7 +142,8 @@ impl<'t> Keyspace<'t> {
 
     /// The value under a key. A key that has expired is deleted if the tables can be written.
     pub(crate) fn find(&mut self, key: &[u8]) -> Result<Option<StoredValue>, FatalError> {
-        let Some(row) = self.tables.get(KEYS, &row_key(self.namespace(), key))? else {
+        let namespace = self.namespace();
+        let Some(row) = self.tables.get(KEYS, self.last_row_key.of(namespace, key))? else {
             self.lookups.misses += 1;
             return Ok(None);
         };
@@ -154,7 +177,8 @@ impl<'t> Keyspace<'t> {
         let Some(view) = self.tables.read_view() else {
             return Ok(false);
         };
-        view.with_value(KEYS, &row_key(self.namespace(), key), |row| {
+        let namespace = self.namespace();
+        view.with_value(KEYS, self.last_row_key.of(namespace, key), |row| {
             match row.map(StoredValue::whole_string) {
                 None => {
                     self.lookups.misses += 1;
@@ -210,12 +234,11 @@ impl<'t> Keyspace<'t> {
             }
             PreviousEntry::Key { expires } => expires,
         };
+        let namespace = self.namespace();
         if previous_expiry != expires {
-            let namespace = self.namespace();
             timers::change_expiry(&mut self.tables, namespace, key, (previous_expiry, expires))?;
         }
         if let Value::Hash(hash) = &stored.value {
-            let namespace = self.namespace();
             timers::change_field_timers(
                 &mut self.tables,
                 namespace,
@@ -224,11 +247,11 @@ impl<'t> Keyspace<'t> {
             )?;
         }
         self.tables.memory.keep(self.changed_keys.add(self.database, key));
-        let (row_key, row) = (row_key(self.namespace(), key), stored.to_bytes());
+        let (row_key, row) = (self.last_row_key.of(namespace, key), stored.to_row());
         if stored.value.is_collection() {
-            self.tables.put_key(row_key, row)
+            self.tables.put_key(row_key, row.into())
         } else {
-            self.tables.put(KEYS, &row_key, &row)
+            self.tables.put(KEYS, row_key, &row)
         }
     }
 
@@ -240,7 +263,7 @@ impl<'t> Keyspace<'t> {
         stored: &StoredValue,
     ) -> Result<(), FatalError> {
         self.changed_keys.add_hash(self.database, key);
-        self.tables.put_key(row_key(self.namespace(), key), stored.to_bytes())
+        self.tables.put_key(&row_key(self.namespace(), key), stored.to_row().into())
     }
 
     /// Stores a value under a key, whatever was there.
@@ -309,7 +332,7 @@ impl<'t> Keyspace<'t> {
         self.removed_keys.add(&self.tables, self.database, key);
         let namespace = self.namespace();
         timers::remove_all(&mut self.tables, namespace, key, stored)?;
-        let was_there = self.tables.delete(KEYS, &row_key(namespace, key))?;
+        let was_there = self.tables.delete(KEYS, self.last_row_key.of(namespace, key))?;
         assert!(was_there, "only a stored key is subtracted from the number of keys");
         self.tables.metadata.keys[usize::from(self.database)] -= 1;
         Ok(())
@@ -344,7 +367,7 @@ impl<'t> Keyspace<'t> {
                 let mut stored = decode_row(row)?;
                 self.hide_expired_fields(&mut stored.value)?;
                 if !self.has_expired(stored.expires)? && !stored.value.is_empty() {
-                    keys.push((row_key.slice(9..), stored));
+                    keys.push((row_key.slice(ROW_PREFIX_BYTES..), stored));
                 }
             }
             if is_end {
@@ -385,11 +408,9 @@ impl<'t> Keyspace<'t> {
 
 /// The name of a key's row: its namespace, its scan position, then the key.
 pub(crate) fn row_key(namespace: u8, key: &[u8]) -> Vec<u8> {
-    let mut row_key = Vec::with_capacity(9 + key.len());
-    row_key.push(namespace);
-    row_key.extend_from_slice(&scan_position(key).to_be_bytes());
-    row_key.extend_from_slice(key);
-    row_key
+    let mut row_key = LastRowKey::default();
+    row_key.of(namespace, key);
+    row_key.0
 }
 
 /// The scan position in the name of a key's row.

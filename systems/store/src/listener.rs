@@ -9,7 +9,7 @@ use core::{fmt::Debug, ops::Range};
 
 use bytes::Bytes;
 
-use crate::{changes::ChangedKeys, slots::scan_position};
+use crate::{changes::ChangedKeys, keyspace::row_key, slots::scan_position, tables::StoreTables};
 
 /// A key's database and a hash of its name.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -39,6 +39,7 @@ pub trait ChangeListener: Debug + Send + Sync {
 #[derive(Debug)]
 pub struct EntryChanges<'a> {
     pub(crate) keys: &'a ChangedKeys,
+    pub(crate) tables: &'a StoreTables<'a>,
     /// The numbers of the [messages](crate::PubSubMessage) that it has published.
     pub messages: Range<u64>,
     /// The number of its first [`Invalidations`](crate::Invalidations).
@@ -56,6 +57,12 @@ impl EntryChanges<'_> {
     #[must_use]
     pub fn key_hashes(&self) -> &[KeyHash] {
         self.keys.hashes()
+    }
+
+    /// False if a key that has changed does not exist after the entry.
+    #[must_use]
+    pub fn leaves_key(&self, database: u8, key: &[u8]) -> bool {
+        self.tables.may_have_key_row(&row_key(self.tables.metadata.namespaces.of(database), key))
     }
 
     /// The keys in its [`Invalidations`](crate::Invalidations).

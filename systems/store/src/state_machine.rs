@@ -153,6 +153,7 @@ impl StateMachine for StoreMachine {
             let next_message = |metadata| BroadcastLog::Messages.retained(metadata).1;
             listener.note_entry(&EntryChanges {
                 keys: &changed_keys,
+                tables: &tables,
                 messages: next_message(&before)..next_message(&tables.metadata),
                 first_invalidation: BroadcastLog::Invalidations.retained(&before).1,
             });

@@ -169,6 +169,13 @@ impl<'t> StoreTables<'t> {
         }
     }
 
+    /// True if the entry leaves a row for this key, or if that cannot be read. It counts as no work and no input.
+    pub(crate) fn may_have_key_row(&self, name: &[u8]) -> bool {
+        let Source::Write(tables) = &self.source else { return true };
+        self.dirty_nodes.find_key_row(name).is_some()
+            || tables.read_view().with_value(KEYS, name, |row| row.is_some()).unwrap_or(true)
+    }
+
     pub(crate) fn prefetch(&self, keys: &[KeyStart]) {
         match &self.source {
             Source::Read(view) => view.prefetch(keys),
@@ -243,13 +250,13 @@ impl<'t> StoreTables<'t> {
     }
 
     /// Changes the row of a key that is likely to change again soon.
-    pub(crate) fn put_key(&mut self, name: Vec<u8>, row: Bytes) -> Result<(), FatalError> {
-        match self.dirty_nodes.key.replace((name, row)) {
-            Some((previous, row)) if self.dirty_nodes.find_key_row(&previous).is_none() => {
-                self.write_row(KEYS, &previous, &row)
-            }
-            _ => Ok(()),
+    pub(crate) fn put_key(&mut self, name: &[u8], row: Bytes) -> Result<(), FatalError> {
+        if let Some((_, cached)) = self.dirty_nodes.key.as_mut().filter(|(key, _)| key == name) {
+            *cached = row;
+            return Ok(());
         }
+        let previous = self.dirty_nodes.key.replace((name.to_vec(), row));
+        previous.map_or(Ok(()), |(name, row)| self.write_row(KEYS, &name, &row))
     }
 
     /// The budget of the thread. Commands reserve some of it before they do what takes long and is not counted as the

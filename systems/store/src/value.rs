@@ -7,6 +7,8 @@
 //! clock    0 no expiry   1 cluster time in nanoseconds   2 wall clock in milliseconds since 1970
 //! ```
 
+use alloc::vec::Vec;
+
 use kernel::{ClusterTime, DecodeError, Reader, Wire, Writer};
 
 use crate::{
@@ -154,6 +156,23 @@ impl Value {
 }
 
 impl StoredValue {
+    /// The row, in a buffer that has not had to grow.
+    pub(crate) fn to_row(&self) -> Vec<u8> {
+        /// The head of a row, and the numbers of two trees.
+        const FIXED_BYTES: usize = 96;
+        let bytes = match &self.value {
+            Value::String(StringValue::Whole(bytes)) => bytes.len(),
+            Value::String(StringValue::InParts { .. }) => 0,
+            Value::List(tree) | Value::Set(tree) => tree.root_bytes(),
+            Value::Hash(hash) => hash.fields.root_bytes() + hash.expiries.root_bytes(),
+            Value::SortedSet(set) => set.members.root_bytes() + set.order.root_bytes(),
+            Value::Stream(stream) => stream.entries.root_bytes() + stream.groups.rows.root_bytes(),
+        };
+        let mut writer = Writer::with_capacity(FIXED_BYTES + bytes);
+        self.encode(&mut writer);
+        writer.into_vec()
+    }
+
     /// The bytes and the expiry in a row, if it has a [`StringValue::Whole`].
     pub(crate) fn whole_string(row: &[u8]) -> Option<(&[u8], Option<Expiry>)> {
         let (&[kind, clock, ..], rest) = row.split_first_chunk::<10>()?;

@@ -17,7 +17,10 @@
 use std::{collections::BTreeMap, ops::Bound, sync::LazyLock};
 
 use bytes::Bytes;
-use store::{Reply, commands::CommandSpec};
+use store::{
+    Reply,
+    commands::{COMMAND_TABLE, CommandSpec},
+};
 
 static TEXT: &str = include_str!("details.txt");
 
@@ -354,8 +357,12 @@ pub(crate) fn subcommand_in(spec: &CommandSpec, args: &[Bytes]) -> Option<&'stat
 
 /// The error for an unknown subcommand or a wrong number of arguments; nothing if the request is valid.
 pub(crate) fn subcommand_error(spec: &CommandSpec, args: &[Bytes]) -> Option<Vec<u8>> {
-    let arg = args.get(1)?;
-    subcommands_of(spec.name).next()?;
+    // Each request of a transaction comes here, and most commands have no subcommands.
+    static CONTAINERS: LazyLock<Vec<&str>> = LazyLock::new(|| {
+        let names = COMMAND_TABLE.iter().map(|spec| spec.name);
+        names.filter(|name| subcommands_of(name).next().is_some()).collect()
+    });
+    let arg = args.get(1).filter(|_| CONTAINERS.contains(&spec.name))?;
     let Some(details) = subcommand_in(spec, args) else {
         let arg = String::from_utf8_lossy(&arg[..arg.len().min(128)]);
         let command = spec.name.to_uppercase();

@@ -34,10 +34,10 @@ pub(super) fn parse_expiry(
     number: &[u8],
 ) -> Result<Expiry, CommandError> {
     let number = integer(number)?;
-    let unit = String::from_utf8_lossy(unit).to_lowercase();
-    let ms = if unit.starts_with('e') { number.checked_mul(1000) } else { Some(number) };
+    let unit = unit.to_ascii_lowercase();
+    let ms = if unit.starts_with(b"e") { number.checked_mul(1000) } else { Some(number) };
     let expiry = ms.filter(|ms| *ms > 0).and_then(|ms| {
-        if unit.ends_with("at") {
+        if unit.ends_with(b"at") {
             u64::try_from(ms).ok().map(|ms| Expiry::Wall { ms })
         } else {
             add_ms(context.keyspace.now.cluster_time, ms).map(Expiry::Cluster)

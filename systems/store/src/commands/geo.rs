@@ -384,7 +384,7 @@ pub(super) fn search(context: &mut CommandContext<'_, '_>) -> CommandResult {
     let (set, previous) = context.sorted_set(&args[if is_store { 2 } else { 1 }])?;
     let set = Some(set).filter(|_| previous != PreviousEntry::Nothing);
     let mut search = Search::default();
-    match &name[..] {
+    match name {
         "geosearch" => search.parse_search_options(context, set.as_ref(), &args[2..])?,
         "geosearchstore" => {
             search.destination = Some(&args[1]);
@@ -403,7 +403,7 @@ pub(super) fn search(context: &mut CommandContext<'_, '_>) -> CommandResult {
             search.parse_radius_options(&args[5..], name == "georadiusbymember")?;
         }
     }
-    search.check(context, &name)?;
+    search.check(context, name)?;
     let (found, unit) = match (set, search.centre, search.shape) {
         (Some(set), Some(centre), Some((shape, unit))) => {
             (search.find(context, &set, &SearchArea { centre, shape })?, unit)

@@ -12,11 +12,14 @@ use crate::{
     },
     keyspace::PreviousEntry,
     pubsub::PubSubMessage,
-    reply::ProtocolVersion,
+    reply::{ProtocolVersion, Reply},
     sorted_sets::{decode_ordered, encode_ordered},
     tree::Direction,
     value::{SortedSet, Value},
 };
+
+/// So many members are written to the reply as they are read. The memory for a longer reply depends on all its input.
+const STREAMED_MEMBERS_MAX: u64 = 1024;
 
 /// How members are replied.
 #[derive(Clone, Copy)]
@@ -26,23 +29,33 @@ pub(super) struct MemberFormat {
     pub(super) nest_pairs: bool,
 }
 
+impl MemberFormat {
+    fn is_nested(self, reply: &Reply) -> bool {
+        self.nest_pairs && self.with_scores && reply.version == ProtocolVersion::Resp3
+    }
+
+    fn begin_list(self, reply: &mut Reply, members: u64) {
+        reply.list(members * if self.with_scores && !self.is_nested(reply) { 2 } else { 1 });
+    }
+
+    fn write(self, reply: &mut Reply, member: &[u8], score: f64) {
+        if self.is_nested(reply) {
+            reply.list(2);
+        }
+        reply.bulk(member);
+        if self.with_scores {
+            reply.float(score);
+        }
+    }
+}
+
 pub(super) fn reply_members(
     context: &mut CommandContext<'_, '_>,
     members: &[(Bytes, f64)],
     format: MemberFormat,
 ) {
-    let is_nested =
-        format.nest_pairs && format.with_scores && context.reply.version == ProtocolVersion::Resp3;
-    context.reply.list(members.len() as u64 * if format.with_scores && !is_nested { 2 } else { 1 });
-    for (member, score) in members {
-        if is_nested {
-            context.reply.list(2);
-        }
-        context.reply.bulk(member);
-        if format.with_scores {
-            context.reply.float(*score);
-        }
-    }
+    format.begin_list(context.reply, members.len() as u64);
+    members.iter().for_each(|(member, score)| format.write(context.reply, member, *score));
 }
 
 /// The type of a range's bounds.
@@ -304,13 +317,20 @@ pub(super) fn zrange(context: &mut CommandContext<'_, '_>) -> CommandResult {
     let follows_redis_7 = context.follows_redis_7();
     let options = parse_options(options, context.args_from(4), name == "zrange", follows_redis_7)?;
     let (sorted, _, range) = find_range(context, &args[1], &options)?;
-    let found = sorted.read(&context.keyspace.tables, range, options.direction)?;
-    reply_members(
-        context,
-        &found,
-        MemberFormat { with_scores: options.with_scores, nest_pairs: true },
-    );
-    Ok(())
+    let format = MemberFormat { with_scores: options.with_scores, nest_pairs: true };
+    let (tables, count) = (&context.keyspace.tables, range.end - range.start);
+    // A damaged set may have fewer members than it counts.
+    if count > STREAMED_MEMBERS_MAX || !tables.has_repaired_all() {
+        let found = sorted.read(tables, range, options.direction)?;
+        reply_members(context, &found, format);
+        return Ok(());
+    }
+    format.begin_list(context.reply, count);
+    Ok(sorted.order.walk(tables, range, options.direction, |item| {
+        let (score, member) = decode_ordered(item.key);
+        format.write(context.reply, member, score);
+        ControlFlow::Continue(())
+    })?)
 }
 
 pub(super) fn zrangestore(context: &mut CommandContext<'_, '_>) -> CommandResult {
@@ -371,7 +391,7 @@ pub(super) fn zremrange(context: &mut CommandContext<'_, '_>) -> CommandResult {
     let (mut sorted, previous, range) = find_range(context, &args[1], &options)?;
     let removed = sorted.remove_range(&mut context.keyspace.tables, range)?;
     if removed > 0 {
-        context.keyspace.notify(PubSubMessage::SORTED_SET, &name, &args[1])?;
+        context.keyspace.notify(PubSubMessage::SORTED_SET, name, &args[1])?;
         context.keyspace.update(&args[1], previous, Value::SortedSet(sorted))?;
     }
     context.reply.length(removed);

@@ -436,7 +436,7 @@ pub(super) fn combine(context: &mut CommandContext<'_, '_>) -> CommandResult {
         }
     }
     if stores {
-        return store(context, &name, set);
+        return store(context, name, set);
     }
     let mut members: Vec<_> = combined
         .into_iter()

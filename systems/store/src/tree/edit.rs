@@ -145,7 +145,8 @@ impl Tree {
         if let Some(number) = number {
             return tables.node_mut(self.object, number).map(change);
         }
-        let mut root = self.root.to_vec();
+        // After the first change of a command nothing shares the root, and this copies nothing.
+        let mut root = Vec::from(core::mem::take(&mut self.root));
         change(&mut root);
         self.root = Bytes::from(root);
         Ok(())

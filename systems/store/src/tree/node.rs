@@ -108,10 +108,34 @@ impl<'n> Cursor<'n> {
         if self.is_at_end() {
             return None;
         }
+        // Nearly all children have a count of one or two bytes, and a short key.
+        let short = match &self.node[self.offset..] {
+            [a, b, c, d, low @ ..0x80, length @ ..0x80, rest @ ..] => {
+                Some(([*a, *b, *c, *d], u64::from(*low), *length, rest))
+            }
+            [a, b, c, d, low @ 0x80..=0xff, high @ ..0x80, length @ ..0x80, rest @ ..] => Some((
+                [*a, *b, *c, *d],
+                u64::from(low & 0x7f) | u64::from(*high) << 7,
+                *length,
+                rest,
+            )),
+            _ => None,
+        };
+        if let Some((number, count, length, rest)) = short
+            && let Some((first_key, rest)) = rest.split_at_checked(usize::from(length))
+        {
+            self.offset = self.node.len() - rest.len();
+            return Some(Child { node: u32::from_le_bytes(number), count, first_key });
+        }
+        Some(self.long_child())
+    }
+
+    #[inline(never)]
+    fn long_child(&mut self) -> Child<'n> {
         let number = self.node.get(self.offset..).and_then(|rest| rest.first_chunk()).expect(WHOLE);
         self.offset += size_of::<u32>();
         let count = self.number();
-        Some(Child { node: u32::from_le_bytes(*number), count, first_key: self.bytes() })
+        Child { node: u32::from_le_bytes(*number), count, first_key: self.bytes() }
     }
 }
 

@@ -71,6 +71,11 @@ impl Tree {
             return Ok(walk_leaf(node, range, direction, visit));
         }
         let below = height.checked_sub(1).ok_or(TreeError::Damaged)?;
+        let mut walk_child = |(number, inside)| {
+            let node = tables.node(self.object, number)?;
+            self.walk_node(tables, (&node, below), inside, direction, visit)
+        };
+        // Only a backward walk has to collect the children first.
         let mut children = Vec::new();
         let (mut cursor, mut first) = (Cursor::new(node), 0);
         while let Some(child) = cursor.child()
@@ -79,16 +84,16 @@ impl Tree {
             let end = first + child.count;
             if end > range.start {
                 let inside = range.start.max(first) - first..range.end.min(end) - first;
-                children.push((child, inside));
+                if direction == Direction::Backward {
+                    children.push((child.node, inside));
+                } else if walk_child((child.node, inside))?.is_break() {
+                    return Ok(ControlFlow::Break(()));
+                }
             }
             first = end;
         }
-        if direction == Direction::Backward {
-            children.reverse();
-        }
-        for (child, inside) in children {
-            let node = tables.node(self.object, child.node)?;
-            if self.walk_node(tables, (&node, below), inside, direction, visit)?.is_break() {
+        for child in children.into_iter().rev() {
+            if walk_child(child)?.is_break() {
                 return Ok(ControlFlow::Break(()));
             }
         }
