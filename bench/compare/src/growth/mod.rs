@@ -24,6 +24,9 @@ with ten times as many. All of it takes about twenty minutes, and ten gigabytes 
   --folder FOLDER      where the data goes (target/versus)
   --json               print the result as JSON";
 
+/// A smaller cluster has no replication to measure.
+const SIZE_MIN: u64 = 3;
+
 /// One cost at both sizes.
 struct Row {
     case: &'static str,
@@ -44,7 +47,7 @@ pub(crate) fn run(args: &[String]) -> Result<(), String> {
     let plan = Plan { members: 1, archipel, folder, ..plan::read(&[])? };
     let mut rows = Vec::new();
     for case in cases {
-        let small = (case.size / divisor).max(1);
+        let small = (case.size / divisor).max(SIZE_MIN);
         let measure = |size| {
             eprintln!("{}: {size}", case.name);
             (case.measure)(&plan, size).map_err(|error| format!("{}, {size}: {error}", case.name))
