@@ -97,11 +97,16 @@ impl EventLoop {
         self
     }
 
-    /// Runs the task of a connection until it ends: in the calling task, and on this loop whenever it asks for that.
+    /// Runs the task of a connection until it ends: in the calling task, and whenever it asks for that, on the loop that
+    /// `choose` returns then.
     ///
     /// # Errors
     /// If the system cannot move the socket.
-    pub async fn run(&self, socket: &Socket, mut task: Task) -> io::Result<()> {
+    pub async fn run<'l>(
+        choose: impl Fn() -> &'l Self,
+        socket: &Socket,
+        mut task: Task,
+    ) -> io::Result<()> {
         loop {
             let has_ended = poll_fn(|context| match task.as_mut().poll(context) {
                 Poll::Pending if !socket.is_entering() => Poll::Pending,
@@ -111,7 +116,7 @@ impl EventLoop {
                 return Ok(());
             }
             socket.detach_from_tokio()?;
-            let Ok(returned) = self.adopt(socket, task).await else { return Ok(()) };
+            let Ok(returned) = choose().adopt(socket, task).await else { return Ok(()) };
             socket.attach_to_tokio()?;
             task = returned;
         }

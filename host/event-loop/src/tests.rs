@@ -38,7 +38,7 @@ async fn connect<T: Send + 'static, F: Future<Output = T> + Send>(
         let _ = sender.send(task(own_socket).await);
     });
     let event_loop = event_loop.clone();
-    tokio::spawn(async move { event_loop.run(&socket, task).await });
+    tokio::spawn(async move { EventLoop::run(|| &event_loop, &socket, task).await });
     (client, result)
 }
 

@@ -2,14 +2,11 @@
 //!
 //! Clients wait in the service. Here a wait also ends by a timeout, by another client, or with the connection.
 
-use std::{io, pin::pin, sync::Arc, time::Duration};
+use std::{future::pending, io, pin::pin, sync::Arc, time::Duration};
 
 use bytes::Bytes;
 use event_loop::Socket;
-use framework::{
-    level::WriteConcern,
-    server::{sleep_until_deadline, wait_for_stop},
-};
+use framework::{level::WriteConcern, server::wait_for_stop};
 use host_io::RequestError;
 use store::{
     CommandArgs,
@@ -23,7 +20,7 @@ use tokio::{
 
 use super::{
     arrivals::Arrival,
-    client::{Client, NextStep},
+    client::{Client, NextStep, REPLY_BUFFER_BYTES},
     clients::Unblock,
     connection::equals_ignoring_case,
     decoder::Decoder,
@@ -33,6 +30,19 @@ use super::{
 };
 
 const UNBLOCKED: &str = "UNBLOCKED client unblocked via CLIENT UNBLOCK";
+
+/// Some systems refuse to poll for years.
+const SLEEP_MAX: Duration = Duration::from_secs(3600);
+
+/// Waits until `deadline`, or forever if it is `None`. On an event loop this needs no timer of tokio's threads.
+async fn sleep_until_deadline(deadline: Option<Instant>) {
+    let Some(deadline) = deadline else { return pending().await };
+    while let now = Instant::now()
+        && now < deadline
+    {
+        event_loop::sleep_until(deadline.min(now + SLEEP_MAX).into_std()).await;
+    }
+}
 
 /// How long a command may block: `Some(None)` is without a limit, and `None` is not at all.
 pub(super) fn blocking_timeout(spec: &CommandSpec, args: &[Bytes]) -> Option<Option<Duration>> {
@@ -193,7 +203,11 @@ impl Client {
     /// Adds the reply to a pop. The client gets its item even if a disk is missing that it has asked for.
     async fn reply_item(&mut self, reply: &[u8]) {
         self.wait_for_all_disks().await;
+        if reply.len() > REPLY_BUFFER_BYTES {
+            event_loop::leave().await;
+        }
         self.reply.bytes.extend_from_slice(reply);
+        self.count_write_replies();
     }
 
     /// Reads streams again after each of their changes, until there is an entry.
@@ -240,6 +254,7 @@ impl Client {
                 () = read_ahead(call.decoder, call.socket) => break Interruption::Disconnected,
                 () = wait_for_stop(call.stop) => break Interruption::Disconnected,
             };
+            event_loop::leave().await;
             match matches!(push, Push::Woken).then(|| self.control.take_unblock()).flatten() {
                 Some(Unblock::Error) => break Interruption::Error(UNBLOCKED.into()),
                 Some(_) => break Interruption::TimedOut,

@@ -38,7 +38,7 @@ use super::{
     decoder::Decoder,
     disconnect::watch_disconnect,
     limits::{ResourceUsage, SMALL_BYTES_MAX},
-    parts::Pipeline,
+    parts::{Pipeline, bytes_of},
     stats::{index_of, short_index_of},
     sync::SyncOptions,
     time_slice::TimeSlice,
@@ -60,6 +60,12 @@ pub(super) const REPLY_BUFFER_BYTES: usize = 256 << 10;
 
 /// After this many requests for keys in a row, the task of a client moves to an event loop.
 const REQUESTS_BEFORE_LOOP: u64 = 8;
+
+/// A pop counts as so many of them. Only pops that the same executor reads have an exact order.
+const REQUESTS_PER_POP: u64 = REQUESTS_BEFORE_LOOP / 2;
+
+/// A pop with more arguments is too much work for an event loop.
+const LOOP_POP_ARGS_MAX: usize = 32;
 
 /// Lingering close: how long, and how many bytes, are read from a client that is being disconnected. Otherwise it might
 /// not receive the last reply.
@@ -273,13 +279,7 @@ impl Client {
             if !self.reserve_request_memory(decoder, stop).await {
                 break;
             }
-            if event_loop::is_current() {
-                self.key_requests = 0;
-            } else if self.may_join_loop() && decoder.received.len() <= SMALL_BYTES_MAX {
-                self.key_requests = 0;
-                socket.enter_event_loop().await;
-                self.control.register_task().await;
-            }
+            self.join_loop_if_due(decoder, socket).await;
             decoder.received.reserve(decoder.missing_bytes().clamp(READ_BYTES, 1 << 20));
             let deadline = decoder.deadline(self.server.node_server.limits.client_timeout);
             match self
@@ -313,6 +313,16 @@ impl Client {
         self.send(decoder, socket).await
     }
 
+    async fn join_loop_if_due(&mut self, decoder: &Decoder, socket: &Socket) {
+        if event_loop::is_current() {
+            self.key_requests = 0;
+        } else if self.may_join_loop() && decoder.received.len() <= SMALL_BYTES_MAX {
+            self.key_requests = 0;
+            socket.enter_event_loop().await;
+            self.control.register_task().await;
+        }
+    }
+
     /// True if the client has only used keys for a while, at the default consistency level, and expects no pushes.
     fn may_join_loop(&self) -> bool {
         self.key_requests >= REQUESTS_BEFORE_LOOP
@@ -337,6 +347,7 @@ impl Client {
         self.reply.bytes.clear();
         self.reply.bytes.shrink_to(SMALL_BYTES_MAX);
         self.usage.replies.resize(0);
+        self.usage.excess_replies = None;
         Ok(())
     }
 
@@ -446,6 +457,13 @@ impl Client {
             }
         }
         let is_over_rate = self.is_over_rate(spec).await;
+        if let Some(spec) = spec.filter(|_| self.arrived_pop.is_some() && !is_over_rate) {
+            let next_step = self.handle_pop(spec, args, decoder, socket, stop).await?;
+            if !event_loop::is_current() {
+                time_slice.yield_if_used().await;
+            }
+            return Ok(next_step);
+        }
         let admission = self.admission(spec, &args).filter(|_| !is_over_rate);
         let bytes = admission.map_or(0, |admission| self.admitted_bytes(admission, &args));
         if admission.is_none() || !self.pipeline.has_room_for(bytes) {
@@ -463,12 +481,38 @@ impl Client {
                 self.drain_pipeline(decoder, socket).await?;
             }
         } else {
+            self.key_requests = 0;
             let next_step = self.handle_request(spec, args, decoder, socket, stop).await?;
-            self.arrived_pop = None;
             time_slice.yield_if_used().await;
             return Ok(next_step);
         }
         Ok(NextStep::Continue)
+    }
+
+    /// Handles a pop that has its place. It may wait on the first event loop.
+    async fn handle_pop(
+        &mut self,
+        spec: &'static CommandSpec,
+        args: Vec<Bytes>,
+        decoder: &mut Decoder,
+        socket: &Socket,
+        stop: &mut watch::Receiver<bool>,
+    ) -> io::Result<NextStep> {
+        self.publish_request_count();
+        self.control.is_consumer.store(true, Ordering::Relaxed);
+        let is_short = args.len() <= LOOP_POP_ARGS_MAX && bytes_of(&args) <= SMALL_BYTES_MAX;
+        if !is_short || !matches!(event_loop::number_and_connections(), Some((0, _))) {
+            event_loop::leave().await;
+        }
+        let next_step = self.handle_request(Some(spec), args, decoder, socket, stop).await?;
+        self.arrived_pop = None;
+        // The task moves before the reply, or the next pop could be overtaken meanwhile.
+        if is_short && next_step == NextStep::Continue && self.reply.bytes.len() <= SMALL_BYTES_MAX
+        {
+            self.key_requests += REQUESTS_PER_POP;
+            self.join_loop_if_due(decoder, socket).await;
+        }
+        Ok(next_step)
     }
 
     /// True if the last read may have ended within requests that were sent together, and the rest could join them.
@@ -548,7 +592,6 @@ impl Client {
         socket: &Socket,
         stop: &mut watch::Receiver<bool>,
     ) -> io::Result<NextStep> {
-        self.key_requests = 0;
         if spec.is_some_and(|spec| self.lacks_format(spec, &args)) {
             self.wait_for_format(decoder, socket).await;
         }

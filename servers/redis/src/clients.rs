@@ -54,6 +54,8 @@ pub(super) struct ClientControl {
     is_killed: AtomicBool,
     /// True while a blocking command waits.
     pub(super) is_blocked: AtomicBool,
+    /// True once it has sent a pop that may block.
+    pub(super) is_consumer: AtomicBool,
     unblock: Mutex<Option<Unblock>>,
     /// The index of the last command in the table.
     last_command: AtomicUsize,
@@ -74,6 +76,7 @@ impl ClientControl {
             mail_count: AtomicUsize::new(0),
             is_killed: AtomicBool::new(false),
             is_blocked: AtomicBool::new(false),
+            is_consumer: AtomicBool::new(false),
             unblock: Mutex::default(),
             last_command: AtomicUsize::new(usize::MAX),
             last_active_ms: AtomicU64::new(0),

@@ -173,8 +173,9 @@ impl Server {
         }))
     }
 
-    /// The event loop for a client.
-    fn event_loop(&self, number: u64) -> &EventLoop {
+    /// The event loop for a client. Consumers share the first one, which reads their pops in the order of arrival.
+    fn event_loop(&self, number: u64, control: &ClientControl) -> &EventLoop {
+        let number = if control.is_consumer.load(Ordering::Relaxed) { 0 } else { number };
         let index = number % self.event_loops.len() as u64;
         &self.event_loops[usize::try_from(index).expect("there are few event loops")]
     }
@@ -197,12 +198,13 @@ impl Server {
         let (sender, mail) = mpsc::unbounded_channel();
         let control = Arc::new(ClientControl::new(sender));
         self.clients().insert(number, ClientEntry::new(Arc::clone(&control), address, local));
-        let client = Client::new(Arc::clone(&self), number, &client_info, (control, mail));
+        let client =
+            Client::new(Arc::clone(&self), number, &client_info, (Arc::clone(&control), mail));
         let socket = Socket::new(stream);
         let own_socket = socket.clone();
         // After an error the client is disconnected as well.
         let task = Box::pin(async move { drop(client.run(own_socket, stop).await) });
-        let _ = self.event_loop(number).run(&socket, task).await;
+        let _ = EventLoop::run(|| self.event_loop(number, &control), &socket, task).await;
         self.supervision.remove_monitor(number);
         self.clients().remove(&number);
     }

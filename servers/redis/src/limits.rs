@@ -8,7 +8,7 @@ use std::{io, sync::Arc};
 use bytes::Bytes;
 use framework::{ClientInfo, body::MemoryPermit, rate_limiter::RateLimiter, server::wait_for_stop};
 use store::{ReplyLimits, commands::CommandSpec};
-use store_service::ChannelFilter;
+use store_service::{ChannelFilter, ExcessGuard};
 use system_access::store::StoreServer;
 use tokio::{
     sync::watch,
@@ -40,6 +40,8 @@ pub(super) struct ResourceUsage {
     pub(super) requests: MemoryPermit,
     /// Memory for replies.
     pub(super) replies: MemoryPermit,
+    /// Set while the replies to writes exceed it.
+    pub(super) excess_replies: Option<ExcessGuard>,
     /// Memory for subscriptions, in bytes.
     channel_bytes: usize,
     /// The rate limit of the client's address, if there is one.
@@ -51,6 +53,7 @@ impl ResourceUsage {
         Self {
             requests: node_server.request_memory_permit(SMALL_BYTES_MAX),
             replies: node_server.response_memory_permit(SMALL_BYTES_MAX),
+            excess_replies: None,
             channel_bytes: 0,
             rate_limiter: client_info.rate_limiter.clone(),
         }
@@ -128,6 +131,15 @@ impl Client {
             transaction.has_errors = true;
         }
         self.reply.error(TOO_FAST);
+    }
+
+    /// Counts the replies to writes, which are kept even if there is no memory for them.
+    pub(super) fn count_write_replies(&mut self) {
+        let bytes = self.reply.bytes.len();
+        // Shorter ones may be sent only after the client's next write, which must not wait for them.
+        let is_excess = !self.usage.replies.resize(bytes) && bytes > REPLY_BUFFER_BYTES;
+        self.usage.excess_replies =
+            is_excess.then(|| self.server.service.count_excess_reply(bytes));
     }
 
     /// Reserves memory for replies.

@@ -145,8 +145,7 @@ impl Client {
                 self.reply.bytes.truncate(begin);
             }
         }
-        // Writes cannot be repeated when there is memory for their replies, but the reads of others can wait for it.
-        self.usage.replies.resize(self.reply.bytes.len());
+        self.count_write_replies();
         Ok(())
     }
 }

@@ -3,6 +3,7 @@
 //!
 //! ```text
 //!  a pop arrives ────────────────▶ it gets its place; its first attempt takes nothing that earlier pops wait for
+//!  its keys do not exist ────────▶ it waits without an entry, and a linearizable read confirms that
 //!  a push at this node ──────────▶ one log entry: the push, then the pops that wait for its keys, in their order
 //!  an item from another node ────▶ the service sees it in the tables, and submits the pops that can take it
 //! ```
@@ -12,7 +13,7 @@ use std::{
     collections::{BTreeMap, BTreeSet},
     sync::{
         Arc, Mutex, MutexGuard, PoisonError,
-        atomic::{AtomicUsize, Ordering},
+        atomic::{AtomicBool, AtomicUsize, Ordering},
     },
 };
 
@@ -43,8 +44,10 @@ const ITEMS_OF_OTHERS: usize = 16;
 #[derive(Debug)]
 pub(super) struct BlockedPops {
     state: Mutex<BlockedState>,
-    /// The number of pops that have made their first attempt. Most writes need to know only that there are none.
+    /// The number of pops whose clients are blocked.
     blocked: AtomicUsize,
+    /// The number of pops of consumer groups.
+    of_groups: AtomicUsize,
     wakeups: Arc<Wakeups>,
 }
 
@@ -64,6 +67,10 @@ struct BlockedPop {
     /// How many items it takes at most.
     count: u64,
     stage: Stage,
+    /// True once it is certain that there was no item for it.
+    is_blocked: bool,
+    /// True if later pops may have left an item for it.
+    has_claim: bool,
     /// True if the client waits only for the response to the entry that has the pop.
     is_withdrawn: bool,
     sender: oneshot::Sender<Result<Bytes, RequestError>>,
@@ -91,7 +98,7 @@ pub(super) struct PopGuard {
 
 impl BlockedPops {
     pub(super) fn new(wakeups: Arc<Wakeups>) -> Self {
-        Self { state: Mutex::default(), blocked: AtomicUsize::new(0), wakeups }
+        Self { state: Mutex::default(), blocked: 0.into(), of_groups: 0.into(), wakeups }
     }
 
     fn state(&self) -> MutexGuard<'_, BlockedState> {
@@ -100,6 +107,11 @@ impl BlockedPops {
 
     pub(super) fn len(&self) -> usize {
         self.blocked.load(Ordering::Relaxed)
+    }
+
+    /// True if a pop reads for a consumer group.
+    pub(super) fn has_groups(&self) -> bool {
+        self.of_groups.load(Ordering::SeqCst) > 0
     }
 
     /// Gives a pop its place. The write is that one command.
@@ -116,8 +128,18 @@ impl BlockedPops {
             let sources = state.by_key.entry(key.clone()).or_default();
             sources.entry(source.clone()).or_default().insert(number);
         }
-        let stage = Stage::FirstAttempt;
-        let pop = BlockedPop { write, keys, source, count, stage, is_withdrawn: false, sender };
+        self.of_groups.fetch_add(matches!(source, Source::Group(_)).into(), Ordering::SeqCst);
+        let pop = BlockedPop {
+            write,
+            keys,
+            source,
+            count,
+            stage: Stage::FirstAttempt,
+            is_blocked: false,
+            has_claim: false,
+            is_withdrawn: false,
+            sender,
+        };
         assert!(state.pops.insert(number, pop).is_none(), "each pop has a number of its own");
         PopGuard { pops: Arc::clone(self), number, receiver }
     }
@@ -127,7 +149,7 @@ impl BlockedPops {
         &self,
         batches: impl Iterator<Item = &'b Batch>,
     ) -> Vec<SubmittedPop> {
-        if self.len() == 0 {
+        if !self.wakeups.has_keys() {
             return Vec::new();
         }
         let (mut state, mut taken) = (self.state(), Vec::<SubmittedPop>::new());
@@ -162,6 +184,7 @@ impl BlockedPops {
                     if items < u64::MAX {
                         items = items.saturating_sub(pop.count);
                     }
+                    pop.has_claim = true;
                     taken.extend(pop.take(*number));
                 }
             }
@@ -210,12 +233,13 @@ impl BlockedPops {
                 state.by_key.remove(key);
             }
         }
+        self.blocked.fetch_sub(pop.is_blocked.into(), Ordering::Relaxed);
+        self.of_groups.fetch_sub(matches!(pop.source, Source::Group(_)).into(), Ordering::SeqCst);
         if pop.stage != Stage::FirstAttempt {
-            self.blocked.fetch_sub(1, Ordering::Relaxed);
             self.wakeups.remove(&pop.keys);
         }
         // Items that were kept for it may be left for the next pop.
-        if pop.stage != Stage::Waiting {
+        if pop.stage == Stage::FirstAttempt || pop.has_claim {
             self.wakeups.check_keys(&pop.keys);
         }
         Some(pop)
@@ -330,11 +354,36 @@ impl PopGuard {
     pub(super) fn block(&self) {
         let mut state = self.pops.state();
         let pop = state.pops.get_mut(&self.number).expect("only its guard removes a new pop");
-        pop.stage = Stage::Waiting;
+        (pop.stage, pop.is_blocked) = (Stage::Waiting, true);
         self.pops.blocked.fetch_add(1, Ordering::Relaxed);
         self.pops.wakeups.add(&pop.keys);
         // An item may have arrived since the command was executed.
         self.pops.wakeups.check_keys(&pop.keys);
+    }
+
+    /// Lets pushes serve the pop, although it has made no attempt. The caller must then read its keys, and call
+    /// [`PopGuard::end_trial`].
+    pub(super) fn begin_trial(&self) {
+        let mut state = self.pops.state();
+        let pop = state.pops.get_mut(&self.number).expect("only its guard removes a new pop");
+        pop.stage = Stage::Waiting;
+        self.pops.wakeups.add(&pop.keys);
+    }
+
+    /// Returns true if the pop has to make its first attempt after all, because one of its keys exists. Otherwise its
+    /// client is blocked or served, and `is_blocked` is set.
+    pub(super) fn end_trial(&self, has_key: bool, is_blocked: &AtomicBool) -> bool {
+        let mut state = self.pops.state();
+        let Some(pop) = state.pops.get_mut(&self.number) else { return false };
+        if has_key && pop.stage == Stage::Waiting {
+            pop.stage = Stage::FirstAttempt;
+            self.pops.wakeups.remove(&pop.keys);
+            return true;
+        }
+        is_blocked.store(true, Ordering::SeqCst);
+        pop.is_blocked = true;
+        self.pops.blocked.fetch_add(1, Ordering::Relaxed);
+        false
     }
 
     /// Takes the pop to submit it, unless it is on its way or served.
@@ -481,6 +530,20 @@ mod tests {
         assert_eq!(first.receiver.try_recv().unwrap().unwrap(), "+x\r\n");
         pops.finish(1, Err(RequestError::Unknown), false);
         assert_eq!(pops.len(), 2, "those that got no response");
+    }
+
+    #[test]
+    fn a_push_serves_a_pop_before_its_client_counts_as_blocked() {
+        let (pops, is_blocked) = (Arc::new(BlockedPops::new(Arc::default())), false.into());
+        let [first, second, third] = [0, 1, 2].map(|number| add(&pops, number, "blpop a 0"));
+        [&first, &second, &third].into_iter().for_each(PopGuard::begin_trial);
+        assert_eq!((taken_by(&pops, "rpush a 1"), pops.len()), (vec![0], 0));
+        assert!(!first.end_trial(true, &is_blocked), "it is on its way");
+        assert!(second.end_trial(true, &is_blocked));
+        assert!(!third.end_trial(false, &is_blocked));
+        assert_eq!((taken_by(&pops, "rpush a 1 2"), pops.len()), (vec![2], 2));
+        drop((first, second, third));
+        assert!(pops.len() == 0 && !pops.wakeups.has_keys());
     }
 
     #[tokio::test]

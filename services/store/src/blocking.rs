@@ -9,6 +9,7 @@ use std::{
 };
 
 use bytes::Bytes;
+use kernel::ReadView;
 use service::{RequestError, RetryBudget};
 use store::{Batch, commands::CommandSpec};
 use tokio::sync::oneshot;
@@ -21,6 +22,12 @@ use super::{
 /// The shortest and the longest pause between two searches for idle entries. `XCLAIM` can make one idle at any time.
 const CLAIM_PAUSE_MS: (u64, u64) = (20, 1000);
 
+/// The pops that have only keys and a timeout. Without their keys they have no effect and no error.
+const PLAIN_POPS: [&str; 4] = ["blpop", "brpop", "bzpopmin", "bzpopmax"];
+
+/// The store refuses a timeout that is far longer.
+const PLAIN_TIMEOUT_MAX_S: f64 = 1e9;
+
 /// A pop that has its place among the blocked ones, and is not executed yet. Dropping it gives the place up.
 #[derive(Debug)]
 pub struct ArrivedPop {
@@ -29,6 +36,8 @@ pub struct ArrivedPop {
     keys: Vec<DatabaseKey>,
     /// False for `XREADGROUP` with an id, which reads entries that its consumer already has.
     takes_new_items: bool,
+    /// True if it needs no log entry to find out that it has to wait.
+    is_plain: bool,
 }
 
 /// How the first attempt of a pop has ended.
@@ -79,11 +88,14 @@ impl StoreService {
         });
         let mut ids = args.iter().rev().take(keys.len());
         let takes_new_items = spec.read_group(args).is_none() || ids.all(|id| &id[..] == b">");
+        let timeout_s = args.last().and_then(|arg| str::from_utf8(arg).ok()?.parse().ok());
+        let is_plain = PLAIN_POPS.contains(&spec.name)
+            && timeout_s.is_some_and(|it| (0.0..PLAIN_TIMEOUT_MAX_S).contains(&it));
         let keys: Vec<_> = keys.into_iter().map(|key| (database, key)).collect();
         let write = Arc::new(vec![batch]);
         let guard = self.waiters.pops.add(arrival, Arc::clone(&write), keys.clone());
         let client = BlockedClient { service: Arc::clone(self), guard, claim };
-        ArrivedPop { client, write, keys, takes_new_items }
+        ArrivedPop { client, write, keys, takes_new_items, is_plain }
     }
 
     /// Each key with the log entry that wrote it last. A client calls this before it reads streams, so that
@@ -108,6 +120,20 @@ impl StoreService {
     pub fn block_read(&self, database: u8, keys: Vec<(Bytes, u64)>) -> ReadGuard {
         self.waiters.reads.add(database, keys)
     }
+
+    async fn retry_local_view(&self, budget: &RetryBudget) -> Result<ReadView, RequestError> {
+        budget.run(self.node.clock(), || self.local_view()).await.map_err(read_error)
+    }
+}
+
+/// True if one of the keys exists.
+fn has_any(view: &ReadView, keys: &[DatabaseKey]) -> Result<bool, RequestError> {
+    for (database, key) in keys {
+        if store::key_items(view, *database, key).map_err(|_| RequestError::Stopped)?.is_some() {
+            return Ok(true);
+        }
+    }
+    Ok(false)
 }
 
 impl ArrivedPop {
@@ -121,11 +147,23 @@ impl ArrivedPop {
         budget: RetryBudget,
         is_blocked: &AtomicBool,
     ) -> Result<PopOutcome, RequestError> {
-        let Self { client, mut write, keys, takes_new_items } = self;
+        let Self { client, mut write, keys, takes_new_items, is_plain } = self;
         let BlockedClient { service, guard, .. } = &client;
+        if is_plain && !has_any(&service.retry_local_view(&budget).await?, &keys)? {
+            guard.begin_trial();
+            // This node may be behind, and a key may have been written since the first view.
+            let view = service.read_view(budget.clone()).await;
+            match view.and_then(|view| has_any(&view, &keys)) {
+                Ok(has_key) if guard.end_trial(has_key, is_blocked) => {}
+                Ok(_) => return Ok(PopOutcome::Blocked(client)),
+                Err(error) => {
+                    let reply = client.withdraw().await.map_err(|_| RequestError::Unknown)?;
+                    return reply.map(PopOutcome::Reply).ok_or(error);
+                }
+            }
+        }
         if takes_new_items && guard.has_earlier() {
-            let view = budget.run(service.node.clock(), || service.local_view()).await;
-            let watched = guard.conditions(&view.map_err(read_error)?);
+            let watched = guard.conditions(&service.retry_local_view(&budget).await?);
             let watched = watched.map_err(|_| RequestError::Stopped)?;
             write = Arc::new(vec![Batch { watched, ..write[0].clone() }]);
         }

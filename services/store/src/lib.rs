@@ -10,6 +10,7 @@ mod blocked_reads;
 mod blocking;
 mod chunks;
 mod disk_waits;
+mod excess_replies;
 mod invalidations;
 mod node_reporter;
 mod subscribers;
@@ -41,6 +42,8 @@ pub use blocked_pops::is_empty_reply;
 pub use blocked_reads::ReadGuard;
 pub use blocking::{ArrivedPop, BlockedClient, PopOutcome};
 use disk_waits::DiskWaits;
+pub use excess_replies::ExcessGuard;
+use excess_replies::ExcessReplies;
 pub use invalidations::{Invalidation, InvalidationStream, KeyTracker, TrackingCounts};
 use node_reporter::NodeReporter;
 pub use subscribers::{ChannelFilter, PushedMessage, Subscription};
@@ -57,6 +60,7 @@ pub struct StoreService {
     /// How often the service has read the tables for them.
     wakeup_count: AtomicU64,
     disk_waits: Arc<DiskWaits>,
+    excess_replies: ExcessReplies,
     reporter: NodeReporter,
     clock: Arc<ClusterClock>,
     /// The index of an entry from which on the store has the wall-clock time. A read may still hold an earlier view.
@@ -75,6 +79,7 @@ impl StoreService {
             waiters,
             wakeup_count: AtomicU64::new(0),
             disk_waits: Arc::default(),
+            excess_replies: ExcessReplies::default(),
             reporter: NodeReporter::default(),
             clock: ClusterClock::start(&node),
             wall_clock_since: AtomicU64::new(u64::MAX),
@@ -198,7 +203,17 @@ impl StoreService {
         if !self.has_leader() {
             return Err(RequestError::Refused(Refusal::NoLeader));
         }
+        if !self.excess_replies.admit(&write) {
+            return Err(RequestError::Refused(Refusal::Busy));
+        }
         self.write_batcher.send(write).await
+    }
+
+    /// Notes that the reply to a write has so many bytes, for which the node has no memory left. While there are many,
+    /// writes that can return data wait.
+    #[must_use]
+    pub fn count_excess_reply(&self, bytes: usize) -> ExcessGuard {
+        self.excess_replies.add(bytes)
     }
 
     /// Submits a client's batch once. This happens at the time of the call, even if the response is not awaited.

@@ -62,7 +62,10 @@ impl ChangeListener for Waiters {
         if changes.has_changed_all() {
             self.wakeups.check_all_keys();
         } else {
-            self.wakeups.check_hashes(changes.key_hashes());
+            // The pops in the entry of a push often take all its items. Only a consumer group minds a missing key.
+            self.wakeups.check_hashes(changes.key_hashes(), |(database, key)| {
+                self.pops.has_groups() || changes.leaves_key(*database, key)
+            });
         }
         let has_messages = self.subscribers.note_messages(&changes.messages);
         if self.invalidations.note_entry(changes) || has_messages {

@@ -78,17 +78,23 @@ impl Wakeups {
     /// Lets the service look at these keys, if clients are blocked on them.
     pub(super) fn check_keys(&self, keys: &[DatabaseKey]) {
         if self.has_keys() {
-            self.check_hashes(&keys.iter().map(hash_of).collect::<Vec<_>>());
+            self.check_hashes(&keys.iter().map(hash_of).collect::<Vec<_>>(), |_| true);
         }
     }
 
-    /// As [`Wakeups::check_keys`].
-    pub(super) fn check_hashes(&self, hashes: &[KeyHash]) {
+    /// As [`Wakeups::check_keys`], for those of the keys that `may_serve` a client.
+    pub(super) fn check_hashes(
+        &self,
+        hashes: &[KeyHash],
+        may_serve: impl Fn(&DatabaseKey) -> bool,
+    ) {
         let mut is_due = false;
         for some in hashes.chunks(LOOKUPS_PER_LOCK) {
             let State { awaited, changed, .. } = &mut *self.state();
-            for hash in some.iter().filter(|hash| awaited.contains_key(hash)) {
-                is_due |= changed.insert(*hash);
+            for hash in some {
+                if awaited.get(hash).is_some_and(|keys| keys.keys().any(&may_serve)) {
+                    is_due |= changed.insert(*hash);
+                }
             }
         }
         if is_due {

@@ -6,7 +6,7 @@ use bytes::Bytes;
 use kernel::{Reader, Refusal};
 use raft::Request;
 use service::{BatchPolicy, Batcher, LocalNode, PendingResponse, RETRY_PAUSE, RequestError};
-use store::{Batch, Command, CommandArgs};
+use store::{Batch, Command, CommandArgs, PIPELINE_REPLY_BYTES_MAX};
 use tokio::sync::oneshot;
 use tokio_util::either::Either;
 
@@ -75,13 +75,13 @@ impl Writer {
         } else {
             // Blocked clients need their replies also if the client of the write has disconnected.
             let (waiters, (sender, passing_on)) = (Arc::clone(&self.waiters), oneshot::channel());
-            self.node.spawn(async move {
+            self.node.spawn_local(Box::pin(async move {
                 let mut results = results.await;
                 for ((number, _), result) in pops.into_iter().zip(results.split_off(count)) {
                     waiters.pops.finish(number, result.map(only_reply), false);
                 }
                 let _ = sender.send(results);
-            });
+            }));
             Either::Right(async move {
                 passing_on.await.unwrap_or_else(|_| vec![Err(RequestError::Unknown); count])
             })
@@ -167,7 +167,8 @@ fn count_fitting(sizes: impl Iterator<Item = usize>) -> usize {
 const NEEDS_SPACE: RequestError = RequestError::Refused(Refusal::DiskFull);
 
 /// Submits the writes of several clients as one entry. If together they are too much for an entry or for the disk, they
-/// are submitted one by one, so that no client is refused because of another.
+/// are submitted one by one, so that no client is refused because of another. Their replies are passed on together, so
+/// once these are long, the remaining writes have to be retried.
 fn submit(
     node: &LocalNode,
     writes: Vec<Write>,
@@ -176,10 +177,16 @@ fn submit(
     async move {
         match response.await {
             Err(error) if (is_too_much(&error) || error == NEEDS_SPACE) && writes.len() > 1 => {
-                let mut results = Vec::with_capacity(writes.len());
+                let (mut results, mut reply_bytes) = (Vec::with_capacity(writes.len()), 0);
                 for write in writes.chunks(1) {
-                    results.extend(split_response(node.submit(request_of(write)).await, write));
+                    let response = node.submit(request_of(write)).await;
+                    reply_bytes += response.as_ref().map_or(0, Bytes::len);
+                    results.extend(split_response(response, write));
+                    if reply_bytes > PIPELINE_REPLY_BYTES_MAX {
+                        break;
+                    }
                 }
+                results.resize(writes.len(), Err(RequestError::Refused(Refusal::Busy)));
                 results
             }
             response => split_response(response, &writes),

@@ -74,6 +74,85 @@ fn an_item_from_another_node_reaches_a_waiting_client() {
 }
 
 #[test]
+fn a_pop_that_waits_is_no_entry_and_a_push_that_serves_it_wakes_no_thread() {
+    const ROUNDS: i64 = 50;
+    let server = Server::archipel(1);
+    let [mut first, mut idle, mut other] = [(); 3].map(|()| server.open(0));
+    let counts = |client: &mut Connection| -> [i64; 2] {
+        let Reply::Integer(entries) = client.execute(&["revision"]).unwrap() else { panic!() };
+        [entries, client.info("stats", "waiter_wakeups").unwrap().parse().unwrap()]
+    };
+    let before = counts(&mut other);
+    first.send(&["brpop", "q", "0"]).unwrap();
+    for _ in 0..ROUNDS {
+        other.wait_until_blocked(1);
+        idle.send(&["brpop", "q", "0"]).unwrap();
+        other.wait_until_blocked(2);
+        assert_eq!(other.execute(&["lpush", "q", "x"]).unwrap(), Reply::Integer(1));
+        assert_eq!(first.read().unwrap(), Reply::List(vec![text("q"), text("x")]));
+        std::mem::swap(&mut first, &mut idle);
+    }
+    let after = counts(&mut other);
+    // The node's clock is an entry now and then.
+    assert!(after[0] - before[0] < 2 * ROUNDS, "{before:?} {after:?}");
+    assert_eq!(after[1], before[1]);
+}
+
+#[test]
+fn a_pop_at_a_node_that_is_behind_finds_what_was_written_before() {
+    let mut server = Server::archipel(3);
+    let follower = (server.cluster().wait_for_leader() + 1) % 3;
+    let mut other = server.open((follower + 2) % 3);
+    let [mut popping, mut mistaken] = [(); 2].map(|()| server.open(follower));
+    for round in 0..10 {
+        let string = format!("string{round}");
+        server.cluster().nodes[follower].pause();
+        assert_eq!(other.execute(&["rpush", "q", "x"]).unwrap(), Reply::Integer(1));
+        assert_eq!(other.execute(&["set", &string, "x"]).unwrap(), ok());
+        popping.send(&["blpop", "q", "0.000001"]).unwrap();
+        mistaken.send(&["blpop", &string, "0"]).unwrap();
+        server.cluster().nodes[follower].resume();
+        assert_eq!(popping.read().unwrap(), Reply::List(vec![text("q"), text("x")]));
+        assert!(
+            matches!(mistaken.read().unwrap(), Reply::Error(it) if it.starts_with("WRONGTYPE"))
+        );
+    }
+}
+
+#[test]
+fn a_wait_on_the_event_loop_ends_in_every_way() {
+    let server = Server::archipel(1);
+    let mut other = server.open(0);
+    let block = |other: &mut Connection, timeout: &str| {
+        let mut client = server.open(0);
+        let id = client.id();
+        for _ in 0..3 {
+            assert_eq!(client.execute(&["blpop", "q", "0.001"]).unwrap(), Reply::Nothing);
+        }
+        client.send(&["blpop", "q", timeout]).unwrap();
+        other.wait_until_blocked(1);
+        (client, id)
+    };
+    let (mut client, id) = block(&mut other, "900000000000");
+    assert_eq!(other.execute(&["client", "unblock", &id]).unwrap(), Reply::Integer(1));
+    assert_eq!(client.read().unwrap(), Reply::Nothing);
+
+    let (mut client, id) = block(&mut other, "0");
+    assert_eq!(other.execute(&["client", "kill", "id", &id]).unwrap(), Reply::Integer(1));
+    assert!(client.read().is_err());
+    other.wait_until_blocked(0);
+
+    drop(block(&mut other, "0"));
+    other.wait_until_blocked(0);
+
+    let ((mut client, _), long) = (block(&mut other, "3600"), "x".repeat(3_000_000));
+    client.send(&["llen", "q"]).unwrap();
+    assert_eq!(other.execute(&["rpush", "q", &long, "y"]).unwrap(), Reply::Integer(2));
+    assert!(client.read().unwrap() == Reply::List(vec![text("q"), text(&long)]));
+    assert_eq!(client.read().unwrap(), Reply::Integer(1));
+}
+
+#[test]
 fn pops_that_arrive_together_with_a_push_are_served_in_their_order() {
     let mut server = Server::archipel(1);
     let mut other = server.open(0);

@@ -41,7 +41,7 @@ fn a_client_can_mix_all_kinds_of_commands() {
         (Connection::open(server.ports[0]).unwrap(), Connection::open(server.ports[0]).unwrap());
     for round in 0..3 {
         enter_event_loop(&mut client);
-        // A transaction, a blocking command, a subscription and an error each move the client to its own task.
+        // Some of these requests move the client to its own task.
         assert_eq!(client.execute(&["multi"]).unwrap(), ok());
         assert_eq!(client.execute(&["incr", "count"]).unwrap(), Reply::Status("QUEUED".to_owned()));
         assert_eq!(

@@ -180,10 +180,15 @@ impl AtNode {
         Some(())
     }
 
-    /// `BLPOP` with a timeout.
+    /// `BLPOP` with a timeout, or `BLMPOP`, whose first attempt is always a log entry.
     async fn pop(self: Arc<Self>) -> Option<()> {
         let (client, list) = (&self.client, self.list());
-        let reply = match self.begin_pop(format!("blpop {list} 0")).await? {
+        let command = if client.one_in(2) {
+            format!("blpop {list} 0")
+        } else {
+            format!("blmpop 0 1 {list} left")
+        };
+        let reply = match self.begin_pop(command).await? {
             PopOutcome::Reply(reply) => reply,
             PopOutcome::Blocked(mut blocked) => {
                 let _listed = self.all.consumers.add(client, list);
