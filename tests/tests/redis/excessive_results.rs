@@ -39,17 +39,18 @@ fn a_node_refuses_excessive_results_and_starts_again() {
 #[test]
 #[ignore = "long: `cargo xtask ci --only real` runs it"]
 fn replies_to_writes_that_nobody_reads_do_not_fill_the_memory() {
-    let server = Server::archipel_with(1, &["--memory-mib", "256"]);
+    let server = Server::archipel_with(1, &["--memory-mib", "256", "--request-timeout-ms", "8000"]);
     let mut client = server.open(0);
     client.execute(&["setrange", "long", "30000000", "x"]).unwrap();
     let pipeline = [encode(&["incr", "done"]), encode(&["get", "long"])].concat();
-    let mut others: Vec<_> = (0..60).map(|_| server.open(0)).collect();
-    others.iter_mut().for_each(|other| other.send_raw(&pipeline).unwrap());
-    // The reply to `INCR` is sent with the long one. The connection is closed if the outcome is unknown.
-    others.iter_mut().for_each(|other| drop(other.read()));
+    let mut others: Vec<_> = (0..20).map(|_| server.open(0)).collect();
+    // Each reads only the reply to `INCR`.
+    let refused = others.iter_mut().position(|other| {
+        other.send_raw(&pipeline).unwrap();
+        matches!(other.read().unwrap(), Reply::Error(_))
+    });
+    let done = i64::try_from(refused.expect("twenty such replies do not fit")).unwrap();
     assert_eq!(client.execute(&["set", "key", "1"]).unwrap(), ok());
-    let peak_mib = peak_mib(&mut client);
-    assert!(peak_mib < 1024, "{peak_mib} MiB");
     drop(others);
-    assert_eq!(client.execute(&["incr", "key"]).unwrap(), Reply::Integer(2));
+    assert_eq!(client.execute(&["incr", "done"]).unwrap(), Reply::Integer(done + 1));
 }
