@@ -56,7 +56,7 @@ pub use memtable::{Flush, MemTable};
 pub use read_tables::{ReadTables, each_row};
 pub use read_view::ReadView;
 pub use tree::{KeyStart, PREFETCHED_KEYS_MAX};
-use undo::{Step, UndoLog};
+use undo::{Mark, Step, UndoLog};
 pub use work::{MEMORY_LIMITED_SINCE, WORK_MAX};
 use work::{Meter, write_cost};
 pub use write::Write;
@@ -129,7 +129,7 @@ pub struct Tables {
 /// The state of the tables within an entry, to roll back to.
 #[derive(Debug)]
 pub struct Savepoint {
-    position: usize,
+    mark: Mark,
     digest: u128,
     growth_bytes: i64,
 }
@@ -417,8 +417,8 @@ impl Tables {
     #[must_use]
     pub fn savepoint(&mut self) -> Savepoint {
         self.undo.begin();
-        let position = self.undo.position(&self.active);
-        Savepoint { position, digest: self.meta.digest, growth_bytes: self.growth_bytes }
+        let mark = self.undo.mark(&self.active);
+        Savepoint { mark, digest: self.meta.digest, growth_bytes: self.growth_bytes }
     }
 
     /// Undoes all writes since `savepoint`, which must be of the current entry. Later savepoints can no longer be used.
@@ -426,7 +426,17 @@ impl Tables {
     /// # Errors
     /// A [`FatalError`] if the storage cannot be read.
     pub fn rollback_to(&mut self, savepoint: Savepoint) -> Result<(), FatalError> {
-        while let Some(step) = self.undo.pop(savepoint.position) {
+        match savepoint.mark {
+            Mark::Steps(position) => self.undo_steps(position)?,
+            Mark::Layer(layer) => self.active = layer,
+        }
+        Arc::make_mut(&mut self.meta).digest = savepoint.digest;
+        self.growth_bytes = savepoint.growth_bytes;
+        Ok(())
+    }
+
+    fn undo_steps(&mut self, position: usize) -> Result<(), FatalError> {
+        while let Some(step) = self.undo.pop(position) {
             match step {
                 Step::Layer(layer) => self.active = layer,
                 Step::Replaced(write) => {
@@ -444,8 +454,6 @@ impl Tables {
                 }
             }
         }
-        Arc::make_mut(&mut self.meta).digest = savepoint.digest;
-        self.growth_bytes = savepoint.growth_bytes;
         Ok(())
     }
 

@@ -8,6 +8,9 @@ use super::{memtable::MemTable, write::Write};
 /// many writes does not fill the memory with undo steps.
 const STEPS_MAX: usize = 4096;
 
+/// The same once the steps keep replaced writes of so many bytes.
+const REPLACED_BYTES_MAX: u64 = 16 << 20;
+
 /// A step of a rollback.
 #[derive(Debug)]
 pub(super) enum Step {
@@ -26,6 +29,17 @@ pub(super) struct UndoLog {
     steps: Vec<StoredStep>,
     /// The keys of all new writes in one buffer, so that most entries need no further memory for them.
     keys: Vec<u8>,
+    replaced_bytes: u64,
+}
+
+/// A point to roll back to.
+#[derive(Debug)]
+pub(super) enum Mark {
+    /// The number of steps before it.
+    Steps(usize),
+    /// The layer at that point, if no more steps are recorded. The log does not keep it: an entry can have thousands of
+    /// savepoints, and each clone holds the rows that are replaced after it.
+    Layer(MemTable),
 }
 
 #[derive(Debug)]
@@ -47,6 +61,7 @@ impl UndoLog {
         self.is_recording = false;
         self.steps.clear();
         self.keys.clear();
+        self.replaced_bytes = 0;
     }
 
     /// Records that `key` was written to `layer`, and the write that it replaced.
@@ -54,6 +69,7 @@ impl UndoLog {
         if !self.is_recording || self.ends_with_layer() {
             return;
         }
+        self.replaced_bytes += replaced.as_ref().map_or(0, Write::bytes);
         self.steps.push(match replaced {
             Some(write) => StoredStep::Replaced(write),
             None => {
@@ -61,18 +77,18 @@ impl UndoLog {
                 StoredStep::New(self.keys.len() - key.len())
             }
         });
-        if self.steps.len() >= STEPS_MAX {
+        if self.steps.len() >= STEPS_MAX || self.replaced_bytes > REPLACED_BYTES_MAX {
             self.steps.push(StoredStep::Layer(layer.clone()));
         }
     }
 
-    /// The number of steps to undo what is written to `layer` from now on.
-    pub(super) fn position(&mut self, layer: &MemTable) -> usize {
-        let position = self.steps.len();
+    /// The point that undoes what is written to `layer` from now on.
+    pub(super) fn mark(&self, layer: &MemTable) -> Mark {
         if self.ends_with_layer() {
-            self.steps.push(StoredStep::Layer(layer.clone()));
+            Mark::Layer(layer.clone())
+        } else {
+            Mark::Steps(self.steps.len())
         }
-        position
     }
 
     /// Takes the last step, unless only `position` steps are left.
@@ -81,7 +97,10 @@ impl UndoLog {
             return None;
         }
         Some(match self.steps.pop()? {
-            StoredStep::Replaced(write) => Step::Replaced(write),
+            StoredStep::Replaced(write) => {
+                self.replaced_bytes -= write.bytes();
+                Step::Replaced(write)
+            }
             StoredStep::New(key_start) => Step::New(self.keys.split_off(key_start)),
             StoredStep::Layer(layer) => Step::Layer(layer),
         })
@@ -89,5 +108,25 @@ impl UndoLog {
 
     fn ends_with_layer(&self) -> bool {
         matches!(self.steps.last(), Some(StoredStep::Layer(_)))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use alloc::vec;
+
+    use super::{MemTable, REPLACED_BYTES_MAX, UndoLog, Write};
+
+    #[test]
+    fn savepoints_and_long_rows_do_not_let_the_log_grow() {
+        let (mut undo, mut layer) = (UndoLog::default(), MemTable::default());
+        let (key, value) = (b"\x01key", vec![0; 1 << 20]);
+        undo.begin();
+        for _ in 0..100 {
+            let _script = undo.mark(&layer);
+            let replaced = layer.set(key, Write::put(key, &value));
+            undo.record(key, replaced, &layer);
+        }
+        assert_eq!(undo.steps.len() as u64, 2 + (REPLACED_BYTES_MAX >> 20));
     }
 }
