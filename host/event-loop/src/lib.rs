@@ -97,8 +97,8 @@ impl EventLoop {
         self
     }
 
-    /// Runs the task of a connection until it ends: in the calling task, and whenever it asks for that, on the loop that
-    /// `choose` returns then.
+    /// Runs the task of a connection until it ends: in the calling task, and whenever it asks for that, on the loop
+    /// that `choose` returns then.
     ///
     /// # Errors
     /// If the system cannot move the socket.
