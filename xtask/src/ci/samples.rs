@@ -10,7 +10,7 @@ use crate::{
 };
 
 pub(super) const LABS: &[&str] = &[
-    // Each lab has these two tests.
+    // Each lab has these two tests. In TypeScript, the solution gets only a sample of the check.
     "only_the_solution_passes_in_python",
     "only_the_solution_passes_in_typescript",
     // Mutation testing

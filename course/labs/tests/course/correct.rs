@@ -1,4 +1,5 @@
-//! Whole correct programs that are not today's solutions: those in a lab's folder `shapes`, and those of a release.
+//! Whole correct programs that are not today's solutions: the short ones, those in a lab's folder `shapes`, and those
+//! of a release.
 
 use std::fs;
 
@@ -12,6 +13,10 @@ const RELEASE: &str = "aec5d000";
 
 pub(crate) fn assert_other_programs_pass(name: &str) {
     let lab = Lab::named(name).unwrap();
+    for code_language in CodeLanguage::ALL.into_iter().filter(|_| lab.has_short_starter()) {
+        let text = lab.program(code_language, Version::ShortSolution, Language::English).unwrap();
+        assert_passes(lab, code_language, &text, "the short solution");
+    }
     for file in fs::read_dir(root().join(name).join("shapes")).into_iter().flatten() {
         let path = file.unwrap().path();
         let is_its = |language: &CodeLanguage| {

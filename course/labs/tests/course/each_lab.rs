@@ -3,7 +3,7 @@
 use archipel_labs::{CodeLanguage, Lab, Plan, Version};
 use tester::language::Language;
 
-use crate::judge::{self, assert_fails, assert_passes};
+use crate::judge::{self, assert_fails, assert_passes, assert_passes_a_sample};
 
 macro_rules! lab_tests {
     ($module:ident, $name:literal) => {
@@ -54,14 +54,24 @@ include!(concat!(env!("OUT_DIR"), "/lab_tests.rs"));
 fn assert_only_the_solution_passes(name: &str, code_language: CodeLanguage) {
     let lab = Lab::named(name).unwrap();
     let text = |version| lab.program(code_language, version, Language::English).unwrap();
-    assert_passes(lab, code_language, &text(Version::Solution), "the solution");
+    // The quick level has these tests. The step `course` of the full level gives both solutions the whole check.
+    let assert_solves = match code_language {
+        CodeLanguage::Python => assert_passes,
+        CodeLanguage::TypeScript => assert_passes_a_sample,
+    };
+    assert_solves(lab, code_language, &text(Version::Solution), "the solution");
     if let Some(expected) = &lab.starter_failure {
         let failure = assert_fails(lab, code_language, &text(Version::Starter), "the starter");
         let found = (failure.place.scene(), failure.rule);
         assert_eq!(found, (Some(&*expected.scene), &*expected.rule), "{}", failure.story);
     }
     if lab.has_short_starter() {
-        assert_passes(lab, code_language, &text(Version::ShortSolution), "the short solution");
+        assert_passes_a_sample(
+            lab,
+            code_language,
+            &text(Version::ShortSolution),
+            "the short solution",
+        );
         let failure =
             assert_fails(lab, code_language, &text(Version::ShortStarter), "the short starter");
         assert_ne!(failure.rule, "exit", "{}", failure.story);

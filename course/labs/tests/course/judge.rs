@@ -7,7 +7,8 @@ use std::{
 };
 
 use archipel_labs::{
-    CodeLanguage, Failure, Grade, Lab, LabFolder, Mistake, Plan, SCENE_SEED, Step, Verdict, Version,
+    CodeLanguage, Failure, Grade, Lab, LabFolder, Mistake, Plan, SCENE_SEED, SUITES, Step, Verdict,
+    Version,
 };
 use harness::Folder;
 use runner::{Lockstep, Program};
@@ -154,6 +155,32 @@ pub(crate) fn assert_passes_with(
     let seeds = env::var("ARCHIPEL_SEEDS")
         .map_or_else(|_| lab.runs().len() as u64, |count| count.parse().unwrap());
     let plan = Plan::whole(lab, Language::English).with_seeds(seeds);
+    assert_plan_passes(plan, code_language, text, companions, what);
+}
+
+/// Plays only the scenes in the lab's own folder, one generated scene and one run. Starting programs takes most of the
+/// time of a check.
+pub(crate) fn assert_passes_a_sample(
+    lab: &'static Lab,
+    code_language: CodeLanguage,
+    text: &str,
+    what: &str,
+) {
+    let own = SUITES.iter().flat_map(|suite| suite.groups).filter(|group| group.lab == lab.name);
+    let names = own.flat_map(|group| group.scenes).map(|scene| scene.name).chain(["random-2"]);
+    let scenes = names.filter_map(|name| lab.scene_named(name)).collect();
+    let plan = Plan { scenes, ..Plan::whole(lab, Language::English).with_seeds(1) };
+    assert_plan_passes(plan, code_language, text, &[], what);
+}
+
+fn assert_plan_passes(
+    plan: Plan,
+    code_language: CodeLanguage,
+    text: &str,
+    companions: &[(&str, &str)],
+    what: &str,
+) {
+    let lab = plan.lab;
     let grade = grade_with(plan, code_language, text, |_, folder| {
         companions.iter().for_each(|(name, text)| fs::write(folder.join(name), text).unwrap());
     });

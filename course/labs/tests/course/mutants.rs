@@ -66,6 +66,8 @@ fn listed(lab: &Lab, mutants: &[(String, String)]) -> BTreeSet<String> {
 fn accepted<'a>(lab: &'static Lab, programs: &[&'a (String, String)]) -> Vec<&'a String> {
     let mut plan = Plan { shrinks: false, ..Plan::whole(lab, Language::English) };
     let mut accepted = Vec::new();
+    // While a program exists, the runner keeps its folder with the compiled shims.
+    let _keeper = judge::program(&Folder::new("keeper"), "main", CodeLanguage::Python, "");
     let is_verbose =
         ["ARCHIPEL_MUTANTS", "ARCHIPEL_MISTAKES"].iter().any(|name| env::var_os(name).is_some());
     for (name, program) in programs {
