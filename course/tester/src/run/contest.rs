@@ -11,6 +11,7 @@
 //!   move 2   n0 with n2 again            its old messages arrive
 //!   move 3   n2 with n0 or n1            and so on, until three nodes have answered
 //! ```
+//! Some contests begin with an [`Opening`]: a fixed order of moves that chance would seldom find.
 
 use std::collections::BTreeSet;
 
@@ -22,6 +23,41 @@ use crate::options::REQUESTS_PER_CONTEST;
 const CONTENDERS: usize = 3;
 /// In one of so many contests, the second node gets the replies of all others after those of its majority.
 const LATE_REPLIES_PERIOD: u64 = 5;
+/// Two of so many contests have an [`Opening`].
+const OPENING_PERIOD: u64 = 10;
+
+/// The parts in an [`Opening`]. In a larger cluster, `A` and `B` each have half of the further nodes on their side.
+const A: usize = 0;
+const B: usize = 1;
+const C: usize = 2;
+
+/// The first moves of a contest.
+#[derive(Debug)]
+struct Opening {
+    /// Who moves, whom it reaches with its first and with its second type of message, and whether it is interrupted
+    /// in between.
+    moves: &'static [(usize, [usize; 2], bool)],
+    /// The move with the power cut, if there may be one, and the victim.
+    crash: (usize, usize),
+}
+
+/// `B` relies on a node that has missed the first question of `A`, and has answered the second.
+const LATECOMER: Opening =
+    Opening { moves: &[(A, [B, C], false), (B, [C, C], false)], crash: (0, C) };
+/// `A` misses a decision, restarts with its unfinished attempt, and is asked about it.
+const SLEEPER: Opening =
+    Opening { moves: &[(A, [C, C], true), (B, [C, C], false), (C, [A, A], false)], crash: (1, A) };
+/// The value of `A` reaches a majority in two attempts, with one of `B` in between, as in figure 8 of the Raft paper.
+const FIGURE_8: Opening = Opening {
+    moves: &[
+        (A, [C, C], true),
+        (B, [C, C], true),
+        (C, [A, A], true),
+        (C, [A, A], false),
+        (B, [A, A], false),
+    ],
+    crash: (2, C),
+};
 
 #[derive(Debug)]
 pub(super) struct Contest {
@@ -38,6 +74,8 @@ pub(super) struct Contest {
     /// True if its first three moves are certainly those of the diagram, with both nodes interrupted. A restart costs
     /// as much as a contest, and shows most when two nodes still rely on what the victim has told them.
     is_duel: bool,
+    /// With the nodes in the order of their parts.
+    opening: Option<(&'static Opening, Vec<usize>)>,
 }
 
 /// A time in which one node gets a request, and reaches only some others.
@@ -82,7 +120,19 @@ impl Contest {
         let mut rng = Rng::new(seed.wrapping_add(number)).fork();
         let crash_in = choose(&mut rng, &[(1, 0), (4, 1), (1, 2)]);
         let is_duel = may_crash && crash_in == 1 && rng.ratio(1, 2);
-        let crash_in = may_crash.then_some(crash_in);
+        let opening = match (number % OPENING_PERIOD, may_crash) {
+            _ if node_count < CONTENDERS => None,
+            (2, _) => Some(&LATECOMER),
+            (7, true) => Some(&SLEEPER),
+            (7, false) => Some(&FIGURE_8),
+            _ => None,
+        };
+        let crash_in = may_crash.then_some(opening.map_or(crash_in, |opening| opening.crash.0));
+        let opening = opening.map(|opening| {
+            let mut nodes: Vec<usize> = (0..node_count).collect();
+            nodes.sort_by_cached_key(|_| rng.next());
+            (opening, nodes)
+        });
         Self {
             number,
             rng,
@@ -90,7 +140,8 @@ impl Contest {
             moves: Vec::new(),
             answered: BTreeSet::new(),
             crash_in,
-            is_duel,
+            is_duel: is_duel && opening.is_none(),
+            opening,
         }
     }
 
@@ -100,6 +151,10 @@ impl Contest {
         let is_decided = self.answered.len() >= CONTENDERS.min(self.node_count);
         if is_decided || index as u64 == REQUESTS_PER_CONTEST {
             return None;
+        }
+        if let Some(next) = self.opening_move(index) {
+            self.moves.push(next);
+            return self.moves.last();
         }
         let (node, mut group) = self.draw_return().unwrap_or_else(|| {
             let node = self.draw_node();
@@ -135,8 +190,30 @@ impl Contest {
         self.moves.last()
     }
 
+    fn opening_move(&self, index: usize) -> Option<Move> {
+        let (opening, nodes) = self.opening.as_ref()?;
+        let &(mover, partners, is_interrupted) = opening.moves.get(index)?;
+        let part = |position: usize| if position <= C { position } else { (position - C - 1) % 2 };
+        let [group, later_group] = partners.map(|partner| {
+            let positions = (0..nodes.len()).filter(|it| [mover, partner].contains(&part(*it)));
+            Vec::from_iter(positions.map(|position| nodes[position]).collect::<BTreeSet<_>>())
+        });
+        Some(Move {
+            node: nodes[mover],
+            later_group: (later_group != group).then_some(later_group),
+            group,
+            is_solo: true,
+            backlog: Backlog::Lost,
+            interruption: is_interrupted.then_some(Interruption { type_count: 2, is_after: false }),
+            ends_with_silence: self.crash_in == Some(index),
+        })
+    }
+
     /// The node that loses power after the last move: mostly one on which two contenders rely.
     pub(super) fn draw_victim(&mut self) -> usize {
+        if let Some((opening, nodes)) = &self.opening {
+            return nodes[opening.crash.1];
+        }
         let (last, earlier) = self.moves.split_last().expect("a power cut follows a move");
         let prefers_shared = self.is_duel || self.rng.ratio(3, 4);
         let is_shared = |node: usize| {

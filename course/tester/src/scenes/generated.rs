@@ -42,7 +42,8 @@ pub trait Peers: Sized + 'static {
     const SCENES: u64 = 10;
     /// The number of steps in a scene.
     const STEPS: u64 = 200;
-    /// The average number of power cuts in a scene. As many again may follow promises that do not wait for a flush.
+    /// The average number of power cuts at random steps of a scene. The last step is another one. Twice as many may
+    /// follow promises that do not wait for a flush, and half as many may split the records of one turn.
     const POWER_CUTS: u64 = 0;
     /// How long the node may stay down after a power cut.
     const DOWNTIMES_MS: &'static [u64] = &[0];
@@ -64,7 +65,7 @@ pub trait Peers: Sized + 'static {
     /// True if the promise that the node has just made seems not to have waited for its disk. A power cut then finds
     /// out. Every cut restarts the program, so other promises only get one now and then.
     fn is_hasty(&self, play: &Play<'_, '_>) -> bool {
-        play.stage.unflushed() > 0 && !play.stage.has_just_flushed()
+        play.stage.is_hasty()
     }
 
     /// After a power cut: asks the node about what it has promised.
@@ -125,10 +126,13 @@ pub struct Play<'s, 'n> {
     pub rng: Rng,
     /// The number of power cuts so far.
     pub power_cuts: u64,
+    /// True in one scene of each check. That one also has the steps that take minutes, or very many requests.
+    pub is_long: bool,
     is_skipped: bool,
     may_cut_power: bool,
     planned_cut: Option<PlannedCut>,
     unplanned_cuts_left: u64,
+    tears_left: u64,
 }
 
 #[derive(Clone, Copy)]
@@ -231,6 +235,25 @@ fn hear_turn<P: Peers>(
 fn cut_power<P: Peers>(peers: &mut P, play: &mut Play<'_, '_>) -> Result<(), Stop> {
     let is_torn = play.planned_cut.take().is_some_and(|cut| cut.is_torn);
     let kept = if is_torn { play.stage.unflushed().div_ceil(2) } else { 0 };
+    cut_power_keeping(peers, play, kept)
+}
+
+/// If one turn has appended several records, the power may fail when only some of them are on the disk.
+fn tear_write<P: Peers>(peers: &mut P, play: &mut Play<'_, '_>) -> Result<(), Stop> {
+    let tears = play.stage.tears();
+    if tears.is_empty() || play.tears_left == 0 || play.rng.ratio(1, 2) {
+        return Ok(());
+    }
+    play.tears_left -= 1;
+    let kept = play.pick(&tears);
+    cut_power_keeping(peers, play, kept)
+}
+
+fn cut_power_keeping<P: Peers>(
+    peers: &mut P,
+    play: &mut Play<'_, '_>,
+    kept: usize,
+) -> Result<(), Stop> {
     let downtime_ms = play.pick(P::DOWNTIMES_MS);
     play.stage.cut_power_for(downtime_ms, kept)?;
     play.power_cuts += 1;
@@ -247,21 +270,28 @@ fn play_steps<P: Peers>(stage: &mut Stage<'_>) -> Result<(), Stop> {
         stage,
         rng: Rng::new(number << 32),
         power_cuts: 0,
+        is_long: number % P::SCENES == 1,
         is_skipped: false,
         may_cut_power: true,
         planned_cut: None,
-        unplanned_cuts_left: P::POWER_CUTS,
+        unplanned_cuts_left: 2 * P::POWER_CUTS,
+        tears_left: P::POWER_CUTS.div_ceil(2),
     };
     let weights: Vec<u64> =
         P::MOVES.iter().map(|(weight, _)| weight * play.pick(&[1, 2, 2, 5])).collect();
     let mut peers = P::new(&mut play);
     for step in steps.unwrap_or_else(|| (1..=P::STEPS).collect()) {
-        if play.stage.turn_count() > TURNS_MAX {
+        if play.stage.turn_count() > TURNS_MAX || play.stage.is_nearly_full() {
             break;
         }
         play.rng = Rng::new(number << 32 | step);
         play.stage.steps.push(step);
-        take_step(&mut peers, &mut play, &weights)?;
+        if step == P::STEPS && P::POWER_CUTS > 0 {
+            // It shows what the node has promised since the last one, and has never written.
+            cut_power(&mut peers, &mut play)?;
+        } else {
+            take_step(&mut peers, &mut play, &weights)?;
+        }
         if std::mem::take(&mut play.is_skipped) {
             play.stage.steps.pop();
         }
@@ -291,7 +321,11 @@ fn take_step<P: Peers>(
     }
     // A move may call another one that is skipped.
     play.is_skipped &= play.stage.now_ns() == began_ns;
-    if play.is_skipped { Ok(()) } else { peers.wait(play, pause_ms) }
+    if play.is_skipped {
+        return Ok(());
+    }
+    peers.wait(play, pause_ms)?;
+    tear_write(peers, play)
 }
 
 /// The generated scenes of a lab.

@@ -4,7 +4,10 @@
 //! while it waits, and stops at the moment when the node sends. So a power cut can follow a message at once, before the
 //! disk has finished a flush that began in the same turn.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::{
+    collections::{BTreeMap, VecDeque},
+    ops::Range,
+};
 
 use kernel::Rng;
 use serde_json::{Value, json};
@@ -53,6 +56,14 @@ struct Delivery {
     flushed: Option<usize>,
 }
 
+/// A turn after which the disk had records that were not flushed.
+struct Write {
+    /// The positions of the records that it has appended, if any.
+    records: Range<usize>,
+    /// The sender and the `msg_id` of its message.
+    request: Option<(String, u64)>,
+}
+
 /// The clock, network and disk of the node under test, and the record of what has happened.
 pub struct Stage<'a> {
     nodes: &'a mut dyn Nodes,
@@ -81,8 +92,10 @@ pub struct Stage<'a> {
     referee: Option<Referee>,
     /// The model's first foul, with its time and the length of the transcript at that moment.
     foul: Option<(Foul, u64, usize)>,
-    /// True if the last turn was for the end of a flush.
-    has_just_flushed: bool,
+    /// The turns whose records are not all flushed, the oldest first.
+    writes: Vec<Write>,
+    /// True if the last turn was for the end of a flush, and answered no request that needs a later one.
+    has_waited: bool,
     /// It is `None` in a written scene.
     selection: Option<Selection>,
     /// The steps of a generated scene so far.
@@ -122,7 +135,8 @@ impl<'a> Stage<'a> {
             transcript: Vec::new(),
             rulebook: scene.rulebook,
             foul: None,
-            has_just_flushed: false,
+            writes: Vec::new(),
+            has_waited: false,
             selection,
             steps: Vec::new(),
         }
@@ -150,8 +164,22 @@ impl<'a> Stage<'a> {
         self.turn_count
     }
 
-    pub(super) const fn has_just_flushed(&self) -> bool {
-        self.has_just_flushed
+    /// True if the node has written so much that a scene should take no further steps.
+    #[must_use]
+    pub const fn is_nearly_full(&self) -> bool {
+        self.written_bytes > WRITTEN_BYTES_MAX / 2
+    }
+
+    /// True if the messages of the last turn seem not to have waited for a flush, or for too early a one.
+    pub(super) const fn is_hasty(&self) -> bool {
+        self.unflushed() > 0 && !self.has_waited
+    }
+
+    /// The numbers of unflushed records that a power cut must keep in order to split those of one turn.
+    pub(super) fn tears(&self) -> Vec<usize> {
+        let durable = self.disk.record_count() - self.unflushed();
+        let inner = self.writes.iter().flat_map(|write| write.records.clone().skip(1));
+        inner.filter_map(|position| position.checked_sub(durable)).collect()
     }
 
     /// The further messages that the node has sent at this moment.
@@ -274,6 +302,13 @@ impl<'a> Stage<'a> {
                 "Puis le courant a été coupé, et vous avez redémarré {downtime_ms} ms plus tard."
             );
         }
+        if lost > 0 && kept > 0 {
+            tell!(
+                self,
+                "Of the records that were not flushed, the disk kept the first {kept}, and lost the other {lost}.",
+                "Parmi les enregistrements sans `flush`, le disque en a gardé {kept}, et en a perdu {lost}, à la fin."
+            );
+        }
         if let Some(referee) = &mut self.referee {
             referee.restart(self.now_ns, &self.disk);
         }
@@ -296,6 +331,7 @@ impl<'a> Stage<'a> {
         self.nodes.kill(0);
         self.deliveries.clear();
         self.sent.clear();
+        self.writes.clear();
         self.wake_ns = None;
         self.start()
     }
@@ -418,12 +454,12 @@ impl<'a> Stage<'a> {
         if let Some(Delivery { message, flushed }) = &delivery {
             if let Some(through) = flushed {
                 self.disk.finish_flush(*through);
+                self.writes.retain(|write| write.records.end > *through);
             }
             self.transcript.push((self.now_ns, Event::Received(message.clone())));
         }
         let message = delivery.as_ref().map(|delivery| &delivery.message);
-        self.has_just_flushed =
-            delivery.as_ref().is_some_and(|delivery| delivery.flushed.is_some());
+        let is_flush = delivery.as_ref().is_some_and(|delivery| delivery.flushed.is_some());
         if let Some(referee) = &mut self.referee {
             referee.begin_turn(self.now_ns, &self.disk, message);
         }
@@ -444,8 +480,24 @@ impl<'a> Stage<'a> {
             self.written_bytes += state.to_string().len();
             self.transcript.push((self.now_ns, Event::Shown(state)));
         }
+        self.has_waited = is_flush && !output.messages.iter().any(|sent| self.is_early_reply(sent));
+        let first = self.disk.record_count();
         output.messages.into_iter().try_for_each(|message| self.route(message))?;
+        self.note_write(first..self.disk.record_count(), message);
         self.end_turn()
+    }
+
+    /// True if this answers a request, and the records that were there after its turn are not all flushed.
+    fn is_early_reply(&self, reply: &Message) -> bool {
+        let mut requests = self.writes.iter().filter_map(|write| write.request.as_ref());
+        requests.any(|(src, id)| *src == reply.dest && reply.in_reply_to() == Some(*id))
+    }
+
+    fn note_write(&mut self, records: Range<usize>, message: Option<&Message>) {
+        let request = message.and_then(|it| Some((it.src.clone(), it.body["msg_id"].as_u64()?)));
+        if self.unflushed() > 0 && (request.is_some() || !records.is_empty()) {
+            self.writes.push(Write { records, request });
+        }
     }
 
     fn route(&mut self, message: Message) -> Result<(), Stop> {
