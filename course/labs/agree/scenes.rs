@@ -1,5 +1,7 @@
 //! The scenes for agreement by any protocol. They cannot speak its messages, so peers are absent or silent.
 
+use std::collections::BTreeMap;
+
 use serde_json::{Value, json};
 use tester::{
     fail,
@@ -28,6 +30,10 @@ rules! {
         "Aucun nœud ne décide seul. Il ne peut pas savoir si les autres sont en panne ou seulement injoignables, et \
          toute majorité doit pouvoir décider sans lui.";
 }
+
+/// So many topics get a proposal, one every millisecond. When half of them are answered, a power cut meets attempts at
+/// each of their stages.
+const STAGGERED_COUNT: usize = 80;
 
 pub(crate) const SCENES: &[Scene] = &[
     Scene {
@@ -71,7 +77,8 @@ fn cluster_of_one(stage: &mut Stage<'_>) -> Result<(), Stop> {
     decide(stage, "dinner", &["pizza"])?;
     let lost = stage.cut_power()?;
     if decide(stage, "dinner", &["pizza", "sushi"])? == "pizza" {
-        keep_empty_value(stage)
+        keep_empty_value(stage)?;
+        interrupt_attempts(stage)
     } else if lost > 0 {
         Err(fail!(
             stage,
@@ -101,6 +108,68 @@ fn keep_empty_value(stage: &mut Stage<'_>) -> Result<(), Stop> {
         "Vous aviez annoncé la chaîne vide, qui est une valeur comme une autre. Une condition la prend-elle pour une \
          absence de vote ?"
     ))
+}
+
+/// The power fails during new attempts for topics that are decided, so their last records are not the decisive ones.
+fn interrupt_attempts(stage: &mut Stage<'_>) -> Result<(), Stop> {
+    let last = STAGGERED_COUNT;
+    tell!(
+        stage,
+        "Clients proposed \"tea\" for the topics \"break-1\" to \"break-{last}\", one every millisecond.",
+        "Des clients ont proposé \"tea\" pour les sujets \"break-1\" à \"break-{last}\", un par milliseconde."
+    );
+    let decided = propose_staggered(stage, "tea", 0)?;
+    stage.cut_power()?;
+    tell!(
+        stage,
+        "Clients proposed \"coffee\" for the same topics, and you were still working on half of them.",
+        "Des clients ont proposé \"coffee\" pour ces sujets, et vous en traitiez encore la moitié."
+    );
+    let during = propose_staggered(stage, "coffee", STAGGERED_COUNT / 2)?;
+    stage.cut_power()?;
+    tell!(
+        stage,
+        "Clients proposed \"juice\" for the same topics.",
+        "Des clients ont proposé \"juice\" pour ces sujets."
+    );
+    let after = propose_staggered(stage, "juice", 0)?;
+    let is_changed =
+        |(topic, value): &(String, Value)| decided.get(topic).is_some_and(|first| first != value);
+    let Some((topic, value)) = during.into_iter().chain(after).find(is_changed) else {
+        return Ok(());
+    };
+    let (first, value) = (abbreviate(&decided[&topic], 40), abbreviate(&value, 40));
+    Err(fail!(
+        stage,
+        DURABLE_DECISION,
+        "For \"{topic}\", you announced {first} at first, and now {value}. Does your recovery use every record? A \
+         topic has several, and its last one need not contain the vote.",
+        "Pour \"{topic}\", vous aviez annoncé {first}, et maintenant {value}. Votre reprise utilise-t-elle tous les \
+         enregistrements ? Un sujet en a plusieurs, et le dernier ne contient pas toujours le vote."
+    ))
+}
+
+/// Proposes a value for many topics, and waits until at most `open_max` lack a reply. Returns the decisions by topic.
+fn propose_staggered(
+    stage: &mut Stage<'_>,
+    value: &str,
+    open_max: usize,
+) -> Result<BTreeMap<String, Value>, Stop> {
+    let (mut open, mut decisions) = (BTreeMap::new(), BTreeMap::new());
+    for number in 1..=STAGGERED_COUNT {
+        let topic = format!("break-{number}");
+        let client = stage.request(json!({ "type": "propose", "topic": topic, "value": value }));
+        open.insert(client, topic);
+        let (wait_ms, open_max) = if number == STAGGERED_COUNT { (3000, open_max) } else { (1, 0) };
+        let deadline_ns = stage.after_ms(wait_ms);
+        while open.len() > open_max
+            && let Some(reply) = stage.receive(deadline_ns)?
+        {
+            let topic = open.remove(&reply.dest).filter(|_| reply.kind() == "propose_ok");
+            decisions.extend(topic.map(|topic| (topic, reply.body["decided"].clone())));
+        }
+    }
+    Ok(decisions)
 }
 
 fn cut_off(stage: &mut Stage<'_>) -> Result<(), Stop> {

@@ -35,6 +35,9 @@ scenes! {
     "same-item", 3, same_item:
         "Two nodes add the same item, and one removes it.",
         "Deux nœuds ajoutent le même article, et l'un d'eux le retire.";
+    "many-items", 3, many_items:
+        "A node adds many items at the same moment, and another one removes most of them.",
+        "Un nœud ajoute beaucoup d'articles au même instant, et un autre en retire la plupart.";
 }
 
 rules! {
@@ -55,6 +58,8 @@ rules! {
 
 /// A little more than the second within which a node must gossip.
 const GOSSIP_MS: u64 = 1100;
+/// More changes than a program is likely to send or to remember, if it has a limit.
+const CROWD: usize = 120;
 
 /// Peers that are cut off. What they are sent is kept for later.
 #[derive(Default)]
@@ -153,7 +158,7 @@ fn expect_items(
     if items.iter().eq(right) {
         return Ok(());
     }
-    let (found, right) = (abbreviate(&json!(items), 80), json!(right));
+    let (found, right) = (abbreviate(&json!(items), 80), abbreviate(&json!(right), 80));
     tell!(
         cluster,
         "A client read the basket, and found {found} instead of {right}.",
@@ -289,4 +294,59 @@ fn same_item(cluster: &mut Cluster<'_, '_>) -> Result<(), Stop> {
         "Ensuite seulement, vous avez reçu ce que n0 avait envoyé."
     );
     expect_items(cluster, &["book"], LOST, UNSEEN)
+}
+
+/// Clients change these items, two at each moment.
+fn change_all(cluster: &mut Cluster<'_, '_>, kind: &str, items: &[&str]) -> Result<(), Stop> {
+    for pair in items.chunks(2) {
+        let begin = |item| cluster.begin(json!({ "type": kind, "item": item }));
+        for request in pair.iter().map(begin).collect::<Vec<_>>() {
+            cluster.wait(&request)?;
+        }
+    }
+    let (name, first, last) = (cluster.name().to_owned(), items[0], items[items.len() - 1]);
+    tell!(
+        cluster,
+        "As {name}, you got `{kind}` for the items \"{first}\" to \"{last}\", two at each moment.",
+        "En tant que {name}, vous avez reçu `{kind}` pour les articles \"{first}\" à \"{last}\", deux par deux."
+    );
+    Ok(())
+}
+
+fn many_items(cluster: &mut Cluster<'_, '_>) -> Result<(), Stop> {
+    let names: Vec<String> = (1..=CROWD).map(|number| format!("{number:03}")).collect();
+    let items: Vec<&str> = names.iter().map(String::as_str).collect();
+    let (removed, kept) = items.split_at(CROWD - 5);
+    change_all(cluster, "add", &items)?;
+    let cause = [
+        "Have two additions got the same tag? A clock or a small random number does not tell them apart.",
+        "Deux ajouts ont-ils reçu la même étiquette ? Ni une horloge ni un petit nombre aléatoire ne les distingue.",
+    ];
+    expect_items(cluster, &items, LOST, cause)?;
+    cluster.peers.0.clear();
+    let additions = record_gossip(cluster)?;
+    cluster.become_node(1)?;
+    deliver(cluster, &additions)?;
+    tell!(
+        cluster,
+        "You received what n0 had sent in the second after that.",
+        "Vous avez reçu ce que n0 avait envoyé dans la seconde qui a suivi."
+    );
+    expect_items(cluster, &items, LOST, NOT_MERGED)?;
+    change_all(cluster, "remove", removed)?;
+    cluster.peers.0.clear();
+    let removals = record_gossip(cluster)?;
+    cluster.become_node(2)?;
+    deliver(cluster, &removals)?;
+    deliver(cluster, &additions)?;
+    tell!(
+        cluster,
+        "You received what n1 had sent after its removals, and then the older gossip of n0.",
+        "Vous avez reçu ce que n1 avait envoyé après ses retraits, puis l'ancien état de n0."
+    );
+    let cause = [
+        "A node must remember and send all its removals, however many there are.",
+        "Un nœud doit retenir et envoyer tous ses retraits, quel que soit leur nombre.",
+    ];
+    expect_items(cluster, kept, RETURNED, cause)
 }

@@ -77,6 +77,20 @@ impl Cluster {
         self.links.repair(play);
         self.sleep(play, RETRY_MS + 2500)
     }
+
+    /// A value that all neighbours have confirmed comes again: from a client, alone, and together with a new one.
+    fn revisit(&mut self, play: &mut Play<'_, '_>) -> Result<(), Stop> {
+        self.links.repair(play);
+        let value = self.new_value(play);
+        let request = json!({ "type": "broadcast", "message": value });
+        self.ask(play, request.clone())?;
+        self.settle(play)?;
+        self.ask(play, request)?;
+        self.send_gossip(play, vec![value]);
+        let mixed = vec![value, self.new_value(play)];
+        self.send_gossip(play, mixed);
+        self.sleep(play, RETRY_MS)
+    }
 }
 
 impl Peers for Cluster {
@@ -121,7 +135,7 @@ impl Peers for Cluster {
 
     /// One value meets a long partition, many values meet a short one, and much later the first values come again.
     fn finish(&mut self, play: &mut Play<'_, '_>) -> Result<(), Stop> {
-        self.settle(play)?;
+        self.revisit(play)?;
         let neighbour = play.pick(&self.neighbours);
         self.links.set(play, &neighbour, Link::Cut);
         let value = self.new_value(play);

@@ -1,5 +1,7 @@
 //! The lab `causal-order`. The program plays the nodes in turn and receives its own messages, whose format is free.
 
+use std::collections::BTreeSet;
+
 use serde_json::json;
 use tester::{
     fail,
@@ -9,7 +11,10 @@ use tester::{
     tell,
 };
 
-use crate::shared::chat::cluster::{Cluster, FORMAT};
+use crate::shared::{
+    chat::cluster::{Cluster, FORMAT},
+    tour::content_of,
+};
 
 scenes! {
     "answer-first", 3, answer_first:
@@ -79,7 +84,10 @@ fn write_at(
     }
     check_read(cluster, ids)?;
     cluster.run_for(1000)?;
-    Ok(Gossip { ids, messages: std::mem::take(&mut cluster.sent) })
+    // The retries get lost. Each would give the receiver another chance to release what it has overlooked.
+    let (mut messages, mut contents) = (std::mem::take(&mut cluster.sent), BTreeSet::new());
+    messages.retain(|message| contents.insert(content_of(message)));
+    Ok(Gossip { ids, messages })
 }
 
 fn deliver(cluster: &mut Cluster<'_, '_>, gossip: &Gossip) -> Result<(), Stop> {

@@ -50,7 +50,7 @@ fn is_primary(play: &Play<'_, '_>) -> bool {
 impl Cluster {
     fn draw_write(&mut self, play: &mut Play<'_, '_>) -> Value {
         let recent = pick_recent(play, &self.keys).filter(|_| play.rng.ratio(2, 3));
-        let key = recent.unwrap_or_else(|| play.pick(items(&json!(["a", "b", "c", "", 0, 1]))));
+        let key = recent.unwrap_or_else(|| play.pick(items(&json!(["a", "b", "", 0, 1, null]))));
         self.keys.push(key.clone());
         let odd = play.pick(items(&json!([0, "", null, "same", "same", "same"])));
         let value = if play.rng.ratio(1, 3) { odd } else { json!(format!("v{}", self.keys.len())) };

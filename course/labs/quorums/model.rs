@@ -210,7 +210,8 @@ impl Key {
             let fits = |other: &Rank| if is_write { other < rank } else { other <= rank };
             self.count_reports(request, fits) + usize::from(fits(own)) >= majority
         });
-        let best = ranks.into_iter().max_by_key(|rank| self.count_holders(rank));
+        // A value can have several versions. The lowest has the most holders.
+        let best = ranks.into_iter().min();
         let (holders, total) =
             (best.as_ref().map_or(0, |it| self.count_holders(it)), at.names.len());
         match best {

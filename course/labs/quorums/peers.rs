@@ -29,8 +29,10 @@ pub(crate) struct Cluster {
     replicas: BTreeMap<(String, String), Item>,
     /// All versions that have reached a peer, each with its key.
     history: Vec<(Value, Item)>,
-    /// The keys and values of all writes. No two are the same, so that a value names its write.
+    /// The keys and values of all writes.
     written: Vec<(Value, Value)>,
+    /// Those of the node's clients. No two are the same, so that the model can tell them apart.
+    requested: Vec<(Value, Value)>,
     /// The keys and versions that the node has acknowledged.
     acknowledged: BTreeSet<String>,
     last_reply: Value,
@@ -43,13 +45,20 @@ fn set(key: &Value, item: &Item) -> Value {
 impl Cluster {
     fn draw_key(&self, play: &mut Play<'_, '_>) -> Value {
         let recent = pick_recent(play, &self.written).filter(|_| play.rng.ratio(7, 8));
-        recent.map_or_else(|| play.pick(items(&json!(["a", "b", "c", "", 0]))), |(key, _)| key)
+        recent.map_or_else(|| play.pick(items(&json!(["a", "b", "", 0, null]))), |(key, _)| key)
     }
 
     fn draw_write(&mut self, play: &mut Play<'_, '_>) -> (Value, Value) {
         let (key, odd) = (self.draw_key(play), play.pick(items(&json!([0, "", null]))));
         let is_odd = play.rng.ratio(1, 2) && !self.written.contains(&(key.clone(), odd.clone()));
-        let value = if is_odd {
+        // Writing the value that a key has already is a write like any other.
+        let same = self.history.iter().rev().find(|(known, _)| *known == key);
+        let same = same.map(|(_, item)| (key.clone(), item.value.clone()));
+        let value = if let Some((_, value)) =
+            same.filter(|same| !self.requested.contains(same) && play.rng.ratio(1, 4))
+        {
+            value
+        } else if is_odd {
             odd
         } else {
             json!(format!("v{}", play.rng.below(9) * 1000 + self.written.len() as u64))
@@ -63,6 +72,7 @@ impl Cluster {
             return json!({ "type": "read", "key": self.draw_key(play) });
         }
         let (key, value) = self.draw_write(play);
+        self.requested.push((key.clone(), value.clone()));
         json!({ "type": "write", "key": key, "value": value })
     }
 
@@ -85,8 +95,8 @@ impl Cluster {
         self.make_room(play)
     }
 
-    /// A request that must succeed, although the node reaches no more than a majority.
-    fn request_with_majority(&mut self, play: &mut Play<'_, '_>) -> Result<(), Stop> {
+    /// Leaves the node a bare majority, and returns the peers in it.
+    fn cut_off_minority(&mut self, play: &mut Play<'_, '_>) -> Vec<String> {
         let mut peers = other_nodes(play);
         let turn = play.pick(&[0, 1, 2, 3]) % peers.len();
         peers.rotate_left(turn);
@@ -98,6 +108,12 @@ impl Cluster {
             };
             self.links.set(play, peer, link);
         }
+        peers.split_off(self.minority)
+    }
+
+    /// A request that must succeed, although the node reaches no more than a majority.
+    fn request_with_majority(&mut self, play: &mut Play<'_, '_>) -> Result<(), Stop> {
+        self.cut_off_minority(play);
         // A program that carries out one request after the other may first have to give up the earlier ones.
         self.sleep_until(play, play.stage.after_ms(3000))?;
         self.clients.open.clear();
@@ -119,35 +135,73 @@ impl Cluster {
         ))
     }
 
-    /// Another coordinator writes, and reaches some of the nodes.
-    fn write_elsewhere(&mut self, play: &mut Play<'_, '_>) -> Result<(), Stop> {
-        let (key, value) = self.draw_write(play);
-        let of_key = self.history.iter().filter(|(known, _)| *known == key);
-        let newest = of_key
-            .map(|(_, item)| item)
-            .max_by_key(|item| item.rank())
-            .cloned()
-            .unwrap_or_default();
-        let number = match newest.version[0].as_u64().filter(|number| *number < 1 << 52) {
-            Some(number) => (number + play.pick(&[0, 0, 0, 1, 1, 1, 1, 8, 90, 1 << 33])).max(1),
+    /// The number of a version that lies so far above the newest one of this key.
+    fn number_above(&self, key: &Value, distance: u64) -> u64 {
+        let of_key = self.history.iter().filter(|(known, _)| known == key).map(|(_, item)| item);
+        let newest = of_key.max_by_key(|item| item.rank()).cloned().unwrap_or_default();
+        match newest.version[0].as_u64().filter(|number| *number < 1 << 52) {
+            Some(number) => (number + distance).max(1),
             // JavaScript rounds the last digits of a larger number.
             None => newest.number_far_ahead() / 1_000_000 * 1_000_000 + 1_000_000,
-        };
-        let text = format!("{}{}", play.pick(&["0", "d", "z"]), 1000 + self.written.len());
+        }
+    }
+
+    /// The last write, by another coordinator, reaches these peers. The string of its version begins with `initial`.
+    fn store_elsewhere(
+        &mut self,
+        play: &mut Play<'_, '_>,
+        (number, initial): (u64, &str),
+        reached: &[String],
+    ) -> Value {
+        let (key, value) = self.written.last().cloned().unwrap_or_default();
+        let text = format!("{initial}{}", 1000 + self.written.len());
         let item = Item { version: json!([number, text]), value };
-        let mut reached = other_nodes(play);
-        let coordinator = play.pick(&reached);
-        reached.retain(|peer| *peer == coordinator || play.rng.ratio(1, 2));
-        reached.iter().for_each(|peer| self.store(peer, &key, &item));
+        for peer in reached {
+            self.store(peer, &key, &item);
+        }
         let reached = reached.join(", ");
         tell!(
             play,
             "Another write stored {item} for the key {key} on {reached}.",
             "Une autre écriture a stocké {item} pour la clé {key} sur {reached}."
         );
+        set(&key, &item)
+    }
+
+    /// Another coordinator writes, and reaches some of the nodes.
+    fn write_elsewhere(&mut self, play: &mut Play<'_, '_>) -> Result<(), Stop> {
+        let (key, _) = self.draw_write(play);
+        let number = self.number_above(&key, play.pick(&[0, 0, 0, 1, 1, 1, 1, 8, 90, 1 << 33]));
+        let mut reached = other_nodes(play);
+        let (coordinator, initial) = (play.pick(&reached), play.pick(&["0", "d", "z"]));
+        reached.retain(|peer| *peer == coordinator || play.rng.ratio(1, 2));
+        let set = self.store_elsewhere(play, (number, initial), &reached);
         for _ in 0..play.pick(&[0, 1, 2]) {
-            self.clients.send_from(play, &coordinator, set(&key, &item));
+            self.clients.send_from(play, &coordinator, set.clone());
         }
+        if play.rng.ratio(1, 3) {
+            self.wait(play, 12)?;
+            self.clients.send_from(play, &coordinator, json!({ "type": "get", "key": key }));
+        }
+        self.make_room(play)
+    }
+
+    /// A read finds the newest write on a single node of its majority. That write may look like none, or like the one
+    /// that all nodes have, in its value or in the number of its version.
+    fn read_unfinished_write(&mut self, play: &mut Play<'_, '_>) -> Result<(), Stop> {
+        let reached = self.cut_off_minority(play);
+        let (holder, (key, older)) = (play.pick(&reached), self.draw_write(play));
+        let (number, peers) = (self.number_above(&key, 1), other_nodes(play));
+        let set = self.store_elsewhere(play, (number, "d"), &peers);
+        self.clients.send_from(play, &holder, set);
+        self.wait(play, 12)?;
+        let newer = play.pick(items(&json!([null, null, 0, "", older, "newest"])));
+        self.written.push((key.clone(), newer));
+        let number = if play.rng.ratio(1, 2) { number } else { self.number_above(&key, 1) };
+        self.store_elsewhere(play, (number, "z"), std::slice::from_ref(&holder));
+        self.clients.tell_repetitions_once();
+        self.ask(play, json!({ "type": "read", "key": key }))?;
+        self.clients.send_from(play, &holder, json!({ "type": "get", "key": key }));
         self.make_room(play)
     }
 
@@ -175,6 +229,7 @@ impl Peers for Cluster {
         (8, Self::request),
         (2, Self::request_with_majority),
         (5, Self::write_elsewhere),
+        (2, Self::read_unfinished_write),
         (3, Self::set_late),
         (3, Self::get),
         (5, |cluster, play| cluster.links.change(play)),

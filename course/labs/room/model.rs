@@ -176,6 +176,7 @@ impl Room {
         self.widen_open_whos(at);
         match (self.open.remove(id), message.kind()) {
             (Some(Request::Join(user)), "join_ok") => {
+                self.readers.retain(|client, (other, _)| *other != user || *client == message.dest);
                 self.users.entry(user).or_default().since_ns.get_or_insert(at.now_ns);
             }
             (Some(Request::Leave(user)), "leave_ok") => {
@@ -244,9 +245,10 @@ impl Room {
             return Err(foul!(
                 at,
                 IN_ORDER,
-                "You sent message {number} to {client:.40}, whose user has left, or has not joined since you started.",
-                "Vous avez envoyé le message {number} à {client:.40}, dont l'utilisateur est sorti, ou n'est pas entré \
-                 depuis votre démarrage."
+                "You sent message {number} to {client:.40}, whose user has left, has joined again as another client, \
+                 or has not joined since you started.",
+                "Vous avez envoyé le message {number} à {client:.40}, dont l'utilisateur est sorti, est revenu par \
+                 un autre client, ou n'est pas entré depuis votre démarrage."
             ));
         };
         if body["number"] != *next {

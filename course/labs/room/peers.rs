@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 
 use serde_json::{Value, json};
 use tester::{
-    MILLISECOND_NS,
+    MILLISECOND_NS, SECOND_NS,
     explain::format_body,
     fail,
     message::{Message, abbreviate},
@@ -24,6 +24,11 @@ const USERS: [&str; 5] = ["Ada", "Ben", "ada", "Zoé B.", "0"];
 const TEXTS: [&str; 6] = ["hello", "hello", "", "0", "où ? \"ici\"", "bye"];
 /// A little more than the second between two reports.
 const REPORT_NS: u64 = 1_100 * MILLISECOND_NS;
+/// More posts than a program is likely to remember or to put into one message, if it has a limit.
+const CROWD: usize = 130;
+/// After them, so much time passes, unless the node has so many turns before.
+const LULL_MS: u64 = 130_000;
+const LULL_TURNS_MAX: usize = 1_000;
 
 #[derive(Default)]
 pub(super) struct Visitors {
@@ -43,6 +48,8 @@ pub(super) struct Visitors {
     clients: BTreeMap<String, String>,
     /// When each peer last got a report.
     reported_ns: BTreeMap<String, u64>,
+    /// The last report of each peer.
+    reports: BTreeMap<String, Value>,
 }
 
 struct Request {
@@ -116,6 +123,9 @@ impl Peers for Visitors {
 
     fn finish(&mut self, play: &mut Play<'_, '_>) -> Result<(), Stop> {
         if is_sequencer(play) {
+            if play.is_long {
+                self.crowd(play)?;
+            }
             self.request(play, "n1", json!({ "type": "fetch", "after": 0 }));
         }
         self.catch_up(play)
@@ -180,6 +190,26 @@ impl Visitors {
     fn send_post(&mut self, play: &mut Play<'_, '_>, index: usize) {
         let sender = if play.rng.ratio(1, 2) { pick_peer(play) } else { play.stage.new_client() };
         self.request(play, &sender, self.posts[index].clone());
+    }
+
+    /// Very many posts and a long time lie between the first posts and their copies.
+    fn crowd(&mut self, play: &mut Play<'_, '_>) -> Result<(), Stop> {
+        for number in 0..CROWD {
+            play.stage
+                .request(json!({ "type": "post", "id": format!("x{number}"), "text": "more" }));
+            self.wait(play, 10)?;
+        }
+        let (began_ns, turns_max) = (play.stage.now_ns(), play.stage.turn_count() + LULL_TURNS_MAX);
+        self.wait_until(play, LULL_MS, |_, play| play.stage.turn_count() > turns_max)?;
+        let seconds = (play.stage.now_ns() - began_ns) / SECOND_NS;
+        tell!(
+            play,
+            "Clients sent {CROWD} further posts, and then {seconds} seconds passed.",
+            "Des clients ont publié {CROWD} autres messages, puis {seconds} secondes se sont écoulées."
+        );
+        (0..self.posts.len().min(3)).for_each(|index| self.send_post(play, index));
+        self.request_as_client(play, json!({ "type": "join", "user": "Kim", "after": 0 }));
+        Ok(())
     }
 
     /// An earlier post, or an earlier `publish`. Mostly it is a recent one.
@@ -286,7 +316,11 @@ impl Visitors {
         let peer = pick_peer(play);
         let users: Vec<_> =
             USERS.into_iter().chain(["Eve", "Max"]).filter(|_| play.rng.ratio(1, 4)).collect();
-        play.send_and_tell(&peer, json!({ "type": "present", "users": users }));
+        let report = self.reports.entry(peer.clone()).or_default();
+        if report.is_null() || play.rng.ratio(2, 3) {
+            *report = json!({ "type": "present", "users": users });
+        }
+        play.send_and_tell(&peer, report.clone());
         Ok(())
     }
 

@@ -142,6 +142,14 @@ impl Peers for World {
                 message,
                 json!({ "type": format!("{kind}_ok"), "status": status }),
             );
+            // A customer asks while the decision is being flushed.
+            if self.links.get(PEER) == Link::Works
+                && self.clients.open.is_empty()
+                && play.rng.ratio(1, 3)
+            {
+                let kind = play.pick(&["status", "status", "cancel"]);
+                self.clients.send(play, json!({ "type": kind, "order": body["order"] }));
+            }
         }
         Ok(())
     }

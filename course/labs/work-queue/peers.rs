@@ -7,6 +7,7 @@ use tester::{
     MILLISECOND_NS, SECOND_NS,
     message::Message,
     scenes::{Move, Peers, Play, Stop},
+    tell,
     workloads::replies::integer,
 };
 
@@ -18,6 +19,8 @@ use crate::shared::clients::{Clients, WithClients, new_name, pick_recent};
 
 /// The last steps are left out for a node that has had so many turns, which only one that polls very fast has.
 const TURNS_MAX: usize = 30_000;
+/// More tasks than a program is likely to hold or to remember, if it has a limit.
+const CROWD: usize = 110;
 
 #[derive(Clone)]
 struct Delivery {
@@ -135,6 +138,27 @@ impl<const IS_DURABLE: bool> Users<IS_DURABLE> {
         let seconds = play.pick(&[1, 90, 4000, 100_000]);
         self.sleep(play, seconds * 1000)
     }
+
+    /// Very many tasks wait together and are done. Then the first tasks are put again.
+    fn crowd(&mut self, play: &mut Play<'_, '_>) -> Result<(), Stop> {
+        tell!(
+            play,
+            "c4 put {CROWD} new tasks, asked for as many, and completed those that it got.",
+            "c4 a déposé {CROWD} nouvelles tâches, en a demandé autant, et a fini celles qu'il a reçues."
+        );
+        let put = |task: &String| json!({ "type": "put", "task": task });
+        let tasks: Vec<String> = (0..CROWD).map(|number| format!("x{number}")).collect();
+        self.ask_quietly(play, "c4", tasks.iter().map(put))?;
+        for _ in 0..CROWD {
+            let count = self.deliveries.len();
+            self.ask_quietly(play, "c4", [json!({ "type": "take" })])?;
+            let completion = self.deliveries.get(count).map(|it| complete(&it.task, &it.token));
+            self.ask_quietly(play, "c4", completion)?;
+        }
+        let first: Vec<Value> = self.tasks.iter().take(4).chain(&tasks[..1]).map(put).collect();
+        first.into_iter().try_for_each(|request| self.ask(play, request))?;
+        self.take_all(play)
+    }
 }
 
 impl<const IS_DURABLE: bool> Peers for Users<IS_DURABLE> {
@@ -203,6 +227,9 @@ impl<const IS_DURABLE: bool> Peers for Users<IS_DURABLE> {
                 self.sleep_until(play, play.stage.now_ns() + NOTICED_NS)?;
                 self.take_all(play)?;
             }
+        }
+        if play.is_long && play.stage.turn_count() < TURNS_MAX {
+            self.crowd(play)?;
         }
         self.ask(play, json!({ "type": "dead_letters" }))
     }

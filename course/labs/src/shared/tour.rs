@@ -19,6 +19,15 @@ const SENDING_MS: u64 = 1_100;
 const SLEEP_SECONDS: u64 = 65;
 const SLEEP_BYTES_MAX: usize = 500_000;
 
+/// What a message has in common with its retries: the receiver, and the body without its `msg_id`.
+pub(crate) fn content_of(message: &Message) -> (String, String) {
+    let mut body = message.body.clone();
+    if let Some(fields) = body.as_object_mut() {
+        fields.remove("msg_id");
+    }
+    (message.dest.clone(), body.to_string())
+}
+
 /// What the node has sent.
 #[derive(Default)]
 pub(crate) struct Tour {
@@ -38,13 +47,9 @@ impl Tour {
             self.reply = Some(message.clone());
             return;
         }
-        let mut body = message.body.clone();
-        if let Some(fields) = body.as_object_mut() {
-            fields.remove("msg_id");
-        }
-        let content = body.to_string();
-        self.sent_bytes += content.len();
-        if self.contents.insert((message.dest.clone(), content)) {
+        let content = content_of(message);
+        self.sent_bytes += content.1.len();
+        if self.contents.insert(content) {
             self.sent.push(message.clone());
         }
     }

@@ -98,14 +98,9 @@ impl State {
             );
         }
         let ms = (facts.now_ns + TIMEOUT_MIN_NS - self.timer.earliest_ns) / MILLISECOND_NS;
-        let rule = match self.role {
-            Role::Follower(Some(_)) => rules::FOLLOW,
-            Role::Follower(None) if self.vote.is_some() => rules::GRANT,
-            _ => rules::CAMPAIGN,
-        };
         foul!(
             facts,
-            rule,
+            self.timer.cause.unwrap_or(rules::CAMPAIGN),
             "You campaigned for term {term} only {ms} ms after your election timer had to restart.",
             "Vous vous êtes présenté au mandat {term} seulement {ms} ms après le moment où votre minuteur \
              d'élection devait repartir."

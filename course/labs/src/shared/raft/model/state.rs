@@ -89,6 +89,8 @@ pub(super) struct Timer {
     pub latest_ns: u64,
     /// A node may restart its timer only after a flush. Until this time the previous timeout may still end.
     pub previous_until_ns: u64,
+    /// The rule by which it has last restarted.
+    pub cause: Option<Rule>,
 }
 
 #[derive(Clone, Debug)]
@@ -172,12 +174,13 @@ impl State {
         self.stored.ballots.push((term, vote));
     }
 
-    fn restart_timer(&mut self, facts: &Facts) {
+    fn restart_timer(&mut self, cause: Rule, facts: &Facts) {
         let Timer { earliest_ns, previous_until_ns, .. } = &mut self.timer;
         if facts.uses_disk && *earliest_ns <= facts.now_ns + FLUSHES_NS {
             *previous_until_ns = facts.now_ns + FLUSHES_NS;
         }
         *earliest_ns = facts.now_ns + TIMEOUT_MIN_NS;
+        self.timer.cause = Some(cause);
         self.timer.latest_ns = facts.now_ns + TIMEOUT_MAX_NS;
     }
 
@@ -220,7 +223,7 @@ impl State {
         self.adopt(self.term + 1, facts);
         self.set_ballot(self.term, Some(facts.own));
         self.role = Role::Candidate([facts.own].into());
-        self.restart_timer(facts);
+        self.restart_timer(rules::CAMPAIGN, facts);
         self.timer.previous_until_ns = 0;
         facts.peers().for_each(|peer| self.owe(Debt::RequestVote(peer), facts.now_ns + ANSWER_NS));
     }
@@ -270,7 +273,7 @@ impl State {
             let refusing =
                 (end < self.log.last_end()).then(|| refuse(self.clone(), rules::UP_TO_DATE));
             self.set_ballot(term, Some(to));
-            self.restart_timer(facts);
+            self.restart_timer(rules::GRANT, facts);
             self.permit(Permit::Grant { to, term }, facts);
             self.owe(Debt::Grant(to), facts.now_ns + ANSWER_NS);
             may_grant.then_some(self).into_iter().chain(refusing).collect()
@@ -306,7 +309,7 @@ impl State {
         if self.role != Role::Follower(Some(to)) {
             self.change_role(Role::Follower(Some(to)), facts);
         }
-        self.restart_timer(facts);
+        self.restart_timer(rules::FOLLOW, facts);
         let rejecting =
             (!self.log.surely_has(previous)).then(|| self.clone().reject(to, previous, facts));
         let accepting = self.log.may_have(previous).then(|| self.accept(to, append, facts));

@@ -1,9 +1,10 @@
 //! [`World`]: the peers and clients of a Raft node in generated scenes.
 //!
 //! The peers keep terms, votes and logs by the rules of Raft, so the node only gets what a correct cluster could send.
-//! Chance decides what the network does, and who campaigns when. The model judges; `moves` has the steps, and `story`
-//! the sentences.
+//! Chance decides what the network does, and who campaigns when. The model judges; `moves` and `endurance` have the
+//! steps, and `story` the sentences.
 
+mod endurance;
 mod moves;
 mod story;
 
@@ -129,6 +130,8 @@ impl<const POWER_CUTS: u64> Peers for World<POWER_CUTS> {
         (4, Self::pass_time),
         (3, Self::answer_campaign),
         (1, Self::interrupt_campaign),
+        (2, Self::lose_election),
+        (2, Self::repeat_request),
         (2, Self::pester),
         (3, Self::elect),
         (3, Self::depose),
@@ -170,6 +173,7 @@ impl<const POWER_CUTS: u64> Peers for World<POWER_CUTS> {
                 [json!(0), json!(1)],
                 [json!("a"), json!("")],
                 [json!(1_u64 << 40), json!("a")],
+                [Value::Null, json!(0)],
             ]),
             // The first and the last have requests that differ only in where the name ends and the number begins.
             clients: [("c1", 10), ("c2", 0), ("c3", 0), ("c11", 0)],
@@ -243,7 +247,11 @@ impl<const POWER_CUTS: u64> Peers for World<POWER_CUTS> {
     fn finish(&mut self, play: &mut Play<'_, '_>) -> Result<(), Stop> {
         self.calm_down(play)?;
         self.elect(play)?;
-        self.calm_down(play)
+        self.calm_down(play)?;
+        if play.is_long {
+            self.endure_outages(play)?;
+        }
+        self.repeat_chosen_request(play, |_, _| 0)
     }
 }
 
@@ -277,6 +285,16 @@ impl<const POWER_CUTS: u64> World<POWER_CUTS> {
         }
         self.tell_received(play, from, &body);
         self.delivered.push((from, body.clone()));
+        // The copy of a request finds the state that the original has changed, and which is not flushed yet.
+        let period = match body["type"].as_str() {
+            Some("request_vote") => 3,
+            Some("append") => 10,
+            _ => 0,
+        };
+        if period > 0 && self.level >= Level::Disk && play.rng.ratio(1, period) {
+            story::tell_copy(play, NAMES[from]);
+            play.stage.send(NAMES[from], body.clone());
+        }
         play.stage.send(NAMES[from], body);
     }
 

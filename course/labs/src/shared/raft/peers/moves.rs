@@ -7,7 +7,7 @@ use tester::{
     tell,
 };
 
-use super::{Link, NAMES, World, below, pick_late, request_vote, view};
+use super::{Link, NAMES, Reign, World, below, pick_late, request_vote, view};
 use crate::shared::raft::{
     cluster::HEARTBEAT_MS,
     messages::LogEnd,
@@ -27,7 +27,7 @@ const PROGRESS_MESSAGES: usize = 500;
 /// More than the solution sends in one `append`.
 const MANY_ENTRIES: usize = 70;
 
-type Moved = Result<(), Stop>;
+pub(super) type Moved = Result<(), Stop>;
 
 /// A leader mostly keeps its role, or it would never get far.
 fn spares_leader(play: &mut Play<'_, '_>) -> bool {
@@ -271,6 +271,12 @@ impl<const POWER_CUTS: u64> World<POWER_CUTS> {
         }
         let request = self.new_request(play);
         self.call(play, request);
+        // The next entry misses the flush of this one.
+        if view(play).is_leader && self.level >= Level::Disk && play.rng.ratio(1, 3) {
+            self.wait(play, 3)?;
+            let request = self.new_request(play);
+            self.call(play, request);
+        }
         Ok(())
     }
 
@@ -347,6 +353,30 @@ impl<const POWER_CUTS: u64> World<POWER_CUTS> {
         Ok(())
     }
 
+    /// A peer wins the term for which the node campaigns. The node must keep its vote, and a follower's timer.
+    pub(super) fn lose_election(&mut self, play: &mut Play<'_, '_>) -> Moved {
+        let View { term, is_leader, .. } = view(play);
+        if is_leader {
+            return play.skip();
+        }
+        self.members.iter_mut().for_each(|member| member.link = Link::Cut);
+        self.wait_until(play, CAMPAIGN_MS, |world, _| world.campaign_term > term)?;
+        let term = self.campaign_term;
+        if let Some(reign) = self.new_reign(play, term) {
+            self.send_entries(play, reign, self.reigns[reign].previous, 0);
+            self.wait(play, 140)?;
+            tell!(play, "140 ms passed.", "140 ms se sont écoulées.");
+            let Reign { node, leader, .. } = &self.reigns[reign];
+            if play.rng.ratio(1, 3) {
+                self.deliver(play, *node, request_vote(leader.term, LogEnd::of(&leader.log)));
+            } else {
+                self.show_later_term(play)?;
+                self.wait_until(play, CAMPAIGN_MS, |world, _| world.campaign_term > term)?;
+            }
+        }
+        self.change_links(play)
+    }
+
     /// One message comes again and again. That shows whether it restarts the election timer.
     pub(super) fn pester(&mut self, play: &mut Play<'_, '_>) -> Moved {
         if view(play).is_leader {
@@ -405,7 +435,7 @@ impl<const POWER_CUTS: u64> World<POWER_CUTS> {
     }
 
     /// A peer leads. It brings the node up to date, and commits what the node has forwarded.
-    fn lead_node(&mut self, play: &mut Play<'_, '_>) -> Moved {
+    pub(super) fn lead_node(&mut self, play: &mut Play<'_, '_>) -> Moved {
         let Some(reign) = self.current_reign(play) else { return Ok(()) };
         for beat in 0..6 {
             if self.reign_of(self.reigns[reign].leader.term).is_none() {
@@ -429,7 +459,7 @@ impl<const POWER_CUTS: u64> World<POWER_CUTS> {
     }
 
     /// A majority answers the node. It must bring those peers up to date, and serve its clients.
-    fn follow_node(&mut self, play: &mut Play<'_, '_>) -> Moved {
+    pub(super) fn follow_node(&mut self, play: &mut Play<'_, '_>) -> Moved {
         let term = view(play).term;
         self.connect_majority(play);
         self.await_progress(play, term)?;
@@ -466,7 +496,7 @@ impl<const POWER_CUTS: u64> World<POWER_CUTS> {
     }
 
     /// A node may send one entry at a time, so only one that repeats itself fails.
-    fn await_progress(&mut self, play: &mut Play<'_, '_>, term: u64) -> Moved {
+    pub(super) fn await_progress(&mut self, play: &mut Play<'_, '_>, term: u64) -> Moved {
         let is_done = |world: &Self, play: &Play<'_, '_>| {
             let now = view(play);
             !now.is_leader

@@ -29,6 +29,10 @@ pub(super) fn tell_request(play: &mut Play<'_, '_>, op: &Op) {
     );
 }
 
+pub(super) fn tell_copy(play: &mut Play<'_, '_>, peer: &str) {
+    tell!(play, "A message of {peer} came twice.", "Un message de {peer} est arrivé deux fois.");
+}
+
 fn tell_reply(play: &mut Play<'_, '_>, client: &str, reply: &Value) {
     let reply = format_body(reply);
     tell!(play, "You answered {client} with {reply}.", "Vous avez répondu à {client} par {reply}.");

@@ -1,0 +1,110 @@
+//! The steps that show what a node forgets or gives up: outages of minutes, and copies of old requests.
+
+use serde_json::json;
+use tester::{
+    SECOND_NS,
+    scenes::{Peers, Play, Stop},
+    tell,
+};
+
+use super::{Link, NAMES, World, moves::Moved, pick_late, view};
+use crate::shared::raft::{
+    messages::{LogEnd, Op},
+    model::Level,
+};
+
+/// For so long a leader has a peer that is silent, and a node hears from nobody.
+const SILENT_PEER_MS: u64 = 12_000;
+const ISOLATION_MS: u64 = 130_000;
+/// An outage ends after so many turns, so that a program that polls is checked as fast as others.
+const OUTAGE_TURNS_MAX: usize = 1_500;
+
+impl<const POWER_CUTS: u64> World<POWER_CUTS> {
+    /// A leader must go on writing to a silent peer, and a node that is alone must go on campaigning.
+    pub(super) fn endure_outages(&mut self, play: &mut Play<'_, '_>) -> Moved {
+        if view(play).is_leader {
+            self.members.iter_mut().for_each(|member| member.link = Link::Prompt);
+            let silent = self.shuffled_peers(play)[0];
+            self.members[silent].link = Link::Cut;
+            if self.level > Level::Vote {
+                let request = self.new_request(play);
+                self.call(play, request);
+            }
+            let (peer, seconds) = (NAMES[silent], self.sit_out(play, SILENT_PEER_MS)?);
+            tell!(
+                play,
+                "For {seconds} seconds, your messages to {peer} were lost. Then it answered again.",
+                "Pendant {seconds} secondes, vos messages pour {peer} se sont perdus. Puis il a de nouveau répondu."
+            );
+            self.members[silent].link = Link::Prompt;
+            self.await_progress(play, view(play).term)?;
+        }
+        self.lead_node(play)?;
+        self.members.iter_mut().for_each(|member| member.link = Link::Cut);
+        let seconds = self.sit_out(play, ISOLATION_MS)?;
+        tell!(
+            play,
+            "For {seconds} seconds, you had been cut off.",
+            "Vous étiez resté isolé pendant {seconds} secondes."
+        );
+        self.lead_node(play)?;
+        for _ in 0..10 {
+            self.deliver_delayed(play)?;
+            self.deliver_copy(play)?;
+            self.wait(play, 5)?;
+        }
+        self.lead_node(play)
+    }
+
+    /// Returns the seconds that have passed.
+    fn sit_out(&mut self, play: &mut Play<'_, '_>, milliseconds: u64) -> Result<u64, Stop> {
+        let (began_ns, turns_max) =
+            (play.stage.now_ns(), play.stage.turn_count() + OUTAGE_TURNS_MAX);
+        self.wait_until(play, milliseconds, |_, play| {
+            play.stage.turn_count() > turns_max || play.stage.is_nearly_full()
+        })?;
+        Ok((play.stage.now_ns() - began_ns) / SECOND_NS)
+    }
+
+    pub(super) fn repeat_request(&mut self, play: &mut Play<'_, '_>) -> Moved {
+        self.repeat_chosen_request(play, pick_late)
+    }
+
+    /// A peer's client sends a request again when executing it again would change its key, whatever its first result
+    /// was. A read then shows whether that has happened.
+    pub(super) fn repeat_chosen_request(
+        &mut self,
+        play: &mut Play<'_, '_>,
+        choose: fn(&mut Play<'_, '_>, &[Op]) -> usize,
+    ) -> Moved {
+        let kind = play.pick(&["write", "cas", "cas"]);
+        let is_suitable = |op: &&Op| {
+            let request = &op.request;
+            op.node != NAMES[self.own]
+                && (request["type"] == kind && request["key"] == self.keys[0])
+                && (kind == "write" || request["from"] != request["to"])
+        };
+        let logs = self.members.iter().map(|member| &member.peer.log);
+        let entries = logs.max_by_key(|log| LogEnd::of(log)).into_iter().flatten();
+        let ops: Vec<Op> =
+            entries.filter_map(|entry| entry.op.as_ref()).filter(is_suitable).cloned().collect();
+        if self.level < Level::Clients || ops.is_empty() {
+            return play.skip();
+        }
+        let (Op { request, client, .. }, from) =
+            (&ops[choose(play, &ops)], self.shuffled_peers(play)[0]);
+        let value = request.get("from").cloned().unwrap_or_else(|| json!("newer"));
+        let write = json!({ "type": "write", "key": self.keys[0], "value": value });
+        let ops =
+            [self.new_op(play, from, write), Op::new(request.clone(), client.clone(), NAMES[from])];
+        if view(play).is_leader {
+            for op in ops {
+                self.deliver(play, from, json!({ "type": "forward", "op": op.to_json() }));
+            }
+            return self.follow_node(play);
+        }
+        let Some(reign) = self.current_reign(play) else { return Ok(()) };
+        ops.into_iter().for_each(|op| self.push(reign, Some(op)));
+        self.lead_node(play)
+    }
+}
