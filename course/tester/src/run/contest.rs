@@ -11,7 +11,7 @@
 //!   move 2   n0 with n2 again            its old messages arrive
 //!   move 3   n2 with n0 or n1            and so on, until three nodes have answered
 //! ```
-//! Some contests begin with an [`Opening`]: a fixed order of moves that chance would seldom find.
+//! The last quarter of the contests begins with an [`Opening`]: a fixed order of moves that chance would seldom find.
 
 use std::collections::BTreeSet;
 
@@ -23,8 +23,6 @@ use crate::options::REQUESTS_PER_CONTEST;
 const CONTENDERS: usize = 3;
 /// In one of so many contests, the second node gets the replies of all others after those of its majority.
 const LATE_REPLIES_PERIOD: u64 = 5;
-/// Two of so many contests have an [`Opening`].
-const OPENING_PERIOD: u64 = 10;
 
 /// The parts in an [`Opening`]. In a larger cluster, `A` and `B` each have half of the further nodes on their side.
 const A: usize = 0;
@@ -116,16 +114,20 @@ pub(super) struct Interruption {
 }
 
 impl Contest {
-    pub(super) fn new(number: u64, seed: u64, node_count: usize, may_crash: bool) -> Self {
+    pub(super) fn new(
+        (number, count): (u64, u64),
+        seed: u64,
+        node_count: usize,
+        may_crash: bool,
+    ) -> Self {
         let mut rng = Rng::new(seed.wrapping_add(number)).fork();
         let crash_in = choose(&mut rng, &[(1, 0), (4, 1), (1, 2)]);
         let is_duel = may_crash && crash_in == 1 && rng.ratio(1, 2);
-        let opening = match (number % OPENING_PERIOD, may_crash) {
-            _ if node_count < CONTENDERS => None,
-            (2, _) => Some(&LATECOMER),
-            (7, true) => Some(&SLEEPER),
-            (7, false) => Some(&FIGURE_8),
-            _ => None,
+        let opening = match (number % 3, may_crash) {
+            _ if node_count < CONTENDERS || number < count * 3 / 4 => None,
+            (0, _) => Some(&LATECOMER),
+            (_, true) => Some(&SLEEPER),
+            (_, false) => Some(&FIGURE_8),
         };
         let crash_in = may_crash.then_some(opening.map_or(crash_in, |opening| opening.crash.0));
         let opening = opening.map(|opening| {

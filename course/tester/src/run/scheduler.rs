@@ -162,7 +162,8 @@ impl Run {
             return if rate > 0.0 { self.end_contests() } else { self.reach_time_limit() };
         };
         let may_crash = self.options.nemeses.contains(&Nemesis::Kill);
-        let mut contest = Contest::new(number, self.scheduler.seed, node_count, may_crash);
+        let mut contest =
+            Contest::new((number, contests), self.scheduler.seed, node_count, may_crash);
         self.network.reseed(contest.rng.next());
         self.scheduler.begun.push(number);
         self.scheduler.contest = Some(contest);
