@@ -29,9 +29,9 @@ pub(crate) fn assert_other_programs_pass(name: &str) {
     }
 }
 
-fn released(file: &str) -> String {
+fn released(path: &str) -> String {
     let mut git = harness::command("git");
-    git.args(["show", &format!("{RELEASE}:book/labs/{file}")]).current_dir(root());
+    git.args(["show", &format!("{RELEASE}:{path}")]).current_dir(root());
     harness::run_with_input(&mut git, "").success()
 }
 
@@ -52,13 +52,14 @@ pub(crate) fn assert_released_solutions_pass(name: &str) {
             ("manifest.toml".to_owned(), format!("variant-of = '{name}'").into_bytes()),
             (
                 format!("solution.{extension}"),
-                released(&format!("{stem}.{extension}")).into_bytes(),
+                released(&format!("book/labs/{stem}.{extension}")).into_bytes(),
             ),
         ];
         let folder = LabFolder { name: RELEASE.to_owned(), path: RELEASE.to_owned(), files };
         let old = Lab::read(&folder).unwrap();
         let text = old.program(code_language, Version::Solution, Language::English).unwrap();
         let file = format!("node.{extension}");
-        assert_passes_with(lab, code_language, &text, &[(&file, &released(&file))], RELEASE);
+        let library = released(&format!("examples/lab/{file}"));
+        assert_passes_with(lab, code_language, &text, &[(&file, &library)], RELEASE);
     }
 }
