@@ -138,7 +138,8 @@ impl Lines {
     fn parse_key(&mut self, fields: &Map<String, Value>) -> Result<Vec<u8>, String> {
         check_spelling(fields, "key")?;
         let key = fields.get("key");
-        match (key, *self.has_keys.get_or_insert(key.is_some())) {
+        let has_key = key.is_some();
+        match (key, *self.has_keys.get_or_insert(has_key)) {
             (None, false) => Ok(Vec::new()),
             (Some(key), true) => parse_bytes(key, &mut self.keys, || {
                 format!("\"key\" must be a string or a number, and is {key}")

@@ -2,7 +2,10 @@
 //!
 //! A link has `data-tasks`: the names that `page/book.js` must have stored before the link gets its tick.
 
-use std::{collections::{BTreeMap, BTreeSet}, sync::LazyLock};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    sync::LazyLock,
+};
 
 use tester::translate;
 
