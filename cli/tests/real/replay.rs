@@ -136,7 +136,8 @@ fn a_file_that_cannot_be_used_is_exit_code_2() {
     let mut other = whole;
     other[16] = b'9';
     let refused = refusal(&other);
-    assert!(refused.contains("archipel 9.1.0 wrote it and this is archipel"), "{refused}");
+    let writer = format!("archipel 9{} wrote it and this is", &env!("CARGO_PKG_VERSION")[1..]);
+    assert!(refused.contains(&writer), "{refused}");
     fs::remove_file(&path).unwrap();
     assert!(replay(&path, &[]).1.contains("cannot be read"));
 }

@@ -9,8 +9,8 @@ use crate::{Language, Translated, code::tabs, markdown::escape};
 pub(crate) fn start(lab: &Lab, version: Version, language: Language, up: &str) -> String {
     let (name, editor) = (&lab.name, editor(lab, version, language, up));
     let introduction = language.choose([
-        "The same file works in a terminal:",
-        "Le même fichier fonctionne dans un terminal :",
+        "Or begin in a terminal, with an editor of your own:",
+        "Ou commencez dans un terminal, avec l'éditeur de votre choix :",
     ]);
     let short = if version == Version::ShortStarter { " --short" } else { "" };
     let commands = tabs(CodeLanguage::ALL.map(CodeLanguage::name).map(|code_language| {
