@@ -18,7 +18,6 @@ mod progress;
 mod scenario_options;
 mod search;
 mod single_run;
-#[cfg(unix)]
 mod speed;
 mod summary;
 
