@@ -4,7 +4,10 @@
 use std::collections::BTreeSet;
 
 use clap::Args;
-use command::exit::{CommandError, CommandResult};
+use command::{
+    duration::{MILLISECOND, SECOND, parse_ns},
+    exit::{CommandError, CommandResult},
+};
 use labs::{parse_availability, parse_concurrency, parse_nemeses, workload_named, workloads};
 use runner::{Program, TimeWish};
 use tester::{
@@ -46,7 +49,7 @@ pub(crate) struct RunOptions {
     #[arg(long, value_name = "N", default_value_t = 5.0)]
     rate: f64,
     /// For how long clients send requests; a plain number is seconds. Default: 60s for `test`, 10s for `play`.
-    #[arg(long, value_name = "DURATION", value_parser = parse_duration::<SECOND_NS>)]
+    #[arg(long, value_name = "DURATION", value_parser = parse_duration::<SECOND>)]
     time_limit: Option<u64>,
     /// Run by the wall clock, like Maelstrom. Such a run cannot be repeated.
     #[arg(long)]
@@ -60,14 +63,14 @@ pub(crate) struct RunOptions {
     nemesis: Vec<BTreeSet<Nemesis>>,
     /// The mean duration of a fault, and of the time until the next one; a plain number is seconds.
     #[arg(long, value_name = "DURATION", default_value = "10", help_heading = FAULTS)]
-    #[arg(value_parser = parse_duration::<SECOND_NS>)]
+    #[arg(value_parser = parse_duration::<SECOND>)]
     nemesis_interval: u64,
     /// Aim the faults at single messages, in at most this many short contests between the nodes.
     #[arg(long, value_name = "N", default_value_t = 0, help_heading = FAULTS)]
     contests: u64,
     /// The mean latency between nodes, and to the lab's services such as lin-kv; a plain number is milliseconds.
     #[arg(long, value_name = "DURATION", default_value = "0", help_heading = FAULTS)]
-    #[arg(value_parser = parse_duration::<MILLISECOND_NS>)]
+    #[arg(value_parser = parse_duration::<MILLISECOND>)]
     latency: u64,
     /// How it varies: constant, uniform or exponential.
     #[arg(long, value_name = "NAME", default_value = "constant", help_heading = FAULTS)]
@@ -252,8 +255,8 @@ fn parse_nemesis(text: &str) -> Result<BTreeSet<Nemesis>, String> {
 }
 
 /// Parses a duration into nanoseconds. A plain number counts in this unit.
-fn parse_duration<const UNIT_NS: u64>(text: &str) -> Result<u64, String> {
-    parsers::duration::parse_ns(text, Some(UNIT_NS))
+fn parse_duration<const UNIT: u64>(text: &str) -> Result<u64, String> {
+    parse_ns(text, Some(UNIT))
 }
 
 /// Parses `n1=COMMAND`.

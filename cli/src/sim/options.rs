@@ -3,8 +3,8 @@
 use std::{path::PathBuf, time::Duration};
 
 use clap::Args;
+use command::duration::parse_ns;
 use engine::Fault;
-use parsers::duration::parse_ns;
 
 use super::scenario_options::ScenarioOptions;
 

@@ -4,8 +4,10 @@ use std::sync::LazyLock;
 
 use clap::{Arg, ArgAction, ArgMatches, Args, Command, FromArgMatches};
 use clusters::{OVERRIDES, OptionSpec, Scenario, ScenarioError, ValueKind, scenario_options};
-use command::exit::{CommandError, CommandResult};
-use parsers::duration::{SECOND_NS, parse_ns};
+use command::{
+    duration::{SECOND, parse_ns},
+    exit::{CommandError, CommandResult},
+};
 
 /// The options that most people need. They have a heading of their own, and `archipel play --help` lists no others.
 const COMMON: [&str; 7] = ["seed", "system", "mutant", "no-faults", "actions", "nodes", "clients"];
@@ -73,7 +75,7 @@ fn in_syntax_of_scenario(name: &str, value: &str) -> Result<String, String> {
         return Ok(value.to_owned());
     }
     // As in `archipel lab test`, a plain time limit is seconds.
-    let ns = parse_ns(value, (name == "time-limit").then_some(SECOND_NS))?;
+    let ns = parse_ns(value, (name == "time-limit").then_some(SECOND))?;
     Ok(if ns.is_multiple_of(1_000) {
         format!("{}us", ns / 1_000)
     } else {
