@@ -21,6 +21,9 @@ spec:
     spec:
       # 23 hours. A job that hangs would otherwise prevent all later ones.
       activeDeadlineSeconds: 82800
+      # The backup is written, but an old one cannot be deleted. Each further try would displace that of another day.
+      podFailurePolicy:
+        rules: [{ action: FailJob, onExitCodes: { operator: In, values: [2] } }]
       template:
         metadata:
           # With the label of the nodes, the pod would count as one of them.
