@@ -183,9 +183,6 @@ impl<'s, 'n> Cluster<'s, 'n> {
             Sent::Append(append) if !self.peer(&message.dest).is_cut_off => {
                 let peer = self.peer(&message.dest);
                 let ((success, index), term) = (peer.append(append), peer.term);
-                if success {
-                    self.referee.record_acknowledgement(term, &message.dest, index);
-                }
                 self.send_appended(&message.dest, term, success, index);
             }
             Sent::Reply(body) if message.in_reply_to() == Some(1) => {
@@ -246,7 +243,6 @@ impl<'s, 'n> Cluster<'s, 'n> {
     }
 
     pub(crate) fn send_append(&mut self, leader: &str, append: &Append) {
-        self.referee.record_commit(append.commit);
         self.stage.send(leader, append.to_json());
     }
 

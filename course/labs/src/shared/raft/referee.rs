@@ -1,15 +1,12 @@
-//! [`Referee`]: the rules that hold for every message of the node, in every scene.
+//! [`Referee`]: the rules about votes, which hold for every message of the node in every scene.
 //!
-//! It records what the lab has granted and acknowledged. So a script only has to set a trap and let time pass.
+//! It records what the lab has granted. So a script only has to set a trap and let time pass.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use tester::{language::Language, scenes::Rule, translate};
 
-use super::{
-    messages::{Append, Sent},
-    rules,
-};
+use super::{messages::Sent, rules};
 
 /// A broken rule, and the last sentences of the story.
 pub(crate) type Foul = (Rule, String);
@@ -32,12 +29,6 @@ pub(crate) struct Referee {
     votes_of_node: BTreeMap<u64, Vote>,
     /// For each term, the peers that have voted for the node.
     voters: BTreeMap<u64, BTreeSet<String>>,
-    /// For each term and peer, the highest index that the peer has acknowledged.
-    acknowledged: BTreeMap<u64, BTreeMap<String, usize>>,
-    /// For each term that the node leads, the index of its first entry of that term.
-    first_own_index: BTreeMap<u64, usize>,
-    /// The highest index that the node may take for committed.
-    commit_max: usize,
 }
 
 impl Referee {
@@ -49,36 +40,11 @@ impl Referee {
         self.voters.entry(term).or_default().insert(voter.to_owned());
     }
 
-    /// A leader that the lab plays has told the node that this index is committed.
-    pub(crate) fn record_commit(&mut self, index: usize) {
-        self.commit_max = self.commit_max.max(index);
-    }
-
-    pub(crate) fn record_acknowledgement(&mut self, term: u64, peer: &str, index: usize) {
-        let highest =
-            self.acknowledged.entry(term).or_default().entry(peer.to_owned()).or_default();
-        *highest = index.max(*highest);
-        let on_majority = self.acknowledged_by(term, self.node_count / 2);
-        if self.first_own_index.get(&term).is_some_and(|first| on_majority >= *first) {
-            self.record_commit(on_majority);
-        }
-        // No leader can replace an entry that all nodes have, whatever its term is (§5.4.2).
-        self.record_commit(self.acknowledged_by(term, self.node_count - 1));
-    }
-
     pub(crate) fn record_power_cut(&mut self, lost_records: usize) {
         self.votes_of_node.retain(|_, vote| vote.is_binding);
         for vote in self.votes_of_node.values_mut() {
             vote.lost_records.get_or_insert(lost_records);
         }
-    }
-
-    /// The highest index that this many peers have acknowledged in the term.
-    fn acknowledged_by(&self, term: u64, peer_count: usize) -> usize {
-        let by_peer = self.acknowledged.get(&term).into_iter().flat_map(BTreeMap::values);
-        let mut indexes: Vec<usize> = by_peer.copied().collect();
-        indexes.sort_unstable();
-        indexes.iter().rev().nth(peer_count - 1).copied().unwrap_or(0)
     }
 
     /// # Errors
@@ -89,8 +55,7 @@ impl Referee {
             Sent::Vote { term, is_granted: true } => self.check_vote(*term, Some(dest), true),
             Sent::Append(append) => {
                 self.check_majority(append.term)?;
-                self.check_vote(append.term, None, true)?;
-                self.check_commit(append)
+                self.check_vote(append.term, None, true)
             }
             _ => Ok(()),
         }
@@ -162,34 +127,5 @@ impl Referee {
              mandat que {votes} voix sur {node_count}, la vôtre comprise."
         );
         Err((rules::MAJORITY, sentence))
-    }
-
-    fn check_commit(&mut self, append: &Append) -> Result<(), Foul> {
-        let Append { term, commit, .. } = *append;
-        if let Some(position) = append.entries.iter().position(|entry| entry.term == term) {
-            let index = append.previous.index + 1 + position;
-            let first = self.first_own_index.entry(term).or_insert(index);
-            *first = index.min(*first);
-        }
-        if commit <= self.commit_max {
-            Ok(())
-        } else if commit <= self.acknowledged_by(term, self.node_count / 2) {
-            let sentence = translate!(
-                self.language,
-                "You announced `commit` {commit}, although no entry of term {term} was on a majority yet.",
-                "Vous avez annoncé `commit` {commit}, alors qu'aucune entrée du mandat {term} n'était encore sur \
-             une majorité."
-            );
-            Err((rules::COMMIT_OWN_TERM, sentence))
-        } else {
-            let sentence = translate!(
-                self.language,
-                "You announced `commit` {commit}, although no majority had acknowledged that entry in term \
-             {term}.",
-                "Vous avez annoncé `commit` {commit}, alors qu'aucune majorité n'avait acquitté cette entrée \
-             pendant le mandat {term}."
-            );
-            Err((rules::COMMIT_MAJORITY, sentence))
-        }
     }
 }
