@@ -19,6 +19,8 @@ pub struct Operation {
     pub end: Moment,
     /// True if it belongs to the final phase, after all faults have ended.
     pub is_final: bool,
+    /// True if the node was down or paused at some time while the request was open.
+    pub is_interrupted: bool,
 }
 
 impl Operation {

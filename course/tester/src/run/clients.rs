@@ -73,6 +73,14 @@ impl Clients {
         self.clients.iter().filter_map(|client| Some(client.open?.0))
     }
 
+    /// Notes in the open operations of a node that it has crashed or is paused.
+    pub(super) fn interrupt(&mut self, node: usize) {
+        for (index, _) in self.clients.iter().filter_map(|client| client.open) {
+            let operation = &mut self.history[index];
+            operation.is_interrupted |= operation.node == node;
+        }
+    }
+
     const fn moment(&mut self, ns: u64) -> Moment {
         self.order += 1;
         Moment { order: self.order - 1, ns }
@@ -179,6 +187,7 @@ impl Run {
             start,
             end: start,
             is_final,
+            is_interrupted: self.nodes[node].is_stopped(),
         });
         self.clients.origins.push(RequestOrigin { number, message: self.trace.messages.len() });
         self.trace.add_step(self.now_ns, Event::Request(index));

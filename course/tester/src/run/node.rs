@@ -91,6 +91,10 @@ impl Node {
         self.has_started || self.is_paused
     }
 
+    pub(super) fn is_stopped(&self) -> bool {
+        self.state == NodeState::Down || self.is_paused
+    }
+
     /// True if it can handle a message from this sender now.
     pub(super) fn accepts(&self, from: Party) -> bool {
         let is_for_start = matches!(from, Party::Client(0) | Party::Service(_));
@@ -237,6 +241,7 @@ impl Run {
             self.finish_message(&waiting, Fate::Missed(self.now_ns));
         }
         self.set_timer(index, None);
+        self.clients.interrupt(index);
         self.commands.push_back(Command::Kill(index));
         self.trace.add_step(self.now_ns, Event::Crash(index, unflushed - kept));
         self.begin_if_ready();
@@ -249,6 +254,7 @@ impl Run {
         }
         node.is_paused = is_paused;
         if is_paused {
+            self.clients.interrupt(index);
             self.commands.push_back(Command::Pause(index));
             return self.begin_if_ready();
         }

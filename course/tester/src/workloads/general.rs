@@ -110,11 +110,13 @@ impl WithGeneralRules {
     }
 
     /// Looks for a kind of request that never succeeded. It replaces the workload's own violation, which is then
-    /// usually a consequence.
+    /// usually a consequence. A node that was down or paused owes no reply.
     fn check_kinds(&self, history: &[Operation], successes: &[bool], verdict: &mut Verdict) {
         let mut kinds: BTreeMap<&str, Vec<usize>> = BTreeMap::new();
         for (index, operation) in history.iter().enumerate() {
-            kinds.entry(operation.kind()).or_default().push(index);
+            if !(operation.is_interrupted && operation.outcome == Outcome::Timeout) {
+                kinds.entry(operation.kind()).or_default().push(index);
+            }
         }
         kinds.retain(|_, indexes| !indexes.iter().any(|index| successes[*index]));
         let language = self.options.language;

@@ -52,7 +52,17 @@ impl Script {
             ns: ms * MILLISECOND_NS,
         };
         let (start, end, is_final) = (moment(start, 0), moment(end, 1), self.is_final);
-        self.history.push(Operation { client: node, node, request, outcome, start, end, is_final });
+        let (client, is_interrupted) = (node, false);
+        self.history.push(Operation {
+            client,
+            node,
+            request,
+            outcome,
+            start,
+            end,
+            is_final,
+            is_interrupted,
+        });
         self
     }
 
@@ -212,6 +222,18 @@ fn a_few_failures_under_faults_do_not_show_that_a_request_never_succeeds() {
         assert!(verdict.violation.is_none() && verdict.undecided.is_some());
     }
     script.then(0, write, json!(11)).assert_breaks("never-succeeded", &[10]);
+}
+
+#[test]
+fn requests_that_a_crash_has_left_without_a_reply_do_not_count_as_failures() {
+    let mut script = Script::new(WorkloadKind::UniqueIds);
+    script.options.nemeses.insert(Nemesis::Kill);
+    for _ in 0..10 {
+        script.then(0, generate(), Value::Null);
+    }
+    script.assert_breaks("never-succeeded", &[9]);
+    script.history.iter_mut().for_each(|operation| operation.is_interrupted = true);
+    script.assert_valid();
 }
 
 #[test]
