@@ -12,6 +12,7 @@ import ctypes
 import json
 import os
 import re
+import shutil
 import signal
 import socket
 import subprocess
@@ -84,13 +85,22 @@ def press_ctrl_c(process: subprocess.Popen[str]) -> None:
         os.killpg(process.pid, signal.SIGINT)
 
 
+def remove_when_unused(folder: Path) -> None:
+    """On Windows, the console of a program outlives it for a moment, and keeps its working directory open."""
+    deadline = time.monotonic() + 60
+    while IS_WINDOWS and folder.exists() and time.monotonic() < deadline:
+        shutil.rmtree(folder, ignore_errors=True)
+        time.sleep(0.05)
+    if folder.exists():
+        shutil.rmtree(folder)
+
+
 class Learner(unittest.TestCase):
     """A learner whose folders have spaces and accents in their names."""
 
     def setUp(self) -> None:
-        temporary = tempfile.TemporaryDirectory(prefix="mes tâches ")
-        self.addCleanup(temporary.cleanup)
-        self.folder = Path(temporary.name).resolve()
+        self.folder = Path(tempfile.mkdtemp(prefix="mes tâches ")).resolve()
+        self.addCleanup(remove_when_unused, self.folder)
         self.temporary = self.folder / "tmp"
         self.temporary.mkdir()
         self.variables = {name: value for name, value in os.environ.items() if name != "XDG_STATE_HOME"}
