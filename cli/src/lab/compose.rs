@@ -114,7 +114,7 @@ fn course_dockerfile() -> String {
 pub(super) fn linux_program() -> Option<PathBuf> {
     let running = env::current_exe().ok()?;
     // uv, pipx and npm put a link or a copy on the path.
-    let places = [running.canonicalize().ok(), Some(running.clone())];
+    let places = [dunce::canonicalize(&running).ok(), Some(running.clone())];
     let mut installed = places.into_iter().flatten().map(|path| path.with_file_name(LINUX_PROGRAM));
     installed.find(|path| path.is_file()).or_else(|| cfg!(target_os = "linux").then_some(running))
 }
