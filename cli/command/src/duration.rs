@@ -157,6 +157,7 @@ mod tests {
             assert!(error(wrong).contains("500ms"), "{wrong}");
         }
         assert!(parse("10", None).is_err());
+        assert_eq!(super::parse_ns("99999999w", None).unwrap_err(), "that is too long");
     }
 
     #[test]
