@@ -123,6 +123,16 @@ fn hints_come_one_at_a_time() {
 }
 
 #[test]
+fn a_mistyped_folder_is_named() {
+    let learner = Learner::new();
+    learner.run(".", "lab new echo --python").success();
+    for line in ["lab check ecko", "lab check ecko --lab echo", "lab debug ecko"] {
+        learner.run(".", line).expect(2, "ecko does not exist.");
+    }
+    learner.run(".", "lab check ecko/main.py").expect(2, "ecko/main.py does not exist.");
+}
+
+#[test]
 fn a_missing_interpreter_is_named_with_what_to_install() {
     let learner = Learner::new();
     // The harness starts every program with `env`.

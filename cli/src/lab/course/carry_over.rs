@@ -30,7 +30,7 @@ impl Earlier {
     pub(super) fn at(path: &Path, lab: &Lab, language: Language) -> CommandResult<Self> {
         let usage = |text: String| CommandError::usage(escape_line(&text));
         let main = folder::main_file(path, language).map_err(usage)?;
-        let named = folder::choose_lab(None, folder_of(&main), language).ok();
+        let named = folder::choose_lab(None, &main, language).ok();
         let named = named.map(|named| named.variant_of.as_ref().unwrap_or(&named.name));
         let earlier =
             named.or_else(|| lab.continues.first()).filter(|name| lab.continues.contains(name));

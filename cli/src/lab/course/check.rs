@@ -107,7 +107,7 @@ pub(in crate::lab) fn run(options: &CheckOptions) -> CommandResult {
     if options.lab.is_none() && folder::is_of_a_teacher(&options.path) {
         return options.review(language);
     }
-    let lab = folder::choose_lab(options.lab.as_deref(), options.folder(), language)?;
+    let lab = folder::choose_lab(options.lab.as_deref(), &options.path, language)?;
     options.grading.reports.check_files()?;
     if grading::has_submissions(&options.path) {
         return options.grade_submissions(lab, language);

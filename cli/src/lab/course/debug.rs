@@ -125,7 +125,7 @@ pub(in crate::lab) fn run(options: &DebugOptions) -> CommandResult {
 impl DebugOptions {
     /// The check that finds the failure.
     fn prepare(&self, language: Language) -> CommandResult<Check> {
-        let lab = folder::choose_lab(self.lab.as_deref(), check::folder_of(&self.path), language)?;
+        let lab = folder::choose_lab(self.lab.as_deref(), &self.path, language)?;
         let prepare = || {
             let plan = check::plan(lab, self.scene.as_deref(), self.seed, language)?;
             let own = folder::load(&self.path, language)?;

@@ -23,6 +23,7 @@ use runner::Program;
 use tester::{language::Language, translate};
 
 use super::{
+    check::folder_of,
     extras,
     lab_folder::{self, find_lab},
     modules,
@@ -129,21 +130,25 @@ pub(super) fn write(
     Ok(main)
 }
 
-/// The lab that the user has named, or else that of the folder.
+/// The lab that the user has named, or else that of a folder or of the program in it.
 pub(super) fn choose_lab(
     name: Option<&str>,
-    folder: &Path,
+    given: &Path,
     language: Language,
 ) -> CommandResult<&'static Lab> {
     if let Some(name) = name {
         return find_lab(name, Path::new("."), language);
     }
+    let folder = folder_of(given);
     if is_of_a_teacher(folder) {
         return lab_folder::read_lab(&lab_folder::read_folder(folder, language)?);
     }
     let path = folder.join(LAB_FILE);
     let file = path.display();
     let text = fs::read(&path).map_err(|_| {
+        if !given.exists() {
+            return CommandError::usage(does_not_exist(given, language));
+        }
         CommandError::usage(translate!(
             language,
             "There is no {file}. Go into the folder that `archipel lab new` has written, or name the lab with --lab. \
@@ -187,12 +192,19 @@ fn main_files(folder: &Path) -> Vec<PathBuf> {
         .unwrap_or_else(|| existing(&["main.wasm"]))
 }
 
+fn does_not_exist(path: &Path, language: Language) -> String {
+    let path = path.display();
+    translate!(language, "{path} does not exist.", "{path} n'existe pas.")
+}
+
 /// The file itself, or the program in a folder.
 pub(super) fn main_file(path: &Path, language: Language) -> Result<PathBuf, String> {
     let shown = path.display();
     if !path.is_dir() {
-        let missing = || translate!(language, "{shown} does not exist.", "{shown} n'existe pas.");
-        return path.exists().then(|| path.to_owned()).ok_or_else(missing);
+        return path
+            .exists()
+            .then(|| path.to_owned())
+            .ok_or_else(|| does_not_exist(path, language));
     }
     match main_files(path).as_slice() {
         [file] => Ok(file.clone()),

@@ -174,7 +174,8 @@ impl Watch {
         };
         let (own, language) = (&self.options.path, self.language);
         println!();
-        if !folder::choose_lab(None, &path, language).is_ok_and(|found| found.name == lab.name) {
+        let found = path.is_dir().then(|| folder::choose_lab(None, &path, language));
+        if !matches!(found, Some(Ok(found)) if found.name == lab.name) {
             let text = starter::begin_after(own, lab, check::code_language(own), &path, language)?;
             println!("{}\n", escape_lines(&text));
         }
