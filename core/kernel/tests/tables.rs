@@ -248,7 +248,7 @@ fn tables_behave_like_a_map_through_freezes_flushes_and_crashes() {
     }
 }
 
-/// Counts the pairs that scans have requested from the storage.
+/// Counts the pairs that were requested from the storage.
 #[derive(Debug, Default)]
 struct CountingStorage {
     storage: MapStorage,
@@ -257,6 +257,7 @@ struct CountingStorage {
 
 impl DurableView for CountingStorage {
     fn get(&self, key: &[u8]) -> Result<Option<Bytes>, FatalError> {
+        *self.requested_rows.lock().expect("one thread") += 1;
         self.storage.get(key)
     }
 
@@ -286,6 +287,22 @@ fn a_short_scan_reads_few_rows_of_a_large_storage() {
         *storage.requested_rows.lock().expect("one thread") <= 20,
         "a scan of 10 pairs reads about 10"
     );
+}
+
+#[test]
+fn a_key_that_is_read_and_then_written_or_deleted_is_searched_in_the_storage_once() {
+    let pairs = [b"a", b"b"].map(|key| (full_key(TableId(16), key), Bytes::new()));
+    let storage = Arc::new(CountingStorage {
+        storage: MapStorage(Arc::new(pairs.into())),
+        requested_rows: Mutex::default(),
+    });
+    let mut tables = Tables::new(storage.clone(), TablesMeta::default());
+    assert!(tables.get(TableId(16), b"a").unwrap().is_some());
+    tables.put(TableId(16), b"a", b"new").unwrap();
+    assert!(tables.get(TableId(16), b"b").unwrap().is_some());
+    assert!(tables.delete(TableId(16), b"b").unwrap());
+    assert!(!tables.delete(TableId(16), b"b").unwrap());
+    assert_eq!(*storage.requested_rows.lock().unwrap(), 2);
 }
 
 /// Long runs of keys are written and deleted, so that whole nodes have only deletions, in both layers in memory.

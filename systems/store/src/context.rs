@@ -10,7 +10,7 @@ use bytes::Bytes;
 use kernel::{FatalError, FormatVersion, Rng};
 
 use crate::{
-    commands::lookup_command,
+    commands::CommandSpec,
     hashes::Hash,
     keyspace::{Keyspace, PreviousEntry},
     reply::Reply,
@@ -75,6 +75,7 @@ pub(crate) const NO_SUCH_KEY: &str = "ERR no such key";
 #[derive(Debug)]
 pub(crate) struct CommandContext<'r, 't> {
     pub(crate) keyspace: &'r mut Keyspace<'t>,
+    pub(crate) spec: &'r CommandSpec,
     /// Its name, then its arguments.
     pub(crate) args: &'r [Bytes],
     pub(crate) reply: &'r mut Reply,
@@ -115,8 +116,8 @@ impl<'r> CommandContext<'r, '_> {
     }
 
     /// The name of the command in lower case.
-    pub(crate) fn name(&self) -> &'static str {
-        lookup_command(&self.args[0]).expect("only a known command is executed").name
+    pub(crate) const fn name(&self) -> &'static str {
+        self.spec.name
     }
 
     pub(crate) fn wrong_arity<T>(&self) -> Result<T, CommandError> {

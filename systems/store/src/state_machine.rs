@@ -447,11 +447,11 @@ fn execute_command(
     if !keyspace.tables.is_read_only() && keyspace.publishes_misses() {
         keyspace.notify_misses(spec, args)?;
     }
-    let mut result = spec.execute(&mut CommandContext { keyspace, args, reply, rng });
+    let mut result = spec.execute(&mut CommandContext { keyspace, spec, args, reply, rng });
     if matches!(result, Err(CommandError::Damaged)) && !keyspace.tables.is_read_only() {
         repair::repair_keys(keyspace, spec, args)?;
         reply.restart_command();
-        result = spec.execute(&mut CommandContext { keyspace, args, reply, rng });
+        result = spec.execute(&mut CommandContext { keyspace, spec, args, reply, rng });
     }
     keyspace.tables.add_reply(reply)?;
     match result {

@@ -211,10 +211,23 @@ impl<'t> StoreTables<'t> {
     }
 
     fn write_row(&mut self, table: TableId, key: &[u8], value: &[u8]) -> Result<(), FatalError> {
+        let bytes = self.count_write(table, key, value)?;
+        self.replacing(bytes, |tables| tables.put(table, key, value))
+    }
+
+    /// Adds a timer that does not exist yet, without searching the disk for it.
+    pub(crate) fn insert_timer(&mut self, timer: &[u8]) -> Result<(), FatalError> {
+        self.count_write(TIMERS, timer, &[])?;
+        self.writable().insert(TIMERS, timer, &[]);
+        Ok(())
+    }
+
+    /// Counts the memory of a row that is about to be written, and returns its bytes.
+    fn count_write(&self, table: TableId, key: &[u8], value: &[u8]) -> Result<u64, FatalError> {
         let bytes = (key.len() + value.len()) as u64;
         self.require_room(bytes)?;
         self.memory.count_write(table, key, bytes);
-        self.replacing(bytes, |tables| tables.put(table, key, value))
+        Ok(bytes)
     }
 
     /// Executes a write that adds `bytes` to the tables, and counts the memory of the row that it replaces.

@@ -43,16 +43,21 @@ pub(crate) fn add_chunk_timer(
     cluster_time: ClusterTime,
     object: u64,
 ) -> Result<(), FatalError> {
-    insert(
+    put(
         tables,
         &[&[CHUNK_EXPIRY][..], &cluster_time.0.to_be_bytes(), &object.to_be_bytes()].concat(),
     )
 }
 
-fn insert(tables: &mut StoreTables<'_>, timer: &[u8]) -> Result<(), FatalError> {
-    let next_timer = &mut tables.metadata.next_timers[usize::from(timer[0] - 1)];
-    *next_timer = if *next_timer == 0 { time_of(timer) } else { time_of(timer).min(*next_timer) };
+fn put(tables: &mut StoreTables<'_>, timer: &[u8]) -> Result<(), FatalError> {
+    schedule(&mut tables.metadata, timer);
     tables.put(TIMERS, timer, &[])
+}
+
+/// Makes sure that the next check of the timer's kind is not later than the timer.
+fn schedule(metadata: &mut StoreMetadata, timer: &[u8]) {
+    let next_timer = &mut metadata.next_timers[usize::from(timer[0] - 1)];
+    *next_timer = if *next_timer == 0 { time_of(timer) } else { time_of(timer).min(*next_timer) };
 }
 
 /// Replaces the timer of a key whose expiry has changed.
@@ -67,7 +72,9 @@ pub(crate) fn change_expiry(
         assert!(was_there, "a key with an expiry has a timer");
     }
     if let Some(expiry) = new {
-        insert(tables, &expiry_key(expiry, namespace, key))?;
+        let timer = expiry_key(expiry, namespace, key);
+        schedule(&mut tables.metadata, &timer);
+        tables.insert_timer(&timer)?;
     }
     Ok(())
 }
@@ -85,7 +92,7 @@ pub(crate) fn change_field_timers(
     for timer in field_timer_keys(previous, namespace, key) {
         tables.delete(TIMERS, &timer)?;
     }
-    field_timer_keys(new, namespace, key).try_for_each(|timer| insert(tables, &timer))
+    field_timer_keys(new, namespace, key).try_for_each(|timer| put(tables, &timer))
 }
 
 /// Deletes all timers of a key.

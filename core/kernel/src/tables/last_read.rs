@@ -1,6 +1,6 @@
 //! [`LastRead`]: the last value that was found below the active writes.
 //!
-//! Most commands read a key and then write it, and a write needs the old value for the digest. Without this, the
+//! Most commands read a key and then write or delete it, and the digest needs the old value. Without this, the
 //! storage would be searched twice.
 
 use alloc::{borrow::ToOwned, vec::Vec};

@@ -227,13 +227,7 @@ impl Tables {
         with_full_key(table, key, |full_key| {
             let write = Write::put(full_key, value);
             let (new, before) = (write.totals(), self.active.set(full_key, write));
-            let old = match &before {
-                Some(before) => before.totals(),
-                None => {
-                    let old = self.last_read.get(self.layers(), full_key)?;
-                    old.map(|value| PairTotals::of(full_key, &value))
-                }
-            };
+            let old = self.totals_of(full_key, before.as_ref())?;
             self.undo.record(full_key, before, &self.active);
             self.count_replaced(old);
             self.replace_totals(new, old);
@@ -257,6 +251,19 @@ impl Tables {
             self.undo.record(full_key, before, &self.active);
             self.replace_totals(new, None);
         });
+    }
+
+    /// What a key contributes to the tables, given its active write. `None` if it does not exist.
+    fn totals_of(
+        &self,
+        full_key: &[u8],
+        active: Option<&Write>,
+    ) -> Result<Option<PairTotals>, FatalError> {
+        if let Some(write) = active {
+            return Ok(write.totals());
+        }
+        let value = self.last_read.get(self.layers(), full_key)?;
+        Ok(value.map(|value| PairTotals::of(full_key, &value)))
     }
 
     /// Counts that the old pair was read and hashed.
@@ -288,9 +295,7 @@ impl Tables {
     pub fn delete(&mut self, table: TableId, key: &[u8]) -> Result<bool, FatalError> {
         self.count_read(key, 0)?;
         with_full_key(table, key, |full_key| {
-            let old = self
-                .layers()
-                .with_value(full_key, |value| value.map(|value| PairTotals::of(full_key, value)))?;
+            let old = self.totals_of(full_key, self.active.get(full_key))?;
             if old.is_some() {
                 self.work.write(0)?;
                 self.count_replaced(old);
@@ -360,6 +365,7 @@ impl Tables {
     ///
     /// # Errors
     /// [`FatalError::TooMuchWork`] beyond the limit.
+    #[inline]
     pub fn add_work(&self, work: u64) -> Result<(), FatalError> {
         let within_budget = self.budget.reserve(work);
         self.work.add(work).and(within_budget)

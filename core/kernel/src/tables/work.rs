@@ -83,6 +83,7 @@ impl Meter {
     }
 
     /// Adds work.
+    #[inline]
     pub(super) fn add(&self, work: u64) -> Result<(), FatalError> {
         self.used.set(self.used.get().saturating_add(work));
         if self.is_exceeded() { Err(FatalError::TooMuchWork) } else { Ok(()) }

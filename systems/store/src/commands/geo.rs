@@ -64,8 +64,8 @@ pub(super) fn geoadd(context: &mut CommandContext<'_, '_>) -> CommandResult {
         let score = parse_position(&member[0], &member[1])?.to_score();
         args.extend([Bytes::from(format!("{score}")), member[2].clone()]);
     }
-    let CommandContext { keyspace, reply, rng, .. } = context;
-    sorted_sets::zadd(&mut CommandContext { keyspace, args: &args, reply, rng })
+    let CommandContext { keyspace, spec, reply, rng, .. } = context;
+    sorted_sets::zadd(&mut CommandContext { keyspace, spec, args: &args, reply, rng })
 }
 
 /// Replies something for each member that the command names, or null if it does not exist.
