@@ -83,7 +83,7 @@ impl Reader {
         fs::create_dir_all(folder.join("bin")).unwrap();
         symlink(program(), folder.join("bin/archipel")).unwrap();
         if page.starts_with("docs/lab") {
-            symlink(root().join("examples"), folder.join("examples")).unwrap();
+            symlink(root().join("course"), folder.join("course")).unwrap();
         }
         fs::write(folder.join("film.mkv"), [7; 100_000]).unwrap();
         // Without a terminal, curl would print its progress. A refused request counts as a failed command.
