@@ -112,9 +112,14 @@ fn the_program_weechat_works_unchanged() {
         let mut files = fs::read_dir(&folder).ok()?.flatten().map(|file| file.path());
         files.find(|path| path.to_string_lossy().contains("/weechat_fifo_"))
     };
+    let log = folder.join("logs/irc.here.#general.weechatlog");
     let type_line = |line: &str| {
+        // Others may see the join before WeeChat does, and until then it refuses to send to the room.
+        wait_until("its join", || {
+            fs::read_to_string(&log).is_ok_and(|it| it.contains("has joined"))
+        });
         let pipe = wait_for("its pipe", pipe);
         fs::write(pipe, format!("irc.here.#general *{line}\n")).unwrap();
     };
-    meeting.talk("weeny", type_line, &folder.join("logs/irc.here.#general.weechatlog"));
+    meeting.talk("weeny", type_line, &log);
 }
