@@ -88,6 +88,8 @@ pub(crate) struct ApplierThread<N: Node, S> {
     pub(crate) flush_start: Instant,
     /// By how many bytes the tables had grown then.
     pub(crate) flush_growth_bytes: i64,
+    /// The size of the entries since then. The log keeps them at least until the next flush.
+    pub(crate) unflushed_entry_bytes: u64,
     pub(crate) outputs: Vec<ApplierOutput>,
     pub(crate) last_report: LastReport,
     /// The entry at which an earlier process stopped, until this one has applied it.
@@ -287,13 +289,14 @@ impl<N: Node, S: StateMachine> ApplierThread<N, S> {
         self.deliver_outputs();
         result?;
         self.begin_flush(false);
-        self.delay_writes(bytes_before)?;
+        self.delay_writes(bytes_before, bytes_of(entries))?;
         self.stall_writes()
     }
 
     /// Counts entries that were applied since `start`.
     fn record_applied(&mut self, entries: &[Entry], start: Option<SystemTime>) {
         let bytes = bytes_of(entries);
+        self.unflushed_entry_bytes += bytes;
         self.last_report.bytes_applied += bytes;
         if let Some((traces, start)) = self.shared.traces.as_ref().zip(start) {
             traces.report_applied(entries, start);
@@ -410,13 +413,14 @@ impl<N: Node, S: StateMachine> ApplierThread<N, S> {
             let (database, rewrite) =
                 (Arc::clone(&self.database), std::mem::take(&mut self.should_rewrite));
             self.shared.queues.flushes.push(FlushWork { database, flush, rewrite });
-            self.flush_start = Instant::now();
+            (self.flush_start, self.unflushed_entry_bytes) = (Instant::now(), 0);
         }
         self.shared.has_held_flush.store(self.applier.has_waiting_flush(), Ordering::Relaxed);
     }
 
-    /// Write delay: while the flush is behind, waits in proportion to what was written since `bytes_before`.
-    fn delay_writes(&mut self, bytes_before: u64) -> Result<(), FatalError> {
+    /// Write delay: while the flush is behind, waits in proportion to what was written since `bytes_before`, or to
+    /// the size of the entries if the log is short of space.
+    fn delay_writes(&mut self, bytes_before: u64, entry_bytes: u64) -> Result<(), FatalError> {
         if !self.is_flush_behind() || self.shared.queues.applier.is_closed() {
             return Ok(());
         }
@@ -424,7 +428,11 @@ impl<N: Node, S: StateMachine> ApplierThread<N, S> {
         let room_bytes = backlog_bytes_max(&self.shared.limits).saturating_sub(bytes_before);
         let last_flush = Duration::from_millis(self.shared.metrics.table_flush_ms_last.get());
         let flush_time = last_flush.max(self.flush_start.elapsed()).max(FLUSH_TIME_MIN);
-        let delay = write_delay(written_bytes, room_bytes, flush_time);
+        let mut delay = write_delay(written_bytes, room_bytes, flush_time);
+        if self.is_log_short_of_space() {
+            let room_bytes = self.shared.space.flush_bytes_max();
+            delay = delay.max(write_delay(entry_bytes, room_bytes, flush_time));
+        }
         self.finish_flushes_within(delay.min(FLUSH_POLL))
     }
 
@@ -445,11 +453,20 @@ impl<N: Node, S: StateMachine> ApplierThread<N, S> {
         self.finish_flushes(flushed)
     }
 
-    /// True while half of the writes that may collect wait for a flush.
+    /// True if the log could use up the room before the flush ends. Writes of the same keys fill it, but no memory.
+    fn is_log_short_of_space(&self) -> bool {
+        let space = &self.shared.space;
+        self.unflushed_entry_bytes >= space.flush_bytes_max()
+            && space.gauge().room_bytes() > 0
+            && self.shared.metrics.tables_lack_space.get() == 0
+    }
+
+    /// True while half of the writes that may collect wait for a flush, or the space for them is short.
     fn is_flush_behind(&self) -> bool {
         self.applier.is_flushing()
             && (self.applier.active_bytes() > backlog_bytes_max(&self.shared.limits) / 2
-                || self.must_wait_for_space())
+                || self.must_wait_for_space()
+                || self.is_log_short_of_space())
     }
 
     /// True while more writes wait for a flush than may collect.

@@ -182,6 +182,7 @@ where
         should_flush: false,
         flush_start: std::time::Instant::now(),
         flush_growth_bytes: 0,
+        unflushed_entry_bytes: 0,
         outputs: Vec::new(),
         last_report: LastReport::default(),
         fatal_index: None,
