@@ -13,7 +13,7 @@ use command::{
 use labs::{Addition, CarriedOver, CodeLanguage, Lab};
 use tester::{language::Language, translate};
 
-use super::{check::folder_of, folder};
+use super::folder;
 
 /// How deep the learner's other files may lie in their folder.
 const DEPTH_MAX: usize = 3;
@@ -111,7 +111,7 @@ impl Earlier {
         let carried = carried.expect("the lab continues the earlier one in this language");
         let mut text = self.describe(&carried, language);
         files[0].1 = carried.program;
-        let folder = folder_of(&self.main);
+        let folder = folder::folder_of(&self.main);
         let is_own_folder = folder.join(folder::LAB_FILE).is_file();
         for name in self.other_files(folder, DEPTH_MAX).into_iter().filter(|_| is_own_folder) {
             let own = read(&folder.join(&name))?;

@@ -124,7 +124,7 @@ pub(in crate::lab) fn run(options: &CheckOptions) -> CommandResult {
 
 impl CheckOptions {
     pub(super) fn folder(&self) -> &Path {
-        folder_of(&self.path)
+        folder::folder_of(&self.path)
     }
 
     /// Checks the whole lab in another folder from now on.
@@ -277,15 +277,6 @@ impl CheckOptions {
             )));
         }
         review::run(&self.path, self.seeds, language)
-    }
-}
-
-/// The folder of a lab or of a program.
-pub(super) fn folder_of(path: &Path) -> &Path {
-    match path.parent().filter(|_| !path.is_dir()) {
-        Some(parent) if parent.as_os_str().is_empty() => Path::new("."),
-        Some(parent) => parent,
-        None => path,
     }
 }
 

@@ -23,7 +23,6 @@ use runner::Program;
 use tester::{language::Language, translate};
 
 use super::{
-    check::folder_of,
     extras,
     lab_folder::{self, find_lab},
     modules,
@@ -128,6 +127,15 @@ pub(super) fn write(
         CommandError::from_io_error(&error, message)
     })?;
     Ok(main)
+}
+
+/// The folder of a lab or of a program.
+pub(super) fn folder_of(path: &Path) -> &Path {
+    match path.parent().filter(|_| !path.is_dir()) {
+        Some(parent) if parent.as_os_str().is_empty() => Path::new("."),
+        Some(parent) => parent,
+        None => path,
+    }
 }
 
 /// The lab that the user has named, or else that of a folder or of the program in it.
