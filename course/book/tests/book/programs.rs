@@ -66,6 +66,8 @@ fn programs_in_typescript_print_what_the_pages_show() {
     for node in interpreters("ARCHIPEL_COURSE_NODES", || foreign("node/bin/node")) {
         check_outputs(|path| {
             let mut command = command(&node);
+            // With compilers in other threads, Node 22.6 may hang when it exits (nodejs/node#54918).
+            command.args(["--no-concurrent-recompilation", "--no-concurrent-sparkplug"]);
             // Node needs this option before version 22.18, and later ones ignore it.
             command.arg("--experimental-strip-types").arg(path.with_extension("ts"));
             Some(command)
