@@ -1,7 +1,7 @@
 //! Nodes whose own data fills a small disk: deleting works, returns space and ends the refusal. The tests need
 //! permission to mount a file system.
 
-use std::{fs, os::unix::fs::MetadataExt};
+use std::{fs, os::unix::fs::MetadataExt, time::Duration};
 
 use harness::wait_until;
 use kernel::Rng;
@@ -19,6 +19,9 @@ use crate::{
 
 const MIB: u64 = 1 << 20;
 const ROOM: &str = "archipel_disk_room_bytes";
+/// On a nearly full disk, a write can wait for a whole flush. After 200,000 deletions, a test build needs a quarter of
+/// a minute for that on an idle machine, and over a minute on a busy one. These tests measure space, not time.
+const FLUSH_WAIT_MAX: Duration = Duration::from_mins(10);
 
 /// Nodes of one system, each with a small disk.
 pub(super) struct SmallCluster {
@@ -41,7 +44,9 @@ impl SmallCluster {
             cluster.add_options(&options);
             cluster.start_all();
         } else {
-            cluster.start_all_steady(&[&options[..], &["--request-timeout-ms", "60000"]].concat());
+            let timeout_ms = FLUSH_WAIT_MAX.as_millis().to_string();
+            cluster
+                .start_all_steady(&[&options[..], &["--request-timeout-ms", &timeout_ms]].concat());
             cluster.wait_for_latest_format();
         }
         Self { disks, cluster, redis_ports }
@@ -53,7 +58,7 @@ impl SmallCluster {
     }
 
     fn redis(&self, index: usize) -> Connection {
-        Connection::open(self.redis_ports[index]).unwrap()
+        Connection::open_with_timeout(self.redis_ports[index], FLUSH_WAIT_MAX).unwrap()
     }
 
     /// Fills the disk of a store. Its ballast can still have room for one segment, which the store then uses up itself.

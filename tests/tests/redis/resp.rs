@@ -1,7 +1,7 @@
 //! A connection to a Redis server, with the waits and the form of replies that tests need. That form tells apart types
 //! that clients treat alike, such as a set and an array.
 
-use std::io;
+use std::{io, time::Duration};
 
 use harness::{TIMEOUT, wait_until};
 pub(crate) use resp::encode;
@@ -34,7 +34,11 @@ pub(crate) struct Connection(BlockingConnection);
 
 impl Connection {
     pub(crate) fn open(port: u16) -> io::Result<Self> {
-        BlockingConnection::open(("127.0.0.1", port), TIMEOUT).map(Self)
+        Self::open_with_timeout(port, TIMEOUT)
+    }
+
+    pub(crate) fn open_with_timeout(port: u16, timeout: Duration) -> io::Result<Self> {
+        BlockingConnection::open(("127.0.0.1", port), timeout).map(Self)
     }
 
     /// Sends a command and reads its reply.
