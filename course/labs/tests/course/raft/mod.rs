@@ -88,17 +88,19 @@ fn a_name_selects_only_steps_that_a_generated_scene_has() {
 #[test]
 #[ignore = "takes long: `cargo xtask ci --only real` runs it"]
 fn random_runs_find_mistakes_from_the_messages_alone() {
-    for (lab, name, rule) in [
-        ("raft-vote", "votes twice", "one-vote"),
-        ("raft-vote", "counts a refusal", "majority"),
-        ("raft-log", "acknowledges its whole log", "acknowledge"),
-        ("raft-leaders", "votes for any log", "keep-committed"),
+    let listed = |lab, name, rule| (lab, name, judge::mistake(lab, name), rule);
+    // This mistake of `raft-log` does no harm under one leader, so the runs of that lab cannot show it.
+    let whole_log = judge::edited(
+        "raft-leaders",
+        &[("return True, confirmed", "return True, self.last_index")],
+    );
+    for (lab, name, program, rule) in [
+        listed("raft-vote", "votes twice", "one-vote"),
+        listed("raft-vote", "counts a refusal", "majority"),
+        listed("raft-leaders", "votes for any log", "keep-committed"),
+        ("raft-leaders", "acknowledges its whole log", whole_log, "acknowledge"),
     ] {
-        let grade = judge::grade_text(
-            judge::only_runs(lab),
-            CodeLanguage::Python,
-            &judge::mistake(lab, name),
-        );
+        let grade = judge::grade_text(judge::only_runs(lab), CodeLanguage::Python, &program);
         let failure = grade.first_failure().unwrap_or_else(|| panic!("{name} passes"));
         println!("{name}, seed {:?}:\n{}\n", failure.place.seed(), failure.story);
         assert_eq!(failure.rule, rule, "{name}");
