@@ -7,7 +7,7 @@ use std::{io, time::Duration};
 
 use socket2::{SockRef, TcpKeepalive};
 
-/// True if [`set_silence_timeout`] also closes a connection whose other side is alive but reads nothing.
+/// True if `set_silence_timeout` also closes a connection whose other side is alive but reads nothing.
 pub const DETECTS_STALLED_READERS: bool = cfg!(target_os = "linux");
 
 /// Keepalive counts in whole seconds.

@@ -29,7 +29,7 @@ macro_rules! fail {
     }};
 }
 
-/// A [`Foul`](crate::scenes::Foul) of a model: `foul!(at, ONE_VOTE, "You voted twice.", "Vous avez voté deux fois.")`.
+/// A [`Foul`] of a model: `foul!(at, ONE_VOTE, "You voted twice.", "Vous avez voté deux fois.")`.
 #[macro_export]
 macro_rules! foul {
     ($at:expr, $rule:expr, $english:literal, $french:literal $(,)?) => {
