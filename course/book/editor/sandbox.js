@@ -17,6 +17,8 @@ import { runWorker } from "./worker.js";
 
 /** A turn hangs after so many ticks. They are counted, because the clock also runs while a laptop sleeps. */
 const [TICK_MS, TICKS_MAX] = [250, 20];
+/** A lesson's program does all its work in one turn, which can take many seconds on a slow machine. */
+const LESSON_TICKS_MAX = 120;
 
 const FRAME = `<meta http-equiv="Content-Security-Policy"
   content="default-src 'none'; script-src 'unsafe-inline' 'unsafe-eval' blob:; worker-src blob:">
@@ -70,12 +72,13 @@ async function startWorker(setup) {
  * @returns {Promise<{ response?: unknown, hangsIn?: number }>}
  */
 function exchange(port, request, onProgress, signal) {
+  const ticksMax = request.ask === "run" ? LESSON_TICKS_MAX : TICKS_MAX;
   let [turn, ticks, timer] = [0, 0, 0];
   return new Promise((resolve, reject) => {
     signal.onabort = () => reject(new Error(texts.stopped));
     timer = setInterval(() => {
       ticks += 1;
-      if (turn > 0 && ticks > TICKS_MAX) resolve({ hangsIn: turn });
+      if (turn > 0 && ticks > ticksMax) resolve({ hangsIn: turn });
     }, TICK_MS);
     port.onmessage = ({ data }) => {
       if (typeof data === "number") [turn, ticks] = [data, 0];

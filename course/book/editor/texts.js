@@ -26,7 +26,7 @@ const ENGLISH = {
   checkEnded: "This check has ended. Check again.",
   cannotRun: "To run programs in this page, open the whole address that `archipel learn` has printed.",
   noPromises: "This browser cannot check a program with `async` or promises. Use callbacks, or a recent Chrome.",
-  hangs: "The program has computed for 5 seconds without a pause, so it was stopped. Look for an endless loop.",
+  hangs: "The program has computed for too long without a pause, so it was stopped. Look for an endless loop.",
   floods: "The program does not stop printing or waiting, so it was stopped.",
   unavailable: "This page does not have",
   line: "line",
@@ -64,7 +64,7 @@ const FRENCH = {
   cannotRun: "Pour lancer des programmes dans cette page, ouvrez l'adresse entière affichée par `archipel learn`.",
   noPromises: "Ce navigateur ne peut pas vérifier un programme avec `async` ou des promesses. Utilisez des fonctions "
     + "de rappel, ou une version récente de Chrome.",
-  hangs: "Le programme a calculé 5 secondes sans pause : il a été arrêté. Cherchez une boucle infinie.",
+  hangs: "Le programme a calculé trop longtemps sans pause : il a été arrêté. Cherchez une boucle infinie.",
   floods: "Le programme n'en finit pas d'afficher ou d'attendre : il a été arrêté.",
   unavailable: "Cette page ne dispose pas de",
   line: "ligne",
