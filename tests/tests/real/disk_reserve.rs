@@ -19,8 +19,8 @@ use crate::{
 
 const MIB: u64 = 1 << 20;
 const ROOM: &str = "archipel_disk_room_bytes";
-/// On a nearly full disk, a write can wait for a whole flush. After 200,000 deletions, a test build needs a quarter of
-/// a minute for that on an idle machine, and over a minute on a busy one. These tests measure space, not time.
+/// On a nearly full disk, a write can wait for a whole flush. After 200,000 deletions, that takes a test build more
+/// than ten seconds, and longer on a busy machine. These tests measure space, not time.
 const FLUSH_WAIT_MAX: Duration = Duration::from_mins(10);
 
 /// Nodes of one system, each with a small disk.
