@@ -51,6 +51,10 @@ impl Raft {
             (self.hard_state.term, self.hard_state.vote),
             "a changed term or vote is persisted with the input that changed it"
         );
+        assert!(
+            !self.is_all_durable() || self.durability.durable_index() == last,
+            "the whole log is durable when no write is in flight"
+        );
     }
 
     /// Asserts that the hard state may replace the one that was written last (figure 2).

@@ -50,6 +50,7 @@ const RAFT_MUTANTS: &[(&str, BugKind, &str)] = &[
     ("b24", Liveness, "--seed 2"),
     ("b25", Safety, "--seed 18 --nodes 3 --clients 4 --think-time 30ms --no-fifo --log-latency 40ms \
         --no-majority-check --weights partition-leader=2,triggered-fault=2,partition-every-leader=1,transfer-storm=1"),
+    ("b26", Assertion, "--seed 2"),
     ("b27", Assertion, "--seed 3"),
     ("b28", Assertion, "--seed 2"),
     ("b29", Safety, "--seed 5"),
@@ -87,9 +88,6 @@ const RAFT_MUTANTS: &[(&str, BugKind, &str)] = &[
     ("b72", Safety, "--seed 12 --nodes 3 --weights isolate=1,partition-leader=2,compact=2,transfer-storm=1"),
 ];
 
-/// No scenario is known that shows this one: the next write hides its effect.
-const NOT_CAUGHT: &str = "b26";
-
 fn parse(text: &str) -> Scenario {
     text.parse().unwrap_or_else(|malformed| panic!("{text}: {malformed}"))
 }
@@ -115,10 +113,7 @@ fn the_simulator_finds_every_mutant_of_a_system() {
 fn every_mutant_of_raft_has_a_known_seed() {
     let names = MUTANTS.iter().filter(|mutant| mutant.is_in_raft()).map(|mutant| mutant.name);
     let known = RAFT_MUTANTS.iter().map(|(name, ..)| *name);
-    assert_eq!(
-        known.collect::<Vec<&str>>(),
-        names.filter(|name| *name != NOT_CAUGHT).collect::<Vec<&str>>()
-    );
+    assert_eq!(known.collect::<Vec<&str>>(), names.collect::<Vec<&str>>());
 }
 
 #[test]
