@@ -4,8 +4,9 @@
 use std::{
     collections::{BTreeMap, BTreeSet},
     fs,
+    os::unix::process::ExitStatusExt,
     path::{Path, PathBuf},
-    process::{Command, Output, Stdio},
+    process::{Command, ExitStatus, Output, Stdio},
 };
 
 use super::mutant::Mutant;
@@ -184,13 +185,21 @@ impl MutantWorkspace {
         if ran.status.success() {
             return Ok(String::from_utf8_lossy(&ran.stdout).into_owned());
         }
-        // A bug that crashes the process, for example by running out of memory or stack, counts as found.
+        if !is_crash(ran.status) {
+            return Err(format!("{} ended with {}", runner.display(), ran.status));
+        }
         Ok(format!("seeds 0\nkind crash\nwhat the process ended with {}", ran.status))
     }
 
     fn code(&self) -> PathBuf {
         self.folder.join("code")
     }
+}
+
+/// True if the process has run out of stack or memory, which counts as a found bug: it ends with SIGABRT, SIGKILL or
+/// SIGSEGV. A runner that fails or is interrupted has found nothing.
+fn is_crash(status: ExitStatus) -> bool {
+    matches!(status.signal(), Some(6 | 9 | 11))
 }
 
 /// Runs `git apply` in `folder`, which git must not treat as part of a repository.
@@ -263,8 +272,16 @@ pub(super) fn write(path: &Path, text: &str) -> Result<(), String> {
 
 #[cfg(test)]
 mod tests {
-    use super::manifest;
-    use std::collections::BTreeSet;
+    use super::{is_crash, manifest};
+    use std::{collections::BTreeSet, process::Command};
+
+    #[test]
+    fn a_runner_that_fails_or_is_interrupted_has_found_no_bug() {
+        let crashes =
+            |script| is_crash(Command::new("sh").args(["-c", script]).status().expect("sh"));
+        assert!(crashes("kill -KILL $$"));
+        assert!(!crashes("kill -TERM $$") && !crashes("exit 101"));
+    }
 
     #[test]
     fn a_manifest_gets_other_members_and_keeps_the_rest() {
