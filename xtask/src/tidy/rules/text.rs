@@ -68,7 +68,9 @@ fn names_this_machine(line: &str, root: &str) -> bool {
     HOMES.iter().copied().chain(roots).any(|folder| {
         let mut offsets = line.match_indices(folder);
         offsets.any(|(offset, _)| {
-            !line[..offset].ends_with(|c| is_word(c) || matches!(c, '.' | '~' | '}'))
+            let is_whole =
+                folder.ends_with('/') || !line[offset + folder.len()..].starts_with(is_word);
+            is_whole && !line[..offset].ends_with(|c| is_word(c) || matches!(c, '.' | '~' | '}'))
         })
     })
 }
@@ -111,6 +113,7 @@ mod tests {
     fn no_path_is_of_one_machine() {
         assert_eq!(lines("a.md", &format!("see {}me/a\n", HOMES[0])), [1]);
         assert_eq!(lines("a.md", "see /somewhere/archipel/raft and core/raft/src\n"), [1]);
+        assert_eq!(lines("a.md", "see /somewhere/archipelago\n"), NOWHERE);
         assert_eq!(lines("a.md", "see ./docs/up.svg and GET /kv/home/key\n"), NOWHERE);
     }
 }
