@@ -19,8 +19,9 @@ use crate::{FoundBug, RunOutcome, Scenario};
 use decision::Decision;
 use step::Step;
 
-/// A candidate must not run longer than this.
-const RUN_TIMEOUT: Duration = Duration::from_secs(10);
+/// A candidate that does not end is abandoned after a sixth of the whole time, but not before this. So more time also
+/// helps on a machine that is too busy to finish any candidate this soon.
+const RUN_TIMEOUT_MIN: Duration = Duration::from_secs(10);
 
 /// How many seeds for the random events are tried with each step.
 const SEEDS_PER_STEP: u64 = 12;
@@ -97,6 +98,7 @@ pub fn shrink(
         smallest: (scenario.clone(), outcome.clone()),
         tries: 0,
         deadline: Instant::now() + at_most,
+        run_timeout: RUN_TIMEOUT_MIN.max(at_most / 6),
         on_smaller: &mut on_smaller,
     };
     while shrinker.try_steps() || shrinker.try_steps_with_other_seeds() {}
@@ -111,6 +113,7 @@ struct Shrinker<'a> {
     smallest: (Scenario, RunOutcome),
     tries: u64,
     deadline: Instant,
+    run_timeout: Duration,
     on_smaller: &'a mut dyn FnMut(&Scenario, &RunOutcome),
 }
 
@@ -155,7 +158,7 @@ impl Shrinker<'_> {
                 continue;
             };
             self.tries += 1;
-            if let Some(outcome) = run_within(&simpler, RUN_TIMEOUT)
+            if let Some(outcome) = run_within(&simpler, self.run_timeout)
                 && outcome.hash == self.smallest.1.hash
                 && outcome.bug == self.smallest.1.bug
             {
@@ -177,7 +180,7 @@ impl Shrinker<'_> {
     /// Adopts the scenario if it shows the same bug and is not more complex than `complexity_max`.
     fn try_scenario(&mut self, scenario: Scenario, complexity_max: u64) -> bool {
         self.tries += 1;
-        let Some(outcome) = run_within(&scenario, RUN_TIMEOUT) else {
+        let Some(outcome) = run_within(&scenario, self.run_timeout) else {
             return false;
         };
         let is_found =
