@@ -53,7 +53,9 @@ impl FormatVersion {
     /// 13. No new bytes, but the store changes a member of a collection with less counted work, and a score in place.
     /// 14. Calls that share the key of a lock withdraw from it one by one. An entry is refused if its results take far
     ///     more memory than its input. Times from an absurd clock are distrusted. A flush may have a journal.
-    pub const LATEST: Self = Self(14);
+    /// 15. Leases keep their remaining time when the leader changes. Published messages have a limit in bytes, and
+    ///     expire. A chat room's history keeps its readers when the room's modes lapse.
+    pub const LATEST: Self = Self(15);
 
     /// The format that the group writes, according to its tables.
     ///
