@@ -1,10 +1,11 @@
 # Five nodes of the distributed hash table, each in its own container.
 #
 #   docker compose -f deploy/compose-dht.yaml up --build --detach --wait
-#   docker exec dht-node1 archipel dht put hello   # prints an id
+#   docker exec dht-node1 archipel dht put hello
 #   docker kill dht-node2 dht-node3
-#   docker exec dht-node1 archipel dht get ID      # the other nodes have the value
+#   docker exec dht-node1 archipel dht get ID
 #
+# `put` prints the id, and `get` finds the value on the remaining nodes.
 # The older docker-compose has no option --wait: leave it out.
 
 # Only the first node builds the image: parallel builds of one name fail.

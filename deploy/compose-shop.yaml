@@ -1,7 +1,10 @@
 # The shop and the bank of the course, with a page to buy animals and to inject faults: http://localhost:3600
 #
 #   docker compose -f deploy/compose-shop.yaml up --build --detach --wait
-#   docker kill shop && docker start shop          # the whole shop crashes: all orders are kept
+#
+# If the whole shop crashes, all orders are kept:
+#
+#   docker kill shop && docker start shop
 #
 # SHOP_BY chooses how shop and bank communicate: rpc, actors, saga or single-log. Each has its own data.
 #
