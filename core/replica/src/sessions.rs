@@ -48,6 +48,9 @@ pub const RESPONSE_BYTES_MAX: usize = 4096;
 /// The most clients that are checked for each entry.
 const EXPIRIES_PER_ENTRY: usize = 8;
 
+/// How long an expired client waits for an entry before a tick is requested. A busy group then needs none.
+const TICK_DELAY: Duration = Duration::from_secs(60);
+
 const VERSION: u8 = 1;
 const VERSION_WITH_FINGERPRINT: u8 = 2;
 
@@ -108,6 +111,11 @@ impl Sessions {
     /// A [`FatalError`] if the tables cannot be read or are malformed.
     pub(crate) fn rebuild(view: &ReadView) -> Result<Self, FatalError> {
         Ok(Self { next_expiry: first_expiry(&view.scan(EXPIRIES, &[], None, 1)?)? })
+    }
+
+    /// When a tick is needed, so that clients also expire in a group without commands.
+    pub(crate) fn deadline(&self) -> Option<ClusterTime> {
+        self.next_expiry.map(|expiry| expiry.after(TICK_DELAY))
     }
 
     /// Checks whether `session` belongs to a retry of an earlier command.

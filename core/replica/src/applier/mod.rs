@@ -92,7 +92,7 @@ pub enum ApplierOutput {
         index: Index,
         /// The last entry that the durable tables contain.
         durable: Index,
-        /// The cluster time at which the state machine next has something to expire.
+        /// The cluster time at which the state machine or the sessions next have something to expire.
         next_deadline: Option<ClusterTime>,
     },
 }
@@ -685,7 +685,7 @@ impl<S: StateMachine> Applier<S> {
         ApplierOutput::Applied {
             index: self.applied().index,
             durable: self.durable,
-            next_deadline: self.next_deadline,
+            next_deadline: self.next_deadline.into_iter().chain(self.sessions.deadline()).min(),
         }
     }
 

@@ -12,10 +12,30 @@ use super::{
     head, in_session, minutes, number, peer,
 };
 use crate::{
+    applier::ApplierOutput,
     formats,
     map_storage::MapStorage,
     sessions::{EXPIRIES, SESSIONS, WINDOW},
 };
+
+#[test]
+fn sessions_expire_without_further_commands() {
+    let mut applier = applier(peer(1), &MapStorage::default());
+    let commands = (1..=20).map(|index| Entry::new(in_session(index, index.into(), 1), &[7, 5]));
+    let mut outputs = Vec::new();
+    applier.apply(&commands.collect::<Vec<_>>(), &mut outputs).unwrap();
+    while let Some(ApplierOutput::Applied { index, next_deadline: Some(cluster_time), .. }) =
+        outputs.pop()
+    {
+        assert!(index.0 < 40 && cluster_time <= minutes(81), "tick {index} at {cluster_time}");
+        let tick =
+            EntryHead { kind: EntryKind::Tick, cluster_time, origin: None, ..head(index.0 + 1) };
+        applier.apply(&[Entry::new(tick, &[])], &mut outputs).unwrap();
+    }
+    for table in [SESSIONS, EXPIRIES] {
+        assert_eq!(applier.current_view().scan(table, &[], None, 1).unwrap(), []);
+    }
+}
 
 #[test]
 fn only_the_incarnation_that_sent_the_request_gets_the_response() {
