@@ -32,6 +32,7 @@ const PAGES: &[(&str, &str)] = &[
     ("upgrade", include_str!("../../docs/deploy/upgrade.md")),
     ("compatibility", include_str!("../../docs/compatibility.md")),
     ("disks", include_str!("../../docs/deploy/disks.md")),
+    ("overhead", include_str!("../../docs/deploy/overhead.md")),
     ("watch", include_str!("../../docs/deploy/watch.md")),
     ("page", include_str!("../../docs/page.md")),
     ("backups", include_str!("../../docs/deploy/backups.md")),

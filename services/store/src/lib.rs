@@ -12,6 +12,7 @@ mod chunks;
 mod disk_waits;
 mod excess_replies;
 mod invalidations;
+mod message_backlog;
 mod node_reporter;
 mod subscribers;
 mod waiters;
@@ -301,10 +302,7 @@ impl StoreService {
     pub async fn subscribe(self: &Arc<Self>) -> Result<Subscription, RequestError> {
         let next =
             PubSubMessage::next(&self.local_view().await?).map_err(|_| RequestError::Stopped)?;
-        let subscription = self.waiters.subscribers.add(Arc::clone(self), next);
-        // Messages may have been published since the view.
-        self.waiters.wakeups.wake();
-        Ok(subscription)
+        Ok(self.waiters.subscribers.add(Arc::clone(self), next))
     }
 
     /// Begins client-side caching: the client is told when keys change that it has read, or keys with these prefixes,

@@ -2,7 +2,6 @@
 
 use std::{
     collections::{BTreeMap, BTreeSet},
-    ops::Range,
     sync::{
         Arc, Mutex, MutexGuard, PoisonError,
         atomic::{AtomicBool, AtomicU64, AtomicUsize, Ordering},
@@ -11,10 +10,10 @@ use std::{
 
 use bytes::Bytes;
 use kernel::{FatalError, FormatVersion, ReadView};
-use store::{NODES_REPORT, PubSubMessage, SubscriptionKind, glob};
+use store::{NODES_REPORT, PubSubMessage, PublishedMessages, SubscriptionKind, glob};
 use tokio::sync::mpsc;
 
-use super::StoreService;
+use super::{StoreService, message_backlog::MessageBacklog};
 
 /// The largest queue of a subscriber, in bytes.
 const QUEUE_BYTES_MAX: usize = 32 << 20;
@@ -22,8 +21,8 @@ const QUEUE_BYTES_MAX: usize = 32 << 20;
 /// The memory of a message besides its payload and its channel's name.
 const MESSAGE_BYTES: usize = 128;
 
-/// Publishers wait while so many messages are not in the queues yet. The store keeps five times as many.
-const BACKLOG_MAX: u64 = 4096;
+/// How many messages are put into the queues under one lock. An entry can publish millions.
+const MESSAGES_PER_LOCK: usize = 256;
 
 /// What a client subscribes to.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -70,9 +69,8 @@ pub struct PushedMessage {
 pub(super) struct Subscribers {
     state: Mutex<State>,
     has_any: AtomicBool,
-    /// The number of the first message that is not in the queues yet, and the one after the last that was published.
-    next_message: AtomicU64,
-    published_end: AtomicU64,
+    /// The thread that applies entries takes this lock, so nobody holds it for long.
+    backlog: Mutex<MessageBacklog>,
     next_number: AtomicU64,
     /// A lower limit of the queues on nodes with little memory, in bytes; 0 for none.
     pub(super) queue_bytes_max: AtomicUsize,
@@ -122,16 +120,24 @@ impl Subscribers {
         !self.has_any.load(Ordering::SeqCst)
     }
 
-    /// Notes which messages an entry has published. True if there are some, and subscribers.
-    pub(super) fn note_messages(&self, messages: &Range<u64>) -> bool {
-        self.published_end.store(messages.end, Ordering::Relaxed);
-        !messages.is_empty() && !self.is_empty()
+    fn backlog(&self) -> MutexGuard<'_, MessageBacklog> {
+        self.backlog.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Keeps the messages of an entry if there are subscribers, and returns true then.
+    pub(super) fn note_messages(&self, messages: PublishedMessages) -> bool {
+        let mut backlog = self.backlog();
+        backlog.add(messages);
+        let has_subscribers = !self.is_empty();
+        if !has_subscribers {
+            backlog.clear();
+        }
+        has_subscribers
     }
 
     /// True if messages are published faster than they are put into the queues.
     pub(super) fn are_behind(&self) -> bool {
-        let next = self.next_message.load(Ordering::Relaxed);
-        !self.is_empty() && self.published_end.load(Ordering::Relaxed) > next + BACKLOG_MAX
+        !self.is_empty() && self.backlog().is_long()
     }
 
     pub(super) fn add(&self, service: Arc<StoreService>, first: u64) -> Subscription {
@@ -145,9 +151,6 @@ impl Subscribers {
             queued_bytes: Arc::clone(&queued_bytes),
         };
         let mut state = self.state();
-        if state.all.is_empty() {
-            self.next_message.store(first, Ordering::Relaxed);
-        }
         state.all.insert(number, subscriber);
         self.has_any.store(true, Ordering::SeqCst);
         Subscription { service, number, receiver, queued_bytes }
@@ -191,20 +194,20 @@ impl Subscribers {
             return Ok(());
         }
         self.marks_shards.store(FormatVersion::of_group(view)? >= NODES_REPORT, Ordering::Relaxed);
+        let (next, delivery) = (PubSubMessage::next(view)?, self.delivery());
         loop {
-            let (next, delivery) = (self.next_message.load(Ordering::Relaxed), self.delivery());
-            let Some((messages, end)) = PubSubMessage::since(view, next)? else {
-                // Messages were lost. All subscribers are disconnected, so that they notice.
-                self.state().all.values_mut().for_each(|subscriber| subscriber.sender = None);
-                self.next_message.fetch_max(PubSubMessage::next(view)?, Ordering::Relaxed);
+            let (entry, lost_end) = self.backlog().take(next);
+            if lost_end > 0 {
+                self.state().disconnect_before(lost_end);
+            }
+            let Some(entry) = entry else {
                 return Ok(());
             };
-            if messages.is_empty() {
-                return Ok(());
+            let mut messages = entry.numbers().zip(entry.copies()).peekable();
+            while messages.peek().is_some() {
+                let (some, mut state) = (messages.by_ref().take(MESSAGES_PER_LOCK), self.state());
+                some.for_each(|message| state.send(message, delivery));
             }
-            let mut state = self.state();
-            (next..).zip(messages).for_each(|message| state.send(message, delivery));
-            self.next_message.fetch_max(end, Ordering::Relaxed);
         }
     }
 }
@@ -233,6 +236,12 @@ impl State {
                 subscriber.send(&message, delivery);
             }
         }
+    }
+
+    /// Disconnects the subscribers that began before a message, so that they notice that earlier ones were lost.
+    fn disconnect_before(&mut self, number: u64) {
+        let affected = self.all.values_mut().filter(|subscriber| subscriber.first < number);
+        affected.for_each(|subscriber| subscriber.sender = None);
     }
 
     fn remove_from_index(&mut self, filter: &ChannelFilter, number: u64) {
@@ -331,6 +340,9 @@ impl Drop for Subscription {
         let filters = state.all.remove(&self.number).map(|it| it.filters).unwrap_or_default();
         filters.iter().for_each(|filter| state.remove_from_index(filter, self.number));
         subscribers.has_any.store(!state.all.is_empty(), Ordering::SeqCst);
+        if state.all.is_empty() {
+            subscribers.backlog().clear();
+        }
         drop(state);
         filters.iter().for_each(|filter| self.service.reporter.remove(filter));
     }

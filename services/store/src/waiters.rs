@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use service::LocalNode;
-use store::{ChangeListener, EntryChanges};
+use store::{ChangeListener, EntryChanges, PublishedMessages};
 
 use super::{
     blocked_pops::BlockedPops, blocked_reads::BlockedReads, invalidations::InvalidationTable,
@@ -67,8 +67,13 @@ impl ChangeListener for Waiters {
                 self.pops.has_groups() || changes.leaves_key(*database, key)
             });
         }
-        let has_messages = self.subscribers.note_messages(&changes.messages);
-        if self.invalidations.note_entry(changes) || has_messages {
+        if self.invalidations.note_entry(changes) {
+            self.wakeups.wake();
+        }
+    }
+
+    fn note_messages(&self, messages: PublishedMessages) {
+        if self.subscribers.note_messages(messages) {
             self.wakeups.wake();
         }
     }

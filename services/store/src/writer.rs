@@ -18,8 +18,8 @@ use super::{
 /// The most writes in an entry, and their total size in bytes.
 const WRITES_MAX: (usize, usize) = (1024, 512 << 10);
 
-/// A published message counts as so many more bytes. An entry then has a fifth of those that the store keeps for
-/// subscribers at most.
+/// A published message counts as so many more bytes. An entry then has a fifth of those that a member of an
+/// earlier version keeps for its subscribers at most.
 const MESSAGE_BYTES: usize = 128;
 
 /// How long a write waits at most while the subscribers of its node are behind, and how often it checks that.

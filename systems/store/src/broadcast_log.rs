@@ -12,14 +12,21 @@ use kernel::{ClusterTime, FatalError, ReadView, TableId};
 
 use crate::{
     metadata::StoreMetadata,
+    overhead::OverheadKind,
     tables::{INVALIDATIONS, MESSAGES, StoreTables},
 };
 
 /// For how long an entry is kept for nodes that have not read it yet.
-const RETENTION_NS: u64 = 10_000_000_000;
+pub(crate) const RETENTION_NS: u64 = 10_000_000_000;
 
 /// The most entries that are kept.
 const ENTRIES_MAX: u64 = 20_000;
+
+/// The most bytes of invalidations that are kept.
+pub(crate) const INVALIDATIONS_BYTES_MAX: u64 = 16 << 20;
+
+/// The most expired entries that a tick removes.
+const REMOVED_PER_TICK: u64 = 1024;
 
 /// The most entries that are read at once.
 const READ_MAX: usize = 256;
@@ -27,7 +34,7 @@ const READ_MAX: usize = 256;
 /// The two logs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum BroadcastLog {
-    /// Published messages and keyspace events.
+    /// Published messages and keyspace events. Only earlier versions read them; since format 15 only numbers are taken.
     Messages = 0,
     /// Changed keys, an entry of this log for each log entry that changed some.
     Invalidations = 1,
@@ -67,9 +74,30 @@ impl BroadcastLog {
             if end - first < ENTRIES_MAX && added_at.saturating_add(RETENTION_NS) > now.0 {
                 return Ok(());
             }
-            tables.delete(self.table(), &first.to_be_bytes())?;
-            tables.metadata.broadcast_logs[self as usize].0 += 1;
+            self.remove_first(tables)?;
         }
+        Ok(())
+    }
+
+    /// Takes the next number of an empty log without adding an entry.
+    pub(crate) const fn skip(self, metadata: &mut StoreMetadata) {
+        let next = self.retained(metadata).1 + 1;
+        metadata.broadcast_logs[self as usize] = (next, next);
+    }
+
+    fn remove_first(self, tables: &mut StoreTables<'_>) -> Result<(), FatalError> {
+        let first = self.retained(&tables.metadata).0;
+        tables.metadata.broadcast_logs[self as usize].0 += 1;
+        tables.delete(self.table(), &first.to_be_bytes()).map(drop)
+    }
+
+    /// Removes all entries of earlier formats, which counts as no work.
+    pub(crate) fn clear(self, tables: &mut StoreTables<'_>) -> Result<(), FatalError> {
+        let (first, end) = self.retained(&tables.metadata);
+        for number in first..end {
+            tables.uncounted(|tables| tables.delete(self.table(), &number.to_be_bytes()))?;
+        }
+        tables.metadata.broadcast_logs[self as usize].0 = end;
         Ok(())
     }
 
@@ -96,4 +124,34 @@ impl BroadcastLog {
     pub(crate) fn next(self, view: &ReadView) -> Result<u64, FatalError> {
         Ok(self.retained(&StoreMetadata::of(view)?).1)
     }
+}
+
+/// Adds invalidations, and removes the oldest ones beyond the limit. A node that misses some invalidates all keys.
+pub(crate) fn append_invalidations(
+    tables: &mut StoreTables<'_>,
+    now: ClusterTime,
+    entry: &[u8],
+) -> Result<(), FatalError> {
+    BroadcastLog::Invalidations.append(tables, now, entry)?;
+    if let Some(overhead) = &mut tables.overhead {
+        overhead.invalidations_expire_at = ClusterTime(now.0.saturating_add(RETENTION_NS));
+    }
+    while tables.overhead_bytes(OverheadKind::Invalidations) > INVALIDATIONS_BYTES_MAX {
+        BroadcastLog::Invalidations.remove_first(tables)?;
+    }
+    Ok(())
+}
+
+/// Removes some invalidations once the latest one has expired. Until then, new ones remove the old ones.
+pub(crate) fn expire_invalidations(
+    tables: &mut StoreTables<'_>,
+    now: ClusterTime,
+) -> Result<(), FatalError> {
+    if tables.overhead.is_some_and(|overhead| overhead.invalidations_expire_at <= now) {
+        let (first, end) = BroadcastLog::Invalidations.retained(&tables.metadata);
+        for _ in first..end.min(first + REMOVED_PER_TICK) {
+            BroadcastLog::Invalidations.remove_first(tables)?;
+        }
+    }
+    Ok(())
 }

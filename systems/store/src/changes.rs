@@ -14,7 +14,11 @@ use alloc::{format, vec::Vec};
 use bytes::Bytes;
 use kernel::{ClusterTime, DecodeError, FatalError, ReadView, Reader, Wire, Writer};
 
-use crate::{broadcast_log::BroadcastLog, listener::KeyHash, tables::StoreTables};
+use crate::{
+    broadcast_log::{BroadcastLog, append_invalidations},
+    listener::KeyHash,
+    tables::StoreTables,
+};
 
 /// For how long changes are recorded after a [`Command::Track`](crate::Command), in nanoseconds.
 pub const TRACKING_NS: u64 = 10_000_000_000;
@@ -109,13 +113,13 @@ impl ChangedKeys {
         }
         if self.all_changed {
             let all = Invalidations { cluster_time: now, ..Invalidations::default() };
-            return BroadcastLog::Invalidations.append(tables, now, &all.to_bytes());
+            return append_invalidations(tables, now, &all.to_bytes());
         }
         self.begin_batch(0);
         self.by_writers.push((0, self.keys));
         for (writer, keys) in self.by_writers.into_iter().filter(|(_, keys)| !keys.is_empty()) {
             let changes = Invalidations { cluster_time: now, keys, writer };
-            BroadcastLog::Invalidations.append(tables, now, &changes.to_bytes())?;
+            append_invalidations(tables, now, &changes.to_bytes())?;
         }
         Ok(())
     }

@@ -5,9 +5,11 @@ use alloc::collections::BTreeMap;
 use kernel::{FatalError, ReadView, tables::each_row};
 
 use crate::{
-    broadcast_log::BroadcastLog,
+    broadcast_log::{BroadcastLog, INVALIDATIONS_BYTES_MAX, RETENTION_NS},
     keyspace::decode_row,
-    tables::{GARBAGE, KEYS, NODES, StoreTables, TIMERS},
+    node_reports::{REPORT_TIMEOUT_NS, has_subscriptions},
+    overhead::{self, Overhead, OverheadKind, rows_bytes},
+    tables::{CHUNKS, FUNCTIONS, GARBAGE, KEYS, NODES, StoreTables, TIMERS},
     timers,
     value::Value,
 };
@@ -83,12 +85,14 @@ pub(crate) fn check(view: &ReadView) -> Result<(), FatalError> {
         objects.insert(u64::from_be_bytes(*object), false);
         Ok::<_, FatalError>(())
     })?;
-    each_row(view, NODES, (&[], None), |name, _| {
-        let object =
-            u64::from_be_bytes(*name.first_chunk().expect("a node's key begins with its object"));
-        assert!(objects.contains_key(&object), "a node belongs to a key or is garbage");
-        Ok::<_, FatalError>(())
-    })?;
+    for table in [NODES, CHUNKS] {
+        each_row(view, table, (&[], None), |name, _| {
+            let object =
+                u64::from_be_bytes(*name.first_chunk().expect("it begins with its object"));
+            assert!(objects.contains_key(&object), "a node belongs to a key or will be deleted");
+            Ok::<_, FatalError>(())
+        })?;
+    }
     let mut timer_count = 0_u64;
     each_row(view, TIMERS, (&[], None), |timer, _| {
         // Timers of chunks belong to no key.
@@ -101,7 +105,31 @@ pub(crate) fn check(view: &ReadView) -> Result<(), FatalError> {
         Ok::<_, FatalError>(())
     })?;
     assert_eq!(timer_count, expiring, "each expiry timer belongs to a key");
-    check_broadcast_logs(view, &tables)
+    check_broadcast_logs(view, &tables)?;
+    check_overhead(view, &tables)
+}
+
+/// Asserts that nothing but data can displace a key, and that temporary rows are deleted without further commands.
+fn check_overhead(view: &ReadView, tables: &StoreTables<'_>) -> Result<(), FatalError> {
+    let Some(overhead) = Overhead::of(view)? else {
+        return Ok(());
+    };
+    let of_tables = [KEYS, NODES, TIMERS, GARBAGE, FUNCTIONS].map(|it| rows_bytes(view, it, &[]));
+    let data_bytes = of_tables.into_iter().sum::<Result<u64, _>>()?
+        - rows_bytes(view, TIMERS, &[timers::CHUNK_EXPIRY])?;
+    let used_bytes = tables.metadata.used_bytes;
+    assert_eq!(used_bytes, data_bytes, "only keys and functions count towards maxmemory");
+    assert_eq!(overhead.bytes, overhead::measure(view)?, "the size of the overhead is right");
+    let (now, tick) = (view.meta().cluster_time, overhead::next_deadline(view, tables)?);
+    let has_tick_within = |ns| tick.is_some_and(|tick| tick.0 <= now.0.saturating_add(ns));
+    let invalidations = overhead.bytes_of(OverheadKind::Invalidations);
+    assert!(invalidations <= INVALIDATIONS_BYTES_MAX, "invalidations are within their limit");
+    assert!(invalidations == 0 || has_tick_within(RETENTION_NS), "invalidations expire");
+    assert!(
+        !has_subscriptions(view)? || has_tick_within(REPORT_TIMEOUT_NS),
+        "subscriptions expire"
+    );
+    Ok(())
 }
 
 fn check_broadcast_logs(view: &ReadView, tables: &StoreTables<'_>) -> Result<(), FatalError> {

@@ -4,34 +4,61 @@
 use alloc::vec::Vec;
 
 use bytes::Bytes;
-use kernel::{ClusterTime, FatalError, Reader};
+use kernel::{ClusterTime, FatalError, Reader, TableId};
 
 use crate::{
     command::{ChunkedArg, CommandArgs},
-    tables::{NODES, StoreTables},
+    overhead::OverheadKind,
+    tables::{CHUNKS, NODES, StoreTables, node_key},
     timers::{self, add_ms},
 };
 
 /// For how long chunks wait for their batch.
 const CHUNK_TIMEOUT_MS: i64 = 60_000;
 
+/// The limit of all chunks that wait for their batches.
+const CHUNKS_BYTES_MAX: u64 = 4 << 30;
+
+/// The table with the chunks of an object. Those that began to arrive before format 15 are among the nodes.
+fn table_of(tables: &StoreTables<'_>, object: u64) -> Result<TableId, FatalError> {
+    let is_earlier =
+        tables.overhead.is_none() || tables.get(NODES, &node_key(object, 0))?.is_some();
+    Ok(if is_earlier { NODES } else { CHUNKS })
+}
+
+/// Deletes the chunks of an object, if it has any.
+pub(crate) fn delete(tables: &mut StoreTables<'_>, object: u64) -> Result<(), FatalError> {
+    if table_of(tables, object)? == NODES {
+        return tables.mark_garbage(object);
+    }
+    let mut number = 0;
+    while tables.delete(CHUNKS, &node_key(object, number))? {
+        number += 1;
+    }
+    Ok(())
+}
+
 /// Stores a chunk, and returns the object to which the next chunks of the argument belong. `None` if the earlier chunks
-/// are already deleted.
+/// are already deleted, or if too many others wait.
 pub(crate) fn store_chunk(
     tables: &mut StoreTables<'_>,
     now: ClusterTime,
     (object, number): (u64, u32),
     bytes: &[u8],
 ) -> Result<Option<u64>, FatalError> {
+    if tables.overhead_bytes(OverheadKind::Chunks) + bytes.len() as u64 > CHUNKS_BYTES_MAX {
+        return Ok(None);
+    }
     let object = if object == 0 { tables.new_object() } else { object };
+    let table = table_of(tables, object)?;
     let deadline = add_ms(now, CHUNK_TIMEOUT_MS).expect("a minute from now is a valid time");
     if number == 0 {
         timers::add_chunk_timer(tables, deadline, object)?;
-    } else if tables.get(NODES, &crate::tables::node_key(object, number - 1))?.is_none() {
+    } else if tables.get(table, &node_key(object, number - 1))?.is_none() {
         // They have expired.
         return Ok(None);
     }
-    tables.put_part(object, number, bytes)?;
+    tables.put(table, &node_key(object, number), bytes)?;
     Ok(Some(object))
 }
 
@@ -43,14 +70,14 @@ pub(crate) fn reassemble(
 ) -> Result<Option<Vec<CommandArgs>>, FatalError> {
     let mut calls = calls.to_vec();
     for chunked in chunked_args {
-        let mut bytes = Vec::new();
+        let (table, mut bytes) = (table_of(tables, chunked.object)?, Vec::new());
         for number in 0..chunked.chunks {
-            match tables.get(NODES, &crate::tables::node_key(chunked.object, number))? {
+            match tables.get(table, &node_key(chunked.object, number))? {
                 Some(chunk) => bytes.extend_from_slice(&chunk),
                 None => return Ok(None),
             }
         }
-        tables.mark_garbage(chunked.object)?;
+        delete(tables, chunked.object)?;
         if chunked.argument == ChunkedArg::ALL {
             tables.budget().reserve(kernel::tables::coding_cost(bytes.len()))?;
             match Reader::new(Bytes::from(bytes)).take_list() {

@@ -14,7 +14,7 @@ use crate::{
     value::Expiry,
 };
 
-const ROW: &[u8] = b"import";
+pub(crate) const ROW: &[u8] = b"import";
 
 /// An import that is not finished.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -63,7 +63,7 @@ pub(crate) struct Keyspace<'t> {
     /// How many keys were found by reads, and how many were not.
     pub(crate) lookups: Lookups,
     pub(crate) script_cache: ScriptCache,
-    /// By how many bytes the tables had grown before this entry.
+    /// What [`StoreTables::grown`] returned before this entry.
     pub(crate) grown_before: i64,
     /// The entry that is being applied, or the last one that was.
     pub(crate) revision: u64,

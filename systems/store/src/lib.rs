@@ -23,6 +23,7 @@
 //! 5. The cost of a command grows with the items it touches, and only logarithmically with the size of a collection.
 //! 6. No request stops a replica.
 //! 7. Floats have the same bits on every machine. Functions such as the sine are those of `libm` in plain Rust.
+//! 8. Only keys and functions count towards `maxmemory`. All other rows have limits of their own: `overhead.rs`.
 #![no_std]
 
 extern crate alloc;
@@ -55,6 +56,7 @@ mod metadata;
 pub mod model;
 mod namespaces;
 mod node_reports;
+mod overhead;
 mod payload;
 mod permissions;
 mod prefetch;
@@ -68,6 +70,7 @@ mod script;
 mod slots;
 mod sorted_sets;
 mod state_machine;
+mod stored_scripts;
 mod stream_groups;
 mod streams;
 mod strings;
@@ -96,7 +99,7 @@ pub use node_reports::{
     subscriber_counts, subscriptions_of,
 };
 pub use permissions::{Access, CARRIES_PERMISSIONS, Permissions};
-pub use pubsub::PubSubMessage;
+pub use pubsub::{PubSubMessage, PublishedMessages};
 pub use queries::{
     KeyList, ListedKey, StoreInfo, cached_scripts, find_key, key_items, key_revisions, key_status,
     last_stream_id, list_keys, longest_idle_ms, store_info, stored_functions, undelivered_entries,

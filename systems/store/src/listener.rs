@@ -5,11 +5,14 @@
 //! be rolled back. So a call is only a reason to read the tables. No view is taken while an entry is applied, so a view
 //! that is requested after the call has the entry, or the call is repeated.
 
-use core::{fmt::Debug, ops::Range};
+use core::fmt::Debug;
 
 use bytes::Bytes;
 
-use crate::{changes::ChangedKeys, keyspace::row_key, slots::scan_position, tables::StoreTables};
+use crate::{
+    changes::ChangedKeys, keyspace::row_key, pubsub::PublishedMessages, slots::scan_position,
+    tables::StoreTables,
+};
 
 /// A key's database and a hash of its name.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -31,6 +34,10 @@ pub trait ChangeListener: Debug + Send + Sync {
     /// An entry has made these changes.
     fn note_entry(&self, changes: &EntryChanges<'_>);
 
+    /// An entry has published these messages. They may be delivered once a view counts them
+    /// ([`PubSubMessage::next`](crate::PubSubMessage::next)). After a rollback their numbers are used again.
+    fn note_messages(&self, messages: PublishedMessages);
+
     /// Anything may have changed: a snapshot has replaced the tables.
     fn note_new_tables(&self);
 }
@@ -40,8 +47,6 @@ pub trait ChangeListener: Debug + Send + Sync {
 pub struct EntryChanges<'a> {
     pub(crate) keys: &'a ChangedKeys,
     pub(crate) tables: &'a StoreTables<'a>,
-    /// The numbers of the [messages](crate::PubSubMessage) that it has published.
-    pub messages: Range<u64>,
     /// The number of its first [`Invalidations`](crate::Invalidations).
     pub first_invalidation: u64,
 }

@@ -9,12 +9,31 @@ use kernel::{FatalError, FormatVersion, Rng};
 use crate::{
     command::CommandArgs,
     commands::{CommandSpec, lookup_command, scripts},
+    context::is,
     evict::make_room,
     keyspace::Keyspace,
 };
 
 /// Since this format a transaction or a script is judged as a whole. Before, each of its commands was judged by itself.
 const CHECKS_MEMORY_ONCE: FormatVersion = FormatVersion(6);
+
+/// Since this format a full memory refuses the same writes as in Redis.
+const REFUSES_AS_REDIS: FormatVersion = FormatVersion(15);
+
+impl CommandSpec {
+    /// True if a full memory refuses this call in a group that writes `format`. Subcommands differ in that.
+    #[must_use]
+    pub fn needs_memory(&self, args: &[Bytes], format: FormatVersion) -> bool {
+        let is_one_of =
+            |names: [&str; 2]| args.get(1).is_some_and(|arg| names.iter().any(|it| is(arg, it)));
+        match (self.name, format >= REFUSES_AS_REDIS) {
+            ("xgroup", true) => is_one_of(["create", "createconsumer"]),
+            ("function", true) => is_one_of(["load", "restore"]),
+            ("smove", false) => true,
+            _ => self.has(Self::DENY_OOM),
+        }
+    }
+}
 
 /// Which state of the memory decides whether a command may use more.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -45,7 +64,9 @@ pub(crate) fn admit_transaction(
     rng: &mut Rng,
 ) -> Result<bool, FatalError> {
     let specs = || calls.iter().filter_map(|call| lookup_command(&call.0[0]));
-    let needs_memory = specs().any(|spec| spec.has(CommandSpec::DENY_OOM));
+    let needs_memory = calls.iter().any(|CommandArgs(args)| {
+        lookup_command(&args[0]).is_some_and(|spec| spec.needs_memory(args, keyspace.tables.format))
+    });
     if !keyspace.tables.writes_format(CHECKS_MEMORY_ONCE)
         || !needs_memory && !specs().any(|spec| spec.has(CommandSpec::RUNS_SCRIPT))
     {
@@ -70,9 +91,12 @@ pub(crate) fn enter_script(
     Ok(previous)
 }
 
-/// A script that has written something is not stopped any more.
-pub(crate) const fn note_write(keyspace: &mut Keyspace<'_>, spec: &CommandSpec) {
-    if spec.has(CommandSpec::WRITE) && matches!(keyspace.memory, MemoryCheck::BeforeScript { .. }) {
+/// A script that has written something is not stopped any more. Publishing is no write.
+pub(crate) fn note_write(keyspace: &mut Keyspace<'_>, spec: &CommandSpec) {
+    if spec.has(CommandSpec::WRITE)
+        && matches!(keyspace.memory, MemoryCheck::BeforeScript { .. })
+        && !(spec.has(CommandSpec::PUBSUB) && keyspace.tables.writes_format(REFUSES_AS_REDIS))
+    {
         keyspace.memory = MemoryCheck::BeforeScript { is_full: false };
     }
 }

@@ -16,7 +16,7 @@ pub(crate) struct StoreMetadata {
     pub(crate) last_object: u64,
     /// The number of objects whose nodes can be deleted.
     pub(crate) garbage_objects: u64,
-    /// The size of all rows, in bytes.
+    /// The size of all rows except the [overhead](crate::overhead), in bytes.
     pub(crate) used_bytes: u64,
     /// By how many nanoseconds the wall clock is ahead of cluster time; 0 while it is unknown.
     pub(crate) wall_ahead_ns: u64,

@@ -14,11 +14,12 @@ use alloc::{collections::BTreeMap, string::String, vec::Vec};
 use bytes::Bytes;
 use kernel::{
     ClusterTime, DecodeError, FatalError, FormatVersion, Incarnation, NodeId, ReadView, Reader,
-    Wire, Writer,
+    Wire, Writer, tables::ReadTables,
 };
 
 use crate::{
     glob,
+    overhead::OverheadKind,
     tables::{NODE_REPORTS, StoreTables},
 };
 
@@ -28,8 +29,14 @@ pub const NODES_REPORT: FormatVersion = FormatVersion(7);
 /// A node that has not reported for this long has no subscribers any more, in nanoseconds of cluster time.
 pub const REPORT_TIMEOUT_NS: u64 = 15_000_000_000;
 
-/// How many rows of subscriptions a report checks for nodes that are gone.
-const CHECKED_ROWS: usize = 32;
+/// How many rows of subscriptions a tick checks for nodes that are gone.
+const CHECKED_PER_TICK: usize = 256;
+
+/// Before format 15, each report does that for so many rows.
+const CHECKED_PER_REPORT: usize = 32;
+
+/// Beyond so many bytes of rows, the subscribers of further channels are not counted. They still get their messages.
+const REPORTS_BYTES_MAX: u64 = 64 << 20;
 
 /// How many rows are read at once.
 const ROWS_PER_STEP: usize = 512;
@@ -136,6 +143,9 @@ pub(crate) fn apply(
     for (kind, name, count) in &report.changes {
         let key = subscription_key(*kind, name);
         let row = tables.get(NODE_REPORTS, &key)?.map(decode_row).transpose()?;
+        if row.is_none() && tables.overhead_bytes(OverheadKind::Reports) >= REPORTS_BYTES_MAX {
+            continue;
+        }
         let SubscriptionRow(mut counts) = row.unwrap_or_default();
         counts.retain(|other| other.node != report.node);
         if *count > 0 {
@@ -143,8 +153,50 @@ pub(crate) fn apply(
         }
         store_counts(tables, &key, counts, &sessions)?;
     }
-    check_rows(tables, &sessions)?;
+    match &mut tables.overhead {
+        None => check_rows(tables, &sessions, CHECKED_PER_REPORT)?,
+        Some(_) if report.changes.is_empty() => {}
+        Some(overhead) => {
+            overhead.reports_check_at.get_or_insert_with(|| next_check(now));
+        }
+    }
     Ok(is_known)
+}
+
+/// Deletes some subscriptions of nodes that are gone. All rows are searched once after a session has begun or ended.
+pub(crate) fn expire_subscriptions(
+    tables: &mut StoreTables<'_>,
+    now: ClusterTime,
+) -> Result<(), FatalError> {
+    let due = tables.overhead.filter(|it| it.reports_check_at.is_some_and(|at| at <= now));
+    let Some(mut checked_sessions) = due.map(|overhead| overhead.checked_sessions) else {
+        return Ok(());
+    };
+    let nodes = nodes(tables)?;
+    // Sessions are numbers of entries, so this sum rises whenever one begins or ends.
+    let versions = nodes.iter().map(|(_, row)| (row.session << 1) | u64::from(!row.is_recent(now)));
+    let version = versions.fold(0, u64::wrapping_add);
+    let has_begun = tables.get(NODE_REPORTS, CHECKED)?.is_some();
+    if has_begun || core::mem::replace(&mut checked_sessions, version) != version {
+        check_rows(tables, &Sessions::of(&nodes, now), CHECKED_PER_TICK)?;
+    }
+    let check_at = match tables.get(NODE_REPORTS, CHECKED)? {
+        Some(_) => Some(now),
+        None => tables.uncounted(|tables| has_subscriptions(tables))?.then(|| next_check(now)),
+    };
+    if let Some(overhead) = &mut tables.overhead {
+        (overhead.reports_check_at, overhead.checked_sessions) = (check_at, checked_sessions);
+    }
+    Ok(())
+}
+
+const fn next_check(now: ClusterTime) -> ClusterTime {
+    ClusterTime(now.0.saturating_add(REPORT_TIMEOUT_NS))
+}
+
+/// True if there are other rows than those of the nodes.
+pub(crate) fn has_subscriptions(view: &impl ReadTables) -> Result<bool, FatalError> {
+    Ok(!view.scan(NODE_REPORTS, &[SubscriptionKind::Channel as u8], None, 1)?.is_empty())
 }
 
 /// Stores the valid counts of a subscription. Without any the row is deleted.
@@ -162,14 +214,17 @@ fn store_counts(
     }
 }
 
-/// Removes counts of nodes that are gone from some rows, and continues there at the next report.
-fn check_rows(tables: &mut StoreTables<'_>, sessions: &Sessions) -> Result<(), FatalError> {
+/// Removes counts of nodes that are gone from `limit` rows, and continues there at the next call.
+fn check_rows(
+    tables: &mut StoreTables<'_>,
+    sessions: &Sessions,
+    limit: usize,
+) -> Result<(), FatalError> {
     let checked = tables.get(NODE_REPORTS, CHECKED)?.unwrap_or_default();
     let first: &[u8] = &[SubscriptionKind::Channel as u8];
     let from = if checked.is_empty() { first } else { &checked };
-    let rows = tables.scan(NODE_REPORTS, (from, Some(CHECKED)), CHECKED_ROWS)?;
-    let last =
-        if rows.len() < CHECKED_ROWS { None } else { rows.last().map(|(key, _)| key.clone()) };
+    let rows = tables.scan(NODE_REPORTS, (from, Some(CHECKED)), limit)?;
+    let last = if rows.len() < limit { None } else { rows.last().map(|(key, _)| key.clone()) };
     for (key, row) in rows {
         let SubscriptionRow(counts) = decode_row(row)?;
         if !counts.iter().all(|subscribers| sessions.is_valid(subscribers)) {

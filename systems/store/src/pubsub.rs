@@ -1,7 +1,10 @@
 //! Publish/subscribe: messages of clients, and keyspace events.
 //!
-//! A message is an entry of a log that all nodes read. So all subscribers receive messages in the same order, and not
-//! before the write that caused them is committed.
+//! Every node applies the entry that publishes a message, and passes the message to its
+//! [listener](crate::ChangeListener). So all subscribers receive messages in the same order, and not before the write
+//! that caused them is committed. The tables only count the messages, so that a node notices if it has missed some.
+//!
+//! Before format 15 a message is also a row, which members of earlier versions read:
 //!
 //! ```text
 //! cluster_time u64 | length u32 | channel | content
@@ -9,11 +12,15 @@
 //! The highest bit of the length is set if the channel is sharded, since format 7.
 
 use alloc::{format, string::String, vec::Vec};
+use core::ops::Range;
 
 use bytes::Bytes;
-use kernel::{ClusterTime, DecodeError, FatalError, ReadView, Reader, Wire, Writer};
+use kernel::{FatalError, ReadView, Wire, Writer};
 
-use crate::{broadcast_log::BroadcastLog, keyspace::Keyspace};
+use crate::{broadcast_log::BroadcastLog, keyspace::Keyspace, overhead::SEPARATES_OVERHEAD};
+
+/// A message is 1 unit of work for each so many bytes, as a row that is written.
+const BYTES_PER_WORK: u64 = 32;
 
 /// The bit in the length of a channel's name that marks a sharded channel.
 const IS_SHARDED: u32 = 1 << 31;
@@ -27,7 +34,86 @@ pub struct PubSubMessage {
     pub payload: Bytes,
     /// True if it is for subscribers of a sharded channel (`SPUBLISH`).
     pub is_sharded: bool,
-    cluster_time: ClusterTime,
+}
+
+/// The messages of one entry. They share a buffer, because an entry can publish millions.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct PublishedMessages {
+    /// The number of the first one.
+    first: u64,
+    shapes: Vec<MessageShape>,
+    /// The channel and the content of each.
+    buffer: Vec<u8>,
+}
+
+/// How to read a message from the buffer.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+struct MessageShape {
+    channel_bytes: u32,
+    payload_bytes: u32,
+    is_sharded: bool,
+}
+
+/// The memory of a [`MessageShape`], as all replicas count it.
+const SHAPE_BYTES: usize = 12;
+
+/// A position in [`PublishedMessages`].
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct MessagesMark {
+    count: usize,
+    buffer_bytes: usize,
+}
+
+impl PublishedMessages {
+    /// No messages yet. The first one gets this number.
+    #[must_use]
+    pub const fn starting_at(first: u64) -> Self {
+        Self { first, shapes: Vec::new(), buffer: Vec::new() }
+    }
+
+    /// Adds a message of a channel, which may be sharded.
+    pub fn push(&mut self, (channel, is_sharded): (&[u8], bool), payload: &[u8]) {
+        let (channel_bytes, payload_bytes) = (length_of(channel), length_of(payload));
+        self.shapes.push(MessageShape { channel_bytes, payload_bytes, is_sharded });
+        self.buffer.extend_from_slice(channel);
+        self.buffer.extend_from_slice(payload);
+    }
+
+    /// The numbers of the messages.
+    #[must_use]
+    pub const fn numbers(&self) -> Range<u64> {
+        self.first..self.first + self.shapes.len() as u64
+    }
+
+    /// Their size in memory.
+    #[must_use]
+    pub const fn bytes(&self) -> usize {
+        self.shapes.len() * SHAPE_BYTES + self.buffer.len()
+    }
+
+    /// Copies of the messages. A slice in the queue of a slow subscriber would keep the whole buffer in memory.
+    pub fn copies(&self) -> impl Iterator<Item = PubSubMessage> {
+        let mut rest = &self.buffer[..];
+        let mut take = move |bytes: u32| {
+            let (taken, behind) = rest.split_at(bytes as usize);
+            rest = behind;
+            Bytes::copy_from_slice(taken)
+        };
+        self.shapes.iter().map(move |shape| PubSubMessage {
+            channel: take(shape.channel_bytes),
+            payload: take(shape.payload_bytes),
+            is_sharded: shape.is_sharded,
+        })
+    }
+
+    pub(crate) const fn mark(&self) -> MessagesMark {
+        MessagesMark { count: self.shapes.len(), buffer_bytes: self.buffer.len() }
+    }
+
+    pub(crate) fn truncate(&mut self, mark: MessagesMark) {
+        self.shapes.truncate(mark.count);
+        self.buffer.truncate(mark.buffer_bytes);
+    }
 }
 
 impl PubSubMessage {
@@ -71,7 +157,7 @@ impl PubSubMessage {
     /// A message that one node sends to its own clients.
     #[must_use]
     pub const fn local(channel: Bytes, payload: Bytes) -> Self {
-        Self { channel, payload, is_sharded: false, cluster_time: ClusterTime(0) }
+        Self { channel, payload, is_sharded: false }
     }
 
     /// Publishes a message on a channel, which may be sharded.
@@ -80,15 +166,23 @@ impl PubSubMessage {
         (channel, is_sharded): (&[u8], bool),
         payload: &[u8],
     ) -> Result<(), FatalError> {
-        let mut writer = Writer::with_capacity(12 + channel.len() + payload.len());
-        keyspace.now.cluster_time.encode(&mut writer);
-        put_channel(&mut writer, channel, is_sharded);
-        writer.put_raw(payload);
-        BroadcastLog::Messages.append(
-            &mut keyspace.tables,
-            keyspace.now.cluster_time,
-            writer.as_slice(),
-        )
+        let (tables, now) = (&mut keyspace.tables, keyspace.now.cluster_time);
+        if tables.writes_format(SEPARATES_OVERHEAD) {
+            let bytes = (SHAPE_BYTES + channel.len() + payload.len()) as u64;
+            tables.add_work(1 + bytes / BYTES_PER_WORK)?;
+            tables.require_room(bytes)?;
+            tables.memory.keep(bytes);
+            BroadcastLog::Messages.skip(&mut tables.metadata);
+        } else {
+            let mut row = Writer::with_capacity(12 + channel.len() + payload.len());
+            now.encode(&mut row);
+            row.put_u32(length_of(channel) | if is_sharded { IS_SHARDED } else { 0 });
+            row.put_raw(channel);
+            row.put_raw(payload);
+            BroadcastLog::Messages.append(tables, now, row.as_slice())?;
+        }
+        tables.messages.push((channel, is_sharded), payload);
+        Ok(())
     }
 
     /// Publishes an event of a key, if events of its class are enabled.
@@ -150,22 +244,6 @@ impl PubSubMessage {
         if is_all { core::iter::once('A').chain(letters).collect() } else { letters.collect() }
     }
 
-    /// Some of the messages from a number on, and the number after them. `None` if some are already removed: the reader
-    /// has missed them.
-    ///
-    /// # Errors
-    /// A [`FatalError`] if the tables cannot be read.
-    pub fn since(view: &ReadView, sequence: u64) -> Result<Option<(Vec<Self>, u64)>, FatalError> {
-        let Some((rows, end)) = BroadcastLog::Messages.since(view, sequence)? else {
-            return Ok(None);
-        };
-        let read = |row| {
-            Self::from_bytes(row)
-                .map_err(|error| FatalError::Corrupt(format!("a message: {error}")))
-        };
-        Ok(Some((rows.into_iter().map(read).collect::<Result<_, _>>()?, end)))
-    }
-
     /// The number of the next message.
     ///
     /// # Errors
@@ -175,30 +253,6 @@ impl PubSubMessage {
     }
 }
 
-impl Wire for PubSubMessage {
-    fn encode(&self, writer: &mut Writer) {
-        self.cluster_time.encode(writer);
-        put_channel(writer, &self.channel, self.is_sharded);
-        writer.put_raw(&self.payload);
-    }
-
-    fn decode(reader: &mut Reader) -> Result<Self, DecodeError> {
-        let (cluster_time, length) = (ClusterTime::decode(reader)?, reader.take_u32()?);
-        let (rest, length_bytes) = (reader.take_rest(), (length & !IS_SHARDED) as usize);
-        if rest.len() < length_bytes {
-            return Err(DecodeError("a channel"));
-        }
-        Ok(Self {
-            cluster_time,
-            channel: rest.slice(..length_bytes),
-            payload: rest.slice(length_bytes..),
-            is_sharded: length & IS_SHARDED != 0,
-        })
-    }
-}
-
-fn put_channel(writer: &mut Writer, channel: &[u8], is_sharded: bool) {
-    let length = u32::try_from(channel.len()).expect("a request is far below 2 GiB");
-    writer.put_u32(length | if is_sharded { IS_SHARDED } else { 0 });
-    writer.put_raw(channel);
+fn length_of(argument: &[u8]) -> u32 {
+    u32::try_from(argument.len()).expect("a request is far below 2 GiB")
 }

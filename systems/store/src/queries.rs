@@ -199,7 +199,7 @@ fn listed_key(now: Now, key: Bytes, stored: &StoredValue) -> ListedKey {
 pub struct StoreInfo {
     /// The number of keys in each database.
     pub keys: Vec<u64>,
-    /// The size of all rows, in bytes.
+    /// The size of the rows that count towards `maxmemory`, in bytes.
     pub used_bytes: u64,
     /// The settings.
     pub settings: Settings,

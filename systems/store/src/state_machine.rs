@@ -29,8 +29,10 @@ use crate::{
     keyspace::{Keyspace, Now},
     listener::{ChangeListener, EntryChanges},
     memory::{self, MemoryCheck},
-    metadata::{DATABASES, Setting},
-    node_reports, repair,
+    metadata::{DATABASES, Setting, StoreMetadata},
+    node_reports,
+    overhead::{self, Overhead},
+    repair,
     reply::Reply,
     script::{ScriptCache, trace::ScriptTrace},
     tables::{GarbageCursor, METADATA, StoreTables},
@@ -118,12 +120,11 @@ impl StateMachine for StoreMachine {
         self.last_begun = entry.id().index.0;
         let listener = self.listener.get();
         let needs_hashes = listener.is_some_and(|listener| listener.needs_key_hashes());
-        let grown = tables.growth_bytes();
         let mut tables = StoreTables::read_write(tables)?;
         tables.garbage_cursor = core::mem::take(&mut self.garbage_cursor);
         // Timers must fire, whatever that takes.
         tables.memory.is_limited &= command.is_some();
-        let before = tables.metadata.clone();
+        let (before, grown) = ((tables.metadata.clone(), tables.overhead), tables.grown()?);
         update_wall_clock(&mut tables, entry, command.as_ref());
         let (now, tracked_until) = (
             Now::new(entry.cluster_time(), tables.metadata.wall_ahead_ns),
@@ -136,26 +137,14 @@ impl StateMachine for StoreMachine {
             changed_keys: ChangedKeys::new(entry.cluster_time() < tracked_until, needs_hashes),
             ..Keyspace::new(tables, now)
         };
-        let (timers_max, garbage_max) = if command.is_none() {
-            (TIMERS_PER_TICK, GARBAGE_PER_ENTRY.1)
-        } else {
-            (TIMERS_PER_COMMAND, GARBAGE_PER_ENTRY.0)
-        };
-        timers::run_due_timers(&mut keyspace, timers_max)?;
-        keyspace.tables.collect_garbage(garbage_max)?;
-        repair::continue_repair(
-            &mut keyspace,
-            if command.is_none() { REPAIRED_KEYS_PER_TICK } else { 0 },
-        )?;
+        clean_up(&mut keyspace, command.is_none())?;
         let reply = execute_entry(&mut keyspace, entry, command)?;
         let Keyspace { mut tables, script_cache, changed_keys, removed_keys, .. } = keyspace;
         if let Some(listener) = listener {
-            let next_message = |metadata| BroadcastLog::Messages.retained(metadata).1;
             listener.note_entry(&EntryChanges {
                 keys: &changed_keys,
                 tables: &tables,
-                messages: next_message(&before)..next_message(&tables.metadata),
-                first_invalidation: BroadcastLog::Invalidations.retained(&before).1,
+                first_invalidation: BroadcastLog::Invalidations.retained(&before.0).1,
             });
         }
         changed_keys.broadcast(&mut tables, now.cluster_time)?;
@@ -164,9 +153,9 @@ impl StateMachine for StoreMachine {
         self.garbage_cursor = core::mem::take(&mut tables.garbage_cursor);
         let grown = tables.grown()? - grown;
         tables.metadata.used_bytes = tables.metadata.used_bytes.saturating_add_signed(grown);
-        if tables.metadata != before {
-            let metadata = tables.metadata.to_bytes();
-            tables.put(METADATA, &[], &metadata)?;
+        store_metadata(&mut tables, &before)?;
+        if let Some(listener) = listener.filter(|_| !tables.messages.numbers().is_empty()) {
+            listener.note_messages(tables.messages);
         }
         if let Some(origin) = entry.origin() {
             outcome.respond(origin, Bytes::from(reply.bytes));
@@ -214,7 +203,8 @@ impl StateMachine for StoreMachine {
             deadline = timers::next_deadline(&tables.metadata, expires_from);
         }
         let next_entry = ClusterTime(now.0.saturating_add(ENTRY_INTERVAL_NS));
-        Ok(deadline.map(|deadline| deadline.min(next_entry)))
+        let of_timers = deadline.map(|deadline| deadline.min(next_entry));
+        Ok(of_timers.into_iter().chain(overhead::next_deadline(view, &tables)?).min())
     }
 
     /// The tables may be those of a snapshot, with other scripts.
@@ -242,6 +232,35 @@ fn update_wall_clock(tables: &mut StoreTables<'_>, entry: &Entry, command: Optio
     };
     tables.metadata.wall_ahead_ns =
         wall_ms.saturating_mul(1_000_000).saturating_sub(entry.cluster_time().0);
+}
+
+/// Deletes some of what has expired or is garbage: little before a command, more in a tick.
+fn clean_up(keyspace: &mut Keyspace<'_>, is_tick: bool) -> Result<(), FatalError> {
+    overhead::upgrade(keyspace)?;
+    let (timers_max, garbage_max, repaired_max) = if is_tick {
+        overhead::expire(&mut keyspace.tables, keyspace.now.cluster_time)?;
+        (TIMERS_PER_TICK, GARBAGE_PER_ENTRY.1, REPAIRED_KEYS_PER_TICK)
+    } else {
+        (TIMERS_PER_COMMAND, GARBAGE_PER_ENTRY.0, 0)
+    };
+    timers::run_due_timers(keyspace, timers_max)?;
+    keyspace.tables.collect_garbage(garbage_max)?;
+    repair::continue_repair(keyspace, repaired_max)
+}
+
+/// Writes the rows of the metadata and the overhead if the entry has changed them.
+fn store_metadata(
+    tables: &mut StoreTables<'_>,
+    before: &(StoreMetadata, Option<Overhead>),
+) -> Result<(), FatalError> {
+    if let Some(overhead) = tables.overhead.filter(|_| tables.overhead != before.1) {
+        overhead.store(tables)?;
+    }
+    if tables.metadata != before.0 {
+        let metadata = tables.metadata.to_bytes();
+        tables.put(METADATA, &[], &metadata)?;
+    }
+    Ok(())
 }
 
 /// Executes the command of an entry, if it has one, and returns the reply.
@@ -421,7 +440,7 @@ pub(crate) fn execute_one(
         reply.error(&unknown_command_error(args));
         return Ok(());
     };
-    if spec.has(CommandSpec::DENY_OOM) && !memory::has_room(keyspace, rng)? {
+    if spec.needs_memory(args, keyspace.tables.format) && !memory::has_room(keyspace, rng)? {
         reply.error(OUT_OF_MEMORY.as_bytes());
         return Ok(());
     }

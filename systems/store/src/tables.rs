@@ -2,16 +2,18 @@
 //!
 //! ```text
 //! 50 KEYS           namespace u8 | scan position u64 | key   a value: value.rs, slots.rs, namespaces.rs
-//! 51 NODES          object u64 | number u32                  a tree node, a part of a long string, or a chunk
+//! 51 NODES          object u64 | number u32                  a tree node, or a part of a long string
 //! 52 TIMERS         kind u8 | time u64 | ...                 when keys and chunks expire: timers.rs
 //! 53 GARBAGE        object u64                               its nodes can be deleted
-//! 54 METADATA                                                counters and settings: metadata.rs, import.rs
+//! 54 METADATA                                                single rows: metadata.rs, overhead.rs, import.rs
 //! 55 SCRIPTS        SHA-1, 20 bytes                          the source of a script
-//! 56 MESSAGES       number u64                               published messages: broadcast_log.rs, pubsub.rs
+//! 56 MESSAGES       number u64                               published messages, before format 15: pubsub.rs
 //! 57 INVALIDATIONS  number u64                               changed keys: broadcast_log.rs, changes.rs
 //! 58 REMOVALS       bucket u16                               the last entry that deleted a key of it: watch.rs
 //! 59 FUNCTIONS                                               libraries of functions: script/library.rs
 //! 60 NODE_REPORTS   kind u8 | node u64, or a channel          addresses and subscribers of nodes: node_reports.rs
+//! 61 SCRIPT_USES                                              which script is evicted next: stored_scripts.rs
+//! 62 CHUNKS         object u64 | number u32                  a part of a long request: chunks.rs
 //! ```
 //! Numbers in keys are big-endian.
 
@@ -24,9 +26,12 @@ use kernel::{
 };
 
 use crate::{
+    broadcast_log::BroadcastLog,
     dirty_nodes::{DirtyNode, DirtyNodes, NodeBytes},
     memory_meter::MemoryMeter,
     metadata::StoreMetadata,
+    overhead::Overhead,
+    pubsub::{MessagesMark, PublishedMessages},
     reply::Reply,
     tree::TreeError,
     value::Value,
@@ -43,6 +48,8 @@ pub(crate) const INVALIDATIONS: TableId = TableId(57);
 pub(crate) const REMOVALS: TableId = TableId(58);
 pub(crate) const FUNCTIONS: TableId = TableId(59);
 pub(crate) const NODE_REPORTS: TableId = TableId(60);
+pub(crate) const SCRIPT_USES: TableId = TableId(61);
+pub(crate) const CHUNKS: TableId = TableId(62);
 
 /// Since this format garbage is deleted before keys are evicted.
 const COLLECTS_GARBAGE_FIRST: FormatVersion = FormatVersion(4);
@@ -72,6 +79,10 @@ pub(crate) struct StoreTables<'t> {
     pub(crate) format: FormatVersion,
     dirty_nodes: DirtyNodes,
     pub(crate) metadata: StoreMetadata,
+    /// `None` if the tables are read-only, and in formats that count the overhead as data.
+    pub(crate) overhead: Option<Overhead>,
+    /// The messages that this entry has published.
+    pub(crate) messages: PublishedMessages,
     pub(crate) garbage_cursor: GarbageCursor,
     pub(crate) memory: MemoryMeter,
     /// By how many bytes the tables had grown before this entry.
@@ -84,6 +95,15 @@ pub(crate) struct StoreTables<'t> {
 pub(crate) struct GarbageCursor {
     object: Bytes,
     node: Bytes,
+}
+
+/// The state within an entry to which [`StoreTables::roll_back`] returns.
+#[derive(Debug)]
+pub(crate) struct StoreSavepoint {
+    rows: Savepoint,
+    metadata: StoreMetadata,
+    overhead: Option<Overhead>,
+    messages: MessagesMark,
 }
 
 #[derive(Debug)]
@@ -101,6 +121,8 @@ impl<'t> StoreTables<'t> {
             source: Source::Read(view),
             memory: MemoryMeter::new(true),
             grown_before: 0,
+            overhead: None,
+            messages: PublishedMessages::default(),
             dirty_nodes: DirtyNodes::default(),
             metadata,
             garbage_cursor: GarbageCursor::default(),
@@ -114,6 +136,9 @@ impl<'t> StoreTables<'t> {
             format,
             memory: MemoryMeter::new(tables.limits_memory(format)),
             grown_before: tables.growth_bytes(),
+            // Earlier versions do not read this row, and all replicas must count the same work.
+            overhead: tables.without_counting(|tables| Overhead::of(tables))?,
+            messages: PublishedMessages::starting_at(BroadcastLog::Messages.retained(&metadata).1),
             source: Source::Write(tables),
             dirty_nodes: DirtyNodes::default(),
             metadata,
@@ -212,7 +237,7 @@ impl<'t> StoreTables<'t> {
 
     fn write_row(&mut self, table: TableId, key: &[u8], value: &[u8]) -> Result<(), FatalError> {
         let bytes = self.count_write(table, key, value)?;
-        self.replacing(bytes, |tables| tables.put(table, key, value))
+        self.replacing((table, key), bytes, |tables| tables.put(table, key, value))
     }
 
     /// Adds a timer that does not exist yet, without searching the disk for it.
@@ -231,12 +256,20 @@ impl<'t> StoreTables<'t> {
     }
 
     /// Executes a write that adds `bytes` to the tables, and counts the memory of the row that it replaces.
-    fn replacing<T>(&mut self, bytes: u64, write: impl FnOnce(&mut Tables) -> T) -> T {
+    fn replacing<T>(
+        &mut self,
+        row: (TableId, &[u8]),
+        bytes: u64,
+        write: impl FnOnce(&mut Tables) -> T,
+    ) -> T {
         let tables = self.writable();
         let before = tables.growth_bytes();
         let result = write(tables);
-        let replaced = bytes.saturating_add_signed(before - tables.growth_bytes());
-        self.memory.count_replaced(replaced);
+        let grown = tables.growth_bytes() - before;
+        self.memory.count_replaced(bytes.saturating_add_signed(-grown));
+        if let Some(overhead) = &mut self.overhead {
+            overhead.count(row, grown);
+        }
         result
     }
 
@@ -259,7 +292,7 @@ impl<'t> StoreTables<'t> {
 
     pub(crate) fn delete(&mut self, table: TableId, key: &[u8]) -> Result<bool, FatalError> {
         let was_dirty = table == KEYS && self.dirty_nodes.remove_key_row(key);
-        Ok(self.replacing(0, |tables| tables.delete(table, key))? || was_dirty)
+        Ok(self.replacing((table, key), 0, |tables| tables.delete(table, key))? || was_dirty)
     }
 
     /// Changes the row of a key that is likely to change again soon.
@@ -333,7 +366,7 @@ impl<'t> StoreTables<'t> {
         }
     }
 
-    /// Runs an operation whose work does not count, because replicas with a warm script cache skip it.
+    /// Runs an operation whose work does not count, such as one that replicas with a warm script cache skip.
     pub(crate) fn uncounted<T>(
         &mut self,
         operation: impl FnOnce(&mut Tables) -> Result<T, FatalError>,
@@ -341,26 +374,30 @@ impl<'t> StoreTables<'t> {
         self.writable().without_counting(operation)
     }
 
-    /// By how many bytes the tables have grown.
+    /// By how many bytes the tables have grown, less the overhead. Only the difference of two results has a meaning.
     pub(crate) fn grown(&mut self) -> Result<i64, FatalError> {
         self.flush_dirty_nodes()?;
-        Ok(self.writable().growth_bytes())
+        let overhead = self.overhead.as_ref().map_or(0, |overhead| overhead.bytes.iter().sum());
+        Ok(self.writable().growth_bytes().saturating_sub_unsigned(overhead))
     }
 
     /// Remembers the state, to which [`StoreTables::roll_back`] returns within the same entry.
-    pub(crate) fn savepoint(&mut self) -> Result<(Savepoint, StoreMetadata), FatalError> {
+    pub(crate) fn savepoint(&mut self) -> Result<StoreSavepoint, FatalError> {
         self.flush_dirty_nodes()?;
-        Ok((self.writable().savepoint(), self.metadata.clone()))
+        Ok(StoreSavepoint {
+            rows: self.writable().savepoint(),
+            metadata: self.metadata.clone(),
+            overhead: self.overhead,
+            messages: self.messages.mark(),
+        })
     }
 
-    /// Undoes all writes since a savepoint.
-    pub(crate) fn roll_back(
-        &mut self,
-        (savepoint, metadata): (Savepoint, StoreMetadata),
-    ) -> Result<(), FatalError> {
-        (self.dirty_nodes, self.garbage_cursor, self.metadata) =
-            (DirtyNodes::default(), GarbageCursor::default(), metadata);
-        self.writable().rollback_to(savepoint)
+    /// Undoes all writes and messages since a savepoint.
+    pub(crate) fn roll_back(&mut self, savepoint: StoreSavepoint) -> Result<(), FatalError> {
+        (self.dirty_nodes, self.garbage_cursor) = Default::default();
+        (self.metadata, self.overhead) = (savepoint.metadata, savepoint.overhead);
+        self.messages.truncate(savepoint.messages);
+        self.writable().rollback_to(savepoint.rows)
     }
 
     fn writable(&mut self) -> &mut Tables {

@@ -14,6 +14,7 @@ use alloc::vec::Vec;
 use kernel::{ClusterTime, FatalError, ReadView, tables::each_row};
 
 use crate::{
+    chunks,
     hashes::TimeByClock,
     import::Import,
     keyspace::{Keyspace, Now, decode_row, row_key},
@@ -27,7 +28,7 @@ const NS_PER_MS: u64 = 1_000_000;
 
 const CLUSTER_EXPIRY: u8 = 1;
 const WALL_EXPIRY: u8 = 2;
-const CHUNK_EXPIRY: u8 = 3;
+pub(crate) const CHUNK_EXPIRY: u8 = 3;
 const CLUSTER_FIELD_EXPIRY: u8 = 4;
 const WALL_FIELD_EXPIRY: u8 = 5;
 
@@ -197,8 +198,8 @@ fn fire(
     if kind == CHUNK_EXPIRY {
         let object = timer.last_chunk().expect("a chunk timer ends with the object");
         keyspace.tables.delete(TIMERS, timer)?;
-        // A batch may have used them already, and their nodes may be deleted.
-        return keyspace.tables.mark_garbage(u64::from_be_bytes(*object)).map(|()| 1);
+        // A batch may have used them already.
+        return chunks::delete(&mut keyspace.tables, u64::from_be_bytes(*object)).map(|()| 1);
     }
     let (namespace, key) = (timer[9], &timer[10..]);
     let Some(database) = keyspace.tables.metadata.namespaces.database_of(namespace) else {

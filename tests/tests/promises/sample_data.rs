@@ -150,6 +150,7 @@ pub(crate) fn fill_store(address: &str) -> Vec<&'static str> {
     lines += "script load \"return redis.call('get', KEYS[1])\"\r\nconfig set maxmemory-policy allkeys-lru\r\n";
     lines += "function load \"#!lua name=stored\\nredis.register_function('stored', function(_, args) \
               return args[1] end)\"\r\n";
+    lines += "eval \"return 1\" 0\r\n";
     lines += "importing 86400 place\r\n";
     // This value is larger than a log entry, so it is written in chunks.
     let set = |number: u32| format!("set m:{:05} {}\r\n", number % 5000, "x".repeat(90));
@@ -165,6 +166,7 @@ pub(crate) fn fill_store(address: &str) -> Vec<&'static str> {
         "REDIS hexpiretime hash fields 3 f2 f3 f6",
         "REDIS hexpire hash 9 nx fields 1 f5",
         "REDIS get compared",
+        "REDIS evalsha e0e1f9fabfc9d4800c877a703b823ac0578ff8db 0",
         "REDIS scard set",
         "REDIS sismember set m77",
         "REDIS zrange sorted 0 -1 withscores",

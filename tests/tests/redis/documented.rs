@@ -40,7 +40,9 @@ const VISIBLE: [(&str, &[&str]); 20] = [
 ];
 
 /// Differences that need several clients or nodes, a failure, or a long time.
-const OTHERS: [&str; 16] = [
+const OTHERS: [&str; 18] = [
+    "`SUBSCRIBE` at the limit of the memory",
+    "stored scripts",
     "`MULTI` at the limit of the memory",
     "invalidations",
     "the events `keymiss` and `new`",

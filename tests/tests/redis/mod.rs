@@ -20,6 +20,7 @@ mod event_loop;
 mod every_option;
 mod excessive_results;
 mod export;
+mod full_memory;
 mod import;
 mod import_safety;
 mod import_sources;

@@ -83,3 +83,22 @@ fn every_node_counts_a_subscription_as_soon_as_it_is_confirmed() {
         }
     }
 }
+
+#[test]
+fn the_events_of_a_large_deletion_all_arrive_and_disconnect_nobody() {
+    let server = Server::archipel(3);
+    let [mut writer, mut unrelated, mut related] = [0, 1, 2].map(|node| server.open(node));
+    let fill = "for key = 1, 10001 do redis.call('set', key, key) end";
+    writer.execute(&["eval", fill, "0"]).unwrap();
+    writer.execute(&["config", "set", "notify-keyspace-events", "KEA"]).unwrap();
+    unrelated.execute(&["subscribe", "news"]).unwrap();
+    related.execute(&["subscribe", "__keyevent@0__:del"]).unwrap();
+    let keys = (1..=10_001).map(|key| key.to_string());
+    let request: Vec<_> = ["del".to_owned()].into_iter().chain(keys.clone()).collect();
+    assert_eq!(writer.execute(&request).unwrap(), Reply::Integer(10_001));
+    writer.execute(&["publish", "news", "x"]).unwrap();
+    assert_eq!(unrelated.read().unwrap(), push("message", "news", text("x")));
+    for key in keys {
+        assert_eq!(related.read().unwrap(), push("message", "__keyevent@0__:del", text(&key)));
+    }
+}

@@ -377,8 +377,11 @@ pub(crate) fn subcommand_error(spec: &CommandSpec, args: &[Bytes]) -> Option<Vec
 
 #[cfg(test)]
 mod tests {
+    use std::collections::BTreeSet;
+
     use bytes::Bytes;
-    use store::commands::{COMMAND_TABLE, lookup_command};
+    use kernel::FormatVersion;
+    use store::commands::{COMMAND_TABLE, CommandSpec, lookup_command};
 
     use super::{DETAILS, details_of, entries, subcommands_of};
 
@@ -393,6 +396,71 @@ mod tests {
             let command = name.split('|').next().unwrap();
             assert!(lookup_command(command.as_bytes()).is_some(), "{name} does not exist");
         }
+    }
+
+    /// The flags that decide how a command is executed.
+    const FLAGS: [(&str, u16); 9] = [
+        ("write", CommandSpec::WRITE),
+        ("readonly", CommandSpec::READONLY),
+        ("denyoom", CommandSpec::DENY_OOM),
+        ("admin", CommandSpec::ADMIN),
+        ("pubsub", CommandSpec::PUBSUB),
+        ("noscript", CommandSpec::NOSCRIPT),
+        ("blocking", CommandSpec::BLOCKING),
+        ("fast", CommandSpec::FAST),
+        ("no_auth", CommandSpec::NO_AUTH),
+    ];
+
+    /// The commands whose flag differs from that of Redis on purpose, for at least one subcommand.
+    const DIFFERENCES: [(&str, &str); 11] = [
+        // They need a log entry, or have subcommands that do.
+        (
+            "write",
+            "eval eval_ro evalsha evalsha_ro fcall fcall_ro function publish script spublish",
+        ),
+        ("readonly", "eval_ro evalsha_ro fcall_ro"),
+        // They are refused.
+        ("write", "migrate restore-asking"),
+        ("denyoom", "restore-asking"),
+        ("admin", "cluster"),
+        // Subscriptions do not count towards `maxmemory`.
+        ("denyoom", "psubscribe ssubscribe subscribe"),
+        // The server checks the permission for each subcommand.
+        ("admin", "acl client"),
+        // The server executes them, and a script runs on every replica.
+        ("noscript", "cluster migrate restore-asking slowlog wait waitaof"),
+        // Only formats that follow Redis 7.0 apply the flag to these.
+        ("noscript", "blmove blpop brpop brpoplpush bzpopmax bzpopmin"),
+        // They wait for no key.
+        ("blocking", "wait waitaof"),
+        // `MEMORY USAGE` reads a key, and the other subcommands change nothing either.
+        ("readonly", "memory"),
+    ];
+
+    /// `every_command_is_described_as_in_redis` checks that the details are those of a real Redis' `COMMAND`.
+    #[test]
+    fn every_command_is_executed_by_the_flags_that_it_has_in_redis() {
+        let mut found = BTreeSet::new();
+        for details in DETAILS.values().filter(|it| subcommands_of(it.name).next().is_none()) {
+            let args: Vec<Bytes> = details.name.split('|').map(Bytes::from).collect();
+            let spec = lookup_command(&args[0]).unwrap();
+            for (flag, bit) in FLAGS {
+                let is_set = match flag {
+                    "denyoom" => spec.needs_memory(&args, FormatVersion::LATEST),
+                    // `HELP` has the flags of its command.
+                    _ if details.name.ends_with("|help") => continue,
+                    _ => spec.has(bit),
+                };
+                if is_set != details.flags.contains(&flag) {
+                    found.insert((flag, spec.name));
+                }
+            }
+        }
+        let intended: BTreeSet<_> = (DIFFERENCES.into_iter())
+            .flat_map(|(flag, names)| names.split(' ').map(move |name| (flag, name)))
+            .collect();
+        let unexpected: Vec<_> = found.symmetric_difference(&intended).collect();
+        assert!(unexpected.is_empty(), "{unexpected:?}");
     }
 
     #[test]

@@ -1,7 +1,7 @@
 //! Commands of other clients, which are not part of the history. Values of all types grow, shrink and are deleted.
 
-use kernel::{Bytes, Rng};
-use store::CommandArgs;
+use kernel::{Bytes, Incarnation, NodeId, Rng};
+use store::{Command, CommandArgs, NodeReport, PubSubMessage, Setting, SubscriptionKind};
 
 /// `N` is a small number, `M` a member, `B` a value that may be long.
 const COMMANDS: [&str; 24] = [
@@ -42,10 +42,38 @@ const FIELD_COMMANDS: [&str; 7] = [
     "rename other hash",
 ];
 
+/// Commands that change no key. `S` is a script.
+const OVERHEAD_COMMANDS: [&str; 5] =
+    ["publish M B", "spublish M B", "eval S 0", "script load S", "importing 1 B"];
+
+/// Draws a command whose effects must not count towards `maxmemory`.
+pub(super) fn draw_overhead(rng: &mut Rng) -> Command {
+    match rng.below(10) {
+        0 => Command::Track,
+        1 => Command::Chunk { object: 0, number: 0, bytes: draw_arg(rng, "B") },
+        2 => {
+            let classes = PubSubMessage::parse_event_classes(b"KEA").expect("these classes exist");
+            Command::Configure(Setting::Events(classes))
+        }
+        // The reports of members belong to their services.
+        3 => Command::Report(NodeReport {
+            node: NodeId(u64::MAX),
+            incarnation: Incarnation(rng.below(3)),
+            address: String::new(),
+            changes: vec![(SubscriptionKind::Channel, draw_arg(rng, "M"), 1)],
+        }),
+        _ => Command::Batch(super::batch(draw_from(rng, &OVERHEAD_COMMANDS))),
+    }
+}
+
 /// Draws a command.
 pub(super) fn draw_command(rng: &mut Rng, expires_fields: bool) -> CommandArgs {
     let templates: &[&str] =
         if expires_fields && rng.ratio(1, 2) { &FIELD_COMMANDS } else { &COMMANDS };
+    draw_from(rng, templates)
+}
+
+fn draw_from(rng: &mut Rng, templates: &[&str]) -> CommandArgs {
     let template = rng.pick(templates).expect("some commands");
     CommandArgs(template.split(' ').map(|arg| draw_arg(rng, arg)).collect())
 }
@@ -55,6 +83,7 @@ fn draw_arg(rng: &mut Rng, arg: &str) -> Bytes {
         "N" => rng.below(12).to_string().into(),
         "-N" => format!("-{}", 1 + rng.below(5)).into(),
         "M" => format!("m{}", rng.below(400)).into(),
+        "S" => format!("return {}", rng.below(40)).into(),
         "B" => {
             let length = if rng.ratio(1, 8) { rng.below(1200) } else { rng.below(60) };
             vec![

@@ -30,6 +30,8 @@ pub struct Store {
     uses_hash_fields: bool,
     /// True if other clients let fields of hashes expire.
     expires_fields: bool,
+    /// True if other clients cause what is no data: messages, scripts, chunks, subscriptions and invalidations.
+    causes_overhead: bool,
 }
 
 fn command_args(command_args: &[&[u8]]) -> CommandArgs {
@@ -71,11 +73,12 @@ impl System for Store {
         Self {
             uses_hash_fields: Rng::new(seed ^ 0x0073_746f_7265).ratio(1, 3),
             expires_fields: seed % 4 == 2,
+            causes_overhead: seed % 4 == 3,
         }
     }
 
     fn fault_free(seed: u64) -> Self {
-        Self { expires_fields: false, ..Self::draw(seed) }
+        Self { expires_fields: false, causes_overhead: false, ..Self::draw(seed) }
     }
 
     fn workload(&self, settings: &Settings) -> StoreClients {
@@ -147,8 +150,11 @@ impl System for Store {
     }
 
     fn unrecorded_request(&self, rng: &mut Rng) -> Option<Request> {
-        let data =
-            Command::Batch(batch(background::draw_command(rng, self.expires_fields))).to_bytes();
-        Some(Request::Command { data, session: None })
+        let command = if self.causes_overhead && rng.ratio(1, 2) {
+            background::draw_overhead(rng)
+        } else {
+            Command::Batch(batch(background::draw_command(rng, self.expires_fields)))
+        };
+        Some(Request::Command { data: command.to_bytes(), session: None })
     }
 }

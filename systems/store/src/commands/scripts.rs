@@ -20,6 +20,7 @@ use crate::{
         values::{self, UnsupportedValue},
     },
     state_machine::OUT_OF_MEMORY,
+    stored_scripts::{self, ScriptClass},
     tables::{SCRIPTS, STEPS_PER_WORK, StoreTables},
 };
 
@@ -128,10 +129,11 @@ pub(super) fn eval(context: &mut CommandContext<'_, '_>) -> CommandResult {
         let Some(digest) = script::parse_digest(&context.args[1]) else {
             return refuse(NO_SCRIPT);
         };
+        stored_scripts::record_use(context.keyspace, &digest)?;
         (digest, find_script(context, &digest)?)
     } else {
         let digest = script::digest(&context.args[1]);
-        (digest, load_script(context, &digest, &context.args[1])?)
+        (digest, load_script(context, ScriptClass::Evaluated, &digest, &context.args[1])?)
     };
     let mut is_read_only = name.ends_with("_ro");
     if let Some(flags) = checked_flags(context, &script)? {
@@ -198,6 +200,7 @@ fn find_script(
 /// Stores a script, so that `EVALSHA` finds it from now on.
 fn load_script(
     context: &mut CommandContext<'_, '_>,
+    class: ScriptClass,
     digest: &Digest,
     text: &Bytes,
 ) -> Result<CachedScript, CommandError> {
@@ -207,11 +210,14 @@ fn load_script(
     {
         return refuse_with(text);
     }
-    if let Some(script) = context.keyspace.script_cache.get(ProgramKind::Script, digest) {
-        return Ok(script);
+    let cached = context.keyspace.script_cache.get(ProgramKind::Script, digest);
+    let is_cached = cached.is_some();
+    let script = cached.map_or_else(|| compile(context, digest, text), Ok)?;
+    if context.keyspace.tables.overhead.is_some() {
+        stored_scripts::store(context.keyspace, class, digest, text)?;
+    } else if !is_cached {
+        context.keyspace.tables.uncounted(|tables| tables.put(SCRIPTS, digest, text))?;
     }
-    let script = compile(context, digest, text)?;
-    context.keyspace.tables.uncounted(|tables| tables.put(SCRIPTS, digest, text))?;
     Ok(script)
 }
 
@@ -337,7 +343,7 @@ pub(super) fn script(context: &mut CommandContext<'_, '_>) -> CommandResult {
     match (context.args[1].to_ascii_lowercase().as_slice(), context.args_from(2)) {
         (b"load", [text]) => {
             let digest = script::digest(text);
-            load_script(context, &digest, text)?;
+            load_script(context, ScriptClass::Loaded, &digest, text)?;
             context.reply.bulk(script::hex(&digest).as_bytes());
         }
         (b"exists", digests @ [_, ..]) => {
@@ -355,10 +361,7 @@ pub(super) fn script(context: &mut CommandContext<'_, '_>) -> CommandResult {
         (b"flush", [] | [_])
             if context.args_from(2).iter().all(|arg| is(arg, "async") || is(arg, "sync")) =>
         {
-            context.keyspace.script_cache.clear();
-            for (digest, _) in context.keyspace.tables.scan(SCRIPTS, (&[], None), usize::MAX)? {
-                context.keyspace.tables.delete(SCRIPTS, &digest)?;
-            }
+            stored_scripts::flush(context.keyspace)?;
             context.reply.ok();
         }
         (b"kill", []) => return refuse("NOTBUSY No scripts in execution right now."),

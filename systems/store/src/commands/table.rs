@@ -299,7 +299,7 @@ pub static COMMAND_TABLE: &[CommandSpec] = command_table! {
     "slowlog" { arity: -2, flags: admin noscript },
     "smembers" { arity: 2, flags: readonly long_running, keys: read(FIRST), run: sets::smembers },
     "smismember" { arity: -3, flags: readonly fast, keys: read(FIRST), run: sets::smismember },
-    "smove" { arity: 4, flags: write denyoom fast, keys: transfer(FIRST_TWO), run: sets::smove },
+    "smove" { arity: 4, flags: write fast, keys: transfer(FIRST_TWO), run: sets::smove },
     "sort" { arity: -2, flags: write denyoom, keys: sort_access(FirstAndStore(2)), since: SINCE_7, run: sort::sort },
     "sort_ro" { arity: -2, flags: readonly long_running, keys: sort_access(FIRST), since: SINCE_7, run: sort::sort },
     "spop" { arity: -2, flags: write fast random, keys: read_write(FIRST), run: sets::spop },

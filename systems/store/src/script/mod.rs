@@ -74,6 +74,10 @@ impl ScriptCache {
         self.scripts.insert((digest, kind), script);
     }
 
+    pub(crate) fn remove_script(&mut self, digest: &Digest) {
+        self.scripts.remove(&(*digest, ProgramKind::Script));
+    }
+
     pub(crate) fn prepared(&self, key: PreparedKey) -> Option<Prepared> {
         self.prepared.get(&key).cloned()
     }

@@ -149,6 +149,7 @@ fn an_entry_deletes_few_fields_and_watch_notices_the_others() {
 fn subscribers_and_caches_learn_of_expired_fields_once_no_import_keeps_them() {
     let replica = &mut start();
     replica.run("hsetex h px 5 fields 1 a v");
+    let messages = replica.subscribe();
     replica.run("importing 9");
     replica.apply(&Command::Track);
     replica.apply(&Command::Configure(Setting::Events(
@@ -158,8 +159,7 @@ fn subscribers_and_caches_learn_of_expired_fields_once_no_import_keeps_them() {
     assert_eq!(replica.run("hlen h"), ":1\r\n");
     replica.run("importing 0");
     replica.run_ticks();
-    let (messages, _) = PubSubMessage::since(&replica.read_view(), 0).unwrap().unwrap();
-    assert_eq!(Vec::from_iter(messages.into_iter().map(|it| it.payload)), ["hexpired", "del"]);
+    assert_eq!(messages.payloads(), ["hexpired", "del"]);
     let (changes, _) = Invalidations::since(&replica.read_view(), 0).unwrap().unwrap();
     assert_eq!(changes[0].keys, [(0, Bytes::from("h"))]);
 }

@@ -99,3 +99,36 @@ fn a_group_with_older_members_refuses_each_command_separately() {
     let reply = replica.exec(&[], &["sadd done job1", "srem todo job1"]);
     assert_eq!(reply, format!("*2\r\n-{OOM}\r\n:1\r\n"));
 }
+
+#[test]
+fn commands_that_add_nothing_run_once_all_members_agree() {
+    let requests = [
+        "smove todo done job1",
+        "xgroup setid s g 0",
+        "xgroup delconsumer s g c",
+        "xgroup destroy s g",
+    ];
+    for (format, is_refused) in [(FormatVersion(14), true), (FormatVersion::LATEST, false)] {
+        let mut replica = Replica::new(format);
+        replica.run_all(parse_commands(&["sadd todo job1", "xgroup create s g 0 mkstream"]));
+        replica.apply(&Command::Configure(Setting::MemoryBytesMax(1)));
+        for request in requests {
+            assert_eq!(replica.run(request).contains(OOM), is_refused, "{request}");
+            assert_eq!(replica.exec(&[], &[request]).contains(OOM), is_refused, "{request}");
+        }
+        assert_eq!(replica.run("sismember todo job1") == ":1\r\n", is_refused);
+        assert!(replica.run("xgroup create s other 0").contains(OOM));
+    }
+}
+
+#[test]
+fn a_script_that_has_only_published_is_still_stopped() {
+    let adds = "redis.call('publish', 'news', 'x') return redis.call('sadd', KEYS[2], 'job1')";
+    assert!(script(&mut full_replica(), adds).starts_with(&format!("-{OOM}")));
+}
+
+#[test]
+fn a_transaction_that_loads_a_function_needs_memory() {
+    let reply = full_replica().exec(&[], &["srem todo job1", "function load source"]);
+    assert!(reply.starts_with("-EXECABORT"), "{reply}");
+}

@@ -88,7 +88,7 @@ fn more_databases_can_be_flushed_than_there_are_namespaces() {
     replica.run_all(round.iter().cycle().take(2 * 245).cloned().collect());
     assert_eq!(replica.run("keys *"), "*0\r\n");
     replica.run_ticks();
-    assert!(used_bytes(&replica) < 6_000, "only the deletions that `WATCH` needs are left");
+    assert_eq!(used_bytes(&replica), 0);
 }
 
 #[test]

@@ -12,6 +12,7 @@ mod memory_limits;
 mod model;
 mod node_reports;
 mod options;
+mod overhead;
 mod payloads;
 mod pipelines;
 mod redis_7;

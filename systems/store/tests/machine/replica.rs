@@ -1,11 +1,16 @@
 //! A replica in memory, for tests.
 
-use std::ops::{Deref, DerefMut};
+use std::{
+    collections::BTreeMap,
+    ops::{Deref, DerefMut},
+    sync::{Arc, Mutex},
+};
 
 use kernel::{Bytes, ClusterTime, FormatVersion, Wire};
 use standalone::SingleReplica;
 use store::{
-    Batch, Command, CommandArgs, Reply, RespItem, StoreMachine, WatchedKey, model::ModelReply,
+    Batch, ChangeListener, Command, CommandArgs, EntryChanges, PublishedMessages, Reply, RespItem,
+    StoreMachine, WatchedKey, model::ModelReply,
 };
 
 /// Applies one entry after the other.
@@ -25,6 +30,31 @@ impl DerefMut for Replica {
     }
 }
 
+/// The contents of all published messages, by their numbers.
+#[derive(Debug, Default)]
+pub(crate) struct Messages(Mutex<BTreeMap<u64, Bytes>>);
+
+impl Messages {
+    pub(crate) fn payloads(&self) -> Vec<Bytes> {
+        self.0.lock().expect("no thread has panicked").values().cloned().collect()
+    }
+}
+
+impl ChangeListener for Messages {
+    fn needs_key_hashes(&self) -> bool {
+        false
+    }
+
+    fn note_entry(&self, _: &EntryChanges<'_>) {}
+
+    fn note_messages(&self, messages: PublishedMessages) {
+        let payloads = messages.copies().map(|message| message.payload);
+        self.0.lock().expect("no thread has panicked").extend(messages.numbers().zip(payloads));
+    }
+
+    fn note_new_tables(&self) {}
+}
+
 /// Splits a command at its spaces.
 pub(crate) fn parse_command(args: &str) -> CommandArgs {
     CommandArgs(args.split(' ').map(|arg| Bytes::copy_from_slice(arg.as_bytes())).collect())
@@ -41,6 +71,13 @@ impl Replica {
         let mut replica = SingleReplica::of_format(format);
         replica.now = ClusterTime(1_000_000_000);
         Self(replica)
+    }
+
+    /// Collects the messages that are published from now on.
+    pub(crate) fn subscribe(&self) -> Arc<Messages> {
+        let messages = Arc::default();
+        self.machine.listen(Arc::<Messages>::clone(&messages));
+        messages
     }
 
     /// Applies an entry and returns its reply.

@@ -1,0 +1,123 @@
+//! [`MessageBacklog`]: published messages on their way from the state machine to the queues of a node's subscribers.
+//!
+//! Messages have consecutive numbers. A gap means that a snapshot has replaced the entries that published them.
+
+use std::{collections::VecDeque, mem};
+
+use store::PublishedMessages;
+
+/// The limit of the backlog in bytes, besides its largest entry: one entry can publish any amount.
+const BYTES_MAX: usize = 64 << 20;
+
+/// The memory of an entry besides its messages.
+const ENTRY_BYTES: usize = 64;
+
+/// Publishers at this node wait while the backlog has more bytes than this.
+const PAUSE_BYTES: usize = 256 << 10;
+
+/// The messages of applied entries that are not in the subscribers' queues yet.
+#[derive(Debug, Default)]
+pub(super) struct MessageBacklog {
+    entries: VecDeque<PublishedMessages>,
+    bytes: usize,
+    /// The size of the largest entry since the backlog was last empty.
+    largest_bytes: usize,
+    /// The number after the last message that was added.
+    end: u64,
+    /// The number after the last message that was lost; 0 if none was since the last [`MessageBacklog::take`].
+    lost_end: u64,
+}
+
+impl MessageBacklog {
+    /// Adds the messages of an entry. They replace those of an attempt that was rolled back.
+    pub(super) fn add(&mut self, messages: PublishedMessages) {
+        let numbers = messages.numbers();
+        while let Some(undone) = self.entries.pop_back_if(|it| it.numbers().end > numbers.start) {
+            self.bytes -= bytes_of(&undone);
+        }
+        self.advance(numbers.start);
+        if self.bytes > BYTES_MAX + self.largest_bytes {
+            self.clear();
+            self.lost_end = numbers.start;
+        }
+        if self.entries.is_empty() {
+            self.largest_bytes = 0;
+        }
+        self.largest_bytes = self.largest_bytes.max(bytes_of(&messages));
+        self.bytes += bytes_of(&messages);
+        self.end = numbers.end;
+        self.entries.push_back(messages);
+    }
+
+    /// Removes the first entry if the tables, whose next message is `next`, contain it. Also returns the number after
+    /// the last message that was lost, or 0.
+    pub(super) fn take(&mut self, next: u64) -> (Option<PublishedMessages>, u64) {
+        self.advance(next);
+        let first = self.entries.pop_front_if(|first| first.numbers().end <= next);
+        self.bytes -= first.as_ref().map_or(0, bytes_of);
+        (first, mem::take(&mut self.lost_end))
+    }
+
+    /// Drops all messages.
+    pub(super) fn clear(&mut self) {
+        self.entries.clear();
+        self.bytes = 0;
+    }
+
+    /// Backpressure: true if messages are published faster than they are taken.
+    pub(super) const fn is_long(&self) -> bool {
+        self.bytes > PAUSE_BYTES
+    }
+
+    /// Notes that all messages before `next` are published. Those that were not added are lost.
+    const fn advance(&mut self, next: u64) {
+        if next > self.end {
+            (self.end, self.lost_end) = (next, next);
+        }
+    }
+}
+
+const fn bytes_of(messages: &PublishedMessages) -> usize {
+    ENTRY_BYTES + messages.bytes()
+}
+
+#[cfg(test)]
+mod tests {
+    use store::PublishedMessages;
+
+    use super::{BYTES_MAX, MessageBacklog};
+
+    fn entry(number: u64, bytes: usize) -> PublishedMessages {
+        let mut messages = PublishedMessages::starting_at(number);
+        messages.push((b"news", false), &vec![0; bytes]);
+        messages
+    }
+
+    #[test]
+    fn an_entry_that_is_applied_again_is_taken_once_and_not_before_the_tables_have_it() {
+        let mut backlog = MessageBacklog::default();
+        backlog.add(entry(0, 1));
+        assert_eq!(backlog.take(0), (None, 0));
+        backlog.add(entry(0, 2));
+        assert_eq!(backlog.take(1), (Some(entry(0, 2)), 0));
+        assert_eq!(backlog.take(1), (None, 0));
+    }
+
+    #[test]
+    fn messages_that_a_snapshot_skips_are_reported_as_lost() {
+        let mut backlog = MessageBacklog::default();
+        assert_eq!(backlog.take(5), (None, 5));
+        backlog.add(entry(9, 1));
+        assert_eq!(backlog.take(10), (Some(entry(9, 1)), 9));
+    }
+
+    #[test]
+    fn one_entry_of_any_size_fits_but_the_rest_has_a_limit() {
+        let mut backlog = MessageBacklog::default();
+        backlog.add(entry(0, BYTES_MAX + 1));
+        backlog.add(entry(1, BYTES_MAX));
+        assert_eq!(backlog.take(0).1, 0);
+        backlog.add(entry(2, 1));
+        assert_eq!(backlog.take(3), (Some(entry(2, 1)), 2));
+    }
+}
