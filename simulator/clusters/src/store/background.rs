@@ -43,8 +43,7 @@ const FIELD_COMMANDS: [&str; 7] = [
 ];
 
 /// Commands that change no key. `S` is a script.
-const OVERHEAD_COMMANDS: [&str; 5] =
-    ["publish M B", "spublish M B", "eval S 0", "script load S", "importing 1 B"];
+const OVERHEAD_COMMANDS: [&str; 4] = ["publish M B", "spublish M B", "eval S 0", "script load S"];
 
 /// Draws a command whose effects must not count towards `maxmemory`.
 pub(super) fn draw_overhead(rng: &mut Rng) -> Command {

@@ -14,6 +14,9 @@ use crate::{
     value::Expiry,
 };
 
+/// Since this format no key is stored with the date 0, which means that there is no timer and so hides the others.
+const AVOIDS_DATE_ZERO: kernel::FormatVersion = kernel::FormatVersion(15);
+
 /// Takes the number behind `EX` and similar options, whose name was already read.
 pub(super) fn take_number<'a>(
     unit: &[u8],
@@ -154,6 +157,13 @@ fn set_expiry(keyspace: &mut Keyspace<'_>, key: &[u8], expires: Option<Expiry>) 
         keyspace.remove(key)?;
         keyspace.notify(PubSubMessage::GENERIC, "del", key)?;
     } else if let Some(stored) = keyspace.find(key)? {
+        // An import keeps a key whose date has passed.
+        let expires = match expires {
+            Some(Expiry::Wall { ms: 0 }) if keyspace.tables.writes_format(AVOIDS_DATE_ZERO) => {
+                Some(Expiry::Wall { ms: 1 })
+            }
+            other => other,
+        };
         keyspace.update_with_expiry(key, stored.previous(), stored.value, expires)?;
         keyspace.notify(
             PubSubMessage::GENERIC,

@@ -221,3 +221,12 @@ fn a_script_that_is_rolled_back_publishes_nothing() {
         assert_eq!(PubSubMessage::next(&replica.read_view()).unwrap(), 2);
     }
 }
+
+#[test]
+fn a_key_that_is_given_no_time_during_an_import_is_deleted_afterwards_and_so_are_others() {
+    let replica = &mut Replica::new(FormatVersion::LATEST);
+    let other = format!("set other v pxat {}", replica.wall_ms() + 20_000);
+    replica.run_all(parse_commands(&[&other, "set a v", "importing 9", "expire a 0"]));
+    stay_idle(replica);
+    assert_eq!(used_bytes(replica), 0);
+}
