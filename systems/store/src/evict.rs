@@ -22,6 +22,9 @@ const EVICTED_MAX: usize = 64;
 const GARBAGE_MAX: usize = 4096;
 const GARBAGE_PER_STEP: usize = 64;
 
+/// The memory that an empty store uses. Programs test how they handle `OOM` by setting `maxmemory` to 1.
+pub const USED_BYTES_MIN: u64 = 48;
+
 /// Frees memory until the store is below its limit. False if that was not possible.
 pub(crate) fn make_room(keyspace: &mut Keyspace<'_>, rng: &mut Rng) -> Result<bool, FatalError> {
     let settings = &keyspace.tables.metadata.settings;
@@ -84,7 +87,8 @@ pub(crate) fn evict_after_batch(
 
 fn used_bytes(keyspace: &mut Keyspace<'_>) -> Result<u64, FatalError> {
     let grown = keyspace.tables.grown()? - keyspace.grown_before;
-    Ok(keyspace.tables.metadata.used_bytes.saturating_add_signed(grown))
+    let used = keyspace.tables.metadata.used_bytes.saturating_add_signed(grown);
+    Ok(if keyspace.tables.overhead.is_some() { used.max(USED_BYTES_MIN) } else { used })
 }
 
 /// Evicts one key. False if there is none that the policy allows.

@@ -90,6 +90,7 @@ pub const FOLLOWS_REDIS_7_4: kernel::FormatVersion = kernel::FormatVersion(11);
 
 pub use changes::Invalidations;
 pub use command::{Batch, ChunkedArg, Command, CommandArgs, WatchedKey};
+pub use evict::USED_BYTES_MIN;
 pub use key_misses::miss_events;
 pub use keyspace::Lookups;
 pub use listener::{ChangeListener, EntryChanges, KeyHash};

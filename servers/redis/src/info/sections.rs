@@ -339,7 +339,7 @@ impl Server {
 fn memory_section(view: &ReadView, info: &StoreInfo) -> Result<Section, kernel::FatalError> {
     let (scripts, script_bytes) = store::cached_scripts(view)?;
     let (libraries, functions, function_bytes) = store::stored_functions(view)?;
-    let (memory, used) = (process::memory(), info.used_bytes);
+    let (memory, used) = (process::memory(), info.used_bytes.max(store::USED_BYTES_MIN));
     let (resident, max) = (memory.resident_bytes, info.settings.memory_bytes_max);
     let overhead = resident.saturating_sub(used);
     let section = Section::new("memory")

@@ -132,3 +132,10 @@ fn a_transaction_that_loads_a_function_needs_memory() {
     let reply = full_replica().exec(&[], &["srem todo job1", "function load source"]);
     assert!(reply.starts_with("-EXECABORT"), "{reply}");
 }
+
+#[test]
+fn an_empty_store_with_a_limit_of_one_byte_is_full() {
+    let mut replica = full_replica();
+    replica.run("del todo");
+    assert_eq!(replica.run("set a 1"), format!("-{OOM}\r\n"));
+}
