@@ -93,6 +93,17 @@ pub(crate) fn check(view: &ReadView) -> Result<(), FatalError> {
             Ok::<_, FatalError>(())
         })?;
     }
+    check_timers(view, &tables, expiring)?;
+    check_broadcast_logs(view, &tables)?;
+    check_overhead(view, &tables)
+}
+
+/// Asserts that all timers are scheduled, and that `expiring` of them belong to keys.
+fn check_timers(
+    view: &ReadView,
+    tables: &StoreTables<'_>,
+    expiring: u64,
+) -> Result<(), FatalError> {
     let mut timer_count = 0_u64;
     each_row(view, TIMERS, (&[], None), |timer, _| {
         // Timers of chunks belong to no key.
@@ -105,8 +116,7 @@ pub(crate) fn check(view: &ReadView) -> Result<(), FatalError> {
         Ok::<_, FatalError>(())
     })?;
     assert_eq!(timer_count, expiring, "each expiry timer belongs to a key");
-    check_broadcast_logs(view, &tables)?;
-    check_overhead(view, &tables)
+    Ok(())
 }
 
 /// Asserts that nothing but data can displace a key, and that temporary rows are deleted without further commands.

@@ -1,9 +1,10 @@
 //! [`Overhead`]: the rows that are no data of users. They do not count towards `maxmemory`, so they never cause an
-//! eviction. Each kind has a limit of its own, and ticks delete the temporary ones. `docs/deploy/overhead.md` lists them.
+//! eviction. Each kind has a limit of its own, and ticks delete the temporary ones. See `docs/deploy/overhead.md`.
 //!
 //! ```text
 //! METADATA "overhead"    bytes u64 of each kind | { bytes u64 | oldest use u64 } of each class of scripts
-//!                        | invalidations expire at u64 | reports are checked at (0, or 1 and u64) | checked sessions u64
+//!                        | invalidations expire at u64 | reports are checked at (0, or 1 and u64)
+//!                        | checked sessions u64
 //! ```
 //! The first entry of format 15 writes this row. Until then all rows count towards `maxmemory`.
 

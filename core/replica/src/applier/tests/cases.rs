@@ -62,9 +62,7 @@ fn the_response_to_a_membership_change_is_the_id_of_its_entry() {
     let entry = Entry::new(configuration, &membership.to_bytes());
     applier.apply(&[entry], &mut outputs).expect("a configuration is applied");
     let id = EntryId::new(Term(1), Index(1)).to_bytes();
-    assert!(
-        matches!(&outputs[0], super::ApplierOutput::Response { response, .. } if *response == id)
-    );
+    assert!(matches!(&outputs[0], ApplierOutput::Response { response, .. } if *response == id));
     let view = applier.read_view().expect("the applier has not failed");
     assert_eq!(*view.meta().membership, membership);
 }
