@@ -45,6 +45,7 @@ impl Client {
                 match self.session.subscription.advance_cursor(room, *epoch, *number) {
                     MessageStep::Duplicate => {}
                     MessageStep::MissingBefore => self.read_missed(room).await?,
+                    MessageStep::Show if !self.session.may_receive(room, message).await? => {}
                     MessageStep::Show => {
                         let is_own = message.user.eq_ignore_ascii_case(&self.session.user);
                         let partner =

@@ -26,6 +26,7 @@ pub(super) async fn run(service: Arc<ChatService>) -> Result<(), FatalError> {
     let (mut reported_at, mut leader_seen_at) = (node.now(), node.now());
     // The users whom this node had before it was restarted are gone, and their nicknames should be free.
     let mut has_former_users = None;
+    let mut has_reported = false;
     while !node.is_stopped() {
         let may_report_now = node.since(reported_at) >= CHECK_INTERVAL;
         tokio::select! {
@@ -65,6 +66,10 @@ pub(super) async fn run(service: Arc<ChatService>) -> Result<(), FatalError> {
         match result {
             Ok(Response::Reported { is_known }) => {
                 has_former_users = Some(false);
+                // The cluster has removed the users of this node meanwhile, so others could take their nicknames.
+                if std::mem::replace(&mut has_reported, true) && !is_known {
+                    service.subscribers().request_owner_check();
+                }
                 service.presence().confirm_report(&people, is_known);
                 service.publish_reported_changes();
             }

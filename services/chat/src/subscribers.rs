@@ -47,7 +47,7 @@ pub enum SubscriptionEvent {
     Events(Arc<[RoomEvent]>),
     /// Events were dropped or skipped. The connection has to read the rooms from its cursors.
     Lagged,
-    /// The nickname's password may have changed since the client proved it.
+    /// The nickname may have another password or another owner than when the client claimed it.
     PasswordChanged,
 }
 
@@ -86,6 +86,11 @@ impl Lagged {
 
     fn begin_dropping(&self) {
         self.is_dropping.store(true, Ordering::Release);
+        self.notice.notify_one();
+    }
+
+    fn request_check(&self) {
+        self.must_check_password.store(true, Ordering::Release);
         self.notice.notify_one();
     }
 
@@ -191,10 +196,15 @@ impl Subscribers {
         for number in self.by_name.get(name).into_iter().flatten() {
             let subscriber = &self.all[number];
             if subscriber.password == *password {
-                subscriber.lagged.must_check_password.store(true, Ordering::Release);
-                subscriber.lagged.notice.notify_one();
+                subscriber.lagged.request_check();
             }
         }
+    }
+
+    /// Asks the connections without a password to check whether they still have their nickname.
+    pub(super) fn request_owner_check(&self) {
+        let guests = self.all.values().filter(|subscriber| subscriber.password.is_empty());
+        guests.for_each(|subscriber| subscriber.lagged.request_check());
     }
 
     /// Asks all connections to read their rooms again before they handle later events. An empty batch says so.

@@ -16,8 +16,9 @@
 //!
 //! 1. An acknowledged message is in its room once, and no other message has its number. The numbers of a room have no
 //!    gaps, and a later message has a later time, unless clocks were more than a day apart.
-//! 2. Messages are deleted only when they are too old or too many, the oldest first, or when an operator clears the
-//!    room. Readers learn the number of the first message that is left, so no message disappears unnoticed.
+//! 2. Messages are deleted only when they are too old or too many, the oldest first, when an operator clears the room,
+//!    or when a closed room is abandoned. Readers learn the number of the first message that is left, so no message
+//!    disappears unnoticed.
 //! 3. If a room is deleted and created again, it has another epoch. A message number is only valid within its epoch.
 //! 4. A reply has a higher number than the message that it replies to. So has an edit or a deletion. The changed
 //!    message keeps its number, and its earlier text is not in the tables any more.
@@ -28,6 +29,7 @@
 //! 7. Presence is reported by nodes, not by connections: each node has a row for each of its users. If a node sends no
 //!    report for [`NODE_TIMEOUT_MS`], or restarts, its users count as disconnected.
 //! 8. Each log entry does a bounded amount of work. Timers that exceed it continue at the next tick.
+//! 9. No message gains readers because a mode, an owner or a nickname has lapsed. Only an operator can open a history.
 //!
 //! The state machine notifies nobody. Each node reads the feed after it has applied entries, and forwards new events to
 //! its clients. The feed is a ring buffer: a node that has missed too many events reads the rooms instead.
@@ -48,6 +50,7 @@ pub mod modes;
 pub mod names;
 pub mod query;
 mod read_cursor;
+pub mod readers;
 mod response;
 mod room;
 pub mod state_machine;
@@ -131,3 +134,6 @@ pub const GIVE_UP_SINCE: kernel::FormatVersion = kernel::FormatVersion(4);
 
 /// The first format version in which all replicas know the modes of rooms, and what users say about themselves.
 pub const MODES_SINCE: kernel::FormatVersion = kernel::FormatVersion(7);
+
+/// The first format version in which a closed room loses its history together with its modes.
+pub const GUARDED_HISTORY_SINCE: kernel::FormatVersion = kernel::FormatVersion(15);

@@ -19,7 +19,7 @@
 use alloc::{boxed::Box, vec::Vec};
 
 use bytes::Bytes;
-use kernel::{ClusterTime, DecodeError, FatalError, ReadView, Reader, Wire, Writer};
+use kernel::{DecodeError, FatalError, ReadView, Reader, Wire, Writer};
 
 use crate::{
     PAGE_BYTES_MAX, PAGE_MAX,
@@ -28,8 +28,9 @@ use crate::{
     failure::{Failure, Invalid},
     modes::Flag,
     names::{LOBBY, casefold, direct_room, direct_room_users, other_user},
+    readers,
     response::{Page, Response},
-    room::Role,
+    room::{Role, RoomDetails},
     state_machine::{ApplyError, require_access},
     store::{counters, messages, nick_owners, presence, rooms},
 };
@@ -172,7 +173,7 @@ impl Query {
             Self::Room { .. } if self.is_foreign_direct_room() => Response::Missing,
             _ if self.is_foreign_direct_room() => return Err(Failure::NoRoom.into()),
             Self::Room { room, user } => match rooms::find(view, room)? {
-                Some(_) => Response::Room(Box::new(require_access(view, room, user)?.1)),
+                Some(_) => Response::Room(Box::new(readable_room(view, room, user)?.1)),
                 None => Response::Missing,
             },
             Self::History { room, user, range, limit } => {
@@ -254,8 +255,8 @@ fn page(
     which: HistoryRange,
     limit: usize,
 ) -> Result<Page, ApplyError> {
-    let (stored_room, _) = require_access(view, room, user)?;
-    let since = readable_since(view, room, user)?;
+    let (stored_room, _) = readable_room(view, room, user)?;
+    let since = readers::direct_room_since(view, room, user)?;
     let first = match which {
         HistoryRange::After(number) => stored_room.first.max(number.saturating_add(1)),
         HistoryRange::Before(number) => {
@@ -281,7 +282,11 @@ fn page(
         HistoryRange::Before(_) => messages.into_iter().rev().collect(),
     };
     for (number, message) in messages {
-        let message = messages::add_edited_text(view, (room, stored_room.first), message)?;
+        let message = if readers::written_at(view, (room, stored_room.first), &message)? >= since {
+            messages::add_edited_text(view, (room, stored_room.first), message)?
+        } else {
+            message
+        };
         bytes += message.text.len();
         if bytes > PAGE_BYTES_MAX && !page.messages.is_empty() {
             break;
@@ -308,14 +313,15 @@ fn partners(view: &ReadView, user: &Bytes) -> Result<Vec<Bytes>, ApplyError> {
     Ok(partners)
 }
 
-/// The time from which on a user may read a direct conversation. A nickname without a password may have had another
-/// owner before, whose messages stay hidden.
-fn readable_since(view: &ReadView, room: &Bytes, user: &Bytes) -> Result<ClusterTime, FatalError> {
-    if direct_room_users(room).is_none() {
-        return Ok(ClusterTime(0));
-    }
-    let owner = nick_owners::find(view, &casefold(user))?;
-    Ok(owner.map_or(ClusterTime(u64::MAX), |owner| owner.since))
+/// Like [`require_access`], but the room begins with the first message that the user may read.
+fn readable_room(
+    view: &ReadView,
+    room: &Bytes,
+    user: &Bytes,
+) -> Result<(rooms::Room, RoomDetails), ApplyError> {
+    let (stored_room, details) = require_access(view, room, user)?;
+    let first = readers::first_readable(view, &details, user)?;
+    Ok((rooms::Room { first, ..stored_room }, RoomDetails { first, ..details }))
 }
 
 /// Finds the first message that is not older than `time_ms` by binary search: a later message has a later time.
@@ -325,7 +331,7 @@ fn seek(
     (room, user): (&Bytes, &Bytes),
     time_ms: u64,
 ) -> Result<Response, ApplyError> {
-    let (stored_room, _) = require_access(view, room, user)?;
+    let (stored_room, _) = readable_room(view, room, user)?;
     let (mut from, mut end) = (stored_room.first, stored_room.last + 1);
     while from < end {
         let middle = from + (end - from) / 2;

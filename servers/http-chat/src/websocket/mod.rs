@@ -265,6 +265,10 @@ impl Client {
                     MessageStep::MissingBefore => self.read_missed(room).await,
                     MessageStep::Show if !self.matches_filter(room, message) => Ok(()),
                     MessageStep::Show => {
+                        let may_receive = self.session.may_receive(room, message).await;
+                        if !may_receive.map_err(|_| Disconnected)? {
+                            return Ok(());
+                        }
                         let cluster = self.session.server.cluster;
                         let encode = || {
                             let data = message_json(

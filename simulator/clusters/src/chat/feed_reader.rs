@@ -9,7 +9,10 @@ use chat::{
 };
 use kernel::{Bytes, FatalError, Index, ReadView, Rng};
 
-use super::room_reader::{HistoryPage, RoomReader};
+use super::{
+    closed_room,
+    room_reader::{HistoryPage, RoomReader},
+};
 
 /// How many events and how many messages are read at once.
 const EVENTS_AT_ONCE: u64 = 50;
@@ -101,7 +104,9 @@ impl FeedReader {
                 return self.rejoin(view);
             };
             for event in events {
-                if let Event::Message { room, number } = event {
+                if let Event::Message { room, number } = event
+                    && room != closed_room::ROOM
+                {
                     if let Err(violation) = self.receive(&room, number, view)? {
                         return Ok(Err(violation));
                     }

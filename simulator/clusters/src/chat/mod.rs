@@ -3,6 +3,7 @@
 
 mod caption;
 mod clients;
+mod closed_room;
 mod feed_reader;
 mod print;
 mod room_reader;
@@ -22,6 +23,7 @@ use raft::{Request, print::Printer};
 
 use crate::{caption::Caption, system::System};
 use clients::ChatClients;
+use closed_room::ClosedRoom;
 use feed_reader::FeedReader;
 
 /// The user who owns rooms and sets how many messages they keep.
@@ -38,6 +40,8 @@ pub struct Chat {
     /// True if messages are edited.
     has_edits: bool,
     feed_reader: FeedReader,
+    /// The room whose modes lapse, if the run has one.
+    closed_room: Option<ClosedRoom>,
 }
 
 impl System for Chat {
@@ -50,11 +54,12 @@ impl System for Chat {
         let messages_kept =
             *Rng::new(seed ^ 0x6368_6174).pick(&[3, 20, 10_000]).expect("some numbers");
         let feed_reader = FeedReader::new(seed);
-        Self { messages_kept, has_owner: false, has_edits: true, feed_reader }
+        let closed_room = Rng::new(seed ^ 0x006b_6579).ratio(1, 2).then(ClosedRoom::default);
+        Self { messages_kept, has_owner: false, has_edits: true, feed_reader, closed_room }
     }
 
     fn fault_free(seed: u64) -> Self {
-        Self { has_edits: false, ..Self::draw(seed) }
+        Self { has_edits: false, closed_room: None, ..Self::draw(seed) }
     }
 
     fn workload(&self, settings: &Settings) -> ChatClients {
@@ -163,6 +168,9 @@ impl System for Chat {
         if !rng.ratio(1, 4) {
             return None;
         }
+        if let Some(command) = self.closed_room.as_ref().and_then(|room| room.draw_command(rng)) {
+            return Some(Request::Command { data: command.to_bytes(), session: None });
+        }
         // A room can be deleted only by its owner, and should soon be created again.
         let is_permanent = !self.has_owner || rng.ratio(1, 2);
         let number =
@@ -214,6 +222,9 @@ impl System for Chat {
 
     fn check_watch(&mut self, view: &ReadView) -> Result<(), String> {
         self.has_owner |= secret(view).is_ok_and(|secret| !secret.is_empty());
+        if let Some(closed_room) = self.closed_room.as_mut().filter(|_| self.has_owner) {
+            closed_room.check_view(view)?;
+        }
         self.feed_reader.check_view(view)
     }
 }

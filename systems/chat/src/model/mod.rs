@@ -58,6 +58,8 @@ pub struct Model {
     pub has_edits: bool,
     /// True if the group writes the format of [`TIMED_EPOCHS_SINCE`](crate::TIMED_EPOCHS_SINCE).
     pub has_timed_epochs: bool,
+    /// True if the group writes the format of [`GUARDED_HISTORY_SINCE`](crate::GUARDED_HISTORY_SINCE).
+    pub guards_history: bool,
     timers: BTreeSet<(ClusterTime, TimerEvent)>,
 }
 
@@ -433,7 +435,7 @@ impl Model {
                     room.details.first = room.details.last + 1;
                 }
                 if *change == RoomChange::GiveUp {
-                    (room.details.owner, room.details.is_private) = (Bytes::new(), false);
+                    room.give_up(self.guards_history);
                 }
                 let before = core::mem::replace(&mut room.next_review, self.now);
                 self.timers.remove(&(before, TimerEvent::ReviewRoom(name.clone())));
@@ -603,6 +605,14 @@ impl Model {
 }
 
 impl Room {
+    fn give_up(&mut self, guards_history: bool) {
+        let details = &mut self.details;
+        if details.is_private && guards_history {
+            (details.topic, details.topic_by, details.topic_ms) = Default::default();
+        }
+        (details.owner, details.is_private) = (Bytes::new(), false);
+    }
+
     /// Hides the oldest messages if there are too many.
     fn trim(&mut self) {
         let details = &mut self.details;

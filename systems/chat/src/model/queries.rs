@@ -143,6 +143,13 @@ impl Model {
             }
         };
         let mut messages = self.visible_messages(room);
+        let hidden = messages.iter().filter(|(_, message)| message.cluster_time < since);
+        let hidden: BTreeSet<u64> = hidden.map(|(number, _)| *number).collect();
+        for (_, message) in &mut messages {
+            if message.kind == MessageKind::Edit && hidden.contains(&message.reply_to) {
+                message.text = Bytes::new();
+            }
+        }
         match which {
             HistoryRange::After(number) => {
                 messages.retain(|(other, _)| *other > number);

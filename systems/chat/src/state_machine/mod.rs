@@ -5,6 +5,7 @@
 //!       ─▶ rooms    open a room, post, change its settings  ├▶ store ─▶ tables
 //!       ─▶ edits    edit and delete messages                │
 //!       ─▶ roles    appoint operators, ban users            │
+//!       ─▶ lapse    end the modes of an abandoned room      │
 //!       ─▶ modes    enter a room, change its modes          │       │
 //!       ─▶ report   presence reports of the nodes           │       └▶ feed
 //!       ─▶ time     due timers, at a tick                  ─┘
@@ -12,6 +13,7 @@
 //! The machine has no fields: all of its state is in the tables.
 
 mod edits;
+mod lapse;
 pub(crate) mod modes;
 mod nicks;
 mod report;

@@ -6,7 +6,7 @@ use bytes::Bytes;
 use kernel::{Entry, FatalError, Tables, tables::ReadTables};
 
 use super::{
-    ApplyError, require_access,
+    ApplyError, lapse, require_access,
     roles::{set_address_ban, set_role},
     room_response,
     rooms::create_room,
@@ -62,7 +62,8 @@ pub(super) fn require_entry(
     }
 }
 
-fn is_banned(
+/// True if a mask bans a user, and none makes an exception.
+pub(super) fn is_banned(
     view: &impl ReadTables,
     room: &Bytes,
     modes: &RoomModes,
@@ -151,6 +152,7 @@ pub(super) fn enter_room(
         modes::change_privileges(tables, room, &name, |it| it.shown_key = shown_key)?;
     }
     if takes_operator && is_abandoned(tables, room, &rooms::settings(tables, room)?)? {
+        lapse::before_takeover((room, user), tables)?;
         modes::change_privileges(tables, room, &name, |it| it.is_operator = true)?;
     }
     room_response(tables, room, user)
@@ -375,27 +377,4 @@ pub(super) fn send_unstored(
     let action = UserAction::Sent(message.clone());
     feed::add(tables, Event::Action { room: room.clone(), user: user.clone(), action })?;
     Ok(Response::Done)
-}
-
-/// Reviews the modes of a room. If it is abandoned for longer than the time between two reviews, it becomes open to all
-/// again, because nobody could change that. Returns the number of steps that this took.
-pub(super) fn review(
-    room: &Bytes,
-    settings: &mut RoomSettings,
-    limit: usize,
-    tables: &mut Tables,
-) -> Result<usize, FatalError> {
-    let Some(modes) = modes::find(tables, room)? else {
-        return Ok(0);
-    };
-    let mut steps = modes::delete_stale_privileges(tables, room, limit)?;
-    let is_abandoned = is_abandoned(tables, room, settings)?;
-    if is_abandoned && modes.was_empty {
-        steps += modes::clear(tables, room, limit)? + rooms::clear_roles(tables, room, limit)?;
-        bans::clear(tables, room)?;
-        settings.is_private = false;
-    } else if is_abandoned != modes.was_empty {
-        modes::save(tables, room, &RoomModes { was_empty: is_abandoned, ..modes })?;
-    }
-    Ok(steps)
 }

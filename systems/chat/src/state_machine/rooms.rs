@@ -5,7 +5,7 @@ use bytes::Bytes;
 use kernel::{ClusterTime, Entry, FatalError, FormatVersion, Tables, wall_clock};
 
 use super::{
-    ApplyError, after_ms, modes, require_access,
+    ApplyError, after_ms, lapse, modes, require_access,
     roles::{check_rank, may_delete_messages, set_address_ban, set_role},
     room_response,
 };
@@ -17,8 +17,9 @@ use crate::{
     message::{ChatMessage, MessageKind},
     modes::Flag,
     names::{casefold, direct_room_users, other_user},
+    readers,
     response::Response,
-    room::{Role, new_epoch},
+    room::{Role, RoomDetails, new_epoch},
     store::{
         self, counters, messages, nick_owners, presence,
         rooms::{self, Room, RoomSettings},
@@ -187,6 +188,7 @@ pub(super) fn change_room(
             modes::change_modes((name, user, details.role), settings, requested, entry, tables)?;
         }
         RoomChange::Invite(target) => {
+            check_inviter(&details, user, tables)?;
             modes::invite((name, user), &settings, target, tables)?;
             return Ok(Response::Done);
         }
@@ -199,8 +201,7 @@ pub(super) fn change_room(
         }
         RoomChange::Clear | RoomChange::GiveUp => {
             if *change == RoomChange::GiveUp {
-                // The room has no owner any more who could let others in.
-                (settings.owner, settings.is_private) = (Bytes::new(), false);
+                give_up(&mut settings, tables)?;
             }
             rooms::save(tables, name, &Room { first: room.last + 1, ..room })?;
             schedule_review(name, settings, entry.cluster_time(), tables)?;
@@ -226,6 +227,29 @@ pub(super) fn change_room(
         feed::add(tables, Event::Changed { room: name.clone() })?;
     }
     Ok(Response::Done)
+}
+
+/// An invitation opens the whole history, so it must come from somebody who may read all of it.
+fn check_inviter(
+    details: &RoomDetails,
+    user: &Bytes,
+    tables: &mut Tables,
+) -> Result<(), ApplyError> {
+    if lapse::guards_history(tables)?
+        && readers::first_readable(tables, details, user)? > details.first
+    {
+        return Err(Failure::NoOperator.into());
+    }
+    Ok(())
+}
+
+/// Ends the ownership of a room. It opens, because nobody could let others in any more.
+fn give_up(settings: &mut RoomSettings, tables: &mut Tables) -> Result<(), FatalError> {
+    if settings.is_private && lapse::guards_history(tables)? {
+        settings.clear_topic();
+    }
+    (settings.owner, settings.is_private) = (Bytes::new(), false);
+    Ok(())
 }
 
 fn set_private(
@@ -341,8 +365,12 @@ pub(super) fn review(
             rooms::delete(tables, name)?;
             return Ok(steps);
         }
+        // The room may have lost its modes already.
+        if lapse::guards_history(tables)? {
+            settings.clear_topic();
+        }
     }
-    steps += modes::review(name, &mut settings, limit.saturating_sub(steps).max(1), tables)?;
+    steps += lapse::review(name, &mut settings, limit.saturating_sub(steps).max(1), tables)?;
     let wait_ms = if steps < limit {
         (settings.keep_ms / 64).clamp(REVIEW_INTERVAL_MS.0, REVIEW_INTERVAL_MS.1)
     } else {

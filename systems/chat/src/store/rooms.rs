@@ -89,6 +89,11 @@ impl RoomSettings {
             next_review,
         }
     }
+
+    /// Removes the topic, with its author and its time.
+    pub(crate) fn clear_topic(&mut self) {
+        (self.topic, self.topic_by, self.topic_ms) = Default::default();
+    }
 }
 
 /// Reads the numbers of a room, if it exists.

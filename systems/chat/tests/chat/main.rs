@@ -3,6 +3,7 @@
 
 mod describe;
 mod encoding;
+mod lapse;
 mod modes;
 mod random;
 mod scripts;

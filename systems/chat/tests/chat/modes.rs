@@ -9,17 +9,22 @@ use chat::{
     modes::{MASKS_MAX, UserAction},
     names::LOBBY,
 };
-use kernel::{ClientId, Incarnation, NodeId, Wire};
+use kernel::{ClientId, FormatVersion, Incarnation, NodeId, Wire};
 use standalone::SingleReplica;
 
-const ROOM: Bytes = Bytes::from_static(b"den");
+pub(crate) const ROOM: Bytes = Bytes::from_static(b"den");
 
-struct Chat(SingleReplica<ChatMachine>);
+pub(crate) struct Chat(pub(crate) SingleReplica<ChatMachine>);
 
 impl Chat {
     /// A chat in which `anna` has created the room, and `bo` and `vic` are in it.
     fn with_room() -> Self {
-        let mut chat = Self(SingleReplica::of_format(MODES_SINCE));
+        Self::of_format(MODES_SINCE)
+    }
+
+    /// The same in a group that writes this format.
+    pub(crate) fn of_format(format: FormatVersion) -> Self {
+        let mut chat = Self(SingleReplica::of_format(format));
         for (number, name) in (1..).zip(["anna", "bo", "vic"]) {
             chat.claim(name, number);
             chat.enter(name, "").unwrap();
@@ -28,7 +33,7 @@ impl Chat {
         chat
     }
 
-    fn apply(&mut self, command: &Command) -> Result<Response, Failure> {
+    pub(crate) fn apply(&mut self, command: &Command) -> Result<Response, Failure> {
         let response = self.0.apply_command(&command.to_bytes()).unwrap();
         self.0.check();
         match Response::from_bytes(response).unwrap() {
@@ -37,7 +42,7 @@ impl Chat {
         }
     }
 
-    fn claim(&mut self, name: &'static str, client: u128) {
+    pub(crate) fn claim(&mut self, name: &'static str, client: u128) {
         self.claim_at(name, client, None);
     }
 
@@ -54,13 +59,17 @@ impl Chat {
         self.apply(&Command::ClaimNick(claim)).unwrap();
     }
 
-    fn enter(&mut self, name: &'static str, key: &'static str) -> Result<Response, Failure> {
+    pub(crate) fn enter(
+        &mut self,
+        name: &'static str,
+        key: &'static str,
+    ) -> Result<Response, Failure> {
         let (user, key) = (Bytes::from(name), Bytes::from(key));
         self.apply(&Command::EnterRoom { room: ROOM, user, key, takes_operator: true })
     }
 
     /// Reports a user at a node, in the room and as connected.
-    fn report(&mut self, name: &'static str, change: PresenceChange) {
+    pub(crate) fn report(&mut self, name: &'static str, change: PresenceChange) {
         let user = Bytes::from(name);
         let changes = vec![(LOBBY, user.clone(), change.clone()), (ROOM, user, change)];
         let (node, incarnation) = (NodeId(1), Incarnation(1));
@@ -68,15 +77,19 @@ impl Chat {
             .unwrap();
     }
 
-    fn change(&mut self, name: &'static str, change: RoomChange) -> Result<Response, Failure> {
+    pub(crate) fn change(
+        &mut self,
+        name: &'static str,
+        change: RoomChange,
+    ) -> Result<Response, Failure> {
         self.apply(&Command::ChangeRoom { room: ROOM, user: Bytes::from(name), change })
     }
 
-    fn mode(&mut self, name: &'static str, mode: Mode) -> Result<Response, Failure> {
+    pub(crate) fn mode(&mut self, name: &'static str, mode: Mode) -> Result<Response, Failure> {
         self.change(name, RoomChange::Modes(vec![mode]))
     }
 
-    fn say(&mut self, name: &'static str) -> Result<Response, Failure> {
+    pub(crate) fn say(&mut self, name: &'static str) -> Result<Response, Failure> {
         self.apply(&Command::PostMessage(chat::PostMessage {
             room: ROOM,
             user: Bytes::from(name),
@@ -104,7 +117,7 @@ impl Chat {
         (names.iter().map(text).collect(), masks.iter().map(|it| text(&it.mask)).collect())
     }
 
-    fn role(&self, name: &'static str) -> Option<Role> {
+    pub(crate) fn role(&self, name: &'static str) -> Option<Role> {
         let query = Query::Room { room: ROOM, user: Bytes::from(name) };
         match Response::from_bytes(self.0.query(query.to_bytes())).unwrap() {
             Response::Room(details) => Some(details.role),

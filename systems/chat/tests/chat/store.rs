@@ -20,6 +20,7 @@ impl Store {
         let mut model = Model::default();
         model.has_edits = format >= EDITS_SINCE;
         model.has_timed_epochs = format >= chat::TIMED_EPOCHS_SINCE;
+        model.guards_history = format >= chat::GUARDED_HISTORY_SINCE;
         let replica = match format {
             // A group that has never been upgraded has no row for its format.
             FormatVersion::FIRST => SingleReplica::default(),

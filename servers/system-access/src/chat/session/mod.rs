@@ -8,10 +8,11 @@ use std::{collections::BTreeSet, sync::Arc};
 
 use bytes::Bytes;
 use chat::{
-    ClaimNick, Command, Failure, Flag, MODES_SINCE, Page, Query, Response, RoomChange, RoomDetails,
-    channel,
-    names::{casefold, direct_room},
+    ChatMessage, ClaimNick, Command, Failure, Flag, MODES_SINCE, MessageKind, Page, Query,
+    Response, RoomChange, RoomDetails, channel,
+    names::{casefold, direct_room, direct_room_users},
     query::HistoryRange,
+    readers,
 };
 use chat_service::{COMMAND_TIMEOUT, JoinedRoom, ResumeFrom, Subscription};
 use framework::{
@@ -21,7 +22,7 @@ use framework::{
     outcome,
 };
 use host_io::{LinkState, random_u64};
-use kernel::{ClientId, NodeId, Session};
+use kernel::{ClientId, NodeId, ReadView, Session};
 use service::RetryBudget;
 use tokio::time::Instant;
 use xxhash_rust::xxh3::xxh3_128;
@@ -293,11 +294,15 @@ impl ChatSession {
         Ok(())
     }
 
-    /// Fails if the nickname's password has changed since the client proved it.
+    /// Fails if the nickname's password has changed since the client proved it, or if another client has taken the
+    /// nickname.
     ///
     /// # Errors
     /// The message for the client, which must then be disconnected.
     pub async fn recheck_password(&self) -> Result<(), ApiError> {
+        if !self.subscription.has_password() {
+            return self.own_view().await.map(drop);
+        }
         match self.service.query_local(&Query::NickOwner { name: self.user.clone() }).await? {
             Response::NickOwner { password_hash, .. }
                 if password_hash == self.subscription.password_hash =>
@@ -309,6 +314,35 @@ impl ChatSession {
                 Err(ApiError::unauthorized(message))
             }
         }
+    }
+
+    /// A view of this node's replica, unless the nickname belongs to another client in it. That happens if this node
+    /// was silent for so long that its users counted as disconnected.
+    async fn own_view(&self) -> Result<ReadView, ApiError> {
+        let view = self.service.local_view().await?;
+        if !self.subscription.has_password()
+            && let Response::NickOwner { client, .. } =
+                run_query(&view, &Query::NickOwner { name: self.user.clone() })?
+            && client != self.client_id
+        {
+            return Err(ApiError::unauthorized(
+                "Your nickname belongs to another client now. Reconnect and log in again.",
+            ));
+        }
+        Ok(view)
+    }
+
+    /// True if a message that arrived as an event may be sent to the client. It may be meant for another owner of the
+    /// nickname, or be the edit of a message that the client may not read.
+    ///
+    /// # Errors
+    /// If this node cannot be read, or the client has lost its nickname.
+    pub async fn may_receive(&self, room: &Bytes, message: &ChatMessage) -> Result<bool, ApiError> {
+        if message.kind != MessageKind::Edit && direct_room_users(room).is_none() {
+            return Ok(true);
+        }
+        let view = Box::pin(self.own_view()).await?;
+        readers::may_receive(&view, (room, &self.user), message).map_err(storage_error)
     }
 
     /// Records that the nickname, which the node assigned, belongs to this client.
@@ -413,7 +447,7 @@ impl ChatSession {
     /// # Errors
     /// If the client may not read the room any more.
     pub async fn read_next(&mut self, room: &Bytes) -> Result<Page, ApiError> {
-        let view = self.service.local_view().await?;
+        let view = self.own_view().await?;
         match into_result(self.subscription.read_next(&view, room).map_err(storage_error)?)? {
             Response::Page(page) => Ok(page),
             response => Err(unexpected_response(&response)),
@@ -431,7 +465,7 @@ impl ChatSession {
         limit: u32,
     ) -> Result<Page, ApiError> {
         // One view serves both, so that no message is read that was posted after the room became secret.
-        let view = self.service.local_view().await?;
+        let view = self.own_view().await?;
         if !self.subscription.has_joined(room) {
             secret_rooms::check_outsider(&view, room, &self.user)?;
         }
