@@ -1,5 +1,5 @@
-//! The lapse of an abandoned room's modes. Nobody could change them, so the name would stay blocked. What the modes have
-//! protected must not get new readers by that:
+//! The lapse of an abandoned room's modes. Nobody could change them, so the name would stay blocked. What the modes
+//! have protected must not get new readers by that:
 //!
 //! ```text
 //! closed: invitation, key, secret, everybody banned   the messages and the topic are deleted with the modes
