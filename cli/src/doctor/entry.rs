@@ -5,7 +5,7 @@ use std::path::Path;
 use command::exit::{CommandError, CommandResult, Exit};
 use framework::doctor::{Finding, NodeReport};
 use host_io::{FatalEntry, HostConfig, StartMode};
-use node::folder_error;
+use node::{check_folder, folder_error};
 
 /// Checks whether the node of this folder stopped at an entry and has not applied it since.
 pub(super) fn check(dir: &Path) -> Option<Finding> {
@@ -60,6 +60,17 @@ pub(super) fn refuse(dir: &Path, index: u64, reports: &[NodeReport]) -> CommandR
         host_io::read_identity(dir).map_err(|error| folder_error(&error))?.ok_or_else(not_found)?;
     let fatal = host_io::fatal_entry(dir).map_err(|error| folder_error(&error))?;
     fatal.filter(|fatal| fatal.id.index.0 == index).ok_or_else(not_found)?;
+    if host_io::find_orphaned_files(dir).is_ok_and(|files| !files.damaged_tables.is_empty())
+        || check_folder(dir, &identity).is_err_and(|error| error.is_damage())
+    {
+        return Err(CommandError::new(
+            Exit::Damaged,
+            format!(
+                "Nothing was changed: the data in {path} is damaged, so refusing an entry cannot help. Replace this \
+                 node, as `archipel docs replace-disk` describes."
+            ),
+        ));
+    }
     let config = HostConfig::new(dir, identity.node, StartMode::Resume);
     host_io::refuse_fatal_entry(&config)
         .map_err(|error| folder_error(&error))?

@@ -49,7 +49,6 @@ pub(super) fn check(
             false => Finding::problem("unusable-data", problem, "The data itself is not damaged."),
         });
     }
-    findings.extend(entry::check(dir));
     let leftovers = host_io::find_orphaned_files(dir).map_err(|error| {
         CommandError::usage(format!("The folder {path} cannot be read: {error}."))
     })?;
@@ -60,6 +59,10 @@ pub(super) fn check(
             problem,
             &format!("{REPLACE_NODE_ADVICE} `archipel docs replace-disk` has the commands."),
         ));
+    }
+    // A node that reads a damaged page also stops at an entry, which is not the cause.
+    if findings.iter().all(|finding| finding.severity != Severity::Damaged) {
+        findings.extend(entry::check(dir));
     }
     if !leftovers.last_inputs.is_empty() {
         let files = join_paths(&leftovers.last_inputs);

@@ -110,3 +110,19 @@ fn a_flipped_bit_in_a_log_is_found_before_the_node_is_started() {
     let (_, codes) = doctor(&["--dir", dir, "--cluster", &nobody]);
     assert!(codes.contains(&"damaged-data".to_owned()), "{codes:?}");
 }
+
+#[test]
+fn refusing_an_entry_is_not_offered_for_damaged_tables() {
+    let (mut cluster, _) = start_node("kv", &[]);
+    cluster.nodes[0].stop();
+    let dir = &cluster.nodes[0].folder;
+    let record =
+        "archipel fatal entry 1\nentry 1 9\nwhat a tick\nfault a reason\nchecksum 2d983e30\n";
+    fs::write(dir.join("fatal-entry"), record).unwrap();
+    let args = ["doctor", "--cluster", &cluster.addresses(), "--dir", dir.to_str().unwrap()];
+    assert!(run(&args).stdout.contains("--refuse-entry 9"));
+    fs::write(dir.join("tables/7.damaged"), "x").unwrap();
+    let report = run(&args).stdout;
+    assert!(report.contains("damaged-data") && !report.contains("--refuse-entry"), "{report}");
+    run(&[&args[..], &["--refuse-entry", "9"]].concat()).expect(6, "cannot help");
+}

@@ -112,7 +112,7 @@ pub use traces::{
     Span, TraceContext, TracedWork, Traces, current_trace_context, with_trace_context,
 };
 pub use transport::fuzzing;
-pub use transport::{ANOTHER_DISK, LinkState, LinkStatus, PeerCounts};
+pub use transport::{ANOTHER_DISK, LinkState, LinkStatus, MAJORITY_REPLACED, PeerCounts};
 
 /// The only consensus group that a host runs so far.
 pub(crate) const GROUP: kernel::GroupId = kernel::GroupId(1);

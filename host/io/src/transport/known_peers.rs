@@ -9,7 +9,10 @@
 //! checksum 1a2b3c4d      CRC-32C of all lines above
 //! ```
 
-use std::{collections::BTreeMap, fmt::Write};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    fmt::Write,
+};
 
 use kernel::{DiskId, Incarnation, NodeId};
 
@@ -21,6 +24,9 @@ const HEADER: &str = "archipel peers 1";
 /// Part of the reason for which a node with a replaced disk is refused.
 pub const ANOTHER_DISK: &str = "has another disk than before";
 
+/// Part of the reason for which nodes are refused once most voters have a replaced disk.
+pub const MAJORITY_REPLACED: &str = "most voters have another disk than before";
+
 /// Number of remembered nodes. Unknown nodes must not be able to fill memory and disk.
 const PEERS_MAX: usize = 1024;
 
@@ -30,6 +36,9 @@ pub(crate) struct KnownPeers {
     disks: BTreeMap<NodeId, DiskId>,
     /// The latest incarnation of each node that was seen since this process started.
     incarnations: BTreeMap<NodeId, Incarnation>,
+    voters: BTreeSet<NodeId>,
+    /// The nodes whose last handshake had another disk than the known one.
+    replaced: BTreeSet<NodeId>,
 }
 
 impl KnownPeers {
@@ -45,7 +54,7 @@ impl KnownPeers {
             let (node, disk) = peer.ok_or("a line is not a peer")?;
             disks.insert(NodeId(number(node)?), DiskId(hexadecimal(disk)?));
         }
-        Ok(Self { disks, incarnations: BTreeMap::new() })
+        Ok(Self { disks, ..Self::default() })
     }
 
     /// Encodes the file `peers`.
@@ -66,6 +75,39 @@ impl KnownPeers {
     /// Stores the disk id from a node's membership; true if it is new.
     pub(super) fn set_disk(&mut self, node: NodeId, disk: DiskId) -> bool {
         self.disks.insert(node, disk) != Some(disk)
+    }
+
+    /// Sets the voters of this node's cluster.
+    pub(super) fn set_voters(&mut self, voters: &BTreeSet<NodeId>) {
+        self.voters.clone_from(voters);
+    }
+
+    /// Checks that a node has its known disk. A majority with other disks is a new cluster with the same id. Unknown
+    /// nodes may belong to that one, and would overwrite this node's log as its leaders.
+    fn check_disk(&mut self, me: NodeId, other: &NodeIdentity) -> Result<(), String> {
+        let node = other.node;
+        match self.disks.get(&node) {
+            Some(disk) if *disk == other.disk => {
+                self.replaced.remove(&node);
+                return Ok(());
+            }
+            Some(_) => self.replaced.extend([node]),
+            None => {}
+        }
+        if self.voters.intersection(&self.replaced).count() > self.voters.len() / 2 {
+            return Err(format!(
+                "{MAJORITY_REPLACED} and form a new, empty cluster, while node {me} has the data of the earlier \
+                 one. Keep its folder, stop all nodes, and follow \"Nodes have formed an empty cluster\" in `archipel \
+                 docs disaster`."
+            ));
+        }
+        if self.replaced.contains(&node) {
+            return Err(format!(
+                "node {node} {ANOTHER_DISK}, so it may have lost acknowledged data. If most voters still have \
+                 theirs, remove it from the cluster and add it with a new id."
+            ));
+        }
+        Ok(())
     }
 
     /// Checks whether `other` may communicate with `me`. Returns true if it is seen for the first time.
@@ -97,12 +139,7 @@ impl KnownPeers {
         if node == me.node {
             return Err(format!("two nodes are running as node {node}. Stop one of them."));
         }
-        if self.disks.get(&node).is_some_and(|disk| *disk != other.disk) {
-            return Err(format!(
-                "node {node} {ANOTHER_DISK}, so it may have lost acknowledged data. Remove it from the \
-                 cluster and add it with a new id."
-            ));
-        }
+        self.check_disk(me.node, other)?;
         if self.incarnations.get(&node).is_some_and(|incarnation| *incarnation > other.incarnation)
         {
             return Err(format!("it is from an earlier incarnation of node {node}."));
@@ -121,7 +158,7 @@ impl KnownPeers {
 mod tests {
     use kernel::{ClusterId, DiskId, Incarnation, NodeId};
 
-    use super::{KnownPeers, NodeIdentity, PEERS_MAX};
+    use super::{KnownPeers, MAJORITY_REPLACED, NodeIdentity, PEERS_MAX};
 
     fn node(number: u64) -> NodeIdentity {
         NodeIdentity {
@@ -148,6 +185,20 @@ mod tests {
         peers.check(&node(1), &node(2), None).unwrap();
         let other = NodeIdentity { disk: DiskId(99), ..node(2) };
         assert!(peers.check(&node(1), &other, None).unwrap_err().contains("another disk"));
+    }
+
+    #[test]
+    fn unknown_nodes_are_refused_while_most_voters_have_other_disks() {
+        let mut peers = KnownPeers::default();
+        peers.set_voters(&[1, 2, 3].map(NodeId).into());
+        let mut check = |other| peers.check(&node(1), &other, None);
+        let wiped = |number| NodeIdentity { disk: DiskId(99), ..node(number) };
+        assert_eq!((check(node(2)), check(node(3))), (Ok(true), Ok(true)));
+        assert!(!check(wiped(2)).unwrap_err().contains(MAJORITY_REPLACED));
+        for other in [wiped(3), wiped(2), node(4)] {
+            assert!(check(other).unwrap_err().contains(MAJORITY_REPLACED));
+        }
+        assert_eq!((check(node(2)), check(node(4))), (Ok(false), Ok(true)), "a disk is back");
     }
 
     #[test]

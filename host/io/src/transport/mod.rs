@@ -49,8 +49,8 @@ use outgoing::{Outgoing, Progress};
 pub(crate) use frame::group_payload;
 use handshake::Handshake;
 pub(crate) use handshake::NodeIdentity;
-pub use known_peers::ANOTHER_DISK;
 pub(crate) use known_peers::KnownPeers;
+pub use known_peers::{ANOTHER_DISK, MAJORITY_REPLACED};
 pub use link_status::{LinkState, LinkStatus};
 pub use peer_metrics::PeerCounts;
 pub(crate) use peer_metrics::PeerMetrics;
@@ -197,6 +197,7 @@ impl Transport {
     pub(crate) fn members(&mut self, membership: &Membership, now: Instant) {
         let me = self.identity.node;
         self.members = membership.members.keys().copied().filter(|node| *node != me).collect();
+        self.known_peers.set_voters(&membership.voters);
         for (node, member) in &membership.members {
             if *node == me || member.peer_address.is_empty() {
                 continue;

@@ -87,6 +87,15 @@ fn unreachable_member(member: &KnownMember) -> Finding {
 
 /// Nodes that refuse each other's connections, with the reason that is also in their logs. Both nodes report the same.
 pub fn refused_nodes(reasons: &BTreeSet<&str>, reference: &NodeReport) -> Vec<Finding> {
+    // The advice for a single replaced disk would then destroy data.
+    if let Some(reason) = reasons.iter().find(|it| it.contains(host_io::MAJORITY_REPLACED)) {
+        return vec![Finding::problem(
+            "two-clusters",
+            format!("There are two clusters: {}", with_names(reason, reference)),
+            "Do not remove or replace the node with the earlier data: a backup of its folder restores the cluster. \
+             Afterwards, start all nodes with --no-bootstrap, which prevents this.",
+        )];
+    }
     reasons.iter().map(|reason| refused_node(&with_names(reason, reference))).collect()
 }
 
