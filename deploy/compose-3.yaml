@@ -3,6 +3,8 @@
 #   docker compose -f deploy/compose-3.yaml up --build --detach --wait
 #
 # The older docker-compose has no option --wait: leave it out.
+#
+# Only this machine reaches the ports. ARCHIPEL_PUBLISH=0.0.0.0 publishes them to all: see docs/deploy/containers.md.
 
 # Only the first node builds the image: parallel builds of one name fail.
 x-build: &build
@@ -19,6 +21,7 @@ x-node: &node
 x-peers: &peers
   # Every client that reaches the published ports may read and change everything.
   ARCHIPEL_TRUST_NETWORK: "true"
+  ARCHIPEL_NO_BOOTSTRAP: "${ARCHIPEL_NO_BOOTSTRAP:-false}"
   ARCHIPEL_PEERS: node1=raft-node1:3000,node2=raft-node2:3000,node3=raft-node3:3000
 
 # All files in this folder are one Compose project, so each service needs a name that no other file uses.
@@ -28,21 +31,21 @@ services:
     build: *build
     container_name: raft-node1
     environment: { <<: *peers, ARCHIPEL_NAME: node1 }
-    ports: ["3001:3000"]
+    ports: ["${ARCHIPEL_PUBLISH:-127.0.0.1}:3001:3000"]
     volumes: ["three-node1:/data"]
 
   node2:
     <<: *node
     container_name: raft-node2
     environment: { <<: *peers, ARCHIPEL_NAME: node2 }
-    ports: ["3002:3000"]
+    ports: ["${ARCHIPEL_PUBLISH:-127.0.0.1}:3002:3000"]
     volumes: ["three-node2:/data"]
 
   node3:
     <<: *node
     container_name: raft-node3
     environment: { <<: *peers, ARCHIPEL_NAME: node3 }
-    ports: ["3003:3000"]
+    ports: ["${ARCHIPEL_PUBLISH:-127.0.0.1}:3003:3000"]
     volumes: ["three-node3:/data"]
 
 networks:

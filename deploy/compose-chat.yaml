@@ -7,6 +7,8 @@
 #
 # Clients of the killed node reconnect to another one and miss nothing. The older docker-compose has no option --wait:
 # leave it out.
+#
+# Only this machine reaches the ports. ARCHIPEL_PUBLISH=0.0.0.0 publishes them to all: see docs/deploy/containers.md.
 
 # Only the first node builds the image: parallel builds of one name fail.
 x-build: &build
@@ -16,12 +18,15 @@ x-build: &build
 x-node: &node
   image: archipel
   pull_policy: never
-  command: [node, --dir, /data/node, --listen, 0.0.0.0, --system, chat, --irc-address, "0.0.0.0:6667"]
+  command: [node, --dir, /data/node, --listen, 0.0.0.0, --system, chat, --irc-address, "0.0.0.0:6667", --require-root]
   restart: unless-stopped
 
 x-peers: &peers
   # Every client that reaches the published ports may use the chat.
   ARCHIPEL_TRUST_NETWORK: "true"
+  # Only root may administer the cluster. Until root has a password, nobody can.
+  ARCHIPEL_ROOT_PASSWORD: "${ARCHIPEL_ROOT_PASSWORD:-}"
+  ARCHIPEL_NO_BOOTSTRAP: "${ARCHIPEL_NO_BOOTSTRAP:-false}"
   ARCHIPEL_PEERS: node1=chat-node1:3000,node2=chat-node2:3000,node3=chat-node3:3000
 
 # All files in this folder are one Compose project, so each service needs a name that no other file uses.
@@ -31,7 +36,7 @@ services:
     container_name: chat-balancer
     command: [haproxy, -f, /etc/haproxy.cfg]
     restart: unless-stopped
-    ports: ["3000:3000", "6667:6667"]
+    ports: ["${ARCHIPEL_PUBLISH:-127.0.0.1}:3000:3000", "${ARCHIPEL_PUBLISH:-127.0.0.1}:6667:6667"]
     volumes: ["./haproxy-chat.cfg:/etc/haproxy.cfg:ro"]
 
   chat-node1:

@@ -8,6 +8,8 @@
 # The producer puts twelve tasks and ends. More can be put on any node:
 #
 #   curl localhost:3000/task -d '{"type": "report", "payload": {"number": 13}}'
+#
+# Only this machine reaches the ports. ARCHIPEL_PUBLISH=0.0.0.0 publishes them to all: see docs/deploy/containers.md.
 
 # Only one service builds each image: parallel builds of one name fail.
 x-build: &build
@@ -23,6 +25,7 @@ x-node: &node
 x-peers: &peers
   # Every client that reaches the published ports may read and change everything.
   ARCHIPEL_TRUST_NETWORK: "true"
+  ARCHIPEL_NO_BOOTSTRAP: "${ARCHIPEL_NO_BOOTSTRAP:-false}"
   ARCHIPEL_PEERS: node1=queue-node1:3000,node2=queue-node2:3000,node3=queue-node3:3000
 
 x-client: &client
@@ -41,21 +44,21 @@ services:
     build: *build
     container_name: queue-node1
     environment: { <<: *peers, ARCHIPEL_NAME: node1 }
-    ports: ["3000:3000", "3001:3000"]
+    ports: ["${ARCHIPEL_PUBLISH:-127.0.0.1}:3000:3000", "${ARCHIPEL_PUBLISH:-127.0.0.1}:3001:3000"]
     volumes: ["queue-node1:/data"]
 
   queue-node2:
     <<: *node
     container_name: queue-node2
     environment: { <<: *peers, ARCHIPEL_NAME: node2 }
-    ports: ["3002:3000"]
+    ports: ["${ARCHIPEL_PUBLISH:-127.0.0.1}:3002:3000"]
     volumes: ["queue-node2:/data"]
 
   queue-node3:
     <<: *node
     container_name: queue-node3
     environment: { <<: *peers, ARCHIPEL_NAME: node3 }
-    ports: ["3003:3000"]
+    ports: ["${ARCHIPEL_PUBLISH:-127.0.0.1}:3003:3000"]
     volumes: ["queue-node3:/data"]
 
   producer:

@@ -9,6 +9,8 @@
 # ARCHIPEL_REDIS_ADVERTISED is the address that clients get from a node when they look for a master (Redis Sentinel).
 #
 # The older docker-compose has no option --wait: leave it out.
+#
+# Only this machine reaches the ports. ARCHIPEL_PUBLISH=0.0.0.0 publishes them to all: see docs/deploy/containers.md.
 
 # Only the first node builds the image: parallel builds of one name fail.
 x-build: &build
@@ -26,6 +28,7 @@ x-node: &node
 x-peers: &peers
   # Every client that reaches the published ports may read and change everything.
   ARCHIPEL_TRUST_NETWORK: "true"
+  ARCHIPEL_NO_BOOTSTRAP: "${ARCHIPEL_NO_BOOTSTRAP:-false}"
   ARCHIPEL_PEERS: node1=store-node1:3000,node2=store-node2:3000,node3=store-node3:3000
 
 # All files in this folder are one Compose project, so each service needs a name that no other file uses.
@@ -35,21 +38,21 @@ services:
     build: *build
     container_name: store-node1
     environment: { <<: *peers, ARCHIPEL_NAME: node1, ARCHIPEL_REDIS_ADVERTISED: "localhost:6379" }
-    ports: ["3001:3000", "6379:6379"]
+    ports: ["${ARCHIPEL_PUBLISH:-127.0.0.1}:3001:3000", "${ARCHIPEL_PUBLISH:-127.0.0.1}:6379:6379"]
     volumes: ["store-node1:/data"]
 
   store-node2:
     <<: *node
     container_name: store-node2
     environment: { <<: *peers, ARCHIPEL_NAME: node2, ARCHIPEL_REDIS_ADVERTISED: "localhost:6380" }
-    ports: ["3002:3000", "6380:6379"]
+    ports: ["${ARCHIPEL_PUBLISH:-127.0.0.1}:3002:3000", "${ARCHIPEL_PUBLISH:-127.0.0.1}:6380:6379"]
     volumes: ["store-node2:/data"]
 
   store-node3:
     <<: *node
     container_name: store-node3
     environment: { <<: *peers, ARCHIPEL_NAME: node3, ARCHIPEL_REDIS_ADVERTISED: "localhost:6381" }
-    ports: ["3003:3000", "6381:6379"]
+    ports: ["${ARCHIPEL_PUBLISH:-127.0.0.1}:3003:3000", "${ARCHIPEL_PUBLISH:-127.0.0.1}:6381:6379"]
     volumes: ["store-node3:/data"]
 
 networks:

@@ -40,7 +40,7 @@ spec:
     matchLabels: &labels
       app.kubernetes.io/name: archipel
 ---
-# Only nodes may connect to the peer port, which has no password.
+# Neither port has a password. Clients need the label `archipel-client: "true"`, and only nodes reach the peer port.
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:
@@ -51,7 +51,14 @@ spec:
       app.kubernetes.io/name: archipel
   policyTypes: [Ingress]
   ingress:
-    - ports:
+    - from:
+        - podSelector:
+            matchLabels: *labels
+        - podSelector:
+            matchLabels: { app.kubernetes.io/name: archipel-backup }
+        - podSelector:
+            matchLabels: { archipel-client: "true" }
+      ports:
         - { port: clients }
     - from:
         - podSelector:

@@ -18,6 +18,7 @@ mod options;
 pub mod plan;
 pub mod recording;
 pub mod restore;
+mod root;
 mod run;
 mod security;
 mod status_log;
@@ -39,6 +40,7 @@ pub use config_values::check_unit;
 use options::{CLUSTER_TOKEN, LogFormat};
 pub use options::{NodeOptions, node_command, replicas_parser};
 use plan::Addresses;
+pub use root::root_password;
 use run::start_error;
 pub use run::{Pages, folder_error};
 use security::Security;
@@ -72,6 +74,7 @@ pub fn run(options: &NodeOptions, matches: &ArgMatches, pages: Pages) -> Command
     let mut identity = read_identity()?;
     if identity.is_none() {
         restore::check_finished(options)?;
+        plan::check_bootstrap(options)?;
     }
     if options.check && identity.is_none() {
         check_spaces(options)?;

@@ -119,6 +119,11 @@ pub struct NodeOptions {
     )]
     pub cluster_token: String,
 
+    /// Never create a cluster: with an empty data folder, the node starts only with --join. Set this once the cluster
+    /// exists, so that nodes that have lost their folders cannot form a new, empty one.
+    #[arg(long, env = "ARCHIPEL_NO_BOOTSTRAP", help_heading = "Identity")]
+    pub(crate) no_bootstrap: bool,
+
     /// With --system dynamo: N, the number of nodes that store each key, from 1 to 7. All initial members need the
     /// same, and it cannot be changed later. Default: as in the data folder or in the cluster to join, otherwise 3.
     #[arg(long, value_name = "COUNT", value_parser = replicas_parser(), help_heading = "Identity")]

@@ -181,6 +181,19 @@ fn check_system(options: &NodeOptions) -> CommandResult<()> {
     )))
 }
 
+/// Checks that a node without data may start.
+pub(crate) fn check_bootstrap(options: &NodeOptions) -> CommandResult<()> {
+    if !options.no_bootstrap || !options.join.is_empty() {
+        return Ok(());
+    }
+    Err(CommandError::usage(format!(
+        "There is no node in the data folder {}, and --no-bootstrap forbids creating a cluster. Check that the disk \
+         is mounted. If the data is lost, start the node with --join, as `archipel docs replace-disk` describes. If \
+         most members have lost theirs, see `archipel docs disaster`.",
+        folder(options).display()
+    )))
+}
+
 /// How a node starts: it resumes if `identity` was found in its folder, and is a first member of a new cluster
 /// otherwise.
 pub(crate) fn first_member(

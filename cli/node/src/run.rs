@@ -18,7 +18,7 @@ use crate::{
     options::NodeOptions,
     plan::{self, Addresses, StartPlan},
     recording::ClusterReplay,
-    restore,
+    restore, root,
     security::{self, Security},
     status_log, stop,
     system::StartedNode,
@@ -65,9 +65,12 @@ pub(crate) async fn run(
     let (node, name) = (running.node.clone(), options.name.clone());
     let replay = ClusterReplay::new(security.credentials.clone());
     let system = Arc::clone(&running.service);
+    let (for_clients, for_peers) = security::addresses_without_certificates(options, &addresses);
     let server = CommonServer::new(node, running.cluster, name, (running.api, system), limits)
         .with_credentials(security.credentials.clone())
         .with_root_password(security.root_password_hash.clone())
+        .with_required_root(options.security.require_root)
+        .with_exposure(for_clients, for_peers)
         .with_data_folder(&plan::folder(options))
         .with_origins(options.security.origins.origins())
         .with_advertised(options.redis_advertised.clone())
@@ -90,6 +93,10 @@ pub(crate) async fn run(
         folder.display()
     );
     let server = Arc::new(server);
+    tokio::spawn(framework::exposure::watch(Arc::clone(&server)));
+    if options.security.require_root {
+        tokio::spawn(root::create(Arc::clone(&server), security.root_password_hash.is_some()));
+    }
     let opening = open_when_authentication_is_on(protected, &folder, Arc::clone(&server));
     let joining = join_cluster(joiner, server.node.clone(), addresses);
     let failing = async {

@@ -1,12 +1,6 @@
 //! TLS, authentication, and the check that a node is not exposed to a network by mistake.
 
-use std::{
-    fs,
-    net::SocketAddr,
-    path::{Path, PathBuf},
-    sync::Arc,
-    time::Duration,
-};
+use std::{net::SocketAddr, path::PathBuf, sync::Arc, time::Duration};
 
 use clap::Args;
 use command::{
@@ -18,13 +12,12 @@ use command::{
 use framework::{
     CommonServer,
     access::{Users, hash_password},
-    text_encoding,
 };
 use kernel::Bytes;
 use tls::{CertificateFiles, Credentials};
 use tokio::time::sleep;
 
-use crate::{options::NodeOptions, plan::Addresses, system::UserLocation};
+use crate::{options::NodeOptions, plan::Addresses, root::root_password, system::UserLocation};
 
 /// How often the files are checked for changes.
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
@@ -59,6 +52,12 @@ pub(crate) struct SecurityOptions {
     /// registered. Without it, nobody can register that name at this node. It has no effect once root exists.
     #[arg(long, value_name = "FILE", help_heading = "Security")]
     pub(crate) root_password_file: Option<PathBuf>,
+
+    /// With --system chat, shop or shop+bank: let only root administer the cluster, from the first request on. The node
+    /// creates root with the password in --root-password-file or ARCHIPEL_ROOT_PASSWORD. Until there is one, nobody can
+    /// administer the cluster.
+    #[arg(long, help_heading = "Security")]
+    pub(crate) require_root: bool,
 
     /// How long a token is valid after login. It cannot be extended, and becomes invalid earlier if the user changes.
     #[arg(
@@ -99,9 +98,12 @@ impl Security {
         });
         let credentials = files.map(|files| Credentials::open(files, options.require_client_certs));
         let users = options.users.as_deref().map(Users::open);
-        let root_password_hash = options.root_password_file.as_deref().map(hash_root_password);
+        let password = root_password(options.root_password_file.as_deref(), options.require_root)?;
+        let root_password_hash = password.as_deref().map(hash_password).transpose();
         Ok(Self {
-            root_password_hash: root_password_hash.transpose()?,
+            root_password_hash: root_password_hash.map_err(|_| {
+                CommandError::usage("The password of root is too long. Choose a shorter one.")
+            })?,
             credentials: credentials.transpose().map_err(CommandError::usage)?.map(Arc::new),
             users: users.transpose().map_err(CommandError::usage)?.map(Arc::new),
         })
@@ -138,20 +140,6 @@ impl Security {
             }
         }
     }
-}
-
-/// The hash of the first line of `--root-password-file`.
-fn hash_root_password(file: &Path) -> CommandResult<Bytes> {
-    let error = |what: String| {
-        CommandError::usage(format!("--root-password-file {}: {what}", file.display()))
-    };
-    let bytes = fs::read(file).map_err(|why| error(format!("It cannot be read: {why}.")))?;
-    let text = text_encoding::decode_lines(bytes)
-        .map_err(|why| error(format!("It is not text: {why}.")))?;
-    let password = text.lines().next().filter(|line| line.len() >= 4);
-    password.and_then(|password| hash_password(password).ok()).ok_or_else(|| {
-        error("Its first line is no password. Write one of 4 to 72 bytes there.".to_owned())
-    })
 }
 
 /// A node that other machines can reach must use TLS and authentication, unless `--trust-network` is given.
@@ -226,4 +214,22 @@ fn exposed_address(options: &NodeOptions, addresses: &Addresses) -> Option<Strin
     let native = [options.beanstalkd_address, options.redis_address, options.irc_address];
     let all = clients.into_iter().chain(native.into_iter().flatten());
     all.into_iter().find(is_public).map(|address| address.to_string())
+}
+
+/// The addresses for clients and for nodes at which other machines need no certificate. IRC administers nothing.
+pub(crate) fn addresses_without_certificates(
+    options: &NodeOptions,
+    addresses: &Addresses,
+) -> (Option<String>, Option<String>) {
+    let first_public = |all: &[Option<SocketAddr>]| {
+        all.iter().flatten().find(|address| !address.ip().is_loopback()).map(ToString::to_string)
+    };
+    let http = addresses.client_listen.parse().ok();
+    let clients = first_public(&[http, options.redis_address, options.beanstalkd_address]);
+    let peers = first_public(&[addresses.peer_listen.parse().ok()]);
+    let security = &options.security;
+    (
+        clients.filter(|_| !security.require_client_certs),
+        peers.filter(|_| security.cacert.is_none()),
+    )
 }

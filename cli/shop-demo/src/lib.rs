@@ -12,6 +12,7 @@ mod fault_injector;
 mod lossy_mailboxes;
 mod page;
 mod service;
+mod shopkeeper;
 
 use std::{
     io::{IsTerminal, stdout},
@@ -34,6 +35,7 @@ use tokio::time::sleep;
 
 use fault_injector::FaultInjector;
 use service::{ForwardedRequest, Service};
+use shopkeeper::Shopkeeper;
 
 /// The offset of each cluster's first port from the port of the page.
 const SHOP_PORT_OFFSET: u16 = 11;
@@ -84,6 +86,17 @@ pub struct ShopOptions {
     #[arg(long, value_name = "FILE")]
     root_password_file: Option<PathBuf>,
 
+    /// Create the customer root, and let nobody else sell animals, open accounts, inject faults or administer the
+    /// clusters. The password is in --root-password-file or ARCHIPEL_ROOT_PASSWORD. Default: a random one, which is
+    /// written to the file root-password in --dir.
+    #[arg(long)]
+    require_root: bool,
+
+    /// In a container: the address of the host on which the page is published. Any but a loopback address implies
+    /// --require-root.
+    #[arg(long, value_name = "ADDRESS", value_parser = |text: &str| text.trim_matches(['[', ']']).parse::<IpAddr>())]
+    published: Option<IpAddr>,
+
     #[command(flatten)]
     origins: OriginOptions,
 }
@@ -133,6 +146,16 @@ pub(crate) struct ShopDemo {
     store: Service,
     fault_injector: FaultInjector,
     origins: Origins,
+    /// `None` if every visitor may do everything.
+    shopkeeper: Option<Shopkeeper>,
+}
+
+impl ShopDemo {
+    /// A request of the demo itself to the shop.
+    fn own_request(&self, method: &str, path: &str, body: String) -> ForwardedRequest {
+        let header = self.shopkeeper.as_ref().map_or("", |shopkeeper| &shopkeeper.header);
+        ForwardedRequest::new(method, path, body).with_headers(header)
+    }
 }
 
 /// Runs the demo until Ctrl-C.
@@ -140,14 +163,30 @@ pub fn run(options: &ShopOptions) -> CommandResult {
     command::block_on(run_demo(options))
 }
 
-async fn run_demo(options: &ShopOptions) -> CommandResult {
-    let ShopOptions { mode, port, listen, trust_network, .. } = *options;
+/// Checks who can reach the page, and returns the shopkeeper if one is required.
+fn check_exposure(options: &ShopOptions) -> CommandResult<Option<Shopkeeper>> {
+    let ShopOptions { listen, trust_network, require_root, published, .. } = *options;
     if !listen.is_loopback() && !trust_network {
         return Err(CommandError::usage(format!(
             "With --listen {listen}, everybody on the network could kill the processes of the demo. Add \
              --trust-network if that is intended."
         )));
     }
+    if require_root || published.is_some_and(|address| !address.is_loopback()) {
+        return Shopkeeper::new(options).map(Some);
+    }
+    if !published.unwrap_or(listen).is_loopback() {
+        eprintln!(
+            "archipel: Other machines that reach the page at {listen} can administer the clusters without \
+             credentials. --require-root prevents that."
+        );
+    }
+    Ok(None)
+}
+
+async fn run_demo(options: &ShopOptions) -> CommandResult {
+    let ShopOptions { mode, port, listen, .. } = *options;
+    let shopkeeper = check_exposure(options)?;
     let shop = Service::new("shop", port + SHOP_PORT_OFFSET, mode.nodes());
     let bank = if mode == Mode::SingleLog {
         shop.clone()
@@ -162,6 +201,7 @@ async fn run_demo(options: &ShopOptions) -> CommandResult {
         store,
         fault_injector: FaultInjector::default(),
         origins: options.origins.origins(),
+        shopkeeper,
     });
     let page_listener = page::listen(SocketAddr::new(listen, port))?;
     let proxy_listener = page::listen((Ipv4Addr::LOCALHOST, port + 1).into())?;
@@ -174,7 +214,9 @@ async fn run_demo(options: &ShopOptions) -> CommandResult {
     let shop_system = if mode == Mode::SingleLog { "market" } else { "shop" };
     let mut shop =
         up_options(options, "shop", shop_system, (port + SHOP_PORT_OFFSET, mode.nodes()));
-    if let Some(file) = &options.root_password_file {
+    shop.node_options.extend(demo.shopkeeper.is_some().then(|| "--require-root".to_owned()));
+    if let Some(file) = demo.shopkeeper.as_ref().map_or(&options.root_password_file, |it| &it.file)
+    {
         shop.node_options.push(format!("--root-password-file={}", file.display()));
     }
     let bank = up_options(options, "bank", "bank", (port + BANK_PORT_OFFSET, mode.nodes()));
@@ -228,7 +270,7 @@ async fn set_up(demo: Arc<ShopDemo>, port: u16) {
     };
     let uses_outbox = matches!(demo.mode, Mode::Actors | Mode::Saga);
     let body = BankAddress { at: Text(bank_address), posts: uses_outbox };
-    let request = ForwardedRequest::new("PUT", "/bank", to_json(&body));
+    let request = demo.own_request("PUT", "/bank", to_json(&body));
     loop {
         match demo.shop.send(&request).await.map(|response| response.status) {
             Some(200) => break,
@@ -276,7 +318,7 @@ async fn add_samples(demo: &ShopDemo) {
     for (species, name, price) in ANIMALS {
         let (species, name) = (Text(species.into()), Text(name.into()));
         let body = NewAnimal { species, name, price: Integer(price), picture: None };
-        demo.shop.send(&ForwardedRequest::new("POST", "/animals", to_json(&body))).await;
+        demo.shop.send(&demo.own_request("POST", "/animals", to_json(&body))).await;
     }
     let body = NewCard { card_number: "4242 4242 4242 4242".into(), balance: Integer(100_000) };
     demo.bank.send(&ForwardedRequest::new("POST", "/cards", to_json(&body))).await;

@@ -25,7 +25,7 @@ use hyper_util::rt::TokioIo;
 use serde_json::Value;
 use tokio::net::TcpListener;
 
-use super::{ForwardedRequest, Service, ShopDemo};
+use super::{ForwardedRequest, Service, ShopDemo, shopkeeper};
 
 const PAGE: &str = include_str!("page.html");
 /// The page may load only itself and pictures from the store.
@@ -140,6 +140,11 @@ pub(super) async fn respond(
     demo: Arc<ShopDemo>,
     request: ForwardedRequest,
 ) -> Option<ServiceResponse> {
+    if demo.shopkeeper.is_some()
+        && let Some(refusal) = shopkeeper::refusal(&demo.shop, &request).await
+    {
+        return Some(refusal);
+    }
     let mut parts = request.path[1..].splitn(2, '/');
     let (first, rest) = (parts.next().unwrap_or_default(), parts.next().unwrap_or_default());
     let service = match first {

@@ -36,6 +36,10 @@ impl ForwardedRequest {
     pub(super) fn new(method: &str, path: &str, body: String) -> Self {
         Self { method: method.to_owned(), path: path.to_owned(), headers: String::new(), body }
     }
+
+    pub(super) fn with_headers(self, headers: &str) -> Self {
+        Self { headers: headers.to_owned(), ..self }
+    }
 }
 
 impl Service {

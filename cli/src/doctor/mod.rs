@@ -32,11 +32,11 @@ const CHECKS_MAX: u32 = 5;
 ///
 /// Checks for nodes that do not respond, a lost majority, a missing leader, members that are far behind, full and slow
 /// disks, replaced disks, removed nodes, certificates that expire soon, clocks and versions that differ, and unfinished
-/// membership changes.
+/// membership changes. Warns if other machines can administer the cluster without credentials.
 #[derive(Args, Debug)]
 #[command(after_help = "\
 Exit codes:
-  0  no problems
+  0  no problems, or only a warning
   3  the cluster cannot serve clients: no response, no majority or no leader
   6  the data in --dir is damaged
   7  there is a problem, but the cluster serves clients
@@ -127,7 +127,13 @@ fn print(findings: &[Finding], responding: usize, exit: Exit) {
         println!("{}\n", escape_lines(&finding.to_string()));
     }
     if exit == Exit::Success {
-        println!("No problems found. Responding nodes: {responding}.");
+        let has_warning = findings.iter().any(|finding| finding.severity == Severity::Warning);
+        let verdict = if has_warning {
+            "The cluster works, but see the warning above"
+        } else {
+            "No problems found"
+        };
+        println!("{verdict}. Responding nodes: {responding}.");
     }
 }
 

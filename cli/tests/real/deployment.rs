@@ -176,3 +176,22 @@ fn commands_that_read_the_folder_of_the_unit_have_the_permission() {
         }
     }
 }
+
+#[test]
+fn ports_are_published_on_loopback_unless_the_variable_says_otherwise() {
+    let mut texts = files("deploy", "compose-");
+    texts.extend(files("cli/src/lab", "course-compose"));
+    texts.extend(files("cli/src/lab", "compose.rs"));
+    for (name, text) in texts {
+        let is_shipped = name.starts_with("compose-");
+        let host = if is_shipped { "${ARCHIPEL_PUBLISH:-127.0.0.1}:" } else { "127.0.0.1:" };
+        for port in text.lines().filter(|line| line.trim().starts_with("ports:")).flat_map(items) {
+            assert!(port.starts_with(host), "{name} publishes {port}");
+        }
+        assert_eq!(text.contains("--system, chat"), text.contains("--require-root"), "{name}");
+    }
+    for (name, manifest) in files("deploy", "kubernetes") {
+        let rules = nested(&manifest, "ingress:").into_iter().filter(|it| it.starts_with("    -"));
+        rules.for_each(|rule| assert_eq!(rule.trim(), "- from:", "{name} admits every pod"));
+    }
+}

@@ -3,6 +3,7 @@
 
 mod access;
 mod backup;
+mod bootstrap;
 mod catching_up;
 mod check;
 mod cluster;
@@ -29,6 +30,7 @@ mod lab_scenes;
 mod lab_serve;
 mod lab_setup;
 mod lab_slips;
+mod lapsed_nicknames;
 mod listings;
 mod locks;
 mod names;

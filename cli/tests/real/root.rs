@@ -2,13 +2,13 @@
 
 use std::fs;
 
-use harness::{Cluster, Folder, archipel};
+use harness::{Cluster, Folder, Process, archipel, free_ports, wait_until};
 use serde_json::json;
 
 use crate::real::{
     cluster::{run, start_node},
     rights::chat::{IrcClient, WebSocketClient, register},
-    users::{PASSWORD, ROOT_PASSWORD, request},
+    users::{PASSWORD, ROOT_PASSWORD, auth_header, request},
 };
 
 /// Writes a file with [`ROOT_PASSWORD`], and returns the option that lets a client register root with it.
@@ -105,4 +105,78 @@ fn a_root_password_that_cannot_take_effect_is_refused() {
     check("bank").expect(2, "has no option --root-password-file");
     fs::write(folder.join("root-password"), "\n").unwrap();
     check("chat").expect(2, "is no password");
+}
+
+#[test]
+fn nobody_but_a_required_root_administers_a_chat_or_a_shop() {
+    for system in ["chat", "shop"] {
+        let (mut cluster, port) = start_node(system, &["--require-root"]);
+        let remove = |header: &str| request(port, header, "DELETE", "/members/n3", "").status;
+        assert_eq!(remove(""), 401, "{system}");
+        if system == "chat" {
+            register(port, "ann", PASSWORD);
+            let response = IrcClient::connect_as(port, "eve", "").send("NICK Root");
+            assert!(response.contains(" 433 "), "{response}");
+        } else {
+            for (name, status) in [("root", 403), ("ann", 201)] {
+                let body = json!({ "name": name, "password": PASSWORD }).to_string();
+                assert_eq!(request(port, "", "POST", "/customers", &body).status, status);
+            }
+        }
+        assert_eq!(remove(&auth_header("ann", PASSWORD)), 403, "{system}");
+
+        cluster.kill_all();
+        cluster.add_options(&[&root_password_option(&cluster.folder)]);
+        cluster.start_all();
+        assert_eq!(
+            (remove(""), remove(&auth_header("root", ROOT_PASSWORD))),
+            (401, 404),
+            "{system}"
+        );
+    }
+}
+
+#[test]
+fn the_log_and_the_doctor_warn_until_a_chat_on_a_network_has_a_root() {
+    const WARNING: &str = "can administer the cluster without credentials";
+    let (mut cluster, port) = start_node("chat", &["--listen=0.0.0.0", "--trust-network"]);
+    let doctor = || run(&["doctor", "--cluster", &port.to_string()]).stdout;
+    wait_until("the log warns", || cluster.nodes[0].lines().contains(WARNING));
+    let report = doctor();
+    assert!(report.contains(WARNING) && !report.contains("No problems"), "{report}");
+    // A visitor who occupies the nickname does not keep it.
+    let _visitor = IrcClient::connect_as(port, "root", "reserves it for a day");
+
+    cluster.kill_all();
+    cluster.add_options(&["--require-root", &root_password_option(&cluster.folder)]);
+    cluster.start_all();
+    let access = request(port, &auth_header("root", ROOT_PASSWORD), "GET", "/access", "");
+    assert_eq!(access.body["user"], "root");
+    let report = doctor();
+    assert!(!report.contains(WARNING) && report.contains("open-peer-port"), "{report}");
+    assert_eq!(cluster.nodes[0].lines().matches(WARNING).count(), 1);
+}
+
+#[test]
+fn visitors_of_a_published_demo_administer_none_of_its_services() {
+    let (folder, port) = (Folder::new("public-shop"), free_ports(32));
+    let mut command = archipel();
+    command.args(["shop", "--mode=rpc", "--published=0.0.0.0", "--port", &port.to_string()]);
+    let mut demo = Process::watch(command.arg("--dir").arg(folder.join("data")));
+    demo.wait_for_line("The shop is open");
+    for (method, path) in [
+        ("DELETE", "/shop/members/node1"),
+        ("DELETE", "/bank/members/node1"),
+        ("DELETE", "/store/members/node1"),
+        ("POST", "/shop/animals"),
+        ("POST", "/bank/cards"),
+        ("POST", "/deeds/kill-shop"),
+    ] {
+        assert_eq!(request(port, "", method, path, "").status, 401, "{path}");
+    }
+    assert_eq!(request(port, "", "GET", "/shop/animals?limit=1", "").status, 200);
+    let password = fs::read_to_string(folder.join("data/root-password")).unwrap();
+    let root = auth_header("root", password.trim());
+    assert_eq!(request(port, &root, "GET", "/shop/members", "").status, 200);
+    demo.stop();
 }

@@ -384,6 +384,10 @@ responses! {
         /// True if there is too little space to flush the tables.
         tables_lack_room: bool,
         certificate_ends_ms: Option<u64>,
+        /// The address at which other machines can administer the cluster without credentials.
+        open_address?: String,
+        /// The address for nodes, if other machines can connect to it without a certificate.
+        open_peer_address?: String,
         /// Number of flushes of the log.
         flushes: u64,
         /// 99th percentile of their duration.

@@ -20,6 +20,7 @@ pub mod consistency;
 pub mod doctor;
 pub mod error;
 mod exclusion;
+pub mod exposure;
 pub mod fields;
 pub mod fingerprint;
 mod formats;

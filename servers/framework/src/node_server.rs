@@ -28,6 +28,7 @@ use crate::{
     client_info::ClientInfo,
     cluster_report::ClusterReports,
     error::ApiError,
+    exposure::Exposure,
     formats::Formats,
     handshake::RefusalLog,
     limits::Limits,
@@ -87,6 +88,10 @@ pub struct CommonServer {
     pub passwords: Passwords,
     /// The hash of the password with which the name `root` may be registered.
     pub(crate) root_password_hash: Option<Bytes>,
+    /// True if nobody may administer a chat or a shop while it has no `root`.
+    pub(crate) is_root_required: bool,
+    /// The ports at which other machines need no credentials.
+    pub(crate) exposure: Exposure,
     /// Host names and origins that are allowed in addition to those of the cluster.
     pub(crate) origins: Origins,
     /// All limits.
@@ -165,6 +170,8 @@ impl CommonServer {
             refusals: RefusalLog::default(),
             passwords: Passwords::new(),
             root_password_hash: None,
+            is_root_required: false,
+            exposure: Exposure::default(),
             origins: Origins::default(),
             limits,
             started: Instant::now(),
@@ -215,6 +222,18 @@ impl CommonServer {
     #[must_use]
     pub fn with_root_password(self, root_password_hash: Option<Bytes>) -> Self {
         Self { root_password_hash, ..self }
+    }
+
+    /// Lets only `root` administer a chat or a shop, also before that user exists.
+    #[must_use]
+    pub fn with_required_root(self, is_root_required: bool) -> Self {
+        Self { is_root_required, ..self }
+    }
+
+    /// Sets the addresses for clients and for nodes at which other machines need no certificate.
+    #[must_use]
+    pub fn with_exposure(self, clients: Option<String>, peers: Option<String>) -> Self {
+        Self { exposure: Exposure::new(clients, peers), ..self }
     }
 
     /// Sets the node's data folder, which has the time of the last backup and the ids of the cluster's disks.
@@ -304,7 +323,7 @@ impl CommonServer {
         if let Some(node) = self.node.replica() {
             linearizable_view(node).await.map_err(outcome::read_error)?;
         }
-        Ok(!self.system.user_store().await?.has_root_access(None)?)
+        Ok(!access::has_root_access(self, None).await?)
     }
 
     /// The status of authentication according to this node's own data.

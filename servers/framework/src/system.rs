@@ -6,6 +6,7 @@ use std::{
     sync::{Arc, Weak},
 };
 
+use bytes::Bytes;
 pub use service::BoxFuture;
 
 use crate::{
@@ -78,6 +79,11 @@ impl<S, F> Deref for SystemServer<S, F> {
 pub trait SystemService: Debug + Send + Sync + 'static {
     /// The current users.
     fn user_store(&self) -> BoxFuture<'_, Result<Box<dyn UserStore>, ApiError>>;
+
+    /// Creates the user `root` unless it exists, in a system whose users register themselves.
+    fn create_root(&self, _password_hash: Bytes) -> BoxFuture<'_, Result<(), ApiError>> {
+        Box::pin(async { Ok(()) })
+    }
 
     /// The active alarms, by their names in etcd.
     fn alarms(&self) -> BoxFuture<'_, Result<Vec<&'static str>, ApiError>> {

@@ -84,6 +84,17 @@ impl SystemService for Shop {
             Ok(Box::new(Customers(view)) as Box<dyn UserStore>)
         })
     }
+
+    fn create_root(&self, password_hash: Bytes) -> BoxFuture<'_, Result<(), ApiError>> {
+        Box::pin(async move {
+            let (customer, secret) = (Bytes::from(ROOT), access::random_key());
+            let data = Command::AddCustomer { customer, password_hash, secret }.to_bytes();
+            // The only refusal is that another node was faster.
+            let response =
+                self.service.node.request(Request::Command { data, session: None }).await;
+            response.map(drop).map_err(outcome::write_error)
+        })
+    }
 }
 
 /// The customers, as a read view has them.

@@ -64,8 +64,7 @@ pub(super) async fn join(
         // In HTTP basic authentication the name ends at the first colon.
         return Err(fields::bad_field("name", "a text without a colon"));
     }
-    // Everybody has full access exactly as long as there is no root.
-    if customer == ROOT && access::has_root_access(server, None).await? {
+    if customer == ROOT && !access::root_exists(server).await? {
         access::require_root_password(server, &request.client, &password.0).await?;
     }
     let password_hash = server.passwords.hash(password.0).await.map_err(|_| {

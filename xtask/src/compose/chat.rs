@@ -30,6 +30,8 @@ fn talk(cluster: &Cluster<'_>) -> Result<(), String> {
         Ok(get("/", "text/html").ok().filter(|it| !it.is_empty()))
     })?;
     ensure(page.contains("<!doctype html>"), || format!("the response is not a page: {page}"))?;
+    let removal = cluster.execute(1, &["member", "remove", "node3", "--cluster", "3000"])?;
+    ensure(removal.exit == 5, || format!("a visitor is not refused: {}", removal.text))?;
     send_until_stored(0)?;
     for node in 1..=3 {
         cluster.docker("kill", node)?;

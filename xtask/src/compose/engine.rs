@@ -46,6 +46,10 @@ impl Engine {
     pub(super) fn compose(&self, arguments: &[&str]) -> Command {
         let mut command = Command::new(self.compose[0]);
         command.args(&self.compose[1..]).args(arguments);
+        // The exercises test the files as they stand.
+        for variable in ["ARCHIPEL_PUBLISH", "ARCHIPEL_ROOT_PASSWORD", "ARCHIPEL_NO_BOOTSTRAP"] {
+            command.env_remove(variable);
+        }
         command
     }
 

@@ -33,10 +33,7 @@ pub(super) static SPEC: SystemSpec = SystemSpec {
     api: &HTTP_API,
     summary: "A chat for browsers and IRC clients",
     cluster_kind: "cluster of chat",
-    users: UserLocation::Tables {
-        advice: "Register the name root while only this machine can reach the node: start it with \
-         --root-password-file, take the name on the web page, and set that password there",
-    },
+    users: UserLocation::Tables { advice: "Start it with --require-root" },
     options,
     start: |config, raft_config, _| {
         start(config, raft_config, ChatMachine, SERVERS, |node| {
@@ -61,6 +58,7 @@ fn options(options: &NodeOptions) -> Vec<(&'static str, bool)> {
     vec![
         ("--irc-address", options.irc_address.is_some()),
         ("--root-password-file", options.security.root_password_file.is_some()),
+        ("--require-root", options.security.require_root),
     ]
 }
 

@@ -43,7 +43,10 @@ pub(super) static SHOP: SystemSpec = SystemSpec {
     cluster_kind: "cluster of shop",
     users: UserLocation::File,
     options: |options| {
-        vec![("--root-password-file", options.security.root_password_file.is_some())]
+        vec![
+            ("--root-password-file", options.security.root_password_file.is_some()),
+            ("--require-root", options.security.require_root),
+        ]
     },
     start: |config, raft_config, _| {
         start(config, raft_config, ShopMachine, Servers::http(shop_api), |node| {

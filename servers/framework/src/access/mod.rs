@@ -12,6 +12,7 @@ mod credential;
 mod hashing_queue;
 mod password;
 mod proof;
+mod root;
 mod session;
 mod token;
 mod user_store;
@@ -29,6 +30,9 @@ use credential::PresentedCredential;
 pub use hashing_queue::{Login, TooManyLogins};
 pub use password::{Passwords, hash as hash_password};
 pub use proof::{is_proof, prove};
+use root::lacks_required_root;
+pub(crate) use root::require_existing_root;
+pub use root::{ensure_required_root, require_root_password, root_exists};
 pub use session::{session_after_refusal, session_of_caller};
 pub use token::{Token, TokenOwner, random_key};
 pub use user_store::{AuthStatus, NameAccess, UserStore};
@@ -54,6 +58,7 @@ pub async fn authenticate(
     let Some(credential) = PresentedCredential::from_request(request)? else {
         return Ok(None);
     };
+    ensure_required_root(server).await?;
     let user_store = server.system.user_store().await?;
     let status = user_store.auth_status()?;
     if !status.is_enabled {
@@ -150,48 +155,15 @@ pub async fn require_root(server: &CommonServer, request: &ApiRequest) -> Result
     let caller = authenticate(server, request).await?;
     match &caller {
         user if has_root_access(server, user.as_ref()).await? => Ok(()),
+        None if server.is_root_required && !root_exists(server).await? => {
+            Err(ApiError::unauthorized(
+                "Only root may do this, and root has no password yet. Start the nodes with one in \
+                 ARCHIPEL_ROOT_PASSWORD or --root-password-file.",
+            ))
+        }
         None => Err(unauthenticated()),
         Some(_) => Err(ApiError::forbidden("Only users with the role root may do this.")),
     }
-}
-
-/// A chat or a shop without the user `root` lets everybody administer it. Its recordings and backups stay closed once
-/// it has other users, because they contain private messages, hashes of passwords and the secret that signs tokens.
-pub(crate) async fn require_existing_root(
-    server: &CommonServer,
-    what: &str,
-) -> Result<(), ApiError> {
-    let user_store = server.system.user_store().await?;
-    if user_store.auth_status()?.is_enabled && user_store.has_root_access(None)? {
-        return Err(ApiError::forbidden(format!(
-            "The {what} contains the data of all users, so only root may open it. This cluster has no user root \
-             yet: start a node with --root-password-file, register the name root there with that password, and log in."
-        )));
-    }
-    Ok(())
-}
-
-/// Allows the first registration of `root` in a chat or a shop only with the password that the operator gave this node.
-/// The client's address would prove nothing: behind a proxy, every visitor comes from the same machine.
-///
-/// # Errors
-/// If the node has no such password, or another one.
-pub async fn require_root_password(
-    server: &CommonServer,
-    client: &ClientInfo,
-    password: &str,
-) -> Result<(), ApiError> {
-    if let Some(hash) = server.root_password_hash.clone() {
-        let login = Login { address: client.address, user: "root".to_owned() };
-        let is_right = server.passwords.verify(login, password.to_owned(), hash).await;
-        if is_right.map_err(too_many_logins)? {
-            return Ok(());
-        }
-    }
-    Err(ApiError::forbidden(
-        "The name root is reserved for the operator, who registers it with the password in the node's \
-         --root-password-file. Choose another name.",
-    ))
 }
 
 /// True if the sender of a request has full access, as [`authenticate`] has returned them.
@@ -202,7 +174,8 @@ pub async fn has_root_access(
     server: &CommonServer,
     caller: Option<&AuthenticatedUser>,
 ) -> Result<bool, ApiError> {
-    server.system.user_store().await?.has_root_access(caller)
+    let user_store = server.system.user_store().await?;
+    Ok(user_store.has_root_access(caller)? && !lacks_required_root(server, &*user_store)?)
 }
 
 /// `POST /token`: issues a token for a password or a certificate. A token cannot get a new one, because a stolen token
@@ -233,14 +206,16 @@ pub async fn describe(
 ) -> Result<ApiResponse, ApiError> {
     let caller = authenticate(server, request).await?;
     let user_store = server.system.user_store().await?;
-    let is_root = user_store.has_root_access(caller.as_ref())?;
+    let is_locked = lacks_required_root(server, &*user_store)?;
+    let is_root = !is_locked && user_store.has_root_access(caller.as_ref())?;
     if caller.is_none() && !is_root {
         return Err(unauthenticated());
     }
     let NameAccess { reads, writes } = user_store
         .name_access(caller.as_ref(), request.query.read::<AccessQuery>()?.name.as_deref())?;
     let user = caller.map(|caller| caller.user);
-    let body = Permissions { user, root: is_root, read: reads, write: writes };
+    let body =
+        Permissions { user, root: is_root, read: reads && !is_locked, write: writes && !is_locked };
     Ok(ApiResponse::ok(&body))
 }
 

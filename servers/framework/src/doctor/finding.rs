@@ -9,6 +9,8 @@ use api::node::ReportedFinding;
 pub enum Severity {
     /// Nothing is wrong.
     Hint,
+    /// There is a risk, which the operator may have accepted.
+    Warning,
     /// There is a problem to solve, although the cluster still serves clients.
     Problem,
     /// The data of a node is damaged.
@@ -53,7 +55,7 @@ impl Finding {
     pub fn json(&self) -> ReportedFinding {
         ReportedFinding {
             code: self.code.into(),
-            is_wrong: self.severity != Severity::Hint,
+            is_wrong: !matches!(self.severity, Severity::Hint | Severity::Warning),
             says: self.problem.clone(),
             advice: self.advice.clone(),
         }

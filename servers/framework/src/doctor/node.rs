@@ -1,7 +1,10 @@
 //! Problems of single nodes: a replica that is far behind, a full or slow disk, a certificate that expires, a wrong
-//! clock.
+//! clock, ports that are open to everybody.
+
+use api::node::Machine;
 
 use super::{finding::Finding, node_report::NodeReport};
+use crate::exposure::{open_administration, open_peer_port};
 
 /// A larger lag is more than the entries in flight.
 const LAG_ENTRIES_MAX: u64 = 10_000;
@@ -30,7 +33,22 @@ pub(super) fn check(reports: &[NodeReport]) -> Vec<Finding> {
         findings.extend(check_certificate(report));
     }
     findings.extend(check_clocks(&responding));
+    findings.extend(check_exposure(&responding));
     findings
+}
+
+/// One finding for all nodes. The ports for nodes matter only once those for clients are protected.
+fn check_exposure(responding: &[&NodeReport]) -> Option<Finding> {
+    let nodes = |address: fn(&Machine) -> &Option<String>| {
+        let nodes = responding.iter().filter_map(|report| {
+            Some(format!("{} at {}", report.name(), address(&report.status.machine).as_ref()?))
+        });
+        nodes.reduce(|list, node| format!("{list} or {node}"))
+    };
+    match nodes(|machine| &machine.open_address) {
+        Some(nodes) => Some(open_administration(&nodes, &responding.first()?.status.system)),
+        None => nodes(|machine| &machine.open_peer_address).as_deref().map(open_peer_port),
+    }
 }
 
 fn check_lag(report: &NodeReport, commit: u64) -> Option<Finding> {

@@ -104,6 +104,8 @@ pub fn machine_json(server: &CommonServer) -> Machine {
         growth_room_bytes: Some(host.disk_room_bytes),
         tables_lack_room: host.tables_lack_space,
         certificate_ends_ms: certificate.map(|certificate| certificate.expires_s * 1000),
+        open_address: server.exposure.open_address(),
+        open_peer_address: server.exposure.peers.clone(),
         flushes: host.fsync_us.count,
         flush_microseconds_p99: host.fsync_us.p99,
     }

@@ -1,18 +1,18 @@
 //! [`Chat`]: the chat's part in the server. Its users are the nicknames that have a password.
 
 use bytes::Bytes;
-use chat::{Query, Response, query::secret};
+use chat::{ClaimNick, Command, Query, Response, query::secret};
 use chat_service::ChatService;
 use framework::{
     BoxFuture, SystemService,
-    access::{AuthStatus, AuthenticatedUser, UserStore},
+    access::{AuthStatus, AuthenticatedUser, UserStore, random_key},
     error::ApiError,
     outcome,
 };
 use kernel::ReadView;
 use service::LocalNode;
 
-use super::ChatHandle;
+use super::{ChatHandle, errors::chat_error};
 
 /// The administrator's nickname. Until it has a password, everybody may do everything.
 pub(super) const ROOT: &[u8] = b"root";
@@ -39,6 +39,30 @@ impl SystemService for Chat {
     fn user_store(&self) -> BoxFuture<'_, Result<Box<dyn UserStore>, ApiError>> {
         Box::pin(async {
             Ok(Box::new(Names(self.service.local_view().await?)) as Box<dyn UserStore>)
+        })
+    }
+
+    fn create_root(&self, password_hash: Bytes) -> BoxFuture<'_, Result<(), ApiError>> {
+        Box::pin(async move {
+            let name = Bytes::from_static(ROOT);
+            let claim = Command::ClaimNick(ClaimNick {
+                name: name.clone(),
+                client: host_io::random_client_id(),
+                password_hash: Bytes::new(),
+                allow_multiple: true,
+                reserve_ms: 0,
+                address: None,
+            });
+            self.service.check_and_write(&claim, None).await.map_err(chat_error)?;
+            // If another node or a visitor has the nickname, it gets the password all the same.
+            let owner = self.service.query(&Query::NickOwner { name: name.clone() }).await?;
+            if let Response::NickOwner { client, .. } = owner {
+                let (old_password_hash, secret) = (Bytes::new(), random_key());
+                let register =
+                    Command::Register { name, client, old_password_hash, password_hash, secret };
+                self.service.check_and_write(&register, None).await.map_err(chat_error)?;
+            }
+            Ok(())
         })
     }
 }

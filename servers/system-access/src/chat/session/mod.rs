@@ -17,7 +17,10 @@ use chat::{
 use chat_service::{COMMAND_TIMEOUT, JoinedRoom, ResumeFrom, Subscription};
 use framework::{
     ClientInfo,
-    access::{Login, Token, TokenOwner, hash_password, random_key, require_root_password},
+    access::{
+        Login, Token, TokenOwner, ensure_required_root, hash_password, random_key,
+        require_root_password,
+    },
     error::ApiError,
     outcome,
 };
@@ -129,6 +132,9 @@ impl ChatSession {
             hold_ms: reserve_ms,
         } = request;
         self.learn_format().await?;
+        if casefold(&name) == ROOT && !Box::pin(ensure_required_root(&self.server)).await? {
+            return Err(failure_error(Failure::Taken));
+        }
         let enters_password = password.is_some();
         let password_hash = self.verify_password(&name, password, token).await?;
         // Password checks are slow and have a queue of their own, so this wait begins after them.
