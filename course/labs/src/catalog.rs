@@ -60,7 +60,7 @@ fn read_in_order(folders: &[LabFolder]) -> Result<Vec<Lab>, FolderError> {
                 return Err(other.error(MANIFEST, message));
             }
         };
-        labs.push(lab.with_rulebook());
+        labs.push(lab);
     }
     Ok(labs)
 }

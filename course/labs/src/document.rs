@@ -154,6 +154,10 @@ impl<'a> Field<'a> {
         Ok(self.items().into_iter().map(word).collect::<Result<Vec<_>, _>>()?.join(","))
     }
 
+    pub(crate) fn boolean(self) -> Result<bool, FolderError> {
+        self.value.as_bool().ok_or_else(|| self.expected("true or false"))
+    }
+
     /// The members of a table whose keys the writer chooses, in the order of the file.
     pub(crate) fn members(self) -> Result<Vec<Self>, FolderError> {
         let table = self.value.as_table().ok_or_else(|| self.expected("a table"))?;

@@ -130,7 +130,14 @@ impl Lab {
     #[must_use]
     pub fn options(&self, seed: u64, language: Language) -> Option<Options> {
         let kind = usize::try_from(seed.checked_rem(self.runs().len() as u64)?).ok()?;
-        Some(Options { language, rulebook: self.rulebook(), ..self.runs()[kind].clone() })
+        Some(Options { language, ..self.runs()[kind].clone() })
+    }
+
+    /// True if a model of the rules judges some of its scenes or runs.
+    #[must_use]
+    pub fn has_model(&self) -> bool {
+        self.scenes.iter().any(|scene| scene.rulebook.is_some())
+            || self.runs().iter().any(|run| run.rulebook.is_some())
     }
 
     /// The page that states the task.

@@ -7,6 +7,7 @@
 //!   a learner's program ─▶ carry_over ─▶ the same, with what the next lab adds
 //!   NAME/mistakes.toml, shapes.toml ─▶ patch ─▶ a wrong solution, or another correct one
 //!   NAME/scenes.rs, workload.rs ─▶ registry                      `tester` plays and judges both
+//!   NAME/model.rs ─▶ registry ─▶ models                          which model judges a scene or a run
 //!   Lab ─▶ Plan ─▶ Grade                                         the loop over scenes and seeds
 //!   witness                                                      judges the peers of a served node
 //!   session ─▶ page_nodes                                        a check in the book's page
@@ -23,6 +24,7 @@ mod hints;
 mod lab;
 mod manifest;
 mod marks;
+mod models;
 mod page_nodes;
 mod patch;
 mod registry;

@@ -9,7 +9,7 @@ use crate::{
     FolderError, Lab, LabFolder, Listing, Page, StarterFailure, catalog,
     document::{Document, Field, Table},
     hints::{self, RuleHint},
-    registry,
+    models, registry,
     runs::Runs,
     source::Source,
 };
@@ -26,6 +26,7 @@ pub(crate) const KEYS: &[&str] = &[
     "continues",
     "variant-of",
     "scenes",
+    "model",
     "starter-failure",
     "seeds",
     "supplied",
@@ -38,7 +39,7 @@ pub(crate) const KEYS: &[&str] = &[
 ];
 
 impl Lab {
-    /// Reads a lab that is not part of the course, such as a teacher's variant.
+    /// Reads a lab that is named by its folder. The folder of a lab of the course gets the check of that lab.
     ///
     /// # Errors
     /// The first mistake in its manifest or in the marks of its solutions, or a file that is missing.
@@ -74,7 +75,13 @@ pub(crate) fn read(
         if let (Some(_), Some(field)) = (original, keys.get("continues")) {
             return Err(field.error("A lab has either `continues` or `variant-of`."));
         }
-        Manifest { folder, keys, original, continued }.read_lab(number)
+        // A teacher's lab may have the name of one of ours, but has no chapter.
+        let is_of_course = number.is_some()
+            || (keys.get("chapter").is_some() && catalog::names().any(|name| name == folder.name));
+        let has_model = keys.read("model", Field::boolean)?.unwrap_or(true);
+        let lab = Manifest { folder, keys, original, continued, is_of_course }.read_lab(number)?;
+        let task = if is_of_course { Some(&*folder.name) } else { original.map(|lab| &*lab.name) };
+        Ok(if has_model { models::add(lab, earlier, task) } else { lab })
     })
 }
 
@@ -86,19 +93,21 @@ struct Manifest<'a> {
     original: Option<&'a Lab>,
     /// The lab of `continues`.
     continued: Option<&'a Lab>,
+    /// True for a lab of the course, whether it is built in or named by its folder.
+    is_of_course: bool,
 }
 
 impl Manifest<'_> {
     fn read_lab(&self, number: Option<usize>) -> Result<Lab, FolderError> {
-        let Self { folder, keys, original, continued } = self;
+        let Self { folder, keys, original, continued, is_of_course } = self;
         let title = match (keys.get("title"), original) {
             (None, Some(original)) => original.title.clone(),
             _ => keys.require("title")?.translated()?,
         };
         let listing = number.map(|number| self.read_listing(number, &title)).transpose()?;
         let scenes = keys.read_each("scenes", read_scenes)?.map(|scenes| scenes.concat());
-        let scenes = self.or_original(scenes, |lab| &lab.scenes);
-        let runs = Runs::read(keys, original.map(|lab| &lab.runs), number.is_some())?;
+        let scenes = scenes.or_else(|| original.map(models::plain_scenes)).unwrap_or_default();
+        let runs = Runs::read(keys, original.map(|lab| &lab.runs), *is_of_course)?;
         if scenes.is_empty() && runs.options.is_empty() {
             return Err(keys.field.error("A lab needs `scenes`, `[[runs]]`, or `variant-of`."));
         }
@@ -126,7 +135,7 @@ impl Manifest<'_> {
             supplied: self.or_original(supplied, |lab| &lab.supplied),
             short_hints: self.read_short_hints(&hints)?,
             hints,
-            rule_hints: self.read_rule_hints(number.is_some())?,
+            rule_hints: self.read_rule_hints()?,
             runs,
             source: own_source.or_else(|| Some(inherited?.source.clone())).ok_or_else(|| {
                 folder.error("solution.py", "This file is missing. A lab needs it or solution.ts.")
@@ -154,11 +163,11 @@ impl Manifest<'_> {
     }
 
     /// A variant with hints of its own shows no others, which might give away more than its teacher wants.
-    fn read_rule_hints(&self, is_of_course: bool) -> Result<Vec<Vec<RuleHint>>, FolderError> {
+    fn read_rule_hints(&self) -> Result<Vec<Vec<RuleHint>>, FolderError> {
         let original = self.original.filter(|_| self.keys.get("hints").is_none());
         let inherited = match original.or(self.continued) {
             Some(lab) => lab.rule_hints.clone(),
-            None if is_of_course => vec![hints::common().to_vec()],
+            None if self.is_of_course => vec![hints::common().to_vec()],
             None => Vec::new(),
         };
         Ok(self.keys.read_each(hints::KEY, RuleHint::read)?.into_iter().chain(inherited).collect())

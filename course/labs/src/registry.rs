@@ -246,22 +246,12 @@ pub fn workloads() -> impl Iterator<Item = WorkloadKind> {
     WorkloadKind::OF_MAELSTROM.iter().chain(WORKLOADS).copied()
 }
 
+/// The model and the generated scenes of a lab of the course.
+pub(crate) fn rulebook_of(lab: &str) -> Option<&'static Rulebook> {
+    RULEBOOKS.iter().find(|rulebook| rulebook.lab == lab)
+}
+
 impl Lab {
-    /// The model and the generated scenes of a lab of the course. A teacher's lab may have other rules.
-    pub(crate) fn rulebook(&self) -> Option<&'static Rulebook> {
-        RULEBOOKS.iter().find(|rulebook| rulebook.lab == self.name && self.listing.is_some())
-    }
-
-    /// Lets the lab's model judge its scenes, and adds the generated ones.
-    pub(crate) fn with_rulebook(mut self) -> Self {
-        let rulebook = self.rulebook();
-        for scene in &mut self.scenes {
-            *scene = Box::leak(Box::new(Scene { rulebook, ..**scene }));
-        }
-        self.scenes.extend(rulebook.and_then(Rulebook::all_generated));
-        self
-    }
-
     /// The scene with this name, which may be a generated one such as `random-7:3.9.14`.
     #[must_use]
     pub fn scene_named(&self, name: &str) -> Option<&'static Scene> {

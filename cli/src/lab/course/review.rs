@@ -172,6 +172,13 @@ impl Expected<'_> {
     fn describe_fault(&self, grade: &Grade, language: Language) -> Option<String> {
         let failure = grade.first_failure();
         match self {
+            Self::Passes if failure.is_some() && grade.plan.lab.has_model() => Some(translate!(
+                language,
+                "It must pass. If this lab changes the rules of the lab that it builds on, write `model = false` at \
+                 the top of its manifest.",
+                "Ce programme doit réussir. Si ce TP change les règles de celui dont il part, écrivez `model = false` \
+                 en tête de son manifeste."
+            )),
             Self::Passes => (grade.verdict() != Verdict::Passed)
                 .then(|| translate!(language, "It must pass.", "Ce programme doit réussir.")),
             Self::FailsAsStarter(None) => failure.is_none().then(|| {

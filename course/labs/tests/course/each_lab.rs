@@ -1,6 +1,6 @@
 //! The tests that every lab has. The build script declares them for each folder.
 
-use archipel_labs::{CodeLanguage, Lab, Plan, Version};
+use archipel_labs::{CodeLanguage, Plan, Version};
 use tester::language::Language;
 
 use crate::judge::{self, assert_fails, assert_passes, assert_passes_a_sample};
@@ -52,7 +52,7 @@ macro_rules! lab_tests {
 include!(concat!(env!("OUT_DIR"), "/lab_tests.rs"));
 
 fn assert_only_the_solution_passes(name: &str, code_language: CodeLanguage) {
-    let lab = Lab::named(name).unwrap();
+    let lab = judge::lab(name);
     let text = |version| lab.program(code_language, version, Language::English).unwrap();
     // The quick level has these tests. The step `course` of the full level gives both solutions the whole check.
     let assert_solves = match code_language {
@@ -89,7 +89,7 @@ fn assert_only_the_solution_passes(name: &str, code_language: CodeLanguage) {
 }
 
 fn assert_mistakes_are_explained_and_other_shapes_pass(name: &str) {
-    let (lab, mut catching, mut unexplained) = (Lab::named(name).unwrap(), Vec::new(), Vec::new());
+    let (lab, mut catching, mut unexplained) = (judge::lab(name), Vec::new(), Vec::new());
     for mistake in judge::mistakes(name) {
         let what = &mistake.patch.name;
         let failure = assert_fails(lab, CodeLanguage::Python, &mistake.patch.program, what);

@@ -26,6 +26,11 @@ pub(crate) fn folder(name: &str) -> LabFolder {
     LabFolder { name: name.to_owned(), path: format!("course/labs/{name}"), files }
 }
 
+/// A lab of the course, read as by `archipel lab check course/labs/NAME`.
+pub(crate) fn lab(name: &str) -> &'static Lab {
+    Box::leak(Box::new(Lab::read(&folder(name)).unwrap()))
+}
+
 pub(crate) fn mistakes(lab: &str) -> Vec<Mistake> {
     Lab::named(lab).unwrap().mistakes(&folder(lab)).unwrap()
 }

@@ -10,6 +10,7 @@ mod each_lab;
 mod folders;
 mod judge;
 mod manifests;
+mod models;
 mod mutants;
 mod raft;
 mod workshop;

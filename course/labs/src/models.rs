@@ -1,0 +1,92 @@
+//! Chooses the models that judge a lab, and its generated scenes, from the labs of the course that its manifest names.
+//!
+//! A teacher's lab may borrow a few scenes for another task. So a model judges only what its own lab has too: the same
+//! scenes, and runs of the same kind.
+
+use tester::{options::Options, scenes::Scene};
+
+use crate::{
+    Lab,
+    registry::{groups, rulebook_of},
+};
+
+/// Adds models and generated scenes to a lab that has none. `original` names the lab whose task it sets: the one that
+/// it varies, or itself if it belongs to the course.
+pub(crate) fn add(mut lab: Lab, earlier: &[Lab], original: Option<&str>) -> Lab {
+    let is_original = |other: &Lab| original == Some(&other.name);
+    let is_named = |other: &&Lab| {
+        is_original(other)
+            || lab.variant_of.as_ref() == Some(&other.name)
+            || lab.continues.contains(&other.name)
+            || own_scenes(other).any(|scene| plays(&lab, scene))
+    };
+    // The latest comes first, because its model allows the messages that it adds to the labs before it.
+    let course = earlier.iter().chain(lab.listing.is_some().then_some(&lab));
+    let named: Vec<&Lab> =
+        course.rev().filter(is_named).filter(|other| rulebook_of(&other.name).is_some()).collect();
+    let judge_of = |scene: &Scene| named.iter().copied().find(|other| plays(other, scene));
+    let rulebook = |judge: Option<&Lab>| rulebook_of(&judge?.name);
+
+    // Generated scenes ask for all that a lab is about, which a selection of its scenes does not.
+    let latest = lab.scenes.iter().filter_map(|scene| judge_of(scene)).max_by_key(|it| it.number());
+    let whole = latest.filter(|other| plays_all_of(&lab, other));
+    let judged =
+        lab.scenes.iter().map(|scene| Scene { rulebook: rulebook(judge_of(scene)), ..**scene });
+    let generated = rulebook(whole).and_then(|rulebook| rulebook.all_generated());
+    let scenes = judged.map(|scene| &*Box::leak(Box::new(scene))).chain(generated).collect();
+
+    let judges = [whole, named.iter().copied().find(|other| is_original(other))];
+    let judged = lab.runs().iter().map(|run| {
+        let judge = judges.into_iter().flatten().find(|other| has_run_like(other, run));
+        Options { rulebook: rulebook(judge), ..run.clone() }
+    });
+    lab.runs.options = judged.collect();
+    Lab { scenes, ..lab }
+}
+
+/// The written scenes of a lab, without its model.
+pub(crate) fn plain_scenes(lab: &Lab) -> Vec<&'static Scene> {
+    let all = || groups().flat_map(|group| group.scenes);
+    lab.scenes.iter().filter_map(|scene| all().find(|plain| is_same(plain, scene))).collect()
+}
+
+/// The scenes in the folder of a lab of the course.
+fn own_scenes(lab: &Lab) -> impl Iterator<Item = &'static Scene> {
+    groups().filter(|group| group.lab == lab.name).flat_map(|group| group.scenes)
+}
+
+/// True if `lab` plays the scenes in the folder of `other`, or all that `other` plays if it has none of its own.
+fn plays_all_of(lab: &Lab, other: &Lab) -> bool {
+    let own: Vec<&Scene> = own_scenes(other).collect();
+    let scenes = if own.is_empty() { plain_scenes(other) } else { own };
+    scenes.iter().all(|scene| plays(lab, scene))
+}
+
+fn plays(lab: &Lab, scene: &Scene) -> bool {
+    lab.scenes.iter().any(|other| is_same(other, scene))
+}
+
+/// Scenes of different labs may have the same name.
+fn is_same(one: &Scene, other: &Scene) -> bool {
+    (one.name, one.summary) == (other.name, other.summary)
+}
+
+/// The model of a lab with a single node would reject what a node has learned from its peers.
+fn has_run_like(lab: &Lab, run: &Options) -> bool {
+    let is_alike =
+        |own: &Options| own.workload == run.workload && (own.node_count > 1 || run.node_count == 1);
+    lab.runs().iter().any(is_alike)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::{groups, is_same};
+
+    #[test]
+    fn a_name_and_a_summary_identify_a_scene() {
+        let all = || groups().flat_map(|group| group.scenes);
+        for scene in all() {
+            assert_eq!(all().filter(|other| is_same(other, scene)).count(), 1, "{}", scene.name);
+        }
+    }
+}
