@@ -108,7 +108,7 @@ mod tests {
 
     /// Calls `check` with the text of each source file below a folder.
     fn for_each_source(folder: &Path, check: &mut impl FnMut(&Path, &str)) {
-        for entry in fs::read_dir(folder).unwrap() {
+        for entry in folder_listing::read_dir(folder).unwrap() {
             let path = entry.unwrap().path();
             if path.is_dir() {
                 for_each_source(&path, check);
@@ -148,8 +148,8 @@ mod tests {
     fn all_pages_for_users_are_included() {
         const FOR_DEVELOPERS: [&str; 2] = ["fuzzing.md", "packages.md"];
         let docs = Path::new(env!("CARGO_MANIFEST_DIR")).join("../docs");
-        let entries =
-            [".", "deploy", "reference"].map(|folder| fs::read_dir(docs.join(folder)).unwrap());
+        let entries = [".", "deploy", "reference"]
+            .map(|folder| folder_listing::read_dir(docs.join(folder)).unwrap());
         for path in entries.into_iter().flatten().map(|entry| entry.unwrap().path()) {
             let is_page = path.extension().is_some_and(|extension| extension == "md");
             if is_page && !FOR_DEVELOPERS.iter().any(|name| path.ends_with(name)) {

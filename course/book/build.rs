@@ -72,13 +72,10 @@ fn main() {
 }
 
 fn list(folder: &Path, paths: &mut Vec<PathBuf>) {
-    let entries =
-        fs::read_dir(folder).unwrap_or_else(|error| panic!("{}: {error}", folder.display()));
+    let entries = folder_listing::read_dir(folder)
+        .unwrap_or_else(|error| panic!("{}: {error}", folder.display()));
     for entry in entries {
         let path = entry.expect("the folder can be read").path();
-        if path.ends_with("__pycache__") {
-            continue;
-        }
         if path.is_dir() { list(&path, paths) } else { paths.push(path) }
     }
 }

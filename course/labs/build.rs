@@ -8,7 +8,7 @@ const FILES: [&str; 3] = ["manifest.toml", "solution.py", "solution.ts"];
 fn main() {
     println!("cargo::rerun-if-changed=.");
     let root = PathBuf::from(env::var_os("CARGO_MANIFEST_DIR").expect("Cargo names this folder"));
-    let entries = fs::read_dir(&root).expect("this folder can be read").flatten();
+    let entries = folder_listing::read_dir(&root).expect("this folder can be read").flatten();
     let mut names: Vec<String> = entries
         .filter(|entry| entry.path().join(FILES[0]).exists() || entry.path().join("en.md").exists())
         .map(|entry| entry.file_name().to_string_lossy().into_owned())

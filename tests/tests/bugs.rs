@@ -12,7 +12,7 @@ const OTHER_SEEDS: u64 = 5;
 
 fn base() -> Vec<(PathBuf, Bug)> {
     let folder = concat!(env!("CARGO_MANIFEST_DIR"), "/../simulator/regressions");
-    let entries = fs::read_dir(folder).expect("the corpus is part of the repository");
+    let entries = folder_listing::read_dir(folder).expect("the corpus is part of the repository");
     let paths = entries.map(|entry| entry.expect("the folder can be read").path());
     let mut paths: Vec<PathBuf> =
         paths.filter(|path| path.extension().is_some_and(|end| end == "bug")).collect();

@@ -59,7 +59,8 @@ pub(crate) fn run(root: &Path) -> Result<(), String> {
 
 fn files_below(folder: &Path) -> Result<BTreeSet<PathBuf>, String> {
     let mut files = BTreeSet::new();
-    let entries = fs::read_dir(folder).map_err(|error| format!("{}: {error}", folder.display()))?;
+    let entries = folder_listing::read_dir(folder)
+        .map_err(|error| format!("{}: {error}", folder.display()))?;
     for entry in entries {
         let path = entry.map_err(|error| format!("{}: {error}", folder.display()))?.path();
         if path.is_dir() {

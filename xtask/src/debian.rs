@@ -114,7 +114,7 @@ fn download(
         command.args(&options).args(action).current_dir(&folder);
         succeed(command.stdout(Stdio::null()).stderr(Stdio::null()))?;
     }
-    let mut files = fs::read_dir(&folder).map_err(failed)?.filter_map(Result::ok);
+    let mut files = folder_listing::read_dir(&folder).map_err(failed)?.filter_map(Result::ok);
     let is_wanted = |file: &fs::DirEntry| file.file_name().to_string_lossy().contains(name_part);
     let file = files.find(is_wanted).map(|file| file.path());
     file.ok_or_else(|| format!("`apt-get {}` has found no {name_part} file", action.join(" ")))

@@ -18,7 +18,8 @@ pub(crate) fn source_files(root: &Path) -> Result<Vec<String>, String> {
     let listed = output_of(&mut git)?;
     // A deleted file may still be in the index.
     let present = listed.split_terminator('\0').filter(|path| root.join(path).exists());
-    Ok(present.map(str::to_owned).collect())
+    let sources = present.filter(|path| !path.split('/').any(folder_listing::is_clutter));
+    Ok(sources.map(str::to_owned).collect())
 }
 
 /// Writes a file unless it has these bytes, because Cargo rebuilds what depends on a file with a new time.

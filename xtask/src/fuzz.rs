@@ -114,8 +114,8 @@ pub(crate) fn run(root: &Path, plan: &Plan) -> Result<(), String> {
 /// The names of all targets. A test of `tests/fuzz` checks that they are those of the folders in its corpus.
 fn targets(root: &Path) -> Result<Vec<String>, String> {
     let folder = root.join("tests/fuzz/corpus");
-    let entries =
-        fs::read_dir(&folder).map_err(|error| format!("{}: {error}", folder.display()))?;
+    let entries = folder_listing::read_dir(&folder)
+        .map_err(|error| format!("{}: {error}", folder.display()))?;
     let paths = entries.filter_map(|entry| Some(entry.ok()?.path()));
     let mut names: Vec<String> =
         paths.filter_map(|path| Some(path.file_name()?.to_str()?.to_owned())).collect();

@@ -44,7 +44,7 @@ const BROWSERS: u32 = 3;
 pub(crate) fn build(root: &Path) -> Result<(), String> {
     let folder = modules(root)?;
     let failed = |error| format!("{}: {error}", folder.display());
-    fs::read_dir(&folder).map_err(failed)?.try_for_each(|file| {
+    folder_listing::read_dir(&folder).map_err(failed)?.try_for_each(|file| {
         let file = file.map_err(failed)?;
         let module = fs::read(file.path()).map_err(failed)?;
         files::write_if_changed(&root.join(BUILT).join(file.file_name()), &module)

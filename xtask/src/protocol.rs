@@ -25,7 +25,7 @@ pub(crate) fn check(root: &Path) -> Result<(), String> {
     fs::create_dir_all(&fresh).map_err(|error| format!("{}: {error}", fresh.display()))?;
     generate(root, &fresh)?;
     let present = root.join(MESSAGES).join("src/generated");
-    for file in fs::read_dir(&fresh).map_err(|error| error.to_string())? {
+    for file in folder_listing::read_dir(&fresh).map_err(|error| error.to_string())? {
         let name = file.map_err(|error| error.to_string())?.file_name();
         let read = |folder: &Path| fs::read_to_string(folder.join(&name)).unwrap_or_default();
         if read(&fresh) != read(&present) {

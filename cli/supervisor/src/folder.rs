@@ -100,8 +100,8 @@ impl ClusterFolder {
     fn new(options: &UpOptions, lock: File) -> CommandResult<Self> {
         let path = options.dir.clone();
         let entries = fs::read_dir(&path).into_iter().flatten().flatten();
-        if let Some(foreign) = entries.map(|entry| entry.file_name()).find(|name| name != LOCK_FILE)
-        {
+        let mut names = entries.map(|entry| entry.file_name()).filter(|name| name != LOCK_FILE);
+        if let Some(foreign) = names.find(|name| !folder_listing::is_clutter(name)) {
             return Err(CommandError::usage(format!(
                 "The folder {} contains no cluster, but it is not empty: it has {}. Choose an empty or a new folder \
                  with --dir.",

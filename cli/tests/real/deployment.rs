@@ -14,7 +14,8 @@ const SERVICE_LINK: (&str, &str) = ("ARCHIPEL_PORT", "tcp://192.0.2.1:3000");
 
 /// The names and texts of the files in a folder of the repository whose names begin with `prefix`.
 fn files(folder: &str, prefix: &str) -> BTreeMap<String, String> {
-    let entries = fs::read_dir(Path::new(env!("CARGO_MANIFEST_DIR")).join("..").join(folder));
+    let entries =
+        folder_listing::read_dir(Path::new(env!("CARGO_MANIFEST_DIR")).join("..").join(folder));
     let names = entries.unwrap().map(Result::unwrap).map(|it| (it.file_name(), it.path()));
     let names = names.map(|(name, path)| (name.into_string().unwrap(), path));
     let names = names.filter(|(name, _)| name.starts_with(prefix));

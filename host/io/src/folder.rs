@@ -362,7 +362,7 @@ fn check_is_unused(root: &Path, begin: &StartMode) -> Result<(), StartError> {
         let entry = entry.map_err(|error| StartError::cannot_read(root, error))?;
         let name = entry.file_name();
         let is_known_name = name == LOCK || name == TEMPORARY || is_empty_folder(&entry.path());
-        if !is_known_name && name != LOST_AND_FOUND {
+        if !is_known_name && name != LOST_AND_FOUND && !folder_listing::is_clutter(&name) {
             let found = name.to_string_lossy().into_owned();
             return Err(StartError::NotEmpty { folder, found });
         }
@@ -379,7 +379,8 @@ fn check_may_create(root: &Path, begin: &StartMode) -> Result<(), StartError> {
 }
 
 fn is_empty_folder(path: &Path) -> bool {
-    fs::read_dir(path).is_ok_and(|mut entries| entries.next().is_none())
+    let is_clutter = |entry: fs::DirEntry| folder_listing::is_clutter(entry.file_name());
+    fs::read_dir(path).is_ok_and(|mut entries| entries.all(|entry| entry.is_ok_and(is_clutter)))
 }
 
 /// Refuses a read-only folder even if the system would allow writing, as it does for the superuser.
@@ -427,7 +428,10 @@ fn remove_contents(folder: &Path) -> Result<(), StartError> {
         // Deletes a symbolic link, not its target.
         let is_folder = path.is_dir() && !path.is_symlink();
         let removed = if is_folder { fs::remove_dir_all(&path) } else { fs::remove_file(&path) };
-        removed.map_err(|error| StartError::cannot_write(&path, error))?;
+        // On some disks macOS keeps a file's attributes in `._NAME`, and removes that with the file.
+        if let Some(error) = removed.err().filter(|error| error.kind() != io::ErrorKind::NotFound) {
+            return Err(StartError::cannot_write(&path, error));
+        }
     }
     Ok(())
 }
@@ -512,6 +516,17 @@ mod tests {
         assert!(matches!(error(&config(&path, 1, 3)), StartError::OtherNode { .. }));
         let _lock = Folder::open(&config(&path, 1, 2)).unwrap();
         assert!(matches!(error(&config(&path, 1, 2)), StartError::AlreadyRunning { .. }));
+    }
+
+    #[test]
+    fn what_a_file_manager_leaves_is_no_data() {
+        let path = scratch("folder-clutter");
+        fs::create_dir(path.join("log")).unwrap();
+        for name in [".DS_Store", "Thumbs.db", "log/.DS_Store", "log/._0000000000000001.log"] {
+            fs::write(path.join(name), b"\xff").unwrap();
+        }
+        let folder = Folder::open(&config(&path, 1, 2)).unwrap();
+        assert!(folder.layout.segments().unwrap().is_empty());
     }
 
     #[test]

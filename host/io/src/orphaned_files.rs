@@ -1,7 +1,7 @@
 //! [`OrphanedFiles`]: files that a node leaves for its operator when it stops because of an error.
 
 use std::{
-    fs, io,
+    io,
     path::{Path, PathBuf},
 };
 
@@ -30,7 +30,7 @@ pub fn find_orphaned_files(path: &Path) -> io::Result<OrphanedFiles> {
 }
 
 fn with_extension(folder: &Path, extension: &std::ffi::OsStr) -> io::Result<Vec<PathBuf>> {
-    let entries = match fs::read_dir(folder) {
+    let entries = match folder_listing::read_dir(folder) {
         Ok(entries) => entries,
         Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(Vec::new()),
         Err(error) => return Err(error),
@@ -56,7 +56,13 @@ mod tests {
             super::OrphanedFiles::default()
         );
         fs::create_dir_all(folder.join("tables")).unwrap();
-        for name in ["tables/3.redb", "tables/2.damaged", "last-inputs-7.replay", "identity"] {
+        for name in [
+            "tables/3.redb",
+            "tables/2.damaged",
+            "tables/._2.damaged",
+            "last-inputs-7.replay",
+            "identity",
+        ] {
             fs::write(folder.join(name), "x").unwrap();
         }
         let found = find_orphaned_files(&folder).unwrap();

@@ -168,7 +168,7 @@ mod tests {
     #[test]
     fn the_table_has_the_methods_of_the_proto_files() {
         let mut declared = BTreeSet::new();
-        for file in fs::read_dir("messages/proto").unwrap() {
+        for file in folder_listing::read_dir("messages/proto").unwrap() {
             let text = fs::read_to_string(file.unwrap().path()).unwrap();
             let (mut package, mut service) = ("", "");
             for line in text.lines() {

@@ -142,7 +142,7 @@ fn add_mutants(original: &str, path: &str, patches: &[(&'static str, String)]) -
 
 /// Lists the files in a folder and in those below it.
 fn list_files(folder: &Path, paths: &mut Vec<PathBuf>) {
-    let files = fs::read_dir(folder);
+    let files = folder_listing::read_dir(folder);
     let files = files.unwrap_or_else(|error| panic!("{}: {error}", folder.display()));
     for file in files {
         let path = file.expect("the folder can be read").path();

@@ -17,8 +17,9 @@ fn folder() -> PathBuf {
 
 /// The names and texts of all pages.
 pub(crate) fn all() -> Vec<(String, String)> {
-    let entries =
-        fs::read_dir(folder()).expect("there are pages").map(|page| page.expect("it can be read"));
+    let entries = folder_listing::read_dir(folder())
+        .expect("there are pages")
+        .map(|page| page.expect("it can be read"));
     let page = |entry: fs::DirEntry| {
         (
             entry.file_name().into_string().expect("a name is text"),

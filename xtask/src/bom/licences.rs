@@ -67,7 +67,7 @@ fn of_metadata(response: &str) -> Option<BTreeMap<String, PathBuf>> {
 /// The licence texts of a package. If there is a choice that includes MIT, that is chosen.
 fn texts(folder: &Path, package: &Package) -> std::io::Result<Vec<String>> {
     let mut files: Vec<(String, PathBuf)> = Vec::new();
-    for entry in fs::read_dir(folder)? {
+    for entry in folder_listing::read_dir(folder)? {
         let path = entry?.path();
         let name = path.file_name().unwrap_or_default().to_string_lossy().to_uppercase();
         if path.is_file() && NAMES.iter().any(|known| name.starts_with(known)) {

@@ -29,7 +29,7 @@ library, output = Path(sys.argv[1]), Path(sys.argv[2])
 index: list[tuple[str, int, bool]] = []
 codes: list[bytes] = []
 for name in NAMES.split():
-    for file in sorted((library / name).glob("*.py")) or [library / f"{name}.py"]:
+    for file in sorted((library / name).glob("[!.]*.py")) or [library / f"{name}.py"]:
         path = file.relative_to(library).as_posix()
         codes.append(marshal.dumps(compile(file.read_bytes(), path, "exec", optimize=2)))
         module = path.removesuffix(".py").removesuffix("/__init__").replace("/", ".")

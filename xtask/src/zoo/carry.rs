@@ -148,8 +148,8 @@ impl Carrier<'_> {
 
 /// All patches that must apply to the code.
 fn patches(root: &Path) -> Result<Vec<PathBuf>, String> {
-    let folder =
-        fs::read_dir(root.join("simulator/mutants/patches")).map_err(|error| error.to_string())?;
+    let folder = folder_listing::read_dir(root.join("simulator/mutants/patches"))
+        .map_err(|error| error.to_string())?;
     let files = folder.filter_map(Result::ok).map(|file| file.path());
     let mut patches: Vec<PathBuf> =
         files.filter(|path| path.extension().is_some_and(|end| end == "patch")).collect();

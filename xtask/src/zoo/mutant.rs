@@ -22,7 +22,7 @@ impl Mutant {
         let folder = root.join("simulator/mutants/patches");
         let unreadable = |error| format!("{} cannot be read: {error}", folder.display());
         let mut mutants = Vec::new();
-        for file in fs::read_dir(&folder).map_err(unreadable)? {
+        for file in folder_listing::read_dir(&folder).map_err(unreadable)? {
             let path = file.map_err(unreadable)?.path();
             let name = path.file_name().and_then(|name| name.to_str()).unwrap_or_default();
             if let Some(name) = name.strip_suffix(".patch") {

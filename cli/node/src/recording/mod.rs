@@ -9,7 +9,6 @@
 mod service;
 
 use std::{
-    fs,
     io::{self, Write},
     path::{Path, PathBuf},
     time::Duration,
@@ -209,7 +208,7 @@ fn recording_paths(paths: &[PathBuf]) -> CommandResult<Vec<PathBuf>> {
             found.push(path.clone());
             continue;
         }
-        let files = fs::read_dir(path).and_then(|files| {
+        let files = folder_listing::read_dir(path).and_then(|files| {
             files.map(|file| Ok(file?.path())).collect::<io::Result<Vec<PathBuf>>>()
         });
         let mut files = files.map_err(|error| {

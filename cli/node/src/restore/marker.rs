@@ -25,6 +25,7 @@ impl Marker {
     }
 
     pub(super) fn remove(self, folder: &Path) -> io::Result<()> {
-        if self.is_in(folder) { fs::remove_dir(folder.join(self.0)) } else { Ok(()) }
+        // A file manager may have left a file in it.
+        if self.is_in(folder) { fs::remove_dir_all(folder.join(self.0)) } else { Ok(()) }
     }
 }

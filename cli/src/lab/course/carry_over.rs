@@ -58,8 +58,10 @@ impl Earlier {
     /// several, it is the one that was saved last.
     pub(super) fn near(target: &Path, lab: &Lab, code_language: CodeLanguage) -> Option<Self> {
         let parent = target.parent().filter(|parent| !parent.as_os_str().is_empty());
-        let entries =
-            fs::read_dir(parent.unwrap_or_else(|| Path::new("."))).into_iter().flatten().flatten();
+        let entries = folder_listing::read_dir(parent.unwrap_or_else(|| Path::new(".")))
+            .into_iter()
+            .flatten()
+            .flatten();
         let folders =
             entries.map(|entry| target.with_file_name(entry.file_name())).chain([".".into()]);
         let programs = folders.filter(|path: &PathBuf| path.join(folder::LAB_FILE).is_file());
@@ -134,14 +136,10 @@ impl Earlier {
     /// The paths of the files in this language, from a folder. Packages and other labs are left out.
     fn other_files(&self, folder: &Path, depth: usize) -> Vec<String> {
         let mut names = Vec::new();
-        for entry in fs::read_dir(folder).into_iter().flatten().flatten() {
+        for entry in folder_listing::read_dir(folder).into_iter().flatten().flatten() {
             let (name, path) = (entry.file_name().to_string_lossy().into_owned(), entry.path());
             let has = |file: &str| path.join(file).exists();
-            if name.starts_with('.')
-                || name == "node_modules"
-                || has("pyvenv.cfg")
-                || has(folder::LAB_FILE)
-            {
+            if name == "node_modules" || has("pyvenv.cfg") || has(folder::LAB_FILE) {
                 continue;
             }
             if path.is_dir() && depth > 1 {

@@ -51,7 +51,12 @@ fn take_imported(paths: &mut Vec<PathBuf>, text: &[u8]) -> Vec<PathBuf> {
 }
 
 fn entries(folder: &Path) -> Vec<PathBuf> {
-    fs::read_dir(folder).into_iter().flatten().flatten().map(|entry| entry.path()).collect()
+    folder_listing::read_dir(folder)
+        .into_iter()
+        .flatten()
+        .flatten()
+        .map(|entry| entry.path())
+        .collect()
 }
 
 fn extension(path: &Path) -> &str {

@@ -249,17 +249,15 @@ type Stamp = (PathBuf, Option<(SystemTime, u64)>);
 
 /// The programs in a folder.
 fn modification_times(folder: &Path) -> Vec<Stamp> {
-    let paths = fs::read_dir(folder).into_iter().flatten().flatten().map(|entry| entry.path());
-    let is_hidden = |path: &PathBuf| {
-        path.file_name().is_some_and(|name| name.to_string_lossy().starts_with('.'))
-    };
+    let paths =
+        folder_listing::read_dir(folder).into_iter().flatten().flatten().map(|entry| entry.path());
     let is_program = |path: &PathBuf| {
         folder::code_language(path).is_some() || path.extension().is_none_or(|end| end == "wasm")
     };
     let stamp = |path: &Path| {
         fs::metadata(path).ok().and_then(|file| Some((file.modified().ok()?, file.len())))
     };
-    let programs = paths.filter(|path| path.is_file() && !is_hidden(path) && is_program(path));
+    let programs = paths.filter(|path| path.is_file() && is_program(path));
     let mut times: Vec<_> = programs.map(|path| (path.clone(), stamp(&path))).collect();
     times.sort();
     times

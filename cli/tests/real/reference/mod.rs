@@ -33,7 +33,7 @@ fn read(path: &str) -> String {
 /// The code of all Rust files below a folder of the repository, without their unit tests.
 fn sources(folder: &Path) -> Vec<String> {
     let mut texts = Vec::new();
-    for entry in fs::read_dir(root().join(folder)).unwrap() {
+    for entry in folder_listing::read_dir(root().join(folder)).unwrap() {
         let path = entry.unwrap().path();
         if path.is_dir() && !path.ends_with("tests") {
             texts.extend(sources(&path));

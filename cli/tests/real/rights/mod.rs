@@ -85,7 +85,8 @@ fn each_system_each_server_and_each_port_has_a_row() {
     assert_eq!(systems, SYSTEMS.iter().map(|(system, _)| *system).collect::<Vec<_>>());
 
     let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("../servers");
-    let servers = fs::read_dir(folder).unwrap().map(|server| server.unwrap().file_name());
+    let servers =
+        folder_listing::read_dir(folder).unwrap().map(|server| server.unwrap().file_name());
     let servers = servers
         .map(|server| server.into_string().unwrap())
         .filter(|it| it != "framework" && it != "system-access")
@@ -208,7 +209,7 @@ fn the_key_value_store_enforces_the_access_table() {
     check(port, "kv", &callers, || unreachable!("the store has no tasks"));
 
     let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("../servers/etcd/messages/proto");
-    let files = fs::read_dir(folder).unwrap().map(|file| file.unwrap().path());
+    let files = folder_listing::read_dir(folder).unwrap().map(|file| file.unwrap().path());
     let text: String = files.map(|file| fs::read_to_string(file).unwrap()).collect();
     let args = text.split_whitespace().filter(|arg| arg.starts_with("/v3/"));
     let described: BTreeSet<&str> = args.map(|arg| arg.trim_end_matches(['.', ','])).collect();

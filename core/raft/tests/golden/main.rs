@@ -26,8 +26,9 @@ use std::{
 
 fn scripts(folder: &str) -> io::Result<Vec<PathBuf>> {
     let folder = Path::new("tests/scripts").join(folder);
-    let mut paths =
-        fs::read_dir(folder)?.map(|entry| Ok(entry?.path())).collect::<io::Result<Vec<_>>>()?;
+    let mut paths = folder_listing::read_dir(folder)?
+        .map(|entry| Ok(entry?.path()))
+        .collect::<io::Result<Vec<_>>>()?;
     paths.sort();
     Ok(paths)
 }
@@ -62,7 +63,7 @@ macro_rules! folders {
 
         #[test]
         fn every_folder_of_scripts_is_run() -> io::Result<()> {
-            let mut found: Vec<String> = fs::read_dir("tests/scripts")?
+            let mut found: Vec<String> = folder_listing::read_dir("tests/scripts")?
                 .map(|entry| Ok(entry?.file_name().to_string_lossy().into_owned()))
                 .collect::<io::Result<_>>()?;
             found.sort();

@@ -14,7 +14,7 @@ use harness::{command, foreign, require_program, run};
 /// with the path of that file, in one of the languages. Only Rust is optional.
 fn check_outputs(command_for: impl Fn(&Path) -> Option<Command>) {
     let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("programs");
-    let files = fs::read_dir(folder).unwrap().map(|entry| entry.unwrap().path());
+    let files = folder_listing::read_dir(folder).unwrap().map(|entry| entry.unwrap().path());
     let outputs: Vec<PathBuf> =
         files.filter(|path| path.extension().is_some_and(|end| end == "txt")).collect();
     assert!(!outputs.is_empty(), "there are no programs");

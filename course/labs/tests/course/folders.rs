@@ -87,7 +87,7 @@ fn the_manual_has_the_table_of_labs() {
 /// Adds the places below `path` at which the word for a lab is followed by a number.
 fn find_typed_numbers(path: &Path, found: &mut Vec<String>) {
     if path.is_dir() {
-        fs::read_dir(path)
+        folder_listing::read_dir(path)
             .unwrap()
             .for_each(|entry| find_typed_numbers(&entry.unwrap().path(), found));
     } else if path

@@ -15,7 +15,8 @@ struct Runner {
 
 #[test]
 fn all_golden_scripts_give_their_expected_output() -> Result<(), Box<dyn Error>> {
-    let mut scripts: Vec<_> = std::fs::read_dir("scripts")?.collect::<Result<Vec<_>, _>>()?;
+    let mut scripts: Vec<_> =
+        folder_listing::read_dir("scripts")?.collect::<Result<Vec<_>, _>>()?;
     scripts.sort_by_key(std::fs::DirEntry::path);
     assert!(!scripts.is_empty(), "there are scripts");
     for script in scripts {

@@ -410,7 +410,7 @@ fn bytes(text: &str) -> Bytes {
 #[test]
 fn every_script_gives_its_golden_output() {
     let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("scripts");
-    let mut scripts: Vec<_> = std::fs::read_dir(folder)
+    let mut scripts: Vec<_> = folder_listing::read_dir(folder)
         .expect("the folder of scripts")
         .map(|file| file.expect("a script").path())
         .collect();

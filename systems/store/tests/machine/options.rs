@@ -102,7 +102,7 @@ fn compared_keywords(line: &str) -> Vec<&str> {
 fn options_added_later_have_a_row() {
     let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("src/commands");
     let mut found = BTreeSet::new();
-    for entry in fs::read_dir(folder).unwrap() {
+    for entry in folder_listing::read_dir(folder).unwrap() {
         let path = entry.unwrap().path();
         if FILES_OF_LATER_COMMANDS.iter().any(|file| path.ends_with(file)) {
             continue;

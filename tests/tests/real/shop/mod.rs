@@ -8,7 +8,7 @@ mod script;
 mod services;
 mod teams;
 
-use std::{fs, path::Path};
+use std::path::Path;
 
 use crate::real::client::Client;
 use services::ShopAndBank;
@@ -26,7 +26,7 @@ fn refuse_other_pages(page: u16) {
 fn play(services: ShopAndBank) {
     let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/real/shop/scripts");
     let mut scripts: Vec<_> =
-        fs::read_dir(folder).unwrap().map(|file| file.unwrap().path()).collect();
+        folder_listing::read_dir(folder).unwrap().map(|file| file.unwrap().path()).collect();
     scripts.sort();
     assert!(!scripts.is_empty());
     services.page.into_iter().for_each(refuse_other_pages);

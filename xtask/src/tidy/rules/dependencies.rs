@@ -68,6 +68,7 @@ fn layer(folder: &str) -> u8 {
         "core/kernel" | "systems/store/lua" | "systems/store/rdb" | "systems/shop"
         | "systems/bank" => 0,
         "services/service" | "host/tls" | "host/storage" | "client/api" | "client/resp" => 0,
+        "host/folder-listing" => 0,
         "servers/etcd/bbolt" | "servers/etcd/messages" | "simulator/player/excerpt" => 0,
         "simulator/checker" | "course/tester" | "bench/load" | "cli/command"
         | "cli/fault-proxy" => 0,
@@ -108,15 +109,18 @@ fn downward(member: &Crate) -> Vec<Finding> {
 }
 
 /// The course is also built for systems on which the servers do not run, so only `course/serve` may use them or the
-/// host. The simulator's use of `host/storage` does no harm: that crate opens no file itself.
+/// host. The simulator's use of `host/storage` does no harm: that crate opens no file itself. Nor does
+/// `host/folder-listing`, which is the same on all systems.
 fn portable_course(member: &Crate, workspace: &Workspace) -> Vec<Finding> {
     if group(&member.folder) != "course" || member.folder == "course/serve" {
         return Vec::new();
     }
     let (mut used, mut unread) = (BTreeSet::new(), vec![member]);
     while let Some(user) = unread.pop() {
-        let is_harmless =
-            |name: &&str| *name == "host/storage" && group(&user.folder) == "simulator";
+        let is_harmless = |name: &&str| {
+            *name == "host/folder-listing"
+                || (*name == "host/storage" && group(&user.folder) == "simulator")
+        };
         for name in built_from(user).filter(|name| !is_harmless(name)) {
             if used.insert(name) {
                 unread.extend(workspace.crates.iter().find(|other| other.folder == name));

@@ -28,17 +28,8 @@ const OTHER_FILE_BYTES_MAX: u64 = 1 << 20;
 /// The number of folders and zip files above a file.
 const DEPTH_MAX: usize = 16;
 
-/// What computers, editors and package managers add. Names that begin with a dot are left out too.
-const CLUTTER: [&str; 8] = [
-    "__macosx",
-    "__pycache__",
-    "node_modules",
-    "site-packages",
-    "venv",
-    "archipel-lab",
-    "thumbs.db",
-    "desktop.ini",
-];
+/// What interpreters and package managers add. Hidden files and those of file managers and editors are left out too.
+const CLUTTER: [&str; 5] = ["__pycache__", "node_modules", "site-packages", "venv", "archipel-lab"];
 
 /// The characters from 0x80 on in code page 850, in which Windows in western Europe writes the names in a zip file.
 /// Code page 437 has the same letters with few exceptions.
@@ -82,7 +73,11 @@ impl Item {
 
     pub(super) fn is_clutter(&self) -> bool {
         let is_hidden = |part: &str| part.starts_with('.') && part != "..";
-        self.path.iter().any(|part| is_hidden(part) || CLUTTER.contains(&&*part.to_lowercase()))
+        self.path.iter().any(|part| {
+            is_hidden(part)
+                || folder_listing::is_clutter(part)
+                || CLUTTER.contains(&&*part.to_lowercase())
+        })
     }
 }
 

@@ -67,7 +67,7 @@ fn cases(text: &str) -> Vec<(String, String)> {
 fn scripts_give_what_redis_gives() {
     let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/golden");
     let mut files: Vec<_> =
-        fs::read_dir(folder).unwrap().map(|entry| entry.unwrap().path()).collect();
+        folder_listing::read_dir(folder).unwrap().map(|entry| entry.unwrap().path()).collect();
     files.sort();
     let mut differences = Vec::new();
     for file in files {
