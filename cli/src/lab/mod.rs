@@ -12,6 +12,7 @@
 mod compose;
 mod course;
 mod lab_file;
+mod machine_failure;
 mod play;
 mod program_options;
 mod run_options;

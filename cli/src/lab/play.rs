@@ -3,10 +3,7 @@
 use std::sync::Arc;
 
 use clap::Args;
-use command::{
-    exit::{CommandError, CommandResult},
-    progress::Progress,
-};
+use command::{exit::CommandResult, progress::Progress};
 use player::address_hash;
 use session_thread::Session;
 use tester::{
@@ -83,7 +80,7 @@ pub(super) fn run(options: &PlayOptions) -> CommandResult {
         progress.show("Running by the wall clock …");
         let report = Runner::new(setup.programs.clone()).run(&setup.options, setup.seed);
         progress.clear();
-        Some(Watched::of(report.map_err(CommandError::usage)?))
+        Some(Watched::of(report?))
     } else {
         None
     };
@@ -105,7 +102,7 @@ pub(super) fn serve_run(
         let (mut runner, watched) = (Runner::new(setup.programs.clone()), watched.clone());
         let run = move |options: &Options, seed| match &watched {
             Some(Watched(report)) => Ok(report(options.language)),
-            None => runner.run(options, seed).map(Arc::new),
+            None => runner.run(options, seed).map(Arc::new).map_err(|error| error.message),
         };
         Box::new(ProgramSession(LabSession::new(
             setup.options.clone(),

@@ -80,7 +80,8 @@ pub(super) fn run(options: &ScenesOptions) -> CommandResult {
     let mut nodes = options.nodes()?;
     let mut played = Vec::new();
     for scene in &scenes {
-        let mut outcome = scene.play(nodes.as_mut(), options.seed, Language::English);
+        let outcome = scene.play(nodes.as_mut(), options.seed, Language::English);
+        let mut outcome = super::machine_failure::check_scene(outcome, Language::English)?;
         if !options.json {
             print_scene(scene, &outcome, options.verbose);
         }

@@ -25,7 +25,7 @@ use tester::{
     turn::Nodes,
 };
 
-use super::run_options::Setup;
+use super::{machine_failure, run_options::Setup};
 
 /// How often a long run shows its progress.
 const PROGRESS_INTERVAL: Duration = Duration::from_millis(200);
@@ -62,7 +62,7 @@ impl Runner {
     }
 
     /// Runs one seed to its end.
-    pub(super) fn run(&mut self, options: &Options, seed: u64) -> Result<Report, String> {
+    pub(super) fn run(&mut self, options: &Options, seed: u64) -> CommandResult<Report> {
         Ok(self.run_while(options, seed, |_| true)?.expect("nothing has stopped it"))
     }
 
@@ -72,14 +72,15 @@ impl Runner {
         options: &Options,
         seed: u64,
         mut goes_on: impl FnMut(u64) -> bool,
-    ) -> Result<Option<Report>, String> {
-        let mut run = Run::new(options, seed)?;
+    ) -> CommandResult<Option<Report>> {
+        let mut run = Run::new(options, seed).map_err(CommandError::usage)?;
         if options.is_real_time {
-            return Ok(Some(runner::run_in_real_time(run, &self.programs)));
+            return machine_failure::check_run(runner::run_in_real_time(run, &self.programs))
+                .map(Some);
         }
         let nodes = match &mut self.lockstep {
             Some(nodes) => nodes,
-            none => none.insert(Lockstep::new(self.programs.clone())?),
+            none => none.insert(Lockstep::new(self.programs.clone()).map_err(CommandError::usage)?),
         };
         while run.step_with(nodes) {
             if !goes_on(run.now_ns()) {
@@ -87,7 +88,7 @@ impl Runner {
                 return Ok(None);
             }
         }
-        Ok(Some(run.finish_with(nodes)))
+        machine_failure::check_run(run.finish_with(nodes)).map(Some)
     }
 }
 
@@ -120,7 +121,7 @@ struct Seeds<'a> {
 }
 
 impl Seeds<'_> {
-    fn work(&self) -> Result<(), String> {
+    fn work(&self) -> CommandResult<()> {
         let mut runner = Runner::new(self.setup.programs.clone());
         loop {
             let number = self.begun.fetch_add(1, Ordering::Relaxed);
@@ -141,7 +142,9 @@ impl Seeds<'_> {
                 }
                 is_needed()
             };
-            let Some(report) = runner.run_while(&self.setup.options, seed, goes_on)? else {
+            let report = runner.run_while(&self.setup.options, seed, goes_on);
+            let Some(report) = report.inspect_err(|_| self.needed.store(0, Ordering::Relaxed))?
+            else {
                 return Ok(());
             };
             self.ended.fetch_add(1, Ordering::Relaxed);
@@ -185,6 +188,7 @@ impl Search {
     /// Runs the seeds, beginning with that of `setup`, and examines the first failure.
     pub(super) fn run(self, setup: &Setup, progress: &Progress) -> CommandResult<Outcome> {
         let Self { count, step, jobs, attempts } = self;
+        let jobs = jobs.min(runner::clusters_max(setup.options.node_count));
         let [begun, ended, needed] = [0, 0, count].map(AtomicU64::new);
         let search =
             Seeds { step, setup, progress, count, begun, ended, needed, chosen: Mutex::new(None) };
@@ -193,7 +197,7 @@ impl Search {
                 (0..jobs.min(count)).map(|_| scope.spawn(|| search.work())).collect();
             workers.into_iter().try_for_each(|worker| worker.join().expect("a run does not panic"))
         })
-        .map_err(CommandError::usage)?;
+        .inspect_err(|_| progress.clear())?;
         let chosen = search.chosen.into_inner().unwrap_or_else(PoisonError::into_inner);
         let (_, report) = chosen.expect("at least one seed has run");
         let mut outcome =
@@ -204,7 +208,7 @@ impl Search {
         if !setup.options.is_real_time
             && outcome.report.failure.as_ref().is_some_and(|failure| !is_by_limit(failure))
         {
-            examine(setup, &mut outcome, attempts, progress).map_err(CommandError::usage)?;
+            examine(setup, &mut outcome, attempts, progress)?;
         }
         progress.clear();
         Ok(outcome)
@@ -216,7 +220,7 @@ fn examine(
     outcome: &mut Outcome,
     attempts: Option<usize>,
     progress: &Progress,
-) -> Result<(), String> {
+) -> CommandResult<()> {
     let (first, mut runner) = (&outcome.report, Runner::new(setup.programs.clone()));
     progress.show(&format!("Seed {} is invalid. Running it again …", first.seed));
     let second = runner.run(&first.options, first.seed)?;

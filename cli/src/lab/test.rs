@@ -36,7 +36,7 @@ Exit codes:
   0  all runs are valid
   1  a run is invalid, or the program misbehaved
   2  the command is wrong
-  4  the checker could not decide"
+  4  the checker could not decide, or the machine could not run the program"
 )]
 pub(crate) struct TestOptions {
     #[command(flatten)]

@@ -12,7 +12,7 @@ fn doctor(programs: &Path, options: &[&str]) -> CommandResult {
 }
 
 /// Creates a script. Another process writes it, because a file cannot run while a fork of this one has it open.
-fn write_script(path: &Path, text: &str) {
+pub(super) fn write_script(path: &Path, text: &str) {
     let mut shell = command("sh");
     shell.args(["-c", "printf '#!/bin/sh\\n%s\\n' \"$2\" > \"$1\" && chmod +x \"$1\"", "sh"]);
     run(shell.arg(path).arg(text)).success();

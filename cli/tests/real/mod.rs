@@ -25,6 +25,7 @@ mod lab_course;
 mod lab_debug;
 mod lab_grading;
 mod lab_loop;
+mod lab_machine;
 mod lab_maelstrom;
 mod lab_scenes;
 mod lab_serve;

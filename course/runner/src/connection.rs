@@ -21,6 +21,7 @@ use tester::{
 
 use crate::{
     limits::{Allowance, CHECK_INTERVAL, Limits},
+    machine,
     os::{
         Signal,
         pipes::{self, Interest, Reader, Writer, wait_for_any},
@@ -137,10 +138,15 @@ impl Connection {
         let started = pipes::attach(&mut command)
             .and_then(|pipes| Ok((Process::spawn(command, program.workspace())?, pipes)));
         let (process, (stdin, stdout, stderr)) = started.map_err(|error| {
-            let sentence = format!("n{node} cannot be started with `{}`: {error}.", program.name());
+            let name = program.name();
+            let sentence = translate!(
+                program.explains_in,
+                "n{node} cannot be started with `{name}`: {error}.",
+                "n{node} ne peut pas être lancé avec `{name}` : {error}."
+            );
             Misbehaviour {
                 node,
-                kind: "exit",
+                kind: Misbehaviour::MACHINE,
                 sentence,
                 last_input: None,
                 log_end: Vec::new(),
@@ -345,8 +351,19 @@ impl Connection {
     fn blame_exit(&mut self, status: ExitStatus) -> Misbehaviour {
         let language = self.language;
         while self.collect_log() > 0 && self.output.log.len() < EXIT_LINES_MAX {}
+        if let Some(signal) = machine::outside_signal(status) {
+            let text = translate!(
+                language,
+                "was ended by signal {signal}, which the lab has not sent.",
+                "a été arrêté par le signal {signal}, que le TP n'a pas envoyé."
+            );
+            return self.blame(Misbehaviour::MACHINE, &text);
+        }
         let text = describe_exit(status, language);
         let mut misbehaviour = self.blame("exit", &text);
+        if misbehaviour.kind == Misbehaviour::MACHINE {
+            return misbehaviour;
+        }
         if !status.success() {
             misbehaviour.traceback = self.log.traceback(&self.program, self.activity());
         }
@@ -403,16 +420,26 @@ impl Connection {
         self.blame("bad-line", &blame::missing_line_break(text, self.language))
     }
 
-    /// Describes a misbehaviour. The node's name is put before `predicate`.
+    /// Describes a misbehaviour. The node's name is put before `predicate`. If the log shows that the machine has
+    /// failed, that is described instead.
     pub(crate) fn blame(&mut self, kind: &'static str, predicate: &str) -> Misbehaviour {
         self.collect_log();
         self.finish_log_line();
+        let (node, log_end) = (self.node, self.log.end());
+        let symptom = self.output.log.iter().chain(&log_end).find(|line| machine::is_symptom(line));
+        let (kind, sentence) = match symptom.map(|line| line.trim()) {
+            Some(line) => (
+                Misbehaviour::MACHINE,
+                translate!(self.language, "n{node} reports `{line}`.", "n{node} signale `{line}`."),
+            ),
+            None => (kind, format!("n{node} {predicate}")),
+        };
         Misbehaviour {
-            node: self.node,
+            node,
             kind,
-            sentence: format!("n{} {predicate}", self.node),
+            sentence,
             last_input: self.last_input.clone(),
-            log_end: self.log.end(),
+            log_end,
             traceback: None,
         }
     }

@@ -1,4 +1,4 @@
-//! What a learner is told if the interpreter for the labs is missing or too old.
+//! What a learner is told if the interpreter for the labs is missing, too old or broken.
 
 use std::{
     env,
@@ -28,6 +28,16 @@ pub fn installation_advice(is_python: bool, language: Language) -> String {
     };
     let found = find_on_path(Path::new(command)).and_then(|path| Some((version_of(&path)?, path)));
     let problem = match found.as_ref().map(|(version, path)| (version, path.display())) {
+        Some((version, path)) if numbers(version) >= numbers(needed) => {
+            let variables = if is_python { "PYTHON" } else { "NODE_" };
+            return translate!(
+                language,
+                "{path} has version {version}, which is recent enough, but the lab cannot run the program with it. \
+                 Check the environment variables that begin with {variables}, and the program's line `#!`.",
+                "{path} est en version {version}, ce qui suffit, mais le TP ne peut pas lancer le programme avec. \
+                 Vérifiez les variables d'environnement qui commencent par {variables}, et la ligne `#!` du programme."
+            );
+        }
         Some((version, path)) => translate!(
             language,
             "The command `{command}` is too old: {path} has version {version}.",
@@ -48,9 +58,16 @@ pub fn installation_advice(is_python: bool, language: Language) -> String {
     )
 }
 
+/// The numbers in a text such as "Node.js 22.6".
+fn numbers(text: &str) -> Vec<u32> {
+    text.split([' ', '.']).filter_map(|word| word.parse().ok()).collect()
+}
+
 /// "20.11.1" from "v20.11.1", and "3.8.2" from "Python 3.8.2".
 fn version_of(executable: &Path) -> Option<String> {
-    let output = Command::new(executable).arg("--version").stdin(Stdio::null()).output().ok()?;
+    let mut command = Command::new(executable);
+    let output =
+        command.arg("--version").env_remove("NODE_OPTIONS").stdin(Stdio::null()).output().ok()?;
     let text = String::from_utf8_lossy(&output.stdout);
     text.split([' ', 'v', '\r', '\n'])
         .find(|word| word.starts_with(|first: char| first.is_ascii_digit()))

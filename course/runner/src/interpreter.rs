@@ -3,6 +3,7 @@
 use std::{
     env,
     ffi::{OsStr, OsString},
+    io,
     ops::RangeInclusive,
     path::{Path, PathBuf},
     process::{Command, Stdio},
@@ -26,7 +27,10 @@ const NODE_HAS_SPARKPLUG: (u32, u32) = (18, 0);
 /// Each probe prints the version, the path of the executable, and `ready` if the shim loads. The one for Python leaves
 /// out the current folder, whose files could hide modules of the standard library. It also prints the executable that a
 /// virtual environment is based on.
-const PYTHON_PROBE: &str = "import sys; sys.path[:] = filter(None, sys.path); print('%d.%d' % sys.version_info[:2]); \
+///
+/// A version manager on Windows may pass a probe through a batch file, which removes or changes `%`, `!` and `^`.
+const PYTHON_PROBE: &str = "import sys; sys.path[:] = filter(None, sys.path); \
+                            print('.'.join(map(str, sys.version_info[:2]))); \
                             print(sys.executable); import archipel_shim.probe; print('ready'); \
                             print(getattr(sys, '_base_executable', ''))";
 const NODE_PROBE: &str =
@@ -45,6 +49,14 @@ pub(crate) enum Language {
 }
 
 impl Language {
+    /// The usual name of its interpreter.
+    pub(crate) const fn command(self) -> &'static str {
+        match self {
+            Self::Python => "python3",
+            Self::Node => "node",
+        }
+    }
+
     /// The language of an executable such as `/usr/bin/python3.12` or `py.exe`.
     pub(crate) fn of_executable(path: &Path) -> Option<Self> {
         let name = path.file_name()?.to_str()?.to_ascii_lowercase();
@@ -91,12 +103,15 @@ pub(crate) struct Interpreter {
 
 impl Interpreter {
     /// Runs the interpreter once. Returns `None` if it does not behave like one.
+    ///
+    /// # Errors
+    /// The reason, if it prints nothing at all.
     pub(crate) fn probe(
         language: Language,
         executable: &Path,
         options: &[OsString],
         workspace: &Arc<Workspace>,
-    ) -> Option<Self> {
+    ) -> Result<Option<Self>, String> {
         let mut command = Command::new(executable);
         match language {
             Language::Python => {
@@ -110,8 +125,20 @@ impl Interpreter {
                 command.args(["-e", NODE_PROBE]);
             }
         }
-        command.current_dir(env::current_dir().ok()?);
-        let output = output_of(command, workspace)?;
+        if let Ok(folder) = env::current_dir() {
+            command.current_dir(folder);
+        }
+        let [output, log] = output_of(command, workspace).map_err(|error| format!("{error}."))?;
+        if output.is_empty() {
+            // Both interpreters may print much else before the cause.
+            let cause = log.lines().find(|line| line.to_ascii_lowercase().contains("error"));
+            let cause = cause.or_else(|| log.trim().lines().next()).unwrap_or("it prints nothing");
+            return Err(format!("{}.", cause.trim().trim_end_matches('.')));
+        }
+        Ok(Self::parse(language, &output))
+    }
+
+    fn parse(language: Language, output: &str) -> Option<Self> {
         let mut lines = output.lines();
         let mut numbers = lines.next()?.split('.').map(|number| number.parse().ok());
         let version = (numbers.next()??, numbers.next()??);
@@ -265,16 +292,25 @@ fn without_address_randomization(executable: &Path) -> Command {
     command
 }
 
-fn output_of(mut command: Command, workspace: &Arc<Workspace>) -> Option<String> {
-    let (stdin, mut stdout, _stderr) = pipes::attach(&mut command).ok()?;
-    let _process = Process::spawn(command, workspace).ok()?;
+/// The standard output and the standard error of a command.
+fn output_of(mut command: Command, workspace: &Arc<Workspace>) -> io::Result<[String; 2]> {
+    let (stdin, stdout, stderr) = pipes::attach(&mut command)?;
+    let _process = Process::spawn(command, workspace)?;
     drop(stdin);
-    let (mut output, deadline) = (Vec::new(), Instant::now() + PROBE_TIMEOUT);
-    while output.len() < PROBE_BYTES_MAX && stdout.read(&mut output).is_some() {
-        pipes::wait_for_any(
-            &mut [stdout.interest()],
-            deadline.checked_duration_since(Instant::now())?,
-        );
+    let (mut streams, mut texts) = ([Some(stdout), Some(stderr)], [Vec::new(), Vec::new()]);
+    let deadline = Instant::now() + PROBE_TIMEOUT;
+    loop {
+        for (stream, text) in streams.iter_mut().zip(&mut texts) {
+            stream.take_if(|pipe| pipe.read(text).is_none());
+            text.truncate(PROBE_BYTES_MAX);
+        }
+        let needs_log = texts[0].is_empty() && streams[1].is_some();
+        if texts[0].len() == PROBE_BYTES_MAX || (streams[0].is_none() && !needs_log) {
+            return Ok(texts.map(|text| String::from_utf8_lossy(&text).into_owned()));
+        }
+        let left =
+            deadline.checked_duration_since(Instant::now()).ok_or(io::ErrorKind::TimedOut)?;
+        let mut open: Vec<_> = streams.iter().flatten().map(pipes::Reader::interest).collect();
+        pipes::wait_for_any(&mut open, left);
     }
-    String::from_utf8(output).ok()
 }

@@ -9,10 +9,12 @@
 //! of this library, and are written to a temporary folder.
 
 mod connection;
+mod environment;
 mod installation;
 mod interpreter;
 mod limits;
 mod lockstep;
+mod machine;
 mod os;
 mod paced;
 mod process;
@@ -28,6 +30,7 @@ mod workspace;
 pub use installation::installation_advice;
 pub use limits::Limits;
 pub use lockstep::Lockstep;
+pub use machine::clusters_max;
 pub use paced::Paced;
 pub use process::{Pipes, Process, describe_exit};
 pub use program::{Program, Time, TimeWish, choose_time, let_take_turns};

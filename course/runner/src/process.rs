@@ -10,6 +10,7 @@ use std::{
 use tester::{blame, language::Language};
 
 use crate::{
+    environment,
     limits::Limits,
     os::{
         Signal,
@@ -64,8 +65,7 @@ impl Process {
         if command.get_current_dir().is_none() {
             command.current_dir(&folder).env("PWD", &folder);
         }
-        // Otherwise Python's pipes have the encoding of the locale, which is cp1252 on Windows in western Europe.
-        command.env(FOLDER_VARIABLE, &folder).env("PYTHONUTF8", "1");
+        environment::prepare(command.env(FOLDER_VARIABLE, &folder));
         let group = Group::spawn(command, &workspace.cleaner).inspect_err(|_| {
             let _ = fs::remove_dir(&folder);
         })?;

@@ -124,7 +124,18 @@ impl Program {
         // A compiled program may be called `node` too.
         let Some(script) = rest.first().map(PathBuf::from) else { return Ok(()) };
         let is_code = script.as_os_str().as_encoded_bytes().starts_with(b"-");
-        self.interpreter = Interpreter::probe(language, &self.executable, options, &self.workspace);
+        let probed = Interpreter::probe(language, &self.executable, options, &self.workspace);
+        let is_script =
+            language_of_script(&script).is_some() || read_head(&script).starts_with(b"#!");
+        self.interpreter = match probed {
+            Err(reason) if is_script => {
+                return Err(format!(
+                    "The interpreter {} does not start: {reason}",
+                    self.executable.display()
+                ));
+            }
+            probed => probed.unwrap_or_default(),
+        };
         let Some(interpreter) = &self.interpreter else { return Ok(()) };
         self.executable.clone_from(&interpreter.executable);
         let position = options.len();
@@ -202,10 +213,6 @@ impl Program {
         command.args(&self.arguments);
         // A node that stops for a debugger would hang. `archipel lab debug` is the place for that.
         command.env("PYTHONBREAKPOINT", "0");
-        if let Ok(options) = env::var("NODE_OPTIONS") {
-            let kept = options.split(' ').filter(|option| !waits_for_debugger(option));
-            command.env("NODE_OPTIONS", kept.collect::<Vec<_>>().join(" "));
-        }
         // `python -m` looks in the current folder, which is another one for the node.
         let position = Language::Python.count_options(&self.arguments);
         let runs_module = self.arguments.get(position).is_some_and(|argument| argument == "-m");
@@ -262,6 +269,14 @@ fn extension(path: &Path) -> &str {
     path.extension().and_then(OsStr::to_str).unwrap_or_default()
 }
 
+fn language_of_script(path: &Path) -> Option<Language> {
+    match extension(path) {
+        "py" => Some(Language::Python),
+        "js" | "mjs" | "cjs" | "ts" | "mts" | "cts" => Some(Language::Node),
+        _ => None,
+    }
+}
+
 /// The first bytes of a file, or none if it cannot be read.
 fn read_head(file: &Path) -> Vec<u8> {
     let mut head = Vec::new();
@@ -287,10 +302,10 @@ fn interpreter_of(file: &Path, head: &[u8]) -> Result<Option<(PathBuf, Vec<OsStr
             words.drain(..skipped);
         }
     }
-    if words.is_empty() {
+    if let Some(language) = language_of_script(file).filter(|_| words.is_empty()) {
+        words.push(language.command());
+    } else if words.is_empty() {
         words.push(match extension(file) {
-            "py" => "python3",
-            "js" | "mjs" | "cjs" | "ts" | "mts" | "cts" => "node",
             "go" | "rs" if is_text && !is_executable(file) => {
                 let (file, how) = (file.display(), wasi::HOW_TO_BUILD);
                 return Err(format!(
@@ -317,10 +332,7 @@ fn interpreter_of(file: &Path, head: &[u8]) -> Result<Option<(PathBuf, Vec<OsStr
     }
     let named = Path::new(words[0]);
     // A script from another machine may name a path that this one does not have.
-    let substitute = Language::of_executable(named).map(|language| match language {
-        Language::Python => Path::new("python3"),
-        Language::Node => Path::new("node"),
-    });
+    let substitute = Language::of_executable(named).map(|language| Path::new(language.command()));
     let interpreter = find_on_path(named).or_else(|| find_on_path(substitute?));
     let interpreter = interpreter.ok_or_else(|| {
         format!("{} needs the interpreter {}, which is not installed.", file.display(), words[0])

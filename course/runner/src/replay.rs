@@ -24,6 +24,7 @@ use tester::{
 };
 
 use crate::{
+    environment,
     interpreter::{self, hash_seed, start_line, turn_line},
     program::Program,
     workspace::write_shims,
@@ -129,7 +130,10 @@ impl Replay {
         fs::write(self.folder.join(".gitignore"), "*\n")?;
         fs::write(
             self.folder.join("python.env"),
-            format!("PYTHONHASHSEED={}\nPYTHONUTF8=1\n", hash_seed(recording.seed)),
+            format!(
+                "PYTHONHASHSEED={}\nPYTHONUTF8=1\nPYTHONSAFEPATH=\n",
+                hash_seed(recording.seed)
+            ),
         )?;
         fs::write(self.folder.join("recording.json"), file.to_string())
     }
@@ -174,11 +178,11 @@ impl Replay {
     #[must_use]
     pub fn command(&self, debugger: &[String]) -> Command {
         let mut command = Command::new(&self.executable);
+        environment::prepare(&mut command);
         if self.is_python {
             command
                 .args(&self.options)
                 .arg(self.folder.join(PYTHON_ENTRY))
-                .env("PYTHONUTF8", "1")
                 .env_remove("PYTHONUNBUFFERED");
         } else {
             command

@@ -11,7 +11,7 @@ use std::{
     },
 };
 
-use crate::os::cleaner::Cleaner;
+use crate::os::{cleaner::Cleaner, pipes::raise_open_files_limit};
 
 /// How the name of each workspace begins.
 pub(crate) const FOLDER_PREFIX: &str = "archipel-lab-";
@@ -85,6 +85,7 @@ impl Workspace {
     }
 
     fn create() -> io::Result<Self> {
+        raise_open_files_limit();
         // All names have a fixed length. Otherwise the addresses of a program's objects would depend on them.
         let name =
             format!("{FOLDER_PREFIX}{:016x}", RandomState::new().hash_one(std::process::id()));

@@ -61,6 +61,11 @@ pub struct Misbehaviour {
     pub traceback: Option<Box<Traceback>>,
 }
 
+impl Misbehaviour {
+    /// The `kind` if the machine or the tester has failed. That ends a run too, but is no verdict on the program.
+    pub const MACHINE: &str = "machine";
+}
+
 /// Nodes that take turns in virtual time.
 pub trait Nodes {
     /// Starts a node anew, with nothing in its memory. All its random numbers follow from `seed`. This must not wait

@@ -323,6 +323,9 @@ fn require_interpreter(
         Ok(program) => {
             is_python && program.interpreter_version().is_none_or(|version| version < PYTHON_MIN)
         }
+        Err(error) if error.contains(" does not start: ") => {
+            return Err(format!("{error} {}", runner::installation_advice(is_python, language)));
+        }
         Err(error) => {
             error.contains("which is not installed") || error.contains("cannot run TypeScript")
         }

@@ -15,6 +15,7 @@ use tester::{
 };
 
 use crate::lab::{
+    machine_failure,
     program_options::choose_time,
     run_options::Setup,
     search::{Repetition, Search},
@@ -85,7 +86,7 @@ impl Check {
         let mut grade = Grade::new(self.plan.clone());
         while let Some(step) = grade.next_step() {
             match step {
-                Step::Scene(_) => self.play_scenes(&mut grade, progress, &mut on_step),
+                Step::Scene(_) => self.play_scenes(&mut grade, progress, &mut on_step)?,
                 Step::Runs(seeds) => {
                     self.run_seeds(*seeds, &mut grade, progress)?;
                     on_step(&grade);
@@ -106,9 +107,9 @@ impl Check {
         grade: &mut Grade,
         progress: &Progress,
         on_step: &mut impl FnMut(&Grade),
-    ) {
+    ) -> CommandResult<()> {
         let scenes = grade.upcoming_scenes();
-        let jobs = self.jobs().min(scenes.len());
+        let jobs = self.jobs().min(scenes.len()).min(runner::clusters_max(1) as usize);
         thread::scope(|scope| {
             let start_job = |job| {
                 let (sender, receiver) = mpsc::sync_channel(0);
@@ -125,11 +126,16 @@ impl Check {
                 if let Some(line) = grade.search_progress() {
                     progress.show(&line);
                 }
-                grade.record_scene(scene, outcomes.recv().expect("a scene does not panic"));
+                let outcome = outcomes.recv().expect("a scene does not panic");
                 progress.clear();
+                grade.record_scene(
+                    scene,
+                    machine_failure::check_scene(outcome, self.plan.language)?,
+                );
                 on_step(grade);
             }
-        });
+            Ok(())
+        })
     }
 
     fn play(&self, scene: &Scene) -> Outcome {

@@ -12,7 +12,7 @@ use archipel_labs::{
 };
 use harness::Folder;
 use runner::{Lockstep, Program};
-use tester::{language::Language, run::Run};
+use tester::{language::Language, run::Run, turn::Misbehaviour};
 
 /// The folder that contains all labs.
 pub(crate) fn root() -> &'static Path {
@@ -101,6 +101,9 @@ pub(crate) fn grade(plan: Plan, own: &Program, others: &[(usize, Program)]) -> G
         }
     }
     assert_eq!(grade.undecided(), None, "{}", grade.plan.lab.name);
+    if let Some(failure) = grade.first_failure() {
+        assert_ne!(failure.rule, Misbehaviour::MACHINE, "{}", failure.story);
+    }
     grade
 }
 

@@ -80,7 +80,8 @@ fn check(request: &Value, player: &mut Option<LabSession>) -> Result<Value, Stri
         }
     });
     *player = grade.player(move |options: &Options, seed| {
-        Runner::new(check.setup(options.clone(), seed).programs).run(options, seed)
+        let mut runner = Runner::new(check.setup(options.clone(), seed).programs);
+        runner.run(options, seed).map_err(|error| error.message)
     });
     Ok(grade.result())
 }

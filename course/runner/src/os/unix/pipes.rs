@@ -9,10 +9,23 @@ use std::{
 use rustix::{
     event::{PollFd, PollFlags, Timespec, poll},
     io::{ioctl_fionbio, ioctl_fionread},
+    process::{Resource, Rlimit, getrlimit, setrlimit},
 };
 
 /// One read empties a pipe of the usual size.
 const READ_BYTES: usize = 64 << 10;
+
+/// macOS refuses a higher limit of open files (`OPEN_MAX`), even if it reports no hard limit.
+const OPEN_FILES_WANTED: u64 = 10_240;
+
+/// Raises the limit of open files as far as that is allowed, and returns it. A terminal on macOS begins with 256.
+pub(crate) fn raise_open_files_limit() -> u64 {
+    let limit = getrlimit(Resource::Nofile);
+    let current = limit.current.unwrap_or(u64::MAX);
+    let wanted = limit.maximum.unwrap_or(u64::MAX).min(OPEN_FILES_WANTED);
+    let raise = || setrlimit(Resource::Nofile, Rlimit { current: Some(wanted), ..limit });
+    if current < wanted && raise().is_ok() { wanted } else { current }
+}
 
 /// Gives a command its standard input, output and error, and returns their other ends.
 pub(crate) fn attach(command: &mut Command) -> io::Result<(Writer, Reader, Reader)> {

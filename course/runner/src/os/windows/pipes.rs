@@ -26,6 +26,11 @@ const READ_BYTES: usize = 64 << 10;
 /// UTF-8 never contains this byte.
 const MARK: u8 = 0xff;
 
+/// Windows has no limit of open files.
+pub(crate) const fn raise_open_files_limit() -> u64 {
+    u64::MAX
+}
+
 /// Gives a command its standard input, output and error, and returns their other ends.
 pub(crate) fn attach(command: &mut Command) -> io::Result<(Writer, Reader, Reader)> {
     let ((stdin, input), (output, stdout), (log, stderr)) = (io::pipe()?, io::pipe()?, io::pipe()?);

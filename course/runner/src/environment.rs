@@ -1,0 +1,98 @@
+//! Removes the environment variables of Python and Node with which a program would get another verdict.
+//!
+//! Those that say where the interpreter and its packages are stay, such as `PYTHONHOME`, `PYTHONPATH` and `NODE_PATH`.
+//! Whoever wants one of the others gives the interpreter the option: `python3 -X dev main.py`.
+
+use std::{env, process::Command};
+
+const REMOVED: &[&str] = &[
+    // These change what is imported, what code means, or how it reads its input.
+    "PYTHONSAFEPATH",
+    "PYTHONCASEOK",
+    "PYTHONEXECUTABLE",
+    "PYTHONOPTIMIZE",
+    "PYTHONINSPECT",
+    "PYTHONIOENCODING",
+    "PYTHONLEGACYWINDOWSFSENCODING",
+    "PYTHONLEGACYWINDOWSSTDIO",
+    "PYTHON_GIL",
+    "PYTHON_LAZY_IMPORTS",
+    "PYTHON_PRESITE",
+    // These turn warnings into errors, fill the log, or slow a program down.
+    "PYTHONWARNINGS",
+    "PYTHONWARNDEFAULTENCODING",
+    "PYTHONDEVMODE",
+    "PYTHONASYNCIODEBUG",
+    "PYTHONDEBUG",
+    "PYTHONVERBOSE",
+    "PYTHONPROFILEIMPORTTIME",
+    "PYTHONTRACEMALLOC",
+    "PYTHONMALLOC",
+    "PYTHONMALLOCSTATS",
+    "PYTHONPERFSUPPORT",
+    "PYTHON_PERF_JIT_SUPPORT",
+    "NODE_DEBUG",
+    "NODE_DEBUG_NATIVE",
+    "NODE_PENDING_DEPRECATION",
+    "NODE_V8_COVERAGE",
+    // These change the tracebacks that the lab reads.
+    "FORCE_COLOR",
+    "PYTHON_COLORS",
+    "PYTHONNODEBUGRANGES",
+    // These connect Node to the program that has started the lab.
+    "NODE_CHANNEL_FD",
+    "NODE_UNIQUE_ID",
+    "VSCODE_INSPECTOR_OPTIONS",
+];
+
+/// The beginnings of the options that are removed from `NODE_OPTIONS`.
+const REMOVED_OPTIONS: &[&str] = &[
+    "--inspect-brk",
+    "--inspect-wait",
+    "--watch",
+    "--input-type",
+    "--no-strip-types",
+    "--no-experimental-strip-types",
+    "--frozen-intrinsics",
+    "--throw-deprecation",
+    "--unhandled-rejections",
+    "--abort-on-uncaught-exception",
+    "--trace-",
+];
+
+/// Prepares the environment of a command that may start Python or Node.
+pub(crate) fn prepare(command: &mut Command) {
+    for name in REMOVED {
+        command.env_remove(name);
+    }
+    // Otherwise Python's pipes have the encoding of the locale, which is cp1252 on Windows in western Europe.
+    command.env("PYTHONUTF8", "1");
+    if let Ok(options) = env::var("NODE_OPTIONS") {
+        command.env("NODE_OPTIONS", kept_options(&options));
+    }
+}
+
+/// A value goes with the option before it. Node accepts `_` for `-` in a name.
+fn kept_options(options: &str) -> String {
+    let (mut is_kept, mut is_quoted) = (true, false);
+    let words = options.split(' ').filter(|word| {
+        let name = word.trim_start_matches('"').replace('_', "-");
+        if !is_quoted && name.starts_with('-') {
+            is_kept = !REMOVED_OPTIONS.iter().any(|removed| name.starts_with(removed));
+        }
+        is_quoted ^= word.replace("\\\"", "").matches('"').count() % 2 == 1;
+        is_kept
+    });
+    words.collect::<Vec<_>>().join(" ")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::kept_options;
+
+    #[test]
+    fn an_option_of_node_is_removed_with_its_value() {
+        let options = r#"--input-type module -r "a --watch.js" --inspect_brk=9 --expose-gc"#;
+        assert_eq!(kept_options(options), r#"-r "a --watch.js" --expose-gc"#);
+    }
+}
