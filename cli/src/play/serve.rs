@@ -187,7 +187,15 @@ fn is_same_origin(headers: &HeaderMap, is_on_loopback: bool) -> bool {
     let address = name.trim_matches(['[', ']']).parse::<IpAddr>();
     let is_ours = name == "localhost"
         || address.is_ok_and(|address| address.is_loopback() || !is_on_loopback);
-    is_ours && header(ORIGIN).is_none_or(|origin| origin.strip_prefix("http://") == Some(host))
+    // A forwarder that ends TLS, as in Codespaces, puts our address into both headers but may keep the scheme. Without
+    // a port, `https` would mean another port, and so another server.
+    let is_own_origin = |origin: &str| {
+        origin.strip_prefix("http://") == Some(host)
+            || (name != host && origin.strip_prefix("https://") == Some(host))
+    };
+    // Some forwarders also rewrite the origin of pages on their other ports. The browser's own statement is unchanged.
+    let is_own_page = headers.get("sec-fetch-site").is_none_or(|site| site == "same-origin");
+    is_ours && header(ORIGIN).is_none_or(|origin| is_own_origin(origin) && is_own_page)
 }
 
 fn text(status: StatusCode, text: &'static str) -> Response<Full<Bytes>> {
@@ -249,6 +257,28 @@ mod tests {
             let accepted =
                 [true, false].map(|is_on_loopback| is_same_origin(&headers, is_on_loopback));
             assert_eq!(accepted, [on_loopback, elsewhere], "{host}");
+        }
+    }
+
+    #[test]
+    fn only_our_own_page_is_accepted_behind_a_forwarded_port() {
+        for (host, origin, site, is_accepted) in [
+            ("localhost:7500", "https://localhost:7500", "same-origin", true),
+            ("localhost:7500", "https://localhost:7500", "", true),
+            ("localhost:7500", "http://localhost:7500", "same-origin", true),
+            ("localhost:7500", "https://localhost:7500", "same-site", false),
+            ("localhost:7500", "https://localhost:7501", "", false),
+            ("localhost:7500", "https://a.example", "same-origin", false),
+            ("localhost:7500", "null", "", false),
+            ("localhost", "https://localhost", "", false),
+            ("a.example:7500", "https://a.example:7500", "same-origin", false),
+        ] {
+            let all = [("host", host), ("origin", origin), ("sec-fetch-site", site)];
+            let mut headers = hyper::HeaderMap::new();
+            for (name, value) in all.into_iter().filter(|(_, value)| !value.is_empty()) {
+                headers.insert(name, value.parse().unwrap());
+            }
+            assert_eq!(is_same_origin(&headers, true), is_accepted, "{all:?}");
         }
     }
 
