@@ -4,6 +4,7 @@ use book::{Answers, Choice, Exercise, Language, Task, exercises};
 use clap::Args;
 use command::{
     exit::{CommandError, CommandResult, Exit},
+    invocation::adapt,
     table::{Table, print_json},
 };
 use labs::{Lab, labs};
@@ -151,7 +152,7 @@ fn describe_lab(lab: &Lab, language: Language, wants_json: bool) {
         "Read the task:  archipel learn {page}\nBegin:          archipel lab new {name} --python",
         "Lire l'énoncé :  archipel learn {page}\nCommencer :      archipel lab new {name} --python"
     );
-    println!("{heading}\n\n{text}");
+    println!("{}", adapt(&format!("{heading}\n\n{text}")));
 }
 
 fn describe(exercise: &Exercise, language: Language, wants_json: bool) -> CommandResult<()> {
@@ -183,9 +184,9 @@ fn describe(exercise: &Exercise, language: Language, wants_json: bool) -> Comman
     }
     if let Some(scenario) = scenario {
         let watch = language.choose(["Watch the cluster:", "Observer le cluster :"]);
-        println!("\n{watch} archipel play {scenario}");
+        println!("{}", adapt(&format!("\n{watch} archipel play {scenario}")));
     }
-    println!("{}", how_to_answer(exercise, language));
+    println!("{}", adapt(&how_to_answer(exercise, language)));
     Ok(())
 }
 

@@ -3,7 +3,10 @@
 use std::path::{Path, PathBuf};
 
 use clap::Args;
-use command::exit::{CommandResult, Exit};
+use command::{
+    exit::{CommandResult, Exit},
+    invocation::adapt,
+};
 use etcd::EtcdSnapshot;
 use import::RedisImportOptions;
 use node::{plan, restore::Restore};
@@ -69,9 +72,12 @@ pub(crate) fn run(options: &ImportOptions, parse_node_options: NodeOptionsParser
     let file = options.file.as_ref().expect("a file or --from is required");
     let restored = Restore::of_snapshot(&node, file)?.finish(&node, 0)?;
     println!(
-        "The data of {} is in {}. Start the node with `archipel node` and the same options.",
-        node.name,
-        restored.folder.display()
+        "{}",
+        adapt(&format!(
+            "The data of {} is in {}. Start the node with `archipel node` and the same options.",
+            node.name,
+            restored.folder.display()
+        ))
     );
     if let Some(warning) = restored.warning {
         println!("{warning}");

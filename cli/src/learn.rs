@@ -10,6 +10,7 @@ use clap::Args;
 use command::{
     desktop,
     exit::{CommandError, CommandResult, Exit},
+    invocation::{self, Invocation},
     table::escape_line,
 };
 use tester::translate;
@@ -165,6 +166,29 @@ fn find(name: &str, find_play_file: fn(&str) -> Option<ServedFile>) -> Option<Se
             .or_else(|| EDITOR_FILES.iter().find(|file| file.name == name).map(Into::into));
     }
     let file = site_file(name)?;
-    let body = file.text.into_owned().into();
+    let body = match invocation::current().filter(|_| name.ends_with(".html")) {
+        Some(invocation) => adapt_page(&file.text, invocation.clone()).into(),
+        None => file.text.into_owned().into(),
+    };
     Some(ServedFile { content_type: file.content_type, cache_control: "no-cache", body })
+}
+
+/// A page with its commands as this reader has to type them. Programs and configuration files stay as they are.
+fn adapt_page(page: &str, mut invocation: Invocation) -> String {
+    const KINDS: [&str; 6] = ["sh", "bash", "shell", "console", "powershell", "text"];
+    invocation.words = invocation.words.replace('&', "&amp;").replace('<', "&lt;");
+    if cfg!(windows) {
+        // The others are typed in the course's container.
+        invocation.subcommands.retain(|name| book::WINDOWS_COMMANDS.contains(&name.as_str()));
+    }
+    let adapt = |part: &str| {
+        let (before, code) = part.strip_suffix("</code>")?.rsplit_once("<code")?;
+        let (attributes, code) = code.split_once('>')?;
+        let is_kind = |kind: &&str| attributes.contains(&format!("\"language-{kind}\""));
+        (attributes.is_empty() || KINDS.iter().any(is_kind))
+            .then(|| format!("{before}<code{attributes}>{}</code>", invocation.adapt(code)))
+    };
+    page.split_inclusive("</code>")
+        .map(|part| adapt(part).unwrap_or_else(|| part.to_owned()))
+        .collect()
 }

@@ -73,6 +73,7 @@ use clap::CommandFactory;
 use command::{
     desktop,
     exit::{self, CommandError, CommandResult, Exit},
+    invocation::adapt,
     stop_signals, table,
 };
 use serde_json::json;
@@ -99,7 +100,7 @@ fn fail(error: &CommandError, wants_json: bool) -> Exit {
         table::print_json(&json);
     }
     // If standard error is closed, the exit code still tells the caller.
-    let message = table::escape_lines(&error.message);
+    let message = table::escape_lines(&adapt(&error.message));
     let _ = writeln!(io::stderr(), "archipel: {message}");
     error.exit
 }

@@ -6,6 +6,7 @@ pub mod cluster;
 pub mod desktop;
 pub mod duration;
 pub mod exit;
+pub mod invocation;
 pub mod live_lines;
 pub mod log_lines;
 pub mod number;

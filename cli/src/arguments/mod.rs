@@ -13,7 +13,10 @@ use clap::{
     builder::StyledStr,
     error::{ContextKind, ContextValue, ErrorKind},
 };
-use command::exit::{self, CommandError, CommandResult};
+use command::{
+    exit::{self, CommandError, CommandResult},
+    invocation,
+};
 
 use crate::{
     check::CheckOptions,
@@ -97,13 +100,26 @@ pub(crate) fn command() -> clap::Command {
 pub(crate) fn parse(mut args: Vec<OsString>) -> CommandResult<ParsedArguments> {
     lab::repair_dashes(&mut args);
     let mut root = command();
+    invocation::detect(&root);
     let matches = root.try_get_matches_from_mut(&args);
-    let matches = matches.unwrap_or_else(|error| improve_error(error, &args).exit());
+    let matches = matches.unwrap_or_else(|error| exit_with(&improve_error(error, &args)));
     old_names::check_units(&root, &matches, &args).map_err(CommandError::usage)?;
     let matches = server_commands::with_config_file(matches, &args)?;
     service_links::warn(&matches);
     let parsed = Arguments::from_arg_matches(&matches).unwrap_or_else(|error| error.exit());
     Ok(ParsedArguments { command: parsed.command, matches })
+}
+
+/// Prints a help text or an error, with commands that this user can type.
+fn exit_with(error: &clap::Error) -> ! {
+    let Some(invocation) = invocation::current() else { error.exit() };
+    let text = invocation.adapt(&error.to_string().replace("archipel.exe ", "archipel "));
+    if error.use_stderr() {
+        eprint!("{text}");
+    } else {
+        print!("{text}");
+    }
+    std::process::exit(error.exit_code())
 }
 
 /// Replaces a help text by the one with old names if the user wants that, and adds suggestions to other errors.

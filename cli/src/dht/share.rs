@@ -3,7 +3,10 @@
 use std::{net::Ipv4Addr, path::PathBuf};
 
 use clap::Args;
-use command::exit::{CommandResult, Exit};
+use command::{
+    exit::{CommandResult, Exit},
+    invocation::adapt,
+};
 use kernel::Endpoint;
 use torrent::{Seeder, join::JoinOptions, magnet_link};
 
@@ -47,7 +50,12 @@ pub(super) fn run(options: &ShareOptions) -> CommandResult {
         println!("{id}  {}", path.display());
         eprintln!("As a link for other clients: {}", magnet_link(*id));
     }
-    eprintln!("Download it with `archipel dht fetch ID OUT --node {node}`. Ctrl-C stops sharing.");
+    eprintln!(
+        "{}",
+        adapt(&format!(
+            "Download it with `archipel dht fetch ID OUT --node {node}`. Ctrl-C stops sharing."
+        ))
+    );
     seeder.keep_announcing();
     wait_for_stop(|| host.is_running())?;
     println!("{}", leave(host));

@@ -16,6 +16,7 @@ use client::Cluster;
 use command::{
     cluster::ClusterOptions,
     exit::{CommandResult, Exit},
+    invocation::adapt,
     table::{escape_lines, print_json},
 };
 use framework::doctor::{Finding, NodeReport, Severity, check, check_replicated, reference};
@@ -124,7 +125,7 @@ async fn check_once(cluster: &Cluster) -> (Vec<NodeReport>, Vec<Finding>) {
 
 fn print(findings: &[Finding], responding: usize, exit: Exit) {
     for finding in findings {
-        println!("{}\n", escape_lines(&finding.to_string()));
+        println!("{}\n", escape_lines(&adapt(&finding.to_string())));
     }
     if exit == Exit::Success {
         let has_warning = findings.iter().any(|finding| finding.severity == Severity::Warning);

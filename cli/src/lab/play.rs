@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use clap::Args;
-use command::{exit::CommandResult, progress::Progress};
+use command::{exit::CommandResult, invocation::adapt, progress::Progress};
 use player::address_hash;
 use session_thread::Session;
 use tester::{
@@ -98,6 +98,7 @@ pub(super) fn serve_run(
 ) -> CommandResult {
     let scenario = LabSession::scenario(&setup.options, setup.seed);
     let language = setup.options.language;
+    let command = move |options: &Options, seed| adapt(&command(options, seed));
     let runs = Runs::of_sessions(move || {
         let (mut runner, watched) = (Runner::new(setup.programs.clone()), watched.clone());
         let run = move |options: &Options, seed| match &watched {

@@ -6,6 +6,7 @@ use clap::Args;
 pub(super) use command::shell::quote;
 use command::{
     exit::{CommandError, CommandResult},
+    invocation::adapt,
     table::escape_line,
 };
 use runner::{Program, TimeWish};
@@ -43,7 +44,7 @@ impl ProgramOptions {
         line.extend(self.bin.iter().flat_map(|bin| ["--bin".to_owned(), text(bin)]));
         line.extend((!self.args.is_empty()).then(|| "--".to_owned()));
         line.extend(self.args.iter().map(text));
-        line.iter().map(|word| quote(word)).collect::<Vec<_>>().join(" ")
+        adapt(&line.iter().map(|word| quote(word)).collect::<Vec<_>>().join(" "))
     }
 }
 

@@ -7,6 +7,7 @@ use client::{Reply, Request};
 use command::{
     cluster::ClusterOptions,
     exit::{CommandError, CommandResult, Exit},
+    invocation::adapt,
     table::{escape_line, print_json},
 };
 
@@ -129,7 +130,12 @@ pub(crate) async fn remove_leaderless(options: &RemoveOptions) -> CommandResult 
     if options.lost {
         println!("{name} was removed. The other nodes copy what it had.");
     } else {
-        println!("{name} leaves. Stop it once `archipel dynamo ring` no longer lists it.");
+        println!(
+            "{}",
+            adapt(&format!(
+                "{name} leaves. Stop it once `archipel dynamo ring` no longer lists it."
+            ))
+        );
     }
     Ok(Exit::Success)
 }

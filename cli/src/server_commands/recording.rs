@@ -1,7 +1,7 @@
 //! The recordings of a real cluster, for `archipel play --cluster` and `--recording`.
 
 use client::Cluster;
-use command::{exit::CommandResult, table::escape_line};
+use command::{exit::CommandResult, invocation::adapt, table::escape_line};
 use node::recording::{self, CollectedRecordings};
 use player::PlaySession;
 
@@ -23,9 +23,12 @@ pub(crate) fn load_recording(options: &RecordingOptions) -> CommandResult<Option
         if let Some(folder) = &options.save {
             let names = collected.save(folder)?;
             println!(
-                "Saved to {}: {}. `archipel play --recording {0}` shows them. They contain data of all users.",
-                folder.display(),
-                names.join(", ")
+                "{}",
+                adapt(&format!(
+                    "Saved to {}: {}. `archipel play --recording {0}` shows them. They contain data of all users.",
+                    folder.display(),
+                    names.join(", ")
+                ))
             );
             return Ok(None);
         }

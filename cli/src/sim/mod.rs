@@ -27,7 +27,10 @@ pub(crate) use scenario_options::ScenarioOptions;
 #[cfg(unix)]
 pub(crate) use speed::{SimBenchOptions, bench};
 
-use command::exit::{CommandError, CommandResult, Exit};
+use command::{
+    exit::{CommandError, CommandResult, Exit},
+    invocation::adapt,
+};
 
 /// Runs the command.
 pub(crate) fn run(options: &SimOptions) -> CommandResult {
@@ -59,7 +62,7 @@ const fn exit(kind: clusters::BugKind) -> Exit {
 
 /// The command that repeats a scenario.
 fn command(scenario: &clusters::Scenario) -> String {
-    format!("archipel sim {scenario}")
+    adapt(&format!("archipel sim {scenario}"))
 }
 
 /// Describes the known bug in the code of a scenario, if it has one.

@@ -1,14 +1,15 @@
 //! Lists the mutants: known bugs that the code of a simulated cluster can contain.
 
 use clusters::{MUTANTS, Mutant};
+use command::invocation::adapt;
 
 use super::print_line;
 
 /// Prints all mutants with their descriptions.
 pub(crate) fn print_mutants() {
     print_line("Known bugs, one of which the code of a simulated cluster can contain. Try:\n");
-    print_line("  archipel sim --mutant b16");
-    print_line("  archipel play --mutant b16 --nodes 5\n");
+    print_line(adapt("  archipel sim --mutant b16"));
+    print_line(adapt("  archipel play --mutant b16 --nodes 5\n"));
     print_group(
         "In Raft, with the systems kv, queue, redis, chat and shop+bank:",
         Mutant::is_in_raft,

@@ -40,6 +40,7 @@ use std::pin::Pin;
 use command::{
     block_on,
     exit::{CommandResult, Exit},
+    invocation::adapt,
 };
 
 use certificates::Certificates;
@@ -62,7 +63,10 @@ async fn run_alone(options: &UpOptions) -> CommandResult {
     let result = supervisor.run().await;
     supervisor.stop().await;
     result?;
-    println!("Stopped. The data stays in {path}; `archipel up` continues from there.");
+    println!(
+        "{}",
+        adapt(&format!("Stopped. The data stays in {path}; `archipel up` continues from there."))
+    );
     Ok(Exit::Success)
 }
 

@@ -266,9 +266,12 @@ fn describe_links(cut: &[(&str, &str)]) -> String {
     links.collect::<Vec<_>>().join(", ")
 }
 
-/// How the user can call this program: by its name if it is on the PATH, by a relative path if it is below the current
-/// folder.
+/// How the user can call this program: as it was started, by its name if it is on the PATH, or by a relative path if it
+/// is below the current folder.
 fn program() -> String {
+    if let Some(invocation) = command::invocation::current() {
+        return invocation.words.clone();
+    }
     let path = env::current_exe().unwrap_or_else(|_| "archipel".into());
     let same = |folder: PathBuf| folder.join("archipel").canonicalize().is_ok_and(|it| it == path);
     if env::split_paths(&env::var_os("PATH").unwrap_or_default()).any(same) {

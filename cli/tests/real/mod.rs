@@ -32,6 +32,7 @@ mod lab_serve;
 mod lab_setup;
 mod lab_slips;
 mod lapsed_nicknames;
+mod launcher;
 mod listings;
 mod locks;
 mod names;

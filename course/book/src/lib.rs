@@ -56,6 +56,7 @@ pub use run::{Leader, RunReading, SimulatedRun};
 pub use sessions::{Session, SessionPart, sessions};
 pub use site::{SiteFile, site_file, site_files};
 pub use tester::language::{Language, Translated};
+pub use windows::NATIVE as WINDOWS_COMMANDS;
 
 /// The text of a file in the folder `course/book/`, or of a page at its address, such as `en/queue-labs/echo.md`.
 #[must_use]

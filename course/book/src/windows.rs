@@ -13,7 +13,7 @@ use tester::translate;
 use crate::Language;
 
 /// The commands of `archipel` that run on Windows.
-const NATIVE: [&str; 7] = ["learn", "lab", "play", "sim", "exercise", "check", "docs"];
+pub const NATIVE: [&str; 7] = ["learn", "lab", "play", "sim", "exercise", "check", "docs"];
 /// The commands that keep running, while the reader types in another terminal.
 const SERVERS: [&str; 3] = ["archipel up", "archipel shop", "archipel dht up"];
 /// A block without a kind has commands if it begins with one of these.

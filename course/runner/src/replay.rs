@@ -95,7 +95,7 @@ impl Replay {
         self.folder.join("recording.json").is_file()
     }
 
-    /// Writes the recording and what replays it. `escape` makes a text of the program safe for a terminal.
+    /// Writes the recording and what replays it. `escape` prepares a text for the user's terminal.
     ///
     /// # Errors
     /// If a file cannot be written.
@@ -123,7 +123,7 @@ impl Replay {
             "hashSeed": hash_seed(recording.seed),
             "stop": recording.stop + 1,
             "firstShown": (recording.stop + 1).saturating_sub(SHOWN_TURNS),
-            "texts": texts(language),
+            "texts": texts(language, escape),
             "turns": turns.collect::<Value>(),
         });
         write_shims(&self.folder.join("shims"))?;
@@ -202,8 +202,8 @@ impl Replay {
 }
 
 /// The sentences of a replay.
-fn texts(language: Language) -> Value {
-    let text = |texts| language.choose(texts);
+fn texts(language: Language, escape: fn(&str) -> String) -> Value {
+    let text = |texts| escape(language.choose(texts));
     json!({
         "end": text([
             "The recording ends here. Your program has sent the same messages as in the recording.",

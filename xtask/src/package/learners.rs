@@ -5,6 +5,7 @@
 //! bin/archipel-linux   on macOS and Windows: the program that `archipel lab compose` puts into containers
 //! LICENSE  third-party-licences.txt
 //! ```
+//! A wheel also has `launcher.py`, which is what `python -m archipel` runs.
 
 use std::{
     fs, io,

@@ -41,6 +41,14 @@ pub(super) fn check(root: &Path, program: &Program, packages: &Path) -> Result<(
         .success();
     with_pip.begin_course("pip", &|| with_pip.command(venv.join("bin/archipel")), "python");
 
+    let with_module = learner();
+    let module = || {
+        let mut python = with_module.command(venv.join("bin/python"));
+        python.args(["-m", "archipel"]);
+        python
+    };
+    with_module.begin_course("python -m archipel", &module, "python");
+
     let with_uvx = learner();
     let uvx = || {
         let mut uvx = with_uvx.command(installers.join("uvx"));

@@ -27,6 +27,8 @@ Requires-Python: >=3.9
 tags = "".join(f"Tag: {python}-{abi}-{platform}\n" for platform in platforms.split("."))
 
 files = {f"{scripts}/{path.name}": path.read_bytes() for path in sorted((folder / "bin").iterdir())}
+files[f"{name}/__init__.py"] = b""
+files[f"{name}/__main__.py"] = Path(__file__).with_name("launcher.py").read_bytes()
 for licence in ["LICENSE", "third-party-licences.txt"]:
     files[f"{info}/{licence}"] = (folder / licence).read_bytes()
 files[f"{info}/METADATA"] = metadata.encode()

@@ -8,6 +8,7 @@ use std::{
 use clap::Args;
 use command::{
     exit::{CommandError, CommandResult},
+    invocation::adapt,
     progress::Progress,
     table::{escape_line, escape_lines, print_json},
 };
@@ -221,7 +222,7 @@ impl CheckOptions {
         if self.verbose {
             self.trace.print(&grade);
         }
-        println!("\n{}", escape_lines(&text::conclusion(&grade, &self.command())));
+        println!("\n{}", escape_lines(&adapt(&text::conclusion(&grade, &self.command()))));
         if grade.is_solved() && check.is_real_time {
             let notice = [
                 "In real time, the check has no model of the rules and no generated scenes, so it finds fewer \
@@ -233,7 +234,7 @@ impl CheckOptions {
         }
         if grade.is_solved() {
             let flag = format!("--{}", code_language(&self.path).name().to_lowercase());
-            println!("{}", escape_lines(&text::next_steps(lab, &flag, language)));
+            println!("{}", escape_lines(&adapt(&text::next_steps(lab, &flag, language))));
         }
         Ok((check, grade))
     }

@@ -11,6 +11,7 @@ use std::{
 use clap::Args;
 use command::{
     exit::{CommandError, CommandResult, Exit},
+    invocation::adapt,
     progress::Progress,
     shell,
     table::{escape_line, escape_lines},
@@ -104,7 +105,7 @@ pub(in crate::lab) fn run(options: &DebugOptions) -> CommandResult {
             return Ok(Exit::Success);
         }
         let recording = options.choose_turn(options.record(&check, &grade)?, language)?;
-        let is_configured = (replay.save(&recording, language, escape_line))
+        let is_configured = (replay.save(&recording, language, |text| escape_line(&adapt(text))))
             .and_then(|()| replay.configure_editor())
             .map_err(|error| cannot_save(&error, language))?;
         failure.iter().for_each(|failure| println!("{}\n", escape_lines(&failure.story)));

@@ -5,6 +5,7 @@ use std::{env, fs, process::Stdio, time::Duration};
 use clap::Args;
 use command::{
     exit::{CommandResult, Exit},
+    invocation::adapt,
     table::{escape_line, print_json},
 };
 use labs::CodeLanguage;
@@ -54,7 +55,7 @@ pub(in crate::lab) fn run(options: &DoctorOptions) -> CommandResult {
             println!("{}", language.choose(title));
             findings.iter().for_each(|finding| print(finding, language));
         }
-        println!("\n{}", next_step(&labs, language));
+        println!("\n{}", adapt(&next_step(&labs, language)));
     }
     Ok(if runs_labs { Exit::Success } else { Exit::Missing })
 }
@@ -64,7 +65,7 @@ fn print((name, result): &Finding, language: Language) {
         Ok(found) => ("ok", found),
         Err(advice) => (language.choose(["missing", "absent"]), advice),
     };
-    println!("  {state:<8} {name:<11} {}", escape_line(text));
+    println!("  {state:<8} {name:<11} {}", escape_line(&adapt(text)));
 }
 
 fn to_json(findings: &[Finding]) -> Value {

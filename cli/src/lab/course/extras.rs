@@ -2,6 +2,7 @@
 
 use std::fs;
 
+use command::invocation::adapt;
 use labs::{CodeLanguage, Lab, Page};
 use tester::{language::Language, translate};
 
@@ -42,7 +43,7 @@ pub(super) fn files(
         CodeLanguage::Python => &[("pyrightconfig.json", PYRIGHT_CONFIG)],
         CodeLanguage::TypeScript => &[("tsconfig.json", TSCONFIG), ("builtins.d.ts", BUILTINS)],
     };
-    let readme = readme(lab, code_language, language);
+    let readme = adapt(&readme(lab, code_language, language));
     let files = [("README.md", readme.as_str())].into_iter().chain(settings.iter().copied());
     files.map(|(name, text)| (name.to_owned(), text.to_owned())).collect()
 }

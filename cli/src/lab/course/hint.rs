@@ -5,6 +5,7 @@ use std::{fs, num::NonZero, path::Path};
 use clap::Args;
 use command::{
     exit::{CommandError, CommandResult, Exit},
+    invocation::adapt,
     table::{escape_line, escape_lines},
 };
 use labs::Lab;
@@ -53,7 +54,8 @@ pub(in crate::lab) fn run(options: &HintOptions) -> CommandResult {
         (None, Some(number)) => hints.about_task(Some(number)),
         (None, None) => hints.next(CourseProgress::load().broken_rule(&hints.key())),
     };
-    println!("{}", escape_lines(&text.map_err(|error| CommandError::usage(escape_line(&error)))?));
+    let text = text.map_err(|error| CommandError::usage(escape_line(&error)))?;
+    println!("{}", escape_lines(&adapt(&text)));
     Ok(Exit::Success)
 }
 

@@ -3,6 +3,7 @@
 use clap::Args;
 use command::{
     exit::{CommandResult, Exit},
+    invocation::adapt,
     table::{Table, print_json},
 };
 use labs::{Lab, labs};
@@ -72,7 +73,7 @@ pub(in crate::lab) fn run(options: &ListOptions) -> CommandResult {
             "Begin the next one:  archipel lab new {name} --python",
             "Commencer le suivant :  archipel lab new {name} --python"
         );
-        println!("{next}");
+        println!("{}", adapt(&next));
     }
     Ok(Exit::Success)
 }

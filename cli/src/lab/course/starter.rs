@@ -5,6 +5,7 @@ use std::path::{Path, PathBuf};
 use clap::Args;
 use command::{
     exit::{CommandError, CommandResult, Exit},
+    invocation::adapt,
     table::{escape_line, escape_lines},
 };
 use labs::{CodeLanguage, Lab, Version};
@@ -121,7 +122,7 @@ pub(in crate::lab) fn new(options: &NewOptions) -> CommandResult {
         "{begun}\n\nLire l'énoncé :          README.md, ou {page}\n\
          Vérifier votre travail : cd {path}; archipel lab check"
     );
-    println!("{}", escape_lines(&text));
+    println!("{}", escape_lines(&adapt(&text)));
     if let Some(Earlier { main, .. }) = offered {
         let (name, main) = (quote(&lab.argument), quote(&main.to_string_lossy()));
         let offer = translate!(
@@ -131,7 +132,7 @@ pub(in crate::lab) fn new(options: &NewOptions) -> CommandResult {
             "Le programme de départ contient notre solution du TP précédent. Pour partir plutôt de la vôtre :\n  \
              archipel lab new {name} --from {main} --dir {path}"
         );
-        println!("\n{}", escape_lines(&offer));
+        println!("\n{}", escape_lines(&adapt(&offer)));
     }
     if let Err(problem) = folder::load_solution(lab, code_language, language) {
         eprintln!("\n{}", escape_line(&problem));

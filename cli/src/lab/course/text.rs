@@ -1,5 +1,6 @@
 //! The result of a check, for people and as JSON. The caller escapes the text.
 
+use command::invocation::adapt;
 use labs::{Grade, Lab, Page, Place, Verdict};
 use serde_json::{Value, json};
 use tester::{
@@ -99,7 +100,7 @@ pub(super) fn to_json(grade: &Grade) -> Value {
             "rule": failure.rule,
             "scene": failure.place.scene(),
             "seed": failure.place.seed(),
-            "command": format!("archipel lab check --lab {} {options}", quote(&plan.lab.argument)),
+            "command": adapt(&format!("archipel lab check --lab {} {options}", quote(&plan.lab.argument))),
             "story": grade.story(),
             "page": plan.lab.page_about(failure.rule, plan.language).location(),
         })

@@ -16,6 +16,7 @@ use std::{
 
 use command::{
     exit::{CommandError, CommandResult, Exit},
+    invocation::adapt,
     stop_signals::StopSignal,
     table::escape_lines,
 };
@@ -56,7 +57,7 @@ pub(super) fn run(options: &CheckOptions, lab: &'static Lab, language: Language)
             Some('r') => saved = watch.check(true),
             Some('n') if watch.next_lab().is_some() => match watch.begin_next_lab() {
                 Ok(()) => saved = watch.check(false),
-                Err(error) => println!("\n{}", escape_lines(&error.message)),
+                Err(error) => println!("\n{}", escape_lines(&adapt(&error.message))),
             },
             Some(key) => {
                 watch.help(key).unwrap_or_else(|error| println!("\n{}", escape_lines(&error)));
@@ -80,7 +81,7 @@ impl Watch {
         }
         let checked = self.options.check_once(self.lab, self.language);
         self.checked =
-            checked.inspect_err(|error| println!("{}", escape_lines(&error.message))).ok();
+            checked.inspect_err(|error| println!("{}", escape_lines(&adapt(&error.message)))).ok();
         self.print_keys();
         saved
     }
@@ -126,7 +127,10 @@ impl Watch {
                 let failure = checked.as_ref().and_then(|(_, grade)| grade.first_failure());
                 let argument = format!(" {}", quote(&self.lab.argument));
                 let hints = Hints::new(self.lab, self.options.folder(), argument, self.language);
-                println!("\n{}", escape_lines(&hints.next(failure.map(|failure| failure.rule))?));
+                println!(
+                    "\n{}",
+                    escape_lines(&adapt(&hints.next(failure.map(|failure| failure.rule))?))
+                );
             }
             ('p', Some(checked)) => {
                 let ((check, grade), command) = (checked.clone(), self.options.command());
@@ -134,7 +138,7 @@ impl Watch {
                 println!();
                 thread::spawn(move || {
                     if let Err(error) = show::play(&check, &grade, command, &page) {
-                        println!("{}", escape_lines(&error.message));
+                        println!("{}", escape_lines(&adapt(&error.message)));
                     }
                 });
             }
@@ -177,7 +181,7 @@ impl Watch {
         let found = path.is_dir().then(|| folder::choose_lab(None, &path, language));
         if !matches!(found, Some(Ok(found)) if found.name == lab.name) {
             let text = starter::begin_after(own, lab, check::code_language(own), &path, language)?;
-            println!("{}\n", escape_lines(&text));
+            println!("{}\n", escape_lines(&adapt(&text)));
         }
         let shown = path.display();
         let notice = translate!(

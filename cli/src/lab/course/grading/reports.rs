@@ -11,6 +11,7 @@ use std::{
 use clap::Args;
 use command::{
     exit::{CommandError, CommandResult},
+    invocation::adapt,
     table::{escape_line, escape_lines},
 };
 use labs::Plan;
@@ -157,7 +158,9 @@ fn test_cases<'a>(result: &'a Value, plan: &Plan) -> Vec<(&'static str, Ending<'
     let mut passed = result["scenes"]["passed"].as_u64().unwrap_or_default();
     let scene = |name: &'static str| match failed.iter().position(|failed| failed == name) {
         Some(0) => first.clone(),
-        Some(_) => Some(("failure", "failed", format!("archipel lab check --scene {name}"))),
+        Some(_) => {
+            Some(("failure", "failed", adapt(&format!("archipel lab check --scene {name}"))))
+        }
         None if passed == 0 => skipped.clone(),
         None => {
             passed -= 1;

@@ -1,0 +1,101 @@
+//! How the user starts this program. Texts are written with `archipel`, which is not always on the path.
+
+use std::{
+    env,
+    io::{self, IsTerminal},
+    sync::OnceLock,
+};
+
+use crate::shell;
+
+/// A launcher sets this variable to the words that start the program, such as `py -m archipel`.
+const VARIABLE: &str = "ARCHIPEL_COMMAND";
+const NAME: &str = "archipel";
+
+static CURRENT: OnceLock<Option<Invocation>> = OnceLock::new();
+
+/// A way to start the program other than by its name.
+#[derive(Clone, Debug)]
+pub struct Invocation {
+    /// What the user types in place of `archipel`, quoted for the shell.
+    pub words: String,
+    /// The words after `archipel` that make it a command, and not the subject of a sentence.
+    pub subcommands: Vec<String>,
+}
+
+/// Finds out how the program was started. Until then, [`adapt`] changes nothing.
+pub fn detect(root: &clap::Command) {
+    CURRENT.get_or_init(|| {
+        let words = env::var(VARIABLE).ok().or_else(own_path_unless_installed);
+        let words = words.filter(|words| !words.is_empty() && words != NAME)?;
+        let names = root.get_subcommands().map(clap::Command::get_name);
+        let subcommands = names.chain(["help", "--help", "<COMMAND>"]).map(str::to_owned).collect();
+        Some(Invocation { words, subcommands })
+    });
+}
+
+/// For a person at a terminal, as after `cargo run`. What scripts read does not depend on where the program is.
+fn own_path_unless_installed() -> Option<String> {
+    let endings: &[&str] = if cfg!(windows) { &["exe", "cmd", "bat"] } else { &[""] };
+    let is_installed = || {
+        env::split_paths(&env::var_os("PATH").unwrap_or_default())
+            .any(|folder| endings.iter().any(|end| folder.join(NAME).with_extension(end).is_file()))
+    };
+    if !io::stdout().is_terminal() || is_installed() {
+        return None;
+    }
+    let word = shell::quote(env::current_exe().ok()?.to_str()?);
+    // Without `&`, PowerShell takes a path in quotes for a text.
+    Some(if cfg!(windows) && word.starts_with(['"', '\'']) { format!("& {word}") } else { word })
+}
+
+/// How the program was started, unless `archipel` starts it.
+pub fn current() -> Option<&'static Invocation> {
+    CURRENT.get()?.as_ref()
+}
+
+/// A message with its commands as this user has to type them. It is not for stored data, which must stay as it is.
+pub fn adapt(text: &str) -> String {
+    current().map_or_else(|| text.to_owned(), |invocation| invocation.adapt(text))
+}
+
+impl Invocation {
+    /// Replaces `archipel` wherever it begins a command. As an argument, such as that of `docker run`, it stays.
+    pub fn adapt(&self, text: &str) -> String {
+        let (mut result, mut copied) = (String::new(), 0);
+        for (start, found) in text.match_indices("archipel ") {
+            let (before, after) = (&text[..start], &text[start + found.len()..]);
+            let separators = ["\n", "`", "(", "  ", ": ", "; ", "| ", "& ", "$ ", "... "];
+            let is_first = before.is_empty() || separators.iter().any(|it| before.ends_with(it));
+            let next = after.split([' ', '\n', '`', ')', ';', ',', '.']).next().unwrap_or_default();
+            if is_first && self.subcommands.iter().any(|name| name == next) {
+                result.extend([&text[copied..start], &self.words]);
+                copied = start + NAME.len();
+            }
+        }
+        result + &text[copied..]
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::Invocation;
+
+    #[test]
+    fn only_the_first_word_of_a_command_is_replaced() {
+        let python = Invocation { words: "py -m archipel".into(), subcommands: vec!["lab".into()] };
+        for text in
+            ["archipel lab", "Next:  cd a; archipel lab new", "`archipel lab`\narchipel lab"]
+        {
+            assert_eq!(python.adapt(text), text.replace("archipel", "py -m archipel"));
+        }
+        for text in [
+            "archipel labels it",
+            "py -m archipel lab",
+            "docker run a archipel lab",
+            "./archipel lab",
+        ] {
+            assert_eq!(python.adapt(text), text);
+        }
+    }
+}
