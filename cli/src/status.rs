@@ -12,6 +12,7 @@ use client::{Cluster, Reply, Request};
 use command::{
     cluster::ClusterOptions,
     exit::{CommandError, CommandResult, Exit},
+    invocation::adapt,
     live_lines::LiveLines,
     status::{request_all, role},
     table::{Table, escape_line, print_json, terminal_width},
@@ -122,7 +123,7 @@ fn show(nodes: Vec<NodeReport>, json: bool) -> CommandResult {
     } else {
         table(&nodes).without_columns_to_fit(terminal_width(), &OPTIONAL_COLUMNS).print();
         if !is_serving {
-            eprintln!("{}", why_no_leader(&nodes));
+            eprintln!("{}", adapt(why_no_leader(&nodes)));
         }
     }
     Ok(if is_serving { Exit::Success } else { Exit::Unavailable })

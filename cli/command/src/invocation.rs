@@ -68,7 +68,8 @@ impl Invocation {
             let separators = ["\n", "`", "(", "  ", ": ", "; ", "| ", "& ", "$ ", "... "];
             let is_first = before.is_empty() || separators.iter().any(|it| before.ends_with(it));
             let next = after.split([' ', '\n', '`', ')', ';', ',', '.']).next().unwrap_or_default();
-            if is_first && self.subcommands.iter().any(|name| name == next) {
+            let is_continued = before.trim_end().ends_with('\\');
+            if is_first && !is_continued && self.subcommands.iter().any(|name| name == next) {
                 result.extend([&text[copied..start], &self.words]);
                 copied = start + NAME.len();
             }
@@ -94,6 +95,7 @@ mod tests {
             "py -m archipel lab",
             "docker run a archipel lab",
             "./archipel lab",
+            "docker run a \\\n  archipel lab",
         ] {
             assert_eq!(python.adapt(text), text);
         }

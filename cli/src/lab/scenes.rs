@@ -34,7 +34,8 @@ Examples:
 Exit codes:
   0  all scenes have passed
   1  a scene has failed, or the program misbehaved
-  2  the command is wrong")]
+  2  the command is wrong
+  4  the machine could not run the program")]
 pub(crate) struct ScenesOptions {
     /// What your program implements.
     #[arg(value_name = "LAB", value_parser = PossibleValuesParser::new(SUITES.iter().map(|suite| suite.name)))]

@@ -49,7 +49,7 @@ fn a_low_limit_of_open_files_is_raised_or_obeyed_or_reported() {
 fn a_node_that_is_killed_or_finds_the_disk_full_gets_no_verdict_and_no_score() {
     let machine = Machine::new("python");
     fs::create_dir(machine.0.join("class")).unwrap();
-    for failure in ["os.kill(0, 9)", "raise OSError(28, os.strerror(28))"] {
+    for failure in ["os.kill(os.getpid(), 9)", "raise OSError(28, os.strerror(28))"] {
         for file in ["ours/main.py", "class/ann.py"] {
             fs::write(machine.0.join(file), format!("import os\n{failure}\n")).unwrap();
         }
@@ -97,7 +97,8 @@ fn the_variables_of_node_change_nothing() {
     let path = format!("{}:{}", foreign("node/bin").display(), env::var("PATH").unwrap());
     let check = |setup| run(machine.command(setup, &line).env("PATH", &path));
     let setup = "export NODE_DEBUG='*' FORCE_COLOR=1 NO_COLOR=1 \
-                 NODE_OPTIONS='--inspect-brk --input-type module --no-experimental-strip-types --frozen-intrinsics'";
+                 NODE_OPTIONS='--inspect-brk --input-type module --no-experimental-strip-types --frozen-intrinsics \
+                 --jitless --permission'";
     assert_eq!(check(setup).success(), check("").success());
     check("export NODE_OPTIONS=--no-such-option").expect(2, "does not start");
 }

@@ -71,10 +71,12 @@ fn is_same(one: &Scene, other: &Scene) -> bool {
     (one.name, one.summary) == (other.name, other.summary)
 }
 
-/// The model of a lab with a single node would reject what a node has learned from its peers.
+/// The model of a lab with a single node would reject what a node has learned from its peers. That of a cluster
+/// follows the messages between nodes, which a single node does not send.
 fn has_run_like(lab: &Lab, run: &Options) -> bool {
-    let is_alike =
-        |own: &Options| own.workload == run.workload && (own.node_count > 1 || run.node_count == 1);
+    let is_alike = |own: &Options| {
+        own.workload == run.workload && (own.node_count == 1) == (run.node_count == 1)
+    };
     lab.runs().iter().any(is_alike)
 }
 

@@ -52,8 +52,8 @@ const PATTERNS: [(&str, &str); 13] = [
 /// The endings of copies that people, editors and `patch` make.
 const COPIES: [&str; 4] = [".bak", ".orig", ".rej", ".save"];
 
-/// True for the name of a file that a file manager or an editor has created without being asked. A folder with only such
-/// files counts as empty.
+/// True for the name of a file that a file manager or an editor has created without being asked. A folder with only
+/// such files counts as empty.
 #[must_use]
 pub fn is_clutter(name: impl AsRef<OsStr>) -> bool {
     let name = name.as_ref().to_string_lossy().to_lowercase();

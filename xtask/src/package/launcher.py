@@ -4,7 +4,8 @@ import os
 import sys
 
 # Python looks in the current folder first, where a learner's `random.py` would hide the module of that name.
-sys.path[:] = [folder for folder in sys.path if folder not in ("", os.getcwd())]
+if os.getcwd() in sys.path[:1]:
+    del sys.path[0]
 
 import csv
 import shlex

@@ -50,7 +50,7 @@ Exit codes:
   0  everything has passed
   1  a scene or a run has failed
   2  the command is wrong, or the interpreter is missing
-  4  the checker could not decide")]
+  4  the checker could not decide, or the machine could not run the program")]
 #[expect(clippy::struct_excessive_bools, reason = "they are flags")]
 pub(crate) struct CheckOptions {
     /// Your folder of a lab, a program, a folder or zip file of submissions, or the folder of a teacher's lab.

@@ -114,7 +114,7 @@ pub(in crate::lab) fn new(options: &NewOptions) -> CommandResult {
     let mut offered = looks_for_earlier.then(|| Earlier::near(&path, lab, code_language)).flatten();
     let earlier = named.or_else(|| offered.take_if(|earlier| earlier.is_accepted(language)));
     let begun = begin(lab, code_language, version, earlier.as_ref(), &path, language)?;
-    let (path, page) = (quote(&path.to_string_lossy()), lab.page(language).how_to_read());
+    let (path, page) = (quote(&path.to_string_lossy()), adapt(&lab.page(language).how_to_read()));
     let text = translate!(
         language,
         "{begun}\n\nRead the task:    README.md, or {page}\n\

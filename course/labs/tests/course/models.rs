@@ -51,6 +51,7 @@ fn a_model_judges_what_a_teachers_lab_shares_with_its_own() {
         ("variant-of = 'pay-once'; model = false", ["-", "", "-"]),
         ("variant-of = 'raft-log'; scenes = 'raft-vote'", ["raft-log", "", "raft-log"]),
         ("variant-of = 'raft-log'; scenes = 'raft-log'; all-runs.node-count = 7", ["raft-log"; 3]),
+        ("variant-of = 'raft-log'; all-runs.node-count = 1", ["raft-log", "raft-log", "-"]),
         ("variant-of = 'echo'; all-runs.workload = 'unique-ids'", ["echo", "echo", "-"]),
         ("scenes = ['raft-vote', 'raft-log']; runs.workload = 'raft'", ["raft-log"; 3]),
         ("scenes = ['pay-once', 'echo']", ["pay-once echo", "pay-once", ""]),
