@@ -63,6 +63,8 @@ pub(super) fn next_file(folder: &Path, system: System) -> PathBuf {
 
 /// Names sort by time. They have no colons, which some file systems refuse.
 fn file_name(system: System, time_ms: u64) -> String {
+    // After the year 9999, all backups would have the same name.
+    let time_ms = time_ms % irc::server_time::MS_MAX;
     format!("{system}-{}.backup", irc::server_time::format(time_ms).replace([':', '-'], ""))
 }
 

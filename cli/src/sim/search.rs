@@ -67,7 +67,8 @@ fn search_options(options: &SimOptions) -> CommandResult<Search> {
 /// Returns a new seed from the clock's milliseconds. It is multiplied, so that two searches have no seeds in common.
 fn fresh_seed() -> u64 {
     let since = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
-    u64::try_from(since.as_millis()).unwrap_or_default().saturating_mul(100_000)
+    // The remainder leaves room for the following seeds, whatever the clock shows.
+    u64::try_from(since.as_millis() % (1 << 46)).unwrap_or_default() * 100_000
 }
 
 fn print(options: &SimOptions, search: &Search, totals: &SearchTotals) {

@@ -15,6 +15,8 @@ const NAME: &str = "archipel authority";
 /// How long the authority's own certificate is valid.
 const AUTHORITY_DAYS: u32 = 3650;
 const DAY_S: u64 = 24 * 60 * 60;
+/// The first time that a certificate cannot contain, in seconds since 1970.
+const YEAR_10000_S: u64 = 253_402_300_800;
 /// New certificates are backdated by this much, because other clocks may be behind.
 const CLOCK_SKEW_MAX_S: u64 = 60 * 60;
 
@@ -45,9 +47,9 @@ impl Authority {
     /// An error of the library, above all that the system provides no random bytes.
     pub fn generate() -> Result<(Self, IssuedCertificate), String> {
         let key = KeyPair::generate().map_err(describe)?;
-        let certificate = authority_parameters().self_signed(&key).map_err(describe)?;
+        let certificate = authority_parameters()?.self_signed(&key).map_err(describe)?;
         let issued = IssuedCertificate { certificate: certificate.pem(), key: key.serialize_pem() };
-        Ok((Self { issuer: Issuer::new(authority_parameters(), key) }, issued))
+        Ok((Self { issuer: Issuer::new(authority_parameters()?, key) }, issued))
     }
 
     /// Loads the authority from the key that [`Authority::generate`] returned.
@@ -56,7 +58,7 @@ impl Authority {
     /// If the text is not a key.
     pub fn from_key(key: &str) -> Result<Self, String> {
         let key = KeyPair::from_pem(key).map_err(describe)?;
-        Ok(Self { issuer: Issuer::new(authority_parameters(), key) })
+        Ok(Self { issuer: Issuer::new(authority_parameters()?, key) })
     }
 
     /// Issues a certificate for the node `name`, which others reach at `hosts`: names or IP addresses. It is valid for
@@ -92,7 +94,7 @@ impl Authority {
         parameters: CertificateParams,
         days: u32,
     ) -> Result<IssuedCertificate, String> {
-        let mut parameters = with_name_and_validity(parameters, name, days);
+        let mut parameters = with_name_and_validity(parameters, name, days)?;
         parameters.key_usages = vec![KeyUsagePurpose::DigitalSignature];
         parameters.use_authority_key_identifier_extension = true;
         let key = KeyPair::generate().map_err(describe)?;
@@ -101,24 +103,31 @@ impl Authority {
     }
 }
 
-fn authority_parameters() -> CertificateParams {
-    let mut parameters = with_name_and_validity(CertificateParams::default(), NAME, AUTHORITY_DAYS);
+fn authority_parameters() -> Result<CertificateParams, String> {
+    let mut parameters =
+        with_name_and_validity(CertificateParams::default(), NAME, AUTHORITY_DAYS)?;
     parameters.is_ca = IsCa::Ca(BasicConstraints::Constrained(0));
     parameters.key_usages = vec![KeyUsagePurpose::KeyCertSign, KeyUsagePurpose::CrlSign];
-    parameters
+    Ok(parameters)
 }
 
 fn with_name_and_validity(
     mut parameters: CertificateParams,
     name: &str,
     days: u32,
-) -> CertificateParams {
+) -> Result<CertificateParams, String> {
     let now_s = SystemTime::now().duration_since(UNIX_EPOCH).map_or(0, |since| since.as_secs());
+    let end_s = now_s.saturating_add(u64::from(days) * DAY_S);
+    if end_s > YEAR_10000_S {
+        return Err(format!(
+            "a certificate for {days} days would end after the year 9999; check the clock of this host"
+        ));
+    }
     let at = |seconds| date_time_ymd(1970, 1, 1) + Duration::from_secs(seconds);
     parameters.not_before = at(now_s.saturating_sub(CLOCK_SKEW_MAX_S));
-    parameters.not_after = at((now_s + u64::from(days) * DAY_S).saturating_sub(1));
+    parameters.not_after = at(end_s.saturating_sub(1));
     parameters.distinguished_name.push(DnType::CommonName, name);
-    parameters
+    Ok(parameters)
 }
 
 fn describe(error: Error) -> String {

@@ -154,3 +154,9 @@ fn a_certificate_names_its_owner_and_purpose() {
     assert!(node.is_for_servers);
     assert_eq!(Certificate::read(b"no certificate"), None);
 }
+
+#[test]
+fn a_certificate_that_would_end_after_the_year_9999_is_refused() {
+    let (authority, _) = Authority::generate().unwrap();
+    assert!(authority.for_user("ada", 3_000_000).unwrap_err().contains("after the year 9999"));
+}

@@ -5,11 +5,15 @@ const DAYS_BEFORE_1970: u64 = 719_468;
 const DAYS_OF_400_YEARS: u64 = 146_097;
 const DAY_MS: u64 = 86_400_000;
 
-/// Formats a time in milliseconds since 1970.
+/// The end of the year 9999. Clients, and the names of backups, need a year of four digits.
+pub const MS_MAX: u64 = 253_402_300_799_999;
+
+/// Formats a time in milliseconds since 1970. A time after the year 9999 becomes the end of that year.
 ///
 /// The calculation begins years in March, so that the leap day is the last day of the year.
 #[must_use]
 pub fn format(ms: u64) -> String {
+    let ms = ms.min(MS_MAX);
     let days = ms / DAY_MS + DAYS_BEFORE_1970;
     let (era, day) = (days / DAYS_OF_400_YEARS, days % DAYS_OF_400_YEARS);
     let year = (day - day / 1460 + day / 36_524 - day / 146_096) / 365;
@@ -54,6 +58,7 @@ mod tests {
 
     #[test]
     fn times_are_formatted_as_iso_8601() {
+        assert_eq!(format(u64::MAX), "9999-12-31T23:59:59.999Z");
         assert_eq!(format(0), "1970-01-01T00:00:00.000Z");
         assert_eq!(format(951_782_399_999), "2000-02-28T23:59:59.999Z");
         assert_eq!(format(951_782_400_000), "2000-02-29T00:00:00.000Z");

@@ -43,10 +43,27 @@ fn a_start_with_an_absurd_clock_ends_no_delay() {
         assert_eq!(client.get("/dequeue?wait=1").unwrap().status, 204);
     };
     put(&mut Client::new(cluster.nodes[0].client_port));
-    for years in [600, 100, -50] {
+    for years in [8000, 600, 100, -50, -100] {
         let shifted = shifted_program(&cluster, years);
         put(&mut restart(&mut cluster, shifted));
         put(&mut restart(&mut cluster, program().into()));
     }
-    assert_eq!(cluster.nodes[0].lines().matches("The clock of this host shows").count(), 3);
+    assert_eq!(cluster.nodes[0].lines().matches("The clock of this host shows").count(), 5);
+}
+
+#[test]
+#[ignore = "long: `cargo xtask ci --only real` runs it"]
+fn every_system_serves_http_after_the_year_9999() {
+    for system in ["kv", "queue", "store", "chat", "dynamo"] {
+        let mut cluster = Cluster::start("year-10000", 1, &["--system", system]);
+        let shifted = shifted_program(&cluster, 8000);
+        let mut client = restart(&mut cluster, shifted.clone());
+        for path in ["/status", "/metrics"] {
+            let response = client.get(path).unwrap();
+            assert_eq!(response.status, 200, "{system} {path}");
+            assert_eq!(response.header("date"), Some("Fri, 31 Dec 9999 23:59:59 GMT"));
+        }
+        run(command(shifted).args(["status", "--cluster", &cluster.addresses()])).success();
+        assert!(!cluster.nodes[0].lines().contains("panic"), "{system}");
+    }
 }

@@ -255,7 +255,8 @@ fn manifest(text: &str, folders: &BTreeSet<String>) -> String {
         if line.starts_with("members = [") {
             lines.push(format!("members = [{}]", members.concat()));
         }
-        if !begins && !in_list {
+        // The simulator has no HTTP, so the replacement of this package is not copied.
+        if !begins && !in_list && !line.starts_with("httpdate = ") {
             lines.push(line.to_owned());
         }
         in_list = (begins || in_list) && !line.ends_with(']');
