@@ -89,8 +89,8 @@ pub struct EntryHead {
     pub kind: EntryKind,
     /// The cluster time at which the leader made it.
     pub cluster_time: ClusterTime,
-    /// The time of day at which the node that received the request passed it on, in milliseconds since 1970. For
-    /// display only.
+    /// The time of day in milliseconds since 1970. A command has that of the node that received it, for display. Any
+    /// other entry has [the leader's](crate::wall_clock::of_leader), or 0.
     pub wall_ms: u64,
     /// The request that gets the response.
     pub origin: Option<Origin>,

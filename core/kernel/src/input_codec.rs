@@ -13,6 +13,7 @@
 //!  10 SnapshotInstalled  index u64
 //!  11 Unreachable        peer u64
 //!  12 Queried            id u64 | result
+//!  13 WallClock          start_ns u64
 //! ```
 
 use crate::{
@@ -38,6 +39,7 @@ impl<Message: Wire, Request: Wire> Wire for Input<Message, Request> {
                 request.encode(writer);
             }
             Self::Timeout => {}
+            Self::WallClock { start_ns } => writer.put_u64(*start_ns),
             Self::Durable { through } => through.encode(writer),
             Self::DiskStatus(fault) => fault.encode(writer),
             Self::Applied { index, durable, next_deadline } => {
@@ -96,7 +98,8 @@ impl<Message: Wire, Request: Wire> Wire for Input<Message, Request> {
             10 => Self::SnapshotInstalled { index: Index::decode(reader)? },
             11 => Self::Unreachable { peer: NodeId::decode(reader)? },
             12 => Self::Queried { id: QueryId(reader.take_u64()?), result: reader.take_bytes()? },
-            _ => return Err(DecodeError("an input kind from 1 to 12")),
+            13 => Self::WallClock { start_ns: reader.take_u64()? },
+            _ => return Err(DecodeError("an input kind from 1 to 13")),
         })
     }
 }
@@ -116,6 +119,7 @@ impl<Message, Request> Input<Message, Request> {
             Self::SnapshotInstalled { .. } => 10,
             Self::Unreachable { .. } => 11,
             Self::Queried { .. } => 12,
+            Self::WallClock { .. } => 13,
         }
     }
 }
@@ -231,6 +235,7 @@ mod tests {
             Input::SnapshotSent { to: NodeId(18), delivered: None },
             Input::SnapshotInstalled { index: Index(20) },
             Input::Unreachable { peer: NodeId(21) },
+            Input::WallClock { start_ns: 23 },
             Input::Queried { id: QueryId(22), result: Bytes::from_static(b"result") },
         ]
     }

@@ -23,6 +23,7 @@ pub mod entry;
 pub mod format;
 pub mod ids;
 mod input_codec;
+pub mod lease;
 pub mod membership;
 pub mod node;
 pub mod outcome;

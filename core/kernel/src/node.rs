@@ -173,6 +173,12 @@ pub enum Input<Message, Request> {
         /// The peer.
         peer: NodeId,
     },
+    /// A reading of the wall clock: before the first other input, and whenever that clock was set or has drifted from
+    /// the monotonic one. It has no effects.
+    WallClock {
+        /// The time of day at `Instant(0)`, in nanoseconds since 1970. It may be absurd.
+        start_ns: u64,
+    },
 }
 
 /// An action that the node requests from the host.

@@ -27,7 +27,8 @@ pub trait StateMachine: Send + 'static {
     const HASHED: Option<TableId> = None;
 
     /// Applies a committed entry: a command, a no-op at the start of a term, or a tick. A command that is refused gets
-    /// a normal response.
+    /// a normal response. The entry with which the group reaches [`IN_LOG_SINCE`](crate::wall_clock::IN_LOG_SINCE) is
+    /// also passed, for its time.
     ///
     /// # Errors
     /// A [`FatalError`] stops the replica. The writes of this entry are dropped.

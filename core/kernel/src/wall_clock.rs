@@ -1,9 +1,14 @@
-//! Wrong wall clocks. A dead battery or a typing error sets a clock to 1970 or centuries ahead, and whatever is stored
-//! with such a time would stay wrong after the clock is corrected.
+//! The wall clock in the log, and wrong wall clocks. A dead battery or a typing error sets a clock to 1970 or centuries
+//! ahead, and whatever is stored with such a time would stay wrong after the clock is corrected.
 //!
 //! All times are in milliseconds since 1970.
 
-use crate::format::FormatVersion;
+use crate::{
+    entry::{Entry, EntryKind},
+    format::FormatVersion,
+    outcome::FatalError,
+    tables::Tables,
+};
 
 /// The start of 2020. A request has this time if the clock of its node is not plausible.
 pub const UNKNOWN_MS: u64 = 1_577_836_800_000;
@@ -16,6 +21,22 @@ const SKEW_MAX_MS: u64 = 86_400_000;
 
 /// Since this format state machines do not rely on stored times that came from a wrong clock.
 pub const DISTRUSTED_SINCE: FormatVersion = FormatVersion(14);
+
+/// Since this format state machines take the time of day from the leader's own entries. Before, a command sets it.
+pub const IN_LOG_SINCE: FormatVersion = FormatVersion(15);
+
+/// The leader's time of day, if `entry` sets the wall clock of the state machine. The first entry of a term does, so no
+/// request is decided with the time of an earlier leader.
+///
+/// # Errors
+/// A [`FatalError`] if the tables cannot be read.
+pub fn of_leader(entry: &Entry, tables: &mut Tables) -> Result<Option<u64>, FatalError> {
+    let wall_ms = entry.head().wall_ms;
+    let sets_clock = entry.kind() != EntryKind::Command
+        && is_plausible(wall_ms)
+        && tables.group_format()? >= IN_LOG_SINCE;
+    Ok(sets_clock.then_some(wall_ms))
+}
 
 /// True for a time in the years 2020 to 2099.
 #[must_use]

@@ -138,6 +138,9 @@ impl Raft {
             "tables are flushed at most up to the flush limit"
         );
         assert!(durable <= index, "only applied entries are flushed to the tables");
+        if self.applied < self.wall_clock.logged_at && !self.reads.is_empty() {
+            self.schedule_work();
+        }
         self.applied = self.applied.max(index);
         self.flushed = self.flushed.max(durable);
         self.next_deadline = next_deadline;

@@ -92,6 +92,7 @@ impl Raft {
         let noop = self.make_entry(NewEntry::of(EntryKind::Noop), &[], next);
         self.append(None, vec![noop]);
         self.on_leader_change();
+        self.mark_clock_logged();
         // The first AppendEntries announces the new leader.
         self.replicate();
     }
@@ -177,7 +178,11 @@ impl Raft {
             id: EntryId { term: self.hard_state.term, index },
             kind: new_entry.kind,
             cluster_time: leader_state.cluster_time(self.now),
-            wall_ms: new_entry.wall_ms,
+            wall_ms: match new_entry.kind {
+                EntryKind::Command | EntryKind::Tick => new_entry.wall_ms,
+                // The last two can raise the group's format to one in which the state machine uses this time.
+                EntryKind::Noop | EntryKind::Configuration | EntryKind::Format => self.wall_ms(),
+            },
             origin: new_entry.origin,
             session: new_entry.session,
         };

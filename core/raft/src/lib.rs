@@ -37,6 +37,7 @@ extern crate alloc;
 
 mod cache;
 mod check;
+mod clock;
 mod commitment;
 mod config;
 mod durability;
@@ -63,6 +64,7 @@ mod status;
 mod tickets;
 mod transfer;
 
+pub use clock::{READ_LAG_MAX, WALL_CLOCK_ERROR_MAX};
 pub use config::{Boot, Config};
 pub use message::{AppendOutcome, ForwardOutcome, Message, MessageBody, Proposal};
 pub use node::Raft;

@@ -13,6 +13,7 @@ use kernel::{
 };
 
 use crate::{
+    clock::WallClock,
     commitment::ApplyPipeline,
     config::{Boot, Config},
     durability::{LogChange, PersistProgress},
@@ -39,6 +40,7 @@ pub struct Raft {
     pub(crate) config: Config,
     pub(crate) rng: Rng,
     pub(crate) now: Instant,
+    pub(crate) wall_clock: WallClock,
     pub(crate) role_state: RoleState,
     pub(crate) hard_state: HardState,
     /// The hard state that was last written; the write may still be in flight.
@@ -132,6 +134,7 @@ impl Raft {
             me: boot.me,
             rng: Rng::new(boot.seed),
             now,
+            wall_clock: WallClock::default(),
             role_state: RoleState::Follower(FollowerState::default()),
             persisted_hard_state: hard_state,
             hard_state,
@@ -411,7 +414,8 @@ impl Node for Raft {
         if self.is_stopped {
             return;
         }
-        if !core::mem::replace(&mut self.has_started, true) {
+        let is_clock = matches!(input, Input::WallClock { .. });
+        if !is_clock && !core::mem::replace(&mut self.has_started, true) {
             self.emit(Effect::MembershipChanged(self.membership().clone()));
         }
         match input {
@@ -420,6 +424,7 @@ impl Node for Raft {
                 self.on_request(ticket, request, wall_ms);
             }
             Input::Timeout => self.on_timeout(),
+            Input::WallClock { start_ns } => return self.on_wall_clock(start_ns),
             Input::Durable { through } => self.on_durable(through),
             Input::DiskStatus(fault) => self.on_log_disk_status(fault),
             Input::Applied { index, durable, next_deadline } => {
@@ -480,7 +485,7 @@ image!(struct Raft {
     me, config, rng, now, role_state, hard_state, persisted_hard_state, log, history, durability, pipeline, applied,
     flushed, flush_limit, next_deadline, pending_snapshot, tickets, proposal_queue, reads, fetches, fetch_count,
     uncertain_until, disk_full, election_timeout_at, is_work_scheduled, is_stopped, has_started, reported_role,
-    space,
+    space, wall_clock,
 } without { effects });
 
 image!(enum RoleState {

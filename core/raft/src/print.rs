@@ -200,6 +200,7 @@ impl Printer {
             Input::SnapshotInstalled { index } => {
                 format!("{node} has installed the snapshot through {index}")
             }
+            Input::WallClock { .. } => format!("{node} reads its wall clock"),
             Input::Unreachable { peer } => format!("{node} cannot reach {peer}"),
             Input::Queried { id, .. } => format!("{node} has the result of query {}", id.0),
         }

@@ -127,6 +127,7 @@ impl Raft {
 
     /// Appends all waiting commands to the leader's log in one write, then handles the other requests.
     fn propose_requests(&mut self) {
+        self.log_moved_clock();
         let mut entries = Vec::new();
         let mut other_requests = Vec::new();
         for (from, Proposal { ticket, request, wall_ms }) in self.proposal_queue.take() {

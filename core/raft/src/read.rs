@@ -49,6 +49,8 @@ enum PendingRead {
 struct ReadBatch {
     number: u64,
     index: Index,
+    /// The entry that the reads need for the right time (`clock.rs`). It may not be committed yet.
+    time_index: Index,
     reads: Vec<PendingRead>,
 }
 
@@ -87,10 +89,16 @@ impl PendingReads {
         self.waiting = requests.chain(in_batches).chain(waiting).map(PendingRead::Local).collect();
     }
 
-    /// Takes the batches whose heartbeat round `is_confirmed`.
-    fn take_confirmed(&mut self, is_confirmed: impl Fn(u64) -> bool) -> Vec<ReadBatch> {
+    /// Takes the batches whose heartbeat round `is_confirmed`, and which need no entry after `through`.
+    fn take_confirmed(
+        &mut self,
+        is_confirmed: impl Fn(u64) -> bool,
+        through: Index,
+    ) -> Vec<ReadBatch> {
         let mut done = Vec::new();
-        while let Some(batch) = self.batches.pop_front_if(|batch| is_confirmed(batch.number)) {
+        let is_ready =
+            |batch: &mut ReadBatch| is_confirmed(batch.number) && batch.time_index <= through;
+        while let Some(batch) = self.batches.pop_front_if(is_ready) {
             let is_later =
                 |next: &ReadBatch| next.number > batch.number && next.index >= batch.index;
             assert!(
@@ -121,6 +129,9 @@ impl Raft {
 
     /// Starts the next batch of waiting reads.
     pub(crate) fn confirm_reads(&mut self) {
+        if self.reads.batches.front().is_some_and(|batch| batch.time_index > batch.index) {
+            self.finish_reads();
+        }
         let tickets = &self.tickets;
         self.reads
             .waiting
@@ -149,10 +160,13 @@ impl Raft {
         if !knows_commit || self.reads.batches.len() >= READ_BATCHES_MAX {
             return;
         }
+        let Some(time_index) = self.prepare_time_for_reads() else {
+            return;
+        };
         let index = self.hard_state.commit;
         let reads = core::mem::take(&mut self.reads.waiting).into_iter().collect();
         let number = self.send_heartbeats();
-        self.reads.batches.push_back(ReadBatch { number, index, reads });
+        self.reads.batches.push_back(ReadBatch { number, index, time_index, reads });
         self.finish_reads();
     }
 
@@ -168,7 +182,9 @@ impl Raft {
         };
         let is_confirmed =
             |number| quorum::has_quorum(membership, |node| has_answered(node, number));
-        let confirmed = self.reads.take_confirmed(is_confirmed);
+        let commit = self.hard_state.commit;
+        let through = if self.lacks_space_for_ticks() { self.log.last().index } else { commit };
+        let confirmed = self.reads.take_confirmed(is_confirmed, through);
         if !confirmed.is_empty() && !self.reads.waiting.is_empty() {
             // There is room for another batch now.
             self.is_work_scheduled = true;
@@ -176,7 +192,7 @@ impl Raft {
         for batch in confirmed {
             assert!(batch.index <= self.hard_state.commit, "a read index is committed");
             for read in batch.reads {
-                self.finish_read(read, batch.index);
+                self.finish_read(read, batch.time_index.clamp(batch.index, commit));
             }
         }
     }
@@ -260,6 +276,6 @@ image!(enum PendingRead {
     1 => Remote { peer, number },
 });
 
-image!(struct ReadBatch { number, index, reads });
+image!(struct ReadBatch { number, index, time_index, reads });
 
 image!(struct ReadIndexRequest { number, tickets });

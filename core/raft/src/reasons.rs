@@ -41,6 +41,7 @@ impl Raft {
             last: self.log.last().index,
             durable: self.durability.durable_index(),
             base: self.log.base().index,
+            last_term: self.log.last().term,
             cluster_time: self.log.last_cluster_time(),
             membership: self.membership().clone(),
             waiting: self.tickets.len(),

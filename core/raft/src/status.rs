@@ -25,6 +25,8 @@ pub struct Status {
     pub durable: Index,
     /// The last entry before its log.
     pub base: Index,
+    /// The term of its last entry.
+    pub last_term: Term,
     /// The cluster time of its last entry.
     pub cluster_time: ClusterTime,
     /// The configuration in force.

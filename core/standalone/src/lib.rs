@@ -122,7 +122,8 @@ impl<M: StateMachine> SingleReplica<M> {
             id: EntryId::new(Term(1), index),
             kind,
             cluster_time: self.now,
-            wall_ms: self.wall_ms(),
+            // A leader gives a tick the time of day only if its clock was set.
+            wall_ms: if kind == EntryKind::Tick { 0 } else { self.wall_ms() },
             origin: Some(origin),
             session: None,
         };

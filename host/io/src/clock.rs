@@ -1,8 +1,11 @@
-//! The clocks of the process: a monotonic one for decisions, and the wall clock for display.
+//! The clocks of the process: a monotonic one for durations, and the wall clock for dates.
 
 use std::time::{Instant as SystemInstant, SystemTime, UNIX_EPOCH};
 
 use kernel::Instant;
+
+/// Two readings of the wall clock that differ by less count as equal.
+const READING_ERROR_NS: u64 = 1_000_000;
 
 /// The monotonic clock. It starts at zero with the host.
 #[derive(Clone, Copy, Debug)]
@@ -22,9 +25,15 @@ impl Clock {
 
     /// When it was zero, in nanoseconds since 1970 by the wall clock.
     pub(crate) fn started_ns(self) -> u64 {
-        let since = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
-        let wall_ns = u64::try_from(since.as_nanos()).unwrap_or(u64::MAX);
-        wall_ns.saturating_sub(self.now().0)
+        wall_us().checked_mul(1000).map_or(u64::MAX, |ns| ns.saturating_sub(self.now().0))
+    }
+
+    /// [`Clock::started_ns`], unless `known_ns` is still right.
+    pub(crate) fn changed_start_ns(self, known_ns: Option<u64>) -> Option<u64> {
+        let start_ns = self.started_ns();
+        let has_changed = known_ns.is_none_or(|ns| ns.abs_diff(start_ns) > READING_ERROR_NS);
+        // A thread that is suspended between reading the two clocks gets a time that is too early, so it reads twice.
+        has_changed.then(|| start_ns.max(self.started_ns()))
     }
 }
 
@@ -33,4 +42,11 @@ impl Clock {
 pub fn wall_ms() -> u64 {
     let since = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
     u64::try_from(since.as_millis()).unwrap_or(u64::MAX)
+}
+
+/// The wall clock, in microseconds since 1970.
+#[must_use]
+pub fn wall_us() -> u64 {
+    let since = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
+    u64::try_from(since.as_micros()).unwrap_or(u64::MAX)
 }

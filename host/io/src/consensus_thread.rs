@@ -80,6 +80,8 @@ pub(crate) struct LoopState<N: Node> {
     /// When to publish the status, if it has changed.
     publish_at: Option<Instant>,
     last_publish: Instant,
+    /// The last [`Input::WallClock`].
+    wall_start_ns: Option<u64>,
     end: Option<End>,
     /// When a node stops whose disk has failed, and its error.
     delayed_stop: Option<(Instant, FatalError)>,
@@ -106,6 +108,7 @@ impl<N: Node> Default for LoopState<N> {
             installed: Vec::new(),
             publish_at: Some(Instant(0)),
             last_publish: Instant(0),
+            wall_start_ns: None,
             end: None,
             delayed_stop: None,
         }
@@ -134,6 +137,7 @@ impl<N: Hosted> ConsensusThread<N> {
             }
             let turn = Turn::begin(self.shared.clock);
             let now = turn.start;
+            self.report_wall_clock(now);
             // Its requests are among the arrivals.
             self.poll_task(&turn, Some(&events));
             self.shared.inbox.take(&mut arrivals);
@@ -160,6 +164,13 @@ impl<N: Hosted> ConsensusThread<N> {
             }
             self.poll_task(&turn, None);
             turn.end(self.shared.clock, &self.shared.metrics);
+        }
+    }
+
+    fn report_wall_clock(&mut self, now: Instant) {
+        if let Some(start_ns) = self.shared.clock.changed_start_ns(self.state.wall_start_ns) {
+            self.state.wall_start_ns = Some(start_ns);
+            self.handle_input(now, Input::WallClock { start_ns });
         }
     }
 

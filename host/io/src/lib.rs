@@ -79,7 +79,7 @@ mod turn;
 mod write_delay;
 
 pub use ::storage::catches_panics;
-pub use clock::wall_ms;
+pub use clock::{wall_ms, wall_us};
 pub use config::{HostConfig, Limits, NoticeSink, StartMode};
 pub use datagram::{DatagramHost, DatagramResponse, DatagramSocket};
 pub use dead_connections::{DETECTS_STALLED_READERS, set_idle_timeouts};

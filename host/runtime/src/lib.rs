@@ -68,7 +68,7 @@ impl Runtime for HostRuntime {
         let status = self.node.status();
         NodeStatus {
             leader: status.leader,
-            term: status.term,
+            term: status.last_term,
             cluster_time: status.cluster_time,
             voters: status.membership.voters.len(),
             members: status.membership.members.len(),

@@ -41,9 +41,9 @@ pub(super) async fn list(
     let (limit, database) =
         (query.limit.map_or(PAGE, u64::from).max(1) as usize, database(request)?);
     let system = &*server.system;
-    let (users, now) = (system.users.clone(), system.service.cluster_time());
     let consistency = consistency(server, request, caller.as_ref())?;
     let view = read_view(server, request, consistency).await?;
+    let (users, now) = (system.users.clone(), system.service.cluster_time(&view));
     let counts_all = (users.as_ref().zip(caller.as_ref()))
         .is_none_or(|(users, caller)| may_count_keys(users, &caller.user));
     let (mut page, databases) = read_blocking(move || {
@@ -86,9 +86,9 @@ pub(super) async fn get(
     let after = Cursor::parse(query.after.as_deref())?;
     let (limit, database) =
         (query.limit.map_or(PAGE, u64::from).max(1) as usize, database(request)?);
-    let now = server.system.service.cluster_time();
     let consistency = consistency(server, request, caller.as_ref())?;
     let view = read_view(server, request, consistency).await?;
+    let now = server.system.service.cluster_time(&view);
     let (name, start) = (key.clone(), after.clone());
     let found = read_blocking(move || {
         let (_, revision) = store::key_status(&view, database, &name)?;
@@ -124,7 +124,7 @@ fn read_part(
         let limits =
             ReplyLimits { stop_after_bytes: usize::MAX, reply_bytes_max: Some(READ_BYTES_MAX) };
         let mut reply = Reply::default();
-        let conditions = ReadConditions { seed: 0, cluster_time: now };
+        let conditions = ReadConditions { cluster_time: now, ..ReadConditions::default() };
         store::run_read_only_within(view, database, &[args], conditions, (&mut reply, limits))?;
         // Long items leave room for few of them.
         if reply.bytes.starts_with(b"-OOM") && count > 1 {

@@ -47,7 +47,7 @@ fn read_now(
         view,
         database,
         calls,
-        ReadConditions { seed, cluster_time },
+        ReadConditions { seed, cluster_time, wall_us: host_io::wall_us() },
         replies,
     )
 }
@@ -275,7 +275,7 @@ impl Client {
         let mut reply = mem::take(&mut self.reply);
         // Long-running reads are executed one by one, so that the rest is skipped if the client disconnects.
         let count = if is_long_running { 1 } else { calls.len() };
-        let now = self.server.service.cluster_time();
+        let now = self.server.service.cluster_time(view);
         // Other clients share this thread, so reads that turn out to be long are repeated on another one.
         let work_max = if is_long_running { TRIAL_WORK_MAX } else { TURN_WORK_MAX };
         let budget = event_loop::budget().unwrap_or_else(|| Budget::new(work_max));

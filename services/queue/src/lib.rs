@@ -87,7 +87,7 @@ impl QueueService {
 
     /// The current cluster time, to report how long a lease or a delay still lasts. It is never before that of `view`.
     pub fn cluster_time(&self, view: &ReadView) -> ClusterTime {
-        self.clock.now().max(view.meta().cluster_time)
+        self.clock.now(view)
     }
 
     /// Returns an id for a connection. No other connection of the cluster ever has the same.

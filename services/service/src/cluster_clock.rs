@@ -6,7 +6,7 @@ use std::{
     time::{Duration, Instant},
 };
 
-use kernel::{ClusterTime, FatalError, Term};
+use kernel::{ClusterTime, FatalError, ReadView, Term};
 
 use crate::{LocalNode, Thread};
 
@@ -42,6 +42,7 @@ impl ClockState {
             |(best, at): (i128, i128)| ahead > best - (local - at) / DRIFT || self.term != term;
         if self.ahead.is_none_or(is_better) {
             (self.term, self.ahead) = (term, Some((ahead, local)));
+            self.last = cluster_time;
         }
     }
 
@@ -72,10 +73,17 @@ impl ClusterClock {
             .expect("a process runs for years at most")
     }
 
-    /// The current cluster time. It may be some milliseconds late, and 0 before the first entry.
-    pub fn now(&self) -> ClusterTime {
+    /// The current cluster time, for a reader of `view`. It may be some milliseconds late, but is never before the time
+    /// of the view.
+    pub fn now(&self, view: &ReadView) -> ClusterTime {
         let (local, has_leader) = (self.local(), self.node.status().leader.is_some());
-        self.state.lock().unwrap_or_else(PoisonError::into_inner).now(local, has_leader)
+        let mut state = self.state.lock().unwrap_or_else(PoisonError::into_inner);
+        let meta = view.meta();
+        // The estimate of an earlier term is ahead by the time that was lost with its leader.
+        if state.term != meta.applied.term {
+            return meta.cluster_time;
+        }
+        state.now(local, has_leader).max(meta.cluster_time)
     }
 
     async fn run(self: Arc<Self>) -> Result<(), FatalError> {

@@ -21,9 +21,9 @@ pub type PendingResponse = Pin<Box<dyn Future<Output = Result<Bytes, RequestErro
 pub struct NodeStatus {
     /// The leader, if the node knows one.
     pub leader: Option<NodeId>,
-    /// The current term.
+    /// The term of a recent entry.
     pub term: Term,
-    /// The cluster time of a recent entry.
+    /// The cluster time of that entry.
     pub cluster_time: ClusterTime,
     /// The number of voters.
     pub voters: usize,

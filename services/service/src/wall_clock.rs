@@ -1,9 +1,12 @@
-//! Sends the wall clock time to a system. Cluster time stands still while there is no leader, but events at a calendar
-//! time must not be delayed by that.
+//! Sends the wall clock time to a system during an upgrade, while its group writes a format in which only a command
+//! sets it. In later formats the leader's own entries have the time ([`kernel::wall_clock::of_leader`]).
 
 use std::time::{Duration, Instant};
 
-use kernel::{FatalError, Term, wall_clock::is_plausible};
+use kernel::{
+    FatalError, FormatVersion, Term,
+    wall_clock::{IN_LOG_SINCE, is_plausible},
+};
 
 use crate::LocalNode;
 
@@ -17,13 +20,13 @@ const REPEAT_INTERVAL: Duration = Duration::from_secs(600);
 const STEP_MS_MAX: u64 = 3 * 3_600_000;
 
 /// Sends the time at the start of each term in which this node leads, and then regularly. `send` gets milliseconds
-/// since 1970 and returns true if it has succeeded.
+/// since 1970 and returns true if it has succeeded. The task ends when the group no longer needs it.
 ///
 /// A time that is not plausible is never sent, because it would end all delays and expire all keys with a date. The
 /// system's wall clock then goes on from the last time that was sent.
 ///
 /// # Errors
-/// None. It returns when the node stops.
+/// A [`FatalError`] if the tables cannot be read.
 pub async fn publish_wall_clock<Sending: Future<Output = bool> + Send>(
     node: LocalNode,
     send: impl Fn(u64) -> Sending + Send,
@@ -41,9 +44,16 @@ pub async fn publish_wall_clock<Sending: Future<Output = bool> + Send>(
         if is_leader
             && is_plausible(wall_ms)
             && !last_sent.is_some_and(is_current)
-            && send(wall_ms).await
+            && let Ok(view) = node.local_view().await
         {
-            last_sent = Some((status.term, node.now(), wall_ms));
+            if FormatVersion::of_group(&view)? >= IN_LOG_SINCE {
+                break;
+            }
+            drop(view);
+            let wall_ms = node.wall_ms();
+            if is_plausible(wall_ms) && send(wall_ms).await {
+                last_sent = Some((status.term, node.now(), wall_ms));
+            }
         }
         node.sleep(POLL_INTERVAL).await;
     }

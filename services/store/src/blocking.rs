@@ -228,7 +228,7 @@ impl Claim {
 
     async fn longest_idle_ms(self, service: &StoreService) -> Result<Option<u64>, RequestError> {
         let view = service.node.wait_for_local_view().await.ok_or(RequestError::Stopped)?;
-        let (now, (sender, longest)) = (service.cluster_time(), oneshot::channel());
+        let (now, (sender, longest)) = (service.cluster_time(&view), oneshot::channel());
         let search = move || {
             self.keys.iter().try_fold(None, |longest, key| {
                 store::longest_idle_ms(&view, self.database, (key, &self.group), now)

@@ -226,9 +226,9 @@ impl StoreService {
         self.node.submit(Request::Command { data: Command::Batch(batch).to_bytes(), session })
     }
 
-    /// The cluster time, also between two log entries.
-    pub fn cluster_time(&self) -> ClusterTime {
-        self.clock.now()
+    /// The cluster time, also between two log entries. It is never before that of `view`.
+    pub fn cluster_time(&self, view: &ReadView) -> ClusterTime {
+        self.clock.now(view)
     }
 
     /// True if this node knows a leader. Without one nothing is submitted, because a submitted request cannot be
@@ -248,7 +248,12 @@ impl StoreService {
         budget: impl Into<RetryBudget>,
     ) -> Result<ReadView, RequestError> {
         let budget = budget.into();
-        let attempt = || async { self.require_wall_clock(self.node.read(freshness).await?) };
+        let attempt = || async {
+            let mut view = self.require_wall_clock(self.node.read(freshness).await?)?;
+            // A node that is cut off gets no ticks, but must not serve keys after their date.
+            view.reader_wall_ms = kernel::wall_clock::of_request(self.node.wall_ms());
+            Ok(view)
+        };
         let read = async || budget.run(self.node.clock(), attempt).await.map_err(read_error);
         let index = match freshness {
             Freshness::Linearizable => return self.read_view(budget).await,

@@ -59,7 +59,11 @@ impl<C: SimulatedSystem> Simulation<C> {
         let now = self.local_now(node);
         // One buffer serves all inputs, unless the effects of one lead to another.
         let mut effects = core::mem::take(&mut self.effects);
+        let reading = self.read_wall_clock(node, &input);
         let process = self.running_process(node);
+        if let Some(reading) = reading {
+            process.node.handle(now, reading, &mut effects);
+        }
         process.node.handle(now, input, &mut effects);
         process.node.check();
         for effect in effects.drain(..) {

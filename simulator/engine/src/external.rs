@@ -32,7 +32,7 @@ pub struct ProcessStatus<'a> {
     pub can_run: bool,
     /// The leader that it knows.
     pub leader: Option<NodeId>,
-    /// Its term.
+    /// The term of the last entry that it has applied.
     pub term: Term,
     /// The members that it knows.
     pub membership: &'a Membership,
@@ -44,6 +44,8 @@ pub struct ProcessStatus<'a> {
     pub now: Instant,
     /// Its wall clock, in milliseconds since 1970.
     pub wall_ms: u64,
+    /// The real time, for checks.
+    pub true_time: crate::TrueTime,
 }
 
 impl<C: SimulatedSystem> Simulation<C> {
@@ -55,12 +57,13 @@ impl<C: SimulatedSystem> Simulation<C> {
             me: process.me,
             can_run: computer.backlog.is_none() && !process.has_failed_tables,
             leader: process.leader,
-            term: process.term,
+            term: process.applier.applied().term,
             membership: &process.membership,
             applied: process.applier.applied().index,
             cluster_time: process.applier.cluster_time(),
             now: computer.clock.local(self.now_ns),
             wall_ms: computer.clock.wall_ms(self.now_ns),
+            true_time: self.true_time(),
         })
     }
 

@@ -457,7 +457,7 @@ impl<C: SimulatedSystem> Simulation<C> {
         let ahead_ns = rng.below(3_000 * MILLISECOND);
         let text = format_args!("{} ms ahead", ahead_ns / MILLISECOND);
         self.trace_fault("monotonic clock jumps", &[node], FaultDuration::Momentary, text);
-        self.computer(node).clock.jump(ahead_ns);
+        self.jump_monotonic_clock(node, ahead_ns);
         self.handle_inputs(node)
     }
 

@@ -77,6 +77,7 @@ mod tables_disk;
 mod trace_event;
 mod trial;
 mod triggered_fault;
+mod true_time;
 mod weights;
 mod workload;
 
@@ -102,6 +103,7 @@ pub use simulated_system::{
 pub use simulation::Simulation;
 pub use tables_disk::{InterruptedWork, TablesDisk};
 pub use trace_event::{MessageSource, Observer, OperationResult, SendOutcome, TraceEvent};
+pub use true_time::TrueTime;
 pub use weights::{Fault, FaultWeights, SkippedFaults, UnknownFault};
 pub use workload::{
     CallCategory, CallResult, ClientAction, FinalPhase, HistoryVerdict, Invoker, Tally, Workload,

@@ -73,7 +73,7 @@ impl<C: SimulatedSystem> Simulation<C> {
                 return self.resume(node);
             }
             NodeAction::JumpClock => {
-                computer.clock.jump(CLOCK_JUMP_NS);
+                self.jump_monotonic_clock(node, CLOCK_JUMP_NS);
                 return self.handle_inputs(node);
             }
             NodeAction::DelayTimer => {

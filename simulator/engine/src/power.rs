@@ -155,7 +155,7 @@ impl<C: SimulatedSystem> Simulation<C> {
         }
         let drift = self.settings.drift_ppm_max;
         let fast = Clock::EXACT - drift + self.rngs.processes.between(0, 2 * drift);
-        let wall_ahead_ms = self.rngs.processes.between(0, 100_000);
+        let wall_ahead_ms = self.draw_skew_ms();
         let now_ns = self.now_ns;
         self.computer(node).clock = Clock::new(now_ns, fast, wall_ahead_ms);
         self.set_absurd_clock(node);

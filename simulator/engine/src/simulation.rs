@@ -65,6 +65,8 @@ pub struct Simulation<C: SimulatedSystem> {
     pub(crate) highest_chunk: u64,
     /// The first phase is over, and there are no more faults.
     pub(crate) is_healed: bool,
+    /// The errors of clocks so far.
+    pub(crate) clock_errors: crate::TrueTime,
     /// A buffer for the effects of an input.
     pub(crate) effects: Vec<Effect<MessageOf<C>>>,
     /// The number of an event that is known to panic, and the message of the panic.
@@ -109,6 +111,7 @@ impl<C: SimulatedSystem> Simulation<C> {
             violation_at_ns: None,
             highest_chunk: 0,
             is_healed: false,
+            clock_errors: crate::TrueTime::default(),
             effects: Vec::new(),
             known_panic: None,
         };

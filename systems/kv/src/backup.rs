@@ -5,7 +5,7 @@ use kernel::{FatalError, TableId, Tables};
 
 use crate::{
     state_machine::compact,
-    store::{self, ITEMS, LEASES, REVISION, alarms, guards, users::USERS},
+    store::{self, ITEMS, LEASES, REVISION, TERM_START, alarms, guards, users::USERS},
 };
 
 /// What a row adds to the summary of a backup: a key, a lease or a user.
@@ -21,7 +21,7 @@ pub const fn count_row((table, ..): &(TableId, Bytes, Bytes)) -> Option<(&'stati
 
 /// Skips `bump` revisions, which the old cluster may have used after the backup, and compacts them. A client that
 /// resumes a watch then gets an error and reads its keys again; otherwise it would keep writes that are lost. The
-/// alarms of the old members end.
+/// alarms of the old members end, and the time of each lease starts again.
 ///
 /// # Errors
 /// A [`FatalError`] if the tables cannot be read.
@@ -29,6 +29,10 @@ pub fn after_restore(tables: &mut Tables, bump: u64) -> Result<(), FatalError> {
     for alarm in alarms::all(tables)? {
         alarms::disarm(tables, alarm)?;
         guards::set(tables, guards::of_alarm(alarm.kind), false)?;
+    }
+    // A holder may have renewed its lease after the backup. In earlier formats the first term restarts it.
+    if tables.group_format()? >= kernel::lease::CARRIED_OVER_SINCE {
+        store::set_counter(tables, TERM_START, tables.meta().cluster_time.0)?;
     }
     if bump > 0 {
         let revision = store::revision(tables)? + bump;

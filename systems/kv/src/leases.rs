@@ -6,7 +6,7 @@ use kernel::{ClusterTime, FatalError, ReadView};
 
 use crate::{
     item::LeaseId,
-    store::{self, LEASES, TERM_START, leases},
+    store::{self, GRACE_START, LEASES, TERM_START, leases},
 };
 
 /// A lease, as it was last granted or kept alive.
@@ -42,10 +42,11 @@ pub fn lease_seconds(view: &ReadView, lease: LeaseId) -> Result<Option<u64>, Fat
     Ok(leases::find(view, lease)?.map(|lease| lease.seconds))
 }
 
-/// When the current term began, in cluster time. At that moment the time of every lease starts again.
+/// When the current term began, in cluster time.
 ///
 /// # Errors
 /// A [`FatalError`] if the tables cannot be read.
 pub fn term_start(view: &ReadView) -> Result<ClusterTime, FatalError> {
-    Ok(ClusterTime(store::counter(view, TERM_START)?.unwrap_or(0)))
+    let start = store::counter(view, TERM_START)?.max(store::counter(view, GRACE_START)?);
+    Ok(ClusterTime(start.unwrap_or(0)))
 }

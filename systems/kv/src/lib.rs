@@ -19,8 +19,8 @@
 //!    counts its puts from 1. A deleted key that is put again starts anew.
 //! 4. Every earlier revision can be read, and every change can be watched, until a compaction removes it.
 //! 5. A key that is attached to a lease is deleted when the lease ends, either because it is revoked or because nobody
-//!    kept it alive. Leases are measured in cluster time, and the time of every lease starts again when a new leader is
-//!    elected.
+//!    kept it alive. Leases are measured in cluster time, and keep their remaining time when the leader changes,
+//!    with a [grace period](kernel::lease) if little is left.
 //! 6. In the HTTP interface a key has 1 to [`KEY_BYTES_MAX`] bytes and a value up to [`VALUE_BYTES_MAX`]. A command
 //!    that exceeds them is refused as invalid and changes nothing.
 //! 7. A list returns the keys with a prefix in byte order, page by page. Each page is a consistent view of one moment.

@@ -28,10 +28,8 @@
 //!    task keeps its age when it is delayed, retried or delivered.
 //! 4. A failed attempt is followed by another one after a backoff that doubles each time. When all attempts have
 //!    failed, the task becomes a dead letter. An expired lease and a lost connection are failed attempts too.
-//! 5. After the start of a new term, every lease lasts for at least [`TERM_GRACE_MS`], or for its whole length if that
-//!    is less, because its owner could not reach a leader before. More is not necessary, because cluster time stands
-//!    still while there is no leader. To start the whole lease again, as the key/value store does, would block the
-//!    tasks of a dead worker for as long as the longest lease.
+//! 5. A lease keeps its remaining time when the leader changes. If little is left, it gets a
+//!    [grace period](kernel::lease), because its owner could not reach a leader before.
 //! 6. One entry does a bounded amount of work. Timers that are due beyond that fire with the next tick.
 //! 7. The cost of a command does not grow with the number of tasks, except for the logarithm of a lookup.
 //! 8. Nothing that a client sends stops a replica, except a command of a kind that this build does not know.
@@ -123,7 +121,8 @@ pub const SET_CLOCK_FORMAT: FormatVersion = FormatVersion(3);
 /// one.
 pub const TIMES_EARLY_DELAYS: FormatVersion = FormatVersion(7);
 
-/// The minimum time that a lease lasts after the start of a new term, in milliseconds.
+/// The minimum time that a lease lasts after the start of a new term, in milliseconds, in the formats before
+/// [`kernel::lease::CARRIED_OVER_SINCE`].
 pub const TERM_GRACE_MS: u64 = 10_000;
 
 /// The priority named `high`.

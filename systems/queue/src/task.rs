@@ -6,6 +6,7 @@
 //!       timeouts u32 | releases u32 | buries u32 | kicks u32 | state
 //! state: 1 ready · 2 delayed, until u64 · 3 reserved, since u64, due u64, lease ms u64, holder (0, or 1 and it)
 //!        4 buried, position u64 · 5 completed, at u64, deleted at u64 · 6 expired, at u64, deleted at u64
+//!        7 reserved in a grace period, as 3, then grace ns u64; since format 15
 //! ```
 //! The row of a task has the same layout, preceded by a version number (`store/tasks.rs`).
 
@@ -97,6 +98,8 @@ pub enum State {
         lease_ms: u64,
         /// The connection that owns the lease; `None` if it is owned by its token.
         holder: Option<ConnectionId>,
+        /// How far new terms have moved the deadline, in nanoseconds.
+        grace_ns: u64,
     },
     /// It is a dead letter and stays one until somebody kicks or deletes it.
     Buried {
@@ -235,12 +238,15 @@ impl Wire for State {
                 writer.put_u8(2);
                 until.encode(writer);
             }
-            Self::Reserved { since, deadline, lease_ms, holder } => {
-                writer.put_u8(3);
+            Self::Reserved { since, deadline, lease_ms, holder, grace_ns } => {
+                writer.put_u8(if *grace_ns == 0 { 3 } else { 7 });
                 since.encode(writer);
                 deadline.encode(writer);
                 writer.put_u64(*lease_ms);
                 writer.put_option(holder.as_ref());
+                if *grace_ns > 0 {
+                    writer.put_u64(*grace_ns);
+                }
             }
             Self::Buried { position } => {
                 writer.put_u8(4);
@@ -263,11 +269,12 @@ impl Wire for State {
         match reader.take_u8()? {
             1 => Ok(Self::Ready),
             2 => Ok(Self::Delayed { until: ClusterTime::decode(reader)? }),
-            3 => Ok(Self::Reserved {
+            kind @ (3 | 7) => Ok(Self::Reserved {
                 since: ClusterTime::decode(reader)?,
                 deadline: ClusterTime::decode(reader)?,
                 lease_ms: reader.take_u64()?,
                 holder: reader.take_option()?,
+                grace_ns: if kind == 7 { reader.take_u64()? } else { 0 },
             }),
             4 => Ok(Self::Buried { position: reader.take_u64()? }),
             5 => Ok(Self::Completed {
@@ -278,7 +285,7 @@ impl Wire for State {
                 at: ClusterTime::decode(reader)?,
                 delete_at: ClusterTime::decode(reader)?,
             }),
-            _ => Err(DecodeError("a state of kind 1 to 6")),
+            _ => Err(DecodeError("a state of kind 1 to 7")),
         }
     }
 }

@@ -60,6 +60,8 @@ pub(crate) struct Keyspace<'t> {
     pub(crate) now: Now,
     /// The time that replies report. Between two entries it is later than `now`.
     pub(crate) reported_time: ClusterTime,
+    /// The wall clock of the node that serves a read, in microseconds; 0 in an entry.
+    pub(crate) node_wall_us: u64,
     /// How many keys were found by reads, and how many were not.
     pub(crate) lookups: Lookups,
     pub(crate) script_cache: ScriptCache,
@@ -119,6 +121,7 @@ impl<'t> Keyspace<'t> {
             database: 0,
             now,
             reported_time: now.cluster_time,
+            node_wall_us: 0,
             lookups: Lookups::default(),
             script_cache: ScriptCache::default(),
             grown_before: 0,
@@ -136,6 +139,7 @@ impl<'t> Keyspace<'t> {
     pub(crate) fn read_only(view: &'t ReadView, database: u8) -> Result<Self, FatalError> {
         let tables = StoreTables::read_only(view)?;
         let now = Now::new(view.meta().cluster_time, tables.metadata.wall_ahead_ns);
+        let now = Now { wall_ms: now.wall_ms.max(view.reader_wall_ms), ..now };
         let revision = view.meta().applied.index.0;
         Ok(Self { database: database % DATABASES, revision, ..Self::new(tables, now) })
     }
@@ -387,8 +391,9 @@ impl<'t> Keyspace<'t> {
     }
 
     /// The time that replies report, by both clocks.
-    pub(crate) const fn reported_now(&self) -> Now {
-        Now::new(self.reported_time, self.tables.metadata.wall_ahead_ns)
+    pub(crate) fn reported_now(&self) -> Now {
+        let now = Now::new(self.reported_time, self.tables.metadata.wall_ahead_ns);
+        Now { wall_ms: now.wall_ms.max(self.now.wall_ms), ..now }
     }
 
     /// The first byte of the rows of this database.

@@ -80,6 +80,7 @@ mod testing;
 mod timers;
 mod tree;
 mod value;
+mod wall_clock;
 mod watch;
 
 /// Since this format all commands of a batch can be sent in chunks, and not only its long arguments.

@@ -28,6 +28,9 @@ pub struct ReadConditions {
     pub seed: u64,
     /// The cluster time that `TTL` and `TIME` report. It does not decide which keys exist.
     pub cluster_time: ClusterTime,
+    /// The node's wall clock in microseconds since 1970, or 0. `TIME` reports no earlier time, because a node that has
+    /// received the last entry late underestimates the cluster time.
+    pub wall_us: u64,
 }
 
 /// What was read.
@@ -70,6 +73,9 @@ pub fn run_read_only_within(
 ) -> Result<ReadResult, FatalError> {
     let mut keyspace = Keyspace::read_only(view, database)?;
     keyspace.reported_time = conditions.cluster_time.max(keyspace.now.cluster_time);
+    if kernel::wall_clock::is_plausible(conditions.wall_us / 1000) {
+        keyspace.node_wall_us = conditions.wall_us;
+    }
     let mut rng = Rng::new(conditions.seed);
     let mut result = ReadResult::default();
     let (budget, bytes_max) = (view.budget(), limits.reply_bytes_max.unwrap_or(usize::MAX));

@@ -38,7 +38,7 @@ use crate::{
     tables::{GarbageCursor, METADATA, StoreTables},
     timers,
     tree::TreeError,
-    watch,
+    wall_clock, watch,
 };
 
 /// How many due timers of each kind an entry with commands fires first.
@@ -52,10 +52,6 @@ const GARBAGE_PER_ENTRY: (usize, usize) = (4, 2048);
 
 /// How many commands of an entry [`StateMachine::describe`] names.
 const DESCRIBED_COMMANDS_MAX: usize = 20;
-
-/// While keys expire, the log gets an entry at least this often. A new leader continues cluster time from the last
-/// entry, so after an idle period all keys would live longer by that period.
-const ENTRY_INTERVAL_NS: u64 = 5_000_000_000;
 
 /// How many keys a tick checks for damaged sorted sets. No client waits for that.
 const REPAIRED_KEYS_PER_TICK: usize = 512;
@@ -110,12 +106,11 @@ impl StateMachine for StoreMachine {
         tables: &mut Tables,
         outcome: &mut AppliedResponses,
     ) -> Result<(), FatalError> {
-        if !matches!(entry.kind(), EntryKind::Command | EntryKind::Tick) {
-            return Ok(());
-        }
         let command = match entry.kind() {
+            EntryKind::Command => Some(read(entry)?),
+            _ if wall_clock::set_by_leader(tables, entry)? => return Ok(()),
             EntryKind::Tick => None,
-            _ => Some(read(entry)?),
+            _ => return Ok(()),
         };
         self.last_begun = entry.id().index.0;
         let listener = self.listener.get();
@@ -125,7 +120,7 @@ impl StateMachine for StoreMachine {
         // Timers must fire, whatever that takes.
         tables.memory.is_limited &= command.is_some();
         let (before, grown) = ((tables.metadata.clone(), tables.overhead), tables.grown()?);
-        update_wall_clock(&mut tables, entry, command.as_ref());
+        wall_clock::set_by_command(&mut tables, entry, command.as_ref());
         let (now, tracked_until) = (
             Now::new(entry.cluster_time(), tables.metadata.wall_ahead_ns),
             tables.metadata.tracking.1,
@@ -202,9 +197,7 @@ impl StateMachine for StoreMachine {
             let expires_from = import.map(|import| import.until).unwrap_or_default();
             deadline = timers::next_deadline(&tables.metadata, expires_from);
         }
-        let next_entry = ClusterTime(now.0.saturating_add(ENTRY_INTERVAL_NS));
-        let of_timers = deadline.map(|deadline| deadline.min(next_entry));
-        Ok(of_timers.into_iter().chain(overhead::next_deadline(view, &tables)?).min())
+        Ok(deadline.into_iter().chain(overhead::next_deadline(view, &tables)?).min())
     }
 
     /// The tables may be those of a snapshot, with other scripts.
@@ -221,17 +214,6 @@ impl StateMachine for StoreMachine {
     fn check(&self, view: &ReadView) -> Result<(), FatalError> {
         crate::check::check(view)
     }
-}
-
-/// Updates the wall clock from [`Command::Clock`]. Before the first one any entry with a time does it.
-fn update_wall_clock(tables: &mut StoreTables<'_>, entry: &Entry, command: Option<&Command>) {
-    let wall_ms = match command {
-        Some(Command::Clock { wall_ms }) => *wall_ms,
-        _ if tables.metadata.wall_ahead_ns == 0 => entry.head().wall_ms,
-        _ => return,
-    };
-    tables.metadata.wall_ahead_ns =
-        wall_ms.saturating_mul(1_000_000).saturating_sub(entry.cluster_time().0);
 }
 
 /// Deletes some of what has expired or is garbage: little before a command, more in a tick.

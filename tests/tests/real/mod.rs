@@ -24,6 +24,7 @@ mod cluster_page;
 mod commands;
 mod damage;
 mod dashboard;
+mod deadlines;
 mod disk_reserve;
 mod dynamo;
 mod dynamo_links;

@@ -59,9 +59,9 @@ impl Mutant {
         self.simulated_system().unwrap_or(&SYSTEMS[0]).name
     }
 
-    /// True if the bug is in a service, which only runs with `--services` can find.
+    /// True if only runs with `--services` can find the bug: it is in a service, or its description says so.
     pub(crate) fn is_in_service(&self) -> bool {
-        self.text.contains("\n+++ b/services/")
+        self.text.contains("\n+++ b/services/") || self.text.contains("`--services`")
     }
 
     /// The system whose letter begins the name.

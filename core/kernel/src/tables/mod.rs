@@ -332,7 +332,7 @@ impl Tables {
         let (active, frozen) = (self.active.clone(), self.frozen.clone());
         let (pinned, storage) = (self.pinned.clone(), Arc::clone(&self.storage));
         let (meta, budget) = (Arc::clone(&self.meta), Budget::default());
-        ReadView { active, frozen, pinned, storage, meta, budget }
+        ReadView { active, frozen, pinned, storage, meta, budget, reader_wall_ms: 0 }
     }
 
     /// Lets all operations spend this budget too, until [`Tables::remove_work_limit`].
@@ -409,6 +409,14 @@ impl Tables {
         let result = operation(self);
         self.work = work;
         result
+    }
+
+    /// The format that the group writes. Reading it counts as no work, because earlier builds may not do so.
+    ///
+    /// # Errors
+    /// A [`FatalError`] if the tables cannot be read.
+    pub fn group_format(&mut self) -> Result<FormatVersion, FatalError> {
+        self.without_counting(|tables| FormatVersion::of_group(tables))
     }
 
     /// Removes the work limit and the budget. Returns true if the entry has exceeded one of them and must be rolled

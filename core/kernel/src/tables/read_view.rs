@@ -18,6 +18,9 @@ pub struct ReadView {
     pub(super) storage: Arc<dyn DurableView>,
     pub(super) meta: Arc<TablesMeta>,
     pub(super) budget: Budget,
+    /// The reader's time of day in milliseconds since 1970, if the view may be stale; otherwise 0. A query hides what
+    /// has expired by then.
+    pub reader_wall_ms: u64,
 }
 
 impl ReadView {

@@ -17,6 +17,7 @@
 //! A [`FatalError`] stops the applier. The faulty entry may be applied in part, so the applier neither responds nor
 //! reads nor flushes any more. The durable tables and the log are still correct.
 
+mod checkpoint;
 mod short;
 #[cfg(test)]
 mod tests;
@@ -29,7 +30,7 @@ use bytes::Bytes;
 use kernel::{
     AppliedResponses, ClusterTime, DurableView, Entry, EntryId, EntryKind, FatalError,
     FormatVersion, Index, Membership, Origin, PeerId, ReadView, Refusal, SnapshotMeta,
-    StateMachine, Tables, TablesMeta, Ticket, Wire, apply_with_limit, tables::Flush,
+    StateMachine, Tables, TablesMeta, Ticket, Wire, apply_with_limit, tables::Flush, wall_clock,
 };
 
 use crate::{
@@ -122,6 +123,8 @@ pub struct Applier<S> {
     next_deadline: Option<ClusterTime>,
     /// No tick is requested before this cluster time.
     next_tick_after: ClusterTime,
+    /// When the last term began whose first entry was applied here. It only decides when ticks are requested.
+    term_start: ClusterTime,
     /// The format that the group writes.
     format: FormatVersion,
     work_limit: WorkLimit,
@@ -160,6 +163,7 @@ impl<S: StateMachine> Applier<S> {
             view: None,
             next_deadline: None,
             next_tick_after: ClusterTime::default(),
+            term_start: ClusterTime::default(),
             format: FormatVersion::FIRST,
             work_limit: WorkLimit::default(),
             refused: Vec::new(),
@@ -489,6 +493,9 @@ impl<S: StateMachine> Applier<S> {
         }
         self.tables.advance(entry.id(), entry.cluster_time());
         self.entry_bytes += entry.size();
+        if entry.kind() == EntryKind::Noop {
+            self.term_start = entry.cluster_time();
+        }
         Ok(true)
     }
 
@@ -554,7 +561,8 @@ impl<S: StateMachine> Applier<S> {
             return Err(FatalError::StateMachine(text));
         };
         self.tables.set_membership(membership);
-        self.format = formats::update_group_format(&mut self.tables)?;
+        let format = formats::update_group_format(&mut self.tables)?;
+        self.set_format(format, entry)?;
         self.respond_with_id(entry, outputs);
         Ok(())
     }
@@ -569,8 +577,21 @@ impl<S: StateMachine> Applier<S> {
             let text = format!("format entry {} lacks a node or a format version", entry.id());
             return Err(FatalError::StateMachine(text));
         };
-        self.format = formats::record_node_format(origin.peer.node, reads, &mut self.tables)?;
+        let format = formats::record_node_format(origin.peer.node, reads, &mut self.tables)?;
+        self.set_format(format, entry)?;
         self.respond_with_id(entry, outputs);
+        Ok(())
+    }
+
+    /// Sets the group's format. If the state machine takes the time of day from the log from now on, it gets that of
+    /// `entry`, because it has ignored the first entry of this term.
+    fn set_format(&mut self, format: FormatVersion, entry: &Entry) -> Result<(), FatalError> {
+        let previous = core::mem::replace(&mut self.format, format);
+        if previous < wall_clock::IN_LOG_SINCE
+            && wall_clock::of_leader(entry, &mut self.tables)?.is_some()
+        {
+            self.run_machine(entry, None)?;
+        }
         Ok(())
     }
 
@@ -664,7 +685,9 @@ impl<S: StateMachine> Applier<S> {
         deadline: Option<ClusterTime>,
         outputs: &mut Vec<ApplierOutput>,
     ) {
-        self.next_deadline = deadline.map(|deadline| deadline.max(self.next_tick_after));
+        let next_tick =
+            deadline.map(|at| checkpoint::next_tick(at, self.cluster_time(), self.term_start));
+        self.next_deadline = next_tick.map(|at| at.max(self.next_tick_after));
         let applied = self.applied().index;
         assert_eq!(view.meta().applied.index, applied, "waiting reads get the latest view");
         while let Some(first) = self.waiting.first_entry() {

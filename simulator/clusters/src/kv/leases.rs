@@ -1,7 +1,9 @@
-//! [`LeaseCheck`]: a lease exists at least until its time to live has passed since its last renewal or since the last
-//! election.
+//! [`LeaseCheck`]: a lease exists at least until its time to live has passed since its last renewal, and for the
+//! grace period after an election within that time.
 
-use kernel::{ClusterTime, FatalError, Index, ReadView};
+use std::time::Duration;
+
+use kernel::{ClusterTime, FatalError, Index, ReadView, lease::GRACE};
 use kv::{
     LeaseId,
     leases::{all_leases, term_start},
@@ -9,8 +11,6 @@ use kv::{
 
 /// A lease that is never revoked.
 pub(super) const UNREVOKED: LeaseId = LeaseId(4);
-
-const NS_PER_SECOND: u64 = 1_000_000_000;
 
 /// Checks that this lease does not expire early.
 #[derive(Clone, Debug, Default)]
@@ -48,5 +48,8 @@ impl LeaseCheck {
 fn read_expiry(view: &ReadView) -> Result<Option<ClusterTime>, FatalError> {
     let began = term_start(view)?;
     let lease = all_leases(view)?.into_iter().find(|lease| lease.lease == UNREVOKED);
-    Ok(lease.map(|lease| lease.deadline.max(ClusterTime(began.0 + lease.seconds * NS_PER_SECOND))))
+    Ok(lease.map(|lease| {
+        let grace = Duration::from_secs(lease.seconds).min(GRACE);
+        lease.deadline.max(began.min(lease.deadline).after(grace))
+    }))
 }

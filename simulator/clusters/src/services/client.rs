@@ -8,7 +8,7 @@ use std::{
     time::{Duration, Instant},
 };
 
-use engine::Counters;
+use engine::{Counters, TrueTime};
 use kernel::{PeerId, Rng};
 use service::{BARRIER_TIMEOUT, LocalNode};
 use tokio::sync::watch;
@@ -135,6 +135,10 @@ impl Client {
             result = future => Some(result),
             () = self.think() => None,
         }
+    }
+
+    pub(super) fn true_time(&self) -> TrueTime {
+        self.runtime.true_time()
     }
 
     pub(super) fn is_stable(&self) -> bool {

@@ -47,6 +47,7 @@ impl ServiceClients for Clients {
         client.track_position(move || tracked.synced_revision());
         let renewals = Renewals::new(&client.node);
         let at_node = Arc::new(AtNode { client: client.clone(), hub, renewals, all: self });
+        client.repeat(&Arc::new(client.clone()), super::deadlines::check_lease);
         client.repeat(&at_node, AtNode::write);
         client.repeat(&at_node, AtNode::poll);
         client.repeat(&at_node, AtNode::renew);

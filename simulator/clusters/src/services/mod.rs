@@ -12,6 +12,7 @@
 mod busy_loop;
 mod chat;
 mod client;
+mod deadlines;
 mod elections;
 mod executor;
 mod kv;

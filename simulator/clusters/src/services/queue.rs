@@ -49,6 +49,7 @@ impl ServiceClients for Clients {
     fn start(self: Arc<Self>, client: &Client) {
         let service = QueueService::start(client.node.clone());
         let at_node = Arc::new(AtNode { client: client.clone(), service, all: self });
+        client.repeat(&Arc::new(client.clone()), super::deadlines::check_delay);
         client.repeat(&at_node, AtNode::produce);
         client.repeat(&at_node, AtNode::reserve);
         (0..3).for_each(|_| client.repeat(&at_node, AtNode::consume));

@@ -7,7 +7,7 @@ use std::{
     time::{Duration, Instant},
 };
 
-use engine::{ExternalResult, ProcessStatus};
+use engine::{ExternalResult, ProcessStatus, TrueTime};
 use kernel::{FatalError, Index, PeerId, ReadView};
 use raft::Request;
 use service::{
@@ -40,6 +40,7 @@ struct Published {
     status: NodeStatus,
     now_ns: u64,
     wall_ms: u64,
+    true_time: TrueTime,
 }
 
 #[derive(Debug)]
@@ -72,8 +73,13 @@ impl SimulatedRuntime {
             *process;
         let (voters, members) = (membership.voters.len(), membership.members.len());
         let status = NodeStatus { leader, term, cluster_time, voters, members };
-        *lock(&self.published) = Published { status, now_ns: now.0, wall_ms };
+        *lock(&self.published) =
+            Published { status, now_ns: now.0, wall_ms, true_time: process.true_time };
         self.applied.send_if_modified(|before| std::mem::replace(before, applied) != applied);
+    }
+
+    pub(super) fn true_time(&self) -> TrueTime {
+        lock(&self.published).true_time
     }
 
     pub(super) fn emit(&self, effect: TaskEffect) {

@@ -61,6 +61,7 @@ impl ServiceClients for Clients {
         let service = StoreService::start(client.node.clone(), waiters);
         lock(&self.services).insert(client.node.me().node, Arc::clone(&service));
         let at_node = Arc::new(AtNode { client: client.clone(), service, all: self });
+        client.repeat(&Arc::new(client.clone()), super::deadlines::check_expiry);
         client.repeat(&at_node, AtNode::write);
         client.repeat(&at_node, AtNode::pop);
         client.repeat(&at_node, AtNode::read_stream);
@@ -331,7 +332,7 @@ impl AtNode {
     }
 }
 
-fn batch(command: &str) -> Batch {
+pub(super) fn batch(command: &str) -> Batch {
     let args = command.split(' ').map(|arg| Bytes::from(arg.to_owned())).collect();
     Batch { commands: vec![CommandArgs(args)], ..Batch::default() }
 }

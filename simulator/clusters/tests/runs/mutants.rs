@@ -25,7 +25,7 @@ const RAFT_MUTANTS: &[(&str, BugKind, &str)] = &[
         --weights partition-leader=1,membership-change=2,triggered-fault=1,membership-burst=1"),
     ("b07", Safety, "--seed 1"),
     ("b08", Assertion, "--seed 30"),
-    ("b08b", Liveness, "--seed 55 --nodes 3 --clients 2 --think-time 200ms --delay-rate 0.1 --no-fifo \
+    ("b08b", Liveness, "--seed 95 --nodes 3 --clients 2 --think-time 200ms --delay-rate 0.1 --no-fifo \
         --no-majority-check --weights lost-vote=1"),
     ("b09", Safety, "--seed 16"),
     ("b10", Liveness, "--seed 2"),
@@ -33,7 +33,7 @@ const RAFT_MUTANTS: &[(&str, BugKind, &str)] = &[
         --weights reorder-node=1,transfer-storm=1,isolate-candidate=1"),
     ("b12", Liveness, "--seed 83"),
     ("b13", Liveness, "--seed 17"),
-    ("b14", Liveness, "--seed 8"),
+    ("b14", Liveness, "--seed 10"),
     ("b15", Liveness, "--seed 36 --nodes 3 --fault-interval 1s --clients 1 --think-time 3s --no-majority-check \
         --weights bit-rot=1"),
     ("b16", Safety, "--seed 1"),
@@ -43,7 +43,7 @@ const RAFT_MUTANTS: &[(&str, BugKind, &str)] = &[
     ("b19", Assertion, "--seed 130 --nodes 3 --clients 6 --think-time 40ms --reads-percent 0 --max-value-bytes 4 \
         --delay-rate 0.02 --no-fifo --no-majority-check \
         --weights reorder-node=1,transfer-storm=1,stale-ack=2,stale-heartbeat=1"),
-    ("b20", Safety, "--seed 59 --nodes 3 --weights partition-leader=1,partition-every-leader=1"),
+    ("b20", Safety, "--seed 88 --nodes 3 --weights partition-leader=1,partition-every-leader=1"),
     ("b21", Safety, "--seed 27 --nodes 1 --weights membership-change=1,membership-burst=1"),
     ("b22", Assertion, "--seed 1"),
     ("b23", Liveness, "--seed 2"),

@@ -27,6 +27,7 @@ fn watches_have_no_gaps_and_a_lock_has_one_holder() {
         "kv",
         6,
         &[
+            "checked_leases",
             "compacted_watches",
             "created_watches",
             "held_locks",
@@ -42,7 +43,11 @@ fn watches_have_no_gaps_and_a_lock_has_one_holder() {
 
 #[test]
 fn consumers_are_woken_and_no_task_is_kept_for_one_that_has_left() {
-    check("queue", 6, &["delivered_tasks", "disconnected_consumers", "reserved_tasks"]);
+    check(
+        "queue",
+        6,
+        &["checked_delays", "delivered_tasks", "disconnected_consumers", "reserved_tasks"],
+    );
 }
 
 #[test]
@@ -54,6 +59,7 @@ fn blocked_clients_subscribers_and_caches_miss_nothing() {
             "blocked_pops",
             "checked_barriers",
             "claimed_entries",
+            "expired_keys",
             "invalidations",
             "ordered_pops",
             "popped_items",

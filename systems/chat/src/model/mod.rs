@@ -44,6 +44,8 @@ pub struct Model {
     pub index: u64,
     /// The cluster time at which the current term began.
     pub term_start: ClusterTime,
+    /// True if new terms extend a node's timeout only once, as they do since format 15.
+    pub limits_grace: bool,
     /// The rooms, by name.
     pub rooms: BTreeMap<Bytes, Room>,
     /// The nicknames with their owners.
@@ -563,8 +565,10 @@ impl Model {
         let Some((_, session, last_report)) = self.nodes.get(&node).copied() else {
             return;
         };
+        let timeout_ns = NODE_TIMEOUT_MS * 1_000_000;
+        let latest_start = if self.limits_grace { last_report.0 + timeout_ns } else { u64::MAX };
         let deadline =
-            ClusterTime(last_report.max(self.term_start).0 + NODE_TIMEOUT_MS * 1_000_000);
+            ClusterTime(self.term_start.0.clamp(last_report.0, latest_start) + timeout_ns);
         if deadline > self.now {
             self.timers.insert((deadline, TimerEvent::CheckNode(node)));
             return;

@@ -258,7 +258,11 @@ pub(super) fn check_node(
     let Some(stored_node) = nodes::find(tables, node)? else {
         return Ok(());
     };
-    let term_start = ClusterTime(counters::get(tables, TERM_START)?);
+    let mut term_start = ClusterTime(counters::get(tables, TERM_START)?);
+    if tables.group_format()? >= kernel::lease::CARRIED_OVER_SINCE {
+        // All terms together add one timeout at most, or a dead node would stay as long as leaders keep failing.
+        term_start = term_start.min(after_ms(stored_node.last_report, NODE_TIMEOUT_MS));
+    }
     let deadline = after_ms(stored_node.last_report.max(term_start), NODE_TIMEOUT_MS);
     if deadline > now {
         return timers::add(tables, deadline, &TimerEvent::CheckNode(node));

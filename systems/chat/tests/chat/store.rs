@@ -18,6 +18,7 @@ impl Store {
     /// The chat in a group that writes this format.
     pub(crate) fn of_format(format: FormatVersion) -> Self {
         let mut model = Model::default();
+        model.limits_grace = format >= kernel::lease::CARRIED_OVER_SINCE;
         model.has_edits = format >= EDITS_SINCE;
         model.has_timed_epochs = format >= chat::TIMED_EPOCHS_SINCE;
         model.guards_history = format >= chat::GUARDED_HISTORY_SINCE;

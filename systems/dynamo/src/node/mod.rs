@@ -523,6 +523,7 @@ impl Node for Dynamo {
             Input::DiskStatus(status) => self.is_disk_full = status == LogDiskStatus::Full,
             // These are for nodes that replicate their log.
             Input::Fetched { .. }
+            | Input::WallClock { .. }
             | Input::SnapshotReady { .. }
             | Input::SnapshotSent { .. }
             | Input::SnapshotInstalled { .. } => {}

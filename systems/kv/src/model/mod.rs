@@ -45,6 +45,8 @@ pub struct Model {
     pub withdrawals: BTreeMap<(Bytes, u64), u64>,
     /// Cluster time.
     pub now: ClusterTime,
+    /// When the current term began.
+    pub term_start: ClusterTime,
     /// Users and roles.
     pub auth: Auth,
     /// The raised alarms.
@@ -61,6 +63,7 @@ impl Default for Model {
             history,
             compact_revision: None,
             leases,
+            term_start: ClusterTime(0),
             withdrawals: BTreeMap::new(),
             now: ClusterTime(0),
             auth: Auth::default(),
@@ -122,11 +125,13 @@ impl Model {
         }
     }
 
-    /// A new term begins: the time of every lease starts again.
-    pub fn begin_term(&mut self) {
-        for lease in self.leases.keys().copied().collect::<Vec<_>>() {
-            self.restart_lease(lease);
-        }
+    /// A new term begins.
+    pub const fn begin_term(&mut self) {
+        self.term_start = self.now;
+    }
+
+    fn lease_end(&self, (seconds, deadline): (u64, ClusterTime)) -> ClusterTime {
+        kernel::lease::end(deadline, core::time::Duration::from_secs(seconds), self.term_start)
     }
 
     /// Ends the leases that have expired.
@@ -134,7 +139,7 @@ impl Model {
         let mut deadline: Vec<(ClusterTime, LeaseId)> = self
             .leases
             .iter()
-            .map(|(lease, (_, deadline))| (*deadline, *lease))
+            .map(|(id, lease)| (self.lease_end(*lease), *id))
             .filter(|(deadline, _)| *deadline <= self.now)
             .collect();
         deadline.sort_by_key(|(deadline, lease)| (*deadline, lease.to_key()));
@@ -491,7 +496,8 @@ impl Model {
         let Some((granted, deadline)) = self.leases.get(&lease) else {
             return Response::TimeLeft { seconds: -1, granted: 0, keys: Vec::new(), revision };
         };
-        let seconds = (deadline.0.saturating_sub(self.now.0) / SECOND_NS).cast_signed();
+        let end = self.lease_end((*granted, *deadline));
+        let seconds = (end.0.saturating_sub(self.now.0) / SECOND_NS).cast_signed();
         let is_attached = |item: &&Item| with_keys && item.lease == lease;
         let keys = self.items.values().filter(is_attached).map(|item| item.key.clone()).collect();
         Response::TimeLeft { seconds, granted: *granted, keys, revision }

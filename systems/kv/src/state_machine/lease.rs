@@ -1,11 +1,11 @@
 //! Leases: when one ends, the keys that are attached to it are deleted.
 //!
-//! Leases are measured in cluster time, which leaders give to log entries. When a new term begins, the time of every
-//! lease starts again, since its owner may have been unable to reach a leader. This is taken into account only when a
-//! lease comes due, so that a new term needs no work.
+//! Leases are measured in cluster time, which leaders give to log entries. When a new term begins, a lease keeps its
+//! remaining time, and may get a [grace period](kernel::lease). Before format 15 its time started again. Both are taken
+//! into account only when a lease comes due, so that a new term needs no work.
 
 use alloc::vec::Vec;
-use core::cell::Cell;
+use core::{cell::Cell, time::Duration};
 
 use kernel::{ClusterTime, FatalError, FormatVersion, Tables, tables::WORK_MAX};
 
@@ -15,7 +15,7 @@ use crate::{
     item::LeaseId,
     response::Response,
     revision_writer::{RevisionWriter, reschedule},
-    store::{self, LEASE_TIMERS, Lease, ReadTables, TERM_START, leases},
+    store::{self, GRACE_START, LEASE_TIMERS, Lease, ReadTables, TERM_START, leases},
 };
 
 /// The minimum length of a lease, in seconds: it must outlast an election.
@@ -31,6 +31,12 @@ const EXPIRY_WORK_MAX: u64 = WORK_MAX / 16;
 const SPREAD_EXPIRY_FORMAT: FormatVersion = FormatVersion(6);
 
 const NS_PER_SECOND: u64 = 1_000_000_000;
+
+/// Records the start of a term.
+pub(super) fn begin_term(cluster_time: ClusterTime, tables: &mut Tables) -> Result<(), FatalError> {
+    let carries_over = tables.group_format()? >= kernel::lease::CARRIED_OVER_SINCE;
+    store::set_counter(tables, if carries_over { GRACE_START } else { TERM_START }, cluster_time.0)
+}
 
 /// Grants a lease.
 pub(super) fn grant(
@@ -100,14 +106,15 @@ pub(super) fn time_left(
     id: LeaseId,
     with_keys: bool,
     cluster_time: ClusterTime,
-    tables: &Tables,
+    tables: &mut Tables,
 ) -> Result<Response, FatalError> {
     let revision = store::revision(tables)?;
     let keys = if with_keys { leases::keys_of(tables, id)? } else { alloc::vec![] };
     let Some(lease) = leases::find(tables, id)? else {
         return Ok(Response::TimeLeft { seconds: -1, granted: 0, keys, revision });
     };
-    let left_ns = deadline(tables, lease)?.0.saturating_sub(cluster_time.0);
+    let deadline = deadline(tables, lease)?;
+    let left_ns = end(tables, lease, deadline)?.0.saturating_sub(cluster_time.0);
     let seconds = (left_ns / NS_PER_SECOND).cast_signed();
     Ok(Response::TimeLeft { seconds, granted: lease.seconds, keys, revision })
 }
@@ -129,6 +136,11 @@ pub(super) fn expire(
         let deadline = deadline(tables, lease)?;
         if deadline > cluster_time {
             reschedule(tables, id, lease, deadline)?;
+            continue;
+        }
+        let end = end(tables, lease, deadline)?;
+        if end > cluster_time {
+            leases::set_grace(tables, id, lease, end)?;
             continue;
         }
         let mut writer = RevisionWriter::begin(tables)?;
@@ -179,7 +191,18 @@ impl TimerScanStart {
     }
 }
 
-/// When a lease expires, with the start of the current term taken into account.
+/// When a lease with this deadline ends, after its grace period if it has one.
+fn end(
+    tables: &mut Tables,
+    lease: Lease,
+    deadline: ClusterTime,
+) -> Result<ClusterTime, FatalError> {
+    let start = tables.without_counting(|tables| store::counter(tables, GRACE_START))?;
+    let length = Duration::from_secs(lease.seconds);
+    Ok(start.map_or(deadline, |start| kernel::lease::end(deadline, length, ClusterTime(start))))
+}
+
+/// The deadline of a lease, which a restore or a term of an earlier format may have restarted.
 fn deadline(view: &impl ReadTables, lease: Lease) -> Result<ClusterTime, FatalError> {
     let term_start = store::counter(view, TERM_START)?.map_or(ClusterTime(0), ClusterTime);
     Ok(lease.deadline.max(add_seconds(term_start, lease.seconds)))

@@ -34,7 +34,7 @@ use crate::{
     command::Command,
     query::Query,
     response::{Invalid, Response},
-    store::{self, COUNTERS, TERM_START},
+    store::COUNTERS,
 };
 
 use lease::TimerScanStart;
@@ -67,9 +67,7 @@ impl StateMachine for KvMachine {
     ) -> Result<(), FatalError> {
         match entry.kind() {
             EntryKind::Command => {}
-            EntryKind::Noop => {
-                return store::set_counter(tables, TERM_START, entry.cluster_time().0);
-            }
+            EntryKind::Noop => return lease::begin_term(entry.cluster_time(), tables),
             EntryKind::Tick => {
                 lease::expire(entry.cluster_time(), &self.scan_start, tables)?;
                 return compact::remove_old_rows(entry.cluster_time(), tables);

@@ -23,8 +23,11 @@ pub(crate) const REMOVED_UP_TO: &[u8] = b"scrubbed";
 /// The row key up to which the previous versions of compacted changes have been removed.
 pub(crate) const TRIMMED_UP_TO: &[u8] = b"trimmed";
 
-/// The cluster time of the first entry of the current term.
+/// The cluster time at which all leases were last restarted: by a restore, or before format 15 by a new term.
 pub(crate) const TERM_START: &[u8] = b"term began";
+
+/// The cluster time at which the current term began, if leases kept their remaining time then.
+pub(crate) const GRACE_START: &[u8] = b"grace began";
 
 /// The auth revision, which grows with each change of users and roles.
 pub(crate) const AUTH_REVISION: &[u8] = b"auth revision";

@@ -28,9 +28,9 @@ pub(crate) const LEASE_TIMERS: TableId = TableId(22);
 pub(crate) struct Lease {
     /// Its length, in seconds.
     pub(crate) seconds: u64,
-    /// When it expires unless it is renewed. If a term begins later, it gets more time.
+    /// When it expires unless it is renewed. A new term may add a grace period.
     pub(crate) deadline: ClusterTime,
-    /// When its timer fires: at the deadline or earlier.
+    /// When its timer fires: at the deadline or earlier, or at the end of a grace period.
     pub(crate) timer: ClusterTime,
 }
 
@@ -73,6 +73,22 @@ pub(crate) fn set_deadline(
     lease: Lease,
 ) -> Result<(), FatalError> {
     assert!(lease.timer <= lease.deadline, "a timer may not fire after the deadline");
+    put_with_timer(tables, id, lease)
+}
+
+/// Moves the timer of a lease to the end of its grace period. The deadline stays, because it limits that period.
+pub(crate) fn set_grace(
+    tables: &mut Tables,
+    id: LeaseId,
+    lease: Lease,
+    end: ClusterTime,
+) -> Result<(), FatalError> {
+    tables.delete(LEASE_TIMERS, &timer_key(lease.timer, id))?;
+    tables.put(LEASE_TIMERS, &timer_key(end, id), &[])?;
+    put_with_timer(tables, id, Lease { timer: end, ..lease })
+}
+
+fn put_with_timer(tables: &mut Tables, id: LeaseId, lease: Lease) -> Result<(), FatalError> {
     let row = [lease.seconds, lease.deadline.0, lease.timer.0].map(u64::to_le_bytes);
     tables.put(LEASES, &id.to_key(), row.as_flattened())
 }

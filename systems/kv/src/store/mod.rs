@@ -29,8 +29,8 @@ use kernel::{DecodeError, FatalError};
 
 pub(crate) use changes::{CHANGES, Change};
 pub(crate) use counters::{
-    COMPACT_REVISION, COMPACTED_AT, COUNTERS, GUARDS, REMOVED_UP_TO, REVISION, TERM_START,
-    TRIMMED_UP_TO,
+    COMPACT_REVISION, COMPACTED_AT, COUNTERS, GRACE_START, GUARDS, REMOVED_UP_TO, REVISION,
+    TERM_START, TRIMMED_UP_TO,
 };
 pub(crate) use counters::{advance_auth_revision, auth_revision, set_token_key, token_key};
 pub(crate) use counters::{compact_revision, counter, revision, set_counter};

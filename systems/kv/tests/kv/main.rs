@@ -5,6 +5,7 @@ extern crate archipel_kv as kv;
 mod encoding;
 mod generator;
 mod key_history;
+mod leases;
 mod random;
 mod render;
 mod scripts;

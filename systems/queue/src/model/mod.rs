@@ -28,8 +28,12 @@ pub struct Model {
     pub now: ClusterTime,
     /// The wall-clock time, in milliseconds since 1970.
     pub wall_ms: u64,
-    /// When the current term began.
+    /// True if the group writes format 15: a new term sets the wall clock, and leases keep their remaining time.
+    pub carries_time_over: bool,
+    /// When the last term began before that.
     pub term_start: ClusterTime,
+    /// When the last term began after that.
+    pub grace_start: ClusterTime,
     /// The id of the task that was put last.
     pub last_task: TaskId,
     /// The tasks.
@@ -88,8 +92,8 @@ impl Model {
             Command::PutIgnoringFailed(put) => Ok(self.put(put, |state| !state.has_failed())),
             Command::SetClock { wall_ms } => {
                 let offset_ns = (wall_ms * 1_000_000).saturating_sub(self.now.0);
-                self.wall_clock_offset_ns = Some(offset_ns);
-                self.time_early_delays(offset_ns);
+                let known_ns = self.wall_clock_offset_ns.filter(|_| self.carries_time_over);
+                self.set_offset(offset_ns.max(known_ns.unwrap_or(0)));
                 Ok(Response::Done)
             }
             Command::Take(take) => Ok(self.take(take)),
@@ -152,7 +156,8 @@ impl Model {
             Command::Fail { error, .. } => self.fail(id, now, AttemptEnd::Failed, error),
             Command::Extend { lease_ms: requested_ms, .. } => {
                 let task = self.task(id);
-                if let State::Reserved { deadline, lease_ms, .. } = &mut task.state {
+                if let State::Reserved { deadline, lease_ms, grace_ns, .. } = &mut task.state {
+                    *grace_ns = 0;
                     *lease_ms = requested_ms.unwrap_or(*lease_ms).max(1);
                     *deadline = add_ms(now, *lease_ms);
                 }
@@ -280,7 +285,7 @@ impl Model {
         let lease_ms = lease_ms.unwrap_or(task.lease_ms).max(1);
         let deadline = add_ms(since, lease_ms);
         task.deliveries += 1;
-        task.state = State::Reserved { since, deadline, lease_ms, holder };
+        task.state = State::Reserved { since, deadline, lease_ms, holder, grace_ns: 0 };
         let task = task.clone();
         self.lifetime_counts(&task.queue).deliveries += 1;
         Delivery {

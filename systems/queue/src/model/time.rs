@@ -1,6 +1,7 @@
 //! The timers of the model, and the changes of state that several commands share.
 
 use alloc::{collections::BTreeMap, vec::Vec};
+use core::time::Duration;
 
 use bytes::Bytes;
 use kernel::ClusterTime;
@@ -30,8 +31,13 @@ enum Timer {
 
 impl Model {
     /// A new leader begins a term.
-    pub const fn begin_term(&mut self) {
-        self.term_start = self.now;
+    pub fn begin_term(&mut self) {
+        if self.carries_time_over {
+            self.grace_start = self.now;
+            self.set_offset(self.wall_ms * 1_000_000 - self.now.0);
+        } else {
+            self.term_start = self.now;
+        }
     }
 
     /// Fires all timers that are due, in order.
@@ -79,8 +85,9 @@ impl Model {
         tasks.chain(self.queues.iter().filter_map(of_queue)).chain(wall_clock_delay).min()
     }
 
-    /// Adds the delays that began before the queue knew the wall clock.
-    pub(super) fn time_early_delays(&mut self, offset_ns: u64) {
+    /// Sets the wall clock, and adds the delays that began before the queue knew it.
+    pub(super) fn set_offset(&mut self, offset_ns: u64) {
+        self.wall_clock_offset_ns = Some(offset_ns);
         if !core::mem::take(&mut self.has_early_delays) {
             return;
         }
@@ -103,13 +110,15 @@ impl Model {
     }
 
     fn fire_task_timer(&mut self, id: TaskId, fires_at: ClusterTime) {
-        let (now, term_start) = (self.now, self.term_start);
+        let (now, term_start, grace_start) = (self.now, self.term_start, self.grace_start);
         let task = self.task(id);
         match &mut task.state {
-            State::Reserved { deadline, lease_ms, .. } => {
-                let end = add_ms(term_start, (*lease_ms).min(crate::TERM_GRACE_MS)).max(fires_at);
+            State::Reserved { deadline, lease_ms, grace_ns, .. } => {
+                let restarted = add_ms(term_start, (*lease_ms).min(crate::TERM_GRACE_MS));
+                let due = restarted.max(ClusterTime(fires_at.0 - *grace_ns));
+                let end = kernel::lease::end(due, Duration::from_millis(*lease_ms), grace_start);
                 if end > now {
-                    *deadline = end;
+                    (*deadline, *grace_ns) = (end, end.0 - due.0);
                 } else {
                     self.fail(id, end, AttemptEnd::TimedOut, &Bytes::new());
                 }

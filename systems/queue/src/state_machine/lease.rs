@@ -72,8 +72,8 @@ pub(super) fn extend(
         panic!("a leased task must be reserved");
     };
     let lease_ms = requested_ms.unwrap_or(lease_ms).max(1);
-    let state =
-        State::Reserved { since, deadline: add_ms(cluster_time, lease_ms), lease_ms, holder };
+    let deadline = add_ms(cluster_time, lease_ms);
+    let state = State::Reserved { since, deadline, lease_ms, holder, grace_ns: 0 };
     store::replace(tables, id, &task, Task { state, ..task.clone() })?;
     Ok(Response::NewState(state))
 }

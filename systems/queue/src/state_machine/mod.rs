@@ -31,11 +31,7 @@ use crate::{
     failure::Invalid,
     query::Query,
     response::Response,
-    store::{
-        counters::{self, COUNTERS, TERM_START},
-        queues::SETTINGS,
-        timers,
-    },
+    store::{counters::COUNTERS, queues::SETTINGS, timers},
 };
 
 pub(crate) use put_take::ready_queues;
@@ -60,9 +56,10 @@ impl StateMachine for QueueMachine {
         responses: &mut AppliedResponses,
     ) -> Result<(), FatalError> {
         let cluster_time = entry.cluster_time();
+        time::follow_leader_clock(entry, tables)?;
         match entry.kind() {
             EntryKind::Command => {}
-            EntryKind::Noop => return counters::set_counter(tables, TERM_START, cluster_time.0),
+            EntryKind::Noop => return time::begin_term(cluster_time, tables),
             EntryKind::Tick => return time::run_due_timers(tables, cluster_time, TIMERS_PER_TICK),
             EntryKind::Configuration | EntryKind::Format => return Ok(()),
         }

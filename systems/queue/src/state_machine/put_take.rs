@@ -184,7 +184,7 @@ fn reserve(
     let deadline = add_ms(cluster_time, lease_ms);
     let mut after = task.clone();
     after.deliveries += 1;
-    after.state = State::Reserved { since: cluster_time, deadline, lease_ms, holder };
+    after.state = State::Reserved { since: cluster_time, deadline, lease_ms, holder, grace_ns: 0 };
     let after = store::replace(tables, id, task, after)?;
     Ok(Delivery {
         task: id,

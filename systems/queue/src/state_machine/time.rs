@@ -7,8 +7,10 @@
 //! Leases are measured in cluster time, which stands still while there is no leader, because their owners cannot reach
 //! one then. Delays end in cluster time or by the wall clock, whichever is earlier, because people mean the wall clock.
 
+use core::time::Duration;
+
 use bytes::Bytes;
-use kernel::{ClusterTime, FatalError, Tables};
+use kernel::{ClusterTime, Entry, EntryKind, FatalError, Tables, lease, wall_clock};
 
 use super::{connections, queues};
 use crate::{
@@ -17,7 +19,7 @@ use crate::{
     response::Response,
     store::{
         self, ForgetReason, ReadTables, attempts,
-        counters::{self, TERM_START, WALL_CLOCK_OFFSET},
+        counters::{self, GRACE_START, TERM_START, WALL_CLOCK_OFFSET},
         tasks,
         timers::{self, TimerEvent, TimerKind},
     },
@@ -50,17 +52,52 @@ pub(super) fn run_due_timers(
     Ok(())
 }
 
-/// Sets the wall clock, and adds timers for early delays. Delays that have ended by it are found by the next tick,
-/// which follows at once.
+/// Records the start of a term. It is taken into account when a lease comes due, so that a new term needs no work.
+pub(super) fn begin_term(cluster_time: ClusterTime, tables: &mut Tables) -> Result<(), FatalError> {
+    let carries_over = tables.group_format()? >= lease::CARRIED_OVER_SINCE;
+    counters::set_counter(
+        tables,
+        if carries_over { GRACE_START } else { TERM_START },
+        cluster_time.0,
+    )
+}
+
+/// Sets the wall clock if the entry has the leader's time. Other ticks add the timers that early delays still lack.
+pub(super) fn follow_leader_clock(entry: &Entry, tables: &mut Tables) -> Result<(), FatalError> {
+    if let Some(wall_ms) = wall_clock::of_leader(entry, tables)? {
+        set_offset(offset_ns(wall_ms, entry.cluster_time()), tables)?;
+    } else if entry.kind() == EntryKind::Tick
+        && tables.group_format()? >= wall_clock::IN_LOG_SINCE
+        && let Some(offset_ns) = counters::find(tables, WALL_CLOCK_OFFSET)?
+    {
+        store::time_early_delays(tables, offset_ns)?;
+    }
+    Ok(())
+}
+
+/// Sets the wall clock by a command.
 pub(super) fn set_clock(
     wall_ms: u64,
     cluster_time: ClusterTime,
     tables: &mut Tables,
 ) -> Result<Response, FatalError> {
-    let offset_ns = wall_ms.saturating_mul(NS_PER_MS).saturating_sub(cluster_time.0);
+    let mut offset_ns = offset_ns(wall_ms, cluster_time);
+    if tables.group_format()? >= wall_clock::IN_LOG_SINCE {
+        // The command was sent before the upgrade ended, and may have waited for long.
+        offset_ns = offset_ns.max(counters::counter(tables, WALL_CLOCK_OFFSET)?);
+    }
+    set_offset(offset_ns, tables).map(|()| Response::Done)
+}
+
+const fn offset_ns(wall_ms: u64, cluster_time: ClusterTime) -> u64 {
+    wall_ms.saturating_mul(NS_PER_MS).saturating_sub(cluster_time.0)
+}
+
+/// Stores how far the wall clock is ahead, and adds timers for early delays. Delays that have ended by it are found by
+/// the next tick, which follows at once.
+fn set_offset(offset_ns: u64, tables: &mut Tables) -> Result<(), FatalError> {
     counters::set_counter(tables, WALL_CLOCK_OFFSET, offset_ns)?;
-    store::time_early_delays(tables, offset_ns)?;
-    Ok(Response::Done)
+    store::time_early_delays(tables, offset_ns)
 }
 
 /// Fires one timer. Returns the work that it took.
@@ -125,8 +162,9 @@ fn fire_task_timer(
 ) -> Result<Option<Task>, FatalError> {
     let mut after = task.clone();
     match task.state {
-        State::Reserved { since, lease_ms, holder, .. } => {
-            let deadline = lease_end(tables, fires_at, lease_ms)?;
+        State::Reserved { since, lease_ms, holder, grace_ns, .. } => {
+            let due = ClusterTime(fires_at.0.saturating_sub(grace_ns));
+            let (deadline, grace_ns) = lease_end(tables, due, lease_ms)?;
             if deadline <= cluster_time {
                 return fail_attempt(
                     tables,
@@ -138,7 +176,7 @@ fn fire_task_timer(
                 )
                 .map(Some);
             }
-            after.state = State::Reserved { since, deadline, lease_ms, holder };
+            after.state = State::Reserved { since, deadline, lease_ms, holder, grace_ns };
         }
         State::Ready | State::Delayed { .. } if task.expires == Some(fires_at) => {
             after.state = expired_state(tables, task, fires_at)?;
@@ -153,15 +191,19 @@ fn fire_task_timer(
     store::replace(tables, id, task, after).map(Some)
 }
 
-/// The end of a lease whose deadline was `due`, with the start of the current term taken into account. This happens
-/// only when the lease comes due, so that a new term needs no work.
+/// The end of a lease whose deadline was `due`, with the start of the current term taken into account, and how many
+/// nanoseconds of it are a grace period.
 fn lease_end(
-    view: &impl ReadTables,
+    tables: &mut Tables,
     due: ClusterTime,
     lease_ms: u64,
-) -> Result<ClusterTime, FatalError> {
-    let term_start = ClusterTime(counters::counter(view, TERM_START)?);
-    Ok(due.max(add_ms(term_start, lease_ms.min(TERM_GRACE_MS))))
+) -> Result<(ClusterTime, u64), FatalError> {
+    let term_start = ClusterTime(counters::counter(tables, TERM_START)?);
+    let grace_start = tables.without_counting(|tables| counters::find(tables, GRACE_START))?;
+    let length = Duration::from_millis(lease_ms);
+    let due = due.max(add_ms(term_start, lease_ms.min(TERM_GRACE_MS)));
+    let end = grace_start.map_or(due, |start| lease::end(due, length, ClusterTime(start)));
+    Ok((end, end.0 - due.0))
 }
 
 /// Ends the current attempt as failed at `at`. The task is retried, or becomes a dead letter.

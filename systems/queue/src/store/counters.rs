@@ -14,11 +14,13 @@ pub(crate) const LAST_TASK: &[u8] = b"last task";
 /// How many fencing tokens restores have skipped, see `backup.rs`.
 pub(crate) const TOKEN_OFFSET: &[u8] = b"token offset";
 
-/// The cluster time of the first entry of the current term.
+/// The cluster time at which the last term began that restarted leases, as all did before format 15.
 pub(crate) const TERM_START: &[u8] = b"term began";
 
-/// How far the wall clock is ahead of cluster time, in nanoseconds. It is set by
-/// [`Command::SetClock`](crate::Command::SetClock).
+/// The cluster time at which the current term began, if leases kept their remaining time then.
+pub(crate) const GRACE_START: &[u8] = b"grace began";
+
+/// How far the wall clock is ahead of cluster time, in nanoseconds.
 pub(crate) const WALL_CLOCK_OFFSET: &[u8] = b"wall ahead";
 
 /// The counter with this name; 0 if it was never set.

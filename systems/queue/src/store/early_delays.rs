@@ -1,6 +1,6 @@
 //! Delays that began before the queue knew the wall clock: in the first moments of a cluster, or before an upgrade from
 //! the first release. They have no timer by the wall clock, so an outage would prolong them. Each time the wall clock
-//! is set, some of them get one.
+//! is set, and since format 15 with each tick, some of them get one.
 
 use kernel::{ClusterTime, FatalError, FormatVersion, Tables, tables::successor, wall_clock};
 

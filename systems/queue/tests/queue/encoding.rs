@@ -302,7 +302,13 @@ fn responses_to_commands_keep_their_bytes() {
 #[test]
 fn states_keep_their_bytes() {
     let (at, delete_at) = (ClusterTime(1), ClusterTime(2));
-    let reserved = |holder| State::Reserved { since: at, deadline: delete_at, lease_ms: 3, holder };
+    let reserved = |holder| State::Reserved {
+        since: at,
+        deadline: delete_at,
+        lease_ms: 3,
+        holder,
+        grace_ns: 0,
+    };
     assert_encoding(&Response::NewState(State::Ready), "0301");
     assert_encoding(&Response::NewState(State::Delayed { until: at }), "03020100000000000000");
     assert_encoding(

@@ -20,8 +20,14 @@ fn state_machine_and_model_always_agree() {
         let upgrade_at = generator.rng.below(2 * STEPS);
         for step in 0..STEPS {
             if step == upgrade_at {
-                store.upgrade(FormatVersion::LATEST);
+                store.upgrade(FormatVersion(14));
                 model.has_early_delays = true;
+            }
+            if step == upgrade_at + STEPS / 8 {
+                store.upgrade(FormatVersion::LATEST);
+                model.carries_time_over = true;
+                store.apply_entry(EntryKind::Noop, &[]).expect("a new term may not fail");
+                model.begin_term();
             }
             pass_time(&mut generator, &mut store, &mut model);
             if generator.rng.ratio(1, 3) {

@@ -56,7 +56,8 @@ fn each_task_is_listed_once_in_its_state() {
     for seed in 0..SEEDS {
         let mut generator = Generator::new(seed);
         let mut store = Store::of_format(FormatVersion::LATEST);
-        let mut model = Model { wall_ms: store.wall_ms(), ..Model::default() };
+        let mut model =
+            Model { wall_ms: store.wall_ms(), carries_time_over: true, ..Model::default() };
         model.has_early_delays = true;
         for _ in 0..STEPS {
             store.wait_ms(generator.rng.below(300));

@@ -1,7 +1,7 @@
 //! Delays and waiting times when no node has run for a while: the wall clock goes on, and cluster time stands still.
 
 use bytes::Bytes;
-use kernel::FormatVersion;
+use kernel::{EntryKind, FormatVersion};
 use queue::{
     Command, LeaseOwner, PRIORITY_LOW, PRIORITY_NORMAL, Put, Query, Response, Schedule, State,
     Take, TaskId, has_early_delays, oldest_ready,
@@ -140,7 +140,7 @@ const YEAR_MS: u64 = 365 * 86_400_000;
 /// The log of an earlier version can contain such a time.
 #[test]
 fn a_clock_that_is_centuries_ahead_neither_stops_the_queue_nor_ends_delays() {
-    for format in [FormatVersion(13), FormatVersion::LATEST] {
+    for format in [FormatVersion(13), FormatVersion(14)] {
         let mut store = Store::of_format(format);
         set_clock(&mut store, 0);
         store.apply(&put(Schedule::AfterMs(60_000), PRIORITY_NORMAL));
@@ -171,4 +171,41 @@ fn a_delay_that_began_without_a_plausible_clock_does_not_end_when_the_clock_is_s
     set_clock(&mut store, 0);
     store.run_ticks();
     assert_eq!((ready(&store), ready_in_ms(&store, 1)), (0, 60_000));
+}
+
+/// A term begins after the nodes were down for so long.
+fn begin_term(store: &mut Store, down_ms: u64) {
+    store.wall_start_ms += down_ms;
+    store.apply_entry(EntryKind::Noop, &[]).unwrap();
+}
+
+#[test]
+fn the_first_entry_of_a_term_sets_the_clock_and_no_late_command_sets_it_back() {
+    let mut store = Store::of_format(FormatVersion::LATEST);
+    begin_term(&mut store, 0);
+    let late = Command::SetClock { wall_ms: store.wall_ms() };
+    store.apply(&put(Schedule::AfterMs(12_000), PRIORITY_NORMAL));
+    begin_term(&mut store, 10_000);
+    store.apply(&late);
+    store.apply(&put(Schedule::AfterMs(8000), PRIORITY_NORMAL));
+    begin_term(&mut store, 0);
+    assert_eq!([1, 2].map(|task| ready_in_ms(&store, task)), [2000, 8000]);
+}
+
+#[test]
+fn a_lease_ends_after_one_grace_period_however_often_the_leader_changes() {
+    for (format, expected_s) in [(FormatVersion(14), None), (FormatVersion::LATEST, Some(11))] {
+        let mut store = Store::of_format(format);
+        store.apply(&put(Schedule::AtOnce, PRIORITY_NORMAL));
+        let task = TaskId(1);
+        store.apply(&Command::TakeTask { task, lease_ms: Some(8000), holder: None });
+        let end_s = (1..=30).find(|_| {
+            begin_term(&mut store, 300);
+            store.wait_ms(1000);
+            store.run_ticks();
+            store.check();
+            matches!(store.query(&Query::Get { task }), Response::Found(it) if it.task.timeouts > 0)
+        });
+        assert_eq!(end_s, expected_s);
+    }
 }

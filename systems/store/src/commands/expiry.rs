@@ -194,7 +194,9 @@ pub(super) fn ttl(context: &mut CommandContext<'_, '_>) -> CommandResult {
         context.reply.integer(-1);
         return Ok(());
     };
-    let (name, now) = (context.name(), context.keyspace.now);
+    let (name, keyspace) = (context.name(), &context.keyspace);
+    // In a stale read, the wall clock of `keyspace.now` is later than its cluster time.
+    let now = Now::new(keyspace.now.cluster_time, keyspace.tables.metadata.wall_ahead_ns);
     let ms = match (expiry, name.ends_with("time")) {
         (_, false) => context.keyspace.reported_now().ms_until(expiry).max(0),
         (Expiry::Wall { ms }, true) => ms.cast_signed(),

@@ -42,6 +42,7 @@ pub(super) fn time(context: &mut CommandContext<'_, '_>) -> CommandResult {
         0 => 0,
         ahead_ns => keyspace.reported_time.0.saturating_add(ahead_ns) / 1000,
     };
+    let us = us.max(keyspace.node_wall_us);
     context.reply.list(2);
     context.reply.bulk(format!("{}", us / 1_000_000).as_bytes());
     context.reply.bulk(format!("{}", us % 1_000_000).as_bytes());

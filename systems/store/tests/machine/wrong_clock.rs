@@ -1,6 +1,6 @@
-//! A store whose wall clock was centuries ahead, as the log of an earlier version can say.
+//! A store whose wall clock is behind after an outage, or centuries ahead, as the log of an earlier version can say.
 
-use kernel::{FormatVersion, StateMachine};
+use kernel::{EntryKind, FormatVersion, StateMachine};
 use store::Command;
 
 use crate::replica::Replica;
@@ -34,5 +34,23 @@ fn an_entry_that_was_delivered_in_the_far_future_can_be_claimed() {
         assert!(replica.run("xpending stream group idle 60000 - + 1").contains("first"));
         assert!(replica.run(claim).contains("value"), "{claim}");
         assert!(!replica.run(claim).contains("value"), "{claim}");
+    }
+}
+
+#[test]
+fn the_first_entry_of_a_term_sets_the_clock_and_no_late_command_sets_it_back() {
+    for (format, expected) in
+        [(FormatVersion(14), "$1\r\n1\r\n"), (FormatVersion::LATEST, "$-1\r\n")]
+    {
+        let mut replica = Replica::new(format);
+        let wall_ms = replica.wall_ms();
+        replica.run(&format!("set token 1 pxat {}", wall_ms + 60_000));
+        replica.run("set lock 1 ex 60");
+        replica.wall_start_ms += 7_200_000;
+        replica.apply_entry(EntryKind::Noop, &[]).unwrap();
+        assert_eq!(replica.run_read_only("get token"), expected);
+        replica.apply(&Command::Clock { wall_ms });
+        assert_eq!(replica.run("getex token ex 60"), expected);
+        assert_eq!(replica.run("ttl lock"), ":60\r\n");
     }
 }

@@ -1,0 +1,115 @@
+//! The leader's clocks in the log, so that no request is decided with an outdated time.
+//!
+//! Cluster time stands still without a leader, so its distance to the time of day changes with each term. The first
+//! entry of a term therefore has both. If the wall clock is set or the machine was suspended, a tick has them again.
+//! Commands come after such an entry, and reads wait until it is applied.
+//!
+//! A read sees the time of the last applied entry. If a tick is overdue, as after a pause of the process, the read
+//! would see what has expired, so it waits for a recent entry.
+//!
+//! A replica that gets no [`Input::WallClock`](kernel::Input::WallClock), as in a figure, does none of this.
+
+use alloc::vec;
+use core::time::Duration;
+
+use kernel::{ClusterTime, DiskSpace, Entry, EntryKind, Index, wall_clock::is_plausible};
+
+use crate::{image::image, leader::NewEntry, node::Raft};
+
+/// How far the time of day in the log may differ from the leader's wall clock.
+pub const WALL_CLOCK_ERROR_MAX: Duration = Duration::from_millis(50);
+
+/// How long after a deadline a read may still be served without the tick. Without this margin, most reads would wait
+/// for the disk while keys expire.
+pub const READ_LAG_MAX: Duration = Duration::from_millis(100);
+
+/// The wall clock of this replica, as the time of day at `Instant(0)` in nanoseconds.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct WallClock {
+    /// The last reading.
+    start_ns: Option<u64>,
+    /// The last reading that this replica has put into the log as a leader, and that entry.
+    logged_ns: u64,
+    pub(crate) logged_at: Index,
+}
+
+impl Raft {
+    pub(crate) fn on_wall_clock(&mut self, start_ns: u64) {
+        self.wall_clock.start_ns = Some(start_ns);
+        if self.leader_state().is_some() && self.has_clock_moved() {
+            self.schedule_work();
+        }
+    }
+
+    /// The time of day in milliseconds; 0 if it is unknown or absurd. An absurd time would end all delays and expire
+    /// all keys with a date, so the state machine goes on from the last plausible one.
+    pub(crate) fn wall_ms(&self) -> u64 {
+        let wall_ms = self.wall_clock.start_ns.map(|ns| ns.saturating_add(self.now.0) / 1_000_000);
+        wall_ms.filter(|wall_ms| is_plausible(*wall_ms)).unwrap_or(0)
+    }
+
+    fn has_clock_moved(&self) -> bool {
+        let WallClock { start_ns, logged_ns, .. } = self.wall_clock;
+        start_ns
+            .is_some_and(|ns| Duration::from_nanos(ns.abs_diff(logged_ns)) > WALL_CLOCK_ERROR_MAX)
+            && self.wall_ms() > 0
+    }
+
+    /// Records that the last entry of the log has the time of day.
+    pub(crate) const fn mark_clock_logged(&mut self) {
+        if let Some(start_ns) = self.wall_clock.start_ns {
+            self.wall_clock.logged_ns = start_ns;
+            self.wall_clock.logged_at = self.log.last().index;
+        }
+    }
+
+    /// Appends a tick with the time of day, if that in the log is no longer right.
+    pub(crate) fn log_moved_clock(&mut self) {
+        if self.has_clock_moved() {
+            self.append_tick(self.wall_ms());
+            self.mark_clock_logged();
+        }
+    }
+
+    fn append_tick(&mut self, wall_ms: u64) {
+        let new_entry = NewEntry { wall_ms, ..NewEntry::of(EntryKind::Tick) };
+        let tick = self.make_entry(new_entry, &[], self.log.last().index.next());
+        self.append(None, vec![tick]);
+    }
+
+    /// The entry that reads need for the right time: 0 if the committed ones are enough. Appends a tick if the log has
+    /// no recent entry. `None` if no read can start yet.
+    pub(crate) fn prepare_time_for_reads(&mut self) -> Option<Index> {
+        if self.wall_clock.start_ns.is_none() || self.lacks_space_for_ticks() {
+            return Some(Index(0));
+        }
+        if self.has_clock_moved() || self.applied < self.wall_clock.logged_at {
+            return None;
+        }
+        let (leader_state, commit) = (self.leader_state()?, self.hard_state.commit);
+        let now = leader_state.cluster_time(self.now);
+        let is_old = |time: ClusterTime| time.after(READ_LAG_MAX) < now;
+        let last_committed = || self.log.cached_range(commit, commit)?.next();
+        // Entries that are not applied yet may have deadlines too.
+        let may_be_overdue = self.next_deadline.is_some_and(is_old)
+            || self.applied < commit
+                && last_committed().map(Entry::cluster_time).is_none_or(is_old);
+        if !may_be_overdue {
+            return Some(Index(0));
+        }
+        if is_old(self.log.last_cluster_time()) {
+            if leader_state.transfer.is_some() {
+                return None;
+            }
+            self.append_tick(0);
+        }
+        Some(self.log.last().index)
+    }
+
+    /// True if a tick may never be committed. Reads must go on while disks are full, so they do not wait for one.
+    pub(crate) fn lacks_space_for_ticks(&self) -> bool {
+        self.disk_full || self.effective_space() == DiskSpace::Scarce
+    }
+}
+
+image!(struct WallClock { start_ns, logged_ns, logged_at });

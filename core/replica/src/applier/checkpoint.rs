@@ -1,0 +1,46 @@
+//! Checkpoints of cluster time. A new leader continues from the last entry, so the time since then is lost, and each
+//! lease or time to live would grow by it. While a deadline is pending, an idle log therefore gets ticks.
+
+use core::time::Duration;
+
+use kernel::ClusterTime;
+
+/// The shortest and the longest time without an entry.
+const INTERVAL_MIN: Duration = Duration::from_millis(500);
+const INTERVAL_MAX: Duration = Duration::from_secs(5);
+
+/// Between these limits, a change of leader delays a deadline by one part in this many of its remaining time.
+const PARTS: u64 = 16;
+
+/// When the next tick is needed, for `deadline` or as a checkpoint. The last entry was made at `now`.
+pub(super) fn next_tick(
+    deadline: ClusterTime,
+    now: ClusterTime,
+    term_start: ClusterTime,
+) -> ClusterTime {
+    let part_ns = deadline.0.saturating_sub(now.0) / PARTS;
+    // A term begins with short intervals, so that time also passes while each leader fails after a second or two.
+    let interval = Duration::from_nanos(part_ns.min(now.0.saturating_sub(term_start.0)));
+    deadline.min(now.after(interval.clamp(INTERVAL_MIN, INTERVAL_MAX)))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::{ClusterTime, next_tick};
+
+    #[test]
+    fn checkpoints_are_frequent_before_a_deadline_and_in_a_new_term() {
+        let at = |ms: u64| ClusterTime(ms * 1_000_000);
+        for (deadline, term_start, expected) in [
+            (59_000, 0, 59_000),
+            (60_100, 0, 60_100),
+            (64_000, 0, 60_500),
+            (92_000, 0, 62_000),
+            (900_000, 0, 65_000),
+            (900_000, 60_000, 60_500),
+            (900_000, 59_000, 61_000),
+        ] {
+            assert_eq!(next_tick(at(deadline), at(60_000), at(term_start)), at(expected));
+        }
+    }
+}
