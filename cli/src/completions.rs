@@ -8,7 +8,7 @@ use command::exit::{CommandResult, Exit};
 #[derive(Args, Debug)]
 #[command(after_help = "\
 Examples:
-  source <(archipel completions bash)
+  eval \"$(archipel completions bash)\"
   archipel completions bash | sudo tee /etc/bash_completion.d/archipel
   archipel completions zsh > \"${fpath[1]}/_archipel\"
   archipel completions fish > ~/.config/fish/completions/archipel.fish")]
@@ -36,7 +36,8 @@ _archipel_or_members() {
         *) _archipel "$@" ;;
     esac
 }
-complete -F _archipel_or_members -o nosort archipel
+# The bash of macOS is older than the option nosort.
+complete -F _archipel_or_members -o nosort archipel 2>/dev/null || complete -F _archipel_or_members archipel
 "#;
 
 /// Prints the completion script.

@@ -19,11 +19,13 @@ use crate::{course_progress::CourseProgress, learn};
 #[derive(Args, Debug)]
 #[command(after_help = "\
 Examples:
-  archipel exercise                      lists labs and exercises
-  archipel exercise frozen-leader        shows one
-  archipel exercise frozen-leader 2      checks your answer
+  archipel exercise
+  archipel exercise frozen-leader
+  archipel exercise frozen-leader 2
   archipel exercise someone-elses-task --actions 1000:write:0@1,1700:pause:1
-                                         checks if these faults break anything")]
+
+The first command lists labs and exercises, the second shows one, and the third checks your answer. The last checks \
+whether these faults break anything.")]
 pub(crate) struct ExerciseOptions {
     /// The exercise; without it, all are listed.
     name: Option<String>,

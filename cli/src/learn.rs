@@ -34,9 +34,15 @@ Examples:
   archipel learn
   archipel learn --lang fr
   archipel learn queue-labs/echo
-  archipel learn --examples examples    writes the programs of the pages
-  archipel learn --compose linux        writes a container for the lessons
-  archipel learn --out site             writes the course for any web server")]
+
+Write the programs of the pages:
+  archipel learn --examples examples
+
+Write a container for the lessons:
+  archipel learn --compose linux
+
+Write the course for any web server:
+  archipel learn --out site")]
 pub(crate) struct LearnOptions {
     /// The page to open, such as queue-labs/echo.
     #[arg(value_name = "PAGE", conflicts_with = "out")]

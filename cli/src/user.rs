@@ -30,7 +30,7 @@ const HEADER: &str =
 #[derive(Debug, Subcommand)]
 #[command(after_help = "\
 Examples:
-  archipel user role mailers write:mail* read:done
+  archipel user role mailers 'write:mail*' read:done
   ARCHIPEL_PASSWORD=... archipel user add ann mailers
   archipel user add worker1 mailers --certificate
   archipel user remove ann")]

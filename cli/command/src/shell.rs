@@ -13,7 +13,8 @@ fn is_plain(word: &str, punctuation: &str) -> bool {
 }
 
 fn quote_for_posix(word: &str) -> String {
-    if is_plain(word, "-_./,:=+@%") {
+    // zsh replaces `=name` by the path of that program.
+    if is_plain(word, "-_./,:=+@%") && !word.starts_with('=') {
         return word.to_owned();
     }
     format!("'{}'", word.replace('\'', r"'\''"))
@@ -59,6 +60,7 @@ mod tests {
             ("./a.py", "./a.py", "./a.py"),
             ("", "''", r#""""#),
             (r"..\ann", r"'..\ann'", r"..\ann"),
+            ("=a", "'=a'", "=a"),
             ("a,b", "a,b", r#""a,b""#),
             (r"C:\my labs", r"'C:\my labs'", r#""C:\my labs""#),
             ("it's $HOME", r"'it'\''s $HOME'", "'it''s $HOME'"),

@@ -50,9 +50,15 @@ const STORE_PORT_OFFSET: u16 = 31;
 #[command(after_help = "\
 Examples:
   archipel shop
-  archipel shop --mode rpc          the shop calls the bank and waits
-  archipel shop --mode actors       messages are lost, late or duplicated
-  archipel shop --mode single-log   the shop and the bank share a log")]
+
+The shop calls the bank and waits:
+  archipel shop --mode rpc
+
+Messages are lost, late or duplicated:
+  archipel shop --mode actors
+
+The shop and the bank share a log:
+  archipel shop --mode single-log")]
 pub struct ShopOptions {
     /// How the shop and the bank communicate.
     #[arg(long, alias = "by", value_enum, default_value_t = Mode::Saga)]

@@ -16,8 +16,12 @@ use crate::send_once::send;
 #[command(after_help = "\
 Examples:
   archipel dynamo put color red
-  archipel dynamo put color blue --blind      keeps red as a sibling
-  archipel dynamo put color green -w 1        is fast, and less safe")]
+
+Keep red as a sibling:
+  archipel dynamo put color blue --blind
+
+Write faster, and less safely:
+  archipel dynamo put color green -w 1")]
 pub(crate) struct PutOptions {
     /// The key.
     key: String,

@@ -1,9 +1,13 @@
 # The course's container: a Linux with bash, archipel, Python and Node. Only this machine reaches its ports.
 #
-#   docker compose run --rm --service-ports course    opens a terminal, or runs the command that follows
-#   docker compose exec course bash                   opens another terminal in that container
-#   docker compose up                                 serves the book; open the address that it prints
-#   docker compose down --volumes                     deletes your files in the container, and your progress
+# Open a terminal, or run the command that you append:
+#   docker compose run --rm --service-ports course
+# Open another terminal in that container:
+#   docker compose exec course bash
+# Serve the book, at the address that this prints:
+#   docker compose up
+# Delete your files in the container, and your progress:
+#   docker compose down --volumes
 
 x-course: &course
   build: .

@@ -63,7 +63,9 @@ pub(crate) struct PromoteOptions {
 #[command(after_help = "\
 Examples:
   archipel member remove node4
-  archipel member remove node2 --lost    a node of dynamo whose machine is gone")]
+
+Remove a node of dynamo whose machine is gone:
+  archipel member remove node2 --lost")]
 pub(crate) struct RemoveOptions {
     /// The member, by name or id.
     member: String,

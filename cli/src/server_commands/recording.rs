@@ -25,9 +25,10 @@ pub(crate) fn load_recording(options: &RecordingOptions) -> CommandResult<Option
             println!(
                 "{}",
                 adapt(&format!(
-                    "Saved to {}: {}. `archipel play --recording {0}` shows them. They contain data of all users.",
+                    "Saved to {}: {}. `archipel play --recording {}` shows them. They contain data of all users.",
                     folder.display(),
-                    names.join(", ")
+                    names.join(", "),
+                    command::shell::quote(&folder.to_string_lossy())
                 ))
             );
             return Ok(None);

@@ -32,7 +32,9 @@ const ACKS: [&str; 3] = ["leader", "majority", "all"];
 Examples:
   archipel bench redis levels
   archipel bench redis levels --reads strong,eventual --duration 10s
-  archipel bench redis levels --delay 100ms    starts its own three nodes")]
+
+Start three nodes with a delay between them, and measure those:
+  archipel bench redis levels --delay 100ms")]
 pub(crate) struct LevelsOptions {
     /// The consistency levels of the reads: strong (linearizable), session (sees what this client has written or read),
     /// bounded=DURATION (at most so stale) or eventual (the node's own copy).

@@ -1,7 +1,9 @@
 //! Measures how long it takes to clone a replica, on the thread that runs it, and to record an input.
 //!
+//! This command prints the figures:
+//!
 //! ```text
-//! cargo test --release -p archipel-raft --test copies -- --ignored --nocapture     prints the figures
+//! cargo test --release -p archipel-raft --test copies -- --ignored --nocapture
 //! ```
 
 use std::{

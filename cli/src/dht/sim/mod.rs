@@ -31,7 +31,9 @@ Examples:
   archipel bench dht
   archipel bench dht --nodes 10,100,1000,10000 --svg growth.svg
   archipel bench dht --hostile 20 --paths 1,2,4,8
-  archipel sim --system dht      small networks from many seeds, with checks")]
+
+Check small networks from many seeds:
+  archipel sim --system dht")]
 pub(crate) struct DhtSimOptions {
     /// The number of nodes, including hostile ones.
     #[arg(long, alias = "node-count", value_name = "LIST", default_value = "1000", value_delimiter = ',',

@@ -38,13 +38,19 @@ const PART: &str = "Part of the check";
 #[derive(Args, Clone, Debug)]
 #[command(after_help = "\
 Examples:
-  archipel lab check                      in the folder of a lab
-  archipel lab check --watch              again after every save
-  archipel lab check --play               shows the failure in the browser
-  archipel lab check --verbose --of n1    what n1 got and did, up to the failure
   archipel lab check --lab raft-log ../raft-vote/main.py
   archipel lab check --lab pay-once --csv grades.csv submissions.zip
-  archipel lab check ./extra-lab          checks a teacher's lab itself
+
+In the folder of a lab, check once, or again after every save:
+  archipel lab check
+  archipel lab check --watch
+
+Show the failure in the browser, or list what n1 got and did before it:
+  archipel lab check --play
+  archipel lab check --verbose --of n1
+
+Check a teacher's lab itself:
+  archipel lab check ./extra-lab
 
 Exit codes:
   0  everything has passed

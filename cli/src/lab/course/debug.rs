@@ -29,11 +29,17 @@ use super::{LanguageOption, check, folder, grade::Check};
 #[derive(Args, Debug)]
 #[command(after_help = "\
 Examples:
-  archipel lab debug                      the first failure of the check
   archipel lab debug --scene lost-reply --turn 2
   archipel lab debug --seed 3 --of n1
-  archipel lab debug --editor             then press F5 in VS Code
-  archipel lab debug --again              the same inputs, after an edit")]
+
+Debug the first failure of the check:
+  archipel lab debug
+
+Run this, and then press F5 in VS Code:
+  archipel lab debug --editor
+
+Use the same inputs after an edit:
+  archipel lab debug --again")]
 pub(crate) struct DebugOptions {
     /// The folder of a lab, or a program.
     #[arg(value_name = "PATH", default_value = ".")]

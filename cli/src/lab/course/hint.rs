@@ -23,9 +23,11 @@ use crate::{course_progress::CourseProgress, lab::program_options::quote};
 #[derive(Args, Debug)]
 #[command(after_help = "\
 Examples:
-  archipel lab hint                in the folder of a lab
   archipel lab hint pay-once --number 1
-  archipel lab hint raft-log --rule log-matching")]
+  archipel lab hint raft-log --rule log-matching
+
+In the folder of a lab:
+  archipel lab hint")]
 pub(crate) struct HintOptions {
     /// The lab. By default, it is that of the current folder.
     #[arg(value_name = "LAB", id = "lab")]

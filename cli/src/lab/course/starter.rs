@@ -50,7 +50,9 @@ Examples:
   archipel lab new echo --python
   archipel lab new raft-vote --typescript --dir my-raft
   archipel lab new durable-queue --from work-queue
-  archipel lab new ./extra-lab --python    a teacher's lab")]
+
+Begin a teacher's lab:
+  archipel lab new ./extra-lab --python")]
 pub(crate) struct NewOptions {
     /// The name or the number of the lab, or the folder of a teacher's lab.
     #[arg(value_name = "LAB")]
@@ -77,9 +79,11 @@ pub(crate) struct NewOptions {
 #[derive(Args, Debug)]
 #[command(after_help = "\
 Examples:
-  archipel lab solution            in the folder of a lab, in its language
   archipel lab solution pay-once --typescript
-  archipel lab solution durable-queue --python --write our-queue")]
+  archipel lab solution durable-queue --python --write our-queue
+
+In the folder of a lab, for its language:
+  archipel lab solution")]
 pub(crate) struct SolutionOptions {
     /// The lab. By default, it is that of the current folder.
     #[arg(value_name = "LAB", id = "lab")]

@@ -1,8 +1,10 @@
 //! Model checking of two rules: visits every state that is reachable within bounds. docs/proofs.md explains the
 //! results.
 //!
+//! This command prints state counts and traces:
+//!
 //! ```text
-//! cargo test --test models -- --include-ignored --skip soak_ --nocapture      prints state counts and traces
+//! cargo test --test models -- --include-ignored --skip soak_ --nocapture
 //! ```
 #![allow(missing_docs, unreachable_pub)]
 
