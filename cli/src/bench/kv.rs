@@ -108,6 +108,7 @@ const LAST_WRITES_TIMEOUT: Duration = Duration::from_millis(300);
 
 /// Runs the benchmark.
 pub(super) async fn run(options: &KvBenchOptions) -> CommandResult {
+    let _ = framework::raise_open_files(options.clients.iter().copied().max().unwrap_or_default());
     let cluster = options.cluster.cluster()?;
     let nodes = Nodes::find(&cluster).await?;
     let workload = Workload {

@@ -50,7 +50,7 @@ pub(super) async fn run(step: &Step, workload: &Workload) -> Measurement {
 /// Writes every key once, so that reads find a value.
 pub(super) async fn fill(workload: &Workload, addresses: Vec<String>) -> CommandResult<()> {
     let all = LocalSet::new();
-    let workers: Vec<_> = (0..FILL_CONNECTIONS)
+    let workers: Vec<_> = (0..FILL_CONNECTIONS.min(workload.keys.into()))
         .map(|worker_index| {
             let workload = workload.clone();
             let address = addresses[0].clone();

@@ -41,7 +41,7 @@ fn keys_are_written_read_listed_and_removed() {
     assert!(code == 0 && moved.contains(" leads now"), "{moved}");
     let bench = ["bench", "kv", "--clients", "1,4", "--operations", "put,mixed", "--seconds", "1"];
     let dir = cluster.folder.to_str().unwrap();
-    let bench = [&bench[..], &["--json", "--keys", "100", "--dir", dir]].concat();
+    let bench = [&bench[..], &["--json", "--keys", "5", "--dir", dir]].concat();
     // On a busy machine a write may outlast the second, which leaves nothing to measure. But none may fail.
     wait_until("the benchmark measures writes", || {
         let (code, report) = shell.run(&bench);

@@ -220,7 +220,8 @@ fn fetch_does_not_overwrite_other_files() {
 
 #[test]
 fn a_source_without_a_length_cannot_be_shared() {
-    for path in ["/dev/null", "/proc/self/status"] {
+    let generated = cfg!(target_os = "linux").then_some("/proc/self/status");
+    for path in generated.into_iter().chain(["/dev/null"]) {
         let ended = run(&["dht", "share", path]);
         let output = ended.stderr;
         assert!(ended.code == Some(2) && output.contains("cannot be shared"), "{output}");

@@ -110,6 +110,7 @@ fn the_error_for_a_damaged_disk_says_what_removing_it_would_lose() {
 }
 
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs the program for Linux")]
 fn compose_writes_its_files_once_and_quotes_the_command() {
     let folder = Folder::new("lab-compose");
     let program = folder.path().join("my \"$1\" node.py");

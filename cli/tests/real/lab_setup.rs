@@ -34,6 +34,7 @@ fn the_doctor_names_what_is_missing_and_fails_only_without_any_language() {
 }
 
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "other systems have Docker Desktop")]
 fn the_doctor_tells_a_stopped_engine_from_a_forbidden_one() {
     let folder = Folder::new("lab-doctor");
     for (error, advice) in [("Cannot connect", "systemctl"), ("permission denied", "usermod")] {
@@ -65,6 +66,7 @@ fn containers_get_the_linux_program_that_a_package_has_installed() {
 }
 
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs the program for Linux")]
 fn the_courses_container_needs_no_sources_and_replaces_no_file() {
     let folder = Folder::new("course-container");
     let write = || run(archipel().args(["learn", "--compose"]).arg(folder.path()));

@@ -198,7 +198,9 @@ fn benchmark_without_a_majority_writes_and_reads_are_refused_in_time() {
 }
 
 #[test]
+#[ignore = "needs 2,000 open files: `cargo xtask ci --only real` runs it"]
 fn a_thousand_idle_connections_do_not_disturb_other_clients() {
+    harness::require_open_files(2000);
     let (_node, port) = start_node("kv", &["--connections-max", "900"]);
     let put = || assert_eq!(post(port, "/kv", r#"{"key":"a","value":"1"}"#).status, 200);
     put();
@@ -272,7 +274,9 @@ fn a_body_that_is_too_long_gets_no_100_continue() {
 }
 
 #[test]
+#[ignore = "needs 1,000 open files: `cargo xtask ci --only real` runs it"]
 fn small_chunked_bodies_reserve_no_extra_memory() {
+    harness::require_open_files(1000);
     let (_node, port) = start_node("kv", &["--memory-mib", "256"]);
     let head =
         "POST /kv HTTP/1.1\r\nhost: x\r\nconnection: close\r\ntransfer-encoding: chunked\r\n\r\n";

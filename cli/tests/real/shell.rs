@@ -13,7 +13,7 @@ use crate::real::cluster::{run, start_node};
 
 /// The completions that bash offers for the last argument.
 fn complete(arguments: &[&str]) -> String {
-    let script = "source <(\"$0\" completions bash) || exit 1
+    let script = "eval \"$(\"$0\" completions bash)\" || exit 1
         COMP_WORDS=(\"$@\"); COMP_CWORD=$(($# - 1))
         _archipel archipel \"${COMP_WORDS[COMP_CWORD]}\" \"${COMP_WORDS[COMP_CWORD - 1]}\"
         echo \"${COMPREPLY[*]}\"";
@@ -36,7 +36,7 @@ fn bash_completes_commands_options_and_values() {
 #[test]
 fn bash_completes_the_members_of_the_cluster() {
     let (_node, port) = start_node("kv", &[]);
-    let script = "source <(\"$0\" completions bash) || exit 1
+    let script = "eval \"$(\"$0\" completions bash)\" || exit 1
         COMP_WORDS=(\"$0\" member remove no); COMP_CWORD=3
         _archipel_or_members \"$0\" no remove; echo \"${COMPREPLY[*]}\"
         COMP_WORDS=(archipel member rem); COMP_CWORD=2
@@ -84,24 +84,43 @@ fn a_closed_pipe_is_not_reported_as_an_error() {
         drop(reader);
         let (code, printed) = run_into(&arguments, writer);
         assert!(code == Some(0) && !printed.contains("panicked"), "{arguments:?}: {printed}");
+    }
+}
 
+#[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs /dev/full")]
+fn output_to_a_full_disk_is_reported_as_an_error() {
+    let (_node, port) = start_node("kv", &[]);
+    let cluster = port.to_string();
+    for arguments in COMMANDS {
+        let arguments = with_cluster(arguments, &cluster);
         let full = File::options().write(true).open("/dev/full").unwrap();
         let (code, printed) = run_into(&arguments, full);
         assert!(code == Some(74) && printed.contains("No space"), "{arguments:?}: {printed}");
     }
 }
 
+/// Runs its arguments in a terminal of 60 columns, and prints what appears there.
+const IN_NARROW_TERMINAL: &str = "
+import contextlib, os, pty, sys
+pid, screen = pty.fork()
+if pid == 0:
+    os.system('stty cols 60 rows 20')
+    os.execv(sys.argv[1], sys.argv[1:])
+with contextlib.suppress(OSError):
+    while data := os.read(screen, 4096):
+        sys.stdout.buffer.write(data)
+sys.exit(os.waitpid(pid, 0)[1] != 0)
+";
+
 #[test]
 fn output_fits_a_narrow_terminal() {
     let (_node, port) = start_node("kv", &[]);
     let cluster = port.to_string();
     for arguments in COMMANDS {
-        let command = format!(
-            "stty cols 60 rows 20; exec {} {}",
-            program().display(),
-            with_cluster(arguments, &cluster).join(" ")
-        );
-        let output = harness::run(harness::command("script").args(["-qec", &command, "/dev/null"]));
+        let mut terminal = harness::command("python3");
+        terminal.args(["-c", IN_NARROW_TERMINAL]).arg(program());
+        let output = harness::run(terminal.args(with_cluster(arguments, &cluster)));
         let printed = output.stdout;
         assert!(
             output.status.success() && !printed.contains("panicked"),

@@ -70,8 +70,9 @@ fn visible_output(cluster: &Cluster) -> String {
     assert!(visible.contains("is ready for clients"), "there are log lines to look through");
     for port in cluster.client_ports() {
         visible.push_str(&get(port, "/metrics").text);
-        let process = process_id(port);
-        visible.push_str(&fs::read_to_string(format!("/proc/{process}/cmdline")).unwrap());
+        let command_line = harness::command_line(process_id(port));
+        assert!(command_line.contains(" --port "), "{command_line}");
+        visible.push_str(&command_line);
     }
     visible
 }

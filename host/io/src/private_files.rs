@@ -75,7 +75,7 @@ pub fn make_private(path: &Path) -> io::Result<()> {
 mod tests {
     use std::{
         fs,
-        os::unix::fs::{PermissionsExt, chown, symlink},
+        os::unix::fs::{PermissionsExt, symlink},
         path::Path,
     };
 
@@ -86,7 +86,9 @@ mod tests {
         fs::metadata(path).unwrap().permissions().mode() & 0o777
     }
 
+    /// Only on Linux can one thread become another user.
     #[test]
+    #[cfg(target_os = "linux")]
     fn a_folder_of_another_user_does_not_leave_the_rest_readable() {
         const NOBODY: u32 = 65_534;
         let root = scratch("private-mixed");
@@ -104,7 +106,7 @@ mod tests {
         if rustix::process::geteuid().is_root() {
             // The superuser may read everything, so another user has to try.
             for path in files.iter().chain([&root]) {
-                chown(path, Some(NOBODY), None).unwrap();
+                std::os::unix::fs::chown(path, Some(NOBODY), None).unwrap();
             }
             let root = root.clone();
             let try_as_nobody = move || {

@@ -1,8 +1,7 @@
-//! Temporary folders. They are in memory where there is room, because each node begins by writing 32 MiB of zeros, and
-//! the tests start hundreds of nodes. `TMPDIR` names another place; CI sets it for the long tests.
+//! Temporary folders.
 
 use std::{
-    env, fs,
+    fs,
     ops::Deref,
     path::{Path, PathBuf},
     process,
@@ -13,22 +12,14 @@ use std::{
     thread,
 };
 
-use rustix::fs::{StatVfsMountFlags, statvfs};
-
-const MEMORY: &str = "/dev/shm";
-/// The free space that [`MEMORY`] needs for the tests that run at one time.
-const MEMORY_BYTES_MIN: u64 = 4 << 30;
-
 /// The folder that contains all temporary folders.
 fn parent() -> &'static Path {
     static PARENT: OnceLock<PathBuf> = OnceLock::new();
     PARENT.get_or_init(|| {
-        // Some tests write programs and run them.
-        let is_usable = statvfs(MEMORY).is_ok_and(|memory| {
-            memory.f_bavail * memory.f_frsize >= MEMORY_BYTES_MIN
-                && !memory.f_flag.intersects(StatVfsMountFlags::NOEXEC | StatVfsMountFlags::RDONLY)
-        });
-        if is_usable && env::var_os("TMPDIR").is_none() { MEMORY.into() } else { env::temp_dir() }
+        // Every test that opens many files begins with a folder. This is the usual limit on Linux.
+        #[cfg(unix)]
+        crate::os::raise_open_files(1024);
+        crate::os::temporary_folder()
     })
 }
 

@@ -5,31 +5,48 @@
 //!   ports     that no other test has            node      `archipel node`, and a cluster of them
 //!   folder    kept if the test fails            up        `archipel up`
 //!   program   the binary under test             foreign   third-party programs and libraries
+//!   pasted    commands that people copy         os        what differs between systems
 //! ```
 //! A test does not depend on the speed of the machine. It waits for a condition, and [`TIMEOUT`] only ends a test that
 //! would otherwise hang.
+//!
+//! Windows has no servers, so nodes, ports and signals exist only on Linux and macOS.
 
+#[cfg(unix)]
 mod cluster;
 mod folder;
 mod foreign;
+#[cfg(unix)]
 mod node;
+#[cfg_attr(unix, path = "unix/mod.rs")]
+#[cfg_attr(windows, path = "windows.rs")]
+mod os;
+mod pasted;
+#[cfg(unix)]
 mod ports;
 mod process;
 mod program;
 mod run;
+#[cfg(unix)]
 mod status;
+#[cfg(unix)]
 mod up;
 mod wait;
 
-pub use cluster::Cluster;
 pub use folder::Folder;
 pub use foreign::{foreign, require_program};
-pub use node::Node;
-pub use ports::{free_port, free_ports};
-pub use process::{Process, command, is_running, pause, signal};
+pub use pasted::{is_shell_command, paste_problem};
+pub use process::{Process, command};
 pub use program::{archipel, example, next_program, program};
 pub use run::{CommandResult, run, run_with_input, run_within};
-pub use rustix::process::Signal;
-pub use status::{is_ready, metric, status};
-pub use up::Up;
 pub use wait::{TIMEOUT, holds_for, wait_for, wait_for_within, wait_until};
+#[cfg(unix)]
+pub use {
+    cluster::Cluster,
+    node::Node,
+    os::{command_line, is_running, pause, require_open_files, signal},
+    ports::{free_port, free_ports},
+    rustix::process::Signal,
+    status::{is_ready, metric, status},
+    up::Up,
+};

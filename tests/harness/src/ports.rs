@@ -12,14 +12,15 @@ use std::{
     fs::File,
     net::{Ipv4Addr, SocketAddrV4},
     os::unix::fs::FileExt,
-    path::Path,
     process,
 };
 
 use rustix::{
     net::{AddressFamily, SocketType, bind, socket, sockopt::set_socket_reuseaddr},
-    process::getuid,
+    process::{Pid, getuid, test_kill_process},
 };
+
+use crate::os::without_starts;
 
 /// The default ports of all systems, which the documentation's commands use, are below this one.
 const FIRST_PORT: u16 = 12_000;
@@ -70,8 +71,8 @@ impl Reservations {
     }
 
     fn is_reserved(&self, port: u16) -> bool {
-        let owner = self.read(port);
-        owner != 0 && Path::new(&format!("/proc/{owner}")).exists()
+        let owner = Pid::from_raw(self.read(port).cast_signed());
+        owner.is_some_and(|owner| test_kill_process(owner).is_ok())
     }
 
     /// Slots beyond the end of the file are zero.
@@ -95,7 +96,8 @@ fn is_for_stored_data(port: u16) -> bool {
 /// The socket never listens. A child process started by another thread at this moment holds a copy of it until it runs
 /// its program, and a port with a listening socket cannot be bound again.
 fn can_bind(port: u16) -> bool {
-    let bound = socket(AddressFamily::INET, SocketType::STREAM, None).and_then(|socket| {
+    let bound = without_starts(|| {
+        let socket = socket(AddressFamily::INET, SocketType::STREAM, None)?;
         set_socket_reuseaddr(&socket, true)?;
         bind(&socket, &SocketAddrV4::new(Ipv4Addr::LOCALHOST, port))
     });

@@ -1,33 +1,21 @@
 //! Processes that end with their test.
-//!
-//! ```text
-//! test ══ pipe ══▶ guard ┐
-//!   └───▶ process        ├ one process group
-//!           └─▶ children ┘
-//! ```
-//! The guard kills its group when the pipe closes: when the [`Process`] is dropped, also by a panic, and when the
-//! test's own process dies of Ctrl-C or `kill -9`.
 
 use std::{
     ffi::OsStr,
-    fs,
     io::{BufRead, BufReader, Read},
-    os::unix::process::CommandExt,
     process::{Child, ChildStderr, ChildStdin, ChildStdout, Command, ExitStatus, Stdio},
     sync::{Arc, Mutex, MutexGuard, PoisonError},
     thread::{self, JoinHandle},
     time::Duration,
 };
 
-use rustix::process::{Pid, Signal, kill_process, kill_process_group};
-
-use crate::wait::{TIMEOUT, poll, wait_until};
-
-/// It survives the signals that a process may send to its own group.
-const GUARD: &str = "trap '' HUP INT QUIT TERM; read -r _; kill -KILL 0";
+use crate::{
+    os::{Group, launcher},
+    wait::{TIMEOUT, poll, wait_until},
+};
 
 /// Variables that configure `archipel`. A developer's own values must not reach a test.
-const SETTINGS: [&str; 11] = [
+const SETTINGS: [&str; 13] = [
     "ARCHIPEL_NAME",
     "ARCHIPEL_PEERS",
     "ARCHIPEL_PORT",
@@ -39,6 +27,8 @@ const SETTINGS: [&str; 11] = [
     "ARCHIPEL_CONFIG",
     "ARCHIPEL_CLUSTER",
     "ARCHIPEL_USER",
+    "LC_ALL",
+    "LC_MESSAGES",
 ];
 
 /// The number of lines that are shown when a test fails.
@@ -47,8 +37,9 @@ const LINES_SHOWN: usize = 25;
 /// Returns a command that behaves the same however the tests were started: it has no standard input, none of the
 /// developer's settings, and no ignored signals, which it would inherit under `nohup` or in a background job.
 pub fn command(program: impl AsRef<OsStr>) -> Command {
-    let mut command = Command::new("env");
-    command.arg("--default-signal").arg(program).stdin(Stdio::null());
+    let words: Vec<&OsStr> = launcher().iter().map(OsStr::new).chain([program.as_ref()]).collect();
+    let mut command = Command::new(words[0]);
+    command.args(&words[1..]).stdin(Stdio::null()).env("LANG", "C.UTF-8");
     for variable in SETTINGS {
         command.env_remove(variable);
     }
@@ -59,7 +50,7 @@ pub fn command(program: impl AsRef<OsStr>) -> Command {
 #[derive(Debug)]
 pub struct Process {
     child: Child,
-    guard: Child,
+    pub(crate) group: Group,
     description: String,
     /// The lines of a watched process, and the threads that read them.
     lines: Arc<Mutex<Lines>>,
@@ -80,15 +71,12 @@ impl Process {
     /// If it cannot be started.
     #[track_caller]
     pub fn start(command: &mut Command) -> Self {
-        let mut guard = Command::new("sh");
-        guard.args(["-c", GUARD]).stdin(Stdio::piped()).stdout(Stdio::null()).stderr(Stdio::null());
-        let guard = guard.process_group(0).spawn().expect("there is a shell");
         let description = describe(command);
-        let child = match command.process_group(guard.id().cast_signed()).spawn() {
-            Ok(child) => child,
+        let (group, child) = match Group::start(command) {
+            Ok(started) => started,
             Err(error) => panic!("`{description}` did not start: {error}"),
         };
-        Self { child, guard, description, lines: Arc::default(), readers: Vec::new() }
+        Self { child, group, description, lines: Arc::default(), readers: Vec::new() }
     }
 
     /// Starts a process and collects the lines of its standard output and error. The last ones are shown if the test
@@ -209,30 +197,6 @@ impl Process {
         status
     }
 
-    /// Sends a signal to the process, but not to its children.
-    pub fn signal(&self, number: Signal) {
-        signal(self.id(), number);
-    }
-
-    /// Pauses the process (`SIGSTOP`). Its connections stay open.
-    pub fn pause(&self) {
-        pause(self.id());
-    }
-
-    /// Resumes the process (`SIGCONT`).
-    pub fn resume(&self) {
-        self.signal(Signal::CONT);
-    }
-
-    /// Asks the process to stop, like a service manager (`SIGTERM`), and waits for its end.
-    #[track_caller]
-    pub fn stop(&mut self) -> ExitStatus {
-        if self.exit_status().is_none() {
-            self.signal(Signal::TERM);
-        }
-        self.wait()
-    }
-
     /// Kills the process with `kill -9` and waits for its end. Its children live until this value is dropped.
     pub fn kill(&mut self) {
         let _ = self.child.kill();
@@ -242,80 +206,18 @@ impl Process {
 
 impl Drop for Process {
     fn drop(&mut self) {
-        // Children may have process groups of their own.
-        let children =
-            if self.exit_status().is_none() { descendants(self.id()) } else { Vec::new() };
-        let _ = kill_process_group(Pid::from_child(&self.guard), Signal::KILL);
-        self.kill();
-        for child in &children {
-            signal(*child, Signal::KILL);
-        }
-        let _ = self.guard.wait();
-        // Until they have ended, they hold their ports and write to their folders.
-        poll(TIMEOUT, || children.iter().all(|child| !is_running(*child)).then_some(()));
+        self.group.kill(&mut self.child);
         if thread::panicking() && !self.readers.is_empty() {
             eprintln!("---- {}\n{}", self.description, last_lines(&self.output()));
         }
     }
 }
 
-/// Sends a signal to a process, unless it has ended.
-pub fn signal(process: u32, number: Signal) {
-    let pid = Pid::from_raw(process.cast_signed()).expect("a process id is not zero");
-    let _ = kill_process(pid, number);
-}
-
-/// Pauses a process, and waits until all its threads have stopped. On a busy machine the signal reaches one thread
-/// first, and the others continue to respond for a while.
-#[track_caller]
-pub fn pause(process: u32) {
-    signal(process, Signal::STOP);
-    wait_until("the process is paused", || thread_states(process).all(|state| state == "T"));
-}
-
-/// Whether a process exists and has not ended. One that has ended stays in the process table until its parent reads
-/// its status.
-#[must_use]
-pub fn is_running(process: u32) -> bool {
-    thread_states(process).any(|state| state != "Z" && state != "X")
-}
-
-fn thread_states(process: u32) -> impl Iterator<Item = String> {
-    let threads = numbered_entries(&format!("/proc/{process}/task"));
-    threads.filter_map(move |thread| stat_field(&format!("{process}/task/{thread}"), 0))
-}
-
-/// The children of a process, their children, and so on.
-fn descendants(process: u32) -> Vec<u32> {
-    let with_parent = |child: u32| Some((child, stat_field(&child.to_string(), 1)?.parse().ok()?));
-    let parents: Vec<(u32, u32)> = numbered_entries("/proc").filter_map(with_parent).collect();
-    let mut found = Vec::new();
-    let mut unvisited = vec![process];
-    while let Some(next) = unvisited.pop() {
-        let children =
-            parents.iter().filter(|(_, parent)| *parent == next).map(|(child, _)| *child);
-        found.extend(children.clone());
-        unvisited.extend(children);
-    }
-    found
-}
-
-fn numbered_entries(folder: &str) -> impl Iterator<Item = u32> + use<> {
-    let entries = fs::read_dir(folder).into_iter().flatten().flatten();
-    entries.filter_map(|entry| entry.file_name().to_str()?.parse().ok())
-}
-
-/// A field of `/proc/TASK/stat`, counted from the one after the name: the state is 0, the parent 1.
-fn stat_field(task: &str, index: usize) -> Option<String> {
-    let stat = fs::read_to_string(format!("/proc/{task}/stat")).ok()?;
-    Some(stat.rsplit_once(") ")?.1.split(' ').nth(index)?.to_owned())
-}
-
 /// The command as a person would type it.
 pub(crate) fn describe(command: &Command) -> String {
     let words: Vec<_> = [command.get_program()].into_iter().chain(command.get_args()).collect();
     let words: Vec<_> = words.iter().map(|word| word.to_string_lossy()).collect();
-    words.join(" ").trim_start_matches("env --default-signal ").to_owned()
+    words.join(" ").trim_start_matches(&launcher().join(" ")).trim_start().to_owned()
 }
 
 /// The end of a log, for the output of a failed test.
@@ -331,45 +233,7 @@ fn lock(lines: &Mutex<Lines>) -> MutexGuard<'_, Lines> {
 
 #[cfg(test)]
 mod tests {
-    use std::{os::unix::process::ExitStatusExt, process::Command};
-
-    use rustix::process::Signal;
-
-    use super::{Process, command, is_running};
-    use crate::{run, wait_until};
-
-    /// Starts a shell script that prints the id of a child.
-    fn start(script: &str) -> (Process, u32) {
-        let process = Process::watch(command("sh").args(["-c", script]));
-        let child = process.wait_for_line("").parse().expect("it prints a process id");
-        (process, child)
-    }
-
-    #[test]
-    fn a_child_with_a_session_of_its_own_ends_with_its_parent() {
-        let (process, child) = start("setsid sh -c 'echo $$; exec tail -f /dev/null' & wait");
-        assert!(is_running(child));
-        drop(process);
-        assert!(!is_running(child));
-    }
-
-    #[test]
-    fn an_orphan_ends_when_the_test_dies() {
-        let (mut process, orphan) = start("tail -f /dev/null & echo $!");
-        assert!(process.wait().success() && is_running(orphan));
-        // This is all that the guard notices of `kill -9`.
-        drop(process.guard.stdin.take());
-        wait_until("the orphan has ended", || !is_running(orphan));
-    }
-
-    #[test]
-    fn ignored_signals_are_not_inherited() {
-        let mut hang_up = command("sh");
-        hang_up.args(["-c", "kill -HUP $$"]);
-        let mut nohup = Command::new("nohup");
-        nohup.arg(hang_up.get_program()).args(hang_up.get_args());
-        assert_eq!(run(&mut nohup).status.signal(), Some(Signal::HUP.as_raw()));
-    }
+    use super::{Process, command};
 
     #[test]
     #[should_panic(expected = "has printed no line with \"first\"")]

@@ -69,7 +69,9 @@ fn a_cut_link_is_in_the_report_of_a_node_that_still_reaches_both_ends() {
 }
 
 #[test]
+#[ignore = "needs 1,000 open files: `cargo xtask ci --only real` runs it"]
 fn a_hundred_viewers_cost_the_other_nodes_no_more_than_one() {
+    harness::require_open_files(1000);
     let cluster = Cluster::start_steady("viewers", 3, &[]);
     wait_for("the members", || reported(&cluster, 0, "node2")?["status"]["term"].as_u64());
     // The number of requests that the second node has answered, without those for this number.

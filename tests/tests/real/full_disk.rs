@@ -9,7 +9,6 @@ use std::{
 };
 
 use harness::{command, run, wait_for, wait_until};
-use rustix::mount::{UnmountFlags, unmount};
 
 use crate::real::{
     client::Response,
@@ -99,7 +98,7 @@ impl SmallDisk {
 
 impl Drop for SmallDisk {
     fn drop(&mut self) {
-        let _ = unmount(&self.path, UnmountFlags::DETACH);
+        run(command("umount").arg("--lazy").arg(&self.path));
         if let Some(image) = &self.image {
             let _ = fs::remove_file(image);
         }

@@ -6,7 +6,6 @@ use std::{
 };
 
 use harness::wait_until;
-use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 
 use crate::real::{cluster::Cluster, report::report};
 
@@ -30,7 +29,7 @@ fn benchmark_idle_connections_do_not_slow_requests_down() {
 
 /// Returns how long sixty requests took.
 fn serve_beside_idle_connections() -> Duration {
-    raise_limit_of_open_files();
+    harness::require_open_files(CONNECTIONS + OTHER_FILES);
     let cluster = Cluster::start_steady("idle", 3, &["--client-timeout-ms", "3600000"]);
     let connections = || cluster.metric(0, "archipel_http_connections");
     let port = cluster.nodes[0].client_port;
@@ -50,12 +49,4 @@ fn serve_beside_idle_connections() -> Duration {
     report(&format!("{CONNECTIONS} idle connections: sixty requests took {} ms", took.as_millis()));
     drop(idle);
     took
-}
-
-fn raise_limit_of_open_files() {
-    let (limit, needed) = (getrlimit(Resource::Nofile), CONNECTIONS + OTHER_FILES);
-    if limit.current.is_some_and(|current| current < needed) {
-        let raised = setrlimit(Resource::Nofile, Rlimit { current: Some(needed), ..limit });
-        raised.unwrap_or_else(|error| panic!("this test needs {needed} open files: {error}"));
-    }
 }

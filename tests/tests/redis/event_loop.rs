@@ -140,7 +140,9 @@ fn slow_readers_and_large_requests_do_not_block_others() {
 }
 
 #[test]
+#[ignore = "needs 1,000 open files: `cargo xtask ci --only real` runs it"]
 fn long_reads_and_many_pipelines_stay_within_the_budget_of_a_turn() {
+    harness::require_open_files(1000);
     let mut server = Server::archipel(1);
     let mut client = connect_to_event_loop(&server);
     let long = "x".repeat(1 << 20);

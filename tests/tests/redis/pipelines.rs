@@ -218,7 +218,9 @@ fn a_long_read_between_writes_stays_within_the_budget_of_a_turn() {
 }
 
 #[test]
+#[ignore = "needs 1,000 open files: `cargo xtask ci --only real` runs it"]
 fn a_subscriber_gets_all_messages_of_many_pipelines() {
+    harness::require_open_files(1000);
     let server = Server::archipel(1);
     let mut subscriber = server.open(0);
     subscriber.execute(&["subscribe", "c"]).unwrap();

@@ -43,6 +43,13 @@ pub(super) const FAULTS: &[&str] = &[
     "a_damaged_node_comes_back_as_a_new_member_and_nothing_is_lost",
     "a_node_that_lagged_far_behind_gets_a_snapshot_and_the_log_stays_small",
     "a_fourth_node_joins_and_the_leader_leaves_while_clients_write",
+    // Many clients at once, which need more open files than `cargo test` may have.
+    "small_chunked_bodies_reserve_no_extra_memory",
+    "a_hundred_viewers_cost_the_other_nodes_no_more_than_one",
+    "a_slow_reader_is_removed_too_and_misses_no_first_message",
+    "long_reads_and_many_pipelines_stay_within_the_budget_of_a_turn",
+    "a_subscriber_gets_all_messages_of_many_pipelines",
+    "a_thousand_idle_connections_do_not_disturb_other_clients",
 ];
 
 pub(super) const INTEROP: &[&str] = &[

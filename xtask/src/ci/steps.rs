@@ -179,7 +179,7 @@ pub(super) const STEPS: &[Step] = &[
         work: Check(cross::steps::arm) },
     Step { name: "windows", holds: "the program for Windows runs the course and all solutions under Wine",
         levels: FULL, lane: Idle, after: &[TOOLS, "release"], needs: windows::needs,
-        work: Check(|root| windows::run(root, &[])) },
+        work: Check(windows::step) },
     Step { name: "book", holds: "mdBook builds the course, without a dead link",
         levels: FULL, lane: Idle, after: &[TEST, TOOLS], needs: book::install, work: Check(book::run) },
     Step { name: "packages", holds: "licences, versions and sources of third-party packages follow deny.toml",

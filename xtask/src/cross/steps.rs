@@ -9,7 +9,7 @@ use std::{
 use harness::{Folder, Process, Signal, free_ports, is_ready, run, wait_until};
 
 use super::Target;
-use crate::{debian, release};
+use crate::{debian, release, succeed::succeed};
 
 /// The start of a Mach-O file for 64-bit ARM: its magic number and its processor type (`mach-o/loader.h`).
 const MACH_O_FOR_ARM: [u8; 8] = [0xcf, 0xfa, 0xed, 0xfe, 0x0c, 0, 0, 1];
@@ -27,11 +27,13 @@ pub(crate) fn needs_macos(root: &Path) -> Result<(), String> {
     release::needs_for(root, Target::MacArm)
 }
 
-/// Builds the program for a Mac. It cannot run here, so only the file is checked.
+/// Compiles the tests and builds the program for a Mac. Neither can run here, so only the program's file is checked.
 ///
 /// # Errors
-/// If the build fails, or macOS would not load the file.
+/// If the compiler fails, or macOS would not load the file.
 pub(crate) fn macos(root: &Path) -> Result<(), String> {
+    let mut check = super::cargo(root, "check", Target::MacArm, &[])?;
+    succeed(check.args(["--locked", "--keep-going", "--tests", "--examples"]))?;
     let program = release::program_for(root, Target::MacArm, release::PROFILE)?;
     let checked =
         fs::read(&program).map_err(|error| error.to_string()).and_then(|file| check_mach_o(&file));

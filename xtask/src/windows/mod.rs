@@ -6,7 +6,12 @@ use std::{
     process::{Command, ExitStatus, Stdio},
 };
 
-use crate::{conda, cross::Target, debian, python, release, succeed::succeed};
+use crate::{
+    conda,
+    cross::{self, Target},
+    debian, python, release,
+    succeed::succeed,
+};
 
 const INTERPRETERS: [&str; 3] = ["--platform=win-64", "python=3.12", "nodejs=22"];
 const TESTS: &str = "tests/portable/test_course.py";
@@ -35,6 +40,21 @@ fn needs_wine(root: &Path) -> Result<(), String> {
     })
 }
 
+/// The step of the full level: `cargo test-course`, and then the tests of the program.
+///
+/// # Errors
+/// If a build or a test fails.
+pub(crate) fn step(root: &Path) -> Result<(), String> {
+    needs_wine(root)?;
+    let mut tests = cross::cargo(root, "test-course", Target::Windows, &[])?;
+    tests
+        .args(["--locked", "--no-fail-fast"])
+        .env("CARGO_TARGET_X86_64_PC_WINDOWS_GNU_RUNNER", "wine");
+    tests.envs(wine(root).get_envs().filter_map(|(name, value)| Some((name, value?))));
+    succeed_with_pipes("cargo test-course", tests)?;
+    run(root, &[])
+}
+
 /// Runs the task with its arguments: `[--program FILE] [TEST...]`.
 ///
 /// # Errors
@@ -50,8 +70,13 @@ pub(crate) fn run(root: &Path, args: &[&str]) -> Result<(), String> {
     let mut python = wine(root);
     python.arg(interpreters(root).join("python.exe")).arg(TESTS).arg(in_wine(&program));
     python.arg("--verbose").args(tests);
-    let status = run_with_pipes(python).map_err(|error| format!("Wine did not start: {error}"))?;
-    if status.success() { Ok(()) } else { Err(format!("{TESTS} ended with {status}")) }
+    succeed_with_pipes(TESTS, python)
+}
+
+fn succeed_with_pipes(name: &str, command: Command) -> Result<(), String> {
+    let status =
+        run_with_pipes(command).map_err(|error| format!("{name} did not start: {error}"))?;
+    if status.success() { Ok(()) } else { Err(format!("{name} ended with {status}")) }
 }
 
 /// Under Wine, Python cannot start if one of its standard streams is a file.

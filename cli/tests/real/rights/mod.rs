@@ -136,7 +136,8 @@ impl EntryPoint {
         let (started, mut response, mut piece) = (Instant::now(), String::new(), [0; 4096]);
         while response.matches(self.expected).count() < times {
             let left = wait.saturating_sub(started.elapsed()).max(Duration::from_millis(1));
-            stream.set_read_timeout(Some(left)).unwrap();
+            // macOS refuses this for a connection that was reset. The read does not wait then.
+            let _ = stream.set_read_timeout(Some(left));
             match stream.read(&mut piece) {
                 Ok(count) if count > 0 => {
                     response.push_str(&String::from_utf8_lossy(&piece[..count]));

@@ -32,7 +32,14 @@ pub(crate) fn assert_other_programs_pass(name: &str) {
 fn released(path: &str) -> String {
     let mut git = harness::command("git");
     git.args(["show", &format!("{RELEASE}:{path}")]).current_dir(root());
-    harness::run_with_input(&mut git, "").success()
+    let shown = harness::run(&mut git);
+    assert!(
+        shown.status.success(),
+        "this test needs the commit {RELEASE}, which a source archive lacks; in a shallow clone, run \
+         `git fetch --unshallow`\n{}",
+        shown.stderr
+    );
+    shown.stdout
 }
 
 pub(crate) fn assert_released_solutions_pass(name: &str) {

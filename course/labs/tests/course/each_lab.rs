@@ -35,7 +35,7 @@ macro_rules! lab_tests {
             }
 
             #[test]
-            #[ignore = "needs Node: `cargo xtask ci --only real` runs it"]
+            #[ignore = "needs Node and the git history: `cargo xtask ci --only real` runs it"]
             fn released_solutions_and_libraries_pass() {
                 crate::correct::assert_released_solutions_pass($name);
             }

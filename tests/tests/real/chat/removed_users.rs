@@ -77,7 +77,9 @@ async fn changing_a_nickname_leaves_rooms_that_the_new_one_may_not_join() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs 1,000 open files: `cargo xtask ci --only real` runs it"]
 async fn a_slow_reader_is_removed_too_and_misses_no_first_message() {
+    harness::require_open_files(1000);
     let (cluster, ports) = start("chat-behind");
     let mut bo = registered(ports[1], "bo");
     ["#den", "#attic"].iter().for_each(|room| bo.join(room));

@@ -39,7 +39,9 @@ fn expect_start_failure(node: &Node, damage: impl FnOnce(&Path), code: i32, text
     damage(&damaged);
     let ended = run(&mut node.command_in(&damaged));
     ended.expect(code, text);
-    let _ = fs::set_permissions(&damaged, Permissions::from_mode(0o755));
+    for folder in [&damaged, &damaged.join("log")] {
+        let _ = fs::set_permissions(folder, Permissions::from_mode(0o755));
+    }
     fs::remove_dir_all(&damaged).unwrap();
 }
 

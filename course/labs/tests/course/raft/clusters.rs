@@ -1,7 +1,5 @@
 //! Scenes and mixed clusters, with the finished Raft in both programming languages.
 
-use std::fs;
-
 use archipel_labs::{CodeLanguage, workload_named};
 use harness::Folder;
 use runner::Lockstep;
@@ -100,14 +98,16 @@ fn soak_both_rafts_pass_200_seeds_alone_and_together() {
 }
 
 /// The processor time of this process and of the children that have ended, from proc_pid_stat(5).
+#[cfg(target_os = "linux")]
 fn cpu_seconds() -> f64 {
-    let stat = fs::read_to_string("/proc/self/stat").unwrap();
+    let stat = std::fs::read_to_string("/proc/self/stat").unwrap();
     let fields = stat.rsplit_once(") ").unwrap().1.split(' ').skip(11).take(4);
     let ticks: f64 = fields.map(|field| field.parse::<f64>().unwrap()).sum();
     ticks / rustix::param::clock_ticks_per_second() as f64
 }
 
 #[test]
+#[cfg(target_os = "linux")]
 #[ignore = "measures time"]
 fn benchmark_the_python_raft_runs_50_seeds_a_minute() {
     const SEEDS: u32 = 20;
@@ -119,6 +119,7 @@ fn benchmark_the_python_raft_runs_50_seeds_a_minute() {
 }
 
 #[test]
+#[cfg(target_os = "linux")]
 #[ignore = "measures time"]
 fn benchmark_all_scenes_take_about_three_seconds() {
     let start = cpu_seconds();

@@ -2,9 +2,11 @@
 
 import os
 import subprocess
+import sys
 import time
 
 inside = subprocess.Popen(["sleep", "300"], env={"PATH": os.environ["PATH"]})
-outside = subprocess.Popen(["sleep", "300"], start_new_session=True)
+# Only on Linux does the lab find a process that has left its group.
+outside = subprocess.Popen(["sleep", "300"], start_new_session=sys.platform == "linux")
 print("family", os.getpid(), inside.pid, outside.pid, os.getcwd(), flush=True)
 time.sleep(300)

@@ -40,7 +40,9 @@ def misbehave(reply):
     elif HOW == "fork":
         for _ in range(8):
             if os.fork() == 0:
-                os.setsid()
+                # Only on Linux does the lab find a process that has left its group.
+                if sys.platform == "linux":
+                    os.setsid()
                 time.sleep(300)
                 os._exit(0)
         time.sleep(300)

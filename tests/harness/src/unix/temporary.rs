@@ -1,0 +1,27 @@
+//! The place of temporary folders. They are in memory where there is room, because each node begins by writing 32 MiB
+//! of zeros, and the tests start hundreds of nodes. `TMPDIR` names another place; CI sets it for the long tests.
+
+use std::{env, path::PathBuf};
+
+use rustix::fs::{StatVfsMountFlags, statvfs};
+
+const MEMORY: &str = "/dev/shm";
+/// The free space that [`MEMORY`] needs for the tests that run at one time.
+const MEMORY_BYTES_MIN: u64 = 4 << 30;
+
+#[cfg(target_os = "linux")]
+const NO_PROGRAMS: StatVfsMountFlags = StatVfsMountFlags::NOEXEC;
+#[cfg(not(target_os = "linux"))]
+const NO_PROGRAMS: StatVfsMountFlags = StatVfsMountFlags::empty();
+
+pub(crate) fn temporary_folder() -> PathBuf {
+    // Some tests write programs and run them.
+    let is_usable = statvfs(MEMORY).is_ok_and(|memory| {
+        memory.f_bavail * memory.f_frsize >= MEMORY_BYTES_MIN
+            && !memory.f_flag.intersects(StatVfsMountFlags::RDONLY | NO_PROGRAMS)
+    });
+    let folder =
+        if is_usable && env::var_os("TMPDIR").is_none() { MEMORY.into() } else { env::temp_dir() };
+    // On macOS the path has a symbolic link, which the paths that programs print do not have.
+    folder.canonicalize().expect("the system's temporary folder exists")
+}
