@@ -32,7 +32,7 @@ pub(crate) fn needs(root: &Path) -> Result<(), String> {
     // It compiles a node for the lab to WebAssembly.
     conda::install(root, "go", &["go-nocgo=1.26.3"])?;
     // A copy-on-write file system for full disks, and what readers of the pages use in a network of their own.
-    debian::install(&["btrfs-progs", "curl", "iproute2"])
+    debian::install(&["btrfs-progs", "curl", "iproute2", "zsh"])
 }
 
 /// Clusters of real processes with kills, partitions, full and damaged disks and memory limits; the examples in all
@@ -49,7 +49,7 @@ pub(crate) fn real(root: &Path) -> Result<Command, String> {
     Ok(tests)
 }
 
-/// Installs what [`models`] needs: the tests of the supervisor's crate also read `ps`.
+/// Installs what [`models`] needs: the tests of the supervisor and of the harness also read `ps`.
 ///
 /// # Errors
 /// If something cannot be installed.

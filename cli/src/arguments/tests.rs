@@ -53,6 +53,22 @@ fn examples_and_tables_fit_into_a_terminal() {
 }
 
 #[test]
+fn the_commands_in_the_help_can_be_pasted_into_bash_and_zsh() {
+    let (mut count, mut wrong) = (0, Vec::new());
+    for (path, command) in visible_commands() {
+        let help = command.term_width(0).render_long_help().to_string();
+        let help = help.split("\\\n").map(str::trim_start).collect::<String>();
+        let examples = help.lines().filter_map(|line| line.strip_prefix("  "));
+        let texts = examples.chain(help.split('`').skip(1).step_by(2));
+        for text in texts.filter(|text| harness::is_shell_command(text) || text.starts_with("# ")) {
+            wrong.extend(harness::paste_problem(text).map(|why| format!("{path}: {text}: {why}")));
+            count += 1;
+        }
+    }
+    assert!(wrong.is_empty() && count > 200, "{count} commands: {wrong:#?}");
+}
+
+#[test]
 fn a_command_without_its_group_is_suggested() {
     let suggest = |line: &str| {
         let error = Arguments::command().try_get_matches_from(words(line)).unwrap_err();

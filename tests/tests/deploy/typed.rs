@@ -22,7 +22,8 @@ use harness::{
 };
 
 /// Commands that a reader keeps running in another terminal, and what they print when they are ready.
-const BACKGROUND_COMMANDS: [(&str, &str); 8] = [
+const BACKGROUND_COMMANDS: [(&str, &str); 9] = [
+    ("archipel learn --no-open", "http://"),
     ("archipel up", "All nodes are up"),
     ("archipel node --system dynamo", "has added this node"),
     ("archipel node", "is now the leader"),
@@ -33,7 +34,7 @@ const BACKGROUND_COMMANDS: [(&str, &str); 8] = [
     ("archipel queue work --exec cat", ""),
 ];
 /// Commands that a reader runs only once, such as builds.
-const SKIPPED: [&str; 3] = ["cargo ", "sudo ", "#"];
+const SKIPPED: [&str; 2] = ["cargo ", "sudo "];
 /// Commands that only look at a state. After a `sleep` they are repeated until they print what the page says, because a
 /// busy machine needs more time than the page allows.
 const OBSERVATIONS: [&str; 10] = [
@@ -53,13 +54,28 @@ const CURL_REFUSED: &str = "22";
 /// Separates a command's output from its exit code.
 const MARK: &str = "=== typed: ";
 
+/// A shell with its options. It reads the commands from a pipe.
+pub(crate) type Shell = &'static [&'static str];
+
+pub(crate) const BASH: Shell = &["bash"];
+/// The shell of a Mac. It is interactive, and leaves the terminal of the tests alone.
+pub(crate) const ZSH: Shell = &[
+    "zsh",
+    "--interactive",
+    "--no-rcs",
+    "--no-zle",
+    "--no-monitor",
+    "--no-prompt-cr",
+    "--no-prompt-sp",
+];
+
 pub(crate) fn root() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("..")
 }
 
 /// Types the commands of a page, such as `docs/kv.md`.
-pub(crate) fn follow(page: &str) {
-    Reader::new(page).type_all();
+pub(crate) fn follow(page: &str, shell: Shell) {
+    Reader::new(page, shell).type_all();
 }
 
 /// A reader who follows a page in a folder of their own.
@@ -67,6 +83,7 @@ struct Reader {
     page: String,
     /// The commands that run in other terminals.
     terminals: Vec<Process>,
+    shell_command: Shell,
     shell: Process,
     keyboard: ChildStdin,
     /// The length of the shell's output that was read.
@@ -77,8 +94,10 @@ struct Reader {
 }
 
 impl Reader {
-    fn new(page: &str) -> Self {
-        ["unshare", "nsenter", "ip", "curl"].into_iter().for_each(require_program);
+    fn new(page: &str, shell_command: Shell) -> Self {
+        ["unshare", "nsenter", "ip", "curl", shell_command[0]]
+            .into_iter()
+            .for_each(require_program);
         let folder = Folder::new("typed");
         fs::create_dir_all(folder.join("bin")).unwrap();
         symlink(program(), folder.join("bin/archipel")).unwrap();
@@ -89,11 +108,20 @@ impl Reader {
         // Without a terminal, curl would print its progress. A refused request counts as a failed command.
         fs::write(folder.join(".curlrc"), "silent\nfail-with-body\n").unwrap();
         let mut shell = command_in(&folder, "unshare");
-        let mut shell = Process::watch(shell.args(["--net", "bash"]).stdin(Stdio::piped()));
+        let mut shell =
+            Process::watch(shell.arg("--net").args(shell_command).stdin(Stdio::piped()));
         let keyboard = shell.take_stdin();
         let (page, terminals) = (page.to_owned(), Vec::new());
-        let mut reader =
-            Self { page, terminals, shell, keyboard, read_bytes: 0, has_slept: false, folder };
+        let mut reader = Self {
+            page,
+            terminals,
+            shell_command,
+            shell,
+            keyboard,
+            read_bytes: 0,
+            has_slept: false,
+            folder,
+        };
         reader.type_line("exec 2>&1; ip link set lo up", None);
         reader
     }
@@ -127,6 +155,8 @@ impl Reader {
     }
 
     fn type_line(&mut self, command: &str, expected: Option<&[&str]>) {
+        // The program is built already, and there is no browser.
+        let command = &command.replace("cargo run -- learn", "archipel learn --no-open");
         if command.is_empty() || SKIPPED.iter().any(|begin| command.starts_with(begin)) {
             return;
         }
@@ -192,8 +222,10 @@ impl Reader {
 
     fn start_in_background(&mut self, command: &str, ready: &str) {
         let mut terminal = command_in(&self.folder, "nsenter");
-        terminal.args(["--net", "--target", &self.shell.id().to_string(), "bash", "-c", command]);
-        let terminal = Process::watch(&mut terminal);
+        terminal.args(["--net", "--target", &self.shell.id().to_string()]).args(self.shell_command);
+        let mut terminal = Process::watch(terminal.stdin(Stdio::piped()));
+        // After `-c`, even an interactive zsh would read the command as a script.
+        writeln!(terminal.take_stdin(), "{command}").unwrap();
         if !ready.is_empty() {
             terminal.wait_for_line(ready);
         }
@@ -211,6 +243,7 @@ fn command_in(folder: &Path, program: &str) -> Command {
     let path = format!("{}:{}", folder.join("bin").display(), env::var("PATH").unwrap());
     let mut command = command(program);
     command.current_dir(folder).env("PATH", path).env("CURL_HOME", folder);
+    command.env("PS1", "").env("PS2", "");
     command
 }
 
@@ -253,6 +286,12 @@ fn matches_line(expected: &str, output: &str) -> bool {
     };
     let mut ends = output.char_indices().map(|(at, _)| at).chain([output.len()]);
     ends.any(|at| matches_line(rest, &output[at..]))
+}
+
+#[test]
+#[ignore = "needs root: `cargo xtask ci --only pages` runs it"]
+fn zsh_has_no_comments_as_in_the_terminal_of_a_mac() {
+    assert_eq!(Reader::new("a page", ZSH).execute("echo a # b").1, "a # b");
 }
 
 #[test]

@@ -2,7 +2,7 @@
 
 use std::fs;
 
-use crate::deploy::typed::{follow, root};
+use crate::deploy::typed::{BASH, ZSH, follow, root};
 
 macro_rules! pages {
     ($($name:ident: $page:literal,)*) => {
@@ -11,7 +11,7 @@ macro_rules! pages {
             #[test]
             #[ignore = "needs root: `cargo xtask ci --only pages` runs it"]
             fn $name() {
-                follow($page);
+                follow($page, BASH);
             }
         )*
     };
@@ -66,6 +66,12 @@ pages! {
     hash_table_lookup: "course/book/en/hash-table/lookup.md",
     hash_table_liars: "course/book/en/hash-table/liars.md",
     teachers: "course/book/en/teachers.md",
+}
+
+#[test]
+#[ignore = "needs root: `cargo xtask ci --only pages` runs it"]
+fn readme_in_an_interactive_zsh() {
+    follow("README.md", ZSH);
 }
 
 #[test]

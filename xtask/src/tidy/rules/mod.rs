@@ -1,6 +1,7 @@
 //! The rules, with one file for each subject.
 
 mod code;
+mod commands;
 mod dependencies;
 mod disabled_tests;
 mod links;
@@ -36,6 +37,7 @@ fn one_file(file: &File, root: &str) -> Vec<Finding> {
     findings.extend(code::check(file));
     findings.extend(shape::check(file));
     findings.extend(prose::check(file));
+    findings.extend(commands::check(file));
     findings.extend(scripts::check(file));
     findings.extend(timing::check(file));
     findings
