@@ -88,10 +88,13 @@ pub(crate) const fn raise_open_files_limit(_needed: u64) -> Option<u64> {
 
 #[cfg(test)]
 mod tests {
-    use super::raise_open_files;
+    use super::{OTHER_OPEN_FILES, raise_open_files, raise_open_files_limit};
 
     #[test]
     fn the_number_of_clients_is_not_raised() {
-        assert_eq!([0, 1, 12, 17].map(raise_open_files), [0, 1, 12, 17]);
+        let clients = [0, 1, 12, 17].map(raise_open_files);
+        let needed = OTHER_OPEN_FILES + 17;
+        let has_room = raise_open_files_limit(needed).is_none_or(|limit| limit >= needed);
+        assert_eq!(clients, [0, 1, 12, if has_room { 17 } else { 16 }]);
     }
 }
