@@ -31,6 +31,8 @@ pub(crate) struct LeaderState {
     pub(crate) clock_start: (ClusterTime, Instant),
     /// A leadership transfer in progress.
     pub(crate) transfer: Option<LeadershipTransfer>,
+    /// When the leader transfers leadership, if its disk is still full and a quorum still has room.
+    pub(crate) full_transfer_at: Option<Instant>,
     /// The request that ends when the joint configuration does.
     pub(crate) change_origin: Option<Origin>,
     /// The last tick that was appended to the log.
@@ -86,6 +88,7 @@ impl Raft {
             first_index: next,
             clock_start: (self.log.last_cluster_time(), self.now),
             transfer: None,
+            full_transfer_at: None,
             change_origin: None,
             last_tick: Index(0),
         });
@@ -108,6 +111,8 @@ impl Raft {
     /// Runs the leader's timers: heartbeats, ticks, and the timeout of a leadership transfer.
     pub(crate) fn run_leader_timers(&mut self) {
         self.expire_transfer();
+        // This does not wait for the heartbeat timer, which reads can postpone for ever.
+        self.transfer_if_full();
         let is_heartbeat_due =
             self.leader_state().is_some_and(|leader_state| leader_state.heartbeat_at <= self.now);
         if !is_heartbeat_due {
@@ -200,5 +205,5 @@ impl Raft {
 }
 
 image!(struct LeaderState {
-    peers, round, heartbeat_at, first_index, clock_start, transfer, change_origin, last_tick,
+    peers, round, heartbeat_at, first_index, clock_start, transfer, full_transfer_at, change_origin, last_tick,
 });

@@ -4,6 +4,9 @@
 //! that follow. So members that are short of space say so with each heartbeat or its response, and the member that a
 //! client calls refuses the command ([`Node::limited_command`](kernel::Node::limited_command)).
 //!
+//! A leader without room transfers leadership if the members with room are a quorum. A full node may still be elected,
+//! because it can be the only one with all committed entries.
+//!
 //! The notice is a `ForwardReply` to incarnation 0, which no process has, so earlier versions ignore it.
 
 use alloc::collections::BTreeMap;
@@ -46,10 +49,7 @@ impl Raft {
         if self.space.notices.is_empty() {
             return self.space.own;
         }
-        let level_of = |node: NodeId| {
-            let notice = self.space.notices.get(&node).filter(|it| self.now < it.expires_at);
-            notice.map_or(DiskSpace::Ample, |notice| notice.level)
-        };
+        let level_of = |node: NodeId| self.reported_space(node);
         let of_others = if self.leader_state().is_some() {
             let lacks_quorum = |level: &DiskSpace| {
                 !quorum::has_quorum(self.membership(), |node| level_of(node) < *level)
@@ -61,10 +61,59 @@ impl Raft {
         self.space.own.max(of_others.unwrap_or_default())
     }
 
+    /// The level in the notice of another member, until that expires.
+    fn reported_space(&self, node: NodeId) -> DiskSpace {
+        let notice = self.space.notices.get(&node).filter(|it| self.now < it.expires_at);
+        notice.map_or(DiskSpace::Ample, |notice| notice.level)
+    }
+
+    /// True unless another member has reported that it refuses growth.
+    pub(crate) fn has_room_at(&self, node: NodeId) -> bool {
+        self.reported_space(node) < DiskSpace::Low
+    }
+
+    /// The level of this replica's disk. Under a quota, its log can be full although the disk seems to have space.
+    fn own_space(&self) -> DiskSpace {
+        if self.disk_full { self.space.own.max(DiskSpace::Low) } else { self.space.own }
+    }
+
+    /// Transfers leadership once there has been a successor with room for an election timeout. By then the notices of
+    /// other full members have arrived, and the requests that a failed transfer has delayed are served.
+    pub(crate) fn transfer_if_full(&mut self) {
+        let (successor, now) = (self.successor_with_room(), self.now);
+        let after_timeout = now.after(self.config.election_timeout_max);
+        let Some(leader_state) = self.leader_state_mut() else { return };
+        let transfer_at = leader_state.full_transfer_at.take().unwrap_or(after_timeout);
+        match successor {
+            Some(to) if transfer_at <= now => self.transfer_to(to, None),
+            Some(_) => leader_state.full_transfer_at = Some(transfer_at),
+            None => {}
+        }
+    }
+
+    /// The voter that should lead instead: if this leader has no room, and a quorum responds and has room.
+    fn successor_with_room(&self) -> Option<NodeId> {
+        let leader_state = self.leader_state()?;
+        if self.own_space() < DiskSpace::Low || leader_state.transfer.is_some() {
+            return None;
+        }
+        let can_store = |node: NodeId| {
+            self.has_room_at(node)
+                && leader_state.peers.get(&node).is_some_and(|peer| {
+                    self.now.since(peer.last_contact) < self.config.election_timeout_max
+                })
+        };
+        if !quorum::has_quorum(self.membership(), can_store) {
+            return None;
+        }
+        let voters = self.membership().voters.iter().copied().filter(|node| can_store(*node));
+        voters.max_by_key(|node| leader_state.peers[node].matched)
+    }
+
     /// Tells a member if space is short: a leader that of the group, a follower its own.
     pub(crate) fn send_space_notice(&mut self, to: NodeId) {
         let is_leader = self.leader_state().is_some();
-        let ticket = match if is_leader { self.effective_space() } else { self.space.own } {
+        let ticket = match if is_leader { self.effective_space() } else { self.own_space() } {
             DiskSpace::Ample | DiskSpace::Tight => return,
             DiskSpace::Low => LOW,
             DiskSpace::Scarce => SCARCE,

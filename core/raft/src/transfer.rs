@@ -16,7 +16,8 @@ use crate::{
 #[derive(Clone, Debug)]
 pub(crate) struct LeadershipTransfer {
     to: NodeId,
-    origin: Origin,
+    /// The request for it; `None` if the leader has begun it for lack of disk space.
+    origin: Option<Origin>,
     /// The leader's term.
     term: Term,
     /// When the leader gives up.
@@ -40,33 +41,38 @@ impl Raft {
                 .most_up_to_date_voter()
                 .ok_or_else(|| refused_change("there is no other voter")),
         };
-        let (term, deadline) =
-            (self.hard_state.term, self.now.after(self.config.election_timeout_max));
         match successor {
             Err(refusal) => self.refuse(origin, refusal),
-            Ok(to) => {
-                if let Some(leader_state) = self.leader_state_mut() {
-                    leader_state.transfer = Some(LeadershipTransfer {
-                        to,
-                        origin,
-                        term,
-                        deadline,
-                        has_sent_timeout_now: false,
-                    });
-                }
-                self.send_timeout_now_if_ready();
-                self.schedule_work();
-            }
+            Ok(to) => self.transfer_to(to, Some(origin)),
         }
     }
 
-    /// The voter with the longest log, except this leader.
+    /// Starts to transfer leadership to another voter.
+    pub(crate) fn transfer_to(&mut self, to: NodeId, origin: Option<Origin>) {
+        let (term, deadline) =
+            (self.hard_state.term, self.now.after(self.config.election_timeout_max));
+        if let Some(leader_state) = self.leader_state_mut() {
+            leader_state.transfer = Some(LeadershipTransfer {
+                to,
+                origin,
+                term,
+                deadline,
+                has_sent_timeout_now: false,
+            });
+        }
+        self.send_timeout_now_if_ready();
+        self.schedule_work();
+    }
+
+    /// The voter with the longest log, except this leader. Among equals, one with room on its disk is preferred.
     pub(crate) fn most_up_to_date_voter(&self) -> Option<NodeId> {
         let leader_state = self.leader_state()?;
         let is_voter = |node: &NodeId| self.membership().voters.contains(node);
         let others = leader_state.peers.iter().filter(|(node, _)| is_voter(node));
         others
-            .max_by_key(|(_, progress)| (progress.matched, progress.last_contact))
+            .max_by_key(|(node, progress)| {
+                (progress.matched, self.has_room_at(**node), progress.last_contact)
+            })
             .map(|(node, _)| *node)
     }
 
@@ -111,7 +117,9 @@ impl Raft {
             (true, false) => ForwardOutcome::Unknown,
             (false, _) => ForwardOutcome::Refused(Refusal::Transferring),
         };
-        self.end_request(transfer.origin, outcome);
+        if let Some(origin) = transfer.origin {
+            self.end_request(origin, outcome);
+        }
     }
 
     /// Starts an election at the leader's request, without a pre-vote. The other voters grant their votes although the

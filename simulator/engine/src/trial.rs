@@ -1,9 +1,9 @@
-//! The trials of a cluster after all faults have ended: a majority must work without the other nodes, and leadership
-//! must reach the node that it is transferred to.
+//! The trials of a cluster after all faults have ended: a majority must work without the other nodes, leadership must
+//! reach the node that it is transferred to, and a leader without room must transfer it.
 
 use alloc::{collections::BTreeSet, format, vec, vec::Vec};
 
-use kernel::NodeId;
+use kernel::{DiskSpace, Input, LogDiskStatus, NodeId};
 
 use crate::{
     clients::AttemptResult,
@@ -206,7 +206,29 @@ impl<C: SimulatedSystem> Simulation<C> {
                 )));
             }
         }
-        Ok(())
+        if self.counters.full_disks > 0 { self.run_full_leader_trial() } else { Ok(()) }
+    }
+
+    /// Requires that a leader whose disk is full is replaced, if the other voters are a majority.
+    fn run_full_leader_trial(&mut self) -> Result<(), Finding> {
+        let Some((leader, _)) = self.draw_transfer()? else { return Ok(()) };
+        let voters = self.running_process(leader).membership.voters.clone();
+        let is_fit =
+            |node: &NodeId| self.process(*node).is_some() && !self.computers[*node].is_corrupted;
+        if voters.len() < 3 || !voters.iter().all(is_fit) {
+            return Ok(());
+        }
+        let space = |level| Input::DiskStatus(LogDiskStatus::Space(level));
+        self.trace_fault("full disk", &[leader], FaultDuration::Momentary, format_args!(""));
+        self.push_input(leader, space(DiskSpace::Low))?;
+        let deadline_ns = self.now_ns + self.settings.progress_ns_max;
+        while self.latest_leader().is_none_or(|latest| latest == leader) {
+            self.step_before(
+                deadline_ns,
+                "a leader without room stays, although a majority has room",
+            )?;
+        }
+        self.push_input(leader, space(DiskSpace::Ample))
     }
 
     /// Draws a transfer: the leader, and a voter that has caught up. `None` if there is no other voter.

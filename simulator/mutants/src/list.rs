@@ -133,6 +133,8 @@ mutants! {
             "Un leader accepte une requête en retard de son ancien mandat, alors que le client l'a renvoyée depuis.";
         "b72": "After a snapshot, a node reports requests as lost that have been carried out.",
             "Après un instantané, un nœud déclare perdues des requêtes qui ont été exécutées.";
+        "b80": "A leader whose disk is full remains the leader, although a majority has room.",
+            "Un leader dont le disque est plein reste leader, alors qu'une majorité a de la place.";
     }
     "queue" {
         "q01": "A worker may complete a task that another worker holds.",

@@ -16,7 +16,8 @@ pub(crate) const SHORT_REQUEST_TIMEOUT: [&str; 2] = ["--request-timeout-ms", "10
 
 /// Timeouts that a busy machine does not reach.
 const LONG_REQUEST_TIMEOUT: [&str; 2] = ["--request-timeout-ms", "30000"];
-const LONG_ELECTION_TIMEOUT: [&str; 4] = ["--election-min-ms", "3000", "--election-max-ms", "4000"];
+pub(crate) const LONG_ELECTION_TIMEOUT: [&str; 4] =
+    ["--election-min-ms", "3000", "--election-max-ms", "4000"];
 
 /// Runs `archipel` with these arguments to its end.
 #[track_caller]

@@ -12,7 +12,7 @@ use harness::{command, run, wait_for, wait_until};
 
 use crate::real::{
     client::Response,
-    cluster::{Cluster, SHORT_REQUEST_TIMEOUT, archipel},
+    cluster::{Cluster, LONG_ELECTION_TIMEOUT, SHORT_REQUEST_TIMEOUT, archipel},
     report::report,
 };
 
@@ -211,7 +211,7 @@ fn one_full_disk_of_three_keeps_voting_and_nothing_is_lost() {
     });
     for number in 0..12 {
         let key = format!("more{number}");
-        // Writes are refused if the full disk is the leader's. Otherwise the other two nodes suffice.
+        // The full node refuses writes, and so do the others for as long as it leads.
         let response = put(&cluster, number % 3, &key);
         assert!([200, 503, 504, 507].contains(&response.status), "{}", response.text());
         if response.status == 200 {
@@ -230,6 +230,28 @@ fn one_full_disk_of_three_keeps_voting_and_nothing_is_lost() {
     let pairs = cluster.wait_until_replicas_agree();
     assert!(written.iter().all(|key| pairs.contains_key(key)), "{written:?}");
     report(&format!("one full disk of three: {} writes were taken", written.len()));
+    cluster.kill_all();
+}
+
+#[test]
+#[ignore = "needs root: `cargo xtask ci --only real` runs it"]
+fn a_leader_with_a_full_disk_transfers_leadership() {
+    let mut cluster = Cluster::new("full-leader", 3);
+    let disk = SmallDisk::mount(&mut cluster, 100);
+    cluster.add_options(&OPTIONS);
+    // The first node is elected, because it has the shortest timeout.
+    for node in &mut cluster.nodes[1..] {
+        node.add_options(&LONG_ELECTION_TIMEOUT);
+    }
+    cluster.start_all();
+    wait_until("the disk is full", || {
+        disk.fill();
+        put(&cluster, 0, "filling").status == 507
+    });
+    wait_until("another leader", || cluster.wait_for_leader() != 0);
+    for index in [1, 2] {
+        assert_eq!(cluster.client(index).put("after", "accepted").unwrap().status, 200);
+    }
     cluster.kill_all();
 }
 

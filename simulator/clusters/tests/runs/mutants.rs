@@ -86,6 +86,7 @@ const RAFT_MUTANTS: &[(&str, BugKind, &str)] = &[
     ("b65", Liveness, "--seed 5"),
     ("b71", Safety, "--seed 47 --nodes 3 --weights reorder-node=2,transfer-storm=2,stale-heartbeat=1"),
     ("b72", Safety, "--seed 12 --nodes 3 --weights isolate=1,partition-leader=2,compact=2,transfer-storm=1"),
+    ("b80", Liveness, "--seed 3"),
 ];
 
 fn parse(text: &str) -> Scenario {
