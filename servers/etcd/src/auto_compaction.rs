@@ -6,8 +6,9 @@
 use std::{collections::VecDeque, time::Duration};
 
 use kernel::Wire;
-use kv::{Command, events};
+use kv::events;
 use raft::Request;
+use system_access::kv::compaction;
 use tokio::time::{Instant, sleep};
 
 use framework::{NodeHandle, supervise};
@@ -54,7 +55,7 @@ pub(super) fn start(node: NodeHandle, retention: Duration) {
             tracing::debug!(
                 "Compacting all revisions before {old_revision}, since they are older than {retention:?}."
             );
-            let data = Command::Compact { revision: old_revision }.to_bytes();
+            let data = compaction::command(&node, &view, old_revision).to_bytes();
             let _ = node.request(Request::Command { data, session: None }).await;
         }
     });

@@ -8,6 +8,7 @@ use ::kv::{
     Command, OpResultKind, Operation, Query, Response as KvResponse, Transaction, TxnResult,
 };
 use prost::Message;
+use system_access::kv::compaction;
 use tonic::Status;
 
 use super::{
@@ -77,8 +78,11 @@ impl EtcdService {
             return Err(Status::out_of_range(errors::COMPACTED));
         };
         // Without a caller, the store would take the command for one of the member itself.
-        self.check_permission(&self.read_view(false).await?, Query::CheckRoot)?;
-        match self.execute(Command::Compact { revision }).await? {
+        let view = self.read_view(false).await?;
+        self.check_permission(&view, Query::CheckRoot)?;
+        let command = compaction::command(&self.node_server.node, &view, revision);
+        drop(view);
+        match self.execute(command).await? {
             KvResponse::Revision(revision) => {
                 if physical {
                     self.wait_until_compacted().await?;

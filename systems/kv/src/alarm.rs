@@ -53,6 +53,7 @@ pub(crate) const fn concerns_data(command: &Command) -> bool {
             | Command::Delete { .. }
             | Command::Txn(_)
             | Command::Compact { .. }
+            | Command::CompactPast { .. }
             | Command::Grant { .. }
             | Command::Revoke { .. }
             | Command::Withdraw { .. }

@@ -14,6 +14,7 @@
 //!  10 to 20    users and roles: auth/change.rs      21 and 22    alarms: alarm.rs
 //!  23 KeepAliveMany  leases                         from format 3 on
 //!  24 Withdraw key | create revision u64            from format 14 on
+//!  25 CompactPast revision u64                      from format 15 on
 //! expectation: 0 any · 1 absent · 2 value, bytes · 3 revision u64
 //! ```
 //! A number is never used again and a layout never changes: each addition gets a new number. A new kind of expectation
@@ -38,7 +39,7 @@ use crate::{
 };
 
 /// The kinds that this build knows.
-const KINDS: RangeInclusive<u8> = 1..=24;
+const KINDS: RangeInclusive<u8> = 1..=25;
 
 const AS: u8 = 9;
 
@@ -66,6 +67,12 @@ pub enum Command {
     /// Deletes the history before a revision.
     Compact {
         /// The first revision that can still be read.
+        revision: u64,
+    },
+    /// As [`Command::Compact`]. But if the revision is the current one, this adds a revision without changes and
+    /// compacts up to that. So the tombstones of the last deletion go too, for which a full disk may have no space.
+    CompactPast {
+        /// The revision whose keys and values can still be read.
         revision: u64,
     },
     /// Grants a lease.
@@ -207,10 +214,11 @@ impl Command {
             22 => Ok(Self::DisarmAlarm(Alarm::decode(reader)?)),
             23 => Ok(Self::KeepAliveMany { leases: reader.take_list()? }),
             24 => Ok(Self::Withdraw { key: reader.take_bytes()?, created: reader.take_u64()? }),
+            25 => Ok(Self::CompactPast { revision: reader.take_u64()? }),
             kind if change::KINDS.contains(&kind) => {
                 Ok(Self::Auth(AuthChange::decode(kind, reader)?))
             }
-            _ => Err(DecodeError("a command of kind 1 to 24, of which 9 stands only in front")),
+            _ => Err(DecodeError("a command of kind 1 to 25, of which 9 stands only in front")),
         }
     }
 }
@@ -244,8 +252,8 @@ impl Wire for Command {
                 writer.put_u8(3);
                 transaction.encode(writer);
             }
-            Self::Compact { revision } => {
-                writer.put_u8(4);
+            Self::Compact { revision } | Self::CompactPast { revision } => {
+                writer.put_u8(if matches!(self, Self::Compact { .. }) { 4 } else { 25 });
                 writer.put_u64(*revision);
             }
             Self::Grant { lease, seconds } => {

@@ -114,6 +114,30 @@ pub fn is_removed(view: &ReadView, revision: u64) -> Result<bool, FatalError> {
     Ok(*compact::removed_up_to(view)? >= changes::row_key(revision, 0)[..])
 }
 
+/// True if the tombstones of `revision` have more than `bytes_max` bytes. A compaction up to it would keep them.
+///
+/// # Errors
+/// A [`FatalError`] if the tables cannot be read.
+pub fn tombstones_exceed(
+    view: &ReadView,
+    revision: u64,
+    bytes_max: usize,
+) -> Result<bool, FatalError> {
+    let mut from = bytes::Bytes::copy_from_slice(&changes::row_key(revision, 0));
+    let (end, mut bytes) = (changes::row_key(revision, u32::MAX), 0);
+    while bytes <= bytes_max {
+        let rows = view.scan(CHANGES, &from, Some(&end), FIRST_ROWS)?;
+        let Some((last, _)) = rows.last() else { return Ok(false) };
+        from = successor(last);
+        for row in &rows {
+            if changes::decode(row)?.is_deletion() {
+                bytes += row.0.len() + row.1.len();
+            }
+        }
+    }
+    Ok(true)
+}
+
 /// The size at which a page ends, in bytes.
 const BYTES_MAX: usize = 1 << 20;
 

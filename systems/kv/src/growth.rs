@@ -11,6 +11,7 @@ impl Command {
             Self::AsUser { command, .. } => command.growth(),
             _ if self.needs_space() => Growth::Unbounded,
             Self::Compact { .. }
+            | Self::CompactPast { .. }
             | Self::KeepAlive { .. }
             | Self::KeepAliveMany { .. }
             | Self::TimeLeft { .. }

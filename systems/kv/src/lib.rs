@@ -94,6 +94,9 @@ pub const KEEP_ALIVE_MANY_FORMAT: FormatVersion = FormatVersion(3);
 /// The first format whose members all know [`Command::Withdraw`].
 pub const WITHDRAW_FORMAT: FormatVersion = FormatVersion(14);
 
+/// The first format whose members all know [`Command::CompactPast`].
+pub const COMPACT_PAST_FORMAT: FormatVersion = FormatVersion(15);
+
 /// The maximum number of items on a page of a list.
 pub const PAGE_ITEMS_MAX: u32 = 1000;
 

@@ -1,5 +1,6 @@
 //! [`KeyValueStore`]: the key/value store's part in the server. Like etcd, it keeps its users in its own tables.
 
+pub mod compaction;
 pub mod quota;
 
 use std::sync::{Arc, OnceLock};

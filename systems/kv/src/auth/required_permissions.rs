@@ -59,12 +59,18 @@ pub(super) fn for_command(command: &Command, has_caller: bool) -> Vec<RequiredPe
         }
         Command::TimeLeft { with_keys: false, .. } => vec![RequiredPermission::Authenticated],
         Command::Auth(_) => vec![RequiredPermission::Root],
-        Command::Compact { .. } | Command::RaiseAlarm(_) | Command::DisarmAlarm(_)
+        Command::Compact { .. }
+        | Command::CompactPast { .. }
+        | Command::RaiseAlarm(_)
+        | Command::DisarmAlarm(_)
             if has_caller =>
         {
             vec![RequiredPermission::Root]
         }
-        Command::Compact { .. } | Command::RaiseAlarm(_) | Command::DisarmAlarm(_) => vec![],
+        Command::Compact { .. }
+        | Command::CompactPast { .. }
+        | Command::RaiseAlarm(_)
+        | Command::DisarmAlarm(_) => vec![],
         Command::AsUser { command, .. } => for_command(command, true),
     }
 }

@@ -219,7 +219,10 @@ impl Model {
     ) -> Option<AuthFailure> {
         let is_own = matches!(
             command,
-            Command::Compact { .. } | Command::RaiseAlarm(_) | Command::DisarmAlarm(_)
+            Command::Compact { .. }
+                | Command::CompactPast { .. }
+                | Command::RaiseAlarm(_)
+                | Command::DisarmAlarm(_)
         );
         if !self.auth.is_on || is_own && caller.is_none() {
             return None;

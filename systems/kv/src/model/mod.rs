@@ -93,7 +93,13 @@ impl Model {
             Command::Put { key, value, expect } => self.put_if(key, value, expect),
             Command::Delete { key, expect } => self.delete_if(key, expect),
             Command::Txn(transaction) => self.transact(transaction),
-            Command::Compact { revision } => self.compact(*revision),
+            Command::CompactPast { revision } if *revision == self.revision => {
+                self.end_revision(true);
+                self.compact(self.revision)
+            }
+            Command::Compact { revision } | Command::CompactPast { revision } => {
+                self.compact(*revision)
+            }
             Command::Grant { lease, seconds } => self.grant(*lease, *seconds),
             Command::Revoke { lease } => self.revoke(*lease),
             Command::KeepAlive { lease } => {

@@ -21,7 +21,7 @@ use crate::{
     response::Response,
     store::{
         self, CHANGES, COMPACT_REVISION, COMPACTED_AT, COUNTERS, Change, HISTORY, REMOVED_UP_TO,
-        ReadTables, TRIMMED_UP_TO,
+        REVISION, ReadTables, TRIMMED_UP_TO,
         changes::{self, RevisionKey},
         history::{self, HistoryRows},
     },
@@ -52,6 +52,19 @@ pub(crate) fn compact(
     store::set_counter(tables, COMPACT_REVISION, revision)?;
     store::set_counter(tables, COMPACTED_AT, cluster_time.0)?;
     Ok(Response::Revision(current_revision))
+}
+
+/// Executes [`Command::CompactPast`](crate::Command::CompactPast).
+pub(crate) fn compact_past(
+    revision: u64,
+    cluster_time: ClusterTime,
+    tables: &mut Tables,
+) -> Result<Response, FatalError> {
+    if revision != store::revision(tables)? {
+        return compact(revision, cluster_time, tables);
+    }
+    store::set_counter(tables, REVISION, revision + 1)?;
+    compact(revision + 1, cluster_time, tables)
 }
 
 /// True if there are compacted rows that have not been removed yet.

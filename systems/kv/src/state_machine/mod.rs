@@ -154,6 +154,7 @@ fn execute(
         Command::Delete { key, expect } => single_key::delete(key, expect, tables),
         Command::Txn(transaction) => transact::transact(transaction, tables),
         Command::Compact { revision } => compact::compact(*revision, cluster_time, tables),
+        Command::CompactPast { revision } => compact::compact_past(*revision, cluster_time, tables),
         Command::Grant { lease, seconds } => lease::grant(*lease, *seconds, cluster_time, tables),
         Command::Revoke { lease } => lease::revoke(*lease, tables),
         Command::KeepAlive { lease } => lease::keep_alive(*lease, cluster_time, tables),

@@ -139,6 +139,7 @@ fn leases_and_compaction_keep_their_bytes() {
     let lease = LeaseId(-2);
     let id = "feffffffffffffff";
     assert_encoding(&Command::Compact { revision: 258 }, "040201000000000000");
+    assert_encoding(&Command::CompactPast { revision: 258 }, "190201000000000000");
     assert_encoding(&Command::Grant { lease, seconds: 60 }, &format!("05{id}3c00000000000000"));
     assert_encoding(&Command::Revoke { lease }, &format!("06{id}"));
     assert_encoding(&Command::KeepAlive { lease }, &format!("07{id}"));

@@ -119,6 +119,9 @@ impl Generator {
             9..12 => Command::Txn(self.transaction(model, DEPTH_MAX)),
             12..15 => Command::Txn(self.operation(model, 0).into_transaction()),
             15 if self.rng.ratio(1, 3) => Command::Compact { revision: self.revision(model) },
+            15 if self.rng.ratio(1, 4) => {
+                Command::CompactPast { revision: model.revision - self.rng.below(2) }
+            }
             15..17 => Command::Grant { lease: self.lease(), seconds: self.rng.below(20) },
             17 => Command::Revoke { lease: self.lease() },
             18 if self.rng.ratio(1, 2) => Command::KeepAlive { lease: self.lease() },
