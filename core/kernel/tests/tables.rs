@@ -88,7 +88,7 @@ impl TablesTest {
     }
 
     fn step(&mut self) {
-        match self.rng.below(21) {
+        match self.rng.below(22) {
             0..=8 => self.put(),
             9..=11 => self.delete(),
             12..=13 => self.compare_scan(),
@@ -97,6 +97,7 @@ impl TablesTest {
             16..=17 => self.finish_flush(),
             18 => self.views.push((self.tables.read_view(), self.model.clone())),
             19 => self.roll_back(),
+            20 => self.cancel_flush(),
             _ => self.crash(),
         }
     }
@@ -163,6 +164,12 @@ impl TablesTest {
             let storage = self.durable.0.with(&flush);
             self.tables.finish_flush(Arc::new(storage.clone()));
             self.durable = (storage, flush.meta, model);
+        }
+    }
+
+    fn cancel_flush(&mut self) {
+        if self.flushing.take().is_some() {
+            self.tables.cancel_flush();
         }
     }
 
@@ -339,6 +346,7 @@ fn scans_that_skip_deleted_rows_miss_no_other_row() {
                     test.tables.rollback_to(start).expect("a map can be read");
                     test.model = before;
                 }
+                4 => test.cancel_flush(),
                 _ => {}
             }
         }

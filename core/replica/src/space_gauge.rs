@@ -30,6 +30,8 @@ pub struct DiskUse {
     pub segments: u64,
     /// The size of all keys and values in bytes.
     pub data_bytes: u64,
+    /// True while a flush does not fit. Its writes have then used up the room, although they are not on the disk.
+    pub is_flush_waiting: bool,
 }
 
 /// The level of space on one disk.
@@ -39,6 +41,8 @@ pub struct SpaceGauge {
     reserve_bytes: u64,
     level: DiskSpace,
     room_bytes: u64,
+    /// The size of the segments that the log needs and does not have now.
+    missing_log_bytes: u64,
     /// The most data since growth is refused; 0 while it is not.
     data_bytes_max: u64,
 }
@@ -48,14 +52,21 @@ impl SpaceGauge {
     #[must_use]
     pub const fn new(segment_bytes: u64, reserve_bytes: u64) -> Self {
         let (level, room_bytes) = (DiskSpace::Ample, u64::MAX);
-        Self { segment_bytes, reserve_bytes, level, room_bytes, data_bytes_max: 0 }
+        Self {
+            segment_bytes,
+            reserve_bytes,
+            level,
+            room_bytes,
+            missing_log_bytes: 0,
+            data_bytes_max: 0,
+        }
     }
 
     /// Takes a measurement. Returns the level if it has changed.
     pub fn update(&mut self, disk: DiskUse) -> Option<DiskSpace> {
         let fixed = self.reserve_bytes;
-        let for_log = SEGMENTS_MIN.saturating_sub(disk.segments) * self.segment_bytes;
-        let spare = disk.available_bytes.saturating_sub(for_log);
+        self.missing_log_bytes = SEGMENTS_MIN.saturating_sub(disk.segments) * self.segment_bytes;
+        let spare = disk.available_bytes.saturating_sub(self.missing_log_bytes);
         let scaled = disk.data_bytes / TABLES_PER_RESERVE;
         let room = spare
             .saturating_sub(fixed)
@@ -68,7 +79,7 @@ impl SpaceGauge {
         };
         let level = if spare < fixed / 8 * 3 {
             DiskSpace::Scarce
-        } else if room < room_min {
+        } else if room < room_min || disk.is_flush_waiting {
             DiskSpace::Low
         } else if room < fixed.saturating_mul(TIGHT_RESERVES) {
             DiskSpace::Tight
@@ -94,6 +105,12 @@ impl SpaceGauge {
         self.room_bytes
     }
 
+    /// The bytes that a flush of much new data must leave available, so that all kinds of deletions are still accepted.
+    #[must_use]
+    pub const fn kept_for_deletions(&self) -> u64 {
+        self.missing_log_bytes + self.reserve_bytes / 8 * 3
+    }
+
     /// The bytes that a new segment must leave available. Without a flush, the log could never be compacted.
     #[must_use]
     pub const fn kept_for_tables(&self) -> u64 {
@@ -113,7 +130,7 @@ mod tests {
     use super::{DiskUse, SpaceGauge};
 
     const fn disk(available_bytes: u64, data_bytes: u64) -> DiskUse {
-        DiskUse { available_bytes, segments: 3, data_bytes }
+        DiskUse { available_bytes, segments: 3, data_bytes, is_flush_waiting: false }
     }
 
     #[test]
@@ -127,6 +144,13 @@ mod tests {
         assert_eq!(measure(421), (Tight, 1));
         assert_eq!(measure(420), (Low, 0));
         assert_eq!(measure(119), (Scarce, 0));
+    }
+
+    #[test]
+    fn growth_is_refused_while_a_flush_does_not_fit() {
+        let mut gauge = SpaceGauge::new(160, 320);
+        assert_eq!(gauge.update(DiskUse { is_flush_waiting: true, ..disk(2000, 0) }), Some(Low));
+        assert_eq!(gauge.update(disk(2000, 0)), Some(Ample));
     }
 
     #[test]

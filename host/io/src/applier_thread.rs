@@ -375,7 +375,11 @@ impl<N: Node, S: StateMachine> ApplierThread<N, S> {
                     self.deliver_outputs();
                     self.applier.replace_storage(|| rebase.wait_for_view())?;
                 }
-                FlushOutcome::Rebase(_) => {}
+                FlushOutcome::Canceled(database) if Arc::ptr_eq(&database, &self.database) => {
+                    self.applier.cancel_flush();
+                    self.should_flush = true;
+                }
+                FlushOutcome::Rebase(_) | FlushOutcome::Canceled(_) => {}
             }
         }
         Ok(())

@@ -17,6 +17,9 @@ use crate::{
 /// How often a full disk is checked for free space.
 const FREE_SPACE_POLL: Duration = Duration::from_secs(1);
 
+/// How often the thread checks whether a flush still needs the space of a new segment.
+const CLAIM_POLL: Duration = Duration::from_millis(10);
+
 /// The result of an operation.
 #[derive(Debug)]
 pub(crate) enum SegmentOutcome {
@@ -37,6 +40,7 @@ impl<N: Node> SegmentThread<N> {
         let mut operations = Vec::new();
         while self.shared.queues.segments.take(&mut operations) {
             for operation in operations.drain(..) {
+                self.wait_for_claim(&operation);
                 let outcome = self.shared.space.change_segments(|| self.execute(&operation));
                 self.shared.measure_space();
                 let lacks_space = matches!(outcome, SegmentOutcome::NoSpace);
@@ -46,6 +50,16 @@ impl<N: Node> SegmentThread<N> {
                 }
             }
         }
+    }
+
+    /// Delays a new segment while a flush may need its space.
+    fn wait_for_claim(&self, operation: &DiskOperation) {
+        let DiskOperation::Create { bytes_len, .. } = operation else { return };
+        while let claimed_bytes @ 1.. = self.shared.space.claimed_bytes()
+            && self.shared.available_bytes() < bytes_len + claimed_bytes
+            && self.shared.metrics.tables_lack_space.get() == 0
+            && !self.shared.queues.segments.closes_within(CLAIM_POLL)
+        {}
     }
 
     fn execute(&self, operation: &DiskOperation) -> SegmentOutcome {

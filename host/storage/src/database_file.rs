@@ -35,6 +35,11 @@ pub trait DatabaseFile: Debug + Send + Sync + 'static {
         u64::MAX
     }
 
+    /// How many bytes of the file before `end` take no space on the disk yet.
+    fn hole_bytes_before(&self, _end: u64) -> u64 {
+        0
+    }
+
     /// Called before each write of a flush, so that other threads can get the processor.
     fn yield_if_due(&self) {}
 

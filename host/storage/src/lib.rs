@@ -18,6 +18,7 @@ mod catch_panics;
 mod checked_file;
 mod data_size;
 mod database_file;
+mod deletion_span;
 mod journal;
 mod key_filter;
 mod read_transaction;
@@ -29,9 +30,9 @@ mod verify;
 
 pub use catch_panics::catches_panics;
 pub use database_file::DatabaseFile;
-pub use journal::transaction_space;
+pub use journal::{Journal, transaction_space};
 pub use redb::{BackendError, DatabaseError, StorageBackend, backends::FileBackend};
-pub use shrink::PackPosition;
+pub use shrink::{PackPosition, ShrinkTrigger};
 pub use tables_database::{BulkLoad, TablesDatabase};
 
 #[cfg(test)]

@@ -22,7 +22,7 @@ use crate::{
 /// The B-trees of a generation at one commit.
 pub(crate) struct Trees {
     pub(crate) meta: TablesMeta,
-    main: ReadOnlyTable<Slice, Slice>,
+    pub(crate) main: ReadOnlyTable<Slice, Slice>,
     /// The newest first.
     pub(crate) runs: Vec<(Arc<RunFilter>, ReadOnlyTable<Slice, Slice>)>,
     /// The table whose pairs are in the runs.

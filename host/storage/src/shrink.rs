@@ -13,6 +13,15 @@ use crate::{DatabaseFile, META, Slice, TablesDatabase, catch_panics::catch_panic
 /// Larger pairs have a page each, so packing gains nothing.
 const PACKED_PAIR_BYTES_MAX: usize = 2048;
 
+/// With less free space, the file is shrunk between the steps of a journal, in bytes.
+const STEPS_FREE_BYTES: u64 = 10 << 20;
+
+/// So many bytes of pairs are then packed in one transaction.
+const PACK_STEP_BYTES: u64 = 512 << 10;
+
+/// Free space for such a transaction, or for those of a compaction, in bytes.
+const TRANSACTION_BYTES: u64 = 2 << 20;
+
 /// Where packing continues: the name of a B-tree, and a key.
 #[derive(Clone, Debug, Default)]
 pub struct PackPosition {
@@ -20,7 +29,54 @@ pub struct PackPosition {
     key: Vec<u8>,
 }
 
+/// Decides when the steps of a journal pause for [`TablesDatabase::shrink`]. They can take far more space than their
+/// data: a small pair may split a full page, and redb may extend the file although it has free pages.
+#[derive(Debug, Default)]
+pub struct ShrinkTrigger {
+    /// The free bytes that the last attempt has left.
+    left_bytes: Option<u64>,
+}
+
+impl ShrinkTrigger {
+    /// True if so few bytes are free that the steps could get stuck, and fewer than after the last attempt.
+    #[must_use]
+    pub fn is_due(&self, free_bytes: u64) -> bool {
+        free_bytes < STEPS_FREE_BYTES
+            && self.left_bytes.is_none_or(|left_bytes| free_bytes + PACK_STEP_BYTES < left_bytes)
+    }
+}
+
 impl<P: DatabaseFile> TablesDatabase<P> {
+    /// Compacts the file, and also packs it if the steps of a journal need more space. False if that is impossible
+    /// because there is a reader.
+    ///
+    /// # Errors
+    /// As [`TablesDatabase::commit`].
+    pub fn shrink(&self, trigger: &mut ShrinkTrigger) -> Result<bool, FatalError> {
+        let free_bytes = || self.file().free_bytes();
+        if !self.compact_if_it_fits()? {
+            return Ok(false);
+        }
+        let mut position = (free_bytes() < STEPS_FREE_BYTES).then(PackPosition::default);
+        while let Some(from) = position.filter(|_| free_bytes() >= 2 * TRANSACTION_BYTES) {
+            position = self.pack(&from, PACK_STEP_BYTES)?;
+            if position.is_none() || free_bytes() < 2 * TRANSACTION_BYTES {
+                self.compact_if_it_fits()?;
+            }
+        }
+        trigger.left_bytes = Some(free_bytes());
+        Ok(true)
+    }
+
+    /// As [`TablesDatabase::compact`], but does nothing if the disk has no space for the pages that would move.
+    fn compact_if_it_fits(&self) -> Result<bool, FatalError> {
+        let Some(spare_bytes) = self.file().free_bytes().checked_sub(TRANSACTION_BYTES) else {
+            return Ok(true);
+        };
+        Ok(self.file().hole_bytes_before(self.allocated_bytes()?) > spare_bytes
+            || self.compact()?)
+    }
+
     /// Frees the pages that no reader needs, and returns the size of the others in bytes. Reads the whole file.
     ///
     /// # Errors

@@ -162,6 +162,11 @@ impl<P: DatabaseFile> TablesDatabase<P> {
         self.size.with_growth(grown)
     }
 
+    /// The bytes that a flush adds to the keys and values; 0 if it removes more.
+    pub fn growth_bytes_of(&self, flush: &Flush) -> u64 {
+        u64::try_from(flush.growth_bytes - *self.size.grown()).unwrap_or(0)
+    }
+
     /// Guards a value of redb that belongs to this generation.
     pub(crate) fn guard<T>(&self, part: T) -> Guarded<T, P> {
         Guarded::new(part, &self.file)

@@ -25,6 +25,8 @@ pub(crate) struct Memory {
     bytes: Arc<Mutex<Vec<u8>>>,
     pub(crate) written_bytes: Arc<AtomicU64>,
     pub(crate) is_nearly_full: Arc<AtomicBool>,
+    /// The free bytes on its disk otherwise, if they are limited.
+    pub(crate) free_bytes: Option<u64>,
 }
 
 impl Memory {
@@ -33,7 +35,7 @@ impl Memory {
     }
 
     pub(crate) fn copy(&self) -> Self {
-        Self::of(self.bytes.lock().unwrap().clone())
+        Self { free_bytes: self.free_bytes, ..Self::of(self.bytes.lock().unwrap().clone()) }
     }
 }
 
@@ -82,7 +84,11 @@ impl DatabaseFile for Memory {
     }
 
     fn free_bytes(&self) -> u64 {
-        if self.is_nearly_full.load(Ordering::Relaxed) { 100_000 } else { u64::MAX }
+        if self.is_nearly_full.load(Ordering::Relaxed) {
+            100_000
+        } else {
+            self.free_bytes.unwrap_or(u64::MAX)
+        }
     }
 
     fn after_commit(&self) -> Result<(), FatalError> {

@@ -213,6 +213,9 @@ impl<C: SimulatedSystem> Simulation<C> {
 
     pub(crate) fn flush_done(&mut self, node: NodeId) -> Result<(), Finding> {
         if !self.has_room_for_flush(node) {
+            if self.merge_flush(node) {
+                return Ok(());
+            }
             let (peer, event) = (self.running_process(node).me, ProcessEvent::Flush);
             self.events.plan(self.now_ns + ROOM_POLL_NS, Event::Process { peer, event });
             return Ok(());

@@ -1,7 +1,7 @@
 //! Disks with a capacity, which the segments of a node's log and the pairs of its tables use up.
 //!
-//! A segment that does not fit is not created, and a flush that does not fit waits. The node gets the same levels of
-//! space as on a host, from the same [`SpaceGauge`].
+//! A segment that does not fit is not created, and a flush that does not fit is merged with later writes. The node gets
+//! the same levels of space as on a host, from the same [`SpaceGauge`].
 
 use kernel::{
     DiskSpace, Input, LogDiskStatus, Node, NodeId, Refusal, StateMachine, Ticket,
@@ -22,6 +22,11 @@ pub(crate) const fn new_gauge(disk: &DiskSettings) -> SpaceGauge {
     SpaceGauge::new(disk.log.segment_bytes, RESERVE_SEGMENTS * disk.log.segment_bytes)
 }
 
+/// The space that a flush needs. Its new pairs are written before the old ones are freed.
+fn new_bytes(flush: &Flush) -> u64 {
+    flush.changes.iter().filter_map(|write| Some(pair_bytes(write.key(), write.value()?))).sum()
+}
+
 impl<C: SimulatedSystem> Simulation<C> {
     /// What a node's files use. `None` if disks have no capacity.
     pub fn disk_use(&self, node: NodeId) -> Option<DiskUse> {
@@ -30,11 +35,10 @@ impl<C: SimulatedSystem> Simulation<C> {
         let segments = computer.log_disk.segments().len() as u64;
         let data_bytes = computer.tables_bytes;
         let used_bytes = segments * disk.log.segment_bytes + data_bytes;
-        Some(DiskUse {
-            available_bytes: capacity_bytes.saturating_sub(used_bytes),
-            segments,
-            data_bytes,
-        })
+        let available_bytes = capacity_bytes.saturating_sub(used_bytes);
+        let flush = computer.process().and_then(|process| process.flush.as_ref());
+        let is_flush_waiting = flush.is_some_and(|(_, flush)| new_bytes(flush) > available_bytes);
+        Some(DiskUse { available_bytes, segments, data_bytes, is_flush_waiting })
     }
 
     /// Tells a node if its level of space has changed. While space is tight, its tables are flushed at once, as the
@@ -77,13 +81,25 @@ impl<C: SimulatedSystem> Simulation<C> {
         })
     }
 
-    /// True if the flush in flight fits. Its new pairs are written before the old ones are freed.
+    /// True if the flush in flight fits.
     pub(crate) fn has_room_for_flush(&self, node: NodeId) -> bool {
-        let flush = self.process(node).and_then(|process| process.flush.as_ref());
-        let fits = |(disk, (_, flush)): (DiskUse, &(_, Flush))| {
-            disk.available_bytes >= flush.changes.pair_bytes()
+        self.disk_use(node).is_none_or(|disk| !disk.is_flush_waiting)
+    }
+
+    /// Replaces a flush that does not fit by one that includes the writes since. False if there are none.
+    pub(crate) fn merge_flush(&mut self, node: NodeId) -> bool {
+        let process = self.running_process(node);
+        let applied = process.applier.applied();
+        let Some((generation, _)) =
+            process.flush.take_if(|(_, flush)| flush.meta.applied != applied)
+        else {
+            return false;
         };
-        self.disk_use(node).zip(flush).is_none_or(fits)
+        if generation == process.generation {
+            process.applier.cancel_flush();
+        }
+        self.flush_now(node);
+        true
     }
 
     /// Refuses a request before the node sees it, as a host does.

@@ -4,6 +4,7 @@ use std::{
     collections::BTreeMap,
     io::{self, BufRead, BufReader, Write},
     net::{SocketAddr, TcpStream},
+    time::Duration,
 };
 
 use harness::{TIMEOUT, wait_for};
@@ -15,6 +16,7 @@ pub(crate) struct Client {
     address: SocketAddr,
     /// Repeats requests that were refused because there was no leader. Such requests have had no effect.
     retries: bool,
+    response_timeout: Duration,
     stream: Option<BufReader<TcpStream>>,
 }
 
@@ -62,13 +64,18 @@ impl Client {
     /// Returns a client of the node at `port`, which connects when it sends its first request.
     pub(crate) fn new(port: u16) -> Self {
         let address = SocketAddr::from(([127, 0, 0, 1], port));
-        Self { address, retries: false, stream: None }
+        Self { address, retries: false, response_timeout: TIMEOUT, stream: None }
     }
 
     /// Repeats requests while the node has no leader. On a loaded machine, there may be an election between any two
     /// requests.
     pub(crate) fn with_retries(self) -> Self {
         Self { retries: true, ..self }
+    }
+
+    /// Waits this long for each response.
+    pub(crate) fn with_timeout(self, response_timeout: Duration) -> Self {
+        Self { response_timeout, ..self }
     }
 
     pub(crate) fn get(&mut self, path: &str) -> Outcome {
@@ -162,7 +169,7 @@ impl Client {
         }
         let stream = TcpStream::connect_timeout(&self.address, TIMEOUT)?;
         stream.set_nodelay(true)?;
-        stream.set_read_timeout(Some(TIMEOUT))?;
+        stream.set_read_timeout(Some(self.response_timeout))?;
         stream.set_write_timeout(Some(TIMEOUT))?;
         Ok(BufReader::new(stream))
     }

@@ -3,7 +3,7 @@
 
 use std::{fs, os::unix::fs::MetadataExt, time::Duration};
 
-use harness::wait_until;
+use harness::{wait_for_within, wait_until};
 use kernel::Rng;
 use serde_json::json;
 
@@ -18,10 +18,10 @@ use crate::{
 };
 
 const MIB: u64 = 1 << 20;
-const ROOM: &str = "archipel_disk_room_bytes";
+pub(super) const ROOM: &str = "archipel_disk_room_bytes";
 /// On a nearly full disk, a write can wait for a whole flush. After 200,000 deletions, that takes a test build more
 /// than ten seconds, and longer on a busy machine. These tests measure space, not time.
-const FLUSH_WAIT_MAX: Duration = Duration::from_mins(10);
+pub(super) const FLUSH_WAIT_MAX: Duration = Duration::from_mins(10);
 
 /// Nodes of one system, each with a small disk.
 pub(super) struct SmallCluster {
@@ -52,12 +52,12 @@ impl SmallCluster {
         Self { disks, cluster, redis_ports }
     }
 
-    fn restart(&mut self) {
+    pub(super) fn restart(&mut self) {
         self.cluster.kill_all();
         self.cluster.start_all();
     }
 
-    fn redis(&self, index: usize) -> Connection {
+    pub(super) fn redis(&self, index: usize) -> Connection {
         Connection::open_with_timeout(self.redis_ports[index], FLUSH_WAIT_MAX).unwrap()
     }
 
@@ -81,7 +81,7 @@ impl SmallCluster {
 
     pub(super) fn wait_for_room(&self) {
         for index in 0..self.disks.len() {
-            wait_until("the node has room again", || self.cluster.metric(index, ROOM) > 0);
+            wait_for_flushes("the node has room again", || self.cluster.metric(index, ROOM) > 0);
         }
     }
 }
@@ -90,6 +90,11 @@ impl Drop for SmallCluster {
     fn drop(&mut self) {
         self.cluster.kill_all();
     }
+}
+
+/// Waits for a condition that takes many flushes.
+fn wait_for_flushes(what: &str, mut condition: impl FnMut() -> bool) {
+    wait_for_within(FLUSH_WAIT_MAX, what, || condition().then_some(()));
 }
 
 fn key(number: u64) -> String {
@@ -145,7 +150,7 @@ fn a_full_store_deletes_restarts_and_accepts_writes_again() {
     assert!(!set(&mut redis, 0..1, "new"));
     assert_eq!(redis.execute(&["DEL", "key:2"]).unwrap(), Reply::Integer(1));
     assert_eq!(redis.execute(&["FLUSHALL"]).unwrap(), ok());
-    wait_until("the tables return their space", || nodes.tables_mib() < full_mib / 4);
+    wait_for_flushes("the tables return their space", || nodes.tables_mib() < full_mib / 4);
     nodes.wait_for_room();
     assert!(fill(&mut redis, 1000) > count / 3);
 }
@@ -270,7 +275,7 @@ fn a_full_key_value_store_deletes_and_compacts() {
     let deleted = client.delete("/kv?prefix=k").unwrap();
     let revision = json!({ "revision": deleted.header("x-revision").unwrap() });
     assert_eq!(client.post("/v3/kv/compaction", &revision).unwrap().status, 200);
-    wait_until("the tables return their space", || nodes.tables_mib() < 10);
+    wait_for_flushes("the tables return their space", || nodes.tables_mib() < 10);
     nodes.wait_for_room();
     for number in 0..count / 2 {
         assert_eq!(client.put(&format!("k{number}"), &large_value()).unwrap().status, 200);
@@ -297,7 +302,7 @@ fn a_full_queue_completes_and_purges_tasks() {
             assert_eq!(ended.status, 200, "{}", ended.text());
         }
         assert_eq!(client.delete("/dead").unwrap().status, 200);
-        wait_until("the tables return their space", || nodes.tables_mib() < 16);
+        wait_for_flushes("the tables return their space", || nodes.tables_mib() < 16);
         nodes.wait_for_room();
     }
     assert_eq!(client.post("/task", &task).unwrap().status, 202);

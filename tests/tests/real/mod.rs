@@ -25,6 +25,8 @@ mod commands;
 mod damage;
 mod dashboard;
 mod deadlines;
+#[cfg(target_os = "linux")]
+mod disk_recovery;
 mod disk_reserve;
 mod dynamo;
 mod dynamo_links;

@@ -1,6 +1,9 @@
 //! [`MemTable`]: sorted writes in memory, which can be cloned at no cost.
 
-use alloc::{sync::Arc, vec::Vec};
+use alloc::{
+    sync::{Arc, Weak},
+    vec::Vec,
+};
 
 use super::{KeyStart, TableId, TablesMeta, tree::Tree, write::Write};
 
@@ -14,6 +17,16 @@ pub struct MemTable {
     trees: Arc<Vec<(u8, Tree)>>,
     writes: usize,
     bytes: u64,
+}
+
+/// Identifies the writes of a [`MemTable`] without keeping them in memory. Each write changes it.
+#[derive(Debug)]
+pub(super) struct MemTableId(Weak<Vec<(u8, Tree)>>);
+
+impl PartialEq for MemTableId {
+    fn eq(&self, other: &Self) -> bool {
+        self.0.ptr_eq(&other.0)
+    }
 }
 
 /// The writes and the metadata of a flush, to be stored in one transaction.
@@ -67,6 +80,10 @@ impl MemTable {
     #[must_use]
     pub const fn bytes(&self) -> u64 {
         self.bytes
+    }
+
+    pub(super) fn id(&self) -> MemTableId {
+        MemTableId(Arc::downgrade(&self.trees))
     }
 
     /// True if a clone has the same writes.

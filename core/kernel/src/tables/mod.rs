@@ -529,6 +529,21 @@ impl Tables {
         self.storage = storage;
     }
 
+    /// Cancels a flush of which nothing was stored. Its writes become active again, except those that were replaced
+    /// since. So data that is deleted before the next flush never needs space in the storage.
+    ///
+    /// # Panics
+    /// If no flush is in progress.
+    pub fn cancel_flush(&mut self) {
+        let older = self.frozen.take().expect("a flush is in progress");
+        self.undo.end();
+        self.last_read.clear();
+        let newer = core::mem::replace(&mut self.active, older);
+        for write in newer.iter() {
+            self.active.set(write.key(), write.clone());
+        }
+    }
+
     /// The number of writes that are not being flushed.
     #[must_use]
     pub const fn active_writes(&self) -> usize {

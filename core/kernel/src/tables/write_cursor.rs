@@ -10,7 +10,11 @@ use alloc::{
 
 use bytes::Bytes;
 
-use super::{DurableView, ReadView, TableId, tree::Tree};
+use super::{
+    DurableView, ReadView, TableId,
+    memtable::{MemTable, MemTableId},
+    tree::Tree,
+};
 
 /// A position in the writes of one table.
 #[derive(Debug)]
@@ -24,7 +28,7 @@ struct Position {
     writes: Tree,
     /// One of these two changes whenever a flush or a snapshot replaces the recent writes.
     storage: Weak<dyn DurableView>,
-    is_flushing: bool,
+    frozen: Option<MemTableId>,
 }
 
 impl WriteCursor {
@@ -41,10 +45,10 @@ impl WriteCursor {
         let current = self.last.insert(Position {
             writes: view.active.tree(&[self.table.0]).cloned().unwrap_or_default(),
             storage: Arc::downgrade(&view.storage),
-            is_flushing: view.frozen.is_some(),
+            frozen: view.frozen.as_ref().map(MemTable::id),
         });
         let last = last.filter(|last| {
-            last.storage.ptr_eq(&current.storage) && last.is_flushing == current.is_flushing
+            last.storage.ptr_eq(&current.storage) && last.frozen == current.frozen
         })?;
         let writes = current.writes.writes_since(&last.writes);
         Some(writes.iter().map(|write| write.shared_key().slice(1..)).collect())
@@ -98,6 +102,18 @@ mod tests {
             }
             assert_eq!(cursor.advance(&tables.read_view()), Some(changed));
         }
+    }
+
+    #[test]
+    fn a_flush_that_is_canceled_and_begun_again_hides_no_write() {
+        let mut tables = Tables::new(Arc::new(Empty), TablesMeta::default());
+        let mut cursor = WriteCursor::new(TABLE);
+        tables.start_flush();
+        cursor.advance(&tables.read_view());
+        tables.put(TABLE, b"key", b"").unwrap();
+        tables.cancel_flush();
+        tables.start_flush();
+        assert_eq!(cursor.advance(&tables.read_view()), None);
     }
 
     #[test]

@@ -305,6 +305,16 @@ impl<S: StateMachine> Applier<S> {
         outputs.push(self.applied_output());
     }
 
+    /// Cancels a flush for which the storage has no space, as [`Tables::cancel_flush`]. The next flush includes it.
+    ///
+    /// # Panics
+    /// If no flush is in progress.
+    pub fn cancel_flush(&mut self) {
+        self.flushing.take().expect("a flush is in progress");
+        self.view = None;
+        self.tables.cancel_flush();
+    }
+
     /// As [`Tables::replace_storage`].
     ///
     /// # Errors

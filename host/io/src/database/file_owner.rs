@@ -79,8 +79,10 @@ impl<N: Node> Shared<N> {
         if self.metrics.tables_lack_space.get() == 0 {
             self.metrics.tables_lack_space.set(1);
             self.notices.send(
-                "The disk is too full to flush the tables, so the log grows. Free some space; nothing is lost.",
+                "The disk is too full to flush the tables, so the log grows. Free some space, or delete the data \
+                 that was written last; nothing is lost.",
             );
+            self.measure_space();
         }
         !self.queues.flushes.closes_within(FREE_SPACE_POLL)
     }

@@ -1,18 +1,22 @@
 //! The flush thread writes flushes to the database, so the applier never waits for the disk. Between them it measures
 //! the space on the disk, and reclaims some if that is short.
+//!
+//! A flush that does not fit goes back to the applier, which merges it with the writes since. So deletions never wait
+//! behind it: they make it smaller.
 
 use std::{
-    sync::{Arc, atomic::Ordering},
+    sync::{Arc, Weak},
     time::{Duration, Instant as SystemInstant},
 };
 
-use ::storage::transaction_space;
+use ::storage::ShrinkTrigger;
 use kernel::{DiskSpace, DurableView, FatalError, Node, tables::Flush};
 
 use super::{
     FileDatabase,
-    rebase::{Rebase, rebase},
-    reclaim::Reclaimer,
+    flush_plan::{FlushPlan, OVERHEAD_BYTES, space_at_once},
+    rebase::Rebase,
+    reclaim::{Reclaimer, shrink_between_steps},
     rewrite,
     yielding::set_hurried,
 };
@@ -32,9 +36,6 @@ const SLOW_DROP_BYTES: u64 = 2 << 20;
 
 /// By then, most reads that began before the flush have finished.
 const READER_TIMEOUT: Duration = Duration::from_millis(100);
-
-/// Disk space that a flush may need in addition to its data, in bytes.
-const OVERHEAD_BYTES: u64 = 2 << 20;
 
 /// Databases up to this size are copied within about a second, in bytes.
 const QUICK_REWRITE_BYTES: u64 = 64 << 20;
@@ -60,6 +61,8 @@ type Flushed = (Arc<dyn DurableView>, Arc<FileDatabase>);
 pub(crate) enum FlushOutcome {
     /// A flush has ended.
     Ended { database: Arc<FileDatabase>, result: Result<Flushed, FatalError> },
+    /// A flush does not fit on the disk, and nothing of it was written.
+    Canceled(Arc<FileDatabase>),
     /// The applier is to give up its view for a newer one.
     Rebase(Rebase),
 }
@@ -70,12 +73,14 @@ pub(crate) struct FlushThread<N: Node> {
     reclaimer: Reclaimer,
     /// When a flush has last ended or was requested.
     last_flush: SystemInstant,
+    /// The generation whose last flush was canceled. Its writes still lack space.
+    canceled: Weak<FileDatabase>,
 }
 
 impl<N: Node> FlushThread<N> {
     pub(crate) fn new(shared: Arc<Shared<N>>) -> Self {
         let reclaimer = Reclaimer::new(shared.metrics.tables_used_bytes());
-        Self { reclaimer, shared, last_flush: SystemInstant::now() }
+        Self { reclaimer, shared, last_flush: SystemInstant::now(), canceled: Weak::new() }
     }
 
     pub(crate) fn run(&mut self) {
@@ -88,10 +93,19 @@ impl<N: Node> FlushThread<N> {
                 if is_abandoned || matches!(result, Ok(None)) && self.is_stopping() {
                     return;
                 }
+                let Some(result) = result.transpose() else {
+                    self.canceled = Arc::downgrade(&work.database);
+                    self.shared.queues.flushed.push(FlushOutcome::Canceled(work.database));
+                    if work.rewrite {
+                        self.shared.queues.applier.push(ApplierWork::Rewrite);
+                    }
+                    self.shared.queues.applier.push(ApplierWork::FlushEnded);
+                    continue;
+                };
+                self.canceled = Weak::new();
                 self.shared.metrics.tables_lack_space.set(0);
                 self.shared.measure_space();
                 self.last_flush = SystemInstant::now();
-                let Some(result) = result.transpose() else { continue };
                 let has_failed = result.is_err();
                 let outcome = FlushOutcome::Ended { database: work.database, result };
                 self.shared.queues.flushed.push(outcome);
@@ -120,7 +134,9 @@ impl<N: Node> FlushThread<N> {
             return Ok(());
         };
         self.reclaimer.run(&self.shared, &database)?;
-        self.shared.metrics.tables_lack_space.set(0);
+        if !self.canceled.ptr_eq(&Arc::downgrade(&database)) {
+            self.shared.metrics.tables_lack_space.set(0);
+        }
         if self.shared.space.gauge().level() >= DiskSpace::Tight
             && self.last_flush.elapsed() >= TIGHT_FLUSH_INTERVAL
         {
@@ -139,12 +155,14 @@ impl<N: Node> FlushThread<N> {
         drop(flush);
     }
 
-    /// Writes a flush. `None` if it was given up: the node stops, or a snapshot has replaced the tables.
+    /// Writes a flush. `None` if it was given up: it does not fit, the node stops, or a snapshot has replaced the
+    /// tables.
     fn execute(&mut self, work: &FlushWork) -> Result<Option<Flushed>, FatalError> {
         let start = SystemInstant::now();
         if !self.commit(work)? {
             return Ok(None);
         }
+        self.reclaimer.record_data(work.database.bytes_after(work.flush.growth_bytes));
         let took_ms = u64::try_from(start.elapsed().as_millis()).unwrap_or(u64::MAX);
         self.shared.metrics.table_flush_ms_last.set(took_ms);
         self.shared.metrics.table_flushes.add(1);
@@ -165,39 +183,50 @@ impl<N: Node> FlushThread<N> {
         &mut self,
         FlushWork { database, flush, .. }: &FlushWork,
     ) -> Result<bool, FatalError> {
-        let (writes, bytes) = (flush.changes.len(), flush.changes.bytes());
-        let needed = transaction_space(writes, bytes, database.file().disk_bytes());
-        self.reclaimer.record_flush(needed, database.bytes_after(flush.growth_bytes));
+        let needed = space_at_once(database, flush);
         if self.shared.space.is_nearly_used(needed) {
             self.shared.end_backups(needed);
         }
-        let step_bytes = self.shared.space.flush_bytes_max();
         // On a small disk few writes may collect during a flush, so requests soon wait for it.
-        set_hurried(step_bytes < 4 * self.shared.limits.flush_bytes_max);
-        let allows_steps = database.allows_steps()?;
-        self.shared.space.allows_steps.store(allows_steps, Ordering::Relaxed);
-        let has_steps = allows_steps && needed > 2 * step_bytes;
-        if !self.wait_for_space(
-            database,
-            if has_steps { 2 * bytes } else { needed.min(2 * (bytes + step_bytes)) },
-        )? {
-            return Ok(false);
-        }
-        if !has_steps {
-            return database.commit(flush).map(|()| true);
-        }
-        database.commit_journal(flush)?;
-        loop {
-            rebase(&self.shared, database, || Ok(()))?;
-            self.shared.measure_space();
-            let step_bytes = self.shared.space.flush_bytes_max();
-            if self.is_stopping() || !self.wait_for_space(database, step_bytes)? {
+        set_hurried(self.shared.space.flush_bytes_max() < 4 * self.shared.limits.flush_bytes_max);
+        let plan = FlushPlan::new(&self.shared, database, flush)?;
+        while !plan.fits(&self.shared) {
+            if !self.wait_and_reclaim(database)?
+                || self.shared.metrics.applied_index.get() > flush.meta.applied.index.0
+            {
                 return Ok(false);
             }
-            if !database.commit_step(step_bytes)? {
-                return Ok(true);
+        }
+        self.shared.metrics.tables_lack_space.set(0);
+        self.reclaimer.record_transaction(needed);
+        self.shared.space.with_claim(plan.needed_bytes, || {
+            self.shared.make_room(plan.needed_bytes);
+            match &plan.journal {
+                Some(journal) => database.commit_journal(journal),
+                None => database.commit(flush),
+            }
+        })?;
+        if plan.journal.is_some() { self.commit_steps(database) } else { Ok(true) }
+    }
+
+    /// Moves a journal into place. False if the node stops, or a snapshot has replaced the tables.
+    fn commit_steps(&mut self, database: &Arc<FileDatabase>) -> Result<bool, FatalError> {
+        let mut trigger = ShrinkTrigger::default();
+        while !self.is_stopping() {
+            shrink_between_steps(&self.shared, database, &mut trigger)?;
+            self.shared.measure_space();
+            let step_bytes = self.shared.space.flush_bytes_max();
+            if self.shared.make_room(step_bytes.saturating_add(OVERHEAD_BYTES)) {
+                self.shared.metrics.tables_lack_space.set(0);
+                self.reclaimer.record_transaction(step_bytes);
+                if !database.commit_step(step_bytes)? {
+                    return Ok(true);
+                }
+            } else if !self.wait_and_reclaim(database)? {
+                break;
             }
         }
+        Ok(false)
     }
 
     /// Rewrites the file. Returns the old database if there is too little space for a second file.
@@ -227,21 +256,14 @@ impl<N: Node> FlushThread<N> {
         }
     }
 
-    /// Waits until there is space for a transaction of `bytes`. One that ran out of space halfway would hold on to all
-    /// that is left. Returns false if the flush is given up meanwhile.
-    fn wait_for_space(
-        &mut self,
-        database: &Arc<FileDatabase>,
-        bytes: u64,
-    ) -> Result<bool, FatalError> {
-        while !self.shared.make_room(bytes.saturating_add(OVERHEAD_BYTES)) {
-            if !self.shared.generations.contains(database) || !self.shared.wait_for_space() {
-                return Ok(false);
-            }
-            self.shared.end_backups(u64::MAX);
-            self.reclaimer.run(&self.shared, database)?;
+    /// Waits a moment for space, and tries to get some back. False if the node stops, or a snapshot has replaced the
+    /// tables.
+    fn wait_and_reclaim(&mut self, database: &Arc<FileDatabase>) -> Result<bool, FatalError> {
+        if !self.shared.generations.contains(database) || !self.shared.wait_for_space() {
+            return Ok(false);
         }
-        self.shared.metrics.tables_lack_space.set(0);
+        self.shared.end_backups(u64::MAX);
+        self.reclaimer.run(&self.shared, database)?;
         Ok(true)
     }
 }

@@ -145,11 +145,6 @@ impl TablesFile {
         fs::metadata(&self.path).map_or(0, |metadata| allocated_bytes(&metadata))
     }
 
-    /// How many bytes before `end` take no space on the disk yet.
-    pub(crate) fn hole_bytes_before(&self, end: u64) -> u64 {
-        fs::File::open(&self.path).map_or(0, |file| hole_bytes_before(&file, end))
-    }
-
     /// The folder that contains the file.
     pub(crate) fn folder(&self) -> &Path {
         self.path.parent().expect("a generation's file is in a folder")
@@ -210,6 +205,10 @@ impl DatabaseFile for TablesFile {
 
     fn free_bytes(&self) -> u64 {
         free_bytes(self.folder()).unwrap_or(u64::MAX)
+    }
+
+    fn hole_bytes_before(&self, end: u64) -> u64 {
+        fs::File::open(&self.path).map_or(0, |file| hole_bytes_before(&file, end))
     }
 
     fn yield_if_due(&self) {

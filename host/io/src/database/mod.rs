@@ -3,6 +3,7 @@
 
 mod block_checksums;
 mod file_owner;
+mod flush_plan;
 mod flush_thread;
 mod generation_file;
 mod overlay_file;

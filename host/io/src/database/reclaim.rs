@@ -10,7 +10,7 @@ use std::{
     time::{Duration, Instant},
 };
 
-use ::storage::PackPosition;
+use ::storage::{DatabaseFile, PackPosition, ShrinkTrigger};
 use kernel::{DiskSpace, FatalError, Node};
 
 use super::{FileDatabase, rebase::rebase};
@@ -56,6 +56,8 @@ pub(super) struct Reclaimer {
     /// The same since the last attempt to compact.
     recent_data_bytes_max: u64,
     packing: Option<PackPosition>,
+    /// False until this process has first counted the pages in use.
+    has_counted_pages: bool,
 }
 
 impl Reclaimer {
@@ -70,13 +72,18 @@ impl Reclaimer {
             data_bytes_max: 0,
             recent_data_bytes_max: 0,
             packing: None,
+            has_counted_pages: false,
         }
     }
 
-    /// Records a flush that may need `bytes` of space, and the size of the data after it, if that is known.
-    pub(super) fn record_flush(&mut self, bytes: u64, data_bytes: Option<u64>) {
-        self.data_bytes = data_bytes.unwrap_or(self.data_bytes);
+    /// Records a transaction that may need `bytes` of space.
+    pub(super) const fn record_transaction(&mut self, bytes: u64) {
         self.flushed_bytes = self.flushed_bytes.saturating_add(bytes);
+    }
+
+    /// Records the size of the data after a flush, if that is known.
+    pub(super) fn record_data(&mut self, data_bytes: Option<u64>) {
+        self.data_bytes = data_bytes.unwrap_or(self.data_bytes);
     }
 
     /// Measures the space, and gets some back if that is needed and due.
@@ -161,6 +168,10 @@ impl Reclaimer {
         database: &Arc<FileDatabase>,
     ) -> Result<(), FatalError> {
         let (file, allocated) = (database.file(), database.allocated_bytes()?);
+        if !std::mem::replace(&mut self.has_counted_pages, true) {
+            // Pages that are less than half full show deletions from before the start.
+            self.data_bytes_max = self.data_bytes_max.max(allocated / 2);
+        }
         let free = file.disk_bytes().saturating_sub(allocated);
         self.leftover_bytes = self.leftover_bytes.min(free);
         let gain_min = match shared.metrics.tables_lack_space.get() {
@@ -177,19 +188,43 @@ impl Reclaimer {
             shared.end_backups(u64::MAX);
         }
         rebase(shared, database, || {
-            let start = Instant::now();
-            while !database.compact()? {
-                if start.elapsed() > READERS_TIMEOUT
-                    || shared.queues.flushes.closes_within(READERS_POLL)
-                {
-                    return Ok(());
-                }
+            if retry_while_read(shared, || database.compact())? {
+                self.leftover_bytes = file.disk_bytes().saturating_sub(allocated);
+                shared.metrics.tables_file_bytes.set(file.bytes());
             }
-            self.leftover_bytes = file.disk_bytes().saturating_sub(allocated);
-            shared.metrics.tables_file_bytes.set(file.bytes());
             Ok(())
         })
     }
+}
+
+/// Frees the pages that the last step of a flush has replaced, and shrinks the file if the next steps need that.
+pub(super) fn shrink_between_steps<N: Node>(
+    shared: &Shared<N>,
+    database: &Arc<FileDatabase>,
+    trigger: &mut ShrinkTrigger,
+) -> Result<(), FatalError> {
+    rebase(shared, database, || {
+        if trigger.is_due(shared.available_bytes()) {
+            shared.end_backups(u64::MAX);
+            shared.space.release_ballast(u64::MAX);
+            retry_while_read(shared, || database.shrink(trigger))?;
+        }
+        Ok(())
+    })
+}
+
+/// Repeats an attempt that fails while the file has a reader. False if the reads take too long.
+fn retry_while_read<N: Node>(
+    shared: &Shared<N>,
+    mut attempt: impl FnMut() -> Result<bool, FatalError>,
+) -> Result<bool, FatalError> {
+    let start = Instant::now();
+    while !attempt()? {
+        if start.elapsed() > READERS_TIMEOUT || shared.queues.flushes.closes_within(READERS_POLL) {
+            return Ok(false);
+        }
+    }
+    Ok(true)
 }
 
 /// True if growth is refused or will be soon, or a flush waits for space.

@@ -7,7 +7,10 @@
 mod backup_views;
 mod ballast;
 
-use std::sync::{Mutex, atomic::AtomicBool};
+use std::sync::{
+    Mutex,
+    atomic::{AtomicBool, AtomicU64, Ordering},
+};
 
 use kernel::{DiskSpace, LogDiskStatus, Node, ReadView};
 use replica::{DiskUse, SpaceGauge};
@@ -39,6 +42,8 @@ pub(crate) struct Space {
     backups: BackupViews,
     /// True if the last flush could have had steps.
     pub(crate) allows_steps: AtomicBool,
+    /// The bytes that the transaction in progress may need.
+    claimed_bytes: AtomicU64,
     /// The fixed part of the reserve, in bytes. The sizes of steps and margins are fractions of it.
     pub(crate) reserve_bytes: u64,
     /// The same with one segment of the log.
@@ -60,6 +65,7 @@ impl Space {
             measuring: Mutex::default(),
             backups: BackupViews::default(),
             allows_steps: AtomicBool::new(false),
+            claimed_bytes: AtomicU64::new(0),
             reserve_bytes,
             ballast_bytes,
         }
@@ -86,6 +92,19 @@ impl Space {
         lock(&self.ballast).release(bytes.saturating_add(RELEASE_MARGIN_BYTES))
     }
 
+    /// Runs a transaction that may need `bytes`. No new segment takes them meanwhile.
+    pub(crate) fn with_claim<T>(&self, bytes: u64, transaction: impl FnOnce() -> T) -> T {
+        self.claimed_bytes.store(bytes, Ordering::Relaxed);
+        let result = transaction();
+        self.claimed_bytes.store(0, Ordering::Relaxed);
+        result
+    }
+
+    /// The bytes that the transaction in progress may need; 0 if there is none.
+    pub(crate) fn claimed_bytes(&self) -> u64 {
+        self.claimed_bytes.load(Ordering::Relaxed)
+    }
+
     /// Creates or removes a segment. A measurement meanwhile would count its space and miss its file, or the reverse.
     pub(crate) fn change_segments<T>(&self, change: impl FnOnce() -> T) -> T {
         let _measuring = lock(&self.measuring);
@@ -107,6 +126,7 @@ impl<N: Node> Shared<N> {
             available_bytes: free.saturating_add(ballast.releasable_bytes()),
             segments: segments.len() as u64,
             data_bytes: self.metrics.tables_used_bytes(),
+            is_flush_waiting: self.metrics.tables_lack_space.get() != 0,
         };
         drop(ballast);
         let before = self.space.gauge().level();
@@ -120,6 +140,13 @@ impl<N: Node> Shared<N> {
                  space; `archipel docs disks` says how.",
             );
         }
+    }
+
+    /// The bytes that are free, or can be released from the ballast.
+    pub(crate) fn available_bytes(&self) -> u64 {
+        let ballast = lock(&self.space.ballast);
+        let free = free_bytes(self.layout.root()).unwrap_or(u64::MAX);
+        free.saturating_add(ballast.releasable_bytes())
     }
 
     /// True if `bytes` are free, after as much of the ballast was released as that takes.

@@ -176,3 +176,19 @@ fn a_full_cluster_accepts_writes_again_after_deletions() {
 fn a_full_cluster_accepts_writes_again_with_many_seeds() {
     check_all(2..40);
 }
+
+#[test]
+fn deleting_a_result_that_is_larger_than_the_disk_ends_the_refusal() {
+    let script = "for i=1,200 do redis.call('SET',i,string.rep('x',3000)) end";
+    for seed in 0..2 {
+        let mut trial = Trial::<Store>::new(seed);
+        for args in [&["EVAL", script, "0"][..], &["FLUSHALL"]] {
+            let command = store_command(args.iter().copied().map(Bytes::from).collect());
+            while trial.send(command.clone()).is_err() {}
+        }
+        let accepted = trial.fill(&STORE);
+        assert!(accepted * VALUE_BYTES > CAPACITY_BYTES / 8, "seed {seed}: {accepted}");
+        let flushed = trial.cluster.disk_use(NodeId(1)).unwrap().data_bytes;
+        assert!(flushed > CAPACITY_BYTES / 8, "seed {seed}: {flushed} bytes were flushed");
+    }
+}

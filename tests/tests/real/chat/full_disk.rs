@@ -8,7 +8,7 @@ use crate::real::{disk_reserve::SmallCluster, full_disk::OPTIONS};
 /// A connection may post so many messages at once.
 const BURST: usize = 15;
 
-async fn connect_owner(port: u16, request: &str) -> WebSocketClient {
+pub(crate) async fn connect_owner(port: u16, request: &str) -> WebSocketClient {
     let mut owner = WebSocketClient::connect(port).await.unwrap();
     owner.next_of("connected").await;
     let login =

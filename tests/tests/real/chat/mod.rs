@@ -3,7 +3,7 @@
 mod beside_ngircd;
 mod connections;
 mod edits;
-mod full_disk;
+pub(super) mod full_disk;
 mod irc;
 mod irc_channels;
 mod irc_missed;
@@ -14,7 +14,7 @@ mod page;
 mod programs;
 mod removed_users;
 mod under_kills;
-mod websocket_client;
+pub(super) mod websocket_client;
 
 use crate::real::cluster::Cluster;
 

@@ -7,11 +7,11 @@ use tokio::{net::TcpStream, time::timeout};
 use tokio_tungstenite::{WebSocketStream, client_async, tungstenite::Message};
 
 /// A connection to a node.
-pub(super) struct WebSocketClient(WebSocketStream<TcpStream>);
+pub(crate) struct WebSocketClient(WebSocketStream<TcpStream>);
 
 impl WebSocketClient {
     /// Connects to the node at this port; nothing if it does not respond.
-    pub(super) async fn connect(port: u16) -> Option<Self> {
+    pub(crate) async fn connect(port: u16) -> Option<Self> {
         let connecting = async {
             let stream = TcpStream::connect(("127.0.0.1", port)).await.ok()?;
             Some(Self(client_async(format!("ws://127.0.0.1:{port}/"), stream).await.ok()?.0))
@@ -20,7 +20,7 @@ impl WebSocketClient {
     }
 
     /// Connects with a nickname.
-    pub(super) async fn connect_as(port: u16, name: &str) -> Self {
+    pub(crate) async fn connect_as(port: u16, name: &str) -> Self {
         let mut client = Self::connect(port).await.expect("the node answers");
         client.next_of("connected").await;
         client.send(json!({ "type": "login", "user": name })).await;
@@ -30,23 +30,23 @@ impl WebSocketClient {
     }
 
     /// Sends a message. A lost connection is noticed when the next message is read.
-    pub(super) async fn send(&mut self, message: Value) {
+    pub(crate) async fn send(&mut self, message: Value) {
         let _ = self.0.send(Message::text(message.to_string())).await;
     }
 
     /// Joins a room, and waits for the response.
-    pub(super) async fn join(&mut self, room: &str) {
+    pub(crate) async fn join(&mut self, room: &str) {
         self.send_until(json!({ "type": "join", "room": room }), "joined").await;
     }
 
     /// Sends a message, and returns the data of the next message of this type.
-    pub(super) async fn send_until(&mut self, message: Value, kind: &str) -> Value {
+    pub(crate) async fn send_until(&mut self, message: Value, kind: &str) -> Value {
         self.send(message).await;
         self.next_of(kind).await
     }
 
     /// Returns the next message; nothing if the connection is lost.
-    pub(super) async fn next(&mut self) -> Option<Value> {
+    pub(crate) async fn next(&mut self) -> Option<Value> {
         loop {
             match timeout(TIMEOUT, self.0.next()).await.expect("something comes soon") {
                 Some(Ok(Message::Text(text))) => {
@@ -59,7 +59,7 @@ impl WebSocketClient {
     }
 
     /// Returns the data of the next message of this type. An unexpected error fails the test.
-    pub(super) async fn next_of(&mut self, kind: &str) -> Value {
+    pub(crate) async fn next_of(&mut self, kind: &str) -> Value {
         loop {
             let mut message = self.next().await.expect("the connection stays");
             assert!(kind == "error" || message["type"] != "error", "{message}");
