@@ -74,6 +74,7 @@ impl Client {
     }
 
     /// Waits this long for each response.
+    #[cfg(target_os = "linux")]
     pub(crate) fn with_timeout(self, response_timeout: Duration) -> Self {
         Self { response_timeout, ..self }
     }
