@@ -1,8 +1,8 @@
 //! [`DeletionSpan`]: the deletions of a flush as bitmaps over the stored pairs.
 //!
 //! A list of all deleted keys can be as large as the tables, and a full disk has no space for it. A span names only its
-//! first key, and has one bit for each stored pair from there on. So any set of deletions takes about a hundredth of the
-//! tables at most, which the reserve covers.
+//! first key, and has one bit for each stored pair from there on. So any set of deletions takes about a hundredth of
+//! the tables at most, which the reserve covers.
 //!
 //! ```text
 //!   stored pairs   a b c d e f ... x y z
