@@ -11,9 +11,7 @@ permissions:
 
 jobs:
   full:
-    uses: ./.github/workflows/ci.yml
-    with:
-      full: true
+    uses: ./.github/workflows/full.yml
 
   packages:
     uses: ./.github/workflows/packages.yml
@@ -23,9 +21,11 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        system: [macos-latest, windows-latest]
+        include:
+          - { system: macos-latest, tests: cargo test }
+          - { system: windows-latest, tests: cargo test-course }
     runs-on: ${{ matrix.system }}
-    timeout-minutes: 60
+    timeout-minutes: 90
     steps:
       - uses: actions/checkout@v4
       - uses: actions/setup-node@v4
@@ -34,3 +34,4 @@ jobs:
       - run: rustup default 1.95
       - run: cargo install --locked --path cli
       - run: archipel lab check course/labs/echo
+      - run: ${{ matrix.tests }}

@@ -4,10 +4,6 @@ name: Packages
 on:
   workflow_dispatch:
   workflow_call:
-    inputs:
-      url:
-        description: The folder on the web that will have the packages.
-        type: string
 
 permissions:
   contents: read
@@ -22,10 +18,10 @@ jobs:
       - uses: mamba-org/setup-micromamba@v2
         with:
           init-shell: none
-      - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
-      - run: cargo xtask package --target all ${URL:+--url "$URL"}
+      - run: git config --global --add safe.directory "$PWD"
+      - run: cargo xtask package --target all --url "$URL"
         env:
-          URL: ${{ inputs.url }}
+          URL: ${{ github.server_url }}/${{ github.repository }}/releases/download/${{ github.ref_name }}
       - uses: actions/upload-artifact@v4
         with:
           name: packages
@@ -39,9 +35,6 @@ jobs:
         system: [macos-latest, macos-15-intel, windows-latest, ubuntu-latest, ubuntu-24.04-arm]
     runs-on: ${{ matrix.system }}
     timeout-minutes: 120
-    defaults:
-      run:
-        shell: bash
     steps:
       - uses: actions/checkout@v4
       - uses: actions/setup-python@v5
@@ -56,20 +49,5 @@ jobs:
           path: packages
       - run: python -m pip install --no-index --only-binary archipel --find-links packages archipel
       - run: archipel lab doctor
-      - name: Solutions, crashes, endless loops and Ctrl-C
-        run: python tests/portable/test_course.py "$(python -c 'import shutil; print(shutil.which("archipel"))')"
-      - name: The solutions of each lab pass, and its starters and wrong solutions fail
-        run: |
-          for manifest in course/labs/*/manifest.toml; do
-            archipel lab check "$(dirname "$manifest")" || failed=1
-          done
-          exit "${failed:-0}"
-      - name: Containers get the program for Linux
-        run: archipel learn --compose linux && head -c 4 linux/.archipel/archipel | grep --text ELF
-      - name: A cluster stores a value
-        if: runner.os != 'Windows'
-        run: |
-          archipel up &
-          archipel kv put greeting hello --timeout 60
-          test "$(archipel kv get greeting)" = hello
-          kill $!
+      - run: python tests/portable/test_course.py archipel
+      - run: python tests/portable/test_package.py archipel

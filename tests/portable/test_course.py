@@ -25,7 +25,8 @@ from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
 
-PROGRAM = os.path.abspath(sys.argv.pop(1))
+NAME_OR_PATH = sys.argv.pop(1)
+PROGRAM = os.path.abspath(shutil.which(NAME_OR_PATH) or NAME_OR_PATH)
 ROOT = Path(__file__).resolve().parents[2]
 IS_WINDOWS = sys.platform == "win32"
 IS_WINE = IS_WINDOWS and hasattr(ctypes.windll.ntdll, "wine_get_version")

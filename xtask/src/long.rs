@@ -5,7 +5,7 @@
 use std::{path::Path, process::Command};
 
 use crate::{
-    conda, debian, foreign, next_version,
+    conda, cores, debian, foreign, next_version,
     nextest::{self, NOT_IN_CI, Tests},
 };
 
@@ -19,9 +19,6 @@ const MODELS: &str = "(test(/^(seeds|bugs|images|tables)::/) \
 const PAGES: &str = "test(/^deploy::/)";
 const COURSE: &str = "test(lab_check_accepts_every_solution)";
 const LAB_MUTANTS: &str = "test(each_mutant_is_rejected_or_listed)";
-
-/// The number of tests at a time. Most of them wait for processes.
-pub(crate) const THREADS: u32 = 4;
 
 /// Installs the programs that the tests use.
 ///
@@ -44,7 +41,7 @@ pub(crate) fn real(root: &Path) -> Result<Command, String> {
     let filter = format!(
         "not ({FOREIGN} | {BROWSER} | {UPGRADE} | {PAGES} | {COURSE} | {LAB_MUTANTS} | {MODELS} | {NOT_IN_CI})"
     );
-    let mut tests = nextest::command(root, Tests::Ignored, &filter, THREADS)?;
+    let mut tests = nextest::command(root, Tests::Ignored, &filter, cores::waiting_tests())?;
     tests.env("ARCHIPEL_IRC_SEEDS", "3");
     Ok(tests)
 }
@@ -63,7 +60,8 @@ pub(crate) fn needs_models(root: &Path) -> Result<(), String> {
 /// # Errors
 /// If the tests cannot be built.
 pub(crate) fn models(root: &Path) -> Result<Command, String> {
-    let mut tests = nextest::command(root, Tests::Ignored, &format!("{MODELS} - {NOT_IN_CI}"), 2)?;
+    let mut tests =
+        nextest::command(root, Tests::Ignored, &format!("{MODELS} - {NOT_IN_CI}"), cores::count())?;
     // At the lowest priority, a test may get no processor for a long time.
     tests.args(["--profile", "unhurried"]);
     Ok(tests)
@@ -74,7 +72,7 @@ pub(crate) fn models(root: &Path) -> Result<Command, String> {
 /// # Errors
 /// If the tests cannot be built.
 pub(crate) fn course(root: &Path) -> Result<Command, String> {
-    nextest::command(root, Tests::Ignored, COURSE, THREADS)
+    nextest::command(root, Tests::Ignored, COURSE, cores::waiting_tests())
 }
 
 /// Mutation testing of the labs. Each lab prints its numbers of mutants and survivors.
@@ -82,7 +80,7 @@ pub(crate) fn course(root: &Path) -> Result<Command, String> {
 /// # Errors
 /// If the tests cannot be built.
 pub(crate) fn lab_mutants(root: &Path) -> Result<Command, String> {
-    let mut tests = nextest::command(root, Tests::Ignored, LAB_MUTANTS, 2)?;
+    let mut tests = nextest::command(root, Tests::Ignored, LAB_MUTANTS, cores::count())?;
     tests.args(["--profile", "unhurried", "--success-output", "final"]);
     Ok(tests)
 }
@@ -93,7 +91,7 @@ pub(crate) fn lab_mutants(root: &Path) -> Result<Command, String> {
 /// If the tests cannot be built.
 pub(crate) fn pages(root: &Path) -> Result<Command, String> {
     let filter = format!("{PAGES} - {UPGRADE} - {NOT_IN_CI}");
-    nextest::command(root, Tests::Ignored, &filter, THREADS)
+    nextest::command(root, Tests::Ignored, &filter, cores::waiting_tests())
 }
 
 /// Tests the page about upgrades, and Redis commands of a new version.
@@ -102,5 +100,5 @@ pub(crate) fn pages(root: &Path) -> Result<Command, String> {
 /// If the tests or the next version cannot be built.
 pub(crate) fn upgrade(root: &Path) -> Result<Command, String> {
     next_version::build(root)?;
-    nextest::command(root, Tests::Ignored, UPGRADE, THREADS)
+    nextest::command(root, Tests::Ignored, UPGRADE, cores::waiting_tests())
 }

@@ -5,6 +5,7 @@ mod book;
 mod ci;
 mod compose;
 mod conda;
+mod cores;
 mod cross;
 mod debian;
 mod files;
@@ -23,6 +24,7 @@ mod play;
 mod protocol;
 mod python;
 mod release;
+mod repository_url;
 mod runtimes;
 mod rustup;
 mod scripts;
@@ -51,7 +53,9 @@ Development tasks of this project.
   cargo xtask ci               the quick level of checks, before a merge: lints, `cargo test`, and samples of the long
                                tests; `-- COMMAND` replaces `cargo test`
   cargo xtask ci --full        the full level, before a release: all long tests, the released program, its packages
-                               and images, ...
+                               and images; it skips steps that have passed on the same sources
+  cargo xtask ci --full --shard NAME
+                               one part of the full level, as a machine of GitHub runs it
   cargo xtask ci --list        the steps of both levels
   cargo xtask ci --only STEP [TEST...]
                                one step, or some of its tests; `--only real,pages` runs several steps side by side
@@ -73,6 +77,9 @@ Development tasks of this project.
                                which are installed first: --against etcd, --members N, --seeds N, --quick
   cargo xtask package          write wheels, npm packages, archives and .deb files to target/packages: --target all or
                                a triple, --profile NAME, --url URL where they will be, --test; or name built programs
+  cargo xtask check-tag TAG    fail unless a tag, such as v1.2.3, names the version in Cargo.toml
+  cargo xtask repository URL   set the address of the repository on GitHub, and write the links to the site and the
+                               downloads
   cargo xtask windows          build the program for Windows, and test the course under Wine: [--program FILE]
                                [TEST...], such as Labs or Solutions.test_echo_python
   cargo xtask bom              write the bill of materials of the released program, as a CycloneDX document
@@ -113,6 +120,8 @@ fn main() -> ExitCode {
         ["foreign", rest @ ..] => foreign::plan(rest).and_then(|plan| foreign::run(&root, &plan)),
         ["package", rest @ ..] => package::run(&root, rest),
         ["windows", rest @ ..] => windows::run(&root, rest),
+        ["check-tag", tag] => package::check_tag(tag),
+        ["repository", url] => repository_url::set(&root, url),
         ["bom"] => bom::run(&root),
         ["protocol"] => protocol::write(&root),
         ["compose", "--course", program] => compose::course::check(&root, Path::new(program)),

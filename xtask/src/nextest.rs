@@ -38,7 +38,7 @@ pub(crate) fn command(
     root: &Path,
     tests: Tests,
     filter: &str,
-    threads: u32,
+    threads: usize,
 ) -> Result<Command, String> {
     let [programs, packages] = list(root)?;
     let mut nextest = crate::cargo();

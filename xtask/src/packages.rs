@@ -52,12 +52,13 @@ pub(crate) fn needs_advisories(root: &Path) -> Result<(), String> {
     Err("The advisories are not checked, because the RustSec database cannot be reached from this machine.".into())
 }
 
-/// Looks for packages that are vulnerable, unmaintained or yanked.
+/// Looks for packages that are vulnerable, unsound or yanked. An unmaintained one only gets a warning: it can become
+/// so on the day of a release, without being less safe than the day before.
 ///
 /// # Errors
 /// If there is one.
 pub(crate) fn check_advisories(root: &Path) -> Result<(), String> {
-    deny(root, &["check", "advisories"])
+    deny(root, &["check", "--warn", "unmaintained", "advisories"])
 }
 
 fn deny(root: &Path, arguments: &[&str]) -> Result<(), String> {

@@ -8,7 +8,7 @@ use std::{
 };
 
 use crate::{
-    conda, debian, files, lab_modules,
+    conda, cores, debian, files, lab_modules,
     long::BROWSER,
     nextest::{self, NOT_IN_CI, Tests},
     once, python, release, rustup,
@@ -33,9 +33,6 @@ const MODULES: [(&str, &[&str], usize); 3] = [
     ("store.wasm.gz", &["--features", "store"], 2_500_000),
     ("course.wasm.gz", &["--no-default-features", "--features", "course"], 1_200_000),
 ];
-
-/// The number of browsers at a time.
-const BROWSERS: u32 = 3;
 
 /// Builds the modules for all programs that are built afterwards.
 ///
@@ -118,7 +115,7 @@ pub(crate) fn needs(root: &Path) -> Result<(), String> {
 /// If a build fails.
 pub(crate) fn tests(root: &Path) -> Result<Command, String> {
     let filter = format!("{BROWSER} - {NOT_IN_CI}");
-    let mut tests = nextest::command(root, Tests::Ignored, &filter, BROWSERS)?;
+    let mut tests = nextest::command(root, Tests::Ignored, &filter, cores::browsers())?;
     tests.env("ARCHIPEL_PROGRAM", release::program(root)?);
     Ok(tests)
 }

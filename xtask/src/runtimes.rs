@@ -4,8 +4,7 @@
 use std::{env, path::Path, process::Command};
 
 use crate::{
-    conda,
-    long::THREADS,
+    conda, cores,
     nextest::{self, Tests},
     python,
 };
@@ -39,7 +38,7 @@ pub(crate) fn needs(root: &Path) -> Result<(), String> {
 /// # Errors
 /// If the tests cannot be built.
 pub(crate) fn tests(root: &Path) -> Result<Command, String> {
-    let mut tests = nextest::command(root, Tests::All, TESTS, THREADS)?;
+    let mut tests = nextest::command(root, Tests::All, TESTS, cores::waiting_tests())?;
     for (name, packages, program) in
         [("PYTHONS", PYTHONS, "bin/python3"), ("NODES", NODES, "bin/node")]
     {

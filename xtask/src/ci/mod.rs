@@ -3,17 +3,21 @@
 //! each time belongs to `cargo xtask soak`.
 //!
 //! ```text
-//!   steps      what is checked, at which level, and what must end before
-//!   samples    the long tests of the quick level
-//!   workspace  the steps that are one call of Cargo
-//!   schedule   runs steps side by side, so that the compiler uses the time in which tests wait
-//!   failures   finds the failed tests in the output of a step
-//!   summary    the table at the end, and the verdict
+//!   steps       what is checked, at which level, and what must end before
+//!   samples     the long tests of the quick level
+//!   shards      the parts of the full level, for separate machines
+//!   workspace   the steps that are one call of Cargo
+//!   schedule    runs steps side by side, so that the compiler uses the time in which tests wait
+//!   checkpoint  the steps of the full level that have passed on these sources
+//!   results     finds the results of tests in the output of a step
+//!   summary     the table at the end, and the verdict
 //! ```
 
-mod failures;
+mod checkpoint;
+mod results;
 mod samples;
 mod schedule;
+mod shards;
 mod steps;
 mod summary;
 mod workspace;
@@ -24,10 +28,11 @@ use std::{
     process::{self, Command},
 };
 
+use checkpoint::Checkpoint;
 pub(crate) use steps::sampled_tests;
 use steps::{ADVISORIES, Level, STEPS, Step, TOOLS, Work};
 
-use crate::succeed::succeed;
+use crate::succeed::{succeed, succeed_with_output};
 
 /// The exit code of a step whose requirements are missing, as in Automake.
 const NOT_RUN: i32 = 77;
@@ -50,14 +55,12 @@ pub(crate) fn run(root: &Path, args: &[&str]) -> Result<(), String> {
             if !steps.iter().any(|step| step.name == TOOLS) {
                 steps.insert(0, find(TOOLS)?);
             }
-            run_all(root, &steps, README_TESTS)
+            run_all(root, &steps, README_TESTS, None)
         }
         ["--only", name, tests @ ..] => run_one(root, find(name)?, tests),
-        ["--full", rest @ ..] => {
-            let on_disk = format!("TMPDIR={}", env::temp_dir().display());
-            run_all(root, &Level::Full.steps(), &[&["env", &on_disk], test_command(rest)?].concat())
-        }
-        rest => run_all(root, &Level::Quick.steps(), test_command(rest)?),
+        ["--full", "--shard", name] => run_full(root, &shards::steps(name)?, README_TESTS),
+        ["--full", rest @ ..] => run_full(root, &Level::Full.steps(), test_command(rest)?),
+        rest => run_all(root, &Level::Quick.steps(), test_command(rest)?, None),
     }
 }
 
@@ -67,15 +70,27 @@ fn test_command<'a>(args: &'a [&'a str]) -> Result<&'a [&'a str], String> {
         [] => Ok(README_TESTS),
         ["--", command @ ..] if !command.is_empty() => Ok(command),
         _ => Err(format!(
-            "ci does not take `{}`. It takes --full, --list, --only STEP [TEST...] or --only STEP,STEP.",
+            "ci does not take `{}`. It takes --full [--shard NAME], --list, --only STEP [TEST...] or --only STEP,STEP.",
             args.join(" ")
         )),
     }
 }
 
+/// Runs those of these steps of the full level that have not passed yet, with all data on the disk.
+fn run_full(root: &Path, steps: &[&'static Step], tests: &[&str]) -> Result<(), String> {
+    let checkpoint = Checkpoint::open(root, &crate::target_folder(root), tests)?;
+    let on_disk = format!("TMPDIR={}", env::temp_dir().display());
+    run_all(root, steps, &[&["env", &on_disk], tests].concat(), Some(&checkpoint))
+}
+
 /// Runs these steps side by side, and prints their times and failures.
-fn run_all(root: &Path, steps: &[&'static Step], tests: &[&str]) -> Result<(), String> {
-    let reports = schedule::run(root, steps, tests)?;
+fn run_all(
+    root: &Path,
+    steps: &[&'static Step],
+    tests: &[&str],
+    checkpoint: Option<&Checkpoint>,
+) -> Result<(), String> {
+    let reports = schedule::run(root, steps, tests, checkpoint)?;
     print!("{}", summary::table(&reports));
     summary::verdict(&reports)
 }
@@ -92,16 +107,28 @@ fn run_one(root: &Path, step: &Step, tests: &[&str]) -> Result<(), String> {
     }
     match step.work {
         Work::Check(check) => check(root),
-        Work::Tests(command) => succeed(only(&mut command(root)?, tests)),
-        Work::Sample(names) => succeed(only(&mut samples::command(root, names)?, tests)),
+        Work::Tests(command) => run_tests(command(root)?, tests),
+        Work::Sample(names) => run_tests(samples::command(root, names)?, tests),
     }
 }
 
-/// Limits a call of `cargo test` or cargo-nextest to the tests with these names, if there are any.
-fn only<'a>(command: &'a mut Command, tests: &[&str]) -> &'a mut Command {
+/// Runs the tests with these names, or all if there is no name. Each name must be that of a test.
+fn run_tests(mut command: Command, tests: &[&str]) -> Result<(), String> {
     if tests.is_empty() {
-        return command;
+        return succeed(&mut command);
     }
+    only(&mut command, tests);
+    let mut output = String::new();
+    let failure = succeed_with_output(command, &mut output).err();
+    let not_run = results::tests_not_run(&output, tests).into_iter().map(|name| {
+        format!("No test `{name}` has run. The name must be complete, with its modules, and belong to this step.")
+    });
+    let errors: Vec<String> = failure.into_iter().chain(not_run).collect();
+    if errors.is_empty() { Ok(()) } else { Err(errors.join("\n")) }
+}
+
+/// Limits a call of `cargo test` or cargo-nextest to the tests with these names.
+fn only<'a>(command: &'a mut Command, tests: &[&str]) -> &'a mut Command {
     if !command.get_args().any(|arg| arg == "--") {
         command.arg("--");
     }
@@ -162,6 +189,7 @@ mod tests {
     fn wrong_arguments_start_no_run() {
         assert!(error(&["--ful"]).contains("It takes --full"));
         assert!(error(&["--full", "real"]).contains("does not take `real`"));
+        assert!(error(&["--full", "--shard", "rael"]).contains("the shards are: sources, "));
         assert!(error(&["--only", "format", "tidy"]).contains("has no tests"));
     }
 
@@ -172,7 +200,6 @@ mod tests {
             let args = only(command.args(args), tests).get_args();
             args.map(|arg| arg.to_string_lossy()).collect::<Vec<_>>().join(" ")
         };
-        assert_eq!(line(&["test"], &[]), "test");
         assert_eq!(line(&["test"], &["a::b"]), "test -- --exact a::b");
         assert_eq!(line(&["test", "--", "--ignored"], &["a"]), "test -- --ignored --exact a");
     }

@@ -4,8 +4,7 @@
 use std::{path::Path, process::Command};
 
 use crate::{
-    debian, foreign,
-    long::THREADS,
+    cores, debian, foreign,
     nextest::{self, Tests},
 };
 
@@ -109,7 +108,7 @@ pub(super) const SIMULATIONS: &[&str] = &[
 /// Returns the command that runs the ignored tests with these names.
 pub(super) fn command(root: &Path, names: &[&str]) -> Result<Command, String> {
     let filter = format!("test(/(^|::)({})$/)", names.join("|"));
-    nextest::command(root, Tests::Ignored, &filter, THREADS)
+    nextest::command(root, Tests::Ignored, &filter, cores::waiting_tests())
 }
 
 pub(super) fn needs_node(root: &Path) -> Result<(), String> {

@@ -12,19 +12,20 @@ use std::{
     process::{Command, ExitStatus, Stdio},
     sync::mpsc,
     thread,
-    time::Instant,
+    time::{Duration, Instant},
 };
 
 use super::{
     NOT_RUN,
-    failures::failed_tests,
+    checkpoint::Checkpoint,
+    results::failed_tests,
     steps::{Lane, Step, TEST, TOOLS},
     summary::{Outcome, Report},
 };
-use crate::once;
+use crate::{cores, once};
 
 /// Runs these steps, and returns their reports in the order in which they ended. `tests` is the command of the step
-/// `test`.
+/// `test`. Steps that have passed according to the `checkpoint` are not repeated.
 ///
 /// # Errors
 /// If the folder for their output cannot be created.
@@ -32,6 +33,7 @@ pub(super) fn run(
     root: &Path,
     steps: &[&'static Step],
     tests: &[&str],
+    checkpoint: Option<&Checkpoint>,
 ) -> Result<Vec<Report>, String> {
     let folder = crate::target_folder(root).join("ci");
     let _ = fs::remove_dir_all(&folder);
@@ -39,8 +41,16 @@ pub(super) fn run(
     let log = |step: &Step| folder.join(format!("{}.log", step.name));
     println!("The output of running steps is in {}.", folder.display());
     let start = Instant::now();
-    let mut schedule = Schedule::new(steps);
+    // A third-party program may have been removed since, without a change of the sources.
+    let has_passed =
+        |step: &&Step| step.name != TOOLS && checkpoint.is_some_and(|it| it.has_passed(step.name));
+    let (passed, steps): (Vec<&Step>, Vec<&Step>) = steps.iter().copied().partition(has_passed);
     let mut reports = Vec::new();
+    for step in passed {
+        println!("== {}: {}", step.name, Outcome::PassedEarlier);
+        reports.push(Report::without_run(step.name, Outcome::PassedEarlier, Duration::ZERO));
+    }
+    let (mut schedule, steps) = (Schedule::new(&steps), &steps);
     let (sender, receiver) = mpsc::channel();
     thread::scope(|scope| {
         loop {
@@ -49,7 +59,7 @@ pub(super) fn run(
                 println!("== {} begins after {} s", step.name, began.as_secs());
                 let (sender, log, folder) = (sender.clone(), log(step), &folder);
                 scope.spawn(move || {
-                    let status = command(step, steps, tests)
+                    let status = command(step, steps, tests, &log.with_extension("times"))
                         .and_then(|command| execute(command, root, folder, &log));
                     sender.send((step, began, status)).expect("the schedule waits for every step");
                 });
@@ -63,24 +73,26 @@ pub(super) fn run(
             let outcome = outcome(status, &output);
             println!("\n== {}: {}\n{output}== {}: {outcome}", step.name, step.holds, step.name);
             schedule.end(step, outcome == Outcome::Passed);
-            reports.push(Report { name: step.name, outcome, began, ended: start.elapsed() });
+            if let Some(checkpoint) = checkpoint.filter(|_| outcome == Outcome::Passed)
+                && let Err(reason) = checkpoint.record(step.name)
+            {
+                println!("The next run will repeat {}: {reason}", step.name);
+            }
+            let times = fs::read_to_string(log(step).with_extension("times")).unwrap_or_default();
+            let (ended, cpu) = (start.elapsed(), cpu_time(&times));
+            reports.push(Report { name: step.name, outcome, began, ended, cpu });
         }
     });
-    let now = start.elapsed();
-    let skipped = |step: &&Step| Report {
-        name: step.name,
-        outcome: Outcome::Skipped,
-        began: now,
-        ended: now,
-    };
+    let skipped = |step: &&Step| Report::without_run(step.name, Outcome::Skipped, start.elapsed());
     reports.extend(schedule.waiting.iter().map(skipped));
     Ok(reports)
 }
 
-/// The command that runs `step` as one of `steps`.
-fn command(step: &Step, steps: &[&Step], tests: &[&str]) -> io::Result<Command> {
-    let mut command = Command::new("nice");
-    command.args(["-n", step.lane.niceness()]);
+/// The command that runs `step` as one of `steps`, and writes its CPU time to the file `times`.
+fn command(step: &Step, steps: &[&Step], tests: &[&str], times: &Path) -> io::Result<Command> {
+    let mut command = Command::new("sh");
+    command.args(["-c", r#""$@"; status=$?; times > "$0"; exit $status"#]).arg(times);
+    command.args(["nice", "-n", step.lane.niceness()]);
     let names: Vec<&str> = steps.iter().map(|step| step.name).collect();
     match step.name {
         TEST => {
@@ -97,6 +109,16 @@ fn execute(mut command: Command, root: &Path, folder: &Path, log: &Path) -> io::
     let log = File::create(log)?;
     command.env(once::RUN_FOLDER, folder).current_dir(root);
     command.stdin(Stdio::null()).stdout(log.try_clone()?).stderr(log).status()
+}
+
+/// Adds up the output of the shell's `times`, whose words look like `1m2.5s`.
+fn cpu_time(times: &str) -> Duration {
+    let parse = |word: &str| {
+        let (minutes, seconds) = word.strip_suffix('s')?.split_once('m')?;
+        let seconds = Duration::try_from_secs_f64(seconds.parse().ok()?).ok()?;
+        Some(Duration::from_mins(minutes.parse().ok()?) + seconds)
+    };
+    times.split_whitespace().filter_map(parse).sum()
 }
 
 fn outcome(status: io::Result<ExitStatus>, output: &str) -> Outcome {
@@ -132,7 +154,7 @@ impl Schedule {
             let in_lane = self.running.iter().filter(|other| other.lane == step.lane).count();
             (have_first_passed || step.lane == Lane::First || step.name == TOOLS)
                 && unfinished().all(|other| !step.after.contains(&other.name))
-                && in_lane < Lane::WIDTH
+                && in_lane < cores::steps_per_lane()
         };
         let step = self.waiting.remove(self.waiting.iter().position(can_begin)?);
         self.running.push(step);
@@ -147,7 +169,7 @@ impl Schedule {
 
 #[cfg(test)]
 mod tests {
-    use super::{Lane, Schedule, Step};
+    use super::{Schedule, Step, cores, cpu_time};
     use crate::ci::steps::Level;
 
     /// Ends one running step after the other, and returns their names in that order.
@@ -159,7 +181,7 @@ mod tests {
                 let is_present = |name: &&&str| steps.iter().any(|other| other.name == **name);
                 assert!(step.after.iter().filter(is_present).all(|name| ended.contains(name)));
                 let in_lane = schedule.running.iter().filter(|other| other.lane == step.lane);
-                assert!(in_lane.count() <= Lane::WIDTH, "{}", step.name);
+                assert!(in_lane.count() <= cores::steps_per_lane(), "{}", step.name);
             }
             let Some(&step) = schedule.running.first() else { return ended };
             schedule.end(step, step.name != failing);
@@ -179,6 +201,14 @@ mod tests {
             assert_eq!(sorted(run(&steps, "")), names);
             assert_eq!(sorted(run(&steps, "test")), names);
         }
+    }
+
+    #[test]
+    fn cpu_time_includes_the_children_and_the_kernel() {
+        assert_eq!(
+            cpu_time("0m0.250000s 0m0.250000s\n2m3.000000s 0m1.500000s\n").as_millis(),
+            125_000
+        );
     }
 
     #[test]

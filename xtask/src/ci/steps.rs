@@ -71,9 +71,6 @@ pub(super) enum Lane {
 }
 
 impl Lane {
-    /// The number of steps that run at a time in each lane.
-    pub(super) const WIDTH: usize = 2;
-
     /// The argument for `nice`.
     pub(super) const fn niceness(self) -> &'static str {
         match self {

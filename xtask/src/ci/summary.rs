@@ -8,6 +8,8 @@ use super::steps::ADVISORIES;
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum Outcome {
     Passed,
+    /// The step has passed in an earlier run on the same sources.
+    PassedEarlier,
     /// The step has failed, in these tests if it has any.
     Failed(BTreeSet<String>),
     /// A requirement is missing.
@@ -20,6 +22,7 @@ impl fmt::Display for Outcome {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         formatter.write_str(match self {
             Self::Passed => "ok",
+            Self::PassedEarlier => "ok in an earlier run",
             Self::Failed(_) => "FAILED",
             Self::NotRun => "NOT RUN",
             Self::Skipped => "skipped",
@@ -34,15 +37,25 @@ pub(super) struct Report {
     pub(super) outcome: Outcome,
     pub(super) began: Duration,
     pub(super) ended: Duration,
+    /// The CPU time of its processes. Unlike the time that it took, this hardly depends on the other steps.
+    pub(super) cpu: Duration,
+}
+
+impl Report {
+    /// The report of a step that did not begin.
+    pub(super) const fn without_run(name: &'static str, outcome: Outcome, now: Duration) -> Self {
+        Self { name, outcome, began: now, ended: now, cpu: Duration::ZERO }
+    }
 }
 
 /// A line for each step, with times in minutes and seconds.
 pub(super) fn table(reports: &[Report]) -> String {
     let time = |time: Duration| format!("{}:{:02}", time.as_secs() / 60, time.as_secs() % 60);
-    let mut text = String::from("\nstep          began  ended   took  result\n");
-    for Report { name, outcome, began, ended } in reports {
-        let [began, ended, took] = [*began, *ended, ended.saturating_sub(*began)].map(time);
-        text.push_str(&format!("{name:<12} {began:>6} {ended:>6} {took:>6}  {outcome}\n"));
+    let mut text = String::from("\nstep          began  ended   took    CPU  result\n");
+    for Report { name, outcome, began, ended, cpu } in reports {
+        let [began, ended, took, cpu] =
+            [*began, *ended, ended.saturating_sub(*began), *cpu].map(time);
+        text.push_str(&format!("{name:<12} {began:>6} {ended:>6} {took:>6} {cpu:>6}  {outcome}\n"));
     }
     text
 }
@@ -65,7 +78,7 @@ fn failures(Report { name, outcome, .. }: &Report) -> Vec<String> {
         format!("The test {test} has failed. Repeat it with:\n    {command}")
     };
     match outcome {
-        Outcome::Passed | Outcome::Skipped => Vec::new(),
+        Outcome::Passed | Outcome::PassedEarlier | Outcome::Skipped => Vec::new(),
         Outcome::NotRun if *name == ADVISORIES => Vec::new(),
         Outcome::NotRun => {
             vec![format!("The step {name} could not run. See why with:\n    {step}")]
@@ -84,7 +97,8 @@ mod tests {
     use super::{Outcome, Report, table, verdict};
 
     fn report(name: &'static str, outcome: Outcome) -> Report {
-        Report { name, outcome, began: Duration::from_secs(5), ended: Duration::from_secs(130) }
+        let [began, ended, cpu] = [5, 130, 61].map(Duration::from_secs);
+        Report { name, outcome, began, ended, cpu }
     }
 
     fn failed(tests: &[&str]) -> Outcome {
@@ -122,6 +136,6 @@ mod tests {
     #[test]
     fn the_table_has_a_line_for_each_step() {
         let text = table(&[report("docs", failed(&[]))]);
-        assert!(text.ends_with("\ndocs           0:05   2:10   2:05  FAILED\n"), "{text}");
+        assert!(text.ends_with("\ndocs           0:05   2:10   2:05   1:01  FAILED\n"), "{text}");
     }
 }

@@ -12,8 +12,8 @@ use std::{path::Path, process::Command};
 pub(crate) use libraries::{build_clients, cargo_outside, install_environments};
 
 use crate::{
-    conda, debian,
-    long::{FOREIGN, THREADS, UPGRADE},
+    conda, cores, debian,
+    long::{FOREIGN, UPGRADE},
     nextest::{self, NOT_IN_CI, Tests},
     succeed::succeed,
 };
@@ -126,7 +126,7 @@ fn tests(root: &Path, plan: &Plan) -> Result<Command, String> {
         (_, false) => FOREIGN.to_owned(),
     };
     let filter = format!("({chosen}) - {UPGRADE} - {NOT_IN_CI}");
-    let mut tests = nextest::command(root, Tests::All, &filter, THREADS)?;
+    let mut tests = nextest::command(root, Tests::All, &filter, cores::waiting_tests())?;
     tests
         .env("ARCHIPEL_UNDER_TEST", &plan.against)
         .env("ARCHIPEL_MEMBERS", plan.members.to_string());

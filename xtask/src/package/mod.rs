@@ -102,12 +102,35 @@ pub(crate) fn run(root: &Path, args: &[&str]) -> Result<(), String> {
         let bytes = fs::metadata(file).map_err(|error| format!("{}: {error}", file.display()))?;
         println!("{:>6} KiB  {}", bytes.len() / 1024, file.display());
     }
+    write_checksums(&files, &into)?;
     println!("\ndocs/install.md says how to install each of them.");
     if plan.tests {
         needs(root)?;
         steps::check_written(root, find(&programs, Target::linux_of_this_machine())?, &files)?;
     }
     Ok(())
+}
+
+/// Checks that the packages would have the version that a tag names.
+///
+/// # Errors
+/// If they would have another.
+pub(crate) fn check_tag(tag: &str) -> Result<(), String> {
+    if tag.strip_prefix('v') == Some(VERSION) {
+        return Ok(());
+    }
+    Err(format!(
+        "The tag is {tag}, but Cargo.toml has the version {VERSION}. Change the version, or tag v{VERSION}."
+    ))
+}
+
+/// Writes `SHA256SUMS` for these files of a folder.
+fn write_checksums(files: &[PathBuf], folder: &Path) -> Result<(), String> {
+    let names = files.iter().filter_map(|file| file.file_name());
+    let sums = output_of(
+        Command::new("shasum").args(["--algorithm", "256"]).args(names).current_dir(folder),
+    )?;
+    crate::files::write_if_changed(&folder.join("SHA256SUMS"), sums.as_bytes())
 }
 
 fn find(programs: &[Program], target: Target) -> Result<&Program, String> {
@@ -172,7 +195,13 @@ fn succeed(command: &mut Command) -> Result<(), String> {
 
 #[cfg(test)]
 mod tests {
-    use super::{Target, plan};
+    use super::{Target, VERSION, check_tag, plan};
+
+    #[test]
+    fn a_tag_is_the_version_after_a_v() {
+        assert_eq!(check_tag(&format!("v{VERSION}")), Ok(()));
+        assert!(check_tag(VERSION).is_err() && check_tag(&format!("v{VERSION}1")).is_err());
+    }
 
     #[test]
     fn a_target_brings_the_program_for_its_containers() {

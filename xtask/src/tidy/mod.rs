@@ -29,6 +29,7 @@ pub(crate) fn check(root: &Path) -> Result<(), String> {
     let mut findings = rules::all(&repository, &workspace);
     findings
         .extend(crate::zoo::check(root, repository.text("simulator/mutants/patches/README.md")));
+    findings.extend(crate::repository_url::check(&repository));
     findings.sort();
     findings.dedup();
     for finding in &findings {

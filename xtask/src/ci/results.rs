@@ -1,26 +1,36 @@
-//! Finds the names of failed tests in the output of `cargo test` and cargo-nextest.
+//! Reads which tests have run, and which have failed, from the output of `cargo test` and cargo-nextest.
 
 use std::collections::BTreeSet;
 
-/// The beginnings of the states that cargo-nextest gives a test that has not passed.
-const NEXTEST_FAILURES: [&str; 4] = ["FAIL", "TIMEOUT", "SIG", "ABORT"];
+/// The beginnings of the states of a test that has failed.
+const FAILURES: [&str; 4] = ["FAIL", "TIMEOUT", "SIG", "ABORT"];
 
 /// The failed tests, each once.
 pub(super) fn failed_tests(output: &str) -> BTreeSet<String> {
-    let output = without_colours(output);
-    output.lines().filter_map(failed_test).map(str::to_owned).collect()
+    tests_with(output, |state| FAILURES.iter().any(|failure| state.starts_with(failure)))
 }
 
-/// Reads `test NAME ... FAILED`, or `FAIL [ 0.1s] (1/9) PROGRAM NAME`.
-fn failed_test(line: &str) -> Option<&str> {
+/// Those of `names` under which no test has run.
+pub(super) fn tests_not_run<'a>(output: &str, names: &[&'a str]) -> Vec<&'a str> {
+    let run = tests_with(output, |state| !state.starts_with("ignored"));
+    names.iter().copied().filter(|name| !run.contains(*name)).collect()
+}
+
+fn tests_with(output: &str, is_wanted: impl Fn(&str) -> bool) -> BTreeSet<String> {
+    let output = without_colours(output);
+    let wanted = output.lines().filter_map(name_and_state).filter(|(_, state)| is_wanted(state));
+    wanted.map(|(name, _)| name.to_owned()).collect()
+}
+
+/// Reads `test NAME ... STATE`, or `STATE [ 0.1s] (1/9) PROGRAM NAME`.
+fn name_and_state(line: &str) -> Option<(&str, &str)> {
     if let Some(rest) = line.strip_prefix("test ") {
-        let name = rest.strip_suffix(" ... FAILED")?;
-        return Some(name.strip_suffix(" - should panic").unwrap_or(name));
+        let (name, state) = rest.split_once(" ... ")?;
+        return Some((name.strip_suffix(" - should panic").unwrap_or(name), state));
     }
     let (state, rest) = line.trim_start().split_once(" [")?;
     let (_, test) = rest.split_once("s] ")?;
-    let has_failed = NEXTEST_FAILURES.iter().any(|failure| state.starts_with(failure));
-    test.split_whitespace().last().filter(|_| has_failed)
+    Some((test.split_whitespace().last()?, state))
 }
 
 /// Removes escape sequences such as `ESC [ 1 ; 31 m`.
@@ -33,10 +43,18 @@ fn without_colours(text: &str) -> String {
 
 #[cfg(test)]
 mod tests {
-    use super::failed_tests;
+    use super::{failed_tests, tests_not_run};
 
     fn names(output: &str) -> Vec<String> {
         failed_tests(output).into_iter().collect()
+    }
+
+    #[test]
+    fn a_name_of_no_test_or_of_an_ignored_one_has_not_run() {
+        let output = "test a::one ... ok\ntest b - should panic ... ok\ntest c ... ignored, long\n\
+                      \x20       PASS [   1.000s] (1/4) archipel::program real::passes\n";
+        let names = ["a::one", "one", "b", "c", "real::passes", "real::pass"];
+        assert_eq!(tests_not_run(output, &names), ["one", "c", "real::pass"]);
     }
 
     #[test]
