@@ -30,10 +30,10 @@ impl ReportedFailure {
         let mut reported = Self { finished, shrunk: None, files: Vec::new(), bug: None };
         reported.print(options);
         if reported.kind() != BugKind::Endless {
-            reported.shrunk = options.shrink_time().map(|time_max| {
+            reported.shrunk = options.shrink_time().map(|effort| {
                 let FinishedRun { scenario, outcome } = &reported.finished;
                 let progress = Progress::new(options.json);
-                let shrunk = shrink(scenario, outcome, time_max, |_, outcome| {
+                let shrunk = shrink(scenario, outcome, effort, |_, outcome| {
                     let events = grouped(outcome.counters.events);
                     progress.show(&format!("shrinking the scenario: {events} events"));
                 });
@@ -90,7 +90,7 @@ impl ReportedFailure {
             let reason = if shrunk.is_minimal {
                 "no further step shrinks it"
             } else {
-                "the time limit was reached"
+                "it stopped; a longer --shrink-time may shrink it further"
             };
             print_line(format_args!("  {} attempts, then {reason}", grouped(shrunk.tries)));
         }

@@ -63,7 +63,8 @@ pub(crate) struct SimOptions {
     /// Do not shrink the scenario of a failure.
     #[arg(long)]
     pub(super) no_shrink: bool,
-    /// The longest time for shrinking a scenario.
+    /// About how long to shrink a scenario. A second counts as 100,000 simulated events, so every machine gets the same
+    /// result.
     #[arg(long, value_name = "DURATION", value_parser = parse_duration, default_value = "1m")]
     shrink_time: Duration,
     #[arg(long, hide = true, value_name = "SECONDS", conflicts_with = "shrink_time")]

@@ -3,25 +3,26 @@
 //! The search is greedy: it tries each [`Step`] on the smallest scenario so far, and repeats this until no step helps.
 //! Each change of a scenario also changes its random events. So a step often fails although the bug does not need what
 //! it removes. Later rounds therefore try each step with several seeds for the random events.
+//!
+//! The effort is counted in simulated events, so a scenario shrinks to the same result on every machine.
 
 mod decision;
 mod step;
 
 use std::{
-    sync::mpsc,
+    sync::mpsc::{self, RecvTimeoutError},
     thread,
-    time::{Duration, Instant},
+    time::Duration,
 };
 
 use engine::Counters;
 
-use crate::{FoundBug, RunOutcome, Scenario};
+use crate::{FoundBug, RunOutcome, Scenario, search::RUN_TIMEOUT, stopwatch::Stopwatch};
 use decision::Decision;
 use step::Step;
 
-/// A candidate that does not end is abandoned after a sixth of the whole time, but not before this. So more time also
-/// helps on a machine that is too busy to finish any candidate this soon.
-const RUN_TIMEOUT_MIN: Duration = Duration::from_secs(10);
+/// The number of events that stand for a millisecond of effort. An optimized build simulates about so many.
+const EVENTS_PER_MS: u128 = 100;
 
 /// How many seeds for the random events are tried with each step.
 const SEEDS_PER_STEP: u64 = 12;
@@ -35,7 +36,7 @@ pub struct ShrinkResult {
     pub outcome: RunOutcome,
     /// The number of scenarios that were run.
     pub tries: u64,
-    /// True if no step makes it smaller, false if the time was up first.
+    /// True if no step makes it smaller, false if the search ended before it had tried all.
     pub is_minimal: bool,
 }
 
@@ -82,14 +83,15 @@ impl RunSize {
     }
 }
 
-/// Shrinks `scenario`, whose run had this `outcome`, for at most `at_most`. `on_smaller` gets each smaller scenario.
+/// Shrinks `scenario`, whose run had this `outcome`. The `effort` is converted to a number of events at a fixed rate.
+/// `on_smaller` gets each smaller scenario.
 ///
 /// # Panics
 /// If the outcome has no bug.
 pub fn shrink(
     scenario: &Scenario,
     outcome: &RunOutcome,
-    at_most: Duration,
+    effort: Duration,
     mut on_smaller: impl FnMut(&Scenario, &RunOutcome),
 ) -> ShrinkResult {
     let wanted_bug = outcome.bug.clone().expect("the outcome has a bug");
@@ -97,13 +99,12 @@ pub fn shrink(
         wanted_bug,
         smallest: (scenario.clone(), outcome.clone()),
         tries: 0,
-        deadline: Instant::now() + at_most,
-        run_timeout: RUN_TIMEOUT_MIN.max(at_most / 6),
+        events_left: effort.as_millis() * EVENTS_PER_MS,
         on_smaller: &mut on_smaller,
     };
     while shrinker.try_steps() || shrinker.try_steps_with_other_seeds() {}
+    let is_minimal = shrinker.events_left > 0;
     shrinker.undo_irrelevant_decisions();
-    let is_minimal = !shrinker.is_time_up();
     let (scenario, outcome) = shrinker.smallest;
     ShrinkResult { scenario, outcome, tries: shrinker.tries, is_minimal }
 }
@@ -112,14 +113,21 @@ struct Shrinker<'a> {
     wanted_bug: FoundBug,
     smallest: (Scenario, RunOutcome),
     tries: u64,
-    deadline: Instant,
-    run_timeout: Duration,
+    events_left: u128,
     on_smaller: &'a mut dyn FnMut(&Scenario, &RunOutcome),
 }
 
 impl Shrinker<'_> {
-    fn is_time_up(&self) -> bool {
-        Instant::now() >= self.deadline
+    /// Runs a candidate, and counts its events. An endless one counts as [`RUN_TIMEOUT`], and has no outcome.
+    fn run(&mut self, scenario: &Scenario) -> Option<RunOutcome> {
+        self.tries += 1;
+        let outcome = run_unless_endless(scenario);
+        let events = match &outcome {
+            Some(outcome) => outcome.counters.events.into(),
+            None => RUN_TIMEOUT.as_millis() * EVENTS_PER_MS,
+        };
+        self.events_left = self.events_left.saturating_sub(events);
+        outcome
     }
 
     /// Tries each step. Returns true if one made the scenario smaller.
@@ -157,8 +165,7 @@ impl Shrinker<'_> {
             let Some(simpler) = decision.undone_in(&self.smallest.0) else {
                 continue;
             };
-            self.tries += 1;
-            if let Some(outcome) = run_within(&simpler, self.run_timeout)
+            if let Some(outcome) = self.run(&simpler)
                 && outcome.hash == self.smallest.1.hash
                 && outcome.bug == self.smallest.1.bug
             {
@@ -174,13 +181,12 @@ impl Shrinker<'_> {
 
     fn apply_step(&self, step: &Step) -> Option<Scenario> {
         let (scenario, outcome) = &self.smallest;
-        (!self.is_time_up()).then(|| step.apply(scenario, outcome)).flatten()
+        (self.events_left > 0).then(|| step.apply(scenario, outcome)).flatten()
     }
 
     /// Adopts the scenario if it shows the same bug and is not more complex than `complexity_max`.
     fn try_scenario(&mut self, scenario: Scenario, complexity_max: u64) -> bool {
-        self.tries += 1;
-        let Some(outcome) = run_within(&scenario, self.run_timeout) else {
+        let Some(outcome) = self.run(&scenario) else {
             return false;
         };
         let is_found =
@@ -196,11 +202,21 @@ impl Shrinker<'_> {
     }
 }
 
-/// Runs a scenario. If it takes longer than `at_most`, returns `None` and abandons the thread.
-fn run_within(scenario: &Scenario, at_most: Duration) -> Option<RunOutcome> {
-    let (sender, outcome) = mpsc::channel();
+/// Runs a scenario. Counting events cannot end a loop within one event, so the thread is abandoned after the CPU time
+/// at which a search calls a run endless.
+fn run_unless_endless(scenario: &Scenario) -> Option<RunOutcome> {
+    let ((start_sender, start), (outcome_sender, outcome)) = (mpsc::channel(), mpsc::channel());
     let scenario = scenario.clone();
-    // The receiver is gone if the run took too long.
-    thread::spawn(move || drop(sender.send(Box::new(scenario.run(None)))));
-    outcome.recv_timeout(at_most).ok().map(|outcome| *outcome)
+    thread::spawn(move || {
+        drop(start_sender.send(Stopwatch::start()));
+        // The receiver is gone if the run took too long.
+        drop(outcome_sender.send(Box::new(scenario.run(None))));
+    });
+    let stopwatch = start.recv().ok()?;
+    loop {
+        match outcome.recv_timeout(Duration::from_secs(1)) {
+            Err(RecvTimeoutError::Timeout) if stopwatch.elapsed() <= RUN_TIMEOUT => {}
+            result => return result.ok().map(|outcome| *outcome),
+        }
+    }
 }

@@ -54,10 +54,13 @@ fn a_finding_can_be_shrunk_and_has_its_history() {
     assert!(
         matches!(&outcome.history, ClientHistory::Queues(history) if !history.operations().is_empty())
     );
-    let shrunk = shrink(&scenario, &outcome, std::time::Duration::from_secs(5), |_, _| {});
+    let shrink_for =
+        |ms| shrink(&scenario, &outcome, std::time::Duration::from_millis(ms), |_, _| {});
+    let [shrunk, repeated, shorter] = [300, 300, 30].map(shrink_for);
     assert_eq!(shrunk.scenario.system, SystemKind::Queue);
-    // How much smaller it gets depends on the speed of the machine. The first steps may even add events.
-    assert!(shrunk.tries > 0);
+    assert!(!shorter.is_minimal && shorter.tries < shrunk.tries);
+    assert_ne!(shrunk.outcome.hash, outcome.hash);
+    assert_eq!((repeated.tries, repeated.outcome.hash), (shrunk.tries, shrunk.outcome.hash));
     let again: Scenario = shrunk.scenario.to_string().parse().expect("it is a scenario");
     assert_eq!(again.run(None).hash, shrunk.outcome.hash);
 }
