@@ -5,7 +5,7 @@ use std::{collections::BTreeSet, fs, path::Path, process::Command};
 
 use crate::{
     files::{source_files, write_if_changed},
-    nextest,
+    nextest, release,
     succeed::succeed,
 };
 
@@ -24,19 +24,8 @@ pub(crate) fn build(root: &Path) -> Result<(), String> {
     let mut cargo = crate::cargo();
     // With an example, Cargo gives all packages the features that they have in tests.
     cargo.args(["build", "--profile", "test", "--bin", "archipel-next", "--example", "place"]);
-    for setting in fastest_build(root)? {
-        cargo.args(["--config", &setting]);
-    }
+    cargo.args(release::without_optimization(root, "test")?);
     succeed(cargo.arg("--target-dir").arg(target).current_dir(code))
-}
-
-/// Settings under which none of our crates is optimized. The next version need not be fast.
-fn fastest_build(root: &Path) -> Result<Vec<String>, String> {
-    let manifest = read(&root.join("Cargo.toml"))?;
-    let optimized = manifest.lines().filter(|line| line.starts_with("archipel-"));
-    let names: BTreeSet<&str> = optimized.filter_map(|line| line.split(' ').next()).collect();
-    let settings = names.iter().map(|name| format!("profile.test.package.{name}.opt-level=0"));
-    Ok(settings.collect())
 }
 
 /// Copies all source files to `code`. Those that the patch changes are patched in `patched` first.

@@ -34,7 +34,7 @@ pub(crate) fn needs_macos(root: &Path) -> Result<(), String> {
 pub(crate) fn macos(root: &Path) -> Result<(), String> {
     let mut check = super::cargo(root, "check", Target::MacArm, &[])?;
     succeed(check.args(["--locked", "--keep-going", "--tests", "--examples"]))?;
-    let program = release::program_for(root, Target::MacArm, release::PROFILE)?;
+    let program = release::program_for(root, Target::MacArm, release::UNOPTIMIZED)?;
     let checked =
         fs::read(&program).map_err(|error| error.to_string()).and_then(|file| check_mach_o(&file));
     checked.map_err(|reason| format!("{}: {reason}", program.display()))
@@ -91,7 +91,7 @@ pub(crate) fn needs_arm(root: &Path) -> Result<(), String> {
 /// # Panics
 /// If the program does not work.
 pub(crate) fn arm(root: &Path) -> Result<(), String> {
-    let program = release::program_for(root, Target::LinuxArm, release::PROFILE)?;
+    let program = release::program_for(root, Target::LinuxArm, release::UNOPTIMIZED)?;
     let emulated = Emulated { program, folder: Folder::new("arm") };
     emulated.check_lab(root);
     emulated.check_cluster();

@@ -64,7 +64,7 @@ pub(crate) fn run(root: &Path, args: &[&str]) -> Result<(), String> {
         ["--program", file, tests @ ..] => {
             (Path::new(file).canonicalize().map_err(|error| format!("{file}: {error}"))?, tests)
         }
-        tests => (release::program_for(root, Target::Windows, release::PROFILE)?, tests),
+        tests => (release::program_for(root, Target::Windows, release::UNOPTIMIZED)?, tests),
     };
     needs_wine(root)?;
     let mut python = wine(root);
