@@ -85,6 +85,19 @@ pub(crate) fn lab_mutants(root: &Path) -> Result<Command, String> {
     Ok(tests)
 }
 
+/// The labs' mutants and correct programs in full, where the full level takes a sample.
+///
+/// # Errors
+/// If the tests cannot be built.
+pub(crate) fn lab_sweeps(root: &Path) -> Result<Command, String> {
+    let filter = format!(
+        "{LAB_MUTANTS} | test(other_shapes_pass) | test(released_solutions_and_libraries_pass)"
+    );
+    let mut tests = nextest::command(root, Tests::Ignored, &filter, cores::count())?;
+    tests.args(["--profile", "unhurried"]).env("ARCHIPEL_SWEEP", "1");
+    Ok(tests)
+}
+
 /// Follows the README, the pages in docs and the course.
 ///
 /// # Errors

@@ -18,7 +18,7 @@ use crate::{
     play, release,
     simulate::{SYSTEMS, WITH_SERVICES, simulate},
     succeed::succeed,
-    upgrade, zoo,
+    upgrade, windows, zoo,
 };
 
 /// The maximum duration of one run of the simulator.
@@ -37,7 +37,7 @@ pub(crate) struct Plan {
     simulate: Duration,
     /// The number of kills and restarts of real processes.
     kills: u32,
-    /// Includes clients that keep leases and logins for ten minutes each, and the tests that CI leaves out.
+    /// Includes clients that keep leases and logins for ten minutes each, and the tests that CI leaves out or samples.
     trials: bool,
     /// Includes an upgrade of clusters from b6905e9.
     upgrade: bool,
@@ -91,6 +91,11 @@ pub(crate) fn run(root: &Path, plan: Plan) -> Result<(), String> {
     if plan.trials {
         println!("soak: clients that stay connected for ten minutes, and tests that measure time");
         wrong.extend(trials(root).err());
+        println!(
+            "soak: all mutants and correct programs of the labs, and all solutions under Wine"
+        );
+        wrong.extend(long::lab_sweeps(root).and_then(|mut tests| succeed(&mut tests)).err());
+        wrong.extend(windows::run(root, &["Solutions"]).err());
     }
     if plan.upgrade {
         println!("soak: upgrades of clusters from b6905e9, under load");

@@ -6,7 +6,7 @@ use std::fs;
 use archipel_labs::{CodeLanguage, Lab, LabFolder, Version};
 use tester::language::Language;
 
-use crate::judge::{assert_passes, assert_passes_with, root};
+use crate::judge::{assert_alternative_passes, assert_passes, root};
 
 /// Learners have programs and libraries from this commit.
 const RELEASE: &str = "aec5d000";
@@ -24,7 +24,7 @@ pub(crate) fn assert_other_programs_pass(name: &str) {
         };
         if let Some(code_language) = CodeLanguage::ALL.into_iter().find(is_its) {
             let text = fs::read_to_string(&path).unwrap().replace("../../../library/", "./");
-            assert_passes(lab, code_language, &text, &path.display().to_string());
+            assert_alternative_passes(lab, code_language, &text, &[], &path.display().to_string());
         }
     }
 }
@@ -67,6 +67,6 @@ pub(crate) fn assert_released_solutions_pass(name: &str) {
         let text = old.program(code_language, Version::Solution, Language::English).unwrap();
         let file = format!("node.{extension}");
         let library = released(&format!("examples/lab/{file}"));
-        assert_passes_with(lab, code_language, &text, &[(&file, &library)], RELEASE);
+        assert_alternative_passes(lab, code_language, &text, &[(&file, &library)], RELEASE);
     }
 }

@@ -101,7 +101,13 @@ fn assert_mistakes_are_explained_and_other_shapes_pass(name: &str) {
     crate::raft::assert_each_scene_is_the_first_to_catch_a_mistake(name, &catching);
     let shapes = lab.shapes(&judge::folder(name)).unwrap();
     for shape in shapes.into_iter().chain(crate::raft::shapes(name)) {
-        assert_passes(lab, CodeLanguage::Python, &shape.program, &shape.name);
+        judge::assert_alternative_passes(
+            lab,
+            CodeLanguage::Python,
+            &shape.program,
+            &[],
+            &shape.name,
+        );
     }
     assert!(
         unexplained.is_empty(),

@@ -149,21 +149,27 @@ pub(crate) fn assert_passes(
     text: &str,
     what: &str,
 ) {
-    assert_passes_with(lab, code_language, text, &[], what);
+    assert_plan_passes(plan_for_correct_programs(lab), code_language, text, &[], what);
 }
 
-/// The same with other files beside the program, each with its name.
-pub(crate) fn assert_passes_with(
+/// The same for one of the many correct programs that are not our solutions: outside a sweep, it gets a sample of the
+/// scenes. `companions` are other files beside it, each with its name.
+pub(crate) fn assert_alternative_passes(
     lab: &'static Lab,
     code_language: CodeLanguage,
     text: &str,
     companions: &[(&str, &str)],
     what: &str,
 ) {
+    let mut plan = plan_for_correct_programs(lab);
+    plan.scenes = crate::sweep::sample(text, plan.scenes);
+    assert_plan_passes(plan, code_language, text, companions, what);
+}
+
+fn plan_for_correct_programs(lab: &'static Lab) -> Plan {
     let seeds = env::var("ARCHIPEL_SEEDS")
         .map_or_else(|_| lab.runs().len() as u64, |count| count.parse().unwrap());
-    let plan = Plan::whole(lab, Language::English).with_seeds(seeds);
-    assert_plan_passes(plan, code_language, text, companions, what);
+    Plan::whole(lab, Language::English).with_seeds(seeds)
 }
 
 /// Plays only the scenes in the lab's own folder, one generated scene and one run. Starting programs takes most of the

@@ -13,4 +13,5 @@ mod manifests;
 mod models;
 mod mutants;
 mod raft;
+mod sweep;
 mod workshop;

@@ -13,7 +13,10 @@ use harness::Folder;
 use tester::language::Language;
 use toml::de::{DeTable, DeValue};
 
-use crate::judge::{self, root};
+use crate::{
+    judge::{self, root},
+    sweep,
+};
 
 /// The time for which a mutant may compute in one turn. Waiting for a processor does not count.
 const STALL: Duration = Duration::from_secs(1);
@@ -113,6 +116,7 @@ pub(crate) fn assert_each_is_rejected_or_listed(name: &str) {
         part => key.contains(part),
     };
     let selected: Vec<_> = mutants.iter().filter(|(key, _)| is_selected(key)).collect();
+    let selected = if selection.is_empty() { sweep::sample(name, selected) } else { selected };
     let survivors = accepted(lab, &selected);
     let untried = last.lines().filter(|line| !selected.iter().any(|(key, _)| key == line));
     let remembered: Vec<&str> = untried.chain(survivors.iter().map(|key| key.as_str())).collect();
