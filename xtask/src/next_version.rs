@@ -5,7 +5,7 @@ use std::{collections::BTreeSet, fs, path::Path, process::Command};
 
 use crate::{
     files::{source_files, write_if_changed},
-    nextest, release,
+    nextest,
     succeed::succeed,
 };
 
@@ -23,8 +23,7 @@ pub(crate) fn build(root: &Path) -> Result<(), String> {
     copy_patched(root, &target.join("next-version/patched"), &code)?;
     let mut cargo = crate::cargo();
     // With an example, Cargo gives all packages the features that they have in tests.
-    cargo.args(["build", "--profile", "test", "--bin", "archipel-next", "--example", "place"]);
-    cargo.args(release::without_optimization(root, "test")?);
+    cargo.args(["build", "--bin", "archipel-next", "--example", "place"]);
     succeed(cargo.arg("--target-dir").arg(target).current_dir(code))
 }
 

@@ -2,8 +2,7 @@
 //! once, and uses it for the packages, the images, the browser and the seeds.
 
 use std::{
-    collections::BTreeSet,
-    env, fs,
+    env,
     path::{Path, PathBuf},
     process::Command,
 };
@@ -83,30 +82,12 @@ pub(crate) fn cargo(root: &Path, action: &str, profile: &str) -> Result<Command,
 fn cargo_for(root: &Path, action: &str, target: Target, profile: &str) -> Result<Command, String> {
     let mut cargo = cross::cargo(root, action, target, &without_local_paths(root))?;
     cargo.args(["--locked", "--profile", profile]);
-    if profile == UNOPTIMIZED {
-        cargo.args(without_optimization(root, profile)?);
-    }
     let modules = match env::var_os(MODULES) {
         Some(folder) => root.join(folder),
         None => play::modules(root)?,
     };
     cargo.env(MODULES, modules);
     Ok(cargo)
-}
-
-/// Options for Cargo with which a profile optimizes none of our crates, whatever it inherits.
-///
-/// # Errors
-/// If `Cargo.toml` cannot be read.
-pub(crate) fn without_optimization(root: &Path, profile: &str) -> Result<Vec<String>, String> {
-    let manifest = fs::read_to_string(root.join("Cargo.toml"))
-        .map_err(|error| format!("Cargo.toml: {error}"))?;
-    let optimized = manifest.lines().filter(|line| line.starts_with("archipel-"));
-    let names: BTreeSet<&str> = optimized.filter_map(|line| line.split(' ').next()).collect();
-    Ok(names
-        .iter()
-        .map(|name| format!("--config=profile.{profile}.package.{name}.opt-level=0"))
-        .collect())
 }
 
 /// Compiler options that remove local paths from the program. Otherwise each machine would build a different file.
