@@ -42,7 +42,7 @@ pub(crate) fn real(root: &Path) -> Result<Command, String> {
         "not ({FOREIGN} | {BROWSER} | {UPGRADE} | {PAGES} | {COURSE} | {LAB_MUTANTS} | {MODELS} | {NOT_IN_CI})"
     );
     let mut tests = nextest::command(root, Tests::Ignored, &filter, cores::waiting_tests())?;
-    tests.env("ARCHIPEL_IRC_SEEDS", "3");
+    tests.env("ARCHIPEL_IRC_SEEDS", "3").env("ARCHIPEL_DISK_SEEDS", "1");
     Ok(tests)
 }
 

@@ -203,7 +203,7 @@ fn kill(root: &Path, kills: u32) -> Result<(), String> {
 
 /// Runs the tests that CI leaves out.
 fn trials(root: &Path) -> Result<(), String> {
-    let filter = "test(/(^|::)(soak|benchmark)_/)";
+    let filter = "(test(/(^|::)(soak|benchmark)_/) | test(::disk_recovery::))";
     let mut tests = tests_of_release(root, &format!("{filter} - {}", upgrade::TESTS))?;
     succeed(tests.env("ARCHIPEL_LONG", "1"))
 }

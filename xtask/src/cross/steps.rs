@@ -33,7 +33,14 @@ pub(crate) fn needs_macos(root: &Path) -> Result<(), String> {
 /// If the compiler fails, or macOS would not load the file.
 pub(crate) fn macos(root: &Path) -> Result<(), String> {
     let mut check = super::cargo(root, "check", Target::MacArm, &[])?;
-    succeed(check.args(["--locked", "--keep-going", "--tests", "--examples"]))?;
+    succeed(check.args([
+        "--locked",
+        "--keep-going",
+        "--tests",
+        "--examples",
+        "--profile",
+        release::UNOPTIMIZED,
+    ]))?;
     let program = release::program_for(root, Target::MacArm, release::UNOPTIMIZED)?;
     let checked =
         fs::read(&program).map_err(|error| error.to_string()).and_then(|file| check_mach_o(&file));

@@ -1,20 +1,28 @@
 //! `cargo xtask windows`: builds the program for Windows, and tests it under Wine with Python and Node for Windows.
 
 use std::{
-    io,
     path::{Path, PathBuf},
-    process::{Command, ExitStatus, Stdio},
+    process::{Command, Stdio},
 };
 
 use crate::{
     conda,
     cross::{self, Target},
     debian, python, release,
-    succeed::succeed,
+    succeed::{succeed, succeed_with_output},
 };
 
 const INTERPRETERS: [&str; 3] = ["--platform=win-64", "python=3.12", "nodejs=22"];
 const TESTS: &str = "tests/portable/test_course.py";
+/// The tests of the full level. `cargo xtask soak` checks the other solutions, and a release checks all on Windows.
+const SAMPLE: [&str; 6] = [
+    "Labs",
+    "OtherCommands",
+    "Solutions.test_durable-queue_python",
+    "Solutions.test_durable-queue_typescript",
+    "Solutions.test_raft-vote_python",
+    "Solutions.test_shop_typescript",
+];
 const MISSING_FUNCTION: &str = "xtask/src/windows/process_prng.c";
 
 /// Installs the compilers, Wine and the interpreters.
@@ -48,11 +56,11 @@ pub(crate) fn step(root: &Path) -> Result<(), String> {
     needs_wine(root)?;
     let mut tests = cross::cargo(root, "test-course", Target::Windows, &[])?;
     tests
-        .args(["--locked", "--no-fail-fast"])
+        .args(["--locked", "--no-fail-fast", "--profile", release::UNOPTIMIZED])
         .env("CARGO_TARGET_X86_64_PC_WINDOWS_GNU_RUNNER", "wine");
     tests.envs(wine(root).get_envs().filter_map(|(name, value)| Some((name, value?))));
-    succeed_with_pipes("cargo test-course", tests)?;
-    run(root, &[])
+    succeed_with_pipes(tests)?;
+    run(root, &SAMPLE)
 }
 
 /// Runs the task with its arguments: `[--program FILE] [TEST...]`.
@@ -70,22 +78,13 @@ pub(crate) fn run(root: &Path, args: &[&str]) -> Result<(), String> {
     let mut python = wine(root);
     python.arg(interpreters(root).join("python.exe")).arg(TESTS).arg(in_wine(&program));
     python.arg("--verbose").args(tests);
-    succeed_with_pipes(TESTS, python)
-}
-
-fn succeed_with_pipes(name: &str, command: Command) -> Result<(), String> {
-    let status =
-        run_with_pipes(command).map_err(|error| format!("{name} did not start: {error}"))?;
-    if status.success() { Ok(()) } else { Err(format!("{name} ended with {status}")) }
+    succeed_with_pipes(python)
 }
 
 /// Under Wine, Python cannot start if one of its standard streams is a file.
-fn run_with_pipes(mut command: Command) -> io::Result<ExitStatus> {
-    let (mut output, end) = io::pipe()?;
-    let mut child = command.stdin(Stdio::piped()).stdout(end.try_clone()?).stderr(end).spawn()?;
-    drop(command);
-    io::copy(&mut output, &mut io::stdout())?;
-    child.wait()
+fn succeed_with_pipes(mut command: Command) -> Result<(), String> {
+    command.stdin(Stdio::piped());
+    succeed_with_output(command, &mut String::new())
 }
 
 fn interpreters(root: &Path) -> PathBuf {
