@@ -53,8 +53,9 @@ impl FormatVersion {
     /// 13. No new bytes, but the store changes a member of a collection with less counted work, and a score in place.
     /// 14. Calls that share the key of a lock withdraw from it one by one. An entry is refused if its results take far
     ///     more memory than its input. Times from an absurd clock are distrusted. A flush may have a journal.
-    /// 15. Leases keep their remaining time when the leader changes. Published messages have a limit in bytes, and
-    ///     expire. A chat room's history keeps its readers when the room's modes lapse.
+    /// 15. The first entry of a term sets the time of day, and leases keep their remaining time. Only keys and
+    ///     functions count towards `maxmemory`, and published messages are not stored. A closed chat room is deleted
+    ///     when its modes lapse. A journal has deletions as bitmaps. A compaction can include the current revision.
     pub const LATEST: Self = Self(15);
 
     /// The format that the group writes, according to its tables.
