@@ -139,6 +139,9 @@ pub struct Applier<S> {
     waiting_flush: Option<Flush>,
     /// The last entry of the flush in progress.
     flushing: Option<Index>,
+    /// True from a canceled flush until one succeeds. The log cannot be shortened meanwhile, so checkpoints would use
+    /// up the space that is reserved for deletions.
+    lacks_flush_space: bool,
     stopped: Option<FatalError>,
 }
 
@@ -173,6 +176,7 @@ impl<S: StateMachine> Applier<S> {
             entry_bytes: 0,
             waiting_flush: None,
             flushing: None,
+            lacks_flush_space: false,
             stopped: None,
         };
         applier.rebuild()?;
@@ -300,6 +304,7 @@ impl<S: StateMachine> Applier<S> {
         assert!(through <= self.flush_limit, "the durable tables are not ahead of the durable log");
         assert!(through <= self.applied().index, "only applied entries are flushed");
         self.durable = through;
+        self.lacks_flush_space = false;
         self.tables.finish_flush(storage);
         self.view = None;
         outputs.push(self.applied_output());
@@ -313,6 +318,7 @@ impl<S: StateMachine> Applier<S> {
         self.flushing.take().expect("a flush is in progress");
         self.view = None;
         self.tables.cancel_flush();
+        self.lacks_flush_space = true;
     }
 
     /// As [`Tables::replace_storage`].
@@ -695,8 +701,8 @@ impl<S: StateMachine> Applier<S> {
         deadline: Option<ClusterTime>,
         outputs: &mut Vec<ApplierOutput>,
     ) {
-        let next_tick =
-            deadline.map(|at| checkpoint::next_tick(at, self.cluster_time(), self.term_start));
+        let or_checkpoint = |at| checkpoint::next_tick(at, self.cluster_time(), self.term_start);
+        let next_tick = if self.lacks_flush_space { deadline } else { deadline.map(or_checkpoint) };
         self.next_deadline = next_tick.map(|at| at.max(self.next_tick_after));
         let applied = self.applied().index;
         assert_eq!(view.meta().applied.index, applied, "waiting reads get the latest view");

@@ -2,9 +2,11 @@
 
 use alloc::{format, vec, vec::Vec};
 
+use bytes::Bytes;
 use kernel::{
-    ClusterTime, Entry, EntryHead, EntryId, EntryKind, FatalError, FormatVersion, Index, Member,
-    Membership, NodeId, Origin, PeerId, Session, SnapshotMeta, TablesMeta, Term, Ticket, Wire,
+    AppliedResponses, ClusterTime, Entry, EntryHead, EntryId, EntryKind, FatalError, FormatVersion,
+    Index, Member, Membership, NodeId, Origin, PeerId, ReadView, Session, SnapshotMeta,
+    StateMachine, Tables, TablesMeta, Term, Ticket, Wire,
 };
 
 use super::{
@@ -17,6 +19,50 @@ use crate::{
     map_storage::MapStorage,
     sessions::{EXPIRIES, SESSIONS, WINDOW},
 };
+
+/// A state machine that always has a deadline, an hour after the start.
+struct Alarm;
+
+impl StateMachine for Alarm {
+    fn apply(
+        &mut self,
+        _: &Entry,
+        _: &mut Tables,
+        _: &mut AppliedResponses,
+    ) -> Result<(), FatalError> {
+        Ok(())
+    }
+
+    fn query(_: &ReadView, query: Bytes) -> Result<Bytes, FatalError> {
+        Ok(query)
+    }
+
+    fn deadline(&self, _: &ReadView) -> Result<Option<ClusterTime>, FatalError> {
+        Ok(Some(minutes(60)))
+    }
+}
+
+#[test]
+fn checkpoints_pause_while_a_flush_lacks_space() {
+    let mut storage = MapStorage::default();
+    let tables = Tables::new(storage.read_view(), storage.meta.clone());
+    let mut applier = Applier::new(peer(1), Alarm, tables).unwrap();
+    let next_tick = |applier: &mut Applier<Alarm>, index| {
+        let (entry, mut outputs) =
+            (Entry::new(EntryHead { origin: None, ..head(index) }, &[]), Vec::new());
+        applier.apply(&[entry], &mut outputs).unwrap();
+        applier.allow_flush(Index(index));
+        let Some(ApplierOutput::Applied { next_deadline, .. }) = outputs.pop() else { panic!() };
+        next_deadline.unwrap()
+    };
+    assert!(next_tick(&mut applier, 1) < minutes(2));
+    applier.flush(true).unwrap();
+    applier.cancel_flush();
+    assert_eq!(next_tick(&mut applier, 2), minutes(60));
+    storage.apply_flush(&applier.flush(true).unwrap());
+    applier.finish_flush(storage.read_view(), &mut Vec::new());
+    assert!(next_tick(&mut applier, 3) < minutes(4));
+}
 
 #[test]
 fn sessions_expire_without_further_commands() {
