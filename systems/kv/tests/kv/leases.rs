@@ -17,7 +17,7 @@ fn with_lease(format: FormatVersion) -> Store {
 fn left_in_next_term(store: &mut Store, wait_ms: u64) -> i64 {
     store.wait_ms(wait_ms);
     store.run_ticks();
-    store.apply_entry(EntryKind::Noop, &[]).unwrap();
+    store.apply_entry(EntryKind::Noop, &[]).expect("memory can be written");
     store.check();
     match store.apply(&Command::TimeLeft { lease: LEASE, with_keys: false }) {
         Response::TimeLeft { seconds, .. } => seconds,

@@ -176,7 +176,7 @@ fn a_delay_that_began_without_a_plausible_clock_does_not_end_when_the_clock_is_s
 /// A term begins after the nodes were down for so long.
 fn begin_term(store: &mut Store, down_ms: u64) {
     store.wall_start_ms += down_ms;
-    store.apply_entry(EntryKind::Noop, &[]).unwrap();
+    store.apply_entry(EntryKind::Noop, &[]).expect("memory can be written");
 }
 
 #[test]
