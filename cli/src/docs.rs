@@ -33,6 +33,7 @@ const PAGES: &[(&str, &str)] = &[
     ("compatibility", include_str!("../../docs/compatibility.md")),
     ("disks", include_str!("../../docs/deploy/disks.md")),
     ("overhead", include_str!("../../docs/deploy/overhead.md")),
+    ("time", include_str!("../../docs/time.md")),
     ("watch", include_str!("../../docs/deploy/watch.md")),
     ("page", include_str!("../../docs/page.md")),
     ("backups", include_str!("../../docs/deploy/backups.md")),

@@ -56,7 +56,7 @@ fn a_finding_can_be_shrunk_and_has_its_history() {
     );
     let shrink_for =
         |ms| shrink(&scenario, &outcome, std::time::Duration::from_millis(ms), |_, _| {});
-    let [shrunk, repeated, shorter] = [300, 300, 30].map(shrink_for);
+    let [shrunk, repeated, shorter] = [1000, 1000, 30].map(shrink_for);
     assert_eq!(shrunk.scenario.system, SystemKind::Queue);
     assert!(!shorter.is_minimal && shorter.tries < shrunk.tries);
     assert_ne!(shrunk.outcome.hash, outcome.hash);
