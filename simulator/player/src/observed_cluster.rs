@@ -9,8 +9,8 @@ use engine::{
     Settings, SimulatedSystem, TablesDisk, TraceEvent,
 };
 use kernel::{
-    Bytes, Effect, Effects, Entry, Index, Input, Instant, Node, NodeId, PeerId, PersistNumber,
-    ReadView, Rng, Role, Session, Term,
+    Bytes, DiskSpace, Effect, Effects, Entry, Index, Input, Instant, Node, NodeId, PeerId,
+    PersistNumber, ReadView, Rng, Role, Session, Term,
 };
 use raft::{
     AppendOutcome, Message, MessageBody, PeerStatus, Request, Status, StepDownReason, VoteDecision,
@@ -262,6 +262,10 @@ impl Node for ObservedNode {
 
     fn check(&self) {
         self.raft.check();
+    }
+
+    fn limited_command<'a>(&self, request: &'a Request) -> Option<(DiskSpace, &'a Bytes)> {
+        self.raft.limited_command(request)
     }
 }
 
