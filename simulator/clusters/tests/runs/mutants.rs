@@ -32,7 +32,7 @@ const RAFT_MUTANTS: &[(&str, BugKind, &str)] = &[
     ("b11", Safety, "--seed 24 --nodes 3 --reads-percent 60 \
         --weights reorder-node=1,transfer-storm=1,isolate-candidate=1"),
     ("b12", Liveness, "--seed 83"),
-    ("b13", Liveness, "--seed 17"),
+    ("b13", Liveness, "--seed 29 --nodes 3 --time-limit 500ms --clients 2 --think-time 300ms --majority-check"),
     ("b14", Liveness, "--seed 10"),
     ("b15", Liveness, "--seed 36 --nodes 3 --fault-interval 1s --clients 1 --think-time 3s --no-majority-check \
         --weights bit-rot=1"),
