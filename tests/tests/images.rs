@@ -5,7 +5,9 @@ use clusters::{KvCluster, RaftNode};
 use engine::{
     Boot, ClientRequest, OperatorChange, RegisterCall, Registers, Settings, SimulatedSystem, run,
 };
-use kernel::{Bytes, Effects, Image, Input, Instant, Node, NodeId, ReadView, Rng, Session};
+use kernel::{
+    Bytes, DiskSpace, Effects, Image, Input, Instant, Node, NodeId, ReadView, Rng, Session,
+};
 
 type Replica = <KvCluster as SimulatedSystem>::Node;
 type Message = <Replica as Node>::Message;
@@ -88,6 +90,10 @@ impl Node for ReplicaPair {
 
     fn check(&self) {
         self.replica.check();
+    }
+
+    fn limited_command<'a>(&self, request: &'a Request) -> Option<(DiskSpace, &'a Bytes)> {
+        self.replica.limited_command(request)
     }
 }
 
