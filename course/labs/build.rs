@@ -1,4 +1,5 @@
-//! Finds the folders of the labs, puts their manifests and solutions into the program, and declares their tests.
+//! Finds the folders of the labs, puts their manifests and solutions into the program, and declares their rulebooks
+//! and their tests.
 
 use std::{env, fs, path::PathBuf};
 
@@ -15,6 +16,7 @@ fn main() {
         .collect();
     names.sort();
     let (mut folders, mut tests) = (String::new(), String::new());
+    let (mut modules, mut rulebooks) = (String::new(), String::new());
     for name in names {
         let is_plain = |letter: char| matches!(letter, 'a'..='z' | '0'..='9' | '-');
         assert!(
@@ -26,10 +28,19 @@ fn main() {
         let files: Vec<String> =
             present.map(|(file, path)| format!("({file:?}, include_bytes!({path:?}))")).collect();
         folders += &format!("({name:?}, &[{}]),\n", files.join(", "));
-        tests += &format!("lab_tests!(r#{}, {name:?});\n", name.replace('-', "_"));
+        let (module, rulebook) = (name.replace('-', "_"), root.join(&name).join("rulebook.rs"));
+        tests += &format!("lab_tests!(r#{module}, {name:?});\n");
+        if rulebook.exists() {
+            modules += &format!("#[path = {rulebook:?}]\npub(crate) mod r#{module};\n");
+            rulebooks += &format!("r#{module}::RULEBOOK,\n");
+        }
     }
     let out = PathBuf::from(env::var_os("OUT_DIR").expect("Cargo names a folder for what is made"));
-    for (file, text) in [("folders.rs", format!("&[\n{folders}]")), ("lab_tests.rs", tests)] {
+    for (file, text) in [
+        ("folders.rs", format!("&[\n{folders}]")),
+        ("rulebooks.rs", format!("{modules}static RULEBOOKS: &[Rulebook] = &[\n{rulebooks}];")),
+        ("lab_tests.rs", tests),
+    ] {
         fs::write(out.join(file), text).expect("Cargo's folder can be written to");
     }
 }

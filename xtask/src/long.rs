@@ -91,7 +91,7 @@ pub(crate) fn lab_mutants(root: &Path) -> Result<Command, String> {
 /// If the tests cannot be built.
 pub(crate) fn lab_sweeps(root: &Path) -> Result<Command, String> {
     let filter = format!(
-        "{LAB_MUTANTS} | test(other_shapes_pass) | test(released_solutions_and_libraries_pass)"
+        "{LAB_MUTANTS} | test(alternatives_pass) | test(released_solutions_and_libraries_pass)"
     );
     let mut tests = nextest::command(root, Tests::Ignored, &filter, cores::count())?;
     tests.args(["--profile", "unhurried"]).env("ARCHIPEL_SWEEP", "1");

@@ -65,9 +65,9 @@ pub(crate) struct RunOptions {
     #[arg(long, value_name = "DURATION", default_value = "10", help_heading = FAULTS)]
     #[arg(value_parser = parse_duration::<SECOND>)]
     nemesis_interval: u64,
-    /// Aim the faults at single messages, in at most this many short contests between the nodes.
-    #[arg(long, value_name = "N", default_value_t = 0, help_heading = FAULTS)]
-    contests: u64,
+    /// Aim the faults at single messages, in at most this many short races between the nodes.
+    #[arg(long, alias = "contests", value_name = "N", default_value_t = 0, help_heading = FAULTS)]
+    races: u64,
     /// The mean latency between nodes, and to the lab's services such as lin-kv; a plain number is milliseconds.
     #[arg(long, value_name = "DURATION", default_value = "0", help_heading = FAULTS)]
     #[arg(value_parser = parse_duration::<MILLISECOND>)]
@@ -171,7 +171,7 @@ impl RunOptions {
             latency_distribution: self.latency_dist,
             nemeses: self.nemesis.iter().flatten().copied().collect(),
             nemesis_interval_ns: self.nemesis_interval,
-            contests: self.contests,
+            races: self.races,
             topology: self.topology,
             availability: self.availability,
             consistency_models: self.consistency_models.clone(),
@@ -220,7 +220,7 @@ fn option_texts(options: &Options) -> [(&'static str, String); 19] {
         ("--latency-dist", options.latency_distribution.name().to_owned()),
         ("--nemesis", list(options.nemeses.iter().map(|nemesis| nemesis.name()))),
         ("--nemesis-interval", duration(options.nemesis_interval_ns, SECOND_NS)),
-        ("--contests", options.contests.to_string()),
+        ("--races", options.races.to_string()),
         ("--topology", options.topology.name().to_owned()),
         ("--availability", list(options.availability)),
         ("--consistency-models", list(options.consistency_models.iter().map(|model| model.name()))),

@@ -144,7 +144,7 @@ fn secret(text: &str) -> Result<Secret, String> {
 }
 
 fn judged_lab(name: &str) -> Result<&'static Lab, String> {
-    let is_judged = |lab: &&Lab| Witness::of(lab).is_some();
+    let is_judged = |lab: &&Lab| Witness::of(lab, &[]).is_some();
     Lab::named(name).or_else(|| Lab::numbered(name.parse().ok()?)).filter(is_judged).ok_or_else(
         || {
             let names: Vec<&str> =

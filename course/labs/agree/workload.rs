@@ -11,19 +11,20 @@ use tester::{
     SECOND_NS,
     action::{ActionKind, Links},
     history::Operation,
-    options::{Options, REQUESTS_PER_CONTEST},
+    options::{Options, REQUESTS_PER_RACE},
     translate,
     verdict::{Verdict, Violation},
     workloads::{
         CustomWorkload, Workload, WorkloadKind,
-        replies::{ReplyFields, Shape, reply, show},
+        replies::{FieldType, ReplyFields, reply, show},
     },
 };
 
 pub(crate) const KIND: WorkloadKind = WorkloadKind::Custom(&CustomWorkload {
     name: "agree",
     create: |options| Ok(Box::new(Agree::new(options))),
-    reply_fields: ReplyFields::Only(&[("propose", "decided", Shape::Any)]),
+    invariants: None,
+    reply_fields: ReplyFields::Only(&[("propose", "decided", FieldType::Any)]),
     has_refusals: false,
 });
 
@@ -185,8 +186,8 @@ impl Workload for Agree {
     fn request(&mut self, number: u64, _client: usize, rng: &mut Rng) -> Value {
         // Some requests return to a recent topic, which a node may have missed or forgotten.
         let age = if rng.ratio(1, 4) { rng.between(1, 8) } else { 0 };
-        let topic = if number < self.options.contests * REQUESTS_PER_CONTEST {
-            format!("lunch-{}", number / REQUESTS_PER_CONTEST)
+        let topic = if number < self.options.races * REQUESTS_PER_RACE {
+            format!("lunch-{}", number / REQUESTS_PER_RACE)
         } else {
             format!("dinner-{}", (number / REQUESTS_PER_TOPIC).saturating_sub(age))
         };

@@ -4,29 +4,17 @@ use std::collections::BTreeMap;
 
 use serde_json::{Value, json};
 use tester::{
-    foul,
     message::Message,
-    scenes::{Foul, Generator, Model, Moment, Rulebook},
+    rulebook::{Model, Moment, RuleViolation},
+    violation,
     workloads::replies::{integer, show},
 };
 
-use super::{
-    peers::Merchants,
-    scenes::{CHARGE_ONCE, COVERED, DECISION_STANDS, DURABLE_DECISION},
-};
+use super::scenes::{CHARGE_ONCE, COVERED, DECISION_STANDS, DURABLE_DECISION};
 use crate::shared::{
     interleavings::{Interleavings, Sequential},
     requests::{Request, Requests, Restart},
     workshop::REPLY,
-};
-
-pub(crate) const RULEBOOK: Rulebook = Rulebook {
-    lab: "bank",
-    // In the runs, the first node is the shop.
-    model: |at| {
-        (at.is_scene || at.name == "n1").then(|| Box::new(Bank::default()) as Box<dyn Model>)
-    },
-    generator: Some(Generator::of::<Merchants>()),
 };
 
 const CARDS: [(&str, i64); 3] = [("ada", 500), ("bob", 200), ("eve", 20)];
@@ -86,7 +74,12 @@ impl Bank {
         self.books.states().next()?.balances.get(card).copied()
     }
 
-    fn judge_status(&mut self, at: &Moment, request: &Request, reply: &Value) -> Result<(), Foul> {
+    fn judge_status(
+        &mut self,
+        at: &Moment,
+        request: &Request,
+        reply: &Value,
+    ) -> Result<(), RuleViolation> {
         let parse = |status: &Value| STATUSES.into_iter().find(|known| status == known);
         let (status, order) =
             (request.field(at, (reply, "status"), REPLY, parse)?, order_of(&request.body));
@@ -94,13 +87,13 @@ impl Bank {
         match self.reported.get(order) {
             Some((first, _)) if *first == status => return Ok(()),
             Some(&(first, ns)) => {
-                let foul = foul!(
+                let violation = violation!(
                     at,
                     if self.restart.follows(ns) { DURABLE_DECISION } else { DECISION_STANDS },
                     "But you had already reported this order as \"{first}\".",
                     "Or vous aviez déjà annoncé \"{first}\" pour cette commande."
                 );
-                return Err(self.restart.explain(at, ns, foul));
+                return Err(self.restart.explain(at, ns, violation));
             }
             None => {}
         }
@@ -109,13 +102,13 @@ impl Bank {
             let possible =
                 Vec::from_iter(possible).join(at.language.choose(["\" or \"", "\" ou \""]));
             return Err(match balance {
-                Some(balance) => foul!(
+                Some(balance) => violation!(
                     at,
                     COVERED,
                     "After your earlier decisions the card had {balance}, so the status is \"{possible}\".",
                     "Après vos décisions précédentes, la carte avait {balance} : le statut est donc \"{possible}\"."
                 ),
-                None => foul!(
+                None => violation!(
                     at,
                     if request.kind() == "pay" { COVERED } else { DECISION_STANDS },
                     "By the first request for this order, its status is \"{possible}\".",
@@ -132,7 +125,12 @@ impl Bank {
     }
 
     /// An audit need not wait for a flush, so only one that overlaps no other request is judged.
-    fn judge_audit(&self, at: &Moment, request: &Request, reply: &Value) -> Result<(), Foul> {
+    fn judge_audit(
+        &self,
+        at: &Moment,
+        request: &Request,
+        reply: &Value,
+    ) -> Result<(), RuleViolation> {
         let balances = request.field(at, (reply, "balances"), REPLY, Value::as_object)?;
         let payments = request.field(at, (reply, "payments"), REPLY, Value::as_object)?;
         let is_alone = self.requests.open.iter().all(|it| it.kind() == "audit");
@@ -148,13 +146,13 @@ impl Bank {
             |(order, (status, _)): &(&String, &(&str, u64))| reply["payments"][*order] != *status;
         if let Some((order, (status, ns))) = self.reported.iter().find(is_wrong) {
             let order = json!(order);
-            let foul = foul!(
+            let violation = violation!(
                 at,
                 if self.restart.follows(*ns) { DURABLE_DECISION } else { DECISION_STANDS },
                 "That does not show the order {order} as \"{status}\", which you had reported.",
                 "La commande {order} n'y a pas le statut \"{status}\", que vous aviez annoncé."
             );
-            return Err(self.restart.explain(at, *ns, foul));
+            return Err(self.restart.explain(at, *ns, violation));
         }
         let fits = |books: &Books| {
             payments.len() == self.reported.len() + books.unreported.len()
@@ -172,7 +170,7 @@ impl Bank {
         }
         let (found, expected) = (show(&reply["balances"]), json!(first.balances));
         let (count, decided) = (payments.len(), self.reported.len() + first.unreported.len());
-        Err(foul!(
+        Err(violation!(
             at,
             CHARGE_ONCE,
             "That has {count} payments and the balances {found}. Your {decided} decisions leave {expected}.",
@@ -191,7 +189,7 @@ impl Model for Bank {
         }
     }
 
-    fn send(&mut self, at: &Moment, message: &Message) -> Result<(), Foul> {
+    fn send(&mut self, at: &Moment, message: &Message) -> Result<(), RuleViolation> {
         self.end_turn(at)?;
         let Some(request) = self.requests.close(message) else { return Ok(()) };
         let reply = &message.body;
@@ -199,10 +197,10 @@ impl Model for Bank {
             "audit" => self.judge_audit(at, &request, reply),
             _ => self.judge_status(at, &request, reply),
         };
-        judged.map_err(|foul| request.blame(at, reply, foul))
+        judged.map_err(|violation| request.blame(at, reply, violation))
     }
 
-    fn end_turn(&mut self, at: &Moment) -> Result<(), Foul> {
+    fn end_turn(&mut self, at: &Moment) -> Result<(), RuleViolation> {
         self.requests.check_delays(at, REPLY, |_| true)
     }
 

@@ -4,8 +4,9 @@ use serde_json::{Value, json};
 use tester::{
     fail,
     message::Message,
+    rulebook::Rule,
     rules,
-    scenes::{Rule, Scene, Stage, Stop},
+    scenes::{Scene, Stage, Stop},
     tell,
 };
 

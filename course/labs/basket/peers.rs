@@ -9,7 +9,7 @@ use serde_json::json;
 use tester::{
     fail,
     message::{Message, abbreviate},
-    scenes::{Generator, Move, Peers, Play, Rulebook, Stop},
+    scenes::{Move, Peers, Play, Stop},
     tell,
     workloads::replies::items,
 };
@@ -19,9 +19,6 @@ use crate::shared::{
     chat::cluster::FORMAT,
     tour::{Tour, Touring},
 };
-
-pub(crate) const RULEBOOK: Rulebook =
-    Rulebook { lab: "basket", model: |_| None, generator: Some(Generator::of::<Shoppers>()) };
 
 const ITEMS: [&str; 9] =
     ["book", "Book", "book-1", "books", "lamp", "", "0", "n1:2, \"x\" | y", "thé vert"];
@@ -50,7 +47,7 @@ struct Gossip {
 }
 
 #[derive(Default)]
-struct Shoppers {
+pub(super) struct Shoppers {
     tour: Tour,
     /// The few items of this scene.
     items: Vec<&'static str>,

@@ -7,8 +7,9 @@ use serde_json::json;
 use tester::{
     fail,
     message::{Message, abbreviate},
+    rulebook::Rule,
     rules,
-    scenes::{Rule, Stage, Stop},
+    scenes::{Stage, Stop},
     tell,
 };
 

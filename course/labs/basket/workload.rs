@@ -21,7 +21,7 @@ use tester::{
     workloads::{
         CustomWorkload, Workload, WorkloadKind,
         general::may_stop_nodes,
-        replies::{ReplyFields, Shape, Status, items, reply, show, status},
+        replies::{FieldType, ReplyFields, Status, items, reply, show, status},
     },
 };
 
@@ -30,7 +30,8 @@ use crate::shared::store::{check_final_requests, timeout_ns};
 pub(crate) const KIND: WorkloadKind = WorkloadKind::Custom(&CustomWorkload {
     name: "basket",
     create: |options| Ok(Box::new(Basket::new(options))),
-    reply_fields: ReplyFields::Only(&[("read", "items", Shape::List)]),
+    invariants: None,
+    reply_fields: ReplyFields::Only(&[("read", "items", FieldType::List)]),
     has_refusals: false,
 });
 

@@ -4,26 +4,17 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::Value;
 use tester::{
-    MILLISECOND_NS, SECOND_NS, foul,
+    MILLISECOND_NS, SECOND_NS,
     message::Message,
-    rules,
-    scenes::{Foul, Generator, Model, Moment, Rulebook},
+    rulebook::{Model, Moment, RuleViolation},
+    rules, violation,
     workloads::replies::items,
 };
 
-use super::{
-    peers::Cluster,
-    scenes::{CONFIRM, GOSSIP_ENDS, LOST_VALUE},
-};
+use super::scenes::{CONFIRM, GOSSIP_ENDS, LOST_VALUE};
 use crate::shared::{
     chat::cluster::{FORMAT, SERVE},
     requests::{PROMPT_NS, Request, Requests, SLACK_NS, text},
-};
-
-pub(crate) const RULEBOOK: Rulebook = Rulebook {
-    lab: "broadcast",
-    model: |_| Some(Box::new(Node::default())),
-    generator: Some(Generator::of::<Cluster>()),
 };
 
 rules! {
@@ -49,7 +40,7 @@ struct Known {
 }
 
 #[derive(Default)]
-struct Node {
+pub(super) struct Node {
     requests: Requests,
     neighbours: Vec<String>,
     /// By the value as JSON.
@@ -87,12 +78,17 @@ impl Node {
         }
     }
 
-    fn expect_known(&self, at: &Moment, kind: &str, values: &BTreeSet<String>) -> Result<(), Foul> {
+    fn expect_known(
+        &self,
+        at: &Moment,
+        kind: &str,
+        values: &BTreeSet<String>,
+    ) -> Result<(), RuleViolation> {
         let Some(value) = values.iter().find(|it| !self.values.contains_key(*it)) else {
             return Ok(());
         };
         let value: String = value.chars().take(60).collect();
-        Err(foul!(
+        Err(violation!(
             at,
             INVENTED_VALUE,
             "Your `{kind}` had the value {value}, which you had never received.",
@@ -100,10 +96,10 @@ impl Node {
         ))
     }
 
-    fn judge_gossip(&mut self, at: &Moment, message: &Message) -> Result<(), Foul> {
+    fn judge_gossip(&mut self, at: &Moment, message: &Message) -> Result<(), RuleViolation> {
         let (dest, values) = (&message.dest, values_of(&message.body));
         self.expect_known(at, "gossip", &values)?;
-        for value in values.into_iter().filter(|_| at.is_scene) {
+        for value in values.into_iter().filter(|_| at.is_scene()) {
             if let Some(since_ns) = self.owed.get_mut(&(value.clone(), dest.clone())) {
                 *since_ns = at.now_ns;
             }
@@ -118,7 +114,7 @@ impl Node {
                 && known.attempts.is_empty()
                 && at.now_ns > known.settled_ns + STOP_NS_MAX
             {
-                return Err(foul!(
+                return Err(violation!(
                     at,
                     GOSSIP_ENDS,
                     "You sent {value} to {dest} again, although all your neighbours had long had it.",
@@ -145,7 +141,12 @@ impl Node {
         }
     }
 
-    fn judge_reply(&mut self, at: &Moment, request: &Request, reply: &Value) -> Result<(), Foul> {
+    fn judge_reply(
+        &mut self,
+        at: &Moment,
+        request: &Request,
+        reply: &Value,
+    ) -> Result<(), RuleViolation> {
         request.expect_ok(at, reply, FORMAT)?;
         if request.kind() == "broadcast" {
             self.confirm(at, [&request.text("message")]);
@@ -159,7 +160,7 @@ impl Node {
             request.follows(known.confirmed_ns) && !values.contains(*value)
         };
         let Some((value, _)) = self.values.iter().find(is_lost) else { return Ok(()) };
-        Err(foul!(
+        Err(violation!(
             at,
             LOST_VALUE,
             "That lacks {value}, which you had received and confirmed.",
@@ -167,7 +168,7 @@ impl Node {
         ))
     }
 
-    fn check_retries(&mut self, at: &Moment) -> Result<(), Foul> {
+    fn check_retries(&mut self, at: &Moment) -> Result<(), RuleViolation> {
         if at.now_ns <= self.next_check_ns {
             return Ok(());
         }
@@ -178,7 +179,7 @@ impl Node {
             return Ok(());
         };
         let ms = (at.now_ns - since_ns) / MILLISECOND_NS;
-        Err(foul!(
+        Err(violation!(
             at,
             LOST_VALUE,
             "For {ms} ms, you sent {peer} no `gossip` with {value}, which it had never confirmed.",
@@ -209,7 +210,7 @@ impl Model for Node {
         self.requests.receive(at, message);
     }
 
-    fn send(&mut self, at: &Moment, message: &Message) -> Result<(), Foul> {
+    fn send(&mut self, at: &Moment, message: &Message) -> Result<(), RuleViolation> {
         self.end_turn(at)?;
         let body = &message.body;
         match message.kind() {
@@ -227,18 +228,19 @@ impl Model for Node {
             }
             _ => {
                 let Some(request) = self.requests.close(message) else { return Ok(()) };
-                self.judge_reply(at, &request, body).map_err(|foul| request.blame(at, body, foul))
+                self.judge_reply(at, &request, body)
+                    .map_err(|violation| request.blame(at, body, violation))
             }
         }
     }
 
-    fn end_turn(&mut self, at: &Moment) -> Result<(), Foul> {
-        if !at.is_scene || self.has_crashed {
+    fn end_turn(&mut self, at: &Moment) -> Result<(), RuleViolation> {
+        if !at.is_scene() || self.has_crashed {
             return Ok(());
         }
         let late = self.unconfirmed.first().filter(|(.., ns)| at.now_ns > ns + SECOND_NS);
         if let Some((src, Some(value))) = late.map(|(src, values, _)| (src, values.first())) {
-            return Err(foul!(
+            return Err(violation!(
                 at,
                 CONFIRM,
                 "{src} had sent you {value}, and got no `gossip_ok` with that value within a second.",

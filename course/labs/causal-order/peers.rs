@@ -8,7 +8,7 @@ use serde_json::json;
 use tester::{
     fail,
     message::{Message, abbreviate},
-    scenes::{Generator, Move, Peers, Play, Rulebook, Stop},
+    scenes::{Move, Peers, Play, Stop},
     tell,
     workloads::replies::items,
 };
@@ -18,9 +18,6 @@ use crate::shared::{
     chat::cluster::FORMAT,
     tour::{Tour, Touring},
 };
-
-pub(crate) const RULEBOOK: Rulebook =
-    Rulebook { lab: "causal-order", model: |_| None, generator: Some(Generator::of::<Authors>()) };
 
 /// Texts repeat, and the order of ids says nothing about that of posts.
 const TEXTS: [&str; 5] = ["yes", "yes", "", "0", "où ? \"ici\""];
@@ -42,7 +39,7 @@ struct Post {
 }
 
 #[derive(Default)]
-struct Authors {
+pub(super) struct Authors {
     tour: Tour,
     posts: Vec<Post>,
     /// The posts from this position on are the node's own.

@@ -11,7 +11,7 @@ use tester::{
     verdict::{Verdict, Violation},
     workloads::{
         CustomWorkload, Workload, WorkloadKind,
-        replies::{ReplyFields, Shape, items, reply, show},
+        replies::{FieldType, ReplyFields, items, reply, show},
     },
 };
 
@@ -20,7 +20,8 @@ use crate::shared::{chat::violation, store::check_final_requests};
 pub(crate) const KIND: WorkloadKind = WorkloadKind::Custom(&CustomWorkload {
     name: "causal-order",
     create: |options| Ok(Box::new(CausalOrder::new(options))),
-    reply_fields: ReplyFields::Only(&[("read", "messages", Shape::List)]),
+    invariants: None,
+    reply_fields: ReplyFields::Only(&[("read", "messages", FieldType::List)]),
     has_refusals: false,
 });
 

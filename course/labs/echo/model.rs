@@ -2,9 +2,10 @@
 
 use serde_json::json;
 use tester::{
-    foul,
     message::Message,
-    scenes::{Foul, Generator, Model, Moment, Move, Peers, Play, Rulebook, Stop},
+    rulebook::{Model, Moment, RuleViolation},
+    scenes::{Move, Peers, Play, Stop},
+    violation,
     workloads::{
         replies::{items, show},
         shared_rules::REPLY,
@@ -17,26 +18,25 @@ use crate::shared::{
     requests::{Request, Requests},
 };
 
-pub(crate) const RULEBOOK: Rulebook = Rulebook {
-    lab: "echo",
-    model: |_| Some(Box::new(Echo::default())),
-    generator: Some(Generator::of::<Senders>()),
-};
-
 #[derive(Default)]
-struct Echo {
+pub(super) struct Echo {
     requests: Requests,
 }
 
-fn judge(at: &Moment, request: &Request, reply: &Message) -> Result<(), Foul> {
+fn judge(at: &Moment, request: &Request, reply: &Message) -> Result<(), RuleViolation> {
     if *request.field(at, (&reply.body, "echo"), REPLY, Some)? != request.body["echo"] {
-        return Err(foul!(at, WRONG_ECHO, "That is another value.", "C'est une autre valeur."));
+        return Err(violation!(
+            at,
+            WRONG_ECHO,
+            "That is another value.",
+            "C'est une autre valeur."
+        ));
     }
     let mut names = reply.body.as_object().into_iter().flat_map(|fields| fields.keys());
     let is_known = |name: &str| ["type", "echo", "in_reply_to", "msg_id"].contains(&name);
     if let Some(name) = names.find(|name| !is_known(name)) {
         let name = show(&json!(name));
-        return Err(foul!(
+        return Err(violation!(
             at,
             REPLY,
             "`echo_ok` must not have the field {name}.",
@@ -47,7 +47,7 @@ fn judge(at: &Moment, request: &Request, reply: &Message) -> Result<(), Foul> {
         return Ok(());
     }
     let (src, name) = (show(&json!(reply.src)), &at.name);
-    Err(foul!(
+    Err(violation!(
         at,
         REPLY,
         "Its `src` was {src}, but your name was {name}.",
@@ -62,13 +62,14 @@ impl Model for Echo {
         }
     }
 
-    fn send(&mut self, at: &Moment, message: &Message) -> Result<(), Foul> {
+    fn send(&mut self, at: &Moment, message: &Message) -> Result<(), RuleViolation> {
         self.end_turn(at)?;
         let Some(request) = self.requests.close(message) else { return Ok(()) };
-        judge(at, &request, message).map_err(|foul| request.blame(at, &message.body, foul))
+        judge(at, &request, message)
+            .map_err(|violation| request.blame(at, &message.body, violation))
     }
 
-    fn end_turn(&mut self, at: &Moment) -> Result<(), Foul> {
+    fn end_turn(&mut self, at: &Moment) -> Result<(), RuleViolation> {
         self.requests.check_delays(at, REPLY, |_| true)
     }
 
@@ -77,7 +78,7 @@ impl Model for Echo {
     }
 }
 
-struct Senders {
+pub(super) struct Senders {
     clients: Clients,
 }
 

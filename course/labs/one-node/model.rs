@@ -5,25 +5,16 @@ use std::collections::BTreeMap;
 use serde_json::{Value, json};
 use tester::{
     explain::format_body,
-    foul,
     message::{Message, code},
-    scenes::{Foul, Generator, Model, Moment, Rulebook},
+    rulebook::{Model, Moment, RuleViolation},
+    violation,
 };
 
-use super::{
-    peers::Users,
-    scenes::{CAS, DURABLE_READ, DURABLE_WRITE, LATEST},
-};
+use super::scenes::{CAS, DURABLE_READ, DURABLE_WRITE, LATEST};
 use crate::shared::{
     interleavings::{Interleavings, Sequential},
     requests::{Request, Requests, Restart, error_code, text},
     store::cluster::{FORMAT, SERVE},
-};
-
-pub(crate) const RULEBOOK: Rulebook = Rulebook {
-    lab: "one-node",
-    model: |_| Some(Box::new(Store::default())),
-    generator: Some(Generator::of::<Users>()),
 };
 
 /// The value of a key as JSON, if it exists.
@@ -40,7 +31,11 @@ pub(crate) enum Answer {
 }
 
 impl Answer {
-    pub(crate) fn parse(at: &Moment, request: &Request, reply: &Value) -> Result<Self, Foul> {
+    pub(crate) fn parse(
+        at: &Moment,
+        request: &Request,
+        reply: &Value,
+    ) -> Result<Self, RuleViolation> {
         match error_code(reply) {
             Some(code) => Ok(Self::Error(code)),
             None if request.kind() == "read" => {
@@ -117,9 +112,9 @@ impl Store {
         at: &Moment,
         request: &Request,
         answer: &Answer,
-    ) -> Result<(), Foul> {
+    ) -> Result<(), RuleViolation> {
         // The request stays open, because it may still take effect.
-        if !answer.is_result() && !at.is_scene {
+        if !answer.is_result() && !at.is_scene() {
             return Ok(());
         }
         let key = self.keys.entry(request.text("key")).or_default();
@@ -134,13 +129,13 @@ impl Store {
         };
         let replies = possible.iter().map(|answer| format_body(&answer.to_body(request.kind())));
         let replies = replies.collect::<Vec<_>>().join(at.language.choose([" or ", " ou "]));
-        let foul = foul!(
+        let violation = violation!(
             at,
             rule,
             "After your earlier replies about this key, it had to be {replies}.",
             "Après vos réponses précédentes sur cette clé, il fallait {replies}."
         );
-        Err(self.restart.explain(at, last_reply.map_or(u64::MAX, |(ns, _)| ns), foul))
+        Err(self.restart.explain(at, last_reply.map_or(u64::MAX, |(ns, _)| ns), violation))
     }
 }
 
@@ -153,15 +148,15 @@ impl Model for Store {
         }
     }
 
-    fn send(&mut self, at: &Moment, message: &Message) -> Result<(), Foul> {
+    fn send(&mut self, at: &Moment, message: &Message) -> Result<(), RuleViolation> {
         self.end_turn(at)?;
         let Some(request) = self.requests.close(message) else { return Ok(()) };
         Answer::parse(at, &request, &message.body)
             .and_then(|answer| self.judge(at, &request, &answer))
-            .map_err(|foul| request.blame(at, &message.body, foul))
+            .map_err(|violation| request.blame(at, &message.body, violation))
     }
 
-    fn end_turn(&mut self, at: &Moment) -> Result<(), Foul> {
+    fn end_turn(&mut self, at: &Moment) -> Result<(), RuleViolation> {
         self.requests.check_delays(at, SERVE, |_| true)
     }
 

@@ -4,26 +4,19 @@ use std::collections::BTreeMap;
 
 use serde_json::Value;
 use tester::{
-    foul,
     message::Message,
-    scenes::{Foul, Generator, Model, Moment, Rulebook},
+    rulebook::{Model, Moment, RuleViolation},
+    violation,
     workloads::{replies::integer, shared_rules::REPLY},
 };
 
 use super::{
-    peers::Payers,
     scenes::CHARGE,
     workload::{CHARGE_ONCE, INITIAL_BALANCE, SAME_ANSWER},
 };
 use crate::shared::{
     interleavings::{Interleavings, Sequential},
     requests::{Request, Requests},
-};
-
-pub(crate) const RULEBOOK: Rulebook = Rulebook {
-    lab: "pay-once",
-    model: |_| Some(Box::new(Account::default())),
-    generator: Some(Generator::of::<Payers>()),
 };
 
 #[derive(Clone, Default, PartialEq, Eq, PartialOrd, Ord)]
@@ -40,15 +33,20 @@ impl Sequential for Spent {
 }
 
 #[derive(Default)]
-struct Account {
+pub(super) struct Account {
     requests: Requests,
     spent: Interleavings<Spent>,
     /// For each payment, the id of its first request, and its answer.
-    payments: BTreeMap<String, (u64, Option<i64>)>,
+    payments: BTreeMap<String, (usize, Option<i64>)>,
 }
 
 impl Account {
-    fn judge(&mut self, at: &Moment, request: &Request, reply: &Value) -> Result<(), Foul> {
+    fn judge(
+        &mut self,
+        at: &Moment,
+        request: &Request,
+        reply: &Value,
+    ) -> Result<(), RuleViolation> {
         let balance = request.field(at, (reply, "balance"), REPLY, integer)?;
         let Some((id, answer)) = self.payments.get_mut(&request.text("payment")) else {
             return Ok(());
@@ -56,7 +54,7 @@ impl Account {
         let Some(first) = answer.replace(balance) else {
             return self.spent.end(*id, &balance).map_err(|possible| {
                 let expected = possible.last().copied().unwrap_or_default();
-                foul!(
+                violation!(
                     at,
                     CHARGE,
                     "But this payment was new. If each payment is charged once, it leaves {expected}.",
@@ -69,7 +67,7 @@ impl Account {
         }
         let amount = integer(&request.body["amount"]).unwrap_or_default();
         let is_charged = self.spent.states().any(|spent| spent.clone().apply(&amount) == balance);
-        Err(foul!(
+        Err(violation!(
             at,
             if is_charged { CHARGE_ONCE } else { SAME_ANSWER },
             "But this was a copy, and your first answer to this payment was {first}.",
@@ -88,14 +86,14 @@ impl Model for Account {
         });
     }
 
-    fn send(&mut self, at: &Moment, message: &Message) -> Result<(), Foul> {
+    fn send(&mut self, at: &Moment, message: &Message) -> Result<(), RuleViolation> {
         self.end_turn(at)?;
         let Some(request) = self.requests.close(message) else { return Ok(()) };
         let reply = &message.body;
-        self.judge(at, &request, reply).map_err(|foul| request.blame(at, reply, foul))
+        self.judge(at, &request, reply).map_err(|violation| request.blame(at, reply, violation))
     }
 
-    fn end_turn(&mut self, at: &Moment) -> Result<(), Foul> {
+    fn end_turn(&mut self, at: &Moment) -> Result<(), RuleViolation> {
         self.requests.check_delays(at, REPLY, |_| true)
     }
 }

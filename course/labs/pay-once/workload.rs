@@ -21,6 +21,7 @@ use tester::{
 pub(crate) const KIND: WorkloadKind = WorkloadKind::Custom(&CustomWorkload {
     name: "pay-once",
     create: |options| Ok(Box::new(PayOnce::new(options))),
+    invariants: None,
     reply_fields: ReplyFields::Any,
     has_refusals: false,
 });

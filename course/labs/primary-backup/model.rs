@@ -9,24 +9,15 @@ use serde_json::Value;
 use tester::{
     MILLISECOND_NS, SECOND_NS,
     explain::format_body,
-    foul,
     message::{Message, code},
-    scenes::{Foul, Generator, Model, Moment, Rulebook},
+    rulebook::{Model, Moment, RuleViolation},
+    violation,
 };
 
-use super::{
-    peers::Cluster,
-    scenes::{ACKNOWLEDGE, APPLIED, CONFIRM, COPY, ORDER, RESEND},
-};
+use super::scenes::{ACKNOWLEDGE, APPLIED, CONFIRM, COPY, ORDER, RESEND};
 use crate::shared::{
     requests::{Request, Requests, SLACK_NS, error_code, text},
     store::cluster::{FORMAT, SERVE},
-};
-
-pub(crate) const RULEBOOK: Rulebook = Rulebook {
-    lab: "primary-backup",
-    model: |at| Some(Box::new(Replica::new(at))),
-    generator: Some(Generator::of::<Cluster>()),
 };
 
 /// The model numbers the writes of a promoted backup from here on.
@@ -78,7 +69,7 @@ pub(super) struct Replica {
 }
 
 impl Replica {
-    fn new(at: &Moment) -> Self {
+    pub(super) fn new(at: &Moment) -> Self {
         if at.names.first() != Some(&at.name) {
             return Self::default();
         }
@@ -94,7 +85,7 @@ impl Replica {
         }
     }
 
-    fn judge_copy(&mut self, at: &Moment, message: &Message) -> Result<(), Foul> {
+    fn judge_copy(&mut self, at: &Moment, message: &Message) -> Result<(), RuleViolation> {
         let (write, number) =
             (write_of(&message.body), message.body["number"].as_u64().unwrap_or(0));
         let count = (self.copies.len() + self.unnumbered.len()) as u64;
@@ -104,7 +95,7 @@ impl Replica {
         }
         if self.copies.get(&number) != Some(&write) {
             let (sent, dest) = (format_body(&message.body), &message.dest);
-            return Err(foul!(
+            return Err(violation!(
                 at,
                 COPY,
                 "You sent {sent} to {dest}. You had received {count} writes, each of which has one number of its own \
@@ -121,9 +112,9 @@ impl Replica {
         Ok(())
     }
 
-    fn judge_acknowledgement(&mut self, at: &Moment, number: u64) -> Result<(), Foul> {
+    fn judge_acknowledgement(&mut self, at: &Moment, number: u64) -> Result<(), RuleViolation> {
         if number > 0 && !self.copies.contains_key(&number) {
-            return Err(foul!(
+            return Err(violation!(
                 at,
                 APPLIED,
                 "You acknowledged copy {number}, which you had never received.",
@@ -140,14 +131,19 @@ impl Replica {
         Ok(())
     }
 
-    fn judge_write(&mut self, at: &Moment, request: &Request, reply: &Value) -> Result<(), Foul> {
+    fn judge_write(
+        &mut self,
+        at: &Moment,
+        request: &Request,
+        reply: &Value,
+    ) -> Result<(), RuleViolation> {
         if self.role == Role::Primary && error_code(reply).is_some_and(|it| !code::is_definite(it))
         {
             return Ok(());
         }
         request.expect_ok(at, reply, SERVE)?;
         if self.role == Role::Promoted {
-            self.raise_floor(PROMOTED_FIRST + request.id, at.now_ns);
+            self.raise_floor(PROMOTED_FIRST + request.id as u64, at.now_ns);
             return Ok(());
         }
         let write = write_of(&request.body);
@@ -155,7 +151,7 @@ impl Replica {
             |(number, copy): &(&u64, &Write)| **copy == write && !self.answered.contains(number);
         let number = self.copies.iter().find(is_its).map_or(u64::MAX, |(number, _)| *number);
         if let Some((name, _)) = self.backups.iter().find(|(_, it)| it.acknowledged < number) {
-            return Err(foul!(
+            return Err(violation!(
                 at,
                 CONFIRM,
                 "But you had no acknowledgement of this write from {name}.",
@@ -167,7 +163,12 @@ impl Replica {
         Ok(())
     }
 
-    fn judge_read(&mut self, at: &Moment, request: &Request, reply: &Value) -> Result<(), Foul> {
+    fn judge_read(
+        &mut self,
+        at: &Moment,
+        request: &Request,
+        reply: &Value,
+    ) -> Result<(), RuleViolation> {
         let key = request.text("key");
         let floors = self.floors.get(&key).into_iter().flatten();
         let floor = floors.filter(|(_, ns)| request.follows(Some(*ns))).map(|(it, _)| *it).max();
@@ -188,13 +189,13 @@ impl Replica {
         }
         let is_older = self.copies.iter().any(|copy| is_found(&copy));
         Err(match floor.and_then(|number| self.copies.get(&number)) {
-            Some((_, value)) => foul!(
+            Some((_, value)) => violation!(
                 at,
                 if is_older { ORDER } else { APPLIED },
                 "But you had already acknowledged or shown {value}, and have not received this result since.",
                 "Or vous aviez déjà acquitté ou montré {value}, et ce résultat ne vient d'aucune écriture plus récente."
             ),
-            None => foul!(
+            None => violation!(
                 at,
                 APPLIED,
                 "But you had received no write of this value to this key.",
@@ -203,7 +204,7 @@ impl Replica {
         })
     }
 
-    fn check_resending(&mut self, at: &Moment) -> Result<(), Foul> {
+    fn check_resending(&mut self, at: &Moment) -> Result<(), RuleViolation> {
         let highest = self.copies.keys().next_back().copied().unwrap_or(0);
         let is_next_due = !self.unnumbered.is_empty()
             && self.backups.values().all(|it| it.acknowledged >= highest);
@@ -213,7 +214,7 @@ impl Replica {
             let waited_ns = at.now_ns - backup.waits_since_ns.unwrap_or(at.now_ns);
             if waited_ns > SECOND_NS + SLACK_NS {
                 let (number, ms) = (backup.acknowledged + 1, waited_ns / MILLISECOND_NS);
-                return Err(foul!(
+                return Err(violation!(
                     at,
                     RESEND,
                     "For {ms} ms you did not send copy {number} to {name}, which had not acknowledged it.",
@@ -240,7 +241,7 @@ impl Model for Replica {
             }
             ("write", Role::Promoted) => {
                 let request = self.requests.receive(at, message);
-                self.copies.insert(PROMOTED_FIRST + request.id, write_of(&request.body));
+                self.copies.insert(PROMOTED_FIRST + request.id as u64, write_of(&request.body));
             }
             ("copy", Role::Backup | Role::Promoted) => {
                 self.copies.insert(number, write_of(&message.body));
@@ -260,7 +261,7 @@ impl Model for Replica {
         }
     }
 
-    fn send(&mut self, at: &Moment, message: &Message) -> Result<(), Foul> {
+    fn send(&mut self, at: &Moment, message: &Message) -> Result<(), RuleViolation> {
         self.end_turn(at)?;
         let reply = &message.body;
         match (message.kind(), self.role) {
@@ -277,15 +278,15 @@ impl Model for Replica {
             "write" => self.judge_write(at, &request, reply),
             _ => request.expect_ok(at, reply, SERVE),
         };
-        judged.map_err(|foul| request.blame(at, reply, foul))
+        judged.map_err(|violation| request.blame(at, reply, violation))
     }
 
-    fn end_turn(&mut self, at: &Moment) -> Result<(), Foul> {
-        if !at.is_scene || self.role == Role::Gone {
+    fn end_turn(&mut self, at: &Moment) -> Result<(), RuleViolation> {
+        if !at.is_scene() || self.role == Role::Gone {
             return Ok(());
         }
         if let Some((number, _)) = self.owed.iter().find(|(_, ns)| at.now_ns > *ns + SECOND_NS) {
-            return Err(foul!(
+            return Err(violation!(
                 at,
                 ACKNOWLEDGE,
                 "You had all copies before copy {number}, but did not acknowledge it within a second.",

@@ -27,6 +27,7 @@ use crate::shared::store::{check_final_requests, is_answered, timeout_ns};
 pub(crate) const KIND: WorkloadKind = WorkloadKind::Custom(&CustomWorkload {
     name: "primary-backup",
     create: |options| Ok(Box::new(PrimaryBackup::new(options))),
+    invariants: None,
     reply_fields: ReplyFields::Only(&[]),
     has_refusals: true,
 });

@@ -8,14 +8,13 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde_json::Value;
 use tester::{
     explain::format_body,
-    foul,
     message::{Message, code},
-    scenes::{Foul, Generator, Model, Moment, Rulebook},
+    rulebook::{Model, Moment, RuleViolation},
+    violation,
     workloads::replies::integer,
 };
 
 use super::{
-    peers::Cluster,
     replicas::Item,
     scenes::{
         DURABLE_SET, HIGHER_VERSION, KEEP_NEWEST, READ_QUORUM, REPLICA_ANSWERS, SAME_VERSION,
@@ -25,12 +24,6 @@ use super::{
 use crate::shared::{
     requests::{Request, Requests, Restart, error_code, text},
     store::cluster::FORMAT,
-};
-
-pub(crate) const RULEBOOK: Rulebook = Rulebook {
-    lab: "quorums",
-    model: |at| (at.names.len() > 1).then(|| Box::new(Node::default()) as Box<dyn Model>),
-    generator: Some(Generator::of::<Cluster>()),
 };
 
 /// What orders versions. The default is that of a key that was never written.
@@ -115,9 +108,9 @@ impl Key {
     }
 
     /// Takes the version and the value of a message that the node sends.
-    fn judge_item(&mut self, at: &Moment, body: &Value) -> Result<Rank, Foul> {
+    fn judge_item(&mut self, at: &Moment, body: &Value) -> Result<Rank, RuleViolation> {
         let Some((rank, item)) = item_of(body) else {
-            return Err(foul!(
+            return Err(violation!(
                 at,
                 FORMAT,
                 "Its `version` must be a list of a number and a text.",
@@ -129,7 +122,7 @@ impl Key {
         match self.items.get(&rank) {
             _ if rank == Rank::default() && item.value.is_null() => Ok(rank),
             Some(known) if text(&known.value) == value => Ok(rank),
-            Some(known) => Err(foul!(
+            Some(known) => Err(violation!(
                 at,
                 if is_written { UNIQUE_VERSION } else { KEEP_NEWEST },
                 "But that version belongs to another value: {known}.",
@@ -140,13 +133,13 @@ impl Key {
                 self.items.insert(rank.clone(), item);
                 Ok(rank)
             }
-            None if self.refused.contains(&value) => Err(foul!(
+            None if self.refused.contains(&value) => Err(violation!(
                 at,
                 UNKNOWN_OUTCOME,
                 "But you had refused the write of this value, with an error that promises that nothing is written.",
                 "Or vous aviez refusé l'écriture de cette valeur, par une erreur qui promet que rien n'est écrit."
             )),
-            None => Err(foul!(
+            None => Err(violation!(
                 at,
                 SAME_VERSION,
                 "But you had not received this value with this version, and no client was writing it.",
@@ -161,11 +154,16 @@ impl Key {
         }
     }
 
-    fn judge_error(&mut self, at: &Moment, request: &Request, error: i64) -> Result<(), Foul> {
+    fn judge_error(
+        &mut self,
+        at: &Moment,
+        request: &Request,
+        error: i64,
+    ) -> Result<(), RuleViolation> {
         let value = request.text("value");
         if request.kind() == "write" && code::is_definite(error) {
             if self.offered.contains(&value) {
-                return Err(foul!(
+                return Err(violation!(
                     at,
                     UNKNOWN_OUTCOME,
                     "That error promises that nothing was written, but you had already sent the value in a `set`.",
@@ -178,7 +176,7 @@ impl Key {
         if matches!(error, code::TIMEOUT | code::TEMPORARILY_UNAVAILABLE) {
             return Ok(());
         }
-        Err(foul!(
+        Err(violation!(
             at,
             FORMAT,
             "A request that fails gets error 0 or 11, or no reply.",
@@ -193,7 +191,7 @@ impl Key {
         request: &Request,
         own: &Rank,
         reply: &Value,
-    ) -> Result<(), Foul> {
+    ) -> Result<(), RuleViolation> {
         let (is_write, majority) = (request.kind() == "write", at.names.len() / 2 + 1);
         let mut ranks = match error_code(reply) {
             Some(code::KEY_DOES_NOT_EXIST) if !is_write => vec![Rank::default()],
@@ -215,14 +213,14 @@ impl Key {
         let (holders, total) =
             (best.as_ref().map_or(0, |it| self.count_holders(it)), at.names.len());
         match best {
-            None if is_write && was_sent => Err(foul!(
+            None if is_write && was_sent => Err(violation!(
                 at,
                 HIGHER_VERSION,
                 "But since this write had begun, no {majority} of the {total} nodes had reported a lower version.",
                 "Or, depuis le début de cette écriture, il n'y a pas eu {majority} nœuds sur {total} pour annoncer une \
                  version plus basse."
             )),
-            None if !is_write => Err(foul!(
+            None if !is_write => Err(violation!(
                 at,
                 READ_QUORUM,
                 "But that is not the newest value of any {majority} of the {total} nodes that you asked for this read.",
@@ -235,7 +233,7 @@ impl Key {
                 }
                 Ok(())
             }
-            _ => Err(foul!(
+            _ => Err(violation!(
                 at,
                 if is_write { WRITE_QUORUM } else { WRITE_BACK },
                 "But the other nodes that had acknowledged this value were {holders}. A majority of {total} is \
@@ -248,10 +246,10 @@ impl Key {
 }
 
 #[derive(Default)]
-struct Node {
+pub(super) struct Node {
     requests: Requests,
     /// For each open request: what the replica had promised and shown when it arrived.
-    arrivals: BTreeMap<u64, (Rank, Rank)>,
+    arrivals: BTreeMap<usize, (Rank, Rank)>,
     keys: BTreeMap<String, Key>,
     /// By peer, type of the reply, and `msg_id`.
     calls: BTreeMap<(String, String, String), Call>,
@@ -261,7 +259,12 @@ struct Node {
 }
 
 impl Node {
-    fn judge_reply(&mut self, at: &Moment, request: &Request, reply: &Value) -> Result<(), Foul> {
+    fn judge_reply(
+        &mut self,
+        at: &Moment,
+        request: &Request,
+        reply: &Value,
+    ) -> Result<(), RuleViolation> {
         let (promised, shown) = self.arrivals.remove(&request.id).unwrap_or_default();
         let key = self.keys.entry(request.text("key")).or_default();
         if matches!(request.kind(), "read" | "write") {
@@ -283,7 +286,7 @@ impl Node {
         }
         let (newer, is_lost) = (key.describe(&shown), self.restart.follows(key.promised_ns));
         if key.is_promised_to_client && shown == key.promised {
-            return Err(foul!(
+            return Err(violation!(
                 at,
                 WRITE_QUORUM,
                 "So your replica lacks {newer}. When you answered a client with that value, the nodes that had \
@@ -292,29 +295,30 @@ impl Node {
                  nœuds qui l'avaient acquittée ne formaient pas une majorité sans elle."
             ));
         }
-        let foul = foul!(
+        let violation = violation!(
             at,
             if is_lost { DURABLE_SET } else { KEEP_NEWEST },
             "But your replica had already stored {newer}, which is newer.",
             "Or votre réplique avait déjà stocké {newer}, qui est plus récente."
         );
-        Err(self.restart.explain(at, key.promised_ns, foul))
+        Err(self.restart.explain(at, key.promised_ns, violation))
     }
 
-    fn judge_call(&mut self, at: &Moment, message: &Message) -> Result<(), Foul> {
+    fn judge_call(&mut self, at: &Moment, message: &Message) -> Result<(), RuleViolation> {
         let (Message { dest, body, .. }, kind) = (message, message.kind());
         let (key, mut rank) = (text(&body["key"]), Rank::default());
         if kind == "set" {
-            rank =
-                self.keys.entry(key.clone()).or_default().judge_item(at, body).map_err(|foul| {
-                    let (sent, reason) = (format_body(body), foul.sentence);
-                    foul!(
+            rank = self.keys.entry(key.clone()).or_default().judge_item(at, body).map_err(
+                |violation| {
+                    let (sent, reason) = (format_body(body), violation.sentence);
+                    violation!(
                         at,
-                        foul.rule,
+                        violation.rule,
                         "You sent {sent} to {dest}. {reason}",
                         "Vous avez envoyé {sent} à {dest}. {reason}"
                     )
-                })?;
+                },
+            )?;
         }
         let id = (dest.clone(), format!("{kind}_ok"), text(&body["msg_id"]));
         self.calls.insert(id, Call { key, rank, sent_ns: at.now_ns });
@@ -323,7 +327,7 @@ impl Node {
 
     fn note_fraction(&mut self, at: &Moment, message: &Message) {
         let number = &message.body["version"][0];
-        self.has_fractions |= !at.is_scene && number.is_f64() && integer(number).is_none();
+        self.has_fractions |= !at.is_scene() && number.is_f64() && integer(number).is_none();
     }
 
     fn receive_reply(&mut self, at: &Moment, message: &Message) {
@@ -367,7 +371,7 @@ impl Model for Node {
         }
     }
 
-    fn send(&mut self, at: &Moment, message: &Message) -> Result<(), Foul> {
+    fn send(&mut self, at: &Moment, message: &Message) -> Result<(), RuleViolation> {
         self.note_fraction(at, message);
         self.end_turn(at)?;
         if self.has_fractions {
@@ -378,10 +382,11 @@ impl Model for Node {
         }
         let Some(request) = self.requests.close(message) else { return Ok(()) };
         let reply = &message.body;
-        self.judge_reply(at, &request, reply).map_err(|foul| request.blame(at, reply, foul))
+        self.judge_reply(at, &request, reply)
+            .map_err(|violation| request.blame(at, reply, violation))
     }
 
-    fn end_turn(&mut self, at: &Moment) -> Result<(), Foul> {
+    fn end_turn(&mut self, at: &Moment) -> Result<(), RuleViolation> {
         self.requests.check_delays(at, REPLICA_ANSWERS, |it| {
             matches!(it.kind(), "get" | "set") && it.src != at.name
         })

@@ -19,6 +19,7 @@ use crate::shared::store::{check_final_requests, is_answered, stopped_nodes, tim
 pub(crate) const KIND: WorkloadKind = WorkloadKind::Custom(&CustomWorkload {
     name: "quorums",
     create: |options| Ok(Box::new(Quorums::new(options))),
+    invariants: None,
     reply_fields: ReplyFields::Only(&[]),
     has_refusals: true,
 });

@@ -5,22 +5,14 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::Value;
 use tester::{
-    MILLISECOND_NS, SECOND_NS, foul,
+    MILLISECOND_NS, SECOND_NS,
     message::Message,
-    scenes::{Foul, Generator, Model, Moment, Rulebook},
+    rulebook::{Model, Moment, RuleViolation},
+    violation,
     workloads::replies::{items, show},
 };
 
-use super::{
-    peers::Visitors,
-    scenes::{IN_ORDER, ONE_NUMBER, PRESENCE, REPORT},
-};
-
-pub(crate) const RULEBOOK: Rulebook = Rulebook {
-    lab: "room",
-    model: |_| Some(Box::new(Room::default())),
-    generator: Some(Generator::of::<Visitors>()),
-};
+use super::scenes::{IN_ORDER, ONE_NUMBER, PRESENCE, REPORT};
 
 pub(super) const SEQUENCER: &str = "n0";
 /// A report counts for two to five seconds. The margins are for a node that looks at its clock now and then.
@@ -113,7 +105,7 @@ impl Model for Room {
         self.widen_open_whos(at);
     }
 
-    fn send(&mut self, at: &Moment, message: &Message) -> Result<(), Foul> {
+    fn send(&mut self, at: &Moment, message: &Message) -> Result<(), RuleViolation> {
         let (body, id) = (&message.body, (message.dest.clone(), message.in_reply_to()));
         let is_sequencer = at.name == SEQUENCER;
         match message.kind() {
@@ -123,7 +115,7 @@ impl Model for Room {
             "publish" | "fetch_ok" if is_sequencer => items(&body["messages"])
                 .iter()
                 .try_for_each(|it| self.announce(at, &it["number"], &it["text"])),
-            "present" if at.is_scene => self.report(at, &names(&body["users"])),
+            "present" if at.is_scene() => self.report(at, &names(&body["users"])),
             _ => self.reply(at, &id, message),
         }
     }
@@ -172,7 +164,12 @@ impl Room {
         }
     }
 
-    fn reply(&mut self, at: &Moment, id: &RequestId, message: &Message) -> Result<(), Foul> {
+    fn reply(
+        &mut self,
+        at: &Moment,
+        id: &RequestId,
+        message: &Message,
+    ) -> Result<(), RuleViolation> {
         self.widen_open_whos(at);
         match (self.open.remove(id), message.kind()) {
             (Some(Request::Join(user)), "join_ok") => {
@@ -184,10 +181,10 @@ impl Room {
                 self.users.entry(user).and_modify(|stay| _ = stay.left_ns.get_or_insert(at.now_ns));
             }
             // In a run, reports can overtake each other, and a node may tell which one is the last.
-            (Some(Request::Who(required, allowed)), "who_ok") if at.is_scene => {
+            (Some(Request::Who(required, allowed)), "who_ok") if at.is_scene() => {
                 let listed = names(&message.body["users"]);
                 if let Some(user) = required.difference(&listed).next() {
-                    return Err(foul!(
+                    return Err(violation!(
                         at,
                         PRESENCE,
                         "Your reply to `who` lacked {user}, who is your own user, or in the last report of a peer that \
@@ -197,7 +194,7 @@ impl Room {
                     ));
                 }
                 if let Some(user) = listed.difference(&allowed).next() {
-                    return Err(foul!(
+                    return Err(violation!(
                         at,
                         PRESENCE,
                         "Your reply to `who` still listed {user:.60}, who is neither your own user, nor in the last \
@@ -213,10 +210,10 @@ impl Room {
         Ok(())
     }
 
-    fn report(&self, at: &Moment, listed: &Names) -> Result<(), Foul> {
+    fn report(&self, at: &Moment, listed: &Names) -> Result<(), RuleViolation> {
         let (required, allowed) = self.own(at, SECOND_NS);
         if let Some(user) = required.difference(listed).next() {
-            return Err(foul!(
+            return Err(violation!(
                 at,
                 REPORT,
                 "You sent a `present` without {user}, who had joined at your node.",
@@ -224,7 +221,7 @@ impl Room {
             ));
         }
         let Some(user) = listed.difference(&allowed).next() else { return Ok(()) };
-        Err(foul!(
+        Err(violation!(
             at,
             REPORT,
             "You sent a `present` with {user:.60}, who is not one of your own users.",
@@ -232,17 +229,17 @@ impl Room {
         ))
     }
 
-    fn push(&mut self, at: &Moment, message: &Message) -> Result<(), Foul> {
+    fn push(&mut self, at: &Moment, message: &Message) -> Result<(), RuleViolation> {
         let (client, body, number) = (&message.dest, &message.body, show(&message.body["number"]));
         if at.name == SEQUENCER {
             self.announce(at, &body["number"], &body["text"])?;
         }
         // The clients of a run join again after a timeout, so its own checker follows their visits.
-        if !at.is_scene {
+        if !at.is_scene() {
             return Ok(());
         }
         let Some((user, next)) = self.readers.get_mut(client) else {
-            return Err(foul!(
+            return Err(violation!(
                 at,
                 IN_ORDER,
                 "You sent message {number} to {client:.40}, whose user has left, has joined again as another client, \
@@ -252,7 +249,7 @@ impl Room {
             ));
         };
         if body["number"] != *next {
-            return Err(foul!(
+            return Err(violation!(
                 at,
                 IN_ORDER,
                 "You sent {user} message {number} when message {next} was due.",
@@ -262,7 +259,7 @@ impl Room {
         let other_text = self.texts.get(next).filter(|text| **text != body["text"]).map(show);
         *next += 1;
         let (Some(text), found) = (other_text, show(&body["text"])) else { return Ok(()) };
-        Err(foul!(
+        Err(violation!(
             at,
             IN_ORDER,
             "You sent {user} message {number} with the text {found}, but its text is {text}.",
@@ -270,14 +267,19 @@ impl Room {
         ))
     }
 
-    fn confirm_post(&mut self, at: &Moment, request: &RequestId, body: &Value) -> Result<(), Foul> {
+    fn confirm_post(
+        &mut self,
+        at: &Moment,
+        request: &RequestId,
+        body: &Value,
+    ) -> Result<(), RuleViolation> {
         let ids = self.requested_ids.get(request).filter(|ids| ids.len() == 1);
         let Some(id) = ids.and_then(BTreeSet::first).cloned() else { return Ok(()) };
         let (Some(post), Some(number)) = (self.posts.get(&id), body["number"].as_u64()) else {
             return Ok(());
         };
         if let Some(first) = post.number.filter(|first| *first != number) {
-            return Err(foul!(
+            return Err(violation!(
                 at,
                 ONE_NUMBER,
                 "You gave the post {id} the number {number}. It had got the number {first} before.",
@@ -287,7 +289,7 @@ impl Room {
         let is_rival =
             |(other, post): &(&String, &Post)| **other != id && post.number == Some(number);
         if let Some((other, _)) = self.posts.iter().find(is_rival) {
-            return Err(foul!(
+            return Err(violation!(
                 at,
                 ONE_NUMBER,
                 "You gave the post {id} the number {number}, which the post {other} has.",
@@ -300,13 +302,13 @@ impl Room {
     }
 
     /// n0 tells somebody that a number stands for a text.
-    fn announce(&mut self, at: &Moment, number: &Value, text: &Value) -> Result<(), Foul> {
+    fn announce(&mut self, at: &Moment, number: &Value, text: &Value) -> Result<(), RuleViolation> {
         let Some(number) = number.as_u64() else { return Ok(()) };
         match self.texts.get(&number) {
             Some(known) if known == text => return Ok(()),
             Some(known) => {
                 let (known, text) = (show(known), show(text));
-                return Err(foul!(
+                return Err(violation!(
                     at,
                     ONE_NUMBER,
                     "You used the number {number} for the text {text}. Earlier it stood for {known}.",
@@ -317,7 +319,7 @@ impl Room {
         }
         let count = self.posts.len();
         if !(1..=count as u64).contains(&number) {
-            return Err(foul!(
+            return Err(violation!(
                 at,
                 ONE_NUMBER,
                 "You announced the number {number}, but the posts so far need only the numbers up to {count}.",
@@ -327,7 +329,7 @@ impl Room {
         }
         let durable = self.posts.values().filter(|post| post.records_before < at.durable).count();
         if number > durable as u64 {
-            return Err(foul!(
+            return Err(violation!(
                 at,
                 ONE_NUMBER,
                 "You announced message {number} before it was flushed. After a power cut, another post would get \

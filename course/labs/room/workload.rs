@@ -17,7 +17,7 @@ use tester::{
     verdict::{Verdict, Violation},
     workloads::{
         CustomWorkload, Workload, WorkloadKind,
-        replies::{ReplyFields, Shape, items, reply, show},
+        replies::{FieldType, ReplyFields, items, reply, show},
     },
 };
 
@@ -26,9 +26,10 @@ use crate::shared::{chat::violation, store::check_final_requests};
 pub(crate) const KIND: WorkloadKind = WorkloadKind::Custom(&CustomWorkload {
     name: "room",
     create: |options| Ok(Box::new(Room::new(options))),
+    invariants: None,
     reply_fields: ReplyFields::Only(&[
-        ("post", "number", Shape::Integer),
-        ("who", "users", Shape::List),
+        ("post", "number", FieldType::Integer),
+        ("who", "users", FieldType::List),
     ]),
     has_refusals: false,
 });

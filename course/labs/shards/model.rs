@@ -5,27 +5,18 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde_json::{Value, json};
 use tester::{
     explain::format_body,
-    foul,
     message::{Message, code},
-    scenes::{Foul, Generator, Model, Moment, Rulebook},
+    rulebook::{Model, Moment, RuleViolation},
+    violation,
 };
 
-use super::{
-    peers::Cluster,
-    scenes::{FORWARD, SAME_OWNER},
-};
+use super::scenes::{FORWARD, SAME_OWNER};
 use crate::{
     registry::one_node::model::{Answer, Store},
     shared::{
         requests::{PROMPT_NS, Request, Requests, answers, text},
         store::cluster::{FORMAT, SERVE},
     },
-};
-
-pub(crate) const RULEBOOK: Rulebook = Rulebook {
-    lab: "shards",
-    model: |_| Some(Box::new(Shard::default())),
-    generator: Some(Generator::of::<Cluster>()),
 };
 
 /// A request that the node has passed on.
@@ -67,7 +58,12 @@ impl Shard {
             .clone()
     }
 
-    fn judge_owner(&mut self, at: &Moment, request: &Request, reply: &Value) -> Result<(), Foul> {
+    fn judge_owner(
+        &mut self,
+        at: &Moment,
+        request: &Request,
+        reply: &Value,
+    ) -> Result<(), RuleViolation> {
         let nodes = &request.body["nodes"];
         let owner = request.field(at, (reply, "node"), FORMAT, |node| {
             node.as_str().filter(|_| nodes.as_array().is_some_and(|nodes| nodes.contains(node)))
@@ -76,7 +72,7 @@ impl Shard {
         if earlier == owner {
             return Ok(());
         }
-        Err(foul!(
+        Err(violation!(
             at,
             SAME_OWNER,
             "Earlier, you had placed this key on {earlier}, with the same list of nodes.",
@@ -84,12 +80,12 @@ impl Shard {
         ))
     }
 
-    fn judge_forward(&mut self, at: &Moment, message: &Message) -> Result<(), Foul> {
+    fn judge_forward(&mut self, at: &Moment, message: &Message) -> Result<(), RuleViolation> {
         let Message { src, dest, body } = message;
         let (owner, sent) = (self.place(&body["key"], &json!(at.names), dest), format_body(body));
         let Some((received, ids)) = self.counts.get_mut(&content(body)).filter(|_| owner == *dest)
         else {
-            return Err(foul!(
+            return Err(violation!(
                 at,
                 FORWARD,
                 "You sent {sent} to {dest}. That is no request that you had received for a key of {dest}.",
@@ -104,7 +100,7 @@ impl Shard {
             ids.insert(format!("{src} {}", body["msg_id"]));
         }
         if ids.len() > *received {
-            return Err(foul!(
+            return Err(violation!(
                 at,
                 FORWARD,
                 "You passed {sent} on a second time. {dest} may carry out both, and so undo a change in between.",
@@ -121,7 +117,12 @@ impl Shard {
         Ok(())
     }
 
-    fn judge_reply(&mut self, at: &Moment, request: &Request, reply: &Value) -> Result<(), Foul> {
+    fn judge_reply(
+        &mut self,
+        at: &Moment,
+        request: &Request,
+        reply: &Value,
+    ) -> Result<(), RuleViolation> {
         let (answer, names) = (Answer::parse(at, request, reply)?, json!(at.names));
         let key = &request.body["key"];
         let owner = match self.owner(key, &names) {
@@ -138,8 +139,8 @@ impl Shard {
         {
             return Ok(());
         }
-        if answer.is_result() || (at.is_scene && forwards().all(Forward::is_answered_promptly)) {
-            return Err(foul!(
+        if answer.is_result() || (at.is_scene() && forwards().all(Forward::is_answered_promptly)) {
+            return Err(violation!(
                 at,
                 FORWARD,
                 "But the key belongs to {owner}, which had not given you this reply to this request.",
@@ -147,8 +148,8 @@ impl Shard {
             ));
         }
         let is_definite = matches!(answer, Answer::Error(code) if code::is_definite(code));
-        if is_definite && at.is_scene && request.kind() != "read" {
-            return Err(foul!(
+        if is_definite && at.is_scene() && request.kind() != "read" {
+            return Err(violation!(
                 at,
                 FORWARD,
                 "That error promises that nothing has changed, but {owner} may have carried out the request.",
@@ -189,13 +190,15 @@ impl Model for Shard {
         }
     }
 
-    fn send(&mut self, at: &Moment, message: &Message) -> Result<(), Foul> {
+    fn send(&mut self, at: &Moment, message: &Message) -> Result<(), RuleViolation> {
         self.end_turn(at)?;
         let reply = &message.body;
         if let Some(request) = self.questions.close(message) {
-            self.judge_owner(at, &request, reply).map_err(|foul| request.blame(at, reply, foul))
+            self.judge_owner(at, &request, reply)
+                .map_err(|violation| request.blame(at, reply, violation))
         } else if let Some(request) = self.store.requests.close(message) {
-            self.judge_reply(at, &request, reply).map_err(|foul| request.blame(at, reply, foul))
+            self.judge_reply(at, &request, reply)
+                .map_err(|violation| request.blame(at, reply, violation))
         } else if Store::is_request(message)
             && message.dest != at.name
             && at.names.contains(&message.dest)
@@ -206,7 +209,7 @@ impl Model for Shard {
         }
     }
 
-    fn end_turn(&mut self, at: &Moment) -> Result<(), Foul> {
+    fn end_turn(&mut self, at: &Moment) -> Result<(), RuleViolation> {
         self.questions.check_delays(at, SERVE, |_| true)?;
         self.store.requests.check_delays(at, SERVE, |request| {
             self.forwards.iter().filter(|it| it.serves(request)).all(Forward::is_answered_promptly)

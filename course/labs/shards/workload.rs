@@ -15,7 +15,7 @@ use tester::{
     workloads::{
         CustomWorkload, Workload, WorkloadKind,
         lin_kv::{self, LinKv},
-        replies::{ReplyFields, Shape, reply, show},
+        replies::{FieldType, ReplyFields, reply, show},
     },
 };
 
@@ -24,7 +24,8 @@ use crate::shared::store::{check_final_requests, is_answered, stopped_nodes, tim
 pub(crate) const KIND: WorkloadKind = WorkloadKind::Custom(&CustomWorkload {
     name: "shards",
     create: |options| Ok(Box::new(Shards::new(options))),
-    reply_fields: ReplyFields::Only(&[("owner", "node", Shape::Any)]),
+    invariants: None,
+    reply_fields: ReplyFields::Only(&[("owner", "node", FieldType::Any)]),
     has_refusals: true,
 });
 

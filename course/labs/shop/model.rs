@@ -6,26 +6,16 @@ use serde_json::Value;
 use tester::{
     MILLISECOND_NS, SECOND_NS,
     explain::format_body,
-    foul,
     message::{Message, code},
-    rules,
-    scenes::{Foul, Generator, Model, Moment, Rulebook},
+    rulebook::{Model, Moment, RuleViolation},
+    rules, violation,
     workloads::replies::{integer, items},
 };
 
-use super::{
-    peers::World,
-    scenes::{BANK_DECIDES, BANK_REQUEST, DURABLE_ORDER, KEEP_ASKING, ONE_OWNER, SETTLE_MS},
-};
+use super::scenes::{BANK_DECIDES, BANK_REQUEST, DURABLE_ORDER, KEEP_ASKING, ONE_OWNER, SETTLE_MS};
 use crate::shared::{
     requests::{PROMPT_NS, Request, Requests, Restart, SLACK_NS, error_code, text},
     workshop::{PEER, REPLY},
-};
-
-pub(crate) const RULEBOOK: Rulebook = Rulebook {
-    lab: "shop",
-    model: |at| (at.name != PEER).then(|| Box::new(Shop::default()) as Box<dyn Model>),
-    generator: Some(Generator::of::<World>()),
 };
 
 rules! {
@@ -77,7 +67,7 @@ impl Purchase {
 }
 
 #[derive(Default)]
-struct Shop {
+pub(super) struct Shop {
     requests: Requests,
     /// By their numbers as JSON.
     purchases: BTreeMap<String, Purchase>,
@@ -97,7 +87,7 @@ impl Shop {
     }
 
     /// Judges the claim that a purchase has held its animals at some time since `since_ns`.
-    fn judge_holding(&self, at: &Moment, order: &str, since_ns: u64) -> Result<(), Foul> {
+    fn judge_holding(&self, at: &Moment, order: &str, since_ns: u64) -> Result<(), RuleViolation> {
         let may_be_released =
             self.purchases[order].decision.is_some_and(|(status, _)| status == "unpaid");
         let mut holders = self.rivals(order).filter(|(_, rival)| rival.holds());
@@ -106,7 +96,7 @@ impl Shop {
         else {
             return Ok(());
         };
-        Err(foul!(
+        Err(violation!(
             at,
             ONE_OWNER,
             "But the order {rival} held one of the animals of {order}.",
@@ -121,11 +111,11 @@ impl Shop {
         request: &Request,
         order: &str,
         status: Option<&str>,
-    ) -> Result<(), Foul> {
+    ) -> Result<(), RuleViolation> {
         let (purchase, status) = match (self.purchases.get(order), status) {
             (Some(purchase), Some(status)) => (purchase, status),
             (None, Some(_)) => {
-                return Err(foul!(
+                return Err(violation!(
                     at,
                     REPLY,
                     "But nobody had sent {order}.",
@@ -136,33 +126,33 @@ impl Shop {
                 let known_ns =
                     purchase.and_then(|it| it.known_ns).filter(|ns| request.follows(Some(*ns)));
                 let Some(known_ns) = known_ns else { return Ok(()) };
-                let foul = foul!(
+                let violation = violation!(
                     at,
                     DURABLE_ORDER,
                     "But you had already told a customer or the bank about {order}.",
                     "Or vous aviez déjà parlé de {order} à un client ou à la banque."
                 );
-                return Err(self.restart.explain(at, known_ns, foul));
+                return Err(self.restart.explain(at, known_ns, violation));
             }
         };
         let contradicts = |(closed, ns): &(&str, u64)| {
             *closed != status && (status != "open" || request.follows(Some(*ns)))
         };
         if let Some((closed, ns)) = purchase.closed.filter(contradicts) {
-            let foul = foul!(
+            let violation = violation!(
                 at,
                 if self.restart.follows(ns) { DURABLE_ORDER } else { BANK_DECIDES },
                 "But you had already reported {order} as \"{closed}\".",
                 "Or vous aviez déjà annoncé \"{closed}\" pour {order}."
             );
-            return Err(self.restart.explain(at, ns, foul));
+            return Err(self.restart.explain(at, ns, violation));
         }
         match purchase.decision.map(|(decided, _)| decided) {
             Some(decided)
                 if status != decided
                     && (status != "open" || request.follows(purchase.settled_ns)) =>
             {
-                Err(foul!(
+                Err(violation!(
                     at,
                     BANK_DECIDES,
                     "But by the reply of the bank, {order} was \"{decided}\".",
@@ -170,7 +160,7 @@ impl Shop {
                 ))
             }
             None if status == "paid" || (status == "unpaid" && purchase.accepted_ns.is_some()) => {
-                Err(foul!(
+                Err(violation!(
                     at,
                     BANK_DECIDES,
                     "But the bank had reported no decision about {order}.",
@@ -185,12 +175,12 @@ impl Shop {
         }
     }
 
-    fn judge_refusal(&self, at: &Moment, order: &str) -> Result<(), Foul> {
+    fn judge_refusal(&self, at: &Moment, order: &str) -> Result<(), RuleViolation> {
         let arrived_ns = self.purchases[order].arrived_ns;
         if self.rivals(order).any(|(_, rival)| !rival.was_released_before(arrived_ns)) {
             return Ok(());
         }
-        Err(foul!(
+        Err(violation!(
             at,
             ONE_OWNER,
             "But all animals of {order} were free, and the bank had reported no decision.",
@@ -198,7 +188,12 @@ impl Shop {
         ))
     }
 
-    fn judge_reply(&mut self, at: &Moment, request: &Request, reply: &Value) -> Result<(), Foul> {
+    fn judge_reply(
+        &mut self,
+        at: &Moment,
+        request: &Request,
+        reply: &Value,
+    ) -> Result<(), RuleViolation> {
         let parse = |status: &Value| STATUSES.into_iter().find(|known| status == known);
         // An audit need not wait for a flush, so it promises nothing.
         if request.kind() == "audit" {
@@ -242,7 +237,7 @@ impl Shop {
         Ok(())
     }
 
-    fn judge_call(&mut self, at: &Moment, message: &Message) -> Result<(), Foul> {
+    fn judge_call(&mut self, at: &Moment, message: &Message) -> Result<(), RuleViolation> {
         let (body, is_payment) = (&message.body, message.kind() == "pay");
         let order = text(&body["order"]);
         let is_right = |purchase: &&Purchase| {
@@ -252,7 +247,7 @@ impl Shop {
             if is_payment { is_priced } else { message.kind() == "cancel" }
         };
         let Some(purchase) = self.purchases.get(&order).filter(is_right) else {
-            return Err(foul!(
+            return Err(violation!(
                 at,
                 BANK_REQUEST,
                 "That is not the `pay` or `cancel` of any customer's order.",
@@ -260,19 +255,19 @@ impl Shop {
             ));
         };
         let is_late =
-            |ns: &u64| self.restart.follows(*ns) || (at.is_scene && at.now_ns > ns + SECOND_NS);
+            |ns: &u64| self.restart.follows(*ns) || (at.is_scene() && at.now_ns > ns + SECOND_NS);
         if let Some(ns) = purchase.cancelled_ns.filter(|ns| is_payment && is_late(ns)) {
-            let foul = foul!(
+            let violation = violation!(
                 at,
                 CANCEL_REQUEST,
                 "But you had confirmed that the customer cancels this order.",
                 "Or vous aviez confirmé que le client annule cette commande."
             );
-            return Err(self.restart.explain(at, ns, foul));
+            return Err(self.restart.explain(at, ns, violation));
         }
         if is_payment && purchase.decision.is_none() {
             if purchase.closed.is_some() {
-                return Err(foul!(
+                return Err(violation!(
                     at,
                     ONE_OWNER,
                     "But you had refused this order, so it must not be charged.",
@@ -301,7 +296,8 @@ impl Shop {
         self.has_faulty_bank |= purchase.decision.is_some_and(|(earlier, _)| earlier != status);
         purchase.decision = Some((status, at.now_ns));
         purchase.waits_since_ns = None;
-        if at.is_scene && at.now_ns <= sent_ns + PROMPT_NS && !self.restart.follows(*sent_ns + 1) {
+        if at.is_scene() && at.now_ns <= sent_ns + PROMPT_NS && !self.restart.follows(*sent_ns + 1)
+        {
             purchase.settled_ns.get_or_insert(at.now_ns + SETTLE_NS);
         }
     }
@@ -326,7 +322,7 @@ impl Model for Shop {
         self.requests.receive(at, message);
     }
 
-    fn send(&mut self, at: &Moment, message: &Message) -> Result<(), Foul> {
+    fn send(&mut self, at: &Moment, message: &Message) -> Result<(), RuleViolation> {
         if self.has_faulty_bank {
             return Ok(());
         }
@@ -335,33 +331,33 @@ impl Model for Shop {
         if let Some(request) = self.requests.close(message) {
             return self
                 .judge_reply(at, &request, body)
-                .map_err(|foul| request.blame(at, body, foul));
+                .map_err(|violation| request.blame(at, body, violation));
         }
         if message.dest != PEER || message.kind() == "audit" {
             return Ok(());
         }
-        self.judge_call(at, message).map_err(|Foul { rule, sentence }| {
-            let sent = format_body(body);
-            foul!(
-                at,
-                rule,
+        self.judge_call(at, message).map_err(|violation| {
+            let (sent, sentence) = (format_body(body), &violation.sentence);
+            let sentence = tester::translate!(
+                at.language,
                 "You sent {sent} to the bank. {sentence}",
                 "Vous avez envoyé {sent} à la banque. {sentence}"
-            )
+            );
+            RuleViolation { sentence, ..violation }
         })
     }
 
-    fn end_turn(&mut self, at: &Moment) -> Result<(), Foul> {
+    fn end_turn(&mut self, at: &Moment) -> Result<(), RuleViolation> {
         self.requests.check_delays(at, REPLY, |_| true)?;
         let is_late =
             |it: &Purchase| it.waits_since_ns.is_some_and(|ns| at.now_ns > ns + RETRY_NS_MAX);
         let Some((order, purchase)) =
-            self.purchases.iter().find(|(_, it)| at.is_scene && is_late(it))
+            self.purchases.iter().find(|(_, it)| at.is_scene() && is_late(it))
         else {
             return Ok(());
         };
         let kind = if purchase.cancelled_ns.is_some() { "cancel" } else { "pay" };
-        Err(foul!(
+        Err(violation!(
             at,
             KEEP_ASKING,
             "For more than 5 seconds you sent no `{kind}` for {order} to the bank, although the order was open.",

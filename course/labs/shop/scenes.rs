@@ -6,8 +6,9 @@ use serde_json::{Value, json};
 use tester::{
     fail,
     message::{Message, code},
+    rulebook::Rule,
     rules,
-    scenes::{Rule, Scene, Stage, Stop},
+    scenes::{Scene, Stage, Stop},
     tell,
 };
 

@@ -24,6 +24,7 @@ use tester::{
 pub(crate) const KIND: WorkloadKind = WorkloadKind::Custom(&CustomWorkload {
     name: "shop",
     create: |options| Ok(Box::new(Shop::new(options)?)),
+    invariants: Some(|_| Some(Box::new(super::invariants::Payments::default()))),
     reply_fields: ReplyFields::Any,
     has_refusals: false,
 });

@@ -42,13 +42,14 @@ pub struct LabFolder {
 
 impl LabFolder {
     /// The files that a lab's folder can have, and that matter outside the build.
-    pub const FILES: [&str; 7] = [
+    pub const FILES: [&str; 8] = [
         crate::MANIFEST,
         "en.md",
         "fr.md",
         "solution.py",
         "solution.ts",
         "mistakes.toml",
+        "alternatives.toml",
         "shapes.toml",
     ];
 

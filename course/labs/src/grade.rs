@@ -68,9 +68,7 @@ impl Plan {
     /// The same check for a program that runs by the wall clock.
     #[must_use]
     pub fn in_real_time(self) -> Self {
-        let written = self.scenes.iter().filter(|scene| !scene.is_generated());
-        let scenes =
-            written.map(|scene| &*Box::leak(Box::new(Scene { rulebook: None, ..**scene })));
+        let scenes = self.scenes.iter().copied().filter(|scene| !scene.is_generated());
         Self { scenes: scenes.collect(), is_real_time: true, ..self }
     }
 
@@ -371,7 +369,8 @@ impl Place {
 mod tests {
     use tester::{
         language::Language,
-        scenes::{Outcome, Rule, Stop},
+        rulebook::Rule,
+        scenes::{Outcome, Stop},
     };
 
     use super::{Grade, Lab, Plan, Step, Verdict};

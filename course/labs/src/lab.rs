@@ -133,10 +133,10 @@ impl Lab {
         Some(Options { language, ..self.runs()[kind].clone() })
     }
 
-    /// True if a model of the rules judges some of its scenes or runs.
+    /// True if it has generated scenes, or runs that a model judges: what `model = false` leaves out.
     #[must_use]
     pub fn has_model(&self) -> bool {
-        self.scenes.iter().any(|scene| scene.rulebook.is_some())
+        self.scenes.iter().any(|scene| scene.is_generated())
             || self.runs().iter().any(|run| run.rulebook.is_some())
     }
 

@@ -5,9 +5,8 @@
 //!   NAME/manifest.toml ─▶ document ─▶ manifest, runs ─▶ Lab      catalog has those of the course
 //!   NAME/solution.py, .ts ─▶ source, marks ─▶ a starter, or a solution
 //!   a learner's program ─▶ carry_over ─▶ the same, with what the next lab adds
-//!   NAME/mistakes.toml, shapes.toml ─▶ patch ─▶ a wrong solution, or another correct one
-//!   NAME/scenes.rs, workload.rs ─▶ registry                      `tester` plays and judges both
-//!   NAME/model.rs ─▶ registry ─▶ models                          which model judges a scene or a run
+//!   NAME/mistakes.toml, alternatives.toml ─▶ patch ─▶ a wrong solution, or another correct one
+//!   NAME/rulebook.rs ─▶ registry ─▶ models                       which rulebook judges a scene or a run
 //!   Lab ─▶ Plan ─▶ Grade                                         the loop over scenes and seeds
 //!   witness                                                      judges the peers of a served node
 //!   session ─▶ page_nodes                                        a check in the book's page
@@ -43,8 +42,8 @@ pub use lab::{Lab, Listing, Page, StarterFailure};
 pub use manifest::MANIFEST;
 pub use page_nodes::CallPage;
 pub use patch::{Mistake, Patch};
-pub use registry::{Group, SUITES, Suite, workload_named, workloads};
+pub use registry::{SUITES, Suite, rulebook_of, workload_named, workloads};
 pub use runs::{parse_availability, parse_concurrency, parse_nemeses};
 pub use session::{CheckSession, PageLab};
 pub use source::{CodeLanguage, Version};
-pub use witness::{Breach, Witness};
+pub use witness::Witness;

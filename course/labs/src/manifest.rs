@@ -268,21 +268,28 @@ fn earlier_lab<'a>(field: Field<'_>, earlier: &'a [Lab]) -> Result<&'a Lab, Fold
     found.ok_or_else(|| field.error(format!("`{name}` must come before this lab.")))
 }
 
-/// Reads `LAB`, which is all scenes in the folder of that lab, or `LAB/SCENE`.
+/// Reads `LAB`, which is all scenes in the folder of that lab, or `LAB/SCENE`. That lab judges them.
 fn read_scenes(field: Field<'_>) -> Result<Vec<&'static Scene>, FolderError> {
     let text = field.text()?;
     let (lab, name) = text.split_once('/').map_or((text, None), |(lab, name)| (lab, Some(name)));
-    let group = registry::groups().find(|group| group.lab == lab).ok_or_else(|| {
-        let labs = registry::groups().map(|group| group.lab).collect::<Vec<_>>().join(", ");
+    let group = registry::with_scenes().find(|group| group.lab == lab).ok_or_else(|| {
+        let labs = registry::with_scenes().map(|group| group.lab).collect::<Vec<_>>().join(", ");
         field.error(format!(
             "There are no scenes of a lab `{lab}`. Write LAB or LAB/SCENE with one of {labs}."
         ))
     })?;
-    let Some(name) = name else { return Ok(group.scenes.iter().collect()) };
-    group.scenes.iter().find(|scene| scene.name == name).map(|scene| vec![scene]).ok_or_else(|| {
-        let names = scene_names(group.scenes.iter());
-        field.error(format!("`{lab}` has no scene `{name}`. Its scenes are {names}."))
-    })
+    let Some(name) = name else {
+        return Ok(group.scenes.iter().map(|it| group.judging(it)).collect());
+    };
+    group
+        .scenes
+        .iter()
+        .find(|scene| scene.name == name)
+        .map(|it| vec![group.judging(it)])
+        .ok_or_else(|| {
+            let names = scene_names(group.scenes.iter());
+            field.error(format!("`{lab}` has no scene `{name}`. Its scenes are {names}."))
+        })
 }
 
 fn scene_names<'a>(scenes: impl Iterator<Item = &'a Scene>) -> String {

@@ -7,7 +7,7 @@ use tester::{options::Options, scenes::Scene};
 
 use crate::{
     Lab,
-    registry::{groups, rulebook_of},
+    registry::{rulebook_of, with_scenes},
 };
 
 /// Adds models and generated scenes to a lab that has none. `original` names the lab whose task it sets: the one that
@@ -30,10 +30,12 @@ pub(crate) fn add(mut lab: Lab, earlier: &[Lab], original: Option<&str>) -> Lab 
     // Generated scenes ask for all that a lab is about, which a selection of its scenes does not.
     let latest = lab.scenes.iter().filter_map(|scene| judge_of(scene)).max_by_key(|it| it.number());
     let whole = latest.filter(|other| plays_all_of(&lab, other));
-    let judged =
-        lab.scenes.iter().map(|scene| Scene { rulebook: rulebook(judge_of(scene)), ..**scene });
+    let judged = lab
+        .scenes
+        .iter()
+        .map(|scene| rulebook(judge_of(scene)).map_or(*scene, |rulebook| rulebook.judging(scene)));
     let generated = rulebook(whole).and_then(|rulebook| rulebook.all_generated());
-    let scenes = judged.map(|scene| &*Box::leak(Box::new(scene))).chain(generated).collect();
+    let scenes = judged.chain(generated).collect();
 
     let judges = [whole, named.iter().copied().find(|other| is_original(other))];
     let judged = lab.runs().iter().map(|run| {
@@ -44,15 +46,18 @@ pub(crate) fn add(mut lab: Lab, earlier: &[Lab], original: Option<&str>) -> Lab 
     Lab { scenes, ..lab }
 }
 
-/// The written scenes of a lab, without its model.
+/// The written scenes of a lab, each judged by the lab in whose folder it is.
 pub(crate) fn plain_scenes(lab: &Lab) -> Vec<&'static Scene> {
-    let all = || groups().flat_map(|group| group.scenes);
-    lab.scenes.iter().filter_map(|scene| all().find(|plain| is_same(plain, scene))).collect()
+    let plain = |scene: &Scene| {
+        let mut owners = with_scenes().filter(|it| it.scenes.iter().any(|own| is_same(own, scene)));
+        owners.next().map(|rulebook| rulebook.judging(scene))
+    };
+    lab.scenes.iter().filter_map(|scene| plain(scene)).collect()
 }
 
 /// The scenes in the folder of a lab of the course.
 fn own_scenes(lab: &Lab) -> impl Iterator<Item = &'static Scene> {
-    groups().filter(|group| group.lab == lab.name).flat_map(|group| group.scenes)
+    rulebook_of(&lab.name).into_iter().flat_map(|rulebook| rulebook.scenes)
 }
 
 /// True if `lab` plays the scenes in the folder of `other`, or all that `other` plays if it has none of its own.
@@ -82,11 +87,11 @@ fn has_run_like(lab: &Lab, run: &Options) -> bool {
 
 #[cfg(test)]
 mod tests {
-    use super::{groups, is_same};
+    use super::{is_same, with_scenes};
 
     #[test]
     fn a_name_and_a_summary_identify_a_scene() {
-        let all = || groups().flat_map(|group| group.scenes);
+        let all = || with_scenes().flat_map(|rulebook| rulebook.scenes);
         for scene in all() {
             assert_eq!(all().filter(|other| is_same(other, scene)).count(), 1, "{}", scene.name);
         }

@@ -1,5 +1,5 @@
 //! Programs that differ from a lab's solution in Python by a few edits: the wrong ones of `mistakes.toml`, and the
-//! correct ones of `shapes.toml`.
+//! correct ones of `alternatives.toml`.
 
 use tester::language::Language;
 
@@ -53,12 +53,14 @@ impl Lab {
         })
     }
 
-    /// The correct solutions of another shape in its folder.
+    /// The other correct solutions in its folder.
     ///
     /// # Errors
-    /// If `shapes.toml` is malformed, or an edit does not fit the solution.
-    pub fn shapes(&self, folder: &LabFolder) -> Result<Vec<Patch>, FolderError> {
-        read_list(folder, "shapes", |field| self.read_patch(&field.table(&["name", "edits"])?))
+    /// If `alternatives.toml` is malformed, or an edit does not fit the solution.
+    pub fn alternatives(&self, folder: &LabFolder) -> Result<Vec<Patch>, FolderError> {
+        let read = |field: Field<'_>| self.read_patch(&field.table(&["name", "edits"])?);
+        // Version 0.2.0 has the second name.
+        Ok([read_list(folder, "alternatives", read)?, read_list(folder, "shapes", read)?].concat())
     }
 
     fn read_patch(&self, keys: &Table<'_>) -> Result<Patch, FolderError> {

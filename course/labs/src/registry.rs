@@ -1,232 +1,19 @@
-//! The Rust in the labs' folders: their scenes, models and workloads. A lab that has none is not named here.
+//! The rulebooks of the labs. The build script declares a module for each folder with a `rulebook.rs`, and lists their
+//! `RULEBOOK`s in `RULEBOOKS`.
 
-use tester::{
-    scenes::{Rulebook, Scene},
-    workloads::WorkloadKind,
-};
+use std::{collections::BTreeSet, sync::LazyLock};
 
-use crate::{Lab, shared::raft};
+use tester::{rulebook::Rulebook, scenes::Scene, workloads::WorkloadKind};
 
-#[path = "../echo"]
-pub(crate) mod echo {
-    pub(crate) mod model;
-    pub(crate) mod scenes;
-}
-#[path = "../pay-once"]
-pub(crate) mod pay_once {
-    pub(crate) mod model;
-    pub(crate) mod peers;
-    pub(crate) mod scenes;
-    pub(crate) mod workload;
-}
-#[path = "../work-queue"]
-pub(crate) mod work_queue {
-    pub(crate) mod model;
-    pub(crate) mod peers;
-    pub(crate) mod scenes;
-    pub(crate) mod workers;
-    pub(crate) mod workload;
-}
-#[path = "../durable-queue"]
-pub(crate) mod durable_queue {
-    pub(crate) mod scenes;
-}
-#[path = "../one-node"]
-pub(crate) mod one_node {
-    pub(crate) mod model;
-    pub(crate) mod peers;
-    pub(crate) mod scenes;
-}
-#[path = "../shards"]
-pub(crate) mod shards {
-    pub(crate) mod model;
-    pub(crate) mod peers;
-    pub(crate) mod scenes;
-    pub(crate) mod workload;
-}
-#[path = "../primary-backup"]
-pub(crate) mod primary_backup {
-    pub(crate) mod model;
-    pub(crate) mod peers;
-    pub(crate) mod scenes;
-    pub(crate) mod workload;
-}
-#[path = "../quorums"]
-pub(crate) mod quorums {
-    pub(crate) mod model;
-    pub(crate) mod peers;
-    pub(crate) mod replicas;
-    pub(crate) mod scenes;
-    pub(crate) mod workload;
-}
-#[path = "../basket"]
-pub(crate) mod basket {
-    pub(crate) mod peers;
-    pub(crate) mod scenes;
-    pub(crate) mod workload;
-}
-#[path = "../broadcast"]
-pub(crate) mod broadcast {
-    pub(crate) mod model;
-    pub(crate) mod peers;
-    pub(crate) mod scenes;
-}
-#[path = "../causal-order"]
-pub(crate) mod causal_order {
-    pub(crate) mod peers;
-    pub(crate) mod scenes;
-    pub(crate) mod workload;
-}
-#[path = "../room"]
-pub(crate) mod room {
-    pub(crate) mod model;
-    pub(crate) mod peers;
-    pub(crate) mod scenes;
-    pub(crate) mod workload;
-}
-#[path = "../agree"]
-pub(crate) mod agree {
-    pub(crate) mod scenes;
-    pub(crate) mod workload;
-}
-#[path = "../raft-vote"]
-pub(crate) mod raft_vote {
-    pub(crate) mod scenes;
-}
-#[path = "../raft-log"]
-pub(crate) mod raft_log {
-    pub(crate) mod scenes;
-}
-#[path = "../raft-leaders"]
-pub(crate) mod raft_leaders {
-    pub(crate) mod scenes;
-}
-#[path = "../raft-disk"]
-pub(crate) mod raft_disk {
-    pub(crate) mod scenes;
-}
-#[path = "../raft-clients"]
-pub(crate) mod raft_clients {
-    pub(crate) mod scenes;
-}
-#[path = "../bank"]
-pub(crate) mod bank {
-    pub(crate) mod model;
-    pub(crate) mod peers;
-    pub(crate) mod scenes;
-}
-#[path = "../shop"]
-pub(crate) mod shop {
-    pub(crate) mod model;
-    pub(crate) mod peers;
-    pub(crate) mod scenes;
-    pub(crate) mod workload;
-}
+use crate::{Lab, labs};
 
-/// The workloads that the course adds to Maelstrom's.
-const WORKLOADS: &[WorkloadKind] = &[
-    pay_once::workload::KIND,
-    work_queue::workload::KIND,
-    shards::workload::KIND,
-    primary_backup::workload::KIND,
-    quorums::workload::KIND,
-    basket::workload::KIND,
-    causal_order::workload::KIND,
-    room::workload::KIND,
-    agree::workload::KIND,
-    raft::workload::KIND,
-    shop::workload::KIND,
-];
+include!(concat!(env!("OUT_DIR"), "/rulebooks.rs"));
 
-/// The models and generated scenes of the labs.
-const RULEBOOKS: &[Rulebook] = &[
-    echo::model::RULEBOOK,
-    pay_once::model::RULEBOOK,
-    work_queue::model::RULEBOOK,
-    work_queue::model::DURABLE_RULEBOOK,
-    one_node::model::RULEBOOK,
-    shards::model::RULEBOOK,
-    primary_backup::model::RULEBOOK,
-    quorums::model::RULEBOOK,
-    broadcast::model::RULEBOOK,
-    bank::model::RULEBOOK,
-    shop::model::RULEBOOK,
-    basket::peers::RULEBOOK,
-    causal_order::peers::RULEBOOK,
-    room::model::RULEBOOK,
-    raft::peers::VOTE,
-    raft::peers::LOG,
-    raft::peers::LEADERS,
-    raft::peers::DISK,
-    raft::peers::CLIENTS,
-    raft::peers::TOGETHER,
-];
-
-/// The scenes of all labs.
-pub const SUITES: &[Suite] = &[
-    Suite {
-        name: "chat",
-        groups: &[
-            Group { name: "broadcast", lab: "broadcast", scenes: broadcast::scenes::SCENES },
-            Group {
-                name: "causal-order",
-                lab: "causal-order",
-                scenes: causal_order::scenes::SCENES,
-            },
-            Group { name: "room", lab: "room", scenes: room::scenes::SCENES },
-        ],
-    },
-    Suite {
-        name: "echo",
-        groups: &[Group { name: "replies", lab: "echo", scenes: echo::scenes::SCENES }],
-    },
-    Suite {
-        name: "pay-once",
-        groups: &[Group { name: "copies", lab: "pay-once", scenes: pay_once::scenes::SCENES }],
-    },
-    Suite {
-        name: "work-queue",
-        groups: &[
-            Group { name: "leases", lab: "work-queue", scenes: work_queue::scenes::SCENES },
-            Group { name: "disk", lab: "durable-queue", scenes: durable_queue::scenes::SCENES },
-        ],
-    },
-    Suite {
-        name: "agree",
-        groups: &[Group { name: "agree", lab: "agree", scenes: agree::scenes::SCENES }],
-    },
-    Suite {
-        name: "raft",
-        groups: &[
-            Group { name: "votes", lab: "raft-vote", scenes: raft_vote::scenes::SCENES },
-            Group { name: "log", lab: "raft-log", scenes: raft_log::scenes::SCENES },
-            Group { name: "leaders", lab: "raft-leaders", scenes: raft_leaders::scenes::SCENES },
-            Group { name: "disk", lab: "raft-disk", scenes: raft_disk::scenes::SCENES },
-            Group { name: "clients", lab: "raft-clients", scenes: raft_clients::scenes::SCENES },
-        ],
-    },
-    Suite {
-        name: "store",
-        groups: &[
-            Group { name: "one-node", lab: "one-node", scenes: one_node::scenes::SCENES },
-            Group { name: "shards", lab: "shards", scenes: shards::scenes::SCENES },
-            Group {
-                name: "primary-backup",
-                lab: "primary-backup",
-                scenes: primary_backup::scenes::SCENES,
-            },
-            Group { name: "quorums", lab: "quorums", scenes: quorums::scenes::SCENES },
-            Group { name: "basket", lab: "basket", scenes: basket::scenes::SCENES },
-        ],
-    },
-    Suite {
-        name: "workshop",
-        groups: &[
-            Group { name: "bank", lab: "bank", scenes: bank::scenes::SCENES },
-            Group { name: "shop", lab: "shop", scenes: shop::scenes::SCENES },
-        ],
-    },
-];
+/// The suites of `archipel lab scenes`, in alphabetical order.
+pub static SUITES: LazyLock<Vec<Suite>> = LazyLock::new(|| {
+    let names: BTreeSet<&str> = RULEBOOKS.iter().map(|rulebook| rulebook.group.0).collect();
+    names.into_iter().map(|name| Suite { name }).collect()
+});
 
 /// The workload with this name, of Maelstrom or of the course.
 ///
@@ -243,12 +30,21 @@ pub fn workload_named(name: &str) -> Result<WorkloadKind, String> {
 
 /// Maelstrom's workloads, and then those of the labs.
 pub fn workloads() -> impl Iterator<Item = WorkloadKind> {
-    WorkloadKind::OF_MAELSTROM.iter().chain(WORKLOADS).copied()
+    let mut of_labs: Vec<_> = RULEBOOKS.iter().filter_map(|rulebook| rulebook.workload).collect();
+    of_labs.sort_by_key(|workload| workload.name());
+    of_labs.dedup();
+    WorkloadKind::OF_MAELSTROM.iter().copied().chain(of_labs)
 }
 
-/// The model and the generated scenes of a lab of the course.
-pub(crate) fn rulebook_of(lab: &str) -> Option<&'static Rulebook> {
+/// The rulebook of a lab of the course, if it has one.
+#[must_use]
+pub fn rulebook_of(lab: &str) -> Option<&'static Rulebook> {
     RULEBOOKS.iter().find(|rulebook| rulebook.lab == lab)
+}
+
+/// The rulebooks that have written scenes.
+pub(crate) fn with_scenes() -> impl Iterator<Item = &'static Rulebook> {
+    RULEBOOKS.iter().filter(|rulebook| !rulebook.scenes.is_empty())
 }
 
 impl Lab {
@@ -260,18 +56,11 @@ impl Lab {
     }
 }
 
-/// The scenes of each lab that has its own.
-pub(crate) fn groups() -> impl Iterator<Item = &'static Group> {
-    SUITES.iter().flat_map(|suite| suite.groups)
-}
-
 /// The scenes for one kind of program, as `archipel lab scenes` offers them.
 #[derive(Clone, Copy, Debug)]
 pub struct Suite {
     /// Its name on the command line.
     pub name: &'static str,
-    /// Its groups, in the order in which a learner builds the program.
-    pub groups: &'static [Group],
 }
 
 impl Suite {
@@ -281,9 +70,16 @@ impl Suite {
         SUITES.iter().find(|suite| suite.name == name)
     }
 
-    /// All scenes, in order.
+    /// The rulebooks whose scenes form its groups, in the order in which a learner builds the program.
+    pub fn groups(&self) -> impl Iterator<Item = &'static Rulebook> + use<> {
+        let name = self.name;
+        let rulebooks = labs().filter_map(|lab| with_scenes().find(|it| it.lab == lab.name));
+        rulebooks.filter(move |rulebook| rulebook.group.0 == name)
+    }
+
+    /// All scenes, in order. Each is judged by the rulebook of its group.
     pub fn scenes(&self) -> impl Iterator<Item = &'static Scene> + use<> {
-        self.groups.iter().flat_map(|group| group.scenes)
+        self.groups().flat_map(|group| group.scenes.iter().map(|scene| group.judging(scene)))
     }
 
     /// The scenes that have one of these names or belong to a group that has. No name selects all.
@@ -291,51 +87,52 @@ impl Suite {
     /// # Errors
     /// The first name that no scene or group has.
     pub fn select<'a>(&self, names: &'a [String]) -> Result<Vec<&'static Scene>, &'a str> {
-        let all =
-            || self.groups.iter().flat_map(|group| group.scenes.iter().map(move |s| (group, s)));
-        let fits =
-            |name: &str, (group, scene): (&Group, &Scene)| group.name == name || scene.name == name;
-        if let Some(unknown) = names.iter().find(|name| !all().any(|pair| fits(name, pair))) {
+        let fits = |name: &str, scene: &Scene| {
+            scene.name == name || scene.rulebook.is_some_and(|rulebook| rulebook.group.1 == name)
+        };
+        let mut scenes: Vec<&Scene> = self.scenes().collect();
+        if let Some(unknown) = names.iter().find(|name| !scenes.iter().any(|it| fits(name, it))) {
             return Err(unknown);
         }
-        let chosen =
-            all().filter(|pair| names.is_empty() || names.iter().any(|name| fits(name, *pair)));
-        Ok(chosen.map(|(_, scene)| scene).collect())
+        scenes.retain(|scene| names.is_empty() || names.iter().any(|name| fits(name, scene)));
+        Ok(scenes)
     }
-}
-
-/// The scenes in the folder of one lab. They need only what this lab and the earlier ones have built.
-#[derive(Clone, Copy, Debug)]
-pub struct Group {
-    /// Its name on the command line.
-    pub name: &'static str,
-    /// The name of the lab, by which manifests select these scenes.
-    pub lab: &'static str,
-    /// Its scenes.
-    pub scenes: &'static [Scene],
 }
 
 #[cfg(test)]
 mod tests {
+    use std::collections::BTreeMap;
+
     use tester::{options::Options, verdict::Verdict, workloads};
 
-    use super::{WORKLOADS, groups};
+    use super::RULEBOOKS;
     use crate::Lab;
 
     #[test]
     fn an_empty_history_is_valid_for_every_workload() {
-        for workload in WORKLOADS {
-            let options = Options { availability: Some(1.0), ..Options::new(*workload, 2) };
+        for workload in RULEBOOKS.iter().filter_map(|rulebook| rulebook.workload) {
+            let options = Options { availability: Some(1.0), ..Options::new(workload, 2) };
             assert_eq!(workloads::create(&options).unwrap().check(&[], 0), Verdict::default());
         }
     }
 
     #[test]
-    fn a_lab_plays_all_scenes_of_its_folder() {
-        for group in groups() {
-            let played = &Lab::named(group.lab).unwrap().scenes;
-            for scene in group.scenes {
+    fn a_lab_plays_all_scenes_of_its_rulebook() {
+        for rulebook in RULEBOOKS {
+            let played = &Lab::named(rulebook.lab).unwrap().scenes;
+            for scene in rulebook.scenes {
                 assert!(played.iter().any(|other| other.name == scene.name), "{}", scene.name);
+            }
+        }
+    }
+
+    #[test]
+    fn a_name_stands_for_one_rule_of_a_lab() {
+        for rulebook in RULEBOOKS {
+            let mut texts = BTreeMap::new();
+            // A lab may state a rule of all labs more exactly.
+            for rule in rulebook.rules.iter().copied().flatten() {
+                assert_eq!(texts.insert(rule.name, rule.text), None, "{}", rulebook.lab);
             }
         }
     }

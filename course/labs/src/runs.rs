@@ -26,6 +26,7 @@ const KEYS: &[&str] = &[
     "latency-dist",
     "nemesis",
     "nemesis-interval",
+    "races",
     "contests",
     "services",
     "actions",
@@ -137,7 +138,8 @@ fn set(options: &mut Options, key: &str, text: &str) -> Result<(), String> {
             options.nemeses = parse_list(text, parse_nemeses)?.into_iter().flatten().collect();
         }
         "nemesis-interval" => options.nemesis_interval_ns = parse_duration(text, SECOND_NS)?,
-        "contests" => options.contests = parse_count(text)? as u64,
+        // Version 0.2.0 has the second name.
+        "races" | "contests" => options.races = parse_count(text)? as u64,
         "services" => {
             options.services = parse_list(text, parse_service)?.into_iter().flatten().collect();
         }

@@ -7,29 +7,18 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::Value;
 use tester::{
-    MILLISECOND_NS, SECOND_NS, foul,
+    MILLISECOND_NS, SECOND_NS,
     message::{Message, code},
-    scenes::{Foul, Generator, Model, Moment, Rulebook},
+    rulebook::{Model, Moment, RuleViolation},
+    violation,
     workloads::shared_rules::REPLY,
 };
 
-use super::{
-    peers::Users,
-    workload::{
-        ATTEMPTS, ATTEMPTS_MAX, DELIVER, DONE, EXPIRY, KEEP, LEASE, LEASE_MS, LEASE_NS_MIN,
-        NEW_TOKEN, TOKEN, is_token,
-    },
+use super::workload::{
+    ATTEMPTS, ATTEMPTS_MAX, DELIVER, DONE, EXPIRY, KEEP, LEASE, LEASE_MS, LEASE_NS_MIN, NEW_TOKEN,
+    TOKEN, is_token,
 };
 use crate::shared::requests::{Request, Requests, Restart, error_code, text};
-
-pub(crate) const RULEBOOK: Rulebook = Rulebook {
-    lab: "work-queue",
-    model: |_| Some(Box::new(Queue::default())),
-    generator: Some(Generator::of::<Users<false>>()),
-};
-
-pub(crate) const DURABLE_RULEBOOK: Rulebook =
-    Rulebook { lab: "durable-queue", generator: Some(Generator::of::<Users<true>>()), ..RULEBOOK };
 
 /// So long after a delivery, every queue has noticed that the lease has ended.
 pub(super) const NOTICED_NS: u64 = LEASE_MS * MILLISECOND_NS + SECOND_NS;
@@ -67,7 +56,7 @@ impl Task {
 }
 
 #[derive(Default)]
-struct Queue {
+pub(super) struct Queue {
     requests: Requests,
     /// By their names as JSON.
     tasks: BTreeMap<String, Task>,
@@ -77,7 +66,12 @@ struct Queue {
 }
 
 impl Queue {
-    fn judge(&mut self, at: &Moment, request: &Request, reply: &Value) -> Result<(), Foul> {
+    fn judge(
+        &mut self,
+        at: &Moment,
+        request: &Request,
+        reply: &Value,
+    ) -> Result<(), RuleViolation> {
         if request.kind() == "complete" && error_code(reply) == Some(code::PRECONDITION_FAILED) {
             return self.judge_refusal(at, request);
         }
@@ -103,7 +97,7 @@ impl Queue {
     fn idle_tasks(&self, at: &Moment, request: &Request) -> impl Iterator<Item = (&String, &Task)> {
         // A queue that polls its leases gets its second after a start, too.
         let has_settled =
-            at.is_scene && !self.restart.follows(request.arrived_ns.saturating_sub(SECOND_NS));
+            at.is_scene() && !self.restart.follows(request.arrived_ns.saturating_sub(SECOND_NS));
         self.tasks.iter().filter(move |(name, task)| {
             let leased_ns = task.unseen_ns.max(task.deliveries.last().map(|last| last.replied_ns));
             request.follows(task.confirmed_ns)
@@ -114,7 +108,7 @@ impl Queue {
         })
     }
 
-    fn judge_empty(&self, at: &Moment, request: &Request) -> Result<(), Foul> {
+    fn judge_empty(&self, at: &Moment, request: &Request) -> Result<(), RuleViolation> {
         let idle = self.idle_tasks(at, request);
         let mut waiting =
             idle.filter(|(_, task)| task.deliveries.len() + task.unseen < ATTEMPTS_MAX);
@@ -122,8 +116,8 @@ impl Queue {
         let Some((name, task)) = waiting.nth(self.requests.of_kind("take").count()) else {
             return Ok(());
         };
-        let foul = match task.deliveries.last() {
-            None => foul!(
+        let violation = match task.deliveries.last() {
+            None => violation!(
                 at,
                 if self.restart.follows(task.promised_ns()) { KEEP } else { DELIVER },
                 "But {name} was waiting: you had confirmed it, and never delivered it.",
@@ -132,7 +126,7 @@ impl Queue {
             Some(last) => {
                 let (count, ms) =
                     (task.deliveries.len(), (at.now_ns - last.replied_ns) / MILLISECOND_NS);
-                foul!(
+                violation!(
                     at,
                     EXPIRY,
                     "But {name} was waiting: it was not done, and its delivery number {count} was {ms} ms old.",
@@ -140,7 +134,7 @@ impl Queue {
                 )
             }
         };
-        Err(self.restart.explain(at, task.promised_ns(), foul))
+        Err(self.restart.explain(at, task.promised_ns(), violation))
     }
 
     fn judge_delivery(
@@ -148,31 +142,36 @@ impl Queue {
         at: &Moment,
         request: &Request,
         reply: &Value,
-    ) -> Result<(), Foul> {
+    ) -> Result<(), RuleViolation> {
         let known = |name| Some(text(name)).filter(|name| self.tasks.contains_key(name));
         let name = request.field(at, (reply, "task"), REPLY, known)?;
         let token =
             request.field(at, (reply, "token"), REPLY, |it| is_token(it).then(|| text(it)))?;
         let task = self.tasks.entry(name.clone()).or_default();
-        let foul = if task.done_ns.is_some() {
-            foul!(
+        let violation = if task.done_ns.is_some() {
+            violation!(
                 at,
                 DONE,
                 "But you had accepted a `complete` of this task.",
                 "Or vous aviez accepté un `complete` de cette tâche."
             )
-        } else if at.is_scene && task.is_leased(at.now_ns) {
+        } else if at.is_scene() && task.is_leased(at.now_ns) {
             let ms = at.now_ns.saturating_sub(task.promised_ns()) / MILLISECOND_NS;
-            foul!(
+            violation!(
                 at,
                 LEASE,
                 "But you had delivered this task only {ms} ms earlier, so its lease had not ended.",
                 "Or vous aviez livré cette tâche {ms} ms plus tôt seulement : son bail n'avait pas expiré."
             )
         } else if task.deliveries.len() >= ATTEMPTS_MAX {
-            foul!(at, ATTEMPTS, "That was its fourth delivery.", "C'était sa quatrième livraison.")
+            violation!(
+                at,
+                ATTEMPTS,
+                "That was its fourth delivery.",
+                "C'était sa quatrième livraison."
+            )
         } else if task.deliveries.iter().any(|earlier| earlier.token == token) {
-            foul!(
+            violation!(
                 at,
                 NEW_TOKEN,
                 "But an earlier delivery of this task had the same token.",
@@ -189,10 +188,10 @@ impl Queue {
             });
             return Ok(());
         };
-        Err(self.restart.explain(at, task.promised_ns(), foul))
+        Err(self.restart.explain(at, task.promised_ns(), violation))
     }
 
-    fn judge_completion(&mut self, at: &Moment, request: &Request) -> Result<(), Foul> {
+    fn judge_completion(&mut self, at: &Moment, request: &Request) -> Result<(), RuleViolation> {
         let (name, token) = (request.text("task"), request.text("token"));
         let is_being_taken = self.requests.of_kind("take").next().is_some();
         if let Some(task) = self.tasks.get_mut(&name) {
@@ -202,13 +201,13 @@ impl Queue {
                     return Ok(());
                 }
                 Some(_) => {
-                    let foul = foul!(
+                    let violation = violation!(
                         at,
                         TOKEN,
                         "But that token was out of date: you had delivered the task again since.",
                         "Or ce jeton était périmé : vous aviez relivré la tâche depuis."
                     );
-                    return Err(self.restart.explain(at, task.promised_ns(), foul));
+                    return Err(self.restart.explain(at, task.promised_ns(), violation));
                 }
                 None if is_being_taken || task.unseen_ns.is_some() => {
                     task.may_be_done = true;
@@ -218,7 +217,7 @@ impl Queue {
                 None => {}
             }
         }
-        Err(foul!(
+        Err(violation!(
             at,
             TOKEN,
             "But you had never issued that token for this task.",
@@ -227,7 +226,7 @@ impl Queue {
     }
 
     /// A queue may refuse the token of a task that is done.
-    fn judge_refusal(&self, at: &Moment, request: &Request) -> Result<(), Foul> {
+    fn judge_refusal(&self, at: &Moment, request: &Request) -> Result<(), RuleViolation> {
         let (name, token) = (request.text("task"), request.text("token"));
         let is_held = |task: &&Task| {
             let is_last =
@@ -238,14 +237,14 @@ impl Queue {
                 && !task.may_be_done
         };
         match self.tasks.get(&name).filter(is_held) {
-            Some(task) if at.is_scene && !self.is_being_completed(&name) => {
-                let foul = foul!(
+            Some(task) if at.is_scene() && !self.is_being_completed(&name) => {
+                let violation = violation!(
                     at,
                     TOKEN,
                     "But it was the token of the last delivery, and the lease had not ended.",
                     "Or c'était le jeton de la dernière livraison, et le bail n'avait pas expiré."
                 );
-                Err(self.restart.explain(at, task.promised_ns(), foul))
+                Err(self.restart.explain(at, task.promised_ns(), violation))
             }
             _ => Ok(()),
         }
@@ -256,7 +255,7 @@ impl Queue {
         at: &Moment,
         request: &Request,
         reply: &Value,
-    ) -> Result<(), Foul> {
+    ) -> Result<(), RuleViolation> {
         let listed = request.field(at, (reply, "tasks"), REPLY, |tasks| {
             let (tasks, names) = (tasks.as_array()?, tasks.as_array()?.iter().map(text));
             Some(names.collect::<BTreeSet<_>>()).filter(|names| names.len() == tasks.len())
@@ -264,12 +263,12 @@ impl Queue {
         // A dead letter whose late `complete` was accepted may stay in the list.
         let may_be_dead = |task: &Task| {
             task.deliveries.len() + task.unseen >= ATTEMPTS_MAX
-                && !(at.is_scene && task.is_leased(task.done_ns.unwrap_or(at.now_ns)))
+                && !(at.is_scene() && task.is_leased(task.done_ns.unwrap_or(at.now_ns)))
         };
         if let Some(name) =
             listed.iter().find(|name| !self.tasks.get(*name).is_some_and(may_be_dead))
         {
-            return Err(foul!(
+            return Err(violation!(
                 at,
                 ATTEMPTS,
                 "But {name} was not dead: it was done, or had not reached the end of its third lease.",
@@ -281,13 +280,13 @@ impl Queue {
         let Some((name, task)) = dead.find(|(name, _)| !listed.contains(*name)) else {
             return Ok(());
         };
-        let foul = foul!(
+        let violation = violation!(
             at,
             ATTEMPTS,
             "But {name} was dead: its third lease had ended, and it was not done.",
             "Or {name} était morte : son troisième bail avait expiré sans qu'elle soit finie."
         );
-        Err(self.restart.explain(at, task.promised_ns(), foul))
+        Err(self.restart.explain(at, task.promised_ns(), violation))
     }
 }
 
@@ -301,14 +300,14 @@ impl Model for Queue {
         }
     }
 
-    fn send(&mut self, at: &Moment, message: &Message) -> Result<(), Foul> {
+    fn send(&mut self, at: &Moment, message: &Message) -> Result<(), RuleViolation> {
         self.end_turn(at)?;
         let Some(request) = self.requests.close(message) else { return Ok(()) };
         let reply = &message.body;
-        self.judge(at, &request, reply).map_err(|foul| request.blame(at, reply, foul))
+        self.judge(at, &request, reply).map_err(|violation| request.blame(at, reply, violation))
     }
 
-    fn end_turn(&mut self, at: &Moment) -> Result<(), Foul> {
+    fn end_turn(&mut self, at: &Moment) -> Result<(), RuleViolation> {
         self.requests.check_delays(at, REPLY, |_| true)
     }
 
@@ -316,7 +315,7 @@ impl Model for Queue {
         let takes = self.requests.of_kind("take").count();
         for (name, task) in &mut self.tasks {
             let is_open = task.done_ns.is_none() && task.deliveries.len() < ATTEMPTS_MAX;
-            if takes > 0 && is_open && !(at.is_scene && task.is_leased(at.now_ns)) {
+            if takes > 0 && is_open && !(at.is_scene() && task.is_leased(at.now_ns)) {
                 task.unseen += takes;
                 task.unseen_ns = Some(at.now_ns);
             }

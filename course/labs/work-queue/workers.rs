@@ -9,8 +9,9 @@ use serde_json::{Value, json};
 use tester::{
     MILLISECOND_NS, fail,
     message::code,
+    rulebook::Rule,
     scenes::{
-        Rule, Stage, Stop,
+        Stage, Stop,
         request::{Reply, Request, describe_loss, show, wait_until},
     },
     tell,

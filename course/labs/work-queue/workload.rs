@@ -27,6 +27,7 @@ use tester::{
 pub(crate) const KIND: WorkloadKind = WorkloadKind::Custom(&CustomWorkload {
     name: "work-queue",
     create: |options| Ok(Box::new(WorkQueue::new(options))),
+    invariants: None,
     reply_fields: ReplyFields::Any,
     has_refusals: false,
 });

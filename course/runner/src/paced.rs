@@ -76,6 +76,10 @@ impl Nodes for Paced {
         })
     }
 
+    fn is_real_time(&self) -> bool {
+        true
+    }
+
     fn kill(&mut self, _node: usize) {
         self.node = None;
     }

@@ -5,7 +5,7 @@ import { say, table, toBody, toText } from "./parts.js";
 import { Picture } from "./picture.js";
 
 /** @typedef {{ connected: boolean, heard?: boolean, hears?: unknown, state?: unknown }} Peer */
-/** @typedef {{ node: string, state: unknown, peers: Record<string, Peer>, breaches?: { text: string }[] }} Status */
+/** @typedef {{ node: string, state: unknown, peers: Record<string, Peer>, violations?: { text: string }[] }} Status */
 /** @typedef {{ name: string, state: unknown, isReachable: boolean, hears: unknown[] | null }} Member */
 
 const [stage, findings] = [element("div", { id: "stage" }), element("div", { id: "findings", role: "status" })];
@@ -54,7 +54,7 @@ export function showNodes(status) {
     const label = name === status.node ? say(`${name} (this one)`, `${name} (celui-ci)`) : name;
     return [label, isReachable ? shown : element("span", { class: "bad" }, unreachable)];
   }));
-  const texts = (status.breaches ?? []).map(({ text }) => text);
+  const texts = (status.violations ?? []).map(({ text }) => text);
   if (texts.join("") !== findings.textContent) {
     findings.replaceChildren(...texts.map((text) => element("article", { class: "wrong" }, text)));
   }

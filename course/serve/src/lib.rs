@@ -109,7 +109,8 @@ pub async fn serve(config: Config, stop: impl Future<Output = ()>) -> Result<(),
     let types = config.request_types.clone();
     let mut router = Router::new(&config.name, links, types, input, Arc::clone(&memory));
     router.secret.clone_from(&config.secret);
-    router.overview = Overview::new(config.rules_of.and_then(Witness::of)).into();
+    let witness = config.rules_of.and_then(|lab| Witness::of(lab, &router.names));
+    router.overview = Overview::new(witness).into();
     let router = Arc::new(router);
     let (disk_requests, requests) = mpsc::channel(disk_thread::REQUESTS_MAX);
     let disk_router = Arc::clone(&router);

@@ -8,9 +8,9 @@ use std::{
     time::{Duration, Instant},
 };
 
-use labs::{Breach, Witness};
+use labs::Witness;
 use serde_json::{Map, Value, json};
-use tester::message::Message;
+use tester::{message::Message, rulebook::RuleViolation};
 
 pub(crate) const REPORT_INTERVAL: Duration = Duration::from_millis(500);
 /// A peer whose last report is older counts as silent.
@@ -23,8 +23,8 @@ pub(crate) const STATE_BYTES_MAX: usize = 16 << 10;
 pub(crate) struct Overview {
     reports: BTreeMap<String, (Instant, Value)>,
     witness: Option<Witness>,
-    /// For a node and a rule: the first breach, and the number of all.
-    breaches: BTreeMap<(String, &'static str), (String, u64)>,
+    /// For a node and a rule: the first violation, and the number of all.
+    violations: BTreeMap<(String, &'static str), (String, u64)>,
 }
 
 impl Overview {
@@ -38,19 +38,22 @@ impl Overview {
 
     /// Judges a message that the node `from` has sent to another. False if it is malformed.
     pub(crate) fn judge(&mut self, from: &str, message: &Message) -> bool {
-        let Some(Err(breach)) = self.witness.as_mut().map(|witness| witness.observe(from, message))
+        let Some(Err(violation)) =
+            self.witness.as_mut().map(|witness| witness.observe(from, message))
         else {
             return true;
         };
-        self.record_breach(from, &breach);
-        !breach.is_malformed
+        self.record_violation(from, &violation);
+        !violation.is_malformed
     }
 
-    /// Logs the 1st, 10th, 100th and so on of a node's breaches of a rule.
-    fn record_breach(&mut self, node: &str, Breach { rule, predicate, is_malformed }: &Breach) {
-        let sentence = format!("{node} breaks the rule `{rule}`: it {predicate}");
+    /// Logs the 1st, 10th, 100th and so on of a node's violations of a rule.
+    fn record_violation(&mut self, node: &str, violation: &RuleViolation) {
+        let RuleViolation { rule, sentence, is_malformed, .. } = violation;
+        let rule = rule.name;
+        let sentence = format!("{node} breaks the rule `{rule}`. To its author: {sentence}");
         let (_, count) =
-            self.breaches.entry((node.to_owned(), rule)).or_insert_with(|| (sentence.clone(), 0));
+            self.violations.entry((node.to_owned(), rule)).or_insert_with(|| (sentence.clone(), 0));
         *count += 1;
         if 10_u64.pow(count.ilog10()) == *count {
             let dropped = if *is_malformed { " Its receiver drops the message." } else { "" };
@@ -79,9 +82,9 @@ impl Overview {
         recent.map(|(peer, _)| peer).collect()
     }
 
-    pub(crate) fn breaches(&self) -> Vec<Value> {
-        let breaches = self.breaches.iter();
-        breaches
+    pub(crate) fn violations(&self) -> Vec<Value> {
+        let violations = self.violations.iter();
+        violations
             .map(|((node, rule), (text, count))| json!({ "node": node, "rule": rule, "text": text, "count": count }))
             .collect()
     }

@@ -207,8 +207,10 @@ impl Router {
         });
         let peers: Map<String, Value> = peers.collect();
         let mut status = json!({ "node": self.name, "peers": peers, "state": *lock(&self.shown) });
-        if let breaches @ [_, ..] = &overview.breaches()[..] {
-            status["breaches"] = breaches.into();
+        if let violations @ [_, ..] = &overview.violations()[..] {
+            status["violations"] = violations.into();
+            // Version 0.2.0 has this name.
+            status["breaches"] = violations.into();
         }
         status
     }

@@ -53,6 +53,12 @@ impl SentMessage {
         serde_json::from_str(&self.body).map_or_else(|_| cut_body(), |body| format_body(&body))
     }
 
+    /// A sentence about its arrival.
+    pub(crate) fn describe_arrival(&self, language: Language) -> String {
+        let (Self { from, to, .. }, text) = (self, self.text());
+        translate!(language, "{to} gets {text} from {from}.", "{to} reçoit {text} de {from}.")
+    }
+
     /// A sentence about it, and about what became of it.
     #[must_use]
     pub fn describe(&self, language: Language) -> String {
@@ -292,11 +298,7 @@ impl Report {
     fn describe_turn(&self, number: usize) -> Vec<String> {
         let (step, messages) = (&self.trace.steps[number], &self.trace.messages);
         let language = self.options.language;
-        let received = step.event.input().map(|input| {
-            let (from, to, text) =
-                (messages[input].from, messages[input].to, messages[input].text());
-            translate!(language, "{to} gets {text} from {from}.", "{to} reçoit {text} de {from}.")
-        });
+        let received = step.event.input().map(|input| messages[input].describe_arrival(language));
         let sent =
             messages[step.sent.clone()].iter().filter(|sent| matches!(sent.from, Party::Node(_)));
         received
@@ -329,11 +331,11 @@ impl Report {
             let is_usual =
                 matches!(message.fate, Fate::Delivered(_) | Fate::InFlight) && !message.is_copy;
             let request = message.cause.filter(|_| traced.is_none());
-            // In a contest, what matters is which nodes have heard from each other.
+            // In a race, what matters is which nodes have heard from each other.
             let is_local =
                 message.from == message.to || message.to == Party::Service(crate::disk::NAME);
             if is_related
-                && !(is_local && self.options.contests > 0)
+                && !(is_local && self.options.races > 0)
                 && !is_of_client
                 && seen.insert((message.from, message.to, &message.kind, is_usual, request))
             {

@@ -34,9 +34,9 @@ pub enum Fault {
     Skew(usize, i64),
     /// These nodes lose power, and start again at the end of the fault.
     Kill(Vec<usize>),
-    /// In a contest, only messages among these nodes get through.
+    /// In a race, only messages among these nodes get through.
     Group(Vec<usize>),
-    /// In a contest, nothing gets through from the moment when a node sends a message of this type.
+    /// In a race, nothing gets through from the moment when a node sends a message of this type.
     Interruption {
         /// The node.
         node: usize,
@@ -63,7 +63,7 @@ pub(crate) fn plan(options: &Options, seed: u64) -> Vec<PlannedFault> {
     // With many nemeses the quiet times are longer, or the cluster would never work, and nothing could go wrong.
     let quiet_factor = options.nemeses.len().div_ceil(2) as u64;
     let is_timed = |nemesis: &&Nemesis| {
-        options.contests == 0 || matches!(nemesis, Nemesis::Pause | Nemesis::Clock)
+        options.races == 0 || matches!(nemesis, Nemesis::Pause | Nemesis::Clock)
     };
     for nemesis in options.nemeses.iter().filter(is_timed) {
         let rng = &mut Rng::new(seed.wrapping_add(*nemesis as u64)).fork();
@@ -82,7 +82,7 @@ pub(crate) fn plan(options: &Options, seed: u64) -> Vec<PlannedFault> {
         }
     }
     faults.sort_by_key(|planned| planned.start_ns);
-    faults.iter_mut().zip(options.contests..).for_each(|(planned, number)| planned.number = number);
+    faults.iter_mut().zip(options.races..).for_each(|(planned, number)| planned.number = number);
     faults.retain(|planned| options.faults.contains(planned.number));
     faults
 }
@@ -123,7 +123,7 @@ fn draw(nemesis: Nemesis, node_count: usize, rng: &mut Rng) -> Option<Fault> {
 
 impl Fault {
     /// True if the scheduler makes it. Each such fault ends the one before.
-    pub(crate) const fn is_of_contest(&self) -> bool {
+    pub(crate) const fn is_of_race(&self) -> bool {
         matches!(self, Self::Group(_) | Self::Interruption { .. })
     }
 

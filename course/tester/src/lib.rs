@@ -12,8 +12,8 @@
 //!                     ▼
 //!                   Report ─▶ a smaller run ─▶ its failure in words        report, trace; shrink; explain
 //! ```
-//! [`scenes`] test one node by a script instead, [`listing`] shows a report in a terminal, and [`playback`] in the
-//! player.
+//! [`scenes`] test one node by a script instead, and a lab's [`rulebook`] judges both. [`listing`] shows a report in a
+//! terminal, and [`playback`] in the player.
 
 pub mod action;
 pub mod advice;
@@ -29,6 +29,8 @@ pub mod options;
 pub mod playback;
 pub mod recording;
 pub mod report;
+#[macro_use]
+pub mod rulebook;
 pub mod run;
 pub mod scenes;
 pub mod services;

@@ -3,12 +3,12 @@
 use std::{collections::BTreeSet, fmt, str::FromStr};
 
 use crate::{
-    SECOND_NS, action::Action, language::Language, scenes::Rulebook, services,
+    SECOND_NS, action::Action, language::Language, rulebook::Rulebook, services,
     workloads::WorkloadKind,
 };
 
-/// The most requests of a contest. Those of contest `c` have the numbers from `c` times this on.
-pub const REQUESTS_PER_CONTEST: u64 = 6;
+/// The most requests of a race. Those of race `c` have the numbers from `c` times this on.
+pub const REQUESTS_PER_RACE: u64 = 6;
 
 /// Declares an enum whose variants have names on the command line. The first name of each is the one that is shown.
 macro_rules! named_enum {
@@ -53,7 +53,7 @@ pub struct Options {
     pub node_count: usize,
     /// The number of clients, at least 1. Client `i` talks to node `i % node_count`.
     pub concurrency: usize,
-    /// Requests for each second, of all clients together. It may be 0 in a run with contests.
+    /// Requests for each second, of all clients together. It may be 0 in a run with races.
     pub rate: f64,
     /// True if some requests reach a node together, so that the threads and tasks that handle them overlap.
     pub has_bursts: bool,
@@ -67,8 +67,8 @@ pub struct Options {
     pub nemeses: BTreeSet<Nemesis>,
     /// The mean time between the start and the end of a fault, and until the next.
     pub nemesis_interval_ns: u64,
-    /// The most contests. With any, the scheduler chooses the moments of all faults but pauses and wrong clocks.
-    pub contests: u64,
+    /// The most races. With any, the scheduler chooses the moments of all faults but pauses and wrong clocks.
+    pub races: u64,
     /// The services that nodes may call, beside the disk.
     pub services: BTreeSet<&'static str>,
     /// The neighbours that `broadcast` suggests.
@@ -87,13 +87,13 @@ pub struct Options {
     pub is_real_time: bool,
     /// Which of the planned requests are sent.
     pub requests: Selection,
-    /// Which of the planned faults happen. Contests are numbered as the first faults.
+    /// Which of the planned faults happen. Races are numbered as the first faults.
     pub faults: Selection,
     /// The faults that a reader has added.
     pub actions: Vec<Action>,
     /// The language of explanations.
     pub language: Language,
-    /// The rules of a lab, by which every message is judged in virtual time.
+    /// The rules of a lab, by which every message is judged.
     pub rulebook: Option<&'static Rulebook>,
 }
 
@@ -112,7 +112,7 @@ impl Options {
             latency_distribution: LatencyDistribution::Constant,
             nemeses: BTreeSet::new(),
             nemesis_interval_ns: 10 * SECOND_NS,
-            contests: 0,
+            races: 0,
             services: services::NAMES.into(),
             topology: Topology::Grid,
             availability: None,

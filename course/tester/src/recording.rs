@@ -82,7 +82,7 @@ impl Recording {
         if let (Some(Stop::Broken(_)), Some((end_ns, _))) =
             (outcome.stop, outcome.transcript.last())
         {
-            // A written scene goes on after a foul, and is then cut back to it.
+            // A written scene goes on after a violation, and is then cut back to it.
             recorder.turns.retain(|(_, turn)| turn.clock.monotonic_ns <= *end_ns);
         }
         let last = recorder.turns.len().checked_sub(1)?;

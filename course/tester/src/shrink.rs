@@ -1,4 +1,4 @@
-//! Shrinking: looks for a smaller run with the same failure, by leaving out requests, faults and contests.
+//! Shrinking: looks for a smaller run with the same failure, by leaving out requests, faults and races.
 //!
 //! Every attempt starts the programs again, so there are only a few dozen. They are counted, and no clock is read:
 //! one seed tells one story on every machine. The guesses that remove most come first: only what the failure cites,
@@ -8,7 +8,7 @@ use std::{collections::BTreeSet, fmt, str::FromStr};
 
 use crate::{
     SECOND_NS,
-    options::{Options, REQUESTS_PER_CONTEST, Selection},
+    options::{Options, REQUESTS_PER_RACE, Selection},
     report::{Failure, Report},
     trace::Event,
 };
@@ -19,7 +19,7 @@ pub const ATTEMPTS: usize = 24;
 const STEPS_PER_ATTEMPT: usize = 1_500;
 /// Starting a program takes about as long as so many steps.
 const STEPS_PER_START: usize = 200;
-/// How many others a cited contest is tried with, if it does not fail alone.
+/// How many others a cited race is tried with, if it does not fail alone.
 const COMPANIONS_MAX: usize = 6;
 
 /// Failures that a smaller run would not explain better, or that fewer requests would cause by themselves.
@@ -117,7 +117,7 @@ struct Shrinker<F> {
 
 impl<F: FnMut(&Options) -> Option<Report>> Shrinker<F> {
     fn shrink(&mut self) -> Result<(), Exhausted> {
-        self.isolate_contests()?;
+        self.isolate_races()?;
         let cited = self.cited_requests();
         if cited.len() < self.requests().len() {
             self.try_requests(&cited)?;
@@ -144,11 +144,11 @@ impl<F: FnMut(&Options) -> Option<Report>> Shrinker<F> {
         numbers.collect::<BTreeSet<u64>>().into_iter().collect()
     }
 
-    /// Tries the contests of the cited requests alone. The programs then draw other random numbers, and the failure may
-    /// depend on those. An earlier contest changes them again.
-    fn isolate_contests(&mut self) -> Result<(), Exhausted> {
-        let contests = self.cited_requests().into_iter().map(|it| it / REQUESTS_PER_CONTEST);
-        let mut cited: Vec<u64> = contests.filter(|it| *it < self.best.options.contests).collect();
+    /// Tries the races of the cited requests alone. The programs then draw other random numbers, and the failure may
+    /// depend on those. An earlier race changes them again.
+    fn isolate_races(&mut self) -> Result<(), Exhausted> {
+        let races = self.cited_requests().into_iter().map(|it| it / REQUESTS_PER_RACE);
+        let mut cited: Vec<u64> = races.filter(|it| *it < self.best.options.races).collect();
         cited.dedup();
         let Some(&first) = cited.first() else { return Ok(()) };
         for companion in [None].into_iter().chain((0..first).map(Some).take(COMPANIONS_MAX)) {

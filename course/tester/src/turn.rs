@@ -87,6 +87,11 @@ pub trait Nodes {
         message: Option<&Message>,
     ) -> Result<Output, Misbehaviour>;
 
+    /// True if the programs run by the wall clock, and a turn only collects what they have written so far.
+    fn is_real_time(&self) -> bool {
+        false
+    }
+
     /// Keeps a message for the next turn of a node, which then finds it in its input together with that turn's own.
     /// False if the node takes only one message at a time.
     fn hold(&mut self, _node: usize, _message: &Message) -> bool {

@@ -231,10 +231,8 @@ impl CheckOptions {
         println!("\n{}", escape_lines(&adapt(&text::conclusion(&grade, &self.command()))));
         if grade.is_solved() && check.is_real_time {
             let notice = [
-                "In real time, the check has no model of the rules and no generated scenes, so it finds fewer \
-                 mistakes.",
-                "En temps réel, la vérification n'a ni modèle des règles ni scènes générées : elle trouve moins \
-                 d'erreurs.",
+                "In real time, the check has no generated scenes, so it finds fewer mistakes.",
+                "En temps réel, la vérification n'a pas de scènes générées : elle trouve moins d'erreurs.",
             ];
             println!("{}", language.choose(notice));
         }

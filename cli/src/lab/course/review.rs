@@ -1,4 +1,4 @@
-//! `archipel lab check` on the folder that defines a lab: its solutions and their other shapes must pass, and its
+//! `archipel lab check` on the folder that defines a lab: its solutions and their alternatives must pass, and its
 //! starters and wrong solutions must fail as the folder says.
 
 use std::{num::NonZero, path::Path};
@@ -41,7 +41,7 @@ pub(super) fn run(path: &Path, seeds: Option<NonZero<u32>>, language: Language) 
     let lab = read_lab(&files)?;
     check_pages(lab, language)?;
     let mistakes = lab.mistakes(&files).map_err(folder_error)?;
-    let shapes = lab.shapes(&files).map_err(folder_error)?;
+    let alternatives = lab.alternatives(&files).map_err(folder_error)?;
     let seeds = seeds.map_or(lab.seeds, |count| count.get().into());
     let plan =
         Plan { stops_at_first_failure: true, ..Plan::whole(lab, language).with_seeds(seeds) };
@@ -53,7 +53,7 @@ pub(super) fn run(path: &Path, seeds: Option<NonZero<u32>>, language: Language) 
     }
     if usable.contains(&CodeLanguage::Python) {
         let wrong = mistakes.iter().map(|mistake| (&mistake.patch, Expected::FailsAs(mistake)));
-        for (patch, expected) in wrong.chain(shapes.iter().map(|shape| (shape, Expected::Passes))) {
+        for (patch, expected) in wrong.chain(alternatives.iter().map(|alternative| (alternative, Expected::Passes))) {
             review.check(&patch.name, CodeLanguage::Python, &patch.program, &expected)?;
         }
     }

@@ -17,10 +17,10 @@ pub(crate) trait Sequential: Clone + Ord + Default {
 }
 
 /// A state, and the results of the open operations that it includes.
-type Candidate<S> = (S, BTreeMap<u64, <S as Sequential>::Result>);
+type Candidate<S> = (S, BTreeMap<usize, <S as Sequential>::Result>);
 
 pub(crate) struct Interleavings<S: Sequential> {
-    open: BTreeMap<u64, S::Operation>,
+    open: BTreeMap<usize, S::Operation>,
     /// It is empty if there were too many.
     candidates: BTreeSet<Candidate<S>>,
 }
@@ -32,7 +32,7 @@ impl<S: Sequential> Default for Interleavings<S> {
 }
 
 impl<S: Sequential> Interleavings<S> {
-    pub(crate) fn begin(&mut self, id: u64, operation: S::Operation) {
+    pub(crate) fn begin(&mut self, id: usize, operation: S::Operation) {
         self.open.insert(id, operation);
     }
 
@@ -40,7 +40,7 @@ impl<S: Sequential> Interleavings<S> {
     ///
     /// # Errors
     /// The results that it can have had, if this is none of them.
-    pub(crate) fn end(&mut self, id: u64, result: &S::Result) -> Result<(), BTreeSet<S::Result>> {
+    pub(crate) fn end(&mut self, id: usize, result: &S::Result) -> Result<(), BTreeSet<S::Result>> {
         let mut others = BTreeSet::new();
         for (state, mut results) in self.explore(Some(id)) {
             match results.remove(&id) {
@@ -79,7 +79,7 @@ impl<S: Sequential> Interleavings<S> {
     }
 
     /// Takes the candidates, and returns all that they lead to. No operation is applied after `last`.
-    fn explore(&mut self, last: Option<u64>) -> BTreeSet<Candidate<S>> {
+    fn explore(&mut self, last: Option<usize>) -> BTreeSet<Candidate<S>> {
         let mut reached = std::mem::take(&mut self.candidates);
         let mut unexplored: Vec<_> = reached.iter().cloned().collect();
         while let Some((state, results)) = unexplored.pop() {
@@ -106,7 +106,7 @@ mod tests {
     use super::{Interleavings, Sequential};
 
     /// Adds a number, and returns the sum.
-    impl Sequential for u64 {
+    impl Sequential for usize {
         type Operation = Self;
         type Result = Self;
 
@@ -116,7 +116,7 @@ mod tests {
         }
     }
 
-    fn with_open(numbers: &[u64]) -> Interleavings<u64> {
+    fn with_open(numbers: &[usize]) -> Interleavings<usize> {
         let mut sum = Interleavings::default();
         numbers.iter().for_each(|number| sum.begin(*number, *number));
         sum

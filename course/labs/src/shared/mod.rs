@@ -2,6 +2,7 @@
 
 pub(crate) mod chat;
 pub(crate) mod clients;
+pub(crate) mod facts;
 pub(crate) mod interleavings;
 pub(crate) mod links;
 pub(crate) mod raft;

@@ -4,10 +4,9 @@ use serde_json::Value;
 use tester::{
     MILLISECOND_NS, SECOND_NS,
     explain::format_body,
-    foul,
     message::Message,
-    scenes::{Foul, Moment, Rule},
-    translate,
+    rulebook::{Moment, Rule, RuleViolation},
+    translate, violation,
     workloads::replies::integer,
 };
 
@@ -35,8 +34,8 @@ pub(crate) fn answers(reply: &Message, src: &str, body: &Value) -> bool {
 /// A request that the node has received.
 #[derive(Clone, Debug)]
 pub(crate) struct Request {
-    /// It grows with each request.
-    pub(crate) id: u64,
+    /// The event in which it has arrived. It grows with each request.
+    pub(crate) id: usize,
     pub(crate) src: String,
     pub(crate) body: Value,
     pub(crate) arrived_ns: u64,
@@ -58,24 +57,34 @@ impl Request {
     }
 
     /// Puts the request and its reply in front of the reason why that reply is wrong.
-    pub(crate) fn blame(&self, at: &Moment, reply: &Value, foul: Foul) -> Foul {
+    pub(crate) fn blame(
+        &self,
+        at: &Moment,
+        reply: &Value,
+        violation: RuleViolation,
+    ) -> RuleViolation {
         let (src, request, reply) = (&self.src, format_body(&self.body), format_body(reply));
-        let Foul { rule, sentence } = foul;
+        let sentence = &violation.sentence;
         let sentence = translate!(
             at.language,
             "{src} had sent {request}, and you answered {reply}. {sentence}",
             "{src} avait envoyé {request}, et vous avez répondu {reply}. {sentence}"
         );
-        Foul { rule, sentence }
+        RuleViolation { sentence, ..violation }.citing([self.id])
     }
 
     /// Demands that the reply reports a success.
-    pub(crate) fn expect_ok(&self, at: &Moment, reply: &Value, rule: Rule) -> Result<(), Foul> {
+    pub(crate) fn expect_ok(
+        &self,
+        at: &Moment,
+        reply: &Value,
+        rule: Rule,
+    ) -> Result<(), RuleViolation> {
         let kind = self.kind();
         if reply["type"].as_str().and_then(|found| found.strip_suffix("_ok")) == Some(kind) {
             return Ok(());
         }
-        Err(foul!(
+        Err(violation!(
             at,
             rule,
             "The reply must have the type \"{kind}_ok\".",
@@ -90,10 +99,10 @@ impl Request {
         (reply, name): (&'a Value, &str),
         rule: Rule,
         parse: impl FnOnce(&'a Value) -> Option<T>,
-    ) -> Result<T, Foul> {
+    ) -> Result<T, RuleViolation> {
         self.expect_ok(at, reply, rule)?;
         reply.get(name).and_then(parse).ok_or_else(|| {
-            foul!(
+            violation!(
                 at,
                 rule,
                 "Its field `{name}` is missing, or is not what the lab's page describes.",
@@ -108,14 +117,12 @@ impl Request {
 pub(crate) struct Requests {
     /// The oldest is first.
     pub(crate) open: Vec<Request>,
-    count: u64,
 }
 
 impl Requests {
     pub(crate) fn receive(&mut self, at: &Moment, message: &Message) -> &Request {
-        self.count += 1;
         let (src, body) = (message.src.clone(), message.body.clone());
-        self.open.push(Request { id: self.count, src, body, arrived_ns: at.now_ns });
+        self.open.push(Request { id: at.event, src, body, arrived_ns: at.now_ns });
         &self.open[self.open.len() - 1]
     }
 
@@ -135,18 +142,19 @@ impl Requests {
         at: &Moment,
         rule: Rule,
         is_due: impl Fn(&Request) -> bool,
-    ) -> Result<(), Foul> {
-        let is_old = |request: &&Request| at.is_scene && at.now_ns > request.arrived_ns + SECOND_NS;
+    ) -> Result<(), RuleViolation> {
+        let is_old =
+            |request: &&Request| at.is_scene() && at.now_ns > request.arrived_ns + SECOND_NS;
         let Some(late) = self.open.iter().take_while(is_old).find(|it| is_due(it)) else {
             return Ok(());
         };
         let (src, request, msg_id) = (&late.src, format_body(&late.body), &late.body["msg_id"]);
-        Err(foul!(
+        Err(violation!(
             at,
             rule,
             "{src} had sent {request} with the `msg_id` {msg_id}, and got no reply within a second.",
             "{src} avait envoyé {request} avec le `msg_id` {msg_id}, et n'a reçu aucune réponse en une seconde."
-        ))
+        ).citing([late.id]))
     }
 }
 
@@ -168,10 +176,15 @@ impl Restart {
         self.ns.is_some_and(|ns| ns >= earlier_ns)
     }
 
-    /// Adds the probable cause to a foul, if the power has failed since the promise that it breaks.
-    pub(crate) fn explain(self, at: &Moment, promised_ns: u64, mut foul: Foul) -> Foul {
+    /// Adds the probable cause to a violation, if the power has failed since the promise that it breaks.
+    pub(crate) fn explain(
+        self,
+        at: &Moment,
+        promised_ns: u64,
+        mut violation: RuleViolation,
+    ) -> RuleViolation {
         if self.follows(promised_ns) {
-            foul.sentence += at.language.choose(if self.lost_records == 0 {
+            violation.sentence += at.language.choose(if self.lost_records == 0 {
                 [
                     " The last power cut erased no record, so this was not on your disk, or was not loaded correctly.",
                     " La dernière coupure n'a rien effacé : cela n'était donc pas sur le disque, ou a été mal \
@@ -184,6 +197,6 @@ impl Restart {
                 ]
             });
         }
-        foul
+        violation
     }
 }

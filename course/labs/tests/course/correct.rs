@@ -1,4 +1,4 @@
-//! Whole correct programs that are not today's solutions: the short ones, those in a lab's folder `shapes`, and those
+//! Whole correct programs that are not today's solutions: the short ones, those in a lab's folder `alternatives`, and those
 //! of a release.
 
 use std::fs;
@@ -17,7 +17,9 @@ pub(crate) fn assert_other_programs_pass(name: &str) {
         let text = lab.program(code_language, Version::ShortSolution, Language::English).unwrap();
         assert_passes(lab, code_language, &text, "the short solution");
     }
-    for file in folder_listing::read_dir(root().join(name).join("shapes")).into_iter().flatten() {
+    for file in
+        folder_listing::read_dir(root().join(name).join("alternatives")).into_iter().flatten()
+    {
         let path = file.unwrap().path();
         let is_its = |language: &CodeLanguage| {
             path.extension().is_some_and(|extension| extension == language.extension())

@@ -24,13 +24,13 @@ macro_rules! lab_tests {
 
             #[test]
             #[ignore = "takes long: `cargo xtask ci --only real` runs it"]
-            fn mistakes_are_explained_and_other_shapes_pass() {
-                super::assert_mistakes_are_explained_and_other_shapes_pass($name);
+            fn mistakes_are_explained_and_alternatives_pass() {
+                super::assert_mistakes_are_explained_and_alternatives_pass($name);
             }
 
             #[test]
             #[ignore = "needs Node: `cargo xtask ci --only real` runs it"]
-            fn programs_of_other_shapes_pass() {
+            fn whole_alternatives_pass() {
                 crate::correct::assert_other_programs_pass($name);
             }
 
@@ -88,7 +88,7 @@ fn assert_only_the_solution_passes(name: &str, code_language: CodeLanguage) {
     );
 }
 
-fn assert_mistakes_are_explained_and_other_shapes_pass(name: &str) {
+fn assert_mistakes_are_explained_and_alternatives_pass(name: &str) {
     let (lab, mut catching, mut unexplained) = (judge::lab(name), Vec::new(), Vec::new());
     for mistake in judge::mistakes(name) {
         let what = &mistake.patch.name;
@@ -99,14 +99,14 @@ fn assert_mistakes_are_explained_and_other_shapes_pass(name: &str) {
         catching.extend(failure.place.scene());
     }
     crate::raft::assert_each_scene_is_the_first_to_catch_a_mistake(name, &catching);
-    let shapes = lab.shapes(&judge::folder(name)).unwrap();
-    for shape in shapes.into_iter().chain(crate::raft::shapes(name)) {
+    let alternatives = lab.alternatives(&judge::folder(name)).unwrap();
+    for alternative in alternatives.into_iter().chain(crate::raft::alternatives(name)) {
         judge::assert_alternative_passes(
             lab,
             CodeLanguage::Python,
-            &shape.program,
+            &alternative.program,
             &[],
-            &shape.name,
+            &alternative.name,
         );
     }
     assert!(

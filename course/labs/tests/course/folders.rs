@@ -37,7 +37,7 @@ fn each_lab_has_both_pages_both_solutions_hints_and_edits_that_fit() {
             assert_ne!(hint.english, hint.french, "each hint of {name} needs `en` and `fr`");
         }
         assert!(!lab.mistakes(&folder).unwrap().is_empty(), "add {name}/mistakes.toml");
-        lab.shapes(&folder).unwrap();
+        lab.alternatives(&folder).unwrap();
     }
 }
 

@@ -7,8 +7,8 @@ use std::{
 };
 
 use archipel_labs::{
-    CodeLanguage, Failure, Grade, Lab, LabFolder, Mistake, Plan, SCENE_SEED, SUITES, Step, Verdict,
-    Version,
+    CodeLanguage, Failure, Grade, Lab, LabFolder, Mistake, Plan, SCENE_SEED, Step, Verdict,
+    Version, rulebook_of,
 };
 use harness::Folder;
 use runner::{Lockstep, Program};
@@ -180,8 +180,8 @@ pub(crate) fn assert_passes_a_sample(
     text: &str,
     what: &str,
 ) {
-    let own = SUITES.iter().flat_map(|suite| suite.groups).filter(|group| group.lab == lab.name);
-    let names = own.flat_map(|group| group.scenes).map(|scene| scene.name).chain(["random-2"]);
+    let own = rulebook_of(&lab.name).into_iter().flat_map(|rulebook| rulebook.scenes);
+    let names = own.map(|scene| scene.name).chain(["random-2"]);
     let scenes = names.filter_map(|name| lab.scene_named(name)).collect();
     let plan = Plan { scenes, ..Plan::whole(lab, Language::English).with_seeds(1) };
     assert_plan_passes(plan, code_language, text, &[], what);

@@ -1,7 +1,7 @@
 //! A lab that is read from a folder is judged by the models of the labs that it builds on.
 
 use archipel_labs::{CodeLanguage, Lab, LabFolder, Plan, Verdict, labs};
-use tester::{language::Language, scenes::Rulebook};
+use tester::{language::Language, rulebook::Rulebook};
 
 use crate::judge;
 
@@ -48,7 +48,7 @@ fn a_model_judges_what_a_teachers_lab_shares_with_its_own() {
         ("variant-of = 'pay-once'; scenes = ['pay-once']", ["pay-once"; 3]),
         ("variant-of = 'pay-once'; scenes = 'pay-once/lost-reply'", ["pay-once", "", "pay-once"]),
         ("variant-of = 'pay-once'; scenes = []", ["", "", "pay-once"]),
-        ("variant-of = 'pay-once'; model = false", ["-", "", "-"]),
+        ("variant-of = 'pay-once'; model = false", ["pay-once", "", "-"]),
         ("variant-of = 'raft-log'; scenes = 'raft-vote'", ["raft-log", "", "raft-log"]),
         ("variant-of = 'raft-log'; scenes = 'raft-log'; all-runs.node-count = 7", ["raft-log"; 3]),
         ("variant-of = 'raft-log'; all-runs.node-count = 1", ["raft-log", "raft-log", "-"]),

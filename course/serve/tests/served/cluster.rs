@@ -116,7 +116,8 @@ fn a_peer_that_breaks_a_rule_is_named_and_its_state_is_shown() {
             && status["breaches"].is_array();
         is_complete.then_some(status)
     });
-    let text = status["breaches"][0]["text"].as_str().unwrap();
+    assert_eq!(status["violations"], status["breaches"]);
+    let text = status["violations"][0]["text"].as_str().unwrap();
     assert!(
         text.starts_with("n1 breaks the rule `format`") && text.contains("`granted`"),
         "{text}"

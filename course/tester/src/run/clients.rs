@@ -10,7 +10,7 @@ use crate::{
     MILLISECOND_NS, SECOND_NS,
     history::{Moment, Operation, Outcome},
     message::Message,
-    options::REQUESTS_PER_CONTEST,
+    options::REQUESTS_PER_RACE,
     report::RequestOrigin,
     trace::{Event, Party},
 };
@@ -90,13 +90,13 @@ impl Clients {
 impl Run {
     pub(super) fn plan_first_request(&mut self) {
         self.clients.began_ns = self.now_ns;
-        self.clients.next = (self.options.contests * REQUESTS_PER_CONTEST, self.now_ns);
+        self.clients.next = (self.options.races * REQUESTS_PER_RACE, self.now_ns);
         if self.options.rate > 0.0 {
             self.plan_request();
         }
     }
 
-    /// Begins a request of a contest, if a client of that node is free.
+    /// Begins a request of a race, if a client of that node is free.
     pub(super) fn begin_request_at(&mut self, node: usize, number: u64, rng: Rng) {
         let clients = &self.clients.clients;
         let mut own = (node..clients.len()).step_by(self.nodes.len());
@@ -258,6 +258,7 @@ impl Run {
     }
 
     pub(super) fn begin_final_phase(&mut self) {
+        self.referee.begin_final_phase();
         self.phase = Phase::FinalRequests { until_ns: self.now_ns + FINAL_PHASE_NS };
         for client in 0..self.clients.clients.len() {
             self.clients.clients[client].is_finishing = true;

@@ -7,14 +7,14 @@ use kernel::checksum::crc32c;
 use super::{Phase, Run};
 use crate::{
     MILLISECOND_NS, SECOND_NS,
-    options::{Options, REQUESTS_PER_CONTEST},
+    options::{Options, REQUESTS_PER_RACE},
     trace::Party,
     translate,
 };
 
 const NODES_MAX: usize = 100;
 const CLIENTS_MAX: usize = 10_000;
-const CONTESTS_MAX: u64 = 10_000;
+const RACES_MAX: u64 = 10_000;
 const REQUESTS_MAX: f64 = 1e6;
 const TIME_NS_MAX: u64 = 3_600 * SECOND_NS;
 const IN_FLIGHT_MAX: usize = 100_000;
@@ -41,10 +41,10 @@ pub(super) fn check_options(options: &Options) -> Result<(), String> {
         (1..=CLIENTS_MAX).contains(&options.concurrency),
         "--concurrency must be between 1 and 10,000.",
     )?;
-    require(options.contests <= CONTESTS_MAX, "--contests must be at most 10,000.")?;
+    require(options.races <= RACES_MAX, "--races must be at most 10,000.")?;
     require(
-        options.contests == 0 || !options.nemeses.is_empty(),
-        "--contests needs --nemesis, which says what may go wrong in them, such as reorder and loss.",
+        options.races == 0 || !options.nemeses.is_empty(),
+        "--races needs --nemesis, which says what may go wrong in them, such as reorder and loss.",
     )?;
     require(
         options.rate == 0.0 || (0.001..=REQUESTS_MAX).contains(&options.rate),
@@ -66,8 +66,8 @@ pub(super) fn check_options(options: &Options) -> Result<(), String> {
 }
 
 fn requests(options: &Options) -> f64 {
-    let of_contests = options.contests.saturating_mul(REQUESTS_PER_CONTEST) as f64;
-    options.rate * options.time_limit_ns as f64 / SECOND_NS as f64 + of_contests
+    let of_races = options.races.saturating_mul(REQUESTS_PER_RACE) as f64;
+    options.rate * options.time_limit_ns as f64 / SECOND_NS as f64 + of_races
 }
 
 /// What a run has used.

@@ -9,12 +9,13 @@
 //! in real time, where it waits for it.
 
 mod clients;
-mod contest;
 mod delivery;
+mod judging;
 mod limits;
 mod nemesis;
 mod network;
 mod node;
+mod race;
 mod scheduler;
 #[cfg(test)]
 mod tests;
@@ -33,6 +34,7 @@ use crate::{
     message::{Message, node_name},
     options::{Options, Selection},
     report::{Failure, Report},
+    rulebook::Referee,
     services::Services,
     trace::{Event, Trace},
     turn::{Command, Misbehaviour, Nodes, Output},
@@ -67,8 +69,9 @@ pub struct Run {
     server_messages: u64,
     trace: Trace,
     misbehaviour: Option<Misbehaviour>,
-    /// The first message that the model of a node has rejected.
-    foul: Option<Violation>,
+    referee: Referee,
+    /// The messages that the referee has been shown. A violation cites their indexes.
+    judged: Vec<judging::JudgedMessage>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -131,6 +134,7 @@ impl Run {
     pub fn new(options: &Options, seed: u64) -> Result<Self, String> {
         limits::check_options(options)?;
         let mut rng = Rng::new(seed);
+        let names: Vec<String> = (0..options.node_count).map(node_name).collect();
         let mut run = Self {
             options: options.clone(),
             seed,
@@ -139,7 +143,6 @@ impl Run {
             events: BTreeMap::new(),
             planned_count: 0,
             commands: VecDeque::new(),
-            names: (0..options.node_count).map(node_name).collect(),
             clients: Clients::new(options.concurrency, rng.fork()),
             workload: workloads::create(options)?,
             network: Network::new(options, rng.next()),
@@ -152,7 +155,9 @@ impl Run {
             server_messages: 0,
             trace: Trace::default(),
             misbehaviour: None,
-            foul: None,
+            referee: judging::new_referee(options, &names),
+            judged: Vec::new(),
+            names,
         };
         options
             .actions
@@ -259,8 +264,10 @@ impl Run {
             return (Some(Failure::Misbehaviour(misbehaviour.clone())), Verdict::default());
         }
         let mut verdict = self.workload.check(&self.clients.history, self.server_messages);
-        verdict.violation = verdict.violation.or_else(|| self.foul.clone());
-        verdict.undecided.take_if(|_| self.foul.is_some());
+        // A message that breaks a rule is the cause of whatever the clients have seen.
+        if let Some(violation) = self.broken_rule() {
+            (verdict.violation, verdict.undecided) = (Some(violation), None);
+        }
         let wants_faults =
             !self.options.nemeses.is_empty() && self.options.faults == Selection::All;
         if wants_faults
@@ -274,7 +281,7 @@ impl Run {
 
     /// True if the messages of the nodes so far show this violation, without any request of a client.
     pub(crate) fn has_observed(&self, violation: &Violation) -> bool {
-        let mut found = self.workload.check(&[], 0).violation.into_iter().chain(self.foul.clone());
+        let mut found = self.workload.check(&[], 0).violation.into_iter().chain(self.broken_rule());
         found.any(|found| found.summary == violation.summary)
     }
 
@@ -319,17 +326,17 @@ impl Run {
         self.phase = Phase::Requests;
         self.plan(self.now_ns + self.options.time_limit_ns, Planned::TimeLimit);
         self.plan_faults();
-        self.plan_contests();
+        self.plan_races();
         self.plan_first_request();
     }
 
     fn reach_time_limit(&mut self) {
-        // A run that has only contests ends with the last one.
+        // A run that has only races ends with the last one.
         if self.phase != Phase::Requests {
             return;
         }
         self.phase = Phase::Draining;
-        self.end_contests();
+        self.end_races();
         self.end_all_faults();
         self.end_phase_if_idle();
     }

@@ -107,7 +107,7 @@ impl Network {
     }
 
     pub(crate) fn begin(&mut self, number: u64, fault: Fault) {
-        self.faults.retain(|_, other| !(fault.is_of_contest() && other.is_of_contest()));
+        self.faults.retain(|_, other| !(fault.is_of_race() && other.is_of_race()));
         self.actions
             .retain(|(from, to), action| *action != LinkAction::Heal || !fault.cuts(*from, *to));
         self.faults.insert(number, fault);

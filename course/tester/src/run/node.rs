@@ -15,7 +15,6 @@ use crate::{
     MILLISECOND_NS, SECOND_NS,
     disk::Disk,
     message::{Message, abbreviate, init_body},
-    scenes::Referee,
     trace::{Event, Fate, Party},
     translate,
     turn::{Clock, Command, Misbehaviour, Output},
@@ -64,7 +63,6 @@ pub(super) struct Node {
     log_end: VecDeque<String>,
     /// True once it has been ready, or has been killed.
     has_started: bool,
-    referee: Option<Referee>,
 }
 
 impl Node {
@@ -83,7 +81,6 @@ impl Node {
             last_message: None,
             log_end: VecDeque::new(),
             has_started: false,
-            referee: None,
         }
     }
 
@@ -124,17 +121,11 @@ impl Run {
         }
         node.state = NodeState::Initializing;
         node.incarnation += 1;
-        if let Some(referee) = &mut node.referee {
-            referee.restart(self.now_ns, &node.disk);
-        } else if !self.options.is_real_time {
-            let (rulebook, language) = (self.options.rulebook, self.options.language);
-            node.referee =
-                Referee::new(rulebook, (&self.names, index), self.now_ns, false, language);
-        }
         let seed = node.rng.next();
         let delay_ns = index as u64 * START_GAP_NS + seed % (START_GAP_NS / 2);
         let clock =
             Clock { monotonic_ns: now.monotonic_ns + delay_ns, wall_ns: now.wall_ns + delay_ns };
+        self.judge_start(index);
         self.commands.push_back(Command::Start { node: index, seed, clock });
         self.trace.add_step(self.now_ns, Event::Start(index));
         self.send_setup(index, init_body(&self.names[index], &self.names), delay_ns);
@@ -302,10 +293,8 @@ impl Run {
             self.finish_message(input, Fate::Delivered(self.now_ns));
             self.trace.add_step(self.now_ns, Event::Turn(node, Some(input.number)));
         }
+        self.judge_input(node, input.as_ref());
         let (clock, message) = (self.clock(node), input.map(|input| input.message));
-        self.consult(node, |referee, now_ns, disk| {
-            referee.begin_turn(now_ns, disk, message.as_ref());
-        });
         self.commands.push_back(Command::Turn { node, clock, message });
         self.count_turn(node);
     }
@@ -316,10 +305,8 @@ impl Run {
             output.wake_ns.map(|wake_ns| wake_ns.max(self.now_ns + TIMER_NS_MIN)),
         );
         let wake_ns = output.wake_ns;
-        let end_turn =
-            |referee: &mut Referee, now_ns, disk: &Disk| referee.end_turn(now_ns, disk, wake_ns);
         if output.messages.is_empty() && output.log.is_empty() && output.shown.is_none() {
-            return self.consult(index, end_turn);
+            return self.judge_end_of_turn(index, wake_ns);
         }
         // In real time, other steps can come between a message and what its receiver writes.
         let cause = self.nodes[index].input;
@@ -335,22 +322,13 @@ impl Run {
         let tells_others = output.messages.iter().any(|message| message.dest != crate::disk::NAME);
         for message in output.messages {
             self.workload.observe(index, self.now_ns, &message);
-            self.consult(index, |referee, now_ns, disk| referee.send(now_ns, disk, &message));
+            self.judge_output(index, &message);
             self.send_from_node(index, message, cause);
         }
-        self.consult(index, end_turn);
+        self.judge_end_of_turn(index, wake_ns);
         if tells_others && self.nodes[index].disk.unflushed() > 0 {
             self.trigger_kill(index);
-            self.note_hasty_message(index);
-        }
-    }
-
-    /// Shows a part of a turn to the model of a node.
-    fn consult(&mut self, index: usize, show: impl FnOnce(&mut Referee, u64, &Disk)) {
-        let Node { referee, disk, .. } = &mut self.nodes[index];
-        if let Some(referee) = referee.as_mut().filter(|_| self.foul.is_none()) {
-            show(referee, self.now_ns, disk);
-            self.foul = referee.violation();
+            self.note_message_before_flush(index);
         }
     }
 

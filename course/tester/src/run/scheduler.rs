@@ -1,8 +1,8 @@
-//! [`Scheduler`]: carries out the contests of a run, one after the other and in the same processes.
+//! [`Scheduler`]: carries out the races of a run, one after the other and in the same processes.
 //!
 //! ```text
 //!   Moving ── the node is interrupted, answers, or takes too long ──▶ Holding ── perhaps a power cut ──▶ Moving
-//!   Holding ── the contest is over ──▶ Calm ── its requests have ended ──▶ Moving, in the next contest
+//!   Holding ── the race is over ──▶ Calm ── its requests have ended ──▶ Moving, in the next race
 //! ```
 //! It reads only the `type` of a message and whether that is a reply, so it suits any protocol. It does only what the
 //! nemeses of the run allow: `reorder` holds a message back, `loss`, `partition` and `one-way` lose it, `duplicate`
@@ -12,25 +12,25 @@ use std::{collections::BTreeSet, iter, mem};
 
 use super::{
     Planned, Run,
-    contest::{Backlog, Contest, Move},
     delivery::InFlight,
+    race::{Backlog, Move, Race},
 };
 use crate::{
     MILLISECOND_NS,
     fault::Fault,
     history::Outcome,
     message::Message,
-    options::{Nemesis, Options, REQUESTS_PER_CONTEST},
+    options::{Nemesis, Options, REQUESTS_PER_RACE},
     trace::{Event, Fate, Party},
 };
 
-/// How long a move or the calm after a contest may last, beside the latencies. It allows for a few retries.
+/// How long a move or the calm after a race may last, beside the latencies. It allows for a few retries.
 const WAIT_NS_MAX: u64 = 1_500 * MILLISECOND_NS;
 /// A time in which most programs repeat a message.
 const RETRY_NS: u64 = 550 * MILLISECOND_NS;
 const POLL_NS: u64 = 50 * MILLISECOND_NS;
-/// The turns for each node and contest after which a run that has only contests ends. A program that polls gets fewer
-/// contests instead of a long check.
+/// The turns for each node and race after which a run that has only races ends. A program that polls gets fewer
+/// races instead of a long check.
 const TURNS_MAX: u64 = 100;
 /// How far the causes of a message are followed.
 const CAUSES_MAX: usize = 32;
@@ -38,13 +38,13 @@ const CAUSES_MAX: usize = 32;
 #[derive(Debug, Default)]
 pub(super) struct Scheduler {
     seed: u64,
-    /// The numbers of the contests that have begun.
+    /// The numbers of the races that have begun.
     pub(super) begun: Vec<u64>,
-    contest: Option<Contest>,
+    race: Option<Race>,
     state: State,
     /// The messages that are held back, the oldest first.
     held: Vec<InFlight>,
-    /// Messages of earlier contests that arrive only when the last one is over.
+    /// Messages of earlier races that arrive only when the last one is over.
     stragglers: Vec<InFlight>,
     /// What the trace says about the network.
     fault: Option<Fault>,
@@ -54,7 +54,7 @@ pub(super) struct Scheduler {
 
 #[derive(Debug, Default)]
 enum State {
-    /// Before the first contest and after the last one.
+    /// Before the first race and after the last one.
     #[default]
     Idle,
     Moving {
@@ -89,12 +89,12 @@ impl Scheduler {
         matches!(self.state, State::Moving { .. } | State::Holding { .. })
     }
 
-    fn contest(&mut self) -> &mut Contest {
-        self.contest.as_mut().expect("only an idle scheduler has no contest")
+    fn race(&mut self) -> &mut Race {
+        self.race.as_mut().expect("only an idle scheduler has no race")
     }
 
     fn current(&mut self) -> &mut Move {
-        self.contest().moves.last_mut().expect("a contest begins with a move")
+        self.race().moves.last_mut().expect("a race begins with a move")
     }
 }
 
@@ -104,8 +104,8 @@ fn may_lose(options: &Options) -> bool {
 }
 
 impl Run {
-    pub(super) fn plan_contests(&mut self) {
-        if self.options.contests > 0 {
+    pub(super) fn plan_races(&mut self) {
+        if self.options.races > 0 {
             self.wake_scheduler(MILLISECOND_NS);
         }
     }
@@ -115,7 +115,7 @@ impl Run {
             (Cue::Timer, State::Moving { .. }) => self.end_move(false),
             (Cue::Timer, State::Holding { .. }) => {
                 if self.take_crash() {
-                    let victim = self.scheduler.contest().draw_victim();
+                    let victim = self.scheduler.race().draw_victim();
                     self.restart_node(victim);
                 }
                 self.begin_move();
@@ -123,7 +123,7 @@ impl Run {
             (Cue::Timer, State::Calm { until_ns }) if self.now_ns < *until_ns && self.is_busy() => {
                 self.wake_scheduler(POLL_NS);
             }
-            (Cue::Timer, _) => self.begin_contest(),
+            (Cue::Timer, _) => self.begin_race(),
             (_, State::Idle) => {}
             (Cue::Tell(fault), _) => self.tell_network(Some(fault)),
             (Cue::Crash(node), _) => self.restart_node(node),
@@ -142,39 +142,38 @@ impl Run {
         WAIT_NS_MAX + 10 * self.options.latency_ns
     }
 
-    /// True if a request of the current contest is open.
+    /// True if a request of the current race is open.
     fn is_busy(&self) -> bool {
-        self.clients.open_operations().any(|operation| self.is_of_contest(operation))
+        self.clients.open_operations().any(|operation| self.is_of_race(operation))
     }
 
-    fn is_of_contest(&self, operation: usize) -> bool {
-        let contest = self.clients.origins[operation].number.map(|it| it / REQUESTS_PER_CONTEST);
-        self.scheduler.contest.as_ref().is_some_and(|current| contest == Some(current.number))
+    fn is_of_race(&self, operation: usize) -> bool {
+        let race = self.clients.origins[operation].number.map(|it| it / REQUESTS_PER_RACE);
+        self.scheduler.race.as_ref().is_some_and(|current| race == Some(current.number))
     }
 
-    fn begin_contest(&mut self) {
-        let Options { contests, node_count, rate, .. } = self.options;
+    fn begin_race(&mut self) {
+        let Options { races, node_count, rate, .. } = self.options;
         let first = self.scheduler.begun.last().map_or(0, |last| last + 1);
         let is_affordable =
-            rate > 0.0 || self.usage.turns() < TURNS_MAX * contests * node_count as u64;
-        let next = (first..contests).find(|number| self.options.faults.contains(*number));
+            rate > 0.0 || self.usage.turns() < TURNS_MAX * races * node_count as u64;
+        let next = (first..races).find(|number| self.options.faults.contains(*number));
         let Some(number) = next.filter(|_| is_affordable && !self.workload.has_failed()) else {
-            return if rate > 0.0 { self.end_contests() } else { self.reach_time_limit() };
+            return if rate > 0.0 { self.end_races() } else { self.reach_time_limit() };
         };
         let may_crash = self.options.nemeses.contains(&Nemesis::Kill);
-        let mut contest =
-            Contest::new((number, contests), self.scheduler.seed, node_count, may_crash);
-        self.network.reseed(contest.rng.next());
+        let mut race = Race::new((number, races), self.scheduler.seed, node_count, may_crash);
+        self.network.reseed(race.rng.next());
         self.scheduler.begun.push(number);
-        self.scheduler.contest = Some(contest);
+        self.scheduler.race = Some(race);
         self.begin_move();
     }
 
     fn begin_move(&mut self) {
-        let contest = self.scheduler.contest();
-        let request = contest.number * REQUESTS_PER_CONTEST + contest.moves.len() as u64;
-        let Some(next) = contest.add_move().cloned() else { return self.begin_calm() };
-        let rng = contest.rng.fork();
+        let race = self.scheduler.race();
+        let request = race.number * REQUESTS_PER_RACE + race.moves.len() as u64;
+        let Some(next) = race.add_move().cloned() else { return self.begin_calm() };
+        let rng = race.rng.fork();
         self.scheduler.state = State::Moving { kinds: Vec::new(), has_traffic: false };
         self.tell_network(Some(Fault::Group(next.group.clone())));
         self.release_backlog(&next);
@@ -188,7 +187,7 @@ impl Run {
             held.into_iter().partition(|in_flight| self.is_within(next, in_flight));
         self.scheduler.held = rest;
         if next.backlog == Backlog::Shuffled {
-            let rng = &mut self.scheduler.contest().rng;
+            let rng = &mut self.scheduler.race().rng;
             backlog.sort_by_cached_key(|_| rng.next());
             self.scheduler.held.extend(backlog.split_off(backlog.len().div_ceil(2)));
         }
@@ -245,7 +244,7 @@ impl Run {
             self.count_kind(message.kind());
         }
         let may_copy = self.options.nemeses.contains(&Nemesis::Duplicate);
-        let rng = &mut self.scheduler.contest().rng;
+        let rng = &mut self.scheduler.race().rng;
         let copy = (may_copy && rng.ratio(1, 10)).then(|| (message.clone(), rng.ratio(1, 2)));
         let in_flight = self.launch(link, message, cause);
         let is_open = match self.scheduler.state {
@@ -320,12 +319,12 @@ impl Run {
     /// Notes that an operation has ended.
     pub(super) fn note_response(&mut self, index: usize) {
         let operation = &self.clients.history[index];
-        if !self.is_of_contest(index) || operation.outcome == Outcome::Timeout {
+        if !self.is_of_race(index) || operation.outcome == Outcome::Timeout {
             return;
         }
         let node = operation.node;
         if matches!(operation.outcome, Outcome::Reply(_)) {
-            self.scheduler.contest().answered.insert(node);
+            self.scheduler.race().answered.insert(node);
         }
         let is_of_mover = node == self.scheduler.current().node;
         match self.scheduler.state {
@@ -337,17 +336,17 @@ impl Run {
     }
 
     /// A node has sent something before its flush. A power cut that is planned for this move comes at once.
-    pub(super) fn note_hasty_message(&mut self, node: usize) {
+    pub(super) fn note_message_before_flush(&mut self, node: usize) {
         if self.scheduler.is_in_charge() && self.take_crash() {
             self.plan(self.now_ns, Planned::Scheduler(Cue::Crash(node)));
         }
     }
 
-    /// True if the power cut of this contest is due in the current move. It happens once.
+    /// True if the power cut of this race is due in the current move. It happens once.
     fn take_crash(&mut self) -> bool {
-        let contest = self.scheduler.contest();
-        let count = contest.moves.len();
-        contest.crash_in.take_if(|index| *index + 1 == count).is_some()
+        let race = self.scheduler.race();
+        let count = race.moves.len();
+        race.crash_in.take_if(|index| *index + 1 == count).is_some()
     }
 
     fn restart_node(&mut self, node: usize) {
@@ -364,7 +363,7 @@ impl Run {
         self.scheduler.state = State::Calm { until_ns: self.now_ns + self.wait_ns_max() };
         self.tell_network(None);
         for in_flight in mem::take(&mut self.scheduler.held) {
-            match self.scheduler.contest().rng.below(32) {
+            match self.scheduler.race().rng.below(32) {
                 0 => self.scheduler.stragglers.push(in_flight),
                 ticket => self.release(in_flight, ticket == 1),
             }
@@ -373,10 +372,10 @@ impl Run {
     }
 
     /// Leaves the network alone from now on. All messages that are still held back arrive.
-    pub(super) fn end_contests(&mut self) {
+    pub(super) fn end_races(&mut self) {
         self.tell_network(None);
         let scheduler = &mut self.scheduler;
-        (scheduler.state, scheduler.contest) = (State::Idle, None);
+        (scheduler.state, scheduler.race) = (State::Idle, None);
         if let Some(key) = scheduler.timer.take() {
             self.events.remove(&key);
         }

@@ -288,14 +288,14 @@ fn shrinking_counts_its_attempts_and_its_part_repeats_the_run_without_another_se
     }
 }
 
-fn contests(nemeses: &[Nemesis]) -> Options {
-    Options { contests: 12, rate: 0.0, time_limit_ns: 100 * SECOND_NS, ..options(nemeses) }
+fn races(nemeses: &[Nemesis]) -> Options {
+    Options { races: 12, rate: 0.0, time_limit_ns: 100 * SECOND_NS, ..options(nemeses) }
 }
 
 #[test]
-fn contests_do_only_what_their_nemeses_allow_and_a_correct_program_survives_them() {
+fn races_do_only_what_their_nemeses_allow_and_a_correct_program_survives_them() {
     for nemesis in [Nemesis::Loss, Nemesis::Reorder, Nemesis::Duplicate, Nemesis::Kill] {
-        let report = run(Style::Correct, &contests(&[nemesis]), 1);
+        let report = run(Style::Correct, &races(&[nemesis]), 1);
         assert_eq!((rule(&report), report.fault_numbers.len()), (None, 12), "{nemesis:?}");
         assert_eq!(report.hash, run(Style::Correct, &report.options, 1).hash);
         let messages = || report.trace.messages.iter().filter(|sent| &*sent.kind == "gossip");
@@ -315,8 +315,8 @@ fn contests_do_only_what_their_nemeses_allow_and_a_correct_program_survives_them
 }
 
 #[test]
-fn a_failure_in_a_contest_shrinks_to_that_contest() {
-    let failed = run(Style::NoRetries, &contests(&[Nemesis::Loss]), 1);
+fn a_failure_in_a_race_shrinks_to_that_race() {
+    let failed = run(Style::NoRetries, &races(&[Nemesis::Loss]), 1);
     let shrunk = shrink(failed, |options| Some(run(Style::NoRetries, options, 1)));
     assert_eq!((rule(&shrunk), shrunk.fault_numbers.len()), (Some("lost-value"), 1));
     assert!(shrunk.explain().contains("Only messages between"), "{}", shrunk.explain());
@@ -358,8 +358,8 @@ fn options_beyond_the_limits_are_refused() {
         (Options { concurrency: usize::MAX, ..valid.clone() }, "--concurrency"),
         (Options { rate: f64::NAN, ..valid.clone() }, "--rate"),
         (Options { rate: -1.0, ..valid.clone() }, "--rate"),
-        (Options { contests: 1, ..valid.clone() }, "--contests needs --nemesis"),
-        (Options { contests: u64::MAX, ..valid.clone() }, "--contests must be at most"),
+        (Options { races: 1, ..valid.clone() }, "--races needs --nemesis"),
+        (Options { races: u64::MAX, ..valid.clone() }, "--races must be at most"),
         (Options { rate: 1e6, ..valid.clone() }, "a million requests"),
         (
             Options { actions: vec!["1:kill:n3".parse().unwrap()], ..valid },

@@ -1,4 +1,4 @@
-//! Clues to a failure that its script does not know: warnings, a misspelt message, a distant timer, and the log.
+//! Clues to a failure that its script does not know: warnings, a stray or misspelt message, a distant timer, and the log.
 
 use std::collections::BTreeSet;
 
@@ -7,9 +7,11 @@ use crate::{
     SECOND_NS, advice,
     explain::{format_body, quote_line},
     language::Language,
-    message::Message,
+    message::{Message, abbreviate},
+    rulebook::{FIRST_CLIENT, Rule},
     run::LOG_END_LINES,
     translate,
+    workloads::shared_rules::REPLY,
 };
 
 /// No scene waits this long for a message that a timer sends.
@@ -29,8 +31,11 @@ pub(super) struct Ending<'a> {
 
 impl Ending<'_> {
     /// A paragraph for each clue.
-    pub(super) fn clues(&self) -> Vec<String> {
+    pub(super) fn clues(&self, rule: Rule) -> Vec<String> {
         let mut clues = advice::explain_warnings(self.log(), self.language);
+        if clues.is_empty() && rule == REPLY {
+            clues.extend(self.stray_reply());
+        }
         if self.has_timed_out && clues.is_empty() {
             clues.extend(self.other_message().into_iter().chain(self.distant_timer()));
         }
@@ -67,6 +72,47 @@ impl Ending<'_> {
             "That message is a reply. Check the fields of the last `{kind}` that you sent to {peer}:\n{body}",
             "Ce message est une réponse. Vérifiez les champs de votre dernier `{kind}` envoyé à {peer} :\n{body}"
         ))
+    }
+
+    /// A message to a client that answers no request. It was probably meant as the reply to the last open one.
+    fn stray_reply(&self) -> Option<String> {
+        let is_client = |name: &str| name.starts_with('c') && name != FIRST_CLIENT;
+        let (mut open, mut asked, mut stray) = (Vec::<&Message>::new(), BTreeSet::new(), None);
+        for event in self.events() {
+            match event {
+                Event::Received(request) if is_client(&request.src) => {
+                    asked.insert((&request.src, request.body["msg_id"].as_u64()?));
+                    open.push(request);
+                }
+                Event::Sent(sent) if is_client(&sent.dest) => {
+                    let msg_id = sent.in_reply_to();
+                    open.retain(|it| (&it.src, it.body["msg_id"].as_u64()) != (&sent.dest, msg_id));
+                    if !msg_id.is_some_and(|msg_id| asked.remove(&(&sent.dest, msg_id))) {
+                        stray = open.last().map(|request| (*request, sent));
+                    }
+                }
+                _ => {}
+            }
+        }
+        let (request, sent) = stray.filter(|(request, _)| open.contains(request))?;
+        let (client, kind, msg_id) = (&request.src, request.kind(), &request.body["msg_id"]);
+        let (dest, body) =
+            (abbreviate(&sent.dest.as_str().into(), 40), abbreviate(&sent.body, 100));
+        Some(if sent.dest == *client {
+            translate!(
+                self.language,
+                "You sent {body}. {client} ignored that: the reply to its `{kind}` request needs \
+                 \"in_reply_to\": {msg_id}.",
+                "Vous avez envoyé {body}. {client} l'a ignoré : la réponse à sa requête `{kind}` doit contenir \
+                 \"in_reply_to\": {msg_id}."
+            )
+        } else {
+            translate!(
+                self.language,
+                "You sent {body} to {dest}, but the `{kind}` request had come from {client}.",
+                "Vous avez envoyé {body} à {dest}, mais la requête `{kind}` venait de {client}."
+            )
+        })
     }
 
     fn events(&self) -> impl DoubleEndedIterator<Item = &Event> {

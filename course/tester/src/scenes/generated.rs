@@ -15,8 +15,12 @@ use std::fmt;
 use kernel::Rng;
 use serde_json::Value;
 
-use super::{Model, Rule, Rulebook, Scene, Stage, Stop};
-use crate::{explain::format_body, language::Language, message::Message};
+use super::{Event, Scene, Stage, Stop};
+use crate::{
+    language::Language,
+    message::Message,
+    rulebook::{Model, Rule, Rulebook},
+};
 
 /// The name of the scene that stands for all generated ones.
 const NAME: &str = "random";
@@ -51,7 +55,7 @@ pub trait Peers: Sized + 'static {
     /// The peers of a node that has just answered `init`.
     fn new(play: &mut Play<'_, '_>) -> Self;
 
-    /// Takes a message of the node, which the model has accepted.
+    /// Takes a message of the node, which the model has accepted. What it tells is about that message.
     ///
     /// # Errors
     /// If the message breaks a rule all the same.
@@ -64,8 +68,8 @@ pub trait Peers: Sized + 'static {
 
     /// True if the promise that the node has just made seems not to have waited for its disk. A power cut then finds
     /// out. Every cut restarts the program, so other promises only get one now and then.
-    fn is_hasty(&self, play: &Play<'_, '_>) -> bool {
-        play.stage.is_hasty()
+    fn is_before_flush(&self, play: &Play<'_, '_>) -> bool {
+        play.stage.is_before_flush()
     }
 
     /// After a power cut: asks the node about what it has promised.
@@ -91,7 +95,7 @@ pub trait Peers: Sized + 'static {
     fn wait(&mut self, play: &mut Play<'_, '_>, milliseconds: u64) -> Result<(), Stop> {
         let deadline_ns = play.stage.after_ms(milliseconds);
         while let Some(has_promised) = hear_turn(self, play, deadline_ns)? {
-            if has_promised && play.should_cut_power(self.is_hasty(play)) {
+            if has_promised && play.should_cut_power(self.is_before_flush(play)) {
                 cut_power(self, play)?;
             }
         }
@@ -187,21 +191,19 @@ impl Play<'_, '_> {
         Ok(())
     }
 
-    /// Sends a message to the node, and quotes it in the story.
+    /// Sends a message to the node, and quotes it in the story when it arrives.
     pub fn send_and_tell(&mut self, src: &str, body: Value) {
-        let text = format_body(&body);
-        tell!(self, "{src} sent you {text}.", "{src} vous a envoyé {text}.");
-        self.stage.send(src, body);
+        let event = Event::Received(Message::new(src, self.stage.name(), body.clone()));
+        self.stage.send_told(src, body, event.describe(self.language()).unwrap_or_default());
     }
 
     /// Quotes a message of the node in the story.
     pub fn tell_sent(&mut self, message: &Message) {
-        let (dest, text) = (&message.dest, format_body(&message.body));
-        tell!(self, "You sent {text} to {dest}.", "Vous avez envoyé {text} à {dest}.");
+        self.tell(Event::Sent(message.clone()).describe(self.language()).unwrap_or_default());
     }
 
     /// Whether the power fails after the promise that the node has just made.
-    fn should_cut_power(&mut self, is_hasty: bool) -> bool {
+    fn should_cut_power(&mut self, is_before_flush: bool) -> bool {
         if !self.may_cut_power {
             return false;
         }
@@ -211,9 +213,9 @@ impl Play<'_, '_> {
             Some(cut) => cut.promises_passed -= 1,
             None => {}
         }
-        let is_hasty = is_hasty && self.unplanned_cuts_left > 0;
-        self.unplanned_cuts_left -= u64::from(is_hasty);
-        is_hasty
+        let is_before_flush = is_before_flush && self.unplanned_cuts_left > 0;
+        self.unplanned_cuts_left -= u64::from(is_before_flush);
+        is_before_flush
     }
 }
 
@@ -223,11 +225,13 @@ fn hear_turn<P: Peers>(
     play: &mut Play<'_, '_>,
     deadline_ns: u64,
 ) -> Result<Option<bool>, Stop> {
-    let Some(first) = play.stage.receive(deadline_ns)? else { return Ok(None) };
+    let Some(messages) = play.stage.receive_turn(deadline_ns)? else { return Ok(None) };
     let mut has_promised = false;
-    for message in [first].into_iter().chain(play.stage.take_sent()) {
+    for (position, message) in messages {
         has_promised |= peers.is_promise(&message);
+        play.stage.subject = Some(position);
         peers.hear(play, &message)?;
+        play.stage.subject = None;
     }
     Ok(Some(has_promised))
 }

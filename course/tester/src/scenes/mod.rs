@@ -1,14 +1,12 @@
 //! Scenes: scripted tests of one node, in which the lab plays all peers and clients.
 //!
-//! A scene leads the node straight into a situation that random faults seldom produce. It accepts every legal
-//! behaviour: it fails only if the node breaks a [`Rule`], and then tells the story of how that came about. The scripts
-//! are in the folders of the labs, in `course/labs/`.
-//!
-//! A lab's [`Model`] judges every message besides, and its [`Peers`] play further scenes with random steps.
+//! A scene leads the node straight into a situation that random faults seldom produce. It acts and narrates, and the
+//! lab's [`Rulebook`] judges: the first violation ends the scene. The scripts are in the folders of the labs, in
+//! `course/labs/`. A lab's [`Peers`] play further scenes with random steps.
 //!
 //! ```text
 //!   Scene::play ── script ──▶ Stage ── turns ──▶ Nodes (one node)
-//!                               └── clock, network, Disk, Model, story, transcript
+//!                               └── clock, network, Disk, Referee, transcript ─▶ story, clues
 //! ```
 
 /// Adds a sentence to the story of a scene: `tell!(stage, "You voted for {peer}.", "Vous avez voté pour {peer}.")`.
@@ -20,7 +18,8 @@ macro_rules! tell {
     }};
 }
 
-/// Ends the story of a scene with a sentence in both languages that says how the node has broken a rule.
+/// Ends a scene that cannot go on, because the node has not done what a rule demands in the situation that the script
+/// has set up. What the node does send is judged by the models.
 #[macro_export]
 macro_rules! fail {
     ($stage:expr, $rule:expr, $english:literal, $french:literal $(,)?) => {{
@@ -29,43 +28,23 @@ macro_rules! fail {
     }};
 }
 
-/// A [`Foul`] of a model: `foul!(at, ONE_VOTE, "You voted twice.", "Vous avez voté deux fois.")`.
-#[macro_export]
-macro_rules! foul {
-    ($at:expr, $rule:expr, $english:literal, $french:literal $(,)?) => {
-        $crate::scenes::Foul {
-            rule: $rule,
-            sentence: $crate::translate!($at.language, $english, $french),
-        }
-    };
-}
-
-/// Declares rules as `CONSTANT = "name": "English", "French";`.
-#[macro_export]
-macro_rules! rules {
-    ($($constant:ident = $name:literal: $english:literal, $french:literal;)*) => {
-        $(pub(crate) const $constant: $crate::scenes::Rule =
-            $crate::scenes::Rule { name: $name, text: [$english, $french] };)*
-    };
-}
-
 mod clues;
 mod generated;
-mod model;
 mod report;
 pub mod request;
 mod search;
 mod stage;
+mod story;
 
 pub use generated::{Generator, Move, Peers, Play};
-pub(crate) use model::Referee;
-pub use model::{Foul, Model, Moment, Rulebook};
 pub use search::Search;
+pub(crate) use stage::RULES;
 pub use stage::Stage;
 
 use crate::{
     language::Language,
     message::Message,
+    rulebook::{Rule, Rulebook},
     turn::{Misbehaviour, Nodes},
 };
 
@@ -80,7 +59,7 @@ pub struct Scene {
     pub node_count: usize,
     /// It plays the peers and clients of a node that has answered `init`.
     pub script: fn(&mut Stage<'_>) -> Result<(), Stop>,
-    /// The rules by which every message is judged. A lab gives its own to the scenes that it plays.
+    /// The rules by which every message is judged: see [`Rulebook::judging`].
     pub rulebook: Option<&'static Rulebook>,
 }
 
@@ -91,15 +70,6 @@ impl Scene {
         let stop = stage.start().and_then(|()| (self.script)(&mut stage)).err();
         stage.finish(stop)
     }
-}
-
-/// Something that every correct program does.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Rule {
-    /// A short name for programs, such as `one-vote`.
-    pub name: &'static str,
-    /// The rule and its reason, in one or two sentences, in English and in French.
-    pub text: [&'static str; 2],
 }
 
 /// Why a scene has failed.

@@ -1,4 +1,4 @@
-//! [`Request`]: a client's request in a scene, and the checks that every reply must pass.
+//! [`Request`]: a client's request in a scene, and the wait for its reply.
 
 use std::slice;
 
@@ -10,8 +10,8 @@ use crate::{
     workloads::shared_rules::REPLY,
 };
 
-/// The time after which a node has failed to reply.
-const REPLY_TIMEOUT_MS: u64 = 1000;
+/// A script waits a little longer than the second in which a reply is due, so that a model can say what is missing.
+const REPLY_TIMEOUT_MS: u64 = 1050;
 
 /// A scene whose node has no peers.
 pub const fn scene(
@@ -83,7 +83,7 @@ impl Request {
         requests: &[Self],
         mut on_peer_message: impl FnMut(&mut Stage<'_>, &Message) -> Result<(), Stop>,
     ) -> Result<(usize, Reply), Stop> {
-        let (deadline_ns, mut stray) = (stage.after_ms(REPLY_TIMEOUT_MS), None);
+        let deadline_ns = stage.after_ms(REPLY_TIMEOUT_MS);
         while let Some(message) = stage.receive(deadline_ns)? {
             let is_answered = |request: &Self| {
                 message.dest == request.client && message.in_reply_to() == Some(request.msg_id)
@@ -94,41 +94,15 @@ impl Request {
             }
             if stage.names().contains(&message.dest) {
                 on_peer_message(stage, &message)?;
-            } else {
-                stray = Some(message);
             }
         }
-        Err(requests[0].fail_without_reply(stage, stray))
-    }
-
-    /// `stray` is the last message that went to a client meanwhile. It was probably meant as the reply.
-    fn fail_without_reply(&self, stage: &mut Stage<'_>, stray: Option<Message>) -> Stop {
-        let Self { client, msg_id, kind } = self;
-        let Some(Message { dest, body, .. }) = stray else {
-            return fail!(
-                stage,
-                REPLY,
-                "{client} got no reply to its `{kind}` request within a second.",
-                "{client} n'a reçu aucune réponse à sa requête `{kind}` en une seconde."
-            );
-        };
-        let (is_misaddressed, dest, body) = (dest != *client, show(&json!(dest)), show(&body));
-        if is_misaddressed {
-            return fail!(
-                stage,
-                REPLY,
-                "You sent {body} to {dest}, but the `{kind}` request had come from {client}.",
-                "Vous avez envoyé {body} à {dest}, mais la requête `{kind}` venait de {client}."
-            );
-        }
-        fail!(
+        let Self { client, kind, .. } = &requests[0];
+        Err(fail!(
             stage,
             REPLY,
-            "You sent {body}. {client} ignored that: the reply to its `{kind}` request needs \
-             \"in_reply_to\": {msg_id}.",
-            "Vous avez envoyé {body}. {client} l'a ignoré : la réponse à sa requête `{kind}` doit contenir \
-             \"in_reply_to\": {msg_id}."
-        )
+            "{client} got no reply to its `{kind}` request within a second.",
+            "{client} n'a reçu aucune réponse à sa requête `{kind}` en une seconde."
+        ))
     }
 }
 
@@ -159,22 +133,23 @@ impl Reply {
         ))
     }
 
-    /// A field of a successful reply. `shape` says in both languages what `parse` accepts: "a number".
+    /// A field of a successful reply. `expected` says in both languages what `parse` accepts: "a number".
     pub fn field<T>(
         &self,
         stage: &mut Stage<'_>,
         name: &str,
-        shape: [&'static str; 2],
+        expected: [&'static str; 2],
         parse: impl FnOnce(&Value) -> Option<T>,
     ) -> Result<T, Stop> {
         self.expect_ok(stage)?;
-        let (kind, body, shape) = (&self.kind, show(&self.body), stage.language().choose(shape));
+        let (kind, body, expected) =
+            (&self.kind, show(&self.body), stage.language().choose(expected));
         self.body.get(name).and_then(parse).ok_or_else(|| {
             fail!(
                 stage,
                 REPLY,
-                "You answered `{kind}` with {body}, but the reply needs the field `{name}`, with {shape}.",
-                "Vous avez répondu à `{kind}` par {body}, mais la réponse doit avoir le champ `{name}`, avec {shape}."
+                "You answered `{kind}` with {body}, but the reply needs the field `{name}`, with {expected}.",
+                "Vous avez répondu à `{kind}` par {body}, mais la réponse doit avoir le champ `{name}`, avec {expected}."
             )
         })
     }

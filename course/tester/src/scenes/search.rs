@@ -5,7 +5,8 @@
 
 use std::ops::Range;
 
-use super::{Event, Outcome, Rulebook, Scene, Stop, generated::Selection};
+use super::{Event, Outcome, Scene, Stop, generated::Selection};
+use crate::rulebook::Rulebook;
 
 /// Shrinking ends when it has started the program so often.
 const STARTS_MAX: usize = 80;

@@ -12,15 +12,14 @@ use std::{
 use kernel::Rng;
 use serde_json::{Value, json};
 
-use super::{
-    Event, Foul, Model, Outcome, Referee, Rule, Rulebook, Scene, Stop, clues::Ending,
-    generated::Selection, model::FIRST_CLIENT,
-};
+use super::{Event, Outcome, Scene, Stop, clues::Ending, generated::Selection, story::Story};
 use crate::{
     MILLISECOND_NS, SECOND_NS, advice,
     disk::{self, Disk, DiskReply},
     language::Language,
     message::{Message, abbreviate, init_body, node_name},
+    rulebook::{Citations, FIRST_CLIENT, Model, Moment, Referee, Rule, Rulebook, Setting, Turn},
+    translate,
     turn::{Clock, Nodes},
 };
 
@@ -36,8 +35,6 @@ const TURNS_MAX: usize = 40_000;
 const WRITTEN_BYTES_MAX: usize = 16 << 20;
 /// The messages that may be on their way to the node. The script answers each of its messages at most once.
 const IN_FLIGHT_MAX: usize = 1_000;
-/// The sentences that a generated scene tells at most. Its transcript has all.
-const SENTENCES_MAX: usize = 30;
 
 rules! {
     INIT = "init": "A node answers `init` with `init_ok`.", "Un nœud répond à `init` par `init_ok`.";
@@ -54,6 +51,14 @@ struct Delivery {
     message: Message,
     /// If it is a `flush_ok`: the number of records that become durable with it.
     flushed: Option<usize>,
+    /// What the story says when it arrives.
+    sentence: Option<String>,
+}
+
+impl Delivery {
+    const fn of(message: Message) -> Self {
+        Self { message, flushed: None, sentence: None }
+    }
 }
 
 /// A turn after which the disk had records that were not flushed.
@@ -82,16 +87,19 @@ pub struct Stage<'a> {
     /// By the time of arrival, then in the order of sending.
     deliveries: BTreeMap<(u64, u64), Delivery>,
     delivery_count: u64,
-    /// What the node has sent to peers and clients, and the script has not taken yet.
-    sent: VecDeque<Message>,
+    /// What the node has sent to peers and clients, and the script has not taken yet, with its positions in the
+    /// transcript.
+    sent: VecDeque<(usize, Message)>,
     client_count: u64,
     turn_count: usize,
     written_bytes: usize,
     transcript: Vec<(u64, Event)>,
     rulebook: Option<&'static Rulebook>,
-    referee: Option<Referee>,
-    /// The model's first foul, with its time and the length of the transcript at that moment.
-    foul: Option<(Foul, u64, usize)>,
+    referee: Referee,
+    /// For the position of a sentence in the transcript, that of the event that it tells.
+    subjects: BTreeMap<usize, usize>,
+    /// The event that the next sentences tell.
+    pub(super) subject: Option<usize>,
     /// The turns whose records are not all flushed, the oldest first.
     writes: Vec<Write>,
     /// True if the last turn was for the end of a flush, and answered no request that needs a later one.
@@ -115,10 +123,10 @@ impl<'a> Stage<'a> {
         };
         let names: Vec<String> = (0..node_count).map(node_name).collect();
         Self {
+            referee: new_referee(scene.rulebook, &names, nodes, language),
             nodes,
             rng: Rng::new(seed ^ selection.as_ref().map_or(0, |selection| selection.number << 16)),
             language,
-            referee: Referee::new(scene.rulebook, (&names, position), 0, true, language),
             names,
             position,
             now_ns: 0,
@@ -134,7 +142,8 @@ impl<'a> Stage<'a> {
             written_bytes: 0,
             transcript: Vec::new(),
             rulebook: scene.rulebook,
-            foul: None,
+            subjects: BTreeMap::new(),
+            subject: None,
             writes: Vec::new(),
             has_waited: false,
             selection,
@@ -145,7 +154,7 @@ impl<'a> Stage<'a> {
     /// The model of the node, if it has this type.
     #[must_use]
     pub fn model<M: Model>(&self) -> Option<&M> {
-        self.referee.as_ref()?.model().downcast_ref()
+        self.referee.model(self.position)
     }
 
     /// The number of records that a power cut would erase.
@@ -171,7 +180,7 @@ impl<'a> Stage<'a> {
     }
 
     /// True if the messages of the last turn seem not to have waited for a flush, or for too early a one.
-    pub(super) const fn is_hasty(&self) -> bool {
+    pub(super) const fn is_before_flush(&self) -> bool {
         self.unflushed() > 0 && !self.has_waited
     }
 
@@ -182,9 +191,13 @@ impl<'a> Stage<'a> {
         inner.filter_map(|position| position.checked_sub(durable)).collect()
     }
 
-    /// The further messages that the node has sent at this moment.
-    pub(super) fn take_sent(&mut self) -> VecDeque<Message> {
-        std::mem::take(&mut self.sent)
+    /// Like [`Self::receive`], but returns all messages of that moment, each with its position in the transcript.
+    pub(super) fn receive_turn(
+        &mut self,
+        deadline_ns: u64,
+    ) -> Result<Option<VecDeque<(usize, Message)>>, Stop> {
+        self.wait_for_message(deadline_ns)?;
+        Ok(Some(std::mem::take(&mut self.sent)).filter(|sent| !sent.is_empty()))
     }
 
     /// The name of the node under test. A written scene begins with `n0`.
@@ -219,7 +232,18 @@ impl<'a> Stage<'a> {
 
     /// Adds a sentence to the story.
     pub fn tell(&mut self, sentence: impl Into<String>) {
+        self.subjects.extend(self.subject.map(|subject| (self.transcript.len(), subject)));
         self.transcript.push((self.now_ns, Event::Told(sentence.into())));
+    }
+
+    /// Adds an event to the transcript with the sentences that tell it, and returns its position.
+    fn record(&mut self, event: Event, sentences: impl IntoIterator<Item = String>) -> usize {
+        let position = self.transcript.len();
+        self.transcript.push((self.now_ns, event));
+        let outer = self.subject.replace(position);
+        sentences.into_iter().for_each(|sentence| self.tell(sentence));
+        self.subject = outer;
+        position
     }
 
     /// Ends the story with a sentence that says how the node has broken the rule.
@@ -231,7 +255,14 @@ impl<'a> Stage<'a> {
 
     /// Sends a message to the node, in the name of a peer or a client. Messages arrive in order.
     pub fn send(&mut self, src: &str, body: Value) {
-        self.deliver(LATENCY_NS, Message::new(src, self.name(), body), None);
+        self.deliver(LATENCY_NS, Delivery::of(Message::new(src, self.name(), body)));
+    }
+
+    /// Like [`Self::send`], with a sentence that is told when the message arrives. So the story has the events in the
+    /// order in which the node saw them, and none that the node has not seen.
+    pub fn send_told(&mut self, src: &str, body: Value, sentence: String) {
+        let delivery = Delivery::of(Message::new(src, self.name(), body));
+        self.deliver(LATENCY_NS, Delivery { sentence: Some(sentence), ..delivery });
     }
 
     /// The name of a client that has not been used yet.
@@ -251,8 +282,13 @@ impl<'a> Stage<'a> {
     /// Lets time pass until the node sends a message to a peer or a client, but not beyond the deadline.
     ///
     /// # Errors
-    /// If the program misbehaves.
+    /// If the program breaks a rule or misbehaves.
     pub fn receive(&mut self, deadline_ns: u64) -> Result<Option<Message>, Stop> {
+        self.wait_for_message(deadline_ns)?;
+        Ok(self.sent.pop_front().map(|(_, message)| message))
+    }
+
+    fn wait_for_message(&mut self, deadline_ns: u64) -> Result<(), Stop> {
         while self.sent.is_empty() {
             let arrival_ns = self.deliveries.keys().next().map(|(arrival_ns, _)| *arrival_ns);
             let next_ns = arrival_ns.into_iter().chain(self.wake_ns).min();
@@ -267,7 +303,7 @@ impl<'a> Stage<'a> {
             self.take_turn(delivery.map(|(_, delivery)| delivery))?;
         }
         self.has_timed_out = self.sent.is_empty();
-        Ok(self.sent.pop_front())
+        Ok(())
     }
 
     /// Cuts the power and starts the node again. Its disk loses all records that were not flushed, and messages on
@@ -287,31 +323,29 @@ impl<'a> Stage<'a> {
     pub fn cut_power_for(&mut self, downtime_ms: u64, kept: usize) -> Result<usize, Stop> {
         let lost = self.disk.unflushed().saturating_sub(kept);
         self.disk.crash(kept);
-        self.transcript.push((self.now_ns, Event::PowerCut(lost)));
-        self.now_ns = self.after_ms(downtime_ms);
-        if downtime_ms == 0 {
-            tell!(
-                self,
+        let language = self.language;
+        let mut sentences = vec![if downtime_ms == 0 {
+            translate!(
+                language,
                 "Then the power failed, and you started again.",
                 "Puis le courant a été coupé, et vous avez redémarré."
-            );
+            )
         } else {
-            tell!(
-                self,
+            translate!(
+                language,
                 "Then the power failed, and you started again {downtime_ms} ms later.",
                 "Puis le courant a été coupé, et vous avez redémarré {downtime_ms} ms plus tard."
-            );
-        }
+            )
+        }];
         if lost > 0 && kept > 0 {
-            tell!(
-                self,
+            sentences.push(translate!(
+                language,
                 "Of the records that were not flushed, the disk kept the first {kept}, and lost the other {lost}.",
                 "Parmi les enregistrements sans `flush`, le disque en a gardé {kept}, et en a perdu {lost}, à la fin."
-            );
+            ));
         }
-        if let Some(referee) = &mut self.referee {
-            referee.restart(self.now_ns, &self.disk);
-        }
+        self.record(Event::PowerCut(lost), sentences);
+        self.now_ns = self.after_ms(downtime_ms);
         self.restart().map(|()| lost)
     }
 
@@ -322,8 +356,7 @@ impl<'a> Stage<'a> {
     pub fn replace_node(&mut self, position: usize) -> Result<(), Stop> {
         assert!(position < self.names.len(), "the node belongs to the cluster");
         (self.position, self.disk) = (position, Disk::default());
-        let node = (&self.names[..], position);
-        self.referee = Referee::new(self.rulebook, node, self.now_ns, true, self.language);
+        self.referee = new_referee(self.rulebook, &self.names, self.nodes, self.language);
         self.restart()
     }
 
@@ -340,14 +373,17 @@ impl<'a> Stage<'a> {
     pub(super) fn start(&mut self) -> Result<(), Stop> {
         self.nodes.start(0, self.rng.next(), Clock::at(self.now_ns))?;
         self.transcript.push((self.now_ns, Event::Started(self.position)));
+        self.consult(Referee::start)?;
         let mut init = init_body(self.name(), &self.names);
         init["msg_id"] = json!(1);
-        self.deliver(0, Message::new(FIRST_CLIENT, self.name(), init), None);
+        self.deliver(0, Delivery::of(Message::new(FIRST_CLIENT, self.name(), init)));
         let deadline_ns = self.now_ns + INIT_TIMEOUT_NS;
         let mut early = VecDeque::new();
-        while let Some(message) = self.receive(deadline_ns)? {
+        loop {
+            self.wait_for_message(deadline_ns)?;
+            let Some((position, message)) = self.sent.pop_front() else { break };
             if message.dest != FIRST_CLIENT {
-                early.push_back(message);
+                early.push_back((position, message));
             } else if message.kind() == "init_ok" && message.in_reply_to() == Some(1) {
                 early.append(&mut self.sent);
                 self.sent = early;
@@ -372,17 +408,8 @@ impl<'a> Stage<'a> {
         ))
     }
 
-    pub(super) fn finish(mut self, mut stop: Option<Stop>) -> Outcome {
+    pub(super) fn finish(self, stop: Option<Stop>) -> Outcome {
         self.nodes.kill(0);
-        if let Some((foul, at_ns, length)) = self.foul.take().filter(|_| stop.is_none()) {
-            self.transcript.truncate(length);
-            (self.now_ns, self.has_timed_out) = (at_ns, false);
-            stop = Some(self.fail(foul.rule, foul.sentence));
-        }
-        let sentences = self.transcript.iter().filter_map(|(_, event)| match event {
-            Event::Told(sentence) => Some(sentence.clone()),
-            _ => None,
-        });
         let ending = Ending {
             transcript: &self.transcript,
             names: &self.names,
@@ -391,49 +418,46 @@ impl<'a> Stage<'a> {
             language: self.language,
         };
         let clues = match &stop {
-            Some(Stop::Broken(_)) => ending.clues(),
+            Some(Stop::Broken(rule)) => ending.clues(*rule),
             Some(Stop::Misbehaviour(found)) if found.traceback.is_some() => {
                 ending.answered_message().into_iter().collect()
             }
             _ => Vec::new(),
         };
-        let mut story: Vec<String> = sentences.collect();
-        if self.selection.is_some() && story.len() > SENTENCES_MAX {
-            let omitted = story.len() + 1 - SENTENCES_MAX;
-            let sentence = crate::translate!(
-                self.language,
-                "The first {omitted} events are left out here.",
-                "Les {omitted} premiers événements sont omis ici."
-            );
-            story.splice(..omitted, [sentence]);
-        }
+        let none = Citations::new();
+        let story = Story {
+            transcript: &self.transcript,
+            subjects: &self.subjects,
+            citations: self.referee.found().map_or(&none, |(_, violation)| &violation.citations),
+            language: self.language,
+        };
+        let story = if self.selection.is_some() { story.shortened() } else { story.whole() };
         Outcome { stop, story, clues, transcript: self.transcript, steps: self.steps }
     }
 
     fn end_turn(&mut self) -> Result<(), Stop> {
-        if let Some(referee) = &mut self.referee {
-            referee.end_turn(self.now_ns, &self.disk, self.wake_ns);
-        }
-        self.note_foul()
+        let wake_ns = self.wake_ns;
+        let result = self.consult(|referee, turn| referee.end_turn(turn, wake_ns));
+        // Something is overdue. The clues about that would be guesses among the random steps of a generated scene.
+        self.has_timed_out |= result.is_err() && self.selection.is_none();
+        result
     }
 
-    /// A foul ends a generated scene. A written one goes on, because its script can tell better what the mistake leads
-    /// to. If the script finds nothing, the scene is cut back to the foul.
-    fn note_foul(&mut self) -> Result<(), Stop> {
-        let foul = self.referee.as_ref().and_then(Referee::foul).filter(|_| self.foul.is_none());
-        let Some(foul) = foul.cloned() else { return Ok(()) };
-        if self.selection.is_some() {
-            self.has_timed_out = false;
-            return Err(self.fail(foul.rule, foul.sentence));
-        }
-        self.foul = Some((foul, self.now_ns, self.transcript.len()));
-        Ok(())
+    /// Shows a part of a turn to the referee. A violation ends the scene.
+    fn consult(&mut self, show: impl FnOnce(&mut Referee, Turn<'_>)) -> Result<(), Stop> {
+        show(
+            &mut self.referee,
+            Turn { node: self.position, now_ns: self.now_ns, disk: &self.disk },
+        );
+        let Some((_, violation)) = self.referee.found() else { return Ok(()) };
+        let (rule, sentence) = (violation.rule, violation.sentence.clone());
+        self.has_timed_out = false;
+        Err(self.fail(rule, sentence))
     }
 
-    fn deliver(&mut self, delay_ns: u64, message: Message, flushed: Option<usize>) {
+    fn deliver(&mut self, delay_ns: u64, delivery: Delivery) {
         self.delivery_count += 1;
-        let key = (self.now_ns + delay_ns, self.delivery_count);
-        self.deliveries.insert(key, Delivery { message, flushed });
+        self.deliveries.insert((self.now_ns + delay_ns, self.delivery_count), delivery);
     }
 
     fn take_turn(&mut self, delivery: Option<Delivery>) -> Result<(), Stop> {
@@ -451,18 +475,18 @@ impl<'a> Stage<'a> {
                 "En {ms} ms, vous avez tourné {turns} fois et écrit {kb} ko, sans que cela semble finir."
             ));
         }
-        if let Some(Delivery { message, flushed }) = &delivery {
+        let mut input = None;
+        if let Some(Delivery { message, flushed, sentence }) = &delivery {
             if let Some(through) = flushed {
                 self.disk.finish_flush(*through);
                 self.writes.retain(|write| write.records.end > *through);
             }
-            self.transcript.push((self.now_ns, Event::Received(message.clone())));
+            input =
+                Some((self.record(Event::Received(message.clone()), sentence.clone()), message));
         }
-        let message = delivery.as_ref().map(|delivery| &delivery.message);
+        let message = input.map(|(_, message)| message);
         let is_flush = delivery.as_ref().is_some_and(|delivery| delivery.flushed.is_some());
-        if let Some(referee) = &mut self.referee {
-            referee.begin_turn(self.now_ns, &self.disk, message);
-        }
+        self.consult(|referee, turn| referee.begin_turn(turn, input))?;
         let output = self.nodes.turn(0, Clock::at(self.now_ns), message)?;
         // A program computes the time of its timer anew in each turn, which may round it differently.
         let in_ms = |wake_ns: Option<u64>| {
@@ -502,22 +526,26 @@ impl<'a> Stage<'a> {
 
     fn route(&mut self, message: Message) -> Result<(), Stop> {
         self.written_bytes += message.to_line(0).len();
-        self.transcript.push((self.now_ns, Event::Sent(message.clone())));
+        let position = self.record(Event::Sent(message.clone()), None);
         let is_known = self.names.contains(&message.dest) || message.dest.starts_with('c');
-        if let Some(referee) = self.referee.as_mut().filter(|_| is_known) {
-            referee.send(self.now_ns, &self.disk, &message);
-            self.note_foul()?;
+        if is_known {
+            self.consult(|referee, turn| referee.send(turn, position, &message))?;
         }
         if message.dest == disk::NAME {
             match self.disk.handle(&message) {
                 DiskReply::None => {}
-                DiskReply::Now(reply) => self.deliver(0, reply, None),
-                DiskReply::Flush { through, reply } => self.deliver(FLUSH_NS, reply, Some(through)),
+                DiskReply::Now(reply) => self.deliver(0, Delivery::of(reply)),
+                DiskReply::Flush { through, reply } => {
+                    self.deliver(
+                        FLUSH_NS,
+                        Delivery { flushed: Some(through), ..Delivery::of(reply) },
+                    );
+                }
             }
         } else if message.dest == self.name() {
-            self.deliver(LATENCY_NS, message, None);
+            self.deliver(LATENCY_NS, Delivery::of(message));
         } else if is_known {
-            self.sent.push_back(message);
+            self.sent.push_back((position, message));
         } else {
             let dest = abbreviate(&json!(message.dest), 40);
             return Err(fail!(
@@ -529,4 +557,15 @@ impl<'a> Stage<'a> {
         }
         Ok(())
     }
+}
+
+fn new_referee(
+    rulebook: Option<&'static Rulebook>,
+    names: &[String],
+    nodes: &dyn Nodes,
+    language: Language,
+) -> Referee {
+    let common = Moment::new(&names[0], names, Setting::Scene, language);
+    let common = Moment { is_real_time: nodes.is_real_time(), ..common };
+    Referee::new(rulebook, rulebook.and_then(Rulebook::invariants), common)
 }

@@ -77,7 +77,7 @@ impl Workload for WithGeneralRules {
         if verdict.violation.is_some() {
             verdict.undecided = None;
         }
-        if self.options.rate == 0.0 && self.options.contests == 0 {
+        if self.options.rate == 0.0 && self.options.races == 0 {
             verdict.notes.push(translate!(
                 self.options.language,
                 "With --rate 0, clients send nothing before the time limit, so this run says little about the program.",

@@ -23,7 +23,10 @@ use kernel::Rng;
 use serde_json::Value;
 
 use self::replies::ReplyFields;
-use crate::{SECOND_NS, history::Operation, message::Message, options::Options, verdict::Verdict};
+use crate::{
+    SECOND_NS, history::Operation, message::Message, options::Options, rulebook::CreateModel,
+    verdict::Verdict,
+};
 
 /// One of Maelstrom's workloads, or one of another crate.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -84,6 +87,12 @@ impl WorkloadKind {
             Self::Custom(custom) => custom.name,
         }
     }
+
+    /// Creates the model that all nodes share in its runs, if it has one.
+    #[must_use]
+    pub const fn invariants(self) -> Option<CreateModel> {
+        if let Self::Custom(custom) = self { custom.invariants } else { None }
+    }
 }
 
 /// A workload that another crate defines. Its name identifies it.
@@ -93,6 +102,8 @@ pub struct CustomWorkload {
     pub name: &'static str,
     /// Creates its clients, or says which option does not suit it.
     pub create: fn(&Options) -> Created,
+    /// Creates the invariants of the cluster: one model that is shown the turns of all nodes.
+    pub invariants: Option<CreateModel>,
     /// What a well-formed reply is.
     pub reply_fields: ReplyFields,
     /// True if the errors 20 and 22 are answers, as in `lin-kv`.
@@ -128,7 +139,7 @@ pub trait Workload {
     /// Notes a message at the moment when the node with this index sends it, to anybody. It may get lost afterwards.
     fn observe(&mut self, _node: usize, _now_ns: u64, _message: &Message) {}
 
-    /// True if the history so far breaks a rule, whatever follows. Then no further contest begins.
+    /// True if the history so far breaks a rule, whatever follows. Then no further race begins.
     fn has_failed(&self) -> bool {
         false
     }

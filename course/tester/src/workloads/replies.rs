@@ -65,8 +65,9 @@ pub(super) fn malformation(
         },
         _ => None,
     };
-    let field = own.map(|(_, name, shape)| (*name, *shape)).or_else(|| field_of(workload, kind));
-    if let Some((name, shape)) = field {
+    let field =
+        own.map(|(_, name, field_type)| (*name, *field_type)).or_else(|| field_of(workload, kind));
+    if let Some((name, field_type)) = field {
         let Some(value) = body.get(name) else {
             return Some(translate!(
                 language,
@@ -74,8 +75,8 @@ pub(super) fn malformation(
                 "il lui manque le champ `{name}`"
             ));
         };
-        if !shape.fits(value) {
-            let (found, expected) = (show(value), language.choose(shape.description()));
+        if !field_type.fits(value) {
+            let (found, expected) = (show(value), language.choose(field_type.description()));
             return Some(translate!(
                 language,
                 "its `{name}` is {found}, but must be {expected}",
@@ -93,18 +94,18 @@ pub(super) fn malformation(
 }
 
 /// The only field of a reply beside its type, in Maelstrom's workloads.
-fn field_of(workload: WorkloadKind, kind: &str) -> Option<(&'static str, Shape)> {
+fn field_of(workload: WorkloadKind, kind: &str) -> Option<(&'static str, FieldType)> {
     Some(match (workload, kind) {
-        (_, "echo") => ("echo", Shape::Any),
-        (_, "generate") => ("id", Shape::Any),
-        (WorkloadKind::Broadcast, "read") => ("messages", Shape::List),
-        (WorkloadKind::GSet, "read") => ("value", Shape::List),
-        (WorkloadKind::GCounter | WorkloadKind::PnCounter, "read") => ("value", Shape::Integer),
-        (_, "read") => ("value", Shape::Any),
-        (_, "send") => ("offset", Shape::Integer),
-        (_, "poll") => ("msgs", Shape::Messages),
-        (_, "list_committed_offsets") => ("offsets", Shape::Offsets),
-        (_, "txn") => ("txn", Shape::List),
+        (_, "echo") => ("echo", FieldType::Any),
+        (_, "generate") => ("id", FieldType::Any),
+        (WorkloadKind::Broadcast, "read") => ("messages", FieldType::List),
+        (WorkloadKind::GSet, "read") => ("value", FieldType::List),
+        (WorkloadKind::GCounter | WorkloadKind::PnCounter, "read") => ("value", FieldType::Integer),
+        (_, "read") => ("value", FieldType::Any),
+        (_, "send") => ("offset", FieldType::Integer),
+        (_, "poll") => ("msgs", FieldType::Messages),
+        (_, "list_committed_offsets") => ("offsets", FieldType::Offsets),
+        (_, "txn") => ("txn", FieldType::List),
         _ => return None,
     })
 }
@@ -114,13 +115,13 @@ fn field_of(workload: WorkloadKind, kind: &str) -> Option<(&'static str, Shape)>
 pub enum ReplyFields {
     /// Any fields. The checker examines those that it needs.
     Any,
-    /// For the type of a request, the name and the shape of one field. Other requests are answered as in Maelstrom.
-    Only(&'static [(&'static str, &'static str, Shape)]),
+    /// For the type of a request, the name and the type of one field. Other requests are answered as in Maelstrom.
+    Only(&'static [(&'static str, &'static str, FieldType)]),
 }
 
 /// What the field of a reply must be.
 #[derive(Clone, Copy, Debug)]
-pub enum Shape {
+pub enum FieldType {
     /// Any JSON.
     Any,
     /// An integer.
@@ -133,7 +134,7 @@ pub enum Shape {
     Messages,
 }
 
-impl Shape {
+impl FieldType {
     /// Lists and maps may be `null`, which Go programs send for empty ones.
     fn fits(self, value: &Value) -> bool {
         let is_map_of = |fits: &dyn Fn(&Value) -> bool| {

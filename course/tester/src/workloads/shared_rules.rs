@@ -1,6 +1,6 @@
 //! Rules that scenes and random runs share, so that a learner reads the same name and text in both.
 
-use crate::{language::Language, scenes::Rule, translate, verdict::Violation};
+use crate::{language::Language, rulebook::Rule, translate, verdict::Violation};
 
 /// The rule for the replies of a node that has no peers.
 pub const REPLY: Rule = Rule {

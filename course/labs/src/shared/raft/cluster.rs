@@ -11,7 +11,8 @@ use tester::{
     fail,
     language::Language,
     message::{abbreviate, code},
-    scenes::{Rule, Stage, Stop},
+    rulebook::Rule,
+    scenes::{Stage, Stop},
     tell, translate,
 };
 

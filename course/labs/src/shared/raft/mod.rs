@@ -6,7 +6,7 @@
 
 pub(crate) mod cluster;
 pub(crate) mod messages;
-mod model;
+pub(crate) mod model;
 pub(crate) mod peers;
 mod referee;
 pub(crate) mod rules;

@@ -4,12 +4,12 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use tester::{language::Language, scenes::Rule, translate};
+use tester::{language::Language, rulebook::Rule, translate};
 
 use super::{messages::Sent, rules};
 
 /// A broken rule, and the last sentences of the story.
-pub(crate) type Foul = (Rule, String);
+pub(crate) type Objection = (Rule, String);
 
 /// The vote of the node in one term.
 struct Vote {
@@ -49,7 +49,7 @@ impl Referee {
 
     /// # Errors
     /// If the message breaks a rule.
-    pub(crate) fn check(&mut self, dest: &str, sent: &Sent) -> Result<(), Foul> {
+    pub(crate) fn check(&mut self, dest: &str, sent: &Sent) -> Result<(), Objection> {
         match sent {
             Sent::RequestVote { term, .. } => self.check_vote(*term, None, false),
             Sent::Vote { term, is_granted: true } => self.check_vote(*term, Some(dest), true),
@@ -66,7 +66,7 @@ impl Referee {
         term: u64,
         candidate: Option<&str>,
         is_binding: bool,
-    ) -> Result<(), Foul> {
+    ) -> Result<(), Objection> {
         let vote = Vote { candidate: candidate.map(str::to_owned), is_binding, lost_records: None };
         let first = self.votes_of_node.entry(term).or_insert(vote);
         if first.candidate.as_deref() == candidate {
@@ -113,7 +113,7 @@ impl Referee {
         })
     }
 
-    fn check_majority(&self, term: u64) -> Result<(), Foul> {
+    fn check_majority(&self, term: u64) -> Result<(), Objection> {
         let votes = 1 + self.voters.get(&term).map_or(0, BTreeSet::len);
         if votes > self.node_count / 2 {
             return Ok(());

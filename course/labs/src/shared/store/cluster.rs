@@ -9,8 +9,9 @@ use serde_json::{Value, json};
 use tester::{
     fail,
     message::{Message, abbreviate, code},
+    rulebook::Rule,
     rules,
-    scenes::{Rule, Stage, Stop},
+    scenes::{Stage, Stop},
     tell, translate,
 };
 

@@ -1,7 +1,7 @@
-//! What only the labs that build Raft are tested for. Their correct shapes combine edits that several labs share.
+//! What only the labs that build Raft are tested for. Their alternatives combine edits that several labs share.
 
+mod alternatives;
 mod clusters;
-mod shapes;
 
 use std::collections::BTreeSet;
 
@@ -14,7 +14,7 @@ use tester::{
     turn::Nodes,
 };
 
-use self::shapes::Combination;
+use self::alternatives::Combination;
 use crate::judge;
 
 fn suite() -> &'static Suite {
@@ -29,15 +29,15 @@ fn combine(lab: &str, combinations: &[Combination]) -> Vec<Patch> {
     combinations.iter().map(combined).collect()
 }
 
-/// The correct solutions of another shape, if the lab builds Raft.
-pub(crate) fn shapes(lab: &str) -> Vec<Patch> {
+/// The other correct solutions, if the lab builds Raft.
+pub(crate) fn alternatives(lab: &str) -> Vec<Patch> {
     let combinations = match lab {
-        "raft-vote" => shapes::VOTE,
-        "raft-log" => shapes::LOG,
-        "raft-leaders" => shapes::LEADERS,
-        "raft-disk" => shapes::DISK,
-        "raft-clients" => shapes::CLIENTS,
-        "raft-together" => shapes::TOGETHER,
+        "raft-vote" => alternatives::VOTE,
+        "raft-log" => alternatives::LOG,
+        "raft-leaders" => alternatives::LEADERS,
+        "raft-disk" => alternatives::DISK,
+        "raft-clients" => alternatives::CLIENTS,
+        "raft-together" => alternatives::TOGETHER,
         _ => &[],
     };
     combine(lab, combinations)
@@ -45,7 +45,7 @@ pub(crate) fn shapes(lab: &str) -> Vec<Patch> {
 
 /// If the lab has scenes of Raft, each is among those that have caught its mistakes.
 pub(crate) fn assert_each_scene_is_the_first_to_catch_a_mistake(lab: &str, catching: &[&str]) {
-    for group in suite().groups.iter().filter(|group| group.lab == lab) {
+    for group in suite().groups().filter(|group| group.lab == lab) {
         for scene in group.scenes {
             assert!(catching.contains(&scene.name), "{} catches no mistake", scene.name);
         }
@@ -54,7 +54,7 @@ pub(crate) fn assert_each_scene_is_the_first_to_catch_a_mistake(lab: &str, catch
 
 #[test]
 fn scenes_and_groups_have_names_of_their_own() {
-    let groups = suite().groups.iter().map(|group| group.name);
+    let groups = suite().groups().map(|group| group.group.1);
     let names: Vec<&str> = suite().scenes().map(|scene| scene.name).chain(groups).collect();
     assert_eq!(names.iter().collect::<BTreeSet<_>>().len(), names.len());
 }
@@ -114,7 +114,7 @@ fn program(folder: &Folder, text: &str) -> Program {
 /// Each lab that adds scenes, with each mistake that one of its scripts explains.
 fn all_mistakes() -> Vec<(&'static str, Mistake)> {
     let of_lab = |lab| judge::mistakes(lab).into_iter().map(move |mistake| (lab, mistake));
-    let all = suite().groups.iter().map(|group| group.lab).flat_map(of_lab);
+    let all = suite().groups().map(|group| group.lab).flat_map(of_lab);
     let folder = Folder::new("raft-mistakes");
     all.filter(|(lab, mistake)| {
         let mut node = Lockstep::new(vec![program(&folder, &mistake.patch.program)]).unwrap();
@@ -139,13 +139,14 @@ fn soak_scenes_judge_alike_with_other_seeds_and_each_variant_alone() {
     let play = |lab, text: &str, seed| {
         broken_rule(lab, &mut Lockstep::new(vec![program(&folder, text)]).unwrap(), seed)
     };
-    for (seed, parts) in (2..).zip(shapes::each_alone()) {
+    for (seed, parts) in (2..).zip(alternatives::each_alone()) {
         assert_eq!(play(LAST, &judge::edited(LAST, &parts.concat()), seed), None, "{parts:?}");
     }
-    for Patch { name, program } in combine(LAST, shapes::SOAK) {
+    for Patch { name, program } in combine(LAST, alternatives::SOAK) {
         judge::assert_passes(Lab::named(LAST).unwrap(), CodeLanguage::Python, &program, &name);
     }
-    let combinations = [shapes::DISK, shapes::CLIENTS, shapes::TOGETHER, shapes::SOAK];
+    let combinations =
+        [alternatives::DISK, alternatives::CLIENTS, alternatives::TOGETHER, alternatives::SOAK];
     for seed in 2..=6 {
         for (lab, Mistake { patch, rule, .. }) in all_mistakes() {
             assert_eq!(

@@ -1,6 +1,6 @@
 //! Whether a message that a [`State`] makes due is overdue.
 
-use tester::{MILLISECOND_NS, foul, scenes::Foul};
+use tester::{MILLISECOND_NS, rulebook::RuleViolation, violation};
 
 use super::{
     Facts, Level,
@@ -9,7 +9,11 @@ use super::{
 use crate::shared::raft::rules;
 
 impl State {
-    pub(super) fn check_time(&mut self, is_flushing: bool, facts: &Facts) -> Result<(), Foul> {
+    pub(super) fn check_time(
+        &mut self,
+        is_flushing: bool,
+        facts: &Facts,
+    ) -> Result<(), RuleViolation> {
         let now_ns = facts.now_ns;
         // A node may keep a request until it has a leader, and a new leader may first write to its disk.
         let may_keep = facts.level == Level::Clients && !facts.has_steady_leader(self.term);
@@ -28,7 +32,7 @@ impl State {
         let delay_ns = facts.tolerance_ns() + if facts.uses_disk { FLUSHES_NS } else { 0 };
         if facts.is_scene && self.role != Role::Leader && now_ns > self.timer.latest_ns + delay_ns {
             let ms = (now_ns + TIMEOUT_MAX_NS - self.timer.latest_ns) / MILLISECOND_NS;
-            return Err(foul!(
+            return Err(violation!(
                 facts,
                 rules::CAMPAIGN,
                 "For {ms} ms you neither heard from a leader of your term nor granted a vote, but you did not \
@@ -41,7 +45,7 @@ impl State {
     }
 }
 
-fn explain(debt: &Debt, term: u64, facts: &Facts) -> Foul {
+fn explain(debt: &Debt, term: u64, facts: &Facts) -> RuleViolation {
     let name = match debt {
         Debt::RequestVote(peer)
         | Debt::Grant(peer)
@@ -54,7 +58,7 @@ fn explain(debt: &Debt, term: u64, facts: &Facts) -> Foul {
     };
     macro_rules! missing {
         ($($debt:pat => $rule:ident: $english:literal, $french:literal;)*) => {
-            match debt { $($debt => foul!(facts, rules::$rule, $english, $french),)* }
+            match debt { $($debt => violation!(facts, rules::$rule, $english, $french),)* }
         };
     }
     missing! {

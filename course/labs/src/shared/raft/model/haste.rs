@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use tester::scenes::Moment;
+use tester::rulebook::Moment;
 
 use super::{
     log::Ballot,
@@ -22,7 +22,7 @@ pub(super) struct Haste {
     has_shrunk: bool,
     /// True if a message of a peer has caused this turn.
     pub has_received: bool,
-    pub is_hasty: bool,
+    pub is_before_flush: bool,
 }
 
 impl Haste {
@@ -56,7 +56,7 @@ impl Haste {
         self.entries.extend(terms[common..].iter().map(|term| (*term, needed)));
         let of_ballots = self.promised_ballots.iter().filter_map(|ballot| self.ballots.get(ballot));
         let of_entries = self.entries.iter().take(self.promised_index).map(|(_, needed)| needed);
-        self.is_hasty = of_ballots.chain(of_entries).any(|needed| *needed > at.durable)
+        self.is_before_flush = of_ballots.chain(of_entries).any(|needed| *needed > at.durable)
             || (self.promised_index >= terms.len().max(1) && std::mem::take(&mut self.has_shrunk));
     }
 }

@@ -4,9 +4,9 @@ use serde_json::Value;
 use tester::{
     MILLISECOND_NS,
     explain::format_body,
-    foul,
     message::code,
-    scenes::{Foul, Rule},
+    rulebook::{Rule, RuleViolation},
+    violation,
 };
 
 use super::{
@@ -20,7 +20,7 @@ use crate::shared::raft::{
     rules,
 };
 
-type Judged = Result<(), Foul>;
+type Judged = Result<(), RuleViolation>;
 
 /// Messages to peers.
 impl State {
@@ -32,13 +32,13 @@ impl State {
         self.permits.iter().any(|(other, _)| other == permit)
     }
 
-    /// The foul of a message whose term is not the node's.
+    /// The violation of a message whose term is not the node's.
     fn check_term(&self, kind: &str, term: u64, facts: &Facts) -> Judged {
         let own = self.term;
         if term == own {
             return Ok(());
         }
-        Err(foul!(
+        Err(violation!(
             facts,
             rules::STEP_DOWN,
             "You sent `{kind}` with the term {term}, although your term was {own}.",
@@ -61,7 +61,7 @@ impl State {
         if !self.log.may_end_at(end) {
             let (LogEnd { term: last_term, index }, own) = (end, self.log.first_end());
             let (own_index, own_term) = (own.index, own.term);
-            return Err(foul!(
+            return Err(violation!(
                 facts,
                 if index < own_index { rules::KEEP_ENTRIES } else { rules::ACKNOWLEDGE },
                 "You campaigned with `last_index` {index} and `last_term` {last_term}, although your log had to end \
@@ -76,10 +76,10 @@ impl State {
         Ok(())
     }
 
-    fn explain_campaign(&self, term: u64, facts: &Facts) -> Foul {
+    fn explain_campaign(&self, term: u64, facts: &Facts) -> RuleViolation {
         let own = self.term;
         if term != own + 1 {
-            return foul!(
+            return violation!(
                 facts,
                 if term > own { rules::CAMPAIGN } else { rules::STEP_DOWN },
                 "You asked for votes in term {term}, although you had reached term {own}. A campaign begins the next \
@@ -89,7 +89,7 @@ impl State {
             );
         }
         if self.role == Role::Leader {
-            return foul!(
+            return violation!(
                 facts,
                 rules::HEARTBEAT,
                 "You led term {own} and a majority answered you, but you campaigned for term {term}.",
@@ -98,7 +98,7 @@ impl State {
             );
         }
         let ms = (facts.now_ns + TIMEOUT_MIN_NS - self.timer.earliest_ns) / MILLISECOND_NS;
-        foul!(
+        violation!(
             facts,
             self.timer.cause.unwrap_or(rules::CAMPAIGN),
             "You campaigned for term {term} only {ms} ms after your election timer had to restart.",
@@ -122,13 +122,13 @@ impl State {
         let LogEnd { term: last_term, index } = self.log.first_end();
         let voted = &facts.names[self.vote.unwrap_or(facts.own)];
         Err(match rule {
-            Some(rule @ rules::OLD_TERM) => foul!(
+            Some(rule @ rules::OLD_TERM) => violation!(
                 facts,
                 rule,
                 "You granted your vote to {peer}, whose request was of an earlier term than your term {own}.",
                 "Vous avez accordé votre voix à {peer}, dont la demande précédait votre mandat {own}."
             ),
-            Some(rule @ rules::UP_TO_DATE) => foul!(
+            Some(rule @ rules::UP_TO_DATE) => violation!(
                 facts,
                 rule,
                 "You granted your vote to {peer}, although your own log ended later: at index {index} with term \
@@ -136,13 +136,13 @@ impl State {
                 "Vous avez accordé votre voix à {peer}, alors que votre journal était plus à jour : il finissait à \
                  l'index {index} avec le mandat {last_term}."
             ),
-            Some(rule) if term == own => foul!(
+            Some(rule) if term == own => violation!(
                 facts,
                 rule,
                 "You granted your vote to {peer}, although your vote in term {own} had gone to {voted}.",
                 "Vous avez accordé votre voix à {peer}, alors que votre voix du mandat {own} était allée à {voted}."
             ),
-            _ => foul!(
+            _ => violation!(
                 facts,
                 rules::ONE_VOTE,
                 "You granted {peer} your vote in term {term}, which answers none of its requests.",
@@ -166,7 +166,7 @@ impl State {
         }
         self.check_term("vote", term, facts)?;
         let peer = &facts.names[to];
-        Err(foul!(
+        Err(violation!(
             facts,
             rules::GRANT,
             "You refused your vote to {peer} in term {term}, although no rule was against it.",
@@ -201,13 +201,13 @@ impl State {
         });
         let (peer, own) = (&facts.names[to], self.term);
         Err(match (rule, permit) {
-            (Some(rule @ rules::OLD_TERM), None) => foul!(
+            (Some(rule @ rules::OLD_TERM), None) => violation!(
                 facts,
                 rule,
                 "You accepted an `append` of {peer} that was of an earlier term than your term {own}.",
                 "Vous avez accepté de {peer} un `append` qui précédait votre mandat {own}."
             ),
-            (Some(rule), _) if self.owes(&Debt::Rejection(to)) => foul!(
+            (Some(rule), _) if self.owes(&Debt::Rejection(to)) => violation!(
                 facts,
                 rule,
                 "You acknowledged index {index} to {peer}, although your log had no entry with its `prev_index` and \
@@ -215,14 +215,14 @@ impl State {
                 "Vous avez acquitté l'index {index} auprès de {peer}, alors que votre journal n'avait aucune entrée \
                  conforme à son `prev_index` et à son `prev_term`."
             ),
-            (_, Some((highest, _))) => foul!(
+            (_, Some((highest, _))) => violation!(
                 facts,
                 rules::ACKNOWLEDGE,
                 "You acknowledged index {index} to {peer}, although its `append` only reached index {highest}.",
                 "Vous avez acquitté l'index {index} auprès de {peer}, alors que son `append` s'arrêtait à l'index \
                  {highest}."
             ),
-            _ => foul!(
+            _ => violation!(
                 facts,
                 rules::ACKNOWLEDGE,
                 "You sent {peer} a success with the term {term}, but had accepted no `append` of that term from it. \
@@ -250,7 +250,7 @@ impl State {
         }
         self.check_term("appended", term, facts)?;
         let peer = &facts.names[to];
-        Err(foul!(
+        Err(violation!(
             facts,
             rules::ACKNOWLEDGE,
             "You rejected an `append` of {peer} that had your term and fitted your log.",
@@ -263,7 +263,7 @@ impl State {
         let is_leading = self.role == Role::Leader && term == self.term;
         if !is_leading && !self.has_permit(&Permit::Append(term)) {
             self.check_term("append", term, facts)?;
-            return Err(foul!(
+            return Err(violation!(
                 facts,
                 rules::MAJORITY,
                 "You sent `append` in term {term}, although you had not won that term, or no longer led it.",
@@ -278,7 +278,7 @@ impl State {
         for entry in [previous].into_iter().chain(append.places().map(|(place, _)| place)) {
             if !self.log.may_have(entry) {
                 let LogEnd { term, index } = entry;
-                return Err(foul!(
+                return Err(violation!(
                     facts,
                     rules::LOG_MATCHING,
                     "By your `append`, entry {index} has the term {term}. Your log can have no such entry.",
@@ -290,7 +290,7 @@ impl State {
         }
         self.stored.write_log(&self.log);
         if commit > self.commit {
-            return Err(foul!(
+            return Err(violation!(
                 facts,
                 self.rule_against_commit(commit, facts),
                 "You announced `commit` {commit}, although no majority had acknowledged that entry or a later one of \
@@ -339,7 +339,7 @@ impl State {
             self.role == Role::Follower(Some(to)) || self.has_permit(&Permit::Forward(to));
         if !is_leader && facts.level == Level::Clients {
             let (peer, term) = (&facts.names[to], self.term);
-            return Err(foul!(
+            return Err(violation!(
                 facts,
                 rules::FORWARD,
                 "You forwarded a request to {peer}, although no `append` of your term {term} had come from it.",
@@ -371,7 +371,7 @@ impl State {
     fn check_error(&self, id: &RequestId, code: i64, facts: &Facts) -> Judged {
         let (client, request) = (&id.0, facts.ledger.requests.get(id));
         if self.owes(&Debt::Forward(id.clone())) {
-            return Err(foul!(
+            return Err(violation!(
                 facts,
                 rules::FORWARD,
                 "You answered {client} with error {code}, although you had a leader.",
@@ -389,7 +389,7 @@ impl State {
             || !facts.ledger.places(id).iter().all(is_lost);
         let is_binding = code::is_definite(code) && request.is_none_or(|it| !it.is_repeated);
         if is_binding && may_take_effect && facts.level >= Level::Leaders {
-            return Err(foul!(
+            return Err(violation!(
                 facts,
                 rules::REFUSAL,
                 "You answered {client} with error {code}, although its request had been passed on in an `append` or \
@@ -411,7 +411,7 @@ impl State {
             indexes.first().and_then(|index| Some((index, ledger.op_at(&self.log, *index)?)))
         else {
             let is_read = ledger.requests.get(id).is_some_and(|it| it.body["type"] == "read");
-            return Err(foul!(
+            return Err(violation!(
                 facts,
                 if is_read && facts.level == Level::Clients {
                     rules::FRESH_READ
@@ -425,7 +425,7 @@ impl State {
         };
         indexes.retain(|index| *index <= self.commit);
         if indexes.is_empty() {
-            return Err(foul!(
+            return Err(violation!(
                 facts,
                 self.rule_against_commit(first, facts),
                 "You answered {client} with {said}, although you could not yet take its entry {first} for committed.",
@@ -438,7 +438,7 @@ impl State {
         };
         if !ledger.requests.contains_key(id) && !indexes.iter().any(is_named) {
             let node = &op.node;
-            return Err(foul!(
+            return Err(violation!(
                 facts,
                 rules::SERVE,
                 "You answered {client}, although the `op` of entry {first} names {node} as the node that replies.",
@@ -456,7 +456,7 @@ impl State {
             (&op.client, format_body(reply), &facts.ledger, indexes[0]);
         let request = ledger.requests.get(&id_of(op));
         if request.is_some_and(|request| request.results >= indexes.len() && !request.is_repeated) {
-            return Err(foul!(
+            return Err(violation!(
                 facts,
                 rules::SERVE,
                 "You answered {client} again, with {said}. Have you applied entry {first} twice?",
@@ -474,7 +474,7 @@ impl State {
         if !gives(counted, true) {
             let (request, due) =
                 (format_body(&op.request), format_body(&ledger.result(&self.log, first, true)));
-            return Err(foul!(
+            return Err(violation!(
                 facts,
                 if gives(indexes, false) { rules::ONCE } else { rules::SERVE },
                 "You answered {client} with {said}. Its request {request} is entry {first}, and applying the log in \

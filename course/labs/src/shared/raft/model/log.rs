@@ -1,6 +1,6 @@
 //! [`Log`]: what is known about the log of a node, and [`Stored`]: what a power cut may leave of its state.
 
-use std::rc::Rc;
+use std::sync::Arc;
 
 use crate::shared::raft::messages::{Entry, LogEnd};
 
@@ -12,7 +12,7 @@ use crate::shared::raft::messages::{Entry, LogEnd};
 /// ```
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(super) struct Log {
-    terms: Rc<Vec<u64>>,
+    terms: Arc<Vec<u64>>,
     sure: usize,
     /// A leader may have appended entries that it has not sent yet.
     pub tail: Option<u64>,
@@ -64,7 +64,7 @@ impl Log {
     /// The node turns out to have an entry that it may have.
     pub(super) fn confirm(&mut self, entry: LogEnd) {
         if entry.index > self.terms.len() {
-            Rc::make_mut(&mut self.terms).resize(entry.index, entry.term);
+            Arc::make_mut(&mut self.terms).resize(entry.index, entry.term);
         }
         self.sure = self.sure.max(entry.index);
     }
@@ -72,7 +72,7 @@ impl Log {
     /// The log has at most this many entries.
     pub(super) fn truncate(&mut self, length: usize) {
         if length <= self.terms.len() {
-            Rc::make_mut(&mut self.terms).truncate(length);
+            Arc::make_mut(&mut self.terms).truncate(length);
             (self.sure, self.tail) = (self.sure.min(length), None);
         }
     }

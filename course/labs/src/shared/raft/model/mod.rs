@@ -2,7 +2,7 @@
 //!
 //! Messages do not show everything: a timer may have fired, a candidate may have been ignored, and a power cut leaves
 //! one of several states. So the model keeps every [`State`] in which a correct node could be. A received message may
-//! split a state, and a sent one rules out those that do not justify it. When none is left, the foul is that of the
+//! split a state, and a sent one rules out those that do not justify it. When none is left, the violation is that of the
 //! first, which is the plainest reading.
 //!
 //! ```text
@@ -26,10 +26,10 @@ use std::collections::BTreeMap;
 use tester::{
     MILLISECOND_NS,
     explain::format_body,
-    foul,
     language::Language,
     message::{Message, abbreviate, code},
-    scenes::{Foul, Model, Moment},
+    rulebook::{Model, Moment, RuleViolation},
+    violation,
 };
 
 use self::{
@@ -164,9 +164,9 @@ pub(crate) struct Raft {
     /// The records that the last power cut has erased, if there was one.
     lost_records: Option<usize>,
     /// What the plainest state has failed to send. If the other states fail too before this time, that is the cause.
-    overdue: Option<(Foul, u64)>,
+    overdue: Option<(RuleViolation, u64)>,
     /// What was overdue when this turn began.
-    late: Option<Foul>,
+    late: Option<RuleViolation>,
 }
 
 impl Raft {
@@ -176,7 +176,7 @@ impl Raft {
             language: at.language,
             names: at.names.clone(),
             own: at.names.iter().position(|name| *name == at.name)?,
-            is_scene: at.is_scene,
+            is_scene: at.is_scene(),
             now_ns: at.now_ns,
             uses_disk: false,
             poll_ns: 0,
@@ -213,13 +213,13 @@ impl Raft {
     }
 
     /// True if a promise in the last turn seems to rest on records that are not flushed, or were never written.
-    pub(crate) const fn is_hasty(&self) -> bool {
-        self.haste.is_hasty
+    pub(crate) const fn is_before_flush(&self) -> bool {
+        self.haste.is_before_flush
     }
 
     fn set_clock(&mut self, at: &Moment) {
         let gap_ns = at.now_ns - std::mem::replace(&mut self.turn_ns, at.now_ns);
-        self.facts.now_ns += if at.is_scene { gap_ns } else { gap_ns.min(10 * MILLISECOND_NS) };
+        self.facts.now_ns += if at.is_scene() { gap_ns } else { gap_ns.min(10 * MILLISECOND_NS) };
         self.facts.uses_disk |= at.appended > 0;
     }
 
@@ -251,55 +251,55 @@ impl Raft {
     /// Keeps the states that pass.
     fn require(
         &mut self,
-        check: impl Fn(&mut State, &Facts) -> Result<(), Foul>,
-    ) -> Result<(), Foul> {
+        check: impl Fn(&mut State, &Facts) -> Result<(), RuleViolation>,
+    ) -> Result<(), RuleViolation> {
         let mut first = None;
         self.states.retain_mut(|state| {
-            check(state, &self.facts).map_err(|foul| first.get_or_insert(foul)).is_ok()
+            check(state, &self.facts).map_err(|violation| first.get_or_insert(violation)).is_ok()
         });
-        let Some(foul) = first.filter(|_| self.states.is_empty()) else { return Ok(()) };
+        let Some(violation) = first.filter(|_| self.states.is_empty()) else { return Ok(()) };
         let overdue = self.overdue.take().filter(|(_, until_ns)| self.facts.now_ns <= *until_ns);
-        Err(overdue.map_or_else(|| self.blame_disk(foul), |(foul, _)| foul))
+        Err(overdue.map_or_else(|| self.blame_disk(violation), |(violation, _)| violation))
     }
 
-    fn check_time(&mut self, at: &Moment) -> Result<(), Foul> {
+    fn check_time(&mut self, at: &Moment) -> Result<(), RuleViolation> {
         let is_flushing = at.appended > at.durable;
         if let [plainest, _, ..] = &mut self.states[..]
-            && let Err(foul) = plainest.check_time(is_flushing, &self.facts)
+            && let Err(violation) = plainest.check_time(is_flushing, &self.facts)
         {
             let now_ns = self.facts.now_ns;
             self.overdue.take_if(|(_, until_ns)| *until_ns < now_ns);
-            self.overdue.get_or_insert((foul, now_ns + ANSWER_NS));
+            self.overdue.get_or_insert((violation, now_ns + ANSWER_NS));
         }
         self.require(|state, facts| state.check_time(is_flushing, facts))
     }
 
     /// Soon after a power cut, a node that contradicts itself has forgotten something.
-    fn blame_disk(&self, foul: Foul) -> Foul {
+    fn blame_disk(&self, violation: RuleViolation) -> RuleViolation {
         let Facts { now_ns, started_ns, .. } = self.facts;
         let Some(lost_records) = self.lost_records.filter(|_| now_ns < started_ns + RECOVERY_NS)
         else {
-            return foul;
+            return violation;
         };
-        let rule = match foul.rule {
+        let rule = match violation.rule {
             rules::ONE_VOTE | rules::OLD_TERM | rules::STEP_DOWN => rules::DURABLE_VOTE,
             rules::MATCH
             | rules::ACKNOWLEDGE
             | rules::KEEP_ENTRIES
             | rules::LOG_MATCHING
             | rules::UP_TO_DATE => rules::DURABLE_LOG,
-            _ => return foul,
+            _ => return violation,
         };
-        let sentence = foul.sentence;
+        let sentence = violation.sentence;
         if lost_records == 0 {
-            return foul!(
+            return violation!(
                 self.facts,
                 rule,
                 "{sentence} The power cut erased no record, so this was not on your disk, or you loaded it wrongly.",
                 "{sentence} La coupure n'a rien effacé : cela n'était donc pas sur votre disque, ou a été mal rechargé."
             );
         }
-        foul!(
+        violation!(
             self.facts,
             rule,
             "{sentence} The power cut erased records that you had not flushed. Did a message leave before its flush?",
@@ -321,14 +321,14 @@ impl Raft {
     }
 
     /// `replicate`: after a rejection, a leader never goes back below `match_index`.
-    fn check_retreat(&mut self, to: usize, append: &Append) -> Result<(), Foul> {
+    fn check_retreat(&mut self, to: usize, append: &Append) -> Result<(), RuleViolation> {
         let Some(progress) = self.facts.progress.get_mut(&(append.term, to)) else { return Ok(()) };
         let (index, floor) = (append.previous.index, std::mem::take(&mut progress.floor));
         if index >= floor.min(std::mem::replace(&mut progress.previous, index)) {
             return Ok(());
         }
         let peer = &self.facts.names[to];
-        Err(foul!(
+        Err(violation!(
             self.facts,
             rules::REPLICATE,
             "After a late rejection you sent {peer} `prev_index` {index}, although it had acknowledged index {floor}. \
@@ -339,7 +339,7 @@ impl Raft {
     }
 
     /// An entry keeps its `op`, and a new one holds a request that the node has received.
-    fn check_ops(&self, append: &Append) -> Result<(), Foul> {
+    fn check_ops(&self, append: &Append) -> Result<(), RuleViolation> {
         let Facts { ledger, .. } = &self.facts;
         let describe = |op: Option<&Op>| abbreviate(&op.map(Op::to_json).unwrap_or_default(), 160);
         for (place @ LogEnd { term, index }, op) in append.places() {
@@ -350,7 +350,7 @@ impl Raft {
                 (None, Some(op)) => self.check_own_op(op)?,
                 (Some(known), _) => {
                     let (op, known) = (describe(op), describe(known));
-                    return Err(self.blame_disk(foul!(
+                    return Err(self.blame_disk(violation!(
                         self.facts,
                         rules::LOG_MATCHING,
                         "You sent entry {index} of term {term} with the `op` {op}. Before, it had {known}.",
@@ -363,11 +363,11 @@ impl Raft {
     }
 
     /// The node passes on this `op`, which must be that of one of its own clients.
-    fn check_own_op(&self, op: &Op) -> Result<(), Foul> {
+    fn check_own_op(&self, op: &Op) -> Result<(), RuleViolation> {
         let Facts { ledger, level, .. } = &self.facts;
         if !ledger.is_own(op, self.facts.name()) {
             let op = abbreviate(&op.to_json(), 200);
-            return Err(foul!(
+            return Err(violation!(
                 self.facts,
                 if *level == Level::Clients { rules::FORWARD } else { rules::FORMAT },
                 "You passed on the `op` {op}. It is not the whole request of one of your clients with you as `node`, \
@@ -379,7 +379,7 @@ impl Raft {
         let request = &ledger.requests[&id_of(op)];
         if request.is_refused && !request.is_repeated && *level >= Level::Leaders {
             let (client, request) = (&op.client, format_body(&op.request));
-            return Err(foul!(
+            return Err(violation!(
                 self.facts,
                 rules::REFUSAL,
                 "You passed on the request {request} of {client}, although you had refused it.",
@@ -389,7 +389,7 @@ impl Raft {
         Ok(())
     }
 
-    fn send_reply(&mut self, message: &Message) -> Result<(), Foul> {
+    fn send_reply(&mut self, message: &Message) -> Result<(), RuleViolation> {
         // A client ignores a message that answers none of its requests.
         let Some(msg_id) = message.in_reply_to() else { return Ok(()) };
         let (id, reply) = ((message.dest.clone(), msg_id), &message.body);
@@ -411,7 +411,7 @@ impl Raft {
         }
     }
 
-    fn send_to_peer(&mut self, to: usize, sent: Sent) -> Result<(), Foul> {
+    fn send_to_peer(&mut self, to: usize, sent: Sent) -> Result<(), RuleViolation> {
         match sent {
             Sent::RequestVote { term, end } => {
                 self.require(|state, facts| state.send_request_vote((to, term, end), facts))
@@ -479,7 +479,7 @@ impl Model for Raft {
         let Some(from) = self.peer_named(&message.src) else {
             let is_client = message.src.starts_with('c');
             let id = is_client.then(|| self.facts.ledger.add_request(message)).flatten();
-            if let Some(id) = id.filter(|_| at.is_scene) {
+            if let Some(id) = id.filter(|_| at.is_scene()) {
                 self.change(|state, facts| state.on_request(id.clone(), facts));
             }
             return;
@@ -513,11 +513,11 @@ impl Model for Raft {
         }
     }
 
-    fn send(&mut self, at: &Moment, message: &Message) -> Result<(), Foul> {
+    fn send(&mut self, at: &Moment, message: &Message) -> Result<(), RuleViolation> {
         self.late.take().map_or(Ok(()), Err)?;
         let sent = Sent::parse(message, at.language).map_err(|clause| {
             let (body, dest) = (abbreviate(&message.body, 240), &message.dest);
-            foul!(
+            violation!(
                 at,
                 rules::FORMAT,
                 "You sent {body} to {dest}, but {clause}.",
@@ -533,7 +533,7 @@ impl Model for Raft {
         }
     }
 
-    fn end_turn(&mut self, at: &Moment) -> Result<(), Foul> {
+    fn end_turn(&mut self, at: &Moment) -> Result<(), RuleViolation> {
         self.set_clock(at);
         if self.idle_records.take() == Some(at.appended) {
             let period_ns = (at.now_ns - self.timer_ns).min(POLL_NS_MAX);
@@ -542,7 +542,7 @@ impl Model for Raft {
         if at.is_timer_due {
             self.timer_ns = at.now_ns;
         }
-        if let Some(state) = self.states.first().filter(|_| at.is_scene) {
+        if let Some(state) = self.states.first().filter(|_| at.is_scene()) {
             self.haste.end_turn(state, at);
         }
         self.late.take().map_or_else(|| self.check_time(at), Err)

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use tester::{MILLISECOND_NS, scenes::Rule};
+use tester::{MILLISECOND_NS, rulebook::Rule};
 
 use super::{
     Facts, Level,

@@ -13,7 +13,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde_json::{Value, json};
 use tester::{
     message::Message,
-    scenes::{Generator, Model, Moment, Move, Peers, Play, Rulebook, Stop},
+    scenes::{Move, Peers, Play, Stop},
 };
 
 use super::{
@@ -28,27 +28,8 @@ use super::{
 const NAMES: [&str; 5] = ["n0", "n1", "n2", "n3", "n4"];
 
 /// The labs before the one about the disk have no power cuts.
-type WithoutDisk = World<0>;
-type WithDisk = World<2>;
-
-const fn rulebook<P: Peers>(
-    lab: &'static str,
-    model: fn(&Moment) -> Option<Box<dyn Model>>,
-) -> Rulebook {
-    Rulebook { lab, model, generator: Some(Generator::of::<P>()) }
-}
-
-pub(crate) const VOTE: Rulebook =
-    rulebook::<WithoutDisk>("raft-vote", |at| Raft::create(Level::Vote, at));
-pub(crate) const LOG: Rulebook =
-    rulebook::<WithoutDisk>("raft-log", |at| Raft::create(Level::Log, at));
-pub(crate) const LEADERS: Rulebook =
-    rulebook::<WithoutDisk>("raft-leaders", |at| Raft::create(Level::Leaders, at));
-pub(crate) const DISK: Rulebook =
-    rulebook::<WithDisk>("raft-disk", |at| Raft::create(Level::Disk, at));
-pub(crate) const CLIENTS: Rulebook =
-    rulebook::<WithDisk>("raft-clients", |at| Raft::create(Level::Clients, at));
-pub(crate) const TOGETHER: Rulebook = Rulebook { lab: "raft-together", ..CLIENTS };
+pub(crate) type WithoutDisk = World<0>;
+pub(crate) type WithDisk = World<2>;
 
 /// What becomes of the node's messages to a peer.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -81,7 +62,7 @@ struct Reign {
     previous: usize,
 }
 
-struct World<const POWER_CUTS: u64> {
+pub(crate) struct World<const POWER_CUTS: u64> {
     level: Level,
     /// The index of the node under test. Its place in `members` is not used.
     own: usize,
@@ -221,8 +202,8 @@ impl<const POWER_CUTS: u64> Peers for World<POWER_CUTS> {
         matches!(message.kind(), "vote" | "appended" | "append" | "write_ok" | "cas_ok")
     }
 
-    fn is_hasty(&self, play: &Play<'_, '_>) -> bool {
-        play.model::<Raft>().is_hasty()
+    fn is_before_flush(&self, play: &Play<'_, '_>) -> bool {
+        play.model::<Raft>().is_before_flush()
     }
 
     /// A rival finds out whether the term and the vote have survived, and the next campaign shows the end of the log.

@@ -9,7 +9,7 @@ use tester::{
     explain::{format_body, format_time},
     language::Language,
     message::node_name,
-    scenes::Rule,
+    rulebook::Rule,
     translate,
     verdict::Fact,
 };

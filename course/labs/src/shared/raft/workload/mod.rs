@@ -18,7 +18,7 @@ use tester::{
     language::Language,
     message::{Message, abbreviate, node_name},
     options::Options,
-    scenes::Rule,
+    rulebook::Rule,
     translate,
     verdict::{Fact, Verdict, Violation},
     workloads::{
@@ -34,6 +34,7 @@ use super::{messages::Sent, rules};
 pub(crate) const KIND: WorkloadKind = WorkloadKind::Custom(&CustomWorkload {
     name: "raft",
     create: |options| Ok(Box::new(Raft::new(options))),
+    invariants: None,
     reply_fields: ReplyFields::Only(&[]),
     has_refusals: true,
 });

@@ -1,4 +1,4 @@
-//! [`Contest`]: the random choices of the scheduler, for a few nodes that compete.
+//! [`Race`]: the random choices of the scheduler, for a few nodes that compete.
 //!
 //! Probabilistic concurrency testing (Burckhardt, Kothari, Musuvathi and Nagarakatte 2010) lets one thread run at a
 //! time, and changes that thread at a few random steps, because most bugs need only a few events in the wrong order.
@@ -11,17 +11,17 @@
 //!   move 2   n0 with n2 again            its old messages arrive
 //!   move 3   n2 with n0 or n1            and so on, until three nodes have answered
 //! ```
-//! The last quarter of the contests begins with an [`Opening`]: a fixed order of moves that chance would seldom find.
+//! The last quarter of the races begins with an [`Opening`]: a fixed order of moves that chance would seldom find.
 
 use std::collections::BTreeSet;
 
 use kernel::Rng;
 
-use crate::options::REQUESTS_PER_CONTEST;
+use crate::options::REQUESTS_PER_RACE;
 
 /// Two nodes compete, and a third shows what has come of it.
 const CONTENDERS: usize = 3;
-/// In one of so many contests, the second node gets the replies of all others after those of its majority.
+/// In one of so many races, the second node gets the replies of all others after those of its majority.
 const LATE_REPLIES_PERIOD: u64 = 5;
 
 /// The parts in an [`Opening`]. In a larger cluster, `A` and `B` each have half of the further nodes on their side.
@@ -29,7 +29,7 @@ const A: usize = 0;
 const B: usize = 1;
 const C: usize = 2;
 
-/// The first moves of a contest.
+/// The first moves of a race.
 #[derive(Debug)]
 struct Opening {
     /// Who moves, whom it reaches with its first and with its second type of message, and whether it is interrupted
@@ -58,19 +58,19 @@ const FIGURE_8: Opening = Opening {
 };
 
 #[derive(Debug)]
-pub(super) struct Contest {
+pub(super) struct Race {
     pub(super) number: u64,
-    /// Each contest has its own random numbers, so that shrinking can leave out the others.
+    /// Each race has its own random numbers, so that shrinking can leave out the others.
     pub(super) rng: Rng,
     node_count: usize,
     /// The moves so far.
     pub(super) moves: Vec<Move>,
-    /// The nodes at which a request of this contest has succeeded.
+    /// The nodes at which a request of this race has succeeded.
     pub(super) answered: BTreeSet<usize>,
     /// The index of the move with a power cut, until that has happened.
     pub(super) crash_in: Option<usize>,
     /// True if its first three moves are certainly those of the diagram, with both nodes interrupted. A restart costs
-    /// as much as a contest, and shows most when two nodes still rely on what the victim has told them.
+    /// as much as a race, and shows most when two nodes still rely on what the victim has told them.
     is_duel: bool,
     /// With the nodes in the order of their parts.
     opening: Option<(&'static Opening, Vec<usize>)>,
@@ -113,7 +113,7 @@ pub(super) struct Interruption {
     pub(super) is_after: bool,
 }
 
-impl Contest {
+impl Race {
     pub(super) fn new(
         (number, count): (u64, u64),
         seed: u64,
@@ -147,11 +147,11 @@ impl Contest {
         }
     }
 
-    /// Draws the next move; `None` if the contest is over.
+    /// Draws the next move; `None` if the race is over.
     pub(super) fn add_move(&mut self) -> Option<&Move> {
         let index = self.moves.len();
         let is_decided = self.answered.len() >= CONTENDERS.min(self.node_count);
-        if is_decided || index as u64 == REQUESTS_PER_CONTEST {
+        if is_decided || index as u64 == REQUESTS_PER_RACE {
             return None;
         }
         if let Some(next) = self.opening_move(index) {

@@ -1,0 +1,22 @@
+//! The rulebook of the lab `bank`.
+
+pub(crate) mod model;
+pub(crate) mod peers;
+pub(crate) mod scenes;
+
+use tester::{rulebook::Rulebook, scenes::Generator};
+
+use crate::registry::shop;
+use crate::shared::workshop;
+
+pub(crate) const RULEBOOK: Rulebook = Rulebook {
+    lab: "bank",
+    rules: &[workshop::RULES, scenes::RULES],
+    // In the runs, the first node is the shop.
+    model: |at| (at.is_scene() || at.name == "n1").then(|| Box::new(model::Bank::default()) as _),
+    workload: Some(shop::workload::KIND),
+    mixes_programs: true,
+    scenes: scenes::SCENES,
+    group: ("workshop", "bank"),
+    generator: Some(Generator::of::<peers::Merchants>()),
+};

@@ -1,0 +1,22 @@
+//! The rulebook of the lab `raft-log`.
+
+pub(crate) mod scenes;
+
+use tester::{rulebook::Rulebook, scenes::Generator};
+
+use crate::shared::raft::{
+    model::{Level, Raft},
+    peers::WithoutDisk,
+    rules, workload,
+};
+
+pub(crate) const RULEBOOK: Rulebook = Rulebook {
+    lab: "raft-log",
+    rules: &[rules::RULES],
+    model: |at| Raft::create(Level::Log, at),
+    workload: Some(workload::KIND),
+    mixes_programs: true,
+    scenes: scenes::SCENES,
+    group: ("raft", "log"),
+    generator: Some(Generator::of::<WithoutDisk>()),
+};

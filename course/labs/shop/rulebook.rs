@@ -1,0 +1,22 @@
+//! The rulebook of the lab `shop`.
+
+pub(crate) mod invariants;
+pub(crate) mod model;
+pub(crate) mod peers;
+pub(crate) mod scenes;
+pub(crate) mod workload;
+
+use tester::{rulebook::Rulebook, scenes::Generator};
+
+use crate::shared::workshop;
+
+pub(crate) const RULEBOOK: Rulebook = Rulebook {
+    lab: "shop",
+    rules: &[workshop::RULES, scenes::RULES, model::RULES],
+    model: |at| (at.name != workshop::PEER).then(|| Box::new(model::Shop::default()) as _),
+    workload: Some(workload::KIND),
+    mixes_programs: true,
+    scenes: scenes::SCENES,
+    group: ("workshop", "shop"),
+    generator: Some(Generator::of::<peers::World>()),
+};

@@ -1,0 +1,106 @@
+//! [`Rulebook`]: everything with which one lab tests a program. Its scenes and its workload act, and its models judge.
+//!
+//! ```text
+//!   written scenes ───┐                         ┌─▶ the node's own Model     what it may say, after what it has heard
+//!   generated scenes ─┼─ each turn ─▶ Referee ──┼─▶ the invariants           what the nodes may say together
+//!   random runs ──────┘                         └─▶ Replies                  no request gets contradictory replies
+//! ```
+//! So a rule is coded once, in one of these, and holds in every kind of test.
+
+/// A [`RuleViolation`]: `violation!(at, ONE_VOTE, "You voted twice.", "Vous avez voté deux fois.")`.
+#[macro_export]
+macro_rules! violation {
+    ($at:expr, $rule:expr, $english:literal, $french:literal $(,)?) => {
+        $crate::rulebook::RuleViolation::new(
+            $rule,
+            $crate::translate!($at.language, $english, $french),
+        )
+    };
+}
+
+/// Declares rules as `CONSTANT = "name": "English", "French";`, and `RULES`, which lists them.
+#[macro_export]
+macro_rules! rules {
+    ($($constant:ident = $name:literal: $english:literal, $french:literal;)*) => {
+        $(pub(crate) const $constant: $crate::rulebook::Rule =
+            $crate::rulebook::Rule { name: $name, text: [$english, $french] };)*
+        pub(crate) const RULES: &[$crate::rulebook::Rule] = &[$($constant),*];
+    };
+}
+
+mod model;
+mod referee;
+mod replies;
+
+use std::fmt;
+
+pub use model::{Citations, CreateModel, Model, Moment, RuleViolation, Setting};
+pub(crate) use referee::{FIRST_CLIENT, Referee, Turn};
+
+use crate::{
+    scenes::{self, Generator, Scene},
+    workloads::{WorkloadKind, shared_rules::REPLY},
+};
+
+/// The rules of one lab, and the tests in which they are judged.
+pub struct Rulebook {
+    /// The name of the lab.
+    pub lab: &'static str,
+    /// Its rules, beside those of all labs. Labs may share a list.
+    pub rules: &'static [&'static [Rule]],
+    /// Creates the model of a node; `None` if that node runs another lab's program, or the protocol is free.
+    pub model: CreateModel,
+    /// Its own workload, if it has one, which also has the invariants of its cluster.
+    pub workload: Option<WorkloadKind>,
+    /// True if the programs of different authors can form a cluster. `lab serve` then checks the invariants too.
+    pub mixes_programs: bool,
+    /// Its written scenes. They need only what this lab and the earlier ones have built.
+    pub scenes: &'static [Scene],
+    /// The suite and the group under which `lab scenes` offers them.
+    pub group: (&'static str, &'static str),
+    /// Plays the peers and clients of a node with random steps.
+    pub generator: Option<Generator>,
+}
+
+impl Rulebook {
+    /// Creates the model that all nodes of a cluster share, if there is one.
+    #[must_use]
+    pub fn invariants(&self) -> Option<CreateModel> {
+        self.workload?.invariants()
+    }
+
+    /// The rules of all labs, and then its own.
+    pub fn all_rules(&self) -> impl Iterator<Item = &'static Rule> + use<> {
+        let common: [&[Rule]; 3] = [scenes::RULES, &[REPLY], replies::RULES];
+        common.into_iter().chain(self.rules.iter().copied()).flatten()
+    }
+
+    /// A copy of a scene that this rulebook judges. Like a lab, it is never freed.
+    #[must_use]
+    pub fn judging(&'static self, scene: &Scene) -> &'static Scene {
+        Box::leak(Box::new(Scene { rulebook: Some(self), ..*scene }))
+    }
+}
+
+impl fmt::Debug for Rulebook {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(formatter, "Rulebook({})", self.lab)
+    }
+}
+
+impl PartialEq for Rulebook {
+    fn eq(&self, other: &Self) -> bool {
+        self.lab == other.lab
+    }
+}
+
+impl Eq for Rulebook {}
+
+/// Something that every correct program does.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Rule {
+    /// A short name for programs, such as `one-vote`.
+    pub name: &'static str,
+    /// The rule and its reason, in one or two sentences, in English and in French.
+    pub text: [&'static str; 2],
+}

@@ -1,0 +1,144 @@
+//! [`Referee`]: shows the turns of a cluster's nodes to the models of a rulebook, and keeps the first violation.
+
+use std::{any::Any, collections::BTreeMap};
+
+use super::{CreateModel, Model, Moment, RuleViolation, Rulebook, Setting, replies::Replies};
+use crate::{
+    MILLISECOND_NS,
+    disk::{self, Disk},
+    message::Message,
+};
+
+/// The client that sends `init`.
+pub(crate) const FIRST_CLIENT: &str = "c0";
+
+/// Whose turn it is, and when.
+#[derive(Clone, Copy)]
+pub(crate) struct Turn<'a> {
+    /// The index of the node.
+    pub(crate) node: usize,
+    pub(crate) now_ns: u64,
+    pub(crate) disk: &'a Disk,
+}
+
+struct JudgedNode {
+    at: Moment,
+    /// The lab's model comes first, because it can say more about a wrong reply.
+    models: Vec<Box<dyn Model>>,
+    wake_ns: Option<u64>,
+}
+
+/// The judge of a scene or a run.
+pub(crate) struct Referee {
+    rulebook: Option<&'static Rulebook>,
+    invariants: Option<Box<dyn Model>>,
+    /// What all nodes have in common.
+    common: Moment,
+    nodes: BTreeMap<usize, JudgedNode>,
+    /// The first violation, with the situation of the node that has broken the rule.
+    found: Option<(Moment, RuleViolation)>,
+}
+
+impl Referee {
+    pub(crate) fn new(
+        rulebook: Option<&'static Rulebook>,
+        invariants: Option<CreateModel>,
+        common: Moment,
+    ) -> Self {
+        let invariants = invariants.and_then(|create| create(&common));
+        Self { rulebook, invariants, common, nodes: BTreeMap::new(), found: None }
+    }
+
+    /// True if it has rules to judge, and none is broken yet.
+    pub(crate) const fn is_judging(&self) -> bool {
+        (self.rulebook.is_some() || self.invariants.is_some()) && self.found.is_none()
+    }
+
+    pub(crate) const fn found(&self) -> Option<&(Moment, RuleViolation)> {
+        self.found.as_ref()
+    }
+
+    /// The node's model, or the invariants, if one of them has this type.
+    pub(crate) fn model<M: Model>(&self, node: usize) -> Option<&M> {
+        let own = self.nodes.get(&node).into_iter().flat_map(|node| &node.models);
+        own.chain(&self.invariants).find_map(|model| (model.as_ref() as &dyn Any).downcast_ref())
+    }
+
+    pub(crate) const fn begin_final_phase(&mut self) {
+        self.common.setting = Setting::FinalPhase;
+    }
+
+    /// A node starts, for the first time or after a power cut.
+    pub(crate) fn start(&mut self, turn: Turn<'_>) {
+        if let Some(node) = self.nodes.get_mut(&turn.node) {
+            let lost_records = node.at.appended.saturating_sub(turn.disk.record_count());
+            node.wake_ns = None;
+            return self.consult(turn, |model, at| {
+                model.restart(at, lost_records);
+                Ok(())
+            });
+        }
+        let name = self.common.names[turn.node].clone();
+        let at = Moment { name, now_ns: turn.now_ns, ..self.common.clone() };
+        let mut models = Vec::from_iter(self.rulebook.and_then(|rulebook| (rulebook.model)(&at)));
+        let mixes_programs = self.rulebook.is_some_and(|rulebook| rulebook.mixes_programs);
+        models.push(Box::new(Replies::new(mixes_programs)));
+        self.nodes.insert(turn.node, JudgedNode { at, models, wake_ns: None });
+    }
+
+    /// `input` is the turn's message, with the number by which it is cited.
+    pub(crate) fn begin_turn(&mut self, turn: Turn<'_>, input: Option<(usize, &Message)>) {
+        let Some(node) = self.nodes.get_mut(&turn.node) else { return };
+        // An interpreter may round the time of a timer to milliseconds.
+        node.at.is_timer_due = input.is_none()
+            || node.at.is_real_time
+            || node.wake_ns.is_some_and(|wake_ns| wake_ns <= turn.now_ns + MILLISECOND_NS);
+        let input = input.filter(|(_, message)| is_judged(&message.src));
+        self.common.event = input.map_or(self.common.event, |(event, _)| event);
+        self.consult(turn, |model, at| {
+            model.begin_turn(at);
+            input.inspect(|(_, message)| model.receive(at, message));
+            Ok(())
+        });
+    }
+
+    pub(crate) fn send(&mut self, turn: Turn<'_>, event: usize, message: &Message) {
+        if is_judged(&message.dest) {
+            self.common.event = event;
+            self.consult(turn, |model, at| {
+                model.send(at, message).map_err(|it| it.citing([event]))
+            });
+        }
+    }
+
+    pub(crate) fn end_turn(&mut self, turn: Turn<'_>, wake_ns: Option<u64>) {
+        self.consult(turn, |model, at| model.end_turn(at));
+        if let Some(node) = self.nodes.get_mut(&turn.node) {
+            (node.wake_ns, node.at.is_timer_due) = (wake_ns, node.at.is_real_time);
+        }
+    }
+
+    /// After a violation the models no longer describe the nodes, so they are not asked again.
+    fn consult(
+        &mut self,
+        turn: Turn<'_>,
+        mut ask: impl FnMut(&mut dyn Model, &Moment) -> Result<(), RuleViolation>,
+    ) {
+        let is_judging = self.is_judging();
+        let Some(JudgedNode { at, models, .. }) =
+            self.nodes.get_mut(&turn.node).filter(|_| is_judging)
+        else {
+            return;
+        };
+        (at.now_ns, at.event, at.setting) = (turn.now_ns, self.common.event, self.common.setting);
+        at.appended = turn.disk.record_count();
+        at.durable = at.appended - turn.disk.unflushed();
+        let mut all = models.iter_mut().chain(&mut self.invariants);
+        let result = all.try_for_each(|model| ask(model.as_mut(), at));
+        self.found = result.err().map(|violation| (at.clone(), violation));
+    }
+}
+
+fn is_judged(party: &str) -> bool {
+    party != disk::NAME && party != FIRST_CLIENT
+}

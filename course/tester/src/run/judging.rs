@@ -1,0 +1,107 @@
+//! Shows the turns of a run to its [`Referee`], and tells a violation by the messages that it cites.
+
+use super::{Run, delivery::InFlight};
+use crate::{
+    explain::format_time,
+    message::Message,
+    options::Options,
+    rulebook::{Moment, Referee, Setting, Turn},
+    translate,
+    verdict::{Fact, Violation},
+};
+
+/// A message as one node saw it.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct JudgedMessage {
+    node: usize,
+    at_ns: u64,
+    /// Its number in the trace.
+    number: usize,
+    is_input: bool,
+}
+
+pub(super) fn new_referee(options: &Options, names: &[String]) -> Referee {
+    let first = names.first().map_or("", String::as_str);
+    let common = Moment::new(first, names, Setting::Run, options.language);
+    let common = Moment { is_real_time: options.is_real_time, ..common };
+    Referee::new(options.rulebook, options.workload.invariants(), common)
+}
+
+impl Run {
+    fn consult(&mut self, node: usize, show: impl FnOnce(&mut Referee, Turn<'_>)) {
+        if self.referee.is_judging() {
+            show(
+                &mut self.referee,
+                Turn { node, now_ns: self.now_ns, disk: &self.nodes[node].disk },
+            );
+        }
+    }
+
+    /// Returns the number by which a violation cites this message.
+    fn add_judged(&mut self, node: usize, number: usize, is_input: bool) -> usize {
+        let event = self.judged.len();
+        if self.referee.is_judging() {
+            self.judged.push(JudgedMessage { node, at_ns: self.now_ns, number, is_input });
+        }
+        event
+    }
+
+    pub(super) fn judge_start(&mut self, node: usize) {
+        self.consult(node, Referee::start);
+    }
+
+    pub(super) fn judge_input(&mut self, node: usize, input: Option<&InFlight>) {
+        let input = input.map(|input| (self.add_judged(node, input.number, true), &input.message));
+        self.consult(node, |referee, turn| referee.begin_turn(turn, input));
+    }
+
+    /// Judges a message that is about to be added to the trace.
+    pub(super) fn judge_output(&mut self, node: usize, message: &Message) {
+        let event = self.add_judged(node, self.trace.messages.len(), false);
+        self.consult(node, |referee, turn| referee.send(turn, event, message));
+    }
+
+    pub(super) fn judge_end_of_turn(&mut self, node: usize, wake_ns: Option<u64>) {
+        self.consult(node, |referee, turn| referee.end_turn(turn, wake_ns));
+    }
+
+    /// The referee's violation, as the failure of the run.
+    pub(super) fn broken_rule(&self) -> Option<Violation> {
+        let (at, violation) = self.referee.found()?;
+        let (name, time, sentence) = (&at.name, format_time(at.now_ns), &violation.sentence);
+        let node = self.names.iter().position(|other| other == name)?;
+        let mut citations = violation.citations.clone();
+        // The message that the node was handling is part of every story.
+        let of_turn = self.judged.iter().enumerate().rev();
+        let mut of_turn = of_turn.take_while(|(_, it)| it.node == node && it.at_ns == at.now_ns);
+        if let Some((event, _)) = of_turn.find(|(_, it)| it.is_input) {
+            citations.entry(event).or_default();
+        }
+        let mut facts: Vec<Fact> =
+            citations.into_iter().filter_map(|(event, text)| self.fact(event, text)).collect();
+        if facts.last().is_none_or(|last| last.at_ns < at.now_ns) {
+            facts.push(Fact { node, at_ns: at.now_ns, text: String::new() });
+        }
+        Some(Violation {
+            facts,
+            rule: violation.rule.name,
+            guarantee: at.language.choose(violation.rule.text).to_owned(),
+            summary: translate!(
+                at.language,
+                "At {time}, you were {name}. {sentence}",
+                "À {time}, vous étiez {name}. {sentence}"
+            ),
+            ..Violation::default()
+        })
+    }
+
+    fn fact(&self, event: usize, text: Option<String>) -> Option<Fact> {
+        let JudgedMessage { node, at_ns, number, is_input } = *self.judged.get(event)?;
+        let (message, language) = (self.trace.messages.get(number)?, self.options.language);
+        let describe = || match is_input {
+            true => message.describe_arrival(language),
+            false => message.describe(language),
+        };
+        Some(Fact { node, at_ns, text: text.unwrap_or_else(describe) })
+    }
+}
