@@ -3,17 +3,17 @@
 //! each time belongs to `cargo xtask soak`.
 //!
 //! ```text
-//!   steps       what is checked, at which level, and what must end before
-//!   samples     the long tests of the quick level
-//!   shards      the parts of the full level, for separate machines
-//!   workspace   the steps that are one call of Cargo
-//!   schedule    runs steps side by side, so that the compiler uses the time in which tests wait
-//!   checkpoint  the steps of the full level that have passed on these sources
-//!   results     finds the results of tests in the output of a step
-//!   summary     the table at the end, and the verdict
+//!   steps         what is checked, at which level, and what must end before
+//!   samples       the long tests of the quick level
+//!   shards        the parts of the full level, for separate machines
+//!   workspace     the steps that are one call of Cargo
+//!   schedule      runs steps side by side, so that the compiler uses the time in which tests wait
+//!   passed_steps  the steps of the full level that have passed on these sources
+//!   results       finds the results of tests in the output of a step
+//!   summary       the table at the end, and the verdict
 //! ```
 
-mod checkpoint;
+mod passed_steps;
 mod results;
 mod samples;
 mod schedule;
@@ -28,7 +28,7 @@ use std::{
     process::{self, Command},
 };
 
-use checkpoint::Checkpoint;
+use passed_steps::PassedSteps;
 pub(crate) use steps::sampled_tests;
 use steps::{ADVISORIES, Level, STEPS, Step, TOOLS, Work};
 
@@ -78,9 +78,9 @@ fn test_command<'a>(args: &'a [&'a str]) -> Result<&'a [&'a str], String> {
 
 /// Runs those of these steps of the full level that have not passed yet, with all data on the disk.
 fn run_full(root: &Path, steps: &[&'static Step], tests: &[&str]) -> Result<(), String> {
-    let checkpoint = Checkpoint::open(root, &crate::target_folder(root), tests)?;
+    let passed_steps = PassedSteps::open(root, &crate::target_folder(root), tests)?;
     let on_disk = format!("TMPDIR={}", env::temp_dir().display());
-    run_all(root, steps, &[&["env", &on_disk], tests].concat(), Some(&checkpoint))
+    run_all(root, steps, &[&["env", &on_disk], tests].concat(), Some(&passed_steps))
 }
 
 /// Runs these steps side by side, and prints their times and failures.
@@ -88,9 +88,9 @@ fn run_all(
     root: &Path,
     steps: &[&'static Step],
     tests: &[&str],
-    checkpoint: Option<&Checkpoint>,
+    passed_steps: Option<&PassedSteps>,
 ) -> Result<(), String> {
-    let reports = schedule::run(root, steps, tests, checkpoint)?;
+    let reports = schedule::run(root, steps, tests, passed_steps)?;
     print!("{}", summary::table(&reports));
     summary::verdict(&reports)
 }

@@ -17,7 +17,7 @@ use std::{
 
 use super::{
     NOT_RUN,
-    checkpoint::Checkpoint,
+    passed_steps::PassedSteps,
     results::failed_tests,
     steps::{Lane, Step, TEST, TOOLS},
     summary::{Outcome, Report},
@@ -25,7 +25,7 @@ use super::{
 use crate::{cores, once};
 
 /// Runs these steps, and returns their reports in the order in which they ended. `tests` is the command of the step
-/// `test`. Steps that have passed according to the `checkpoint` are not repeated.
+/// `test`. Steps that have passed according to `passed_steps` are not repeated.
 ///
 /// # Errors
 /// If the folder for their output cannot be created.
@@ -33,7 +33,7 @@ pub(super) fn run(
     root: &Path,
     steps: &[&'static Step],
     tests: &[&str],
-    checkpoint: Option<&Checkpoint>,
+    passed_steps: Option<&PassedSteps>,
 ) -> Result<Vec<Report>, String> {
     let folder = crate::target_folder(root).join("ci");
     let _ = fs::remove_dir_all(&folder);
@@ -42,8 +42,9 @@ pub(super) fn run(
     println!("The output of running steps is in {}.", folder.display());
     let start = Instant::now();
     // A third-party program may have been removed since, without a change of the sources.
-    let has_passed =
-        |step: &&Step| step.name != TOOLS && checkpoint.is_some_and(|it| it.has_passed(step.name));
+    let has_passed = |step: &&Step| {
+        step.name != TOOLS && passed_steps.is_some_and(|it| it.has_passed(step.name))
+    };
     let (passed, steps): (Vec<&Step>, Vec<&Step>) = steps.iter().copied().partition(has_passed);
     let mut reports = Vec::new();
     for step in passed {
@@ -73,8 +74,8 @@ pub(super) fn run(
             let outcome = outcome(status, &output);
             println!("\n== {}: {}\n{output}== {}: {outcome}", step.name, step.holds, step.name);
             schedule.end(step, outcome == Outcome::Passed);
-            if let Some(checkpoint) = checkpoint.filter(|_| outcome == Outcome::Passed)
-                && let Err(reason) = checkpoint.record(step.name)
+            if let Some(passed_steps) = passed_steps.filter(|_| outcome == Outcome::Passed)
+                && let Err(reason) = passed_steps.record(step.name)
             {
                 println!("The next run will repeat {}: {reason}", step.name);
             }

@@ -1,4 +1,4 @@
-//! [`Checkpoint`]: the steps that have passed on the current sources, so that the full level continues after an
+//! [`PassedSteps`]: the steps that have passed on the current sources, so that the full level continues after an
 //! interruption. Each has an empty file, `target/ci-passed/FINGERPRINT/STEP`.
 
 use std::{
@@ -11,15 +11,15 @@ use std::{
 use crate::{files, output_of};
 
 /// The steps that have passed with the same sources, compiler and settings.
-pub(super) struct Checkpoint {
+pub(super) struct PassedSteps {
     root: PathBuf,
     /// The hash of the sources at the beginning of the run.
     sources: u64,
     folder: PathBuf,
 }
 
-impl Checkpoint {
-    /// Opens the checkpoint of the sources in `root`, below `target`. `tests` is the command of the step `test`.
+impl PassedSteps {
+    /// Opens the record for the sources in `root`, below `target`. `tests` is the command of the step `test`.
     pub(super) fn open(root: &Path, target: &Path, tests: &[&str]) -> Result<Self, String> {
         let sources = hash_sources(root)?;
         let compiler = output_of(Command::new("rustc").arg("--version").current_dir(root))?;
@@ -65,7 +65,7 @@ mod tests {
 
     use harness::{Folder, command, run};
 
-    use super::Checkpoint;
+    use super::PassedSteps;
 
     #[test]
     fn a_step_has_passed_only_for_the_sources_and_the_command_that_it_ran_with() {
@@ -73,7 +73,7 @@ mod tests {
         run(command("git").arg("init").current_dir(root.path())).success();
         let open = |text, tests| {
             fs::write(root.join("lib.rs"), text).unwrap();
-            Checkpoint::open(&root, &target, &[tests]).unwrap()
+            PassedSteps::open(&root, &target, &[tests]).unwrap()
         };
         let first = open("one", "cargo test");
         first.record("real").unwrap();
