@@ -66,7 +66,7 @@ pub(crate) struct RunOptions {
     #[arg(value_parser = parse_duration::<SECOND>)]
     nemesis_interval: u64,
     /// Aim the faults at single messages, in at most this many short races between the nodes.
-    #[arg(long, alias = "contests", value_name = "N", default_value_t = 0, help_heading = FAULTS)]
+    #[arg(long, visible_alias = "contests", value_name = "N", default_value_t = 0, help_heading = FAULTS)]
     races: u64,
     /// The mean latency between nodes, and to the lab's services such as lin-kv; a plain number is milliseconds.
     #[arg(long, value_name = "DURATION", default_value = "0", help_heading = FAULTS)]

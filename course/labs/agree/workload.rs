@@ -1,7 +1,7 @@
 //! `agree`: clients propose values for topics, and the nodes decide one value for each topic.
 //!
-//! The nodes have messages of their own invention, so only the replies to clients are judged. If the only faults are
-//! actions that stop or isolate a minority, every proposal to another node must get a decision.
+//! The invariants judge the decisions, and this checker that there are any: if the only faults are actions that stop or
+//! isolate a minority, every proposal to another node must get one.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -17,13 +17,16 @@ use tester::{
     workloads::{
         CustomWorkload, Workload, WorkloadKind,
         replies::{FieldType, ReplyFields, reply, show},
+        shared_rules::violation,
     },
 };
+
+use super::{MAJORITY_DECIDES, invariants::Decisions};
 
 pub(crate) const KIND: WorkloadKind = WorkloadKind::Custom(&CustomWorkload {
     name: "agree",
     create: |options| Ok(Box::new(Agree::new(options))),
-    invariants: None,
+    invariants: Some(|_| Some(Box::new(Decisions::default()))),
     reply_fields: ReplyFields::Only(&[("propose", "decided", FieldType::Any)]),
     has_refusals: false,
 });
@@ -39,80 +42,12 @@ struct Agree {
     /// The topics of the final requests: first those for which a proposal has failed.
     final_topics: Vec<Value>,
     final_counts: BTreeMap<usize, usize>,
-    /// The values that were announced for each topic, all as JSON.
-    announced: BTreeMap<String, BTreeSet<String>>,
 }
 
 impl Agree {
     fn new(options: &Options) -> Self {
         let final_topics = vec![json!("dinner-0"), json!("last-dinner")];
-        let (final_counts, announced) = Default::default();
-        Self { options: options.clone(), final_topics, final_counts, announced }
-    }
-
-    fn check_proposed(&self, history: &[Operation]) -> Option<Violation> {
-        let (index, value) = decisions(history).find(|(index, value)| {
-            !proposals_for(history, &history[*index]).any(|(_, other)| {
-                other.request["value"] == **value && other.start < history[*index].end
-            })
-        })?;
-        let (language, node) = (self.options.language, history[index].node);
-        let (topic, value) = (show(topic(&history[index])), show(value));
-        Some(Violation {
-            rule: "proposed-value",
-            guarantee: translate!(
-                language,
-                "A decision must be a value that a client has proposed for that topic.",
-                "Une décision doit être une valeur qu'un client a proposée pour ce sujet."
-            ),
-            summary: translate!(
-                language,
-                "n{node} announced {value} for {topic}, but nobody had proposed that.",
-                "n{node} a annoncé {value} pour {topic}, mais personne ne l'avait proposé."
-            ),
-            evidence: vec![(index, String::new())],
-            ..Violation::default()
-        })
-    }
-
-    fn check_one_decision(&self, history: &[Operation]) -> Option<Violation> {
-        let mut firsts = BTreeMap::new();
-        let [(first, one), (second, other)] = decisions(history).find_map(|(index, value)| {
-            let first = *firsts.entry(topic(&history[index]).as_str()).or_insert((index, value));
-            (first.1 != value).then_some([first, (index, value)])
-        })?;
-        let (language, topic) = (self.options.language, show(topic(&history[first])));
-        let (node, other_node) = (history[first].node, history[second].node);
-        // The story follows the earlier decision: the later proposer has not heard of it, or has ignored it.
-        let traced =
-            Some(if history[first].end < history[second].end { one } else { other }.clone());
-        let (one, other) = (show(one), show(other));
-        // The proposals of the two values belong to the story, also if they got no answer.
-        let cited = proposals_for(history, &history[first]).filter(|(index, proposal)| {
-            [first, second].contains(index)
-                || [&one, &other].contains(&&show(&proposal.request["value"]))
-        });
-        let evidence = cited.map(|(index, _)| (index, String::new())).collect();
-        Some(Violation {
-            rule: "one-decision",
-            guarantee: translate!(
-                language,
-                "Each topic has only one decision, on all nodes and for ever.",
-                "Chaque sujet n'a qu'une décision, sur tous les nœuds et pour toujours."
-            ),
-            summary: translate!(
-                language,
-                "For {topic}, n{node} announced {one}, and n{other_node} announced {other}. A node that takes over \
-                 must first learn from a majority what may have been decided, and make that majority refuse older \
-                 attempts. Raft's elections do both.",
-                "Pour {topic}, n{node} a annoncé {one}, et n{other_node} a annoncé {other}. Un nœud qui prend le \
-                 relais doit d'abord apprendre d'une majorité ce qui a pu être décidé, et lui faire refuser les \
-                 tentatives plus anciennes. Les élections de Raft font les deux."
-            ),
-            evidence,
-            traced,
-            ..Violation::default()
-        })
+        Self { options: options.clone(), final_topics, final_counts: BTreeMap::new() }
     }
 
     /// The nodes that actions stop or isolate, if they are a minority and nothing else goes wrong.
@@ -164,21 +99,12 @@ impl Agree {
             )
         };
         let cited = rivals.into_iter().take(if is_split { 2 } else { 0 }).chain([index]);
-        Some(Violation {
-            rule: "majority-decides",
-            guarantee: translate!(
-                language,
-                "A node that reaches a majority must answer with the decision within three seconds.",
-                "Un nœud qui peut joindre une majorité doit répondre par la décision en moins de trois secondes."
-            ),
-            summary: translate!(
-                language,
-                "n{node} gave no decision for {topic}, although it could reach a majority. {cause}",
-                "n{node} n'a donné aucune décision pour {topic}, alors qu'il pouvait joindre une majorité. {cause}"
-            ),
-            evidence: cited.map(|index| (index, String::new())).collect(),
-            ..Violation::default()
-        })
+        let summary = translate!(
+            language,
+            "n{node} gave no decision for {topic}, although it could reach a majority. {cause}",
+            "n{node} n'a donné aucune décision pour {topic}, alors qu'il pouvait joindre une majorité. {cause}"
+        );
+        Some(*violation(MAJORITY_DECIDES, language, summary, &cited.collect::<Vec<_>>()))
     }
 }
 
@@ -196,18 +122,12 @@ impl Workload for Agree {
     }
 
     fn follow_up(&mut self, operation: &Operation) -> Option<Value> {
-        let announced = self.announced.entry(topic(operation).to_string()).or_default();
-        announced.extend(decision(operation).map(Value::to_string));
         let is_new = !self.final_topics.contains(topic(operation));
         let has_room = self.final_topics.len() < FINAL_TOPICS;
         if is_new && has_room && !operation.is_final && decision(operation).is_none() {
             self.final_topics.insert(0, topic(operation).clone());
         }
         None
-    }
-
-    fn has_failed(&self) -> bool {
-        self.announced.values().any(|values| values.len() > 1)
     }
 
     fn has_final_phase(&self) -> bool {
@@ -230,11 +150,7 @@ impl Workload for Agree {
     }
 
     fn check(&self, history: &[Operation], _server_messages: u64) -> Verdict {
-        let violation = self
-            .check_proposed(history)
-            .or_else(|| self.check_one_decision(history))
-            .or_else(|| self.check_progress(history));
-        Verdict { violation, ..Verdict::default() }
+        Verdict { violation: self.check_progress(history), ..Verdict::default() }
     }
 }
 

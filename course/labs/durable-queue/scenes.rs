@@ -55,24 +55,24 @@ pub(crate) const SCENES: &[Scene] = &[
 fn crash_after_put(stage: &mut Stage<'_>) -> Result<(), Stop> {
     let mut workers = Workers::new(stage);
     workers.put("mail")?;
-    workers.cut_power()?;
+    workers.stage.cut_power()?;
     workers.take().map(drop)
 }
 
 fn crash_after_copy(stage: &mut Stage<'_>) -> Result<(), Stop> {
     let mut workers = Workers::new(stage);
-    workers.put_copies("mail", 2)?;
-    workers.cut_power()?;
+    workers.put_twice("mail")?;
+    workers.stage.cut_power()?;
     workers.take()?;
-    workers.try_take().map(drop)
+    workers.take().map(drop)
 }
 
 fn crash_after_take(stage: &mut Stage<'_>) -> Result<(), Stop> {
     let mut workers = Workers::new(stage);
     workers.put("mail")?;
     let delivery = workers.take()?;
-    workers.cut_power()?;
-    workers.try_take()?;
+    workers.stage.cut_power()?;
+    workers.take()?;
     workers.complete(&delivery)
 }
 
@@ -80,10 +80,10 @@ fn token_after_crash(stage: &mut Stage<'_>) -> Result<(), Stop> {
     let mut workers = Workers::new(stage);
     workers.put("mail")?;
     let first = workers.take()?;
-    workers.cut_power()?;
+    workers.stage.cut_power()?;
     workers.wait_for_expiry()?;
     workers.take()?;
-    workers.complete_too_late(&first)
+    workers.complete(&first)
 }
 
 fn crash_after_complete(stage: &mut Stage<'_>) -> Result<(), Stop> {
@@ -91,11 +91,11 @@ fn crash_after_complete(stage: &mut Stage<'_>) -> Result<(), Stop> {
     workers.put("mail")?;
     let delivery = workers.take()?;
     workers.complete(&delivery)?;
-    workers.cut_power()?;
+    workers.stage.cut_power()?;
     workers.wait_for_expiry()?;
-    workers.try_take()?;
+    workers.take()?;
     workers.put("mail")?;
-    workers.try_take().map(drop)
+    workers.take().map(drop)
 }
 
 fn crash_at_every_attempt(stage: &mut Stage<'_>) -> Result<(), Stop> {
@@ -103,9 +103,9 @@ fn crash_at_every_attempt(stage: &mut Stage<'_>) -> Result<(), Stop> {
     workers.put("poison")?;
     for _ in 0..3 {
         workers.take()?;
-        workers.cut_power()?;
+        workers.stage.cut_power()?;
         workers.wait_for_expiry()?;
     }
-    workers.try_take()?;
-    workers.expect_dead_letter(Some("poison"))
+    workers.take()?;
+    workers.list_dead_letters()
 }

@@ -12,7 +12,7 @@ use tester::{
     },
 };
 
-use super::scenes::WRONG_ECHO;
+use super::WRONG_ECHO;
 use crate::shared::{
     clients::{Clients, WithClients},
     requests::{Request, Requests},
@@ -24,12 +24,14 @@ pub(super) struct Echo {
 }
 
 fn judge(at: &Moment, request: &Request, reply: &Message) -> Result<(), RuleViolation> {
-    if *request.field(at, (&reply.body, "echo"), REPLY, Some)? != request.body["echo"] {
+    let returned = request.field(at, (&reply.body, "echo"), REPLY, Some)?;
+    if *returned != request.body["echo"] {
+        let (returned, sent) = (show(returned), show(&request.body["echo"]));
         return Err(violation!(
             at,
             WRONG_ECHO,
-            "That is another value.",
-            "C'est une autre valeur."
+            "That is {returned} instead of {sent}.",
+            "C'est {returned} au lieu de {sent}."
         ));
     }
     let mut names = reply.body.as_object().into_iter().flat_map(|fields| fields.keys());

@@ -1,13 +1,13 @@
 //! The rulebook of the lab `echo`.
 
-pub(crate) mod model;
-pub(crate) mod scenes;
+mod model;
+mod scenes;
 
-use tester::{rulebook::Rulebook, scenes::Generator};
+use tester::{rulebook::Rulebook, rules, scenes::Generator};
 
 pub(crate) const RULEBOOK: Rulebook = Rulebook {
     lab: "echo",
-    rules: &[scenes::RULES],
+    rules: &[RULES],
     model: |_| Some(Box::new(model::Echo::default())),
     workload: None,
     mixes_programs: false,
@@ -15,3 +15,9 @@ pub(crate) const RULEBOOK: Rulebook = Rulebook {
     group: ("echo", "replies"),
     generator: Some(Generator::of::<model::Senders>()),
 };
+
+rules! {
+    WRONG_ECHO = "wrong-echo":
+        "The field `echo` of the reply equals that of the request.",
+        "Le champ `echo` de la réponse est égal à celui de la requête.";
+}

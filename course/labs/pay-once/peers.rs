@@ -7,7 +7,7 @@ use tester::{
     tell,
 };
 
-use super::workload::INITIAL_BALANCE;
+use super::INITIAL_BALANCE;
 use crate::shared::clients::{Clients, WithClients, new_name, pick_recent};
 
 /// More than a cache of a usual size holds.
@@ -51,8 +51,8 @@ impl Payers {
         }
         tell!(
             play,
-            "c4 made {CROWD} new payments of 1.",
-            "c4 a fait {CROWD} nouveaux paiements de 1."
+            "c4 began to make {CROWD} new payments of 1.",
+            "c4 a entamé une série de {CROWD} nouveaux paiements de 1."
         );
         self.balance -= CROWD;
         self.ask_quietly(play, "c4", (0..CROWD).map(|number| payment(&format!("q{number}"), 1)))

@@ -1,19 +1,37 @@
 //! The rulebook of the lab `pay-once`.
 
-pub(crate) mod model;
-pub(crate) mod peers;
-pub(crate) mod scenes;
-pub(crate) mod workload;
+mod invariants;
+mod peers;
+mod scenes;
+mod workload;
 
-use tester::{rulebook::Rulebook, scenes::Generator};
+use tester::{rulebook::Rulebook, rules, scenes::Generator};
+
+/// The balance before the first payment. It may become negative.
+const INITIAL_BALANCE: i64 = 1000;
 
 pub(crate) const RULEBOOK: Rulebook = Rulebook {
     lab: "pay-once",
-    rules: &[scenes::RULES, workload::RULES],
-    model: |_| Some(Box::new(model::Account::default())),
+    rules: &[RULES],
+    // An account has the same rules on any number of nodes, so they are the invariants of its workload.
+    model: |_| None,
     workload: Some(workload::KIND),
     mixes_programs: false,
     scenes: scenes::SCENES,
     group: ("pay-once", "copies"),
     generator: Some(Generator::of::<peers::Payers>()),
 };
+
+rules! {
+    CHARGE = "charge":
+        "A new payment is subtracted from the balance. Only the field `payment` says whether it is new.",
+        "Un nouveau paiement est déduit du solde. Seul le champ `payment` dit s'il est nouveau.";
+    CHARGE_ONCE = "charge-once":
+        "A payment is charged once, however often it arrives. A client that gets no reply can only ask again.",
+        "Un paiement n'est débité qu'une fois, même s'il arrive plusieurs fois. Un client sans réponse ne peut que \
+         redemander.";
+    SAME_ANSWER = "same-answer":
+        "Every copy of a payment gets the answer of the first one, because the client may see any of them.",
+        "Chaque copie d'un paiement reçoit la même réponse que la première, car le client peut voir \
+         n'importe laquelle.";
+}

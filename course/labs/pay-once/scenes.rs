@@ -2,24 +2,16 @@
 
 use std::collections::BTreeMap;
 
-use serde_json::json;
+use serde_json::{Value, json};
 use tester::{
-    fail, rules,
     scenes::{
         Scene, Stage, Stop,
         request::{Request, scene, wait_until},
     },
     tell,
-    workloads::replies::integer,
 };
 
-use super::workload::{CHARGE_ONCE, INITIAL_BALANCE, SAME_ANSWER};
-
-rules! {
-    CHARGE = "charge":
-        "A new payment is subtracted from the balance. Only the field `payment` says whether it is new.",
-        "Un nouveau paiement est déduit du solde. Seul le champ `payment` dit s'il est nouveau.";
-}
+use super::INITIAL_BALANCE;
 
 pub(crate) const SCENES: &[Scene] = &[
     scene(
@@ -67,90 +59,88 @@ pub(crate) const SCENES: &[Scene] = &[
 ];
 
 fn two_payments(stage: &mut Stage<'_>) -> Result<(), Stop> {
-    let mut account = Account::new(stage);
-    account.pay("c1", "p1", 30)?;
-    account.pay("c1", "p2", 30)
+    let mut payers = Payers::new(stage);
+    payers.pay("c1", "p1", 30)?;
+    payers.pay("c1", "p2", 30)
 }
 
 fn lost_reply(stage: &mut Stage<'_>) -> Result<(), Stop> {
-    let mut account = Account::new(stage);
-    account.pay("c1", "p1", 30)?;
-    tell!(account.stage, "The network lost your reply.", "Le réseau a perdu votre réponse.");
-    account.repeat("c1", "p1", 30)?;
-    account.pay("c1", "p2", 5)
+    let mut payers = Payers::new(stage);
+    payers.pay("c1", "p1", 30)?;
+    tell!(payers.stage, "The network lost your reply.", "Le réseau a perdu votre réponse.");
+    payers.repeat("c1", "p1", 30)?;
+    payers.pay("c1", "p2", 5)
 }
 
 fn late_copy(stage: &mut Stage<'_>) -> Result<(), Stop> {
-    let mut account = Account::new(stage);
-    account.pay("c1", "p1", 30)?;
-    account.pay("c1", "p2", 20)?;
-    account.repeat("c1", "p1", 30)?;
-    account.pay("c1", "p3", 5)
+    let mut payers = Payers::new(stage);
+    payers.pay("c1", "p1", 30)?;
+    payers.pay("c1", "p2", 20)?;
+    payers.repeat("c1", "p1", 30)?;
+    payers.pay("c1", "p3", 5)
 }
 
 fn new_connection(stage: &mut Stage<'_>) -> Result<(), Stop> {
-    let mut account = Account::new(stage);
-    account.pay("c1", "p1", 30)?;
+    let mut payers = Payers::new(stage);
+    payers.pay("c1", "p1", 30)?;
     tell!(
-        account.stage,
+        payers.stage,
         "The connection broke before your reply arrived. The client came back under the name c2.",
         "La connexion a été coupée avant l'arrivée de votre réponse. Le client est revenu sous le nom c2."
     );
-    account.repeat("c2", "p1", 30)?;
-    account.pay("c3", "p2", 5)
+    payers.repeat("c2", "p1", 30)?;
+    payers.pay("c3", "p2", 5)
 }
 
 fn zero_balance(stage: &mut Stage<'_>) -> Result<(), Stop> {
-    let mut account = Account::new(stage);
-    account.pay("c1", "p1", INITIAL_BALANCE)?;
-    account.repeat("c1", "p1", INITIAL_BALANCE)
+    let mut payers = Payers::new(stage);
+    payers.pay("c1", "p1", INITIAL_BALANCE)?;
+    payers.repeat("c1", "p1", INITIAL_BALANCE)
 }
 
 fn much_later(stage: &mut Stage<'_>) -> Result<(), Stop> {
-    let mut account = Account::new(stage);
-    account.pay("c1", "p1", 30)?;
+    let mut payers = Payers::new(stage);
+    payers.pay("c1", "p1", 30)?;
     tell!(
-        account.stage,
-        "c2 made 200 payments of 1, and ten seconds passed.",
-        "c2 a fait 200 paiements de 1, et dix secondes ont passé."
+        payers.stage,
+        "c2 began to make 200 payments of 1.",
+        "c2 a entamé une série de 200 paiements de 1."
     );
     for number in 2..202 {
-        let payment = format!("p{number}");
-        let answer = account.ask("c2", &payment, 1)?;
-        account.expect_charge(&payment, 1, answer)?;
+        payers.ask("c2", &format!("p{number}"), 1)?;
     }
-    let deadline_ns = account.stage.after_ms(10_000);
-    wait_until(account.stage, deadline_ns)?;
-    account.repeat("c1", "p1", 30)
+    let deadline_ns = payers.stage.after_ms(10_000);
+    wait_until(payers.stage, deadline_ns)?;
+    tell!(
+        payers.stage,
+        "Ten seconds passed after the last one.",
+        "Dix secondes ont passé après le dernier."
+    );
+    payers.repeat("c1", "p1", 30)
 }
 
-/// The clients of the node, and what it must answer.
-struct Account<'s, 'n> {
+/// The clients of the node.
+struct Payers<'s, 'n> {
     stage: &'s mut Stage<'n>,
-    balance: i64,
-    answers: BTreeMap<String, i64>,
     /// The last one of each client.
     msg_ids: BTreeMap<&'static str, u64>,
-    /// The amount of the last request, if that was a copy.
-    repeated_amount: Option<i64>,
 }
 
-impl<'s, 'n> Account<'s, 'n> {
-    fn new(stage: &'s mut Stage<'n>) -> Self {
-        let (answers, msg_ids) = (BTreeMap::new(), BTreeMap::new());
-        Self { stage, balance: INITIAL_BALANCE, answers, msg_ids, repeated_amount: None }
+impl<'s, 'n> Payers<'s, 'n> {
+    const fn new(stage: &'s mut Stage<'n>) -> Self {
+        Self { stage, msg_ids: BTreeMap::new() }
     }
 
     fn next_msg_id(&self, client: &str) -> u64 {
         self.msg_ids.get(client).map_or(1, |last| last + 1)
     }
 
-    fn ask(&mut self, client: &'static str, payment: &str, amount: i64) -> Result<i64, Stop> {
+    fn ask(&mut self, client: &'static str, payment: &str, amount: i64) -> Result<Value, Stop> {
         let msg_id = self.next_msg_id(client);
         self.msg_ids.insert(client, msg_id);
         let body = json!({ "type": "pay", "payment": payment, "amount": amount });
-        let reply = Request::send(self.stage, client, msg_id, body).reply(self.stage)?;
-        reply.field(self.stage, "balance", ["an integer", "un entier"], integer)
+        Ok(Request::send(self.stage, client, msg_id, body).reply(self.stage)?.body["balance"]
+            .take())
     }
 
     fn pay(&mut self, client: &'static str, payment: &str, amount: i64) -> Result<(), Stop> {
@@ -161,7 +151,6 @@ impl<'s, 'n> Account<'s, 'n> {
             "{client} a envoyé le nouveau paiement {payment}, de {amount}, avec le `msg_id` {msg_id}."
         );
         let answer = self.ask(client, payment, amount)?;
-        self.expect_charge(payment, amount, answer)?;
         tell!(
             self.stage,
             "You answered with the balance {answer}.",
@@ -170,70 +159,15 @@ impl<'s, 'n> Account<'s, 'n> {
         Ok(())
     }
 
-    fn expect_charge(&mut self, payment: &str, amount: i64, answer: i64) -> Result<(), Stop> {
-        let (before, expected) = (self.balance, self.balance - amount);
-        if self.repeated_amount.take().is_some_and(|repeated| answer == expected - repeated) {
-            return Err(fail!(
-                self.stage,
-                CHARGE_ONCE,
-                "You answered with the balance {answer} instead of {expected}: you had charged the copy too.",
-                "Vous avez répondu avec le solde {answer} au lieu de {expected} : vous aviez aussi débité la copie."
-            ));
-        }
-        if answer != expected {
-            return Err(fail!(
-                self.stage,
-                CHARGE,
-                "You answered with the balance {answer}. But {payment} is no copy, so it is {before} - {amount} = \
-                 {expected}.",
-                "Vous avez répondu avec le solde {answer}. Or {payment} n'est pas une copie : il vaut donc {before} - \
-                 {amount} = {expected}."
-            ));
-        }
-        self.balance = expected;
-        self.answers.insert(payment.to_owned(), answer);
-        Ok(())
-    }
-
     fn repeat(&mut self, client: &'static str, payment: &str, amount: i64) -> Result<(), Stop> {
-        let (msg_id, first) = (self.next_msg_id(client), self.answers[payment]);
+        let msg_id = self.next_msg_id(client);
         tell!(
             self.stage,
             "{client} sent the payment {payment} again, with the `msg_id` {msg_id}.",
             "{client} a renvoyé le paiement {payment}, avec le `msg_id` {msg_id}."
         );
         let answer = self.ask(client, payment, amount)?;
-        self.repeated_amount = Some(amount);
-        if answer == first {
-            tell!(
-                self.stage,
-                "You answered {first} again.",
-                "Vous avez de nouveau répondu {first}."
-            );
-            Ok(())
-        } else if answer == self.balance - amount {
-            Err(fail!(
-                self.stage,
-                CHARGE_ONCE,
-                "You answered with the balance {answer}: you did not recognise {payment}, and charged it twice.",
-                "Vous avez répondu avec le solde {answer} : vous n'avez pas reconnu {payment}, et l'avez \
-                 débité deux fois."
-            ))
-        } else if answer == self.balance {
-            Err(fail!(
-                self.stage,
-                SAME_ANSWER,
-                "You answered {answer}, which is the current balance. The first answer to {payment} was {first}.",
-                "Vous avez répondu {answer}, c'est-à-dire le solde actuel. La première réponse à \
-                 {payment} était {first}."
-            ))
-        } else {
-            Err(fail!(
-                self.stage,
-                SAME_ANSWER,
-                "You answered {answer}, but the first answer to {payment} was {first}.",
-                "Vous avez répondu {answer}, alors que la première réponse à {payment} était {first}."
-            ))
-        }
+        tell!(self.stage, "You answered {answer} again.", "Vous avez de nouveau répondu {answer}.");
+        Ok(())
     }
 }

@@ -11,10 +11,7 @@ use tester::{
     workloads::replies::integer,
 };
 
-use super::{
-    model::NOTICED_NS,
-    workload::{ATTEMPTS_MAX, LEASE_MS},
-};
+use super::{ATTEMPTS_MAX, LEASE_MS, invariants::NOTICED_NS};
 use crate::shared::clients::{Clients, WithClients, new_name, pick_recent};
 
 /// The last steps are left out for a node that has had so many turns, which only one that polls very fast has.
@@ -143,8 +140,8 @@ impl<const IS_DURABLE: bool> Users<IS_DURABLE> {
     fn crowd(&mut self, play: &mut Play<'_, '_>) -> Result<(), Stop> {
         tell!(
             play,
-            "c4 put {CROWD} new tasks, asked for as many, and completed those that it got.",
-            "c4 a déposé {CROWD} nouvelles tâches, en a demandé autant, et a fini celles qu'il a reçues."
+            "c4 began to put {CROWD} new tasks, in order to take and complete as many.",
+            "c4 a commencé à déposer {CROWD} nouvelles tâches, pour en prendre et en finir autant."
         );
         let put = |task: &String| json!({ "type": "put", "task": task });
         let tasks: Vec<String> = (0..CROWD).map(|number| format!("x{number}")).collect();

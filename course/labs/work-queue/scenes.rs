@@ -65,7 +65,7 @@ fn two_tasks(stage: &mut Stage<'_>) -> Result<(), Stop> {
     workers.complete(&first)?;
     workers.complete(&second)?;
     workers.wait_for_expiry()?;
-    workers.try_take().map(drop)
+    workers.take().map(drop)
 }
 
 fn dead_worker(stage: &mut Stage<'_>) -> Result<(), Stop> {
@@ -74,7 +74,7 @@ fn dead_worker(stage: &mut Stage<'_>) -> Result<(), Stop> {
     workers.take()?;
     workers.wait_for_expiry()?;
     let second = workers.take()?;
-    workers.try_take()?;
+    workers.take()?;
     workers.complete(&second)
 }
 
@@ -85,10 +85,10 @@ fn busy_worker(stage: &mut Stage<'_>) -> Result<(), Stop> {
     workers.wait_for_expiry()?;
     let delivery = workers.take()?;
     workers.wait_within(&delivery)?;
-    workers.try_take()?;
+    workers.take()?;
     workers.complete(&delivery)?;
     workers.wait_for_expiry()?;
-    workers.try_take().map(drop)
+    workers.take().map(drop)
 }
 
 fn slow_worker(stage: &mut Stage<'_>) -> Result<(), Stop> {
@@ -97,9 +97,9 @@ fn slow_worker(stage: &mut Stage<'_>) -> Result<(), Stop> {
     let first = workers.take()?;
     workers.wait_for_expiry()?;
     workers.take()?;
-    workers.complete_too_late(&first)?;
+    workers.complete(&first)?;
     // The refusal must have changed nothing.
-    workers.try_take()?;
+    workers.take()?;
     workers.wait_for_expiry()?;
     workers.take().map(drop)
 }
@@ -110,11 +110,8 @@ fn late_worker(stage: &mut Stage<'_>) -> Result<(), Stop> {
     workers.put("mail")?;
     let delivery = workers.take()?;
     workers.wait_for_expiry()?;
-    if workers.try_complete(&delivery)? {
-        workers.try_take().map(drop)
-    } else {
-        workers.take().map(drop)
-    }
+    workers.complete(&delivery)?;
+    workers.take().map(drop)
 }
 
 fn poison_task(stage: &mut Stage<'_>) -> Result<(), Stop> {
@@ -122,11 +119,11 @@ fn poison_task(stage: &mut Stage<'_>) -> Result<(), Stop> {
     workers.put("poison")?;
     for _ in 0..3 {
         workers.take()?;
-        workers.expect_dead_letter(None)?;
+        workers.list_dead_letters()?;
         workers.wait_for_expiry()?;
     }
-    workers.try_take()?;
-    workers.expect_dead_letter(Some("poison"))?;
+    workers.take()?;
+    workers.list_dead_letters()?;
     workers.put("mail")?;
     workers.take().map(drop)
 }
@@ -139,7 +136,7 @@ fn idle_queue(stage: &mut Stage<'_>) -> Result<(), Stop> {
         workers.take()?;
         workers.wait_for_expiry()?;
     }
-    workers.expect_dead_letter(Some("poison"))
+    workers.list_dead_letters()
 }
 
 fn third_attempt(stage: &mut Stage<'_>) -> Result<(), Stop> {
@@ -150,10 +147,10 @@ fn third_attempt(stage: &mut Stage<'_>) -> Result<(), Stop> {
         workers.wait_for_expiry()?;
     }
     let third = workers.take()?;
-    workers.try_take()?;
+    workers.take()?;
     workers.complete(&third)?;
     workers.wait_for_expiry()?;
-    workers.expect_dead_letter(None)
+    workers.list_dead_letters()
 }
 
 fn repeated_put(stage: &mut Stage<'_>) -> Result<(), Stop> {
@@ -161,8 +158,8 @@ fn repeated_put(stage: &mut Stage<'_>) -> Result<(), Stop> {
     workers.put("mail")?;
     let delivery = workers.take()?;
     workers.put("mail")?;
-    workers.try_take()?;
+    workers.take()?;
     workers.complete(&delivery)?;
     workers.put("mail")?;
-    workers.try_take().map(drop)
+    workers.take().map(drop)
 }

@@ -8,12 +8,13 @@ use serde_json::Value;
 
 use crate::{
     MILLISECOND_NS, SECOND_NS, advice,
+    fault::Fault,
     history::{Operation, Outcome},
     language::Language,
     message::abbreviate,
     report::{Failure, Report},
     run::LOG_END_LINES,
-    trace::{Event, Fate, Party, SentMessage},
+    trace::{Event, Fate, Party, SentMessage, Step},
     translate,
     turn::Misbehaviour,
     verdict::{Fact, Violation},
@@ -252,25 +253,27 @@ impl Report {
     #[must_use]
     pub fn story(&self) -> Vec<(u64, String)> {
         let Some(Failure::Violation(violation)) = &self.failure else { return Vec::new() };
-        // Each line has the number of the next message, which orders lines of the same time.
-        let mut lines: Vec<(u64, usize, u8, String)> = Vec::new();
+        // Each line has the number of the next message, and of its step if it has one. They order lines of one time.
+        let mut lines: Vec<(u64, usize, usize, String)> = Vec::new();
         for (index, remark) in &violation.evidence {
             let operation = &self.history[*index];
             lines.push((
                 operation.start.ns,
                 self.requests[*index].message,
-                1,
+                usize::MAX,
                 operation.describe(remark, self.options.language),
             ));
         }
-        for (step, Fact { at_ns, text, .. }) in self.facts() {
-            let texts = if text.is_empty() { self.describe_turn(step) } else { vec![text.clone()] };
-            lines.extend(texts.into_iter().map(|text| (*at_ns, usize::MAX, 1, text)));
+        for Fact { step, text, .. } in self.facts() {
+            let texts =
+                if text.is_empty() { self.describe_turn(*step) } else { vec![text.clone()] };
+            let Step { at_ns, sent, .. } = &self.trace.steps[*step];
+            lines.extend(texts.into_iter().map(|text| (*at_ns, sent.start, *step, text)));
         }
         let steps = &self.trace.steps[..self.failing_step().map_or(0, |last| last + 1)];
         let language = self.options.language;
         let has_action = steps.iter().any(|step| matches!(step.event, Event::Action(_)));
-        let faults = steps.iter().filter_map(|step| {
+        let faults = steps.iter().zip(0..).filter_map(|(step, rank)| {
             let text = match step.event {
                 // The end of an action's fault has no event of its own.
                 Event::TimeLimit if has_action => translate!(
@@ -280,15 +283,32 @@ impl Report {
                 ),
                 _ => step.event.describe_fault(language)?,
             };
-            concerns_facts(&text, violation).then_some((step.at_ns, step.sent.start, 0, text))
+            let is_power = matches!(
+                step.event,
+                Event::Crash(..)
+                    | Event::FaultStart(Fault::Kill(_))
+                    | Event::FaultEnd(Fault::Kill(_))
+            );
+            let is_between_facts = violation.facts.first().is_some_and(|it| it.step < rank);
+            let line = (step.at_ns, step.sent.start, rank, text);
+            concerns_facts(&line.3, violation).then_some((is_power && is_between_facts, line))
         });
-        let faults: Vec<_> = faults.collect();
-        // A few facts must not get lost among the faults.
-        let faults_max = if violation.facts.is_empty() { FAULTS_MAX } else { FAULTS_MAX / 2 };
-        lines.extend_from_slice(&faults[faults.len().saturating_sub(faults_max)..]);
+        // A few facts must not get lost among the faults, but a power cut between them may explain them.
+        let (power_cuts, others): (Vec<_>, Vec<_>) = faults.partition(|(is_cut, _)| *is_cut);
+        let others_max = if violation.facts.is_empty() { FAULTS_MAX } else { FAULTS_MAX / 2 };
+        for (mut faults, count_max) in [(others, others_max), (power_cuts, FAULTS_MAX)] {
+            lines.extend(
+                faults.drain(faults.len().saturating_sub(count_max)..).map(|(_, line)| line),
+            );
+        }
         for number in self.telling_messages(violation) {
             let message = &self.trace.messages[number];
-            lines.push((message.sent_ns, number, 1, message.describe(self.options.language)));
+            lines.push((
+                message.sent_ns,
+                number,
+                usize::MAX,
+                message.describe(self.options.language),
+            ));
         }
         lines.sort_by_key(|(ns, number, rank, _)| (*ns, *number, *rank));
         lines.into_iter().map(|(ns, _, _, text)| (ns, text)).collect()

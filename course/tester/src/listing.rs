@@ -244,8 +244,10 @@ mod tests {
                 .into_iter()
                 .for_each(|(_, node)| trace.add_step(at_ns, Event::FaultStart(Fault::Pause(node))));
         }
-        let fact =
-            |node, ms| Fact { node, at_ns: ms * MILLISECOND_NS, text: format!("Fact of n{node}.") };
+        let fact = |node, ms| {
+            let step = trace.steps.iter().position(|it| it.at_ns == ms * MILLISECOND_NS).unwrap();
+            Fact { node, step, text: format!("Fact of n{node}.") }
+        };
         let violation = Violation {
             rule: "same",
             facts: vec![fact(0, 1), fact(1, 11)],
@@ -268,7 +270,11 @@ mod tests {
             report.trace.steps.last_mut().unwrap().log.push(format!("count {count}."));
         }
         let Some(Failure::Violation(violation)) = &mut report.failure else { unreachable!() };
-        violation.facts.push(Fact { node: 0, at_ns: 129 * MILLISECOND_NS, text: String::new() });
+        violation.facts.push(Fact {
+            node: 0,
+            step: report.trace.steps.len() - 1,
+            text: String::new(),
+        });
         let listing = Listing { node: None, width: Some(80), escape: str::to_owned };
         let text = listing.lines(&report).join("\n");
         assert!(text.contains("Fact of n0.") && text.contains("... turns left out: "), "{text}");

@@ -94,22 +94,12 @@ impl Report {
         let last = self.failure.as_ref().and_then(|_| steps.len().checked_sub(1))?;
         let is_cited = |event: &Event| matches!(event, Event::Response(index) if self.remark(*index).is_some());
         let reply = steps.iter().rposition(|step| is_cited(&step.event));
-        Some(self.facts().map(|(step, _)| step).chain(reply).max().unwrap_or(last))
+        Some(self.facts().iter().map(|fact| fact.step).chain(reply).max().unwrap_or(last))
     }
 
-    /// The facts of the violation, each with its step.
-    pub(crate) fn facts(&self) -> impl Iterator<Item = (usize, &Fact)> {
-        // A node may have several turns at one time, and a turn in which it does nothing is no step.
-        let step_of = |fact: &Fact| {
-            let steps = self.trace.steps.iter().take_while(|step| step.at_ns <= fact.at_ns);
-            let best = steps.enumerate().max_by_key(|(_, step)| {
-                let is_of_node = matches!(step.event, Event::Turn(node, _) if node == fact.node);
-                (is_of_node && step.at_ns == fact.at_ns).then_some(!step.sent.is_empty())
-            });
-            best.map(|(number, _)| number)
-        };
-        let facts = self.violation().into_iter().flat_map(|violation| &violation.facts);
-        facts.filter_map(move |fact| Some((step_of(fact)?, fact)))
+    /// The facts of the violation.
+    pub(crate) fn facts(&self) -> &[Fact] {
+        self.violation().map_or(&[], |violation| &violation.facts)
     }
 
     /// For the steps of the facts and the failing one: what they have to do with the failure.
@@ -124,7 +114,7 @@ impl Report {
                 )
             }
         });
-        let facts = self.facts().map(|(step, fact)| (step, fact.text.clone()));
+        let facts = self.facts().iter().map(|fact| (fact.step, fact.text.clone()));
         let facts = facts.filter(|(_, text)| !text.is_empty());
         let mut marks = BTreeMap::<usize, Vec<String>>::new();
         for (step, sentence) in facts.chain(self.failing_step().zip(ending)) {

@@ -139,8 +139,8 @@ impl<F: FnMut(&Options) -> Option<Report>> Shrinker<F> {
         let Some(Failure::Violation(violation)) = &self.best.failure else {
             return self.requests().pop().into_iter().collect();
         };
-        let numbers =
-            violation.evidence.iter().filter_map(|(index, _)| self.best.requests[*index].number);
+        let cited = violation.evidence.iter().map(|(index, _)| index).chain(&violation.operations);
+        let numbers = cited.filter_map(|index| self.best.requests[*index].number);
         numbers.collect::<BTreeSet<u64>>().into_iter().collect()
     }
 

@@ -29,6 +29,8 @@ pub struct Violation {
     pub evidence: Vec<(usize, String)>,
     /// What nodes did that shows it, if it was found in their messages. The last one breaks the rule.
     pub facts: Vec<Fact>,
+    /// The operations whose requests are among those facts, as indexes into the history.
+    pub operations: Vec<usize>,
     /// A value that should have travelled between the nodes. The report shows what happened to messages that contain
     /// it.
     pub traced: Option<Value>,
@@ -41,8 +43,8 @@ pub struct Violation {
 pub struct Fact {
     /// The index of the node.
     pub node: usize,
-    /// The time of the turn.
-    pub at_ns: u64,
+    /// The number of the turn's step in the trace.
+    pub step: usize,
     /// A sentence with the values that matter, and without the time: "n1 votes for n0 in term 2." If it is empty,
     /// the story has the messages of the turn instead.
     pub text: String,

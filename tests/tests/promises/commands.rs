@@ -120,9 +120,14 @@ fn add_option(list: &mut List, command: &str, position: &mut u32, line: &str) {
     if name == "--help" {
         return;
     }
+    let attribute = |what: &str| {
+        let (_, rest) = about.split_once(&format!("[{what}: "))?;
+        rest.split_once(']').map(|(attribute, _)| attribute)
+    };
     if name.starts_with('-') {
         let with_value = if value.is_some() { " with a value" } else { "" };
-        for name in names.split(", ") {
+        let aliases = attribute("alias").or_else(|| attribute("aliases"));
+        for name in [names].into_iter().chain(aliases).flat_map(|names| names.split(", ")) {
             list.add_line(command, format!("takes {name}{with_value}"));
             if is_value_optional {
                 list.add_line(command, format!("takes {name}"));
@@ -132,10 +137,6 @@ fn add_option(list: &mut List, command: &str, position: &mut u32, line: &str) {
         *position += 1;
         name = format!("word {position}");
     }
-    let attribute = |what: &str| {
-        let (_, rest) = about.split_once(&format!("[{what}: "))?;
-        rest.split_once(']').map(|(attribute, _)| attribute)
-    };
     for possible in attribute("possible values").into_iter().flat_map(|values| values.split(", ")) {
         list.add_line(command, format!("takes {name} {possible}"));
     }

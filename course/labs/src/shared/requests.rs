@@ -4,7 +4,7 @@ use serde_json::Value;
 use tester::{
     MILLISECOND_NS, SECOND_NS,
     explain::format_body,
-    message::Message,
+    message::{Message, abbreviate},
     rulebook::{Moment, Rule, RuleViolation},
     translate, violation,
     workloads::replies::integer,
@@ -18,6 +18,19 @@ pub(crate) const SLACK_NS: u64 = 250 * MILLISECOND_NS;
 /// A value as JSON, in which `5.0` is `5`.
 pub(crate) fn text(value: &Value) -> String {
     integer(value).map_or_else(|| value.to_string(), |number| number.to_string())
+}
+
+/// A name from a message for a sentence: a plain word as it is, and anything else as JSON.
+pub(crate) fn show_name(name: &Value) -> String {
+    let is_plain = |word: &&str| {
+        (1..=20).contains(&word.len()) && word.bytes().all(|it| it.is_ascii_alphanumeric())
+    };
+    name.as_str().filter(is_plain).map_or_else(|| abbreviate(name, 60), str::to_owned)
+}
+
+/// True if this message is from a client. Invariants of a service ignore what its nodes tell each other.
+pub(crate) fn is_from_client(message: &Message) -> bool {
+    message.src.starts_with('c')
 }
 
 /// The code, if this body is an error.
@@ -36,6 +49,8 @@ pub(crate) fn answers(reply: &Message, src: &str, body: &Value) -> bool {
 pub(crate) struct Request {
     /// The event in which it has arrived. It grows with each request.
     pub(crate) id: usize,
+    /// The node at which it has arrived.
+    pub(crate) node: String,
     pub(crate) src: String,
     pub(crate) body: Value,
     pub(crate) arrived_ns: u64,
@@ -122,7 +137,13 @@ pub(crate) struct Requests {
 impl Requests {
     pub(crate) fn receive(&mut self, at: &Moment, message: &Message) -> &Request {
         let (src, body) = (message.src.clone(), message.body.clone());
-        self.open.push(Request { id: at.event, src, body, arrived_ns: at.now_ns });
+        self.open.push(Request {
+            id: at.event,
+            node: at.name.clone(),
+            src,
+            body,
+            arrived_ns: at.now_ns,
+        });
         &self.open[self.open.len() - 1]
     }
 
@@ -163,12 +184,11 @@ impl Requests {
 pub(crate) struct Restart {
     /// When the node started again.
     pub(crate) ns: Option<u64>,
-    lost_records: usize,
 }
 
 impl Restart {
-    pub(crate) const fn new(at: &Moment, lost_records: usize) -> Self {
-        Self { ns: Some(at.now_ns), lost_records }
+    pub(crate) const fn new(at: &Moment, _lost_records: usize) -> Self {
+        Self { ns: Some(at.now_ns) }
     }
 
     /// True if the power has failed since this time.
@@ -176,27 +196,43 @@ impl Restart {
         self.ns.is_some_and(|ns| ns >= earlier_ns)
     }
 
-    /// Adds the probable cause to a violation, if the power has failed since the promise that it breaks.
+    /// TEMPORARY
     pub(crate) fn explain(
         self,
         at: &Moment,
         promised_ns: u64,
-        mut violation: RuleViolation,
+        violation: RuleViolation,
     ) -> RuleViolation {
-        if self.follows(promised_ns) {
-            violation.sentence += at.language.choose(if self.lost_records == 0 {
-                [
-                    " The last power cut erased no record, so this was not on your disk, or was not loaded correctly.",
-                    " La dernière coupure n'a rien effacé : cela n'était donc pas sur le disque, ou a été mal \
-                     rechargé.",
-                ]
-            } else {
-                [
-                    " The last power cut erased records that were not flushed. Had your message waited for the flush?",
-                    " La dernière coupure a effacé ce qui attendait un flush. Votre message l'avait-il attendu ?",
-                ]
-            });
-        }
-        violation
+        let _ = self;
+        explain_loss(at, promised_ns, violation)
     }
+}
+
+/// Adds what the disk shows to a violation, if the power has failed since the promise that it breaks. A missing flush
+/// is suggested only if a record from the time of that promise was erased.
+pub(crate) fn explain_loss(
+    at: &Moment,
+    promised_ns: u64,
+    mut violation: RuleViolation,
+) -> RuleViolation {
+    let Some(cut) = at.power_cuts.iter().find(|cut| cut.restarted_ns >= promised_ns) else {
+        return violation;
+    };
+    let was_unflushed = cut.erased_since_ns.is_some_and(|ns| ns <= promised_ns);
+    violation.sentence += at.language.choose(if was_unflushed {
+        [
+            " The power cut erased records that were not flushed when you said so. Had your message waited for the \
+             flush?",
+            " La coupure a effacé des enregistrements qui attendaient encore un flush quand vous l'avez annoncé. \
+             Votre message l'avait-il attendu ?",
+        ]
+    } else {
+        [
+            " The power cut erased no record from that time, so this was not on your disk, or was not loaded \
+             correctly.",
+            " La coupure n'a effacé aucun enregistrement de ce moment-là : cela n'était donc pas sur le disque, ou a \
+             été mal rechargé.",
+        ]
+    });
+    violation
 }

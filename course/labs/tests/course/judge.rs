@@ -86,17 +86,18 @@ pub(crate) fn grade(plan: Plan, own: &Program, others: &[(usize, Program)]) -> G
     while let Some(step) = grade.next_step() {
         match step {
             Step::Scene(scene) => {
-                grade.record_scene(scene, scene.play(&mut node, SCENE_SEED, language));
+                let outcome = scene.play(&mut node, SCENE_SEED, language);
+                crate::stories::assert_scene_is_told_in_order(&outcome);
+                grade.record_scene(scene, outcome);
             }
             Step::Runs(seeds) => {
                 let program = |node| others.iter().find(|(other, _)| *other == node);
                 let programs = (0..seeds.options.node_count)
                     .map(|node| program(node).map_or(own, |(_, other)| other).clone());
                 let mut nodes = Lockstep::new(programs.collect()).unwrap();
-                grade.record_runs(
-                    1,
-                    Run::new(&seeds.options, seeds.first).unwrap().finish_with(&mut nodes),
-                );
+                let report = Run::new(&seeds.options, seeds.first).unwrap().finish_with(&mut nodes);
+                crate::stories::assert_run_is_told_in_order(&report);
+                grade.record_runs(1, report);
             }
         }
     }

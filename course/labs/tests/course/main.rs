@@ -13,5 +13,6 @@ mod manifests;
 mod models;
 mod mutants;
 mod raft;
+mod stories;
 mod sweep;
 mod workshop;

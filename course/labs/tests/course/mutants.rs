@@ -21,12 +21,32 @@ use crate::{
 /// The time for which a mutant may compute in one turn. Waiting for a processor does not count.
 const STALL: Duration = Duration::from_secs(1);
 
-/// The key of each mutant, and its program.
+/// The key of each mutant, and its program: those of the solution, and those of the alternatives that
+/// `survivors.toml` lists as `mutated`.
 fn mutants(lab: &Lab) -> Vec<(String, String)> {
+    let program = |version| lab.program(CodeLanguage::Python, version, Language::English).unwrap();
+    let solution = program(Version::Solution);
+    let mut mutants = mutate(&program(Version::Starter), &solution);
+    let (folder, patches) = (root().join(&lab.name), lab.alternatives(&judge::folder(&lab.name)));
+    let name_of = |name: &DeValue<'_>| name.as_str().unwrap().to_owned();
+    for name in read_list(&folder.join("survivors.toml"), "mutated", name_of) {
+        let patch = patches.iter().flatten().find(|patch| patch.name.starts_with(&name));
+        let own = match patch {
+            Some(patch) => mutate(&solution, &patch.program),
+            None => {
+                mutate("", &fs::read_to_string(folder.join("alternatives").join(&name)).unwrap())
+            }
+        };
+        mutants.extend(own.into_iter().map(|(key, program)| (format!("{name}: {key}"), program)));
+    }
+    mutants
+}
+
+/// The mutants of a program, in the lines that `base` lacks.
+fn mutate(base: &str, program: &str) -> Vec<(String, String)> {
     let (folder, mut python) = (Folder::new("mutants"), harness::command("python3"));
     python.arg(root().join("tests/course/mutate.py"));
-    for (file, version) in [("starter.py", Version::Starter), ("solution.py", Version::Solution)] {
-        let text = lab.program(CodeLanguage::Python, version, Language::English).unwrap();
+    for (file, text) in [("base.py", base), ("program.py", program)] {
         fs::write(folder.join(file), text).unwrap();
         python.arg(folder.join(file));
     }

@@ -34,8 +34,9 @@ mod replies;
 
 use std::fmt;
 
-pub use model::{Citations, CreateModel, Model, Moment, RuleViolation, Setting};
+pub use model::{Citations, CreateModel, Model, Moment, PowerCut, RuleViolation, Setting};
 pub(crate) use referee::{FIRST_CLIENT, Referee, Turn};
+pub(crate) use replies::ONE_REPLY;
 
 use crate::{
     scenes::{self, Generator, Scene},

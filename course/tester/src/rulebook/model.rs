@@ -59,6 +59,15 @@ pub enum Setting {
     Served,
 }
 
+/// A power cut, as its node's disk has seen it.
+#[derive(Clone, Copy, Debug)]
+pub struct PowerCut {
+    /// When the node started again.
+    pub restarted_ns: u64,
+    /// When the node had appended the first record that was erased, if any was.
+    pub erased_since_ns: Option<u64>,
+}
+
 /// The situation of the node that a model judges.
 #[derive(Clone, Debug)]
 pub struct Moment {
@@ -74,6 +83,8 @@ pub struct Moment {
     pub appended: usize,
     /// How many of them are flushed.
     pub durable: usize,
+    /// Its power cuts so far, the earliest first.
+    pub power_cuts: Vec<PowerCut>,
     /// True if one of its timers may run in this turn.
     pub is_timer_due: bool,
     /// True if the program runs by the wall clock. It then takes time to compute, and its turns say nothing about
@@ -96,6 +107,7 @@ impl Moment {
             event: 0,
             appended: 0,
             durable: 0,
+            power_cuts: Vec::new(),
             is_timer_due: false,
             is_real_time: false,
             setting,

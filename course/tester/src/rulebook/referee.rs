@@ -2,7 +2,9 @@
 
 use std::{any::Any, collections::BTreeMap};
 
-use super::{CreateModel, Model, Moment, RuleViolation, Rulebook, Setting, replies::Replies};
+use super::{
+    CreateModel, Model, Moment, PowerCut, RuleViolation, Rulebook, Setting, replies::Replies,
+};
 use crate::{
     MILLISECOND_NS,
     disk::{self, Disk},
@@ -26,6 +28,8 @@ struct JudgedNode {
     /// The lab's model comes first, because it can say more about a wrong reply.
     models: Vec<Box<dyn Model>>,
     wake_ns: Option<u64>,
+    /// When each record on its disk was appended.
+    appended_ns: Vec<u64>,
 }
 
 /// The judge of a scene or a run.
@@ -72,6 +76,8 @@ impl Referee {
     pub(crate) fn start(&mut self, turn: Turn<'_>) {
         if let Some(node) = self.nodes.get_mut(&turn.node) {
             let lost_records = node.at.appended.saturating_sub(turn.disk.record_count());
+            let erased_since_ns = node.appended_ns.get(turn.disk.record_count()).copied();
+            node.at.power_cuts.push(PowerCut { restarted_ns: turn.now_ns, erased_since_ns });
             node.wake_ns = None;
             return self.consult(turn, |model, at| {
                 model.restart(at, lost_records);
@@ -83,7 +89,8 @@ impl Referee {
         let mut models = Vec::from_iter(self.rulebook.and_then(|rulebook| (rulebook.model)(&at)));
         let mixes_programs = self.rulebook.is_some_and(|rulebook| rulebook.mixes_programs);
         models.push(Box::new(Replies::new(mixes_programs)));
-        self.nodes.insert(turn.node, JudgedNode { at, models, wake_ns: None });
+        self.nodes
+            .insert(turn.node, JudgedNode { at, models, wake_ns: None, appended_ns: Vec::new() });
     }
 
     /// `input` is the turn's message, with the number by which it is cited.
@@ -125,7 +132,7 @@ impl Referee {
         mut ask: impl FnMut(&mut dyn Model, &Moment) -> Result<(), RuleViolation>,
     ) {
         let is_judging = self.is_judging();
-        let Some(JudgedNode { at, models, .. }) =
+        let Some(JudgedNode { at, models, appended_ns, .. }) =
             self.nodes.get_mut(&turn.node).filter(|_| is_judging)
         else {
             return;
@@ -133,6 +140,7 @@ impl Referee {
         (at.now_ns, at.event, at.setting) = (turn.now_ns, self.common.event, self.common.setting);
         at.appended = turn.disk.record_count();
         at.durable = at.appended - turn.disk.unflushed();
+        appended_ns.resize(at.appended, at.now_ns);
         let mut all = models.iter_mut().chain(&mut self.invariants);
         let result = all.try_for_each(|model| ask(model.as_mut(), at));
         self.found = result.err().map(|violation| (at.clone(), violation));

@@ -6,6 +6,7 @@ use crate::{
     message::Message,
     options::Options,
     rulebook::{Moment, Referee, Setting, Turn},
+    trace::{Event, Step},
     translate,
     verdict::{Fact, Violation},
 };
@@ -14,7 +15,8 @@ use crate::{
 #[derive(Clone, Copy, Debug)]
 pub(super) struct JudgedMessage {
     node: usize,
-    at_ns: u64,
+    /// The step in which the node has received or sent it.
+    step: usize,
     /// Its number in the trace.
     number: usize,
     is_input: bool,
@@ -41,7 +43,8 @@ impl Run {
     fn add_judged(&mut self, node: usize, number: usize, is_input: bool) -> usize {
         let event = self.judged.len();
         if self.referee.is_judging() {
-            self.judged.push(JudgedMessage { node, at_ns: self.now_ns, number, is_input });
+            let step = self.trace.steps.len() - 1;
+            self.judged.push(JudgedMessage { node, step, number, is_input });
         }
         event
     }
@@ -73,17 +76,27 @@ impl Run {
         let mut citations = violation.citations.clone();
         // The message that the node was handling is part of every story.
         let of_turn = self.judged.iter().enumerate().rev();
-        let mut of_turn = of_turn.take_while(|(_, it)| it.node == node && it.at_ns == at.now_ns);
+        let is_now = |step: usize| self.trace.steps[step].at_ns == at.now_ns;
+        let mut of_turn = of_turn.take_while(|(_, it)| it.node == node && is_now(it.step));
         if let Some((event, _)) = of_turn.find(|(_, it)| it.is_input) {
             citations.entry(event).or_default();
         }
+        let operation_of = |event: &usize| {
+            let number = self.judged.get(*event)?.number;
+            self.clients.origins.binary_search_by_key(&number, |origin| origin.message).ok()
+        };
+        let operations = citations.keys().filter_map(operation_of).collect();
         let mut facts: Vec<Fact> =
             citations.into_iter().filter_map(|(event, text)| self.fact(event, text)).collect();
-        if facts.last().is_none_or(|last| last.at_ns < at.now_ns) {
-            facts.push(Fact { node, at_ns: at.now_ns, text: String::new() });
+        if !facts.last().is_some_and(|last| is_now(last.step)) {
+            let is_turn =
+                |step: &Step| step.at_ns == at.now_ns && step.event == Event::Turn(node, None);
+            let step = self.trace.steps.iter().rposition(is_turn);
+            facts.extend(step.map(|step| Fact { node, step, text: String::new() }));
         }
         Some(Violation {
             facts,
+            operations,
             rule: violation.rule.name,
             guarantee: at.language.choose(violation.rule.text).to_owned(),
             summary: translate!(
@@ -96,12 +109,12 @@ impl Run {
     }
 
     fn fact(&self, event: usize, text: Option<String>) -> Option<Fact> {
-        let JudgedMessage { node, at_ns, number, is_input } = *self.judged.get(event)?;
+        let JudgedMessage { node, step, number, is_input } = *self.judged.get(event)?;
         let (message, language) = (self.trace.messages.get(number)?, self.options.language);
         let describe = || match is_input {
             true => message.describe_arrival(language),
             false => message.describe(language),
         };
-        Some(Fact { node, at_ns, text: text.unwrap_or_else(describe) })
+        Some(Fact { node, step, text: text.unwrap_or_else(describe) })
     }
 }

@@ -37,14 +37,20 @@ struct Opening {
     moves: &'static [(usize, [usize; 2], bool)],
     /// The move with the power cut, if there may be one, and the victim.
     crash: (usize, usize),
+    /// True if the victim is the node that moves, and loses power at the moment when it is interrupted. Its last
+    /// messages get through. It has also started anew before the race, so that it begins both attempts alike.
+    is_sudden: bool,
 }
 
 /// `B` relies on a node that has missed the first question of `A`, and has answered the second.
 const LATECOMER: Opening =
-    Opening { moves: &[(A, [B, C], false), (B, [C, C], false)], crash: (0, C) };
+    Opening { moves: &[(A, [B, C], false), (B, [C, C], false)], crash: (0, C), is_sudden: false };
 /// `A` misses a decision, restarts with its unfinished attempt, and is asked about it.
-const SLEEPER: Opening =
-    Opening { moves: &[(A, [C, C], true), (B, [C, C], false), (C, [A, A], false)], crash: (1, A) };
+const SLEEPER: Opening = Opening {
+    moves: &[(A, [C, C], true), (B, [C, C], false), (C, [A, A], false)],
+    crash: (1, A),
+    is_sudden: false,
+};
 /// The value of `A` reaches a majority in two attempts, with one of `B` in between, as in figure 8 of the Raft paper.
 const FIGURE_8: Opening = Opening {
     moves: &[
@@ -55,7 +61,22 @@ const FIGURE_8: Opening = Opening {
         (B, [A, A], false),
     ],
     crash: (2, C),
+    is_sudden: false,
 };
+/// Only `C` hears the end of an attempt of `A`, which forgets it and makes another one with `B`. Then `B` and `C`
+/// compare the two, at the request of either.
+const AMNESIA: [Opening; 2] = [
+    Opening {
+        moves: &[(A, [C, C], true), (A, [B, B], false), (C, [B, B], false)],
+        crash: (0, A),
+        is_sudden: true,
+    },
+    Opening {
+        moves: &[(A, [C, C], true), (A, [B, B], false), (B, [C, C], false)],
+        crash: (0, A),
+        is_sudden: true,
+    },
+];
 
 #[derive(Debug)]
 pub(super) struct Race {
@@ -91,6 +112,8 @@ pub(super) struct Move {
     pub(super) interruption: Option<Interruption>,
     /// True if nothing gets through afterwards for long enough that nodes try again.
     pub(super) ends_with_silence: bool,
+    /// What the messages between nodes take, in mean latencies, beside their own.
+    pub(super) extra_latencies: u64,
 }
 
 /// What happens to the messages within a group that were held back earlier.
@@ -126,6 +149,7 @@ impl Race {
         let opening = match (number % 3, may_crash) {
             _ if node_count < CONTENDERS || number < count * 3 / 4 => None,
             (0, _) => Some(&LATECOMER),
+            (2, true) => Some(&AMNESIA[(number % 2) as usize]),
             (_, true) => Some(&SLEEPER),
             (_, false) => Some(&FIGURE_8),
         };
@@ -179,6 +203,7 @@ impl Race {
             backlog: choose(rng, &backlogs),
             interruption,
             ends_with_silence: index < CONTENDERS && rng.ratio(1, 4),
+            extra_latencies: 0,
         });
         let has_late_replies = self.number % LATE_REPLIES_PERIOD == LATE_REPLIES_PERIOD - 1;
         if let [_, second] = &mut self.moves[..]
@@ -206,9 +231,18 @@ impl Race {
             group,
             is_solo: true,
             backlog: Backlog::Lost,
-            interruption: is_interrupted.then_some(Interruption { type_count: 2, is_after: false }),
-            ends_with_silence: self.crash_in == Some(index),
+            interruption: is_interrupted
+                .then_some(Interruption { type_count: 2, is_after: opening.is_sudden }),
+            ends_with_silence: self.crash_in == Some(index) && !opening.is_sudden,
+            // The node hears its own reply first, so the two variants show both ways of breaking a tie.
+            extra_latencies: if opening.is_sudden && index == 2 { 3 } else { 0 },
         })
+    }
+
+    /// The node that starts anew before the race, and loses power as soon as it is interrupted.
+    pub(super) fn sudden_victim(&self) -> Option<usize> {
+        let (opening, nodes) = self.opening.as_ref()?;
+        opening.is_sudden.then(|| nodes[opening.crash.1])
     }
 
     /// The node that loses power after the last move: mostly one on which two contenders rely.

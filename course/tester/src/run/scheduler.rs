@@ -77,6 +77,8 @@ pub(super) enum Cue {
     Timer,
     Tell(Fault),
     Crash(usize),
+    /// A crash in which the node also loses what it has just sent to itself.
+    Forget(usize),
 }
 
 impl Scheduler {
@@ -127,6 +129,17 @@ impl Run {
             (_, State::Idle) => {}
             (Cue::Tell(fault), _) => self.tell_network(Some(fault)),
             (Cue::Crash(node), _) => self.restart_node(node),
+            (Cue::Forget(node), _) => {
+                let (own, now_ns) = (Party::Node(node), self.now_ns);
+                let latest =
+                    self.trace.messages.iter_mut().rev().take_while(|it| it.sent_ns == now_ns);
+                for sent in
+                    latest.filter(|it| (it.from, it.to, it.fate) == (own, own, Fate::InFlight))
+                {
+                    sent.fate = Fate::Lost;
+                }
+                self.restart_node(node);
+            }
         }
     }
 
@@ -158,13 +171,16 @@ impl Run {
         let is_affordable =
             rate > 0.0 || self.usage.turns() < TURNS_MAX * races * node_count as u64;
         let next = (first..races).find(|number| self.options.faults.contains(*number));
-        let Some(number) = next.filter(|_| is_affordable && !self.workload.has_failed()) else {
+        let Some(number) = next.filter(|_| is_affordable && self.referee.found().is_none()) else {
             return if rate > 0.0 { self.end_races() } else { self.reach_time_limit() };
         };
         let may_crash = self.options.nemeses.contains(&Nemesis::Kill);
         let mut race = Race::new((number, races), self.scheduler.seed, node_count, may_crash);
         self.network.reseed(race.rng.next());
         self.scheduler.begun.push(number);
+        if let Some(victim) = race.sudden_victim() {
+            self.restart_node(victim);
+        }
         self.scheduler.race = Some(race);
         self.begin_move();
     }
@@ -258,6 +274,7 @@ impl Run {
         if let State::Moving { has_traffic, .. } = &mut self.scheduler.state {
             *has_traffic = true;
         }
+        let latency_ns = latency_ns + current.extra_latencies * self.options.latency_ns;
         self.plan(self.now_ns + latency_ns, Planned::Arrival(in_flight));
         let Some((message, is_late)) = copy else { return };
         let in_flight = self.launch(link, message, cause);
@@ -304,7 +321,12 @@ impl Run {
             None => later_group.map(Fault::Group),
         };
         if let Some(fault) = fault {
+            let is_sudden = matches!(fault, Fault::Interruption { .. })
+                && self.scheduler.race().sudden_victim().is_some();
             self.plan(self.now_ns, Planned::Scheduler(Cue::Tell(fault)));
+            if is_sudden && self.take_crash() {
+                self.plan(self.now_ns, Planned::Scheduler(Cue::Forget(current.node)));
+            }
         }
     }
 

@@ -8,7 +8,7 @@ use crate::{
     explain::{format_body, quote_line},
     language::Language,
     message::{Message, abbreviate},
-    rulebook::{FIRST_CLIENT, Rule},
+    rulebook::{FIRST_CLIENT, ONE_REPLY, Rule},
     run::LOG_END_LINES,
     translate,
     workloads::shared_rules::REPLY,
@@ -33,7 +33,7 @@ impl Ending<'_> {
     /// A paragraph for each clue.
     pub(super) fn clues(&self, rule: Rule) -> Vec<String> {
         let mut clues = advice::explain_warnings(self.log(), self.language);
-        if clues.is_empty() && rule == REPLY {
+        if clues.is_empty() && [REPLY.name, ONE_REPLY.name].contains(&rule.name) {
             clues.extend(self.stray_reply());
         }
         if self.has_timed_out && clues.is_empty() {
@@ -86,8 +86,13 @@ impl Ending<'_> {
                 }
                 Event::Sent(sent) if is_client(&sent.dest) => {
                     let msg_id = sent.in_reply_to();
-                    open.retain(|it| (&it.src, it.body["msg_id"].as_u64()) != (&sent.dest, msg_id));
-                    if !msg_id.is_some_and(|msg_id| asked.remove(&(&sent.dest, msg_id))) {
+                    let has_id = |request: &&Message| request.body["msg_id"].as_u64() == msg_id;
+                    if let Some(own) = open.iter().position(|it| has_id(it) && it.src == sent.dest)
+                    {
+                        open.remove(own);
+                    } else if msg_id.is_some_and(|msg_id| asked.contains(&(&sent.dest, msg_id))) {
+                        stray = open.iter().copied().rfind(has_id).map(|it| (it, sent)).or(stray);
+                    } else {
                         stray = open.last().map(|request| (*request, sent));
                     }
                 }

@@ -6,14 +6,16 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::Event;
-use crate::{explain::format_body, language::Language, rulebook::Citations, translate};
+use crate::{SECOND_NS, explain::format_body, language::Language, rulebook::Citations, translate};
 
 /// A generated scene with more sentences is shortened.
 const SENTENCES_MAX: usize = 24;
 /// The sentences at its end that are told although nothing cites them.
 const ENDING_SENTENCES: usize = 6;
+/// Fewer sentences than this are told instead of being counted.
+const GAP_MIN: usize = 3;
 /// So many sentences in a row that differ only in their numbers are told by the first and the last one.
-const REPETITIONS_MIN: usize = 4;
+const REPETITIONS_MIN: usize = 5;
 
 /// The transcript of a scene, with what its sentences are about.
 pub(super) struct Story<'a> {
@@ -25,6 +27,7 @@ pub(super) struct Story<'a> {
 }
 
 struct Sentence {
+    at_ns: u64,
     text: String,
     /// True if the violation relies on what it tells.
     is_needed: bool,
@@ -53,21 +56,33 @@ impl Story<'_> {
             room -= usize::from(has_room);
             is_told[position] = sentence.is_needed || has_room;
         }
-        let mut story = Vec::new();
+        let (mut story, mut told_ns) = (Vec::new(), 0);
         let pairs: Vec<(Sentence, bool)> = sentences.into_iter().zip(is_told).collect();
-        for run in pairs.chunk_by(|one, other| one.1 == other.1) {
-            let omitted = run.len();
-            if run[0].1 || omitted == 1 {
-                story.extend(run.iter().map(|(sentence, _)| sentence.text.clone()));
+        for row in pairs.chunk_by(|one, other| one.1 == other.1) {
+            let last_ns = row[row.len() - 1].0.at_ns;
+            if row[0].1 || row.len() < GAP_MIN {
+                story.extend(row.iter().map(|(sentence, _)| sentence.text.clone()));
             } else {
-                story.push(translate!(
-                    self.language,
-                    "({omitted} events are left out here.)",
-                    "({omitted} événements sont omis ici.)"
-                ));
+                story.push(self.describe_gap(row.len(), (last_ns - told_ns) / SECOND_NS));
             }
+            told_ns = last_ns;
         }
         story
+    }
+
+    fn describe_gap(&self, count: usize, seconds: u64) -> String {
+        if seconds == 0 {
+            return translate!(
+                self.language,
+                "({count} events are left out here.)",
+                "({count} événements sont omis ici.)"
+            );
+        }
+        translate!(
+            self.language,
+            "({count} events are left out here, over {seconds} s.)",
+            "({count} événements sont omis ici, sur {seconds} s.)"
+        )
     }
 
     /// What the script has told, and a sentence for each cited message about which it has said nothing.
@@ -82,13 +97,13 @@ impl Story<'_> {
         let is_told =
             |position: usize| told.contains(&position) || position + 2 >= self.transcript.len();
         let mut sentences = Vec::new();
-        for (position, (_, event)) in self.transcript.iter().enumerate() {
+        for (position, &(at_ns, ref event)) in self.transcript.iter().enumerate() {
             if let Event::Told(text) = event {
                 let is_needed = self.subjects.get(&position).is_some_and(is_needed);
-                sentences.push(Sentence { text: text.clone(), is_needed });
+                sentences.push(Sentence { at_ns, text: text.clone(), is_needed });
             } else if self.citations.contains_key(&position) && !is_told(position) {
                 let text = event.describe(self.language);
-                sentences.extend(text.map(|text| Sentence { text, is_needed: true }));
+                sentences.extend(text.map(|text| Sentence { at_ns, text, is_needed: true }));
             }
         }
         sentences

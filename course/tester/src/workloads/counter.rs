@@ -131,6 +131,7 @@ fn find_disagreement(history: &[Operation], reads: &[(usize, i64)]) -> Option<Vi
         evidence: vec![(first, String::new()), (second, String::new())],
         traced: None,
         facts: Vec::new(),
+        operations: Vec::new(),
         stricter: Some(
             "Maelstrom judges each final read alone, and each of these is possible.".to_owned(),
         ),

@@ -68,6 +68,7 @@ impl FinalReads {
             )],
             traced: None,
             facts: Vec::new(),
+            operations: Vec::new(),
             stricter: Some(translate!(
                 language,
                 "Maelstrom ignores final reads that fail.",

@@ -47,10 +47,6 @@ impl Workload for WithGeneralRules {
         self.workload.observe(node, now_ns, message);
     }
 
-    fn has_failed(&self) -> bool {
-        self.workload.has_failed()
-    }
-
     fn has_final_phase(&self) -> bool {
         self.workload.has_final_phase()
     }

@@ -139,11 +139,6 @@ pub trait Workload {
     /// Notes a message at the moment when the node with this index sends it, to anybody. It may get lost afterwards.
     fn observe(&mut self, _node: usize, _now_ns: u64, _message: &Message) {}
 
-    /// True if the history so far breaks a rule, whatever follows. Then no further race begins.
-    fn has_failed(&self) -> bool {
-        false
-    }
-
     /// True if the faults end after the time limit, the nodes may converge, and the clients send final requests.
     fn has_final_phase(&self) -> bool {
         false

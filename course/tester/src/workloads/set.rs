@@ -172,6 +172,7 @@ impl Set {
             evidence,
             traced: Some(json!(value)),
             facts: Vec::new(),
+            operations: Vec::new(),
             stricter: (!is_last).then(|| {
                 translate!(
                     language,
@@ -299,6 +300,7 @@ fn invented_value(
         )],
         traced: None,
         facts: Vec::new(),
+        operations: Vec::new(),
         stricter: Some(translate!(
             language,
             "Maelstrom ignores values that no client has sent.",

@@ -1,6 +1,14 @@
 //! Rules that scenes and random runs share, so that a learner reads the same name and text in both.
 
-use crate::{language::Language, rulebook::Rule, translate, verdict::Violation};
+use super::general::may_stop_nodes;
+use crate::{
+    history::{Operation, Outcome},
+    language::Language,
+    options::Options,
+    rulebook::Rule,
+    translate,
+    verdict::{Verdict, Violation},
+};
 
 /// The rule for the replies of a node that has no peers.
 pub const REPLY: Rule = Rule {
@@ -30,13 +38,18 @@ pub fn violation(
     })
 }
 
-/// The operation with this index has not got a reply of the expected form, and no fault excuses that.
+/// The verdict of a workload whose invariants judge the replies: every request must get one, unless a fault excuses it.
 #[must_use]
-pub fn unusable_reply(language: Language, index: usize, expected: &str) -> Box<Violation> {
-    let summary = translate!(
-        language,
-        "This request should have been answered with `{expected}`.",
-        "Cette requête aurait dû recevoir la réponse `{expected}`."
-    );
-    violation(REPLY, language, summary, &[index])
+pub fn check_all_answered(history: &[Operation], options: &Options) -> Verdict {
+    let is_owed = |operation: &Operation| operation.is_final || !may_stop_nodes(options);
+    let unanswered = history.iter().position(|it| it.outcome == Outcome::Timeout && is_owed(it));
+    let violation = unanswered.map(|index| {
+        let summary = translate!(
+            options.language,
+            "This request got no reply.",
+            "Cette requête n'a reçu aucune réponse."
+        );
+        *violation(REPLY, options.language, summary, &[index])
+    });
+    Verdict { violation, ..Verdict::default() }
 }

@@ -376,6 +376,7 @@ fn invented_message(poll: usize, key: &str, offset: i64, value: &Value) -> Viola
         evidence: vec![(poll, format!("it contains {value}"))],
         traced: None,
         facts: Vec::new(),
+        operations: Vec::new(),
         stricter: Some("Maelstrom does not look for messages that no client has sent.".to_owned()),
     }
 }

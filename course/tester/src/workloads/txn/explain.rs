@@ -58,6 +58,7 @@ pub(super) fn explain_cycle(
         evidence: names.evidence(),
         traced: None,
         facts: Vec::new(),
+        operations: Vec::new(),
         stricter: stricter.map(str::to_owned),
     }
 }

@@ -218,6 +218,7 @@ fn wrong_steps(transaction: usize, summary: String) -> Box<Violation> {
         evidence: vec![(transaction, String::new())],
         traced: None,
         facts: Vec::new(),
+        operations: Vec::new(),
         stricter: Some(
             "Maelstrom does not compare the steps of a reply with those of the request.".to_owned(),
         ),
@@ -241,6 +242,7 @@ fn invented_value(transaction: usize, key: i64, value: &Value) -> Box<Violation>
         evidence: vec![(transaction, String::new())],
         traced: None,
         facts: Vec::new(),
+        operations: Vec::new(),
         stricter: Some("Maelstrom does not always notice values that nobody wrote.".to_owned()),
     })
 }

@@ -37,7 +37,7 @@ impl Origin {
 
     /// A fact about the sender, whose name comes before the `predicate`.
     fn fact(self, predicate: &str) -> Fact {
-        Fact { node: self.node, at_ns: self.at_ns, text: format!("n{} {predicate}", self.node) }
+        Fact { node: self.node, step: 0, text: format!("n{} {predicate}", self.node) }
     }
 
     fn votes(self, candidate: &str, language: Language) -> Fact {

@@ -100,7 +100,7 @@ impl Raft {
                 "À {time}, {name} a envoyé {body}, mais {clause}."
             );
             let text = translate!(self.language, "{name} sends {body}.", "{name} envoie {body}.");
-            (rules::FORMAT, sentence, vec![Fact { node, at_ns: now_ns, text }])
+            (rules::FORMAT, sentence, vec![Fact { node, step: 0, text }])
         })?;
         let is_after_faults = self
             .healed_ns

@@ -8,22 +8,25 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde_json::Value;
 use tester::{
     MILLISECOND_NS, SECOND_NS,
-    message::{Message, code},
-    rulebook::{Model, Moment, RuleViolation},
-    violation,
+    language::Language,
+    message::{Message, abbreviate, code},
+    rulebook::{Model, Moment, RuleViolation, Setting},
+    translate, violation,
     workloads::shared_rules::REPLY,
 };
 
-use super::workload::{
-    ATTEMPTS, ATTEMPTS_MAX, DELIVER, DONE, EXPIRY, KEEP, LEASE, LEASE_MS, LEASE_NS_MIN, NEW_TOKEN,
-    TOKEN, is_token,
+use super::{
+    ATTEMPTS, ATTEMPTS_MAX, DELIVER, DONE, EXPIRY, KEEP, LEASE, LEASE_MS, NEW_TOKEN, TOKEN,
 };
-use crate::shared::requests::{Request, Requests, Restart, error_code, text};
+use crate::shared::requests::{Request, Requests, error_code, explain_loss, is_from_client, text};
 
+/// The shortest lease that passes. Programs round their clocks.
+const LEASE_NS_MIN: u64 = (LEASE_MS - 10) * MILLISECOND_NS;
 /// So long after a delivery, every queue has noticed that the lease has ended.
 pub(super) const NOTICED_NS: u64 = LEASE_MS * MILLISECOND_NS + SECOND_NS;
 
 struct Delivery {
+    worker: String,
     token: String,
     asked_ns: u64,
     replied_ns: u64,
@@ -40,6 +43,10 @@ struct Task {
     done_ns: Option<u64>,
     /// True if a `complete` may have succeeded, although no reply has said so for a known token.
     may_be_done: bool,
+    /// True if it was not delivered when it would have been, but for deliveries that nobody has seen.
+    is_exhausted: bool,
+    /// The requests and replies that have changed it.
+    events: Vec<usize>,
 }
 
 impl Task {
@@ -53,6 +60,11 @@ impl Task {
         let delivered_ns = self.deliveries.last().map(|last| last.replied_ns);
         self.done_ns.or(delivered_ns).or(self.confirmed_ns).unwrap_or(u64::MAX)
     }
+
+    /// Adds its history to a violation that concerns it, and what a power cut has done to that.
+    fn explain(&self, at: &Moment, violation: RuleViolation) -> RuleViolation {
+        explain_loss(at, self.promised_ns(), violation).citing(self.events.iter().copied())
+    }
 }
 
 #[derive(Default)]
@@ -62,7 +74,42 @@ pub(super) struct Queue {
     tasks: BTreeMap<String, Task>,
     /// The tokens that were accepted before any reply had shown them, with their tasks.
     guessed: BTreeSet<(String, String)>,
-    restart: Restart,
+    /// When a node last started again.
+    restarted_ns: Option<u64>,
+}
+
+/// What a well-formed reply has told its client, as a sentence.
+pub(super) fn describe_reply(language: Language, reply: &Message) -> String {
+    let (client, body) = (&reply.dest, &reply.body);
+    let [task, token, tasks] = ["task", "token", "tasks"].map(|name| abbreviate(&body[name], 100));
+    match reply.kind() {
+        "put_ok" => translate!(language, "You confirmed it.", "Vous l'avez confirmée."),
+        "take_ok" if body["task"].is_null() => translate!(
+            language,
+            "You told {client} that no task was waiting.",
+            "Vous avez dit à {client} qu'aucune tâche n'attendait."
+        ),
+        "take_ok" => translate!(
+            language,
+            "You gave {task} to {client}, with the token {token}.",
+            "Vous avez donné {task} à {client}, avec le jeton {token}."
+        ),
+        "complete_ok" => translate!(
+            language,
+            "You accepted the `complete` of {client}.",
+            "Vous avez accepté le `complete` de {client}."
+        ),
+        "dead_letters_ok" => translate!(
+            language,
+            "You listed the dead letters {tasks}.",
+            "Vous avez donné les lettres mortes {tasks}."
+        ),
+        _ => translate!(
+            language,
+            "You refused the `complete` of {client}.",
+            "Vous avez refusé le `complete` de {client}."
+        ),
+    }
 }
 
 impl Queue {
@@ -79,7 +126,10 @@ impl Queue {
         match request.kind() {
             "put" => {
                 let task = self.tasks.entry(request.text("task")).or_default();
-                task.confirmed_ns.get_or_insert(at.now_ns);
+                if task.confirmed_ns.is_none() {
+                    task.confirmed_ns = Some(at.now_ns);
+                    task.events.extend([request.id, at.event]);
+                }
                 Ok(())
             }
             "take" if reply["task"].is_null() => self.judge_empty(at, request),
@@ -96,11 +146,14 @@ impl Queue {
     /// The tasks that were neither done nor leased at any time since the request arrived.
     fn idle_tasks(&self, at: &Moment, request: &Request) -> impl Iterator<Item = (&String, &Task)> {
         // A queue that polls its leases gets its second after a start, too.
-        let has_settled =
-            at.is_scene() && !self.restart.follows(request.arrived_ns.saturating_sub(SECOND_NS));
+        let is_recent = |ns: u64| ns + SECOND_NS >= request.arrived_ns;
+        let has_settled = at.setting != Setting::Run && !self.restarted_ns.is_some_and(is_recent);
+        // The nodes of a cluster may need time to tell each other.
+        let is_known = has_settled || at.names.len() == 1;
         self.tasks.iter().filter(move |(name, task)| {
             let leased_ns = task.unseen_ns.max(task.deliveries.last().map(|last| last.replied_ns));
-            request.follows(task.confirmed_ns)
+            is_known
+                && request.follows(task.confirmed_ns)
                 && task.done_ns.is_none()
                 && !task.may_be_done
                 && leased_ns.is_none_or(|ns| has_settled && ns + NOTICED_NS <= request.arrived_ns)
@@ -108,33 +161,36 @@ impl Queue {
         })
     }
 
-    fn judge_empty(&self, at: &Moment, request: &Request) -> Result<(), RuleViolation> {
-        let idle = self.idle_tasks(at, request);
-        let mut waiting =
-            idle.filter(|(_, task)| task.deliveries.len() + task.unseen < ATTEMPTS_MAX);
+    fn judge_empty(&mut self, at: &Moment, request: &Request) -> Result<(), RuleViolation> {
+        let (waiting, exhausted): (Vec<_>, Vec<_>) = self
+            .idle_tasks(at, request)
+            .partition(|(_, task)| task.deliveries.len() + task.unseen < ATTEMPTS_MAX);
         // Each of the other open requests may have got one.
-        let Some((name, task)) = waiting.nth(self.requests.of_kind("take").count()) else {
+        let rivals = self.requests.of_kind("take").count();
+        let Some((name, task)) = waiting.get(rivals) else {
+            let names = exhausted.into_iter().filter(|_| rivals == 0).map(|(name, _)| name.clone());
+            for name in names.collect::<Vec<_>>() {
+                self.tasks.entry(name).or_default().is_exhausted = true;
+            }
             return Ok(());
         };
-        let violation = match task.deliveries.last() {
-            None => violation!(
+        let was_cut = self.restarted_ns.is_some_and(|ns| ns >= task.promised_ns());
+        let violation = match task.deliveries.len() {
+            0 => violation!(
                 at,
-                if self.restart.follows(task.promised_ns()) { KEEP } else { DELIVER },
+                if was_cut { KEEP } else { DELIVER },
                 "But {name} was waiting: you had confirmed it, and never delivered it.",
                 "Or {name} attendait : vous l'aviez confirmée, et jamais livrée."
             ),
-            Some(last) => {
-                let (count, ms) =
-                    (task.deliveries.len(), (at.now_ns - last.replied_ns) / MILLISECOND_NS);
-                violation!(
-                    at,
-                    EXPIRY,
-                    "But {name} was waiting: it was not done, and its delivery number {count} was {ms} ms old.",
-                    "Or {name} attendait : elle n'était pas finie, et sa livraison numéro {count} datait de {ms} ms."
-                )
-            }
+            count => violation!(
+                at,
+                EXPIRY,
+                "But nobody had completed {name}, and the lease of attempt {count} of {ATTEMPTS_MAX} had ended.",
+                "Or personne n'avait terminé {name}, et le bail de la tentative {count} sur {ATTEMPTS_MAX} avait \
+                 expiré."
+            ),
         };
-        Err(self.restart.explain(at, task.promised_ns(), violation))
+        Err(task.explain(at, violation))
     }
 
     fn judge_delivery(
@@ -145,50 +201,55 @@ impl Queue {
     ) -> Result<(), RuleViolation> {
         let known = |name| Some(text(name)).filter(|name| self.tasks.contains_key(name));
         let name = request.field(at, (reply, "task"), REPLY, known)?;
-        let token =
-            request.field(at, (reply, "token"), REPLY, |it| is_token(it).then(|| text(it)))?;
+        let token = request.field(at, (reply, "token"), REPLY, |it| {
+            (it.is_number() || it.is_string()).then(|| text(it))
+        })?;
         let task = self.tasks.entry(name.clone()).or_default();
+        let holder = task.deliveries.last().filter(|_| task.is_leased(at.now_ns));
+        let twin = task.deliveries.iter().find(|earlier| earlier.token == token);
         let violation = if task.done_ns.is_some() {
             violation!(
                 at,
                 DONE,
-                "But you had accepted a `complete` of this task.",
-                "Or vous aviez accepté un `complete` de cette tâche."
+                "But that task was already done.",
+                "Or cette tâche était déjà finie."
             )
-        } else if at.is_scene() && task.is_leased(at.now_ns) {
-            let ms = at.now_ns.saturating_sub(task.promised_ns()) / MILLISECOND_NS;
+        } else if let Some(Delivery { worker, replied_ns, .. }) = holder {
+            let ms = (at.now_ns - replied_ns) / MILLISECOND_NS;
             violation!(
                 at,
                 LEASE,
-                "But you had delivered this task only {ms} ms earlier, so its lease had not ended.",
-                "Or vous aviez livré cette tâche {ms} ms plus tôt seulement : son bail n'avait pas expiré."
+                "But {worker} had got it only {ms} ms earlier, so its lease had not ended.",
+                "Or {worker} ne l'avait reçue que {ms} ms plus tôt : son bail n'avait pas expiré."
             )
         } else if task.deliveries.len() >= ATTEMPTS_MAX {
             violation!(
                 at,
                 ATTEMPTS,
-                "That was its fourth delivery.",
-                "C'était sa quatrième livraison."
+                "That was its fourth delivery. It should have become a dead letter.",
+                "C'était sa quatrième livraison. Elle aurait dû devenir une lettre morte."
             )
-        } else if task.deliveries.iter().any(|earlier| earlier.token == token) {
+        } else if let Some(Delivery { worker, .. }) = twin {
             violation!(
                 at,
                 NEW_TOKEN,
-                "But an earlier delivery of this task had the same token.",
-                "Or une livraison précédente de cette tâche avait le même jeton."
+                "But {worker} has the same token for it, so you cannot tell the two apart.",
+                "Or {worker} a le même jeton pour elle : vous ne pouvez donc pas les distinguer."
             )
         } else {
             task.may_be_done = self.guessed.contains(&(name, token.clone()));
-            task.unseen_ns = None;
+            (task.unseen_ns, task.is_exhausted) = (None, false);
+            task.events.extend([request.id, at.event]);
             task.confirmed_ns.get_or_insert(at.now_ns);
             task.deliveries.push(Delivery {
+                worker: request.src.clone(),
                 token,
                 asked_ns: request.arrived_ns,
                 replied_ns: at.now_ns,
             });
             return Ok(());
         };
-        Err(self.restart.explain(at, task.promised_ns(), violation))
+        Err(task.explain(at, violation))
     }
 
     fn judge_completion(&mut self, at: &Moment, request: &Request) -> Result<(), RuleViolation> {
@@ -197,7 +258,10 @@ impl Queue {
         if let Some(task) = self.tasks.get_mut(&name) {
             match task.deliveries.iter().rev().position(|delivery| delivery.token == token) {
                 Some(0) => {
-                    task.done_ns.get_or_insert(at.now_ns);
+                    if task.done_ns.is_none() {
+                        task.done_ns = Some(at.now_ns);
+                        task.events.extend([request.id, at.event]);
+                    }
                     return Ok(());
                 }
                 Some(_) => {
@@ -207,7 +271,7 @@ impl Queue {
                         "But that token was out of date: you had delivered the task again since.",
                         "Or ce jeton était périmé : vous aviez relivré la tâche depuis."
                     );
-                    return Err(self.restart.explain(at, task.promised_ns(), violation));
+                    return Err(task.explain(at, violation));
                 }
                 None if is_being_taken || task.unseen_ns.is_some() => {
                     task.may_be_done = true;
@@ -217,12 +281,13 @@ impl Queue {
                 None => {}
             }
         }
-        Err(violation!(
+        let violation = violation!(
             at,
             TOKEN,
-            "But you had never issued that token for this task.",
-            "Or vous n'aviez jamais émis ce jeton pour cette tâche."
-        ))
+            "But you had never issued the token {token} for the task {name}.",
+            "Or vous n'aviez jamais émis le jeton {token} pour la tâche {name}."
+        );
+        Err(violation.citing(self.tasks.get(&name).into_iter().flat_map(|it| it.events.clone())))
     }
 
     /// A queue may refuse the token of a task that is done.
@@ -237,14 +302,14 @@ impl Queue {
                 && !task.may_be_done
         };
         match self.tasks.get(&name).filter(is_held) {
-            Some(task) if at.is_scene() && !self.is_being_completed(&name) => {
+            Some(task) if !self.is_being_completed(&name) => {
                 let violation = violation!(
                     at,
                     TOKEN,
                     "But it was the token of the last delivery, and the lease had not ended.",
                     "Or c'était le jeton de la dernière livraison, et le bail n'avait pas expiré."
                 );
-                Err(self.restart.explain(at, task.promised_ns(), violation))
+                Err(task.explain(at, violation))
             }
             _ => Ok(()),
         }
@@ -263,36 +328,58 @@ impl Queue {
         // A dead letter whose late `complete` was accepted may stay in the list.
         let may_be_dead = |task: &Task| {
             task.deliveries.len() + task.unseen >= ATTEMPTS_MAX
-                && !(at.is_scene() && task.is_leased(task.done_ns.unwrap_or(at.now_ns)))
+                && !task.is_leased(task.done_ns.unwrap_or(at.now_ns))
         };
         if let Some(name) =
             listed.iter().find(|name| !self.tasks.get(*name).is_some_and(may_be_dead))
         {
-            return Err(violation!(
+            let task = self.tasks.get(name);
+            let reason = at.language.choose(match task {
+                None => ["nobody had put it", "personne ne l'avait déposée"],
+                Some(task) if task.done_ns.is_some() => ["it was done", "elle était finie"],
+                Some(task) if task.deliveries.len() < ATTEMPTS_MAX => {
+                    ["it had attempts left", "il lui restait des tentatives"]
+                }
+                Some(_) => {
+                    ["its third lease had not ended", "son troisième bail n'avait pas expiré"]
+                }
+            });
+            let violation = violation!(
                 at,
                 ATTEMPTS,
-                "But {name} was not dead: it was done, or had not reached the end of its third lease.",
-                "Or {name} n'était pas morte : elle était finie, ou son troisième bail n'avait pas expiré."
-            ));
+                "But {name} was not dead: {reason}.",
+                "Or {name} n'était pas morte : {reason}."
+            );
+            return Err(violation.citing(task.into_iter().flat_map(|it| it.events.clone())));
         }
-        let mut dead =
-            self.idle_tasks(at, request).filter(|(_, it)| it.deliveries.len() == ATTEMPTS_MAX);
+        let is_dead = |task: &Task| task.deliveries.len() == ATTEMPTS_MAX || task.is_exhausted;
+        let mut dead = self.idle_tasks(at, request).filter(|(_, task)| is_dead(task));
         let Some((name, task)) = dead.find(|(name, _)| !listed.contains(*name)) else {
             return Ok(());
         };
-        let violation = violation!(
-            at,
-            ATTEMPTS,
-            "But {name} was dead: its third lease had ended, and it was not done.",
-            "Or {name} était morte : son troisième bail avait expiré sans qu'elle soit finie."
-        );
-        Err(self.restart.explain(at, task.promised_ns(), violation))
+        let violation = if task.deliveries.len() == ATTEMPTS_MAX {
+            violation!(
+                at,
+                ATTEMPTS,
+                "But {name} was dead: its third lease had ended, and it was not done.",
+                "Or {name} était morte : son troisième bail avait expiré sans qu'elle soit finie."
+            )
+        } else {
+            violation!(
+                at,
+                KEEP,
+                "But nobody had completed {name}, and you no longer delivered it.",
+                "Or personne n'avait terminé {name}, et vous ne la livriez plus."
+            )
+        };
+        Err(task.explain(at, violation))
     }
 }
 
 impl Model for Queue {
     fn receive(&mut self, at: &Moment, message: &Message) {
-        if matches!(message.kind(), "put" | "take" | "complete" | "dead_letters") {
+        let is_request = matches!(message.kind(), "put" | "take" | "complete" | "dead_letters");
+        if is_request && is_from_client(message) {
             let request = self.requests.receive(at, message);
             if request.kind() == "put" {
                 self.tasks.entry(request.text("task")).or_default();
@@ -303,26 +390,32 @@ impl Model for Queue {
     fn send(&mut self, at: &Moment, message: &Message) -> Result<(), RuleViolation> {
         self.end_turn(at)?;
         let Some(request) = self.requests.close(message) else { return Ok(()) };
-        let reply = &message.body;
-        self.judge(at, &request, reply).map_err(|violation| request.blame(at, reply, violation))
+        self.judge(at, &request, &message.body).map_err(|violation| {
+            if violation.rule == REPLY {
+                return request.blame(at, &message.body, violation);
+            }
+            let sentence =
+                format!("{} {}", describe_reply(at.language, message), violation.sentence);
+            RuleViolation { sentence, ..violation }.citing([request.id])
+        })
     }
 
     fn end_turn(&mut self, at: &Moment) -> Result<(), RuleViolation> {
         self.requests.check_delays(at, REPLY, |_| true)
     }
 
-    fn restart(&mut self, at: &Moment, lost_records: usize) {
+    fn restart(&mut self, at: &Moment, _lost_records: usize) {
         let takes = self.requests.of_kind("take").count();
         for (name, task) in &mut self.tasks {
             let is_open = task.done_ns.is_none() && task.deliveries.len() < ATTEMPTS_MAX;
-            if takes > 0 && is_open && !(at.is_scene() && task.is_leased(at.now_ns)) {
+            if takes > 0 && is_open && !task.is_leased(at.now_ns) {
                 task.unseen += takes;
                 task.unseen_ns = Some(at.now_ns);
             }
             task.may_be_done |=
                 self.requests.of_kind("complete").any(|it| it.text("task") == *name);
         }
-        self.requests.open.clear();
-        self.restart = Restart::new(at, lost_records);
+        self.requests.open.retain(|request| request.node != at.name);
+        self.restarted_ns = Some(at.now_ns);
     }
 }

@@ -1,0 +1,76 @@
+//! A story is true: each message that it quotes is in the trace, and in that order. The tests check this for every
+//! failure that they cause, and so for every listed mistake and every mutant. They read the English sentences.
+
+use tester::{
+    explain::format_body,
+    report::Report,
+    scenes::{Event, Outcome},
+    trace::{self, Party},
+};
+
+/// What a node has seen or done: whether it received the message, the other party, and the body as a story quotes it.
+type Sighting = (bool, String, String);
+
+/// The message that a sentence of a scene quotes, if it has one of the forms that all labs share.
+fn quoted_in_scene(sentence: &str) -> Option<Sighting> {
+    let sentence = sentence.strip_suffix('.')?;
+    let (is_received, party, body) = if let Some(rest) = sentence.strip_prefix("You sent ") {
+        let (body, dest) = rest.rsplit_once(" to ")?;
+        (false, dest, body)
+    } else if let Some(rest) = sentence.strip_prefix("You answered the `") {
+        let (dest, body) = rest.split_once("` of ")?.1.split_once(" with ")?;
+        (false, dest, body)
+    } else {
+        let (src, body) = sentence.split_once(" sent you ")?;
+        (true, src, body)
+    };
+    let (kind, fields) = body.split_once(' ').unwrap_or((body, "{}"));
+    let is_word = |word: &str| word.chars().all(|it| it.is_ascii_alphanumeric() || it == '_');
+    let is_quote = is_word(party) && is_word(kind) && fields.starts_with('{');
+    (is_quote && fields.ends_with(['}', '…'])).then(|| (is_received, party.into(), body.into()))
+}
+
+/// The first of the told sightings that the happened ones lack, in that order.
+fn first_untrue<T: PartialEq>(
+    mut told: impl Iterator<Item = T>,
+    mut happened: impl Iterator<Item = T>,
+) -> Option<T> {
+    told.find(|one| !happened.any(|other| other == *one))
+}
+
+pub(crate) fn assert_scene_is_told_in_order(outcome: &Outcome) {
+    if outcome.stop.is_none() {
+        return;
+    }
+    let happened = outcome.transcript.iter().filter_map(|(_, event)| match event {
+        Event::Received(it) => Some((true, it.src.clone(), format_body(&it.body))),
+        Event::Sent(it) => Some((false, it.dest.clone(), format_body(&it.body))),
+        _ => None,
+    });
+    // The last sentence is the violation, which may look back.
+    let sentences = outcome.story.iter().take(outcome.story.len().saturating_sub(1));
+    let told = sentences.filter_map(|sentence| quoted_in_scene(sentence));
+    assert_eq!(first_untrue(told, happened), None, "{:#?}", outcome.story);
+}
+
+pub(crate) fn assert_run_is_told_in_order(report: &Report) {
+    let story = report.story();
+    let is_arrival = |text: &str| text.starts_with('n') && text.split(' ').nth(1) == Some("gets");
+    let told = story.iter().filter(|(_, text)| is_arrival(text)).cloned();
+    let happened = report.trace.steps.iter().filter_map(|step| {
+        let trace::Event::Turn(node, Some(number)) = step.event else { return None };
+        let (message, to) = (&report.trace.messages[number], Party::Node(node));
+        Some((step.at_ns, format!("{to} gets {} from {}.", message.text(), message.from)))
+    });
+    assert_eq!(first_untrue(told, happened), None, "{story:#?}");
+}
+
+#[test]
+fn a_message_that_has_not_arrived_or_is_told_too_early_is_untrue() {
+    let story = [r#"n1 sent you vote {"term":1}."#, "Time passed.", "You sent append to n2."];
+    let told = || story.iter().filter_map(|sentence| quoted_in_scene(sentence));
+    let [vote, append] = <[Sighting; 2]>::try_from(told().collect::<Vec<_>>()).unwrap();
+    assert_eq!(first_untrue(told(), [vote.clone(), append.clone()].into_iter()), None);
+    assert_eq!(first_untrue(told(), [append.clone()].into_iter()), Some(vote.clone()));
+    assert_eq!(first_untrue(told(), [append.clone(), vote].into_iter()), Some(append));
+}
