@@ -1,24 +1,30 @@
-//! The rules of the lab `bank`. Requests that are under way together may be decided in any order.
+//! The rules of the lab `bank`: what it decides, and the balances that follow. Requests that are under way together may
+//! be decided in any order. The invariants in `shop/` judge the status of a reply, and that a decision stands.
 
 use std::collections::BTreeMap;
 
-use serde_json::{Value, json};
+use serde_json::{Map, Value, json};
 use tester::{
     message::Message,
-    rulebook::{Model, Moment, RuleViolation},
-    violation,
-    workloads::replies::{integer, show},
+    rulebook::{Model, Moment, RuleViolation, Setting},
+    translate, violation,
+    workloads::{
+        replies::{integer, show},
+        shared_rules::REPLY,
+    },
 };
 
-use super::scenes::{CHARGE_ONCE, COVERED, DECISION_STANDS, DURABLE_DECISION};
-use crate::shared::{
-    interleavings::{Interleavings, Sequential},
-    requests::{Request, Requests, Restart},
-    workshop::REPLY,
+use crate::{
+    registry::shop::invariants::parse_decision,
+    shared::{
+        interleavings::{Interleavings, Sequential},
+        requests::{Request, Requests},
+        workshop::{CARDS, CHARGE_ONCE, COVERED, DECISION_STANDS, WRONG_BALANCE},
+    },
 };
 
-const CARDS: [(&str, i64); 3] = [("ada", 500), ("bob", 200), ("eve", 20)];
-const STATUSES: [&str; 3] = ["paid", "declined", "cancelled"];
+/// The story of a wrong balance tells at most so many of the card's orders.
+const CITED_ORDERS_MAX: usize = 5;
 
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord)]
 struct Books {
@@ -58,134 +64,186 @@ impl Sequential for Books {
 }
 
 #[derive(Default)]
-pub(super) struct Bank {
+struct Order {
+    card: String,
+    amount: i64,
+    /// The events in which its `pay` has arrived.
+    payments: Vec<usize>,
+    /// The status and the event of the first reply.
+    reported: Option<(&'static str, usize)>,
+}
+
+impl Order {
+    fn events(&self) -> impl Iterator<Item = usize> {
+        self.payments.first().copied().into_iter().chain(self.reported.map(|(_, event)| event))
+    }
+}
+
+#[derive(Default)]
+pub(crate) struct Bank {
     requests: Requests,
     books: Interleavings<Books>,
-    /// The status of each order, and when a reply first reported it.
-    reported: BTreeMap<String, (&'static str, u64)>,
+    orders: BTreeMap<String, Order>,
     /// When the last `pay` or `cancel` was answered.
     answered_ns: u64,
-    restart: Restart,
 }
 
 impl Bank {
-    /// A balance that the card can have.
-    pub(super) fn balance(&self, card: &str) -> Option<i64> {
-        self.books.states().next()?.balances.get(card).copied()
+    fn reported_debits(&self, card: &str) -> impl Iterator<Item = &Order> {
+        self.orders
+            .values()
+            .filter(move |it| it.card == card && matches!(it.reported, Some(("paid", _))))
     }
 
-    fn judge_status(
+    /// The balance of a card after the payments that the bank has reported.
+    pub(super) fn balance(&self, card: &str) -> Option<i64> {
+        let (_, first) = CARDS.into_iter().find(|(name, _)| *name == card)?;
+        Some(self.reported_debits(card).fold(first, |rest, it| rest.saturating_sub(it.amount)))
+    }
+
+    fn judge_decision(
         &mut self,
         at: &Moment,
         request: &Request,
         reply: &Value,
     ) -> Result<(), RuleViolation> {
-        let parse = |status: &Value| STATUSES.into_iter().find(|known| status == known);
-        let (status, order) =
-            (request.field(at, (reply, "status"), REPLY, parse)?, order_of(&request.body));
+        request.expect_ok(at, reply, REPLY)?;
         self.answered_ns = at.now_ns;
-        match self.reported.get(order) {
-            Some((first, _)) if *first == status => return Ok(()),
-            Some(&(first, ns)) => {
-                let violation = violation!(
-                    at,
-                    if self.restart.follows(ns) { DURABLE_DECISION } else { DECISION_STANDS },
-                    "But you had already reported this order as \"{first}\".",
-                    "Or vous aviez déjà annoncé \"{first}\" pour cette commande."
-                );
-                return Err(self.restart.explain(at, ns, violation));
-            }
-            None => {}
-        }
-        let balance = self.balance(request.body["card"].as_str().unwrap_or_default());
+        let number = order_of(&request.body);
+        let is_new = self.orders[number].reported.is_none();
+        let Some(status) = parse_decision(reply).filter(|_| is_new) else { return Ok(()) };
         if let Err(possible) = self.books.end(request.id, &status) {
-            let possible =
-                Vec::from_iter(possible).join(at.language.choose(["\" or \"", "\" ou \""]));
-            return Err(match balance {
-                Some(balance) => violation!(
-                    at,
-                    COVERED,
-                    "After your earlier decisions the card had {balance}, so the status is \"{possible}\".",
-                    "Après vos décisions précédentes, la carte avait {balance} : le statut est donc \"{possible}\"."
-                ),
-                None => violation!(
-                    at,
-                    if request.kind() == "pay" { COVERED } else { DECISION_STANDS },
-                    "By the first request for this order, its status is \"{possible}\".",
-                    "D'après la première requête de cette commande, son statut est \"{possible}\"."
-                ),
-            });
+            return Err(self.explain_decision(at, request, &Vec::from_iter(possible)));
         }
-        self.reported.insert(order.to_owned(), (status, at.now_ns));
+        self.orders.entry(number.to_owned()).or_default().reported = Some((status, at.event));
         self.books.forget(
-            |request| order_of(request) == order,
-            |books| _ = books.unreported.remove(order),
+            |request| order_of(request) == number,
+            |books| _ = books.unreported.remove(number),
         );
         Ok(())
     }
 
-    /// An audit need not wait for a flush, so only one that overlaps no other request is judged.
+    /// Why the first reply for an order must have one of these statuses.
+    fn explain_decision(&self, at: &Moment, request: &Request, possible: &[&str]) -> RuleViolation {
+        let order = &self.orders[order_of(&request.body)];
+        let status = possible.join(at.language.choose(["\" or \"", "\" ou \""]));
+        let is_reason =
+            |balance: &i64| status == if order.amount <= *balance { "paid" } else { "declined" };
+        let Some(balance) = self.balance(&order.card).filter(is_reason) else {
+            let violation = violation!(
+                at,
+                if request.kind() == "pay" { COVERED } else { DECISION_STANDS },
+                "By the first request for this order, its status is \"{status}\".",
+                "D'après la première requête de cette commande, son statut est \"{status}\"."
+            );
+            return violation.citing(order.events());
+        };
+        let mut violation = violation!(
+            at,
+            COVERED,
+            "After the payments that you had reported, the card had {balance}, so the status is \"{status}\".",
+            "Après les paiements que vous aviez annoncés, la carte avait {balance} : le statut est donc \"{status}\"."
+        );
+        let debits: Vec<usize> =
+            self.reported_debits(&order.card).flat_map(Order::events).collect();
+        if status == "declined" && debits.iter().any(|event| *event > request.id) {
+            violation.sentence += at.language.choose([
+                " Of two payments that overlap, the second must see the first debit, even before its flush has ended.",
+                " Si deux paiements se chevauchent, le second doit voir le premier débit, même avant la fin du flush.",
+            ]);
+        }
+        violation.citing(debits).citing(order.events())
+    }
+
+    /// An audit need not wait for a flush, so its balances are judged only if it overlaps no other request.
     fn judge_audit(
         &self,
         at: &Moment,
         request: &Request,
         reply: &Value,
     ) -> Result<(), RuleViolation> {
-        let balances = request.field(at, (reply, "balances"), REPLY, Value::as_object)?;
-        let payments = request.field(at, (reply, "payments"), REPLY, Value::as_object)?;
-        let is_alone = self.requests.open.iter().all(|it| it.kind() == "audit");
-        let Some(first) = self
-            .books
-            .states()
-            .next()
-            .filter(|_| is_alone && request.follows(Some(self.answered_ns)))
-        else {
-            return Ok(());
+        let field = |name| {
+            let field = request.field(at, (reply, name), REPLY, Value::as_object);
+            field.map_err(|violation| request.blame(at, reply, violation))
         };
-        let is_wrong =
-            |(order, (status, _)): &(&String, &(&str, u64))| reply["payments"][*order] != *status;
-        if let Some((order, (status, ns))) = self.reported.iter().find(is_wrong) {
-            let order = json!(order);
-            let violation = violation!(
+        let (_, payments) = (field("balances")?, field("payments")?);
+        if let Some(number) = payments.keys().find(|it| !self.orders.contains_key(*it)) {
+            let number = show(&json!(number));
+            return Err(violation!(
                 at,
-                if self.restart.follows(*ns) { DURABLE_DECISION } else { DECISION_STANDS },
-                "That does not show the order {order} as \"{status}\", which you had reported.",
-                "La commande {order} n'y a pas le statut \"{status}\", que vous aviez annoncé."
-            );
-            return Err(self.restart.explain(at, *ns, violation));
+                REPLY,
+                "Your audit listed the order {number}, for which you had received no request.",
+                "Votre audit citait la commande {number}, pour laquelle vous n'aviez reçu aucune requête."
+            ));
         }
-        let fits = |books: &Books| {
-            payments.len() == self.reported.len() + books.unreported.len()
-                && books
-                    .unreported
-                    .iter()
-                    .all(|(order, status)| reply["payments"][order] == *status)
-                && books
-                    .balances
-                    .iter()
-                    .all(|(card, it)| balances.get(*card).and_then(integer) == Some(*it))
-        };
-        if self.books.states().any(fits) {
+        let is_alone = self.requests.open.iter().all(|it| it.kind() == "audit")
+            && request.follows(Some(self.answered_ns));
+        let mut cards = CARDS.into_iter().filter(|_| is_alone || at.setting == Setting::FinalPhase);
+        cards
+            .try_for_each(|card| self.judge_balance(at, card, &reply["balances"][card.0], payments))
+    }
+
+    /// A balance follows from the orders that the same audit lists as paid.
+    fn judge_balance(
+        &self,
+        at: &Moment,
+        (card, first): (&str, i64),
+        balance: &Value,
+        payments: &Map<String, Value>,
+    ) -> Result<(), RuleViolation> {
+        let is_paid = |number: &str| payments.get(number).is_some_and(|status| status == "paid");
+        let orders = self.orders.iter().filter(|(_, order)| order.card == card);
+        let paid: Vec<_> = orders.filter(|(number, _)| is_paid(number)).collect();
+        let total = paid.iter().fold(0, |sum, (_, order)| order.amount.saturating_add(sum));
+        let expected = first - total;
+        if expected >= 0 && integer(balance) == Some(expected) {
             return Ok(());
         }
-        let (found, expected) = (show(&reply["balances"]), json!(first.balances));
-        let (count, decided) = (payments.len(), self.reported.len() + first.unreported.len());
-        Err(violation!(
+        let found = show(balance);
+        let mut violation = violation!(
             at,
-            CHARGE_ONCE,
-            "That has {count} payments and the balances {found}. Your {decided} decisions leave {expected}.",
-            "On y trouve {count} paiements et les soldes {found}. Vos {decided} décisions laissent {expected}."
-        ))
+            WRONG_BALANCE,
+            "In your audit, the balance of \"{card}\" was {found}. The card began with {first}, and the orders that \
+             this audit lists as paid cost {total}.",
+            "Dans votre audit, le solde de \"{card}\" était de {found}. La carte avait {first} au départ, et les \
+             commandes que cet audit indique comme payées coûtent {total}."
+        )
+        .citing(paid.iter().rev().take(CITED_ORDERS_MAX).flat_map(|(_, order)| order.events()));
+        let excess = integer(balance).map_or(0, |balance| expected.saturating_sub(balance));
+        let mut copied = paid.iter().filter(|(_, order)| order.payments.len() > 1);
+        let Some((number, order)) =
+            copied.find(|(_, it)| excess > 0 && excess.checked_rem(it.amount) == Some(0))
+        else {
+            return Err(violation);
+        };
+        let (number, count) = (json!(number), order.payments.len());
+        violation.sentence += &translate!(
+            at.language,
+            " The `pay` for {number} had arrived {count} times.",
+            " Le `pay` de {number} était arrivé {count} fois."
+        );
+        Err(RuleViolation { rule: CHARGE_ONCE, ..violation }
+            .citing(order.payments[..2].iter().copied()))
     }
 }
 
 impl Model for Bank {
     fn receive(&mut self, at: &Moment, message: &Message) {
-        if matches!(message.kind(), "pay" | "cancel" | "audit") {
-            let request = self.requests.receive(at, message);
-            if request.kind() != "audit" && !self.reported.contains_key(order_of(&request.body)) {
-                self.books.begin(request.id, request.body.clone());
-            }
+        if !matches!(message.kind(), "pay" | "cancel" | "audit") {
+            return;
+        }
+        let Request { id, body, .. } = self.requests.receive(at, message);
+        if message.kind() == "audit" {
+            return;
+        }
+        let order = self.orders.entry(order_of(body).to_owned()).or_default();
+        if message.kind() == "pay" {
+            body["card"].as_str().unwrap_or_default().clone_into(&mut order.card);
+            order.amount = integer(&body["amount"]).unwrap_or_default();
+            order.payments.push(*id);
+        }
+        if order.reported.is_none() {
+            self.books.begin(*id, body.clone());
         }
     }
 
@@ -193,20 +251,18 @@ impl Model for Bank {
         self.end_turn(at)?;
         let Some(request) = self.requests.close(message) else { return Ok(()) };
         let reply = &message.body;
-        let judged = match request.kind() {
-            "audit" => self.judge_audit(at, &request, reply),
-            _ => self.judge_status(at, &request, reply),
-        };
-        judged.map_err(|violation| request.blame(at, reply, violation))
+        if request.kind() == "audit" {
+            return self.judge_audit(at, &request, reply);
+        }
+        self.judge_decision(at, &request, reply).map_err(|it| request.blame(at, reply, it))
     }
 
     fn end_turn(&mut self, at: &Moment) -> Result<(), RuleViolation> {
         self.requests.check_delays(at, REPLY, |_| true)
     }
 
-    fn restart(&mut self, at: &Moment, lost_records: usize) {
+    fn restart(&mut self, _at: &Moment, _lost_records: usize) {
         self.books.crash();
         self.requests.open.clear();
-        self.restart = Restart::new(at, lost_records);
     }
 }

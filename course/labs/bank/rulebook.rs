@@ -6,14 +6,13 @@ pub(crate) mod scenes;
 
 use tester::{rulebook::Rulebook, scenes::Generator};
 
-use crate::registry::shop;
-use crate::shared::workshop;
+use crate::{registry::shop, shared::workshop};
 
 pub(crate) const RULEBOOK: Rulebook = Rulebook {
     lab: "bank",
-    rules: &[workshop::RULES, scenes::RULES],
-    // In the runs, the first node is the shop.
-    model: |at| (at.is_scene() || at.name == "n1").then(|| Box::new(model::Bank::default()) as _),
+    rules: &[workshop::RULES],
+    // In a run, the invariants include the models of both services.
+    model: |at| at.is_scene().then(|| Box::new(model::Bank::default()) as _),
     workload: Some(shop::workload::KIND),
     mixes_programs: true,
     scenes: scenes::SCENES,

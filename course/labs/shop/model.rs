@@ -1,4 +1,5 @@
-//! The rules of the lab `shop`: which status a purchase may have, and what the bank must hear about it.
+//! The rules of the lab `shop`: which status a purchase may have, and when the bank must hear about it. The invariants
+//! judge the fields of a request to the bank.
 
 use std::collections::BTreeMap;
 
@@ -8,61 +9,80 @@ use tester::{
     explain::format_body,
     message::{Message, code},
     rulebook::{Model, Moment, RuleViolation},
-    rules, violation,
-    workloads::replies::{integer, items},
+    translate, violation,
+    workloads::{replies::items, shared_rules::REPLY},
 };
 
-use super::scenes::{BANK_DECIDES, BANK_REQUEST, DURABLE_ORDER, KEEP_ASKING, ONE_OWNER, SETTLE_MS};
 use crate::shared::{
     requests::{PROMPT_NS, Request, Requests, Restart, SLACK_NS, error_code, text},
-    workshop::{PEER, REPLY},
+    workshop::{
+        BANK_DECIDES, CANCEL_REQUEST, DURABLE_ORDER, KEEP_ASKING, ONE_OWNER, PEER, STATUS_CHANGED,
+    },
 };
 
-rules! {
-    CANCEL_REQUEST = "cancel-request":
-        "When a customer has cancelled an open order, the shop sends the bank `cancel` and no longer `pay`, also after \
-         a crash.",
-        "Quand un client a annulé une commande ouverte, la boutique envoie `cancel` à la banque, et plus `pay`, même \
-         après une panne.";
-}
-
-const PRICE: usize = 10;
 const RETRY_NS_MAX: u64 = 5 * SECOND_NS + SLACK_NS;
+/// In real time, a program also needs time to start.
+const START_NS: u64 = 2 * SECOND_NS;
+/// The time that a shop has to act on a reply of the bank.
+pub(super) const SETTLE_MS: u64 = 100;
 const SETTLE_NS: u64 = SETTLE_MS * MILLISECOND_NS;
 const STATUSES: [&str; 3] = ["open", "paid", "unpaid"];
 
+/// When a message was sent or received, and the event by which a violation cites it.
+#[derive(Clone, Copy, Debug, Default)]
+struct Seen {
+    ns: u64,
+    event: usize,
+}
+
+impl Seen {
+    const fn now(at: &Moment) -> Self {
+        Self { ns: at.now_ns, event: at.event }
+    }
+}
+
 #[derive(Default)]
 struct Purchase {
-    card: Value,
     animals: Vec<Value>,
-    arrived_ns: u64,
-    /// When a customer or the bank first heard of it.
-    known_ns: Option<u64>,
-    /// When it first showed that it has got its animals.
-    accepted_ns: Option<u64>,
-    /// The status that follows from the bank's decision, and when that last arrived.
-    decision: Option<(&'static str, u64)>,
+    arrived: Seen,
+    /// The first message about it to a customer or the bank.
+    known: Option<Seen>,
+    /// The first message that has shown that it has got its animals.
+    accepted: Option<Seen>,
+    /// The status that follows from the bank's decision, and the last reply that has reported it.
+    decision: Option<(&'static str, Seen)>,
     /// When this process had to have acted on that decision.
     settled_ns: Option<u64>,
-    /// The final status that a reply has reported, and when.
-    closed: Option<(&'static str, u64)>,
-    cancelled_ns: Option<u64>,
+    /// The first reply that has reported a final status.
+    closed: Option<(&'static str, Seen)>,
+    /// False until a customer cancels, or a `pay` can have timed out.
+    may_cancel: bool,
+    /// The first reply that has confirmed a cancellation, and the event of its request.
+    cancelled: Option<(Seen, usize)>,
     /// While it is surely open: since when the bank has waited for the next attempt.
-    waits_since_ns: Option<u64>,
+    waits_since: Option<Seen>,
 }
 
 impl Purchase {
     /// True if it has got its animals, and nothing can have released them.
     fn holds(&self) -> bool {
-        self.accepted_ns.is_some() && self.decision.is_none_or(|(status, _)| status == "paid")
+        self.accepted.is_some() && self.decision.is_none_or(|(status, _)| status == "paid")
     }
 
     fn was_released_before(&self, ns: u64) -> bool {
         let settled = self.decision.map(|(status, _)| status).zip(self.settled_ns);
-        self.closed
+        let closed = self.closed.map(|(status, seen)| (status, seen.ns));
+        closed
             .into_iter()
             .chain(settled)
             .any(|(status, since_ns)| status == "unpaid" && since_ns < ns)
+    }
+
+    /// The messages that have determined its status.
+    fn events(&self) -> impl Iterator<Item = usize> {
+        let [decision, closed] = [self.decision, self.closed].map(|it| it.map(|(_, seen)| seen));
+        let all = [Some(self.arrived), self.known, self.accepted, decision, closed];
+        all.into_iter().flatten().map(|seen| seen.event)
     }
 }
 
@@ -73,15 +93,13 @@ pub(super) struct Shop {
     purchases: BTreeMap<String, Purchase>,
     /// By the `msg_id` of a request to the bank: its purchase, and when it was sent.
     calls: BTreeMap<String, (String, u64)>,
-    /// A classmate's bank may change a decision. What the shop says after that is not its fault.
-    has_faulty_bank: bool,
     restart: Restart,
 }
 
 impl Shop {
     /// The other purchases that want one of the same animals.
     fn rivals(&self, order: &str) -> impl Iterator<Item = (&String, &Purchase)> {
-        let animals = self.purchases.get(order).map_or(&[][..], |purchase| &purchase.animals);
+        let animals = &self.purchases[order].animals;
         let is_rival = move |other: &Purchase| other.animals.iter().any(|it| animals.contains(it));
         self.purchases.iter().filter(move |(number, other)| *number != order && is_rival(other))
     }
@@ -90,18 +108,19 @@ impl Shop {
     fn judge_holding(&self, at: &Moment, order: &str, since_ns: u64) -> Result<(), RuleViolation> {
         let may_be_released =
             self.purchases[order].decision.is_some_and(|(status, _)| status == "unpaid");
+        let was_earlier = |rival: &Purchase| rival.accepted.is_some_and(|seen| seen.ns < since_ns);
         let mut holders = self.rivals(order).filter(|(_, rival)| rival.holds());
-        let Some((rival, _)) =
-            holders.find(|(_, it)| !may_be_released || it.accepted_ns < Some(since_ns))
+        let Some((number, rival)) = holders.find(|(_, it)| !may_be_released || was_earlier(it))
         else {
             return Ok(());
         };
-        Err(violation!(
+        let violation = violation!(
             at,
             ONE_OWNER,
-            "But the order {rival} held one of the animals of {order}.",
-            "Or la commande {rival} retenait l'un des animaux de {order}."
-        ))
+            "But the order {number} held one of the animals of {order}.",
+            "Or la commande {number} retenait l'un des animaux de {order}."
+        );
+        Err(violation.citing(rival.events()))
     }
 
     /// Judges a status that a reply gives a purchase; `None` says that it does not exist.
@@ -112,59 +131,75 @@ impl Shop {
         order: &str,
         status: Option<&str>,
     ) -> Result<(), RuleViolation> {
-        let (purchase, status) = match (self.purchases.get(order), status) {
-            (Some(purchase), Some(status)) => (purchase, status),
-            (None, Some(_)) => {
-                return Err(violation!(
+        let Some(purchase) = self.purchases.get(order) else {
+            return status.map_or(Ok(()), |_| {
+                Err(violation!(
                     at,
                     REPLY,
-                    "But nobody had sent {order}.",
-                    "Or personne n'avait envoyé {order}."
-                ));
-            }
-            (purchase, None) => {
-                let known_ns =
-                    purchase.and_then(|it| it.known_ns).filter(|ns| request.follows(Some(*ns)));
-                let Some(known_ns) = known_ns else { return Ok(()) };
+                    "But nobody had sent {order:.60}.",
+                    "Or personne n'avait envoyé {order:.60}."
+                ))
+            });
+        };
+        let judged = match (status, purchase.known.filter(|seen| request.follows(Some(seen.ns)))) {
+            (Some(status), _) => self.judge_known_status(at, request, order, status),
+            (None, None) => Ok(()),
+            (None, Some(known)) => {
                 let violation = violation!(
                     at,
                     DURABLE_ORDER,
-                    "But you had already told a customer or the bank about {order}.",
-                    "Or vous aviez déjà parlé de {order} à un client ou à la banque."
+                    "So you no longer had the order {order}, although you had already sent a message about it.",
+                    "Vous n'aviez donc plus la commande {order}, alors que vous aviez déjà envoyé un message à son \
+                     sujet."
                 );
-                return Err(self.restart.explain(at, known_ns, violation));
+                Err(self.restart.explain(at, known.ns, violation))
             }
         };
-        let contradicts = |(closed, ns): &(&str, u64)| {
-            *closed != status && (status != "open" || request.follows(Some(*ns)))
+        judged.map_err(|violation| violation.citing(purchase.events()))
+    }
+
+    fn judge_known_status(
+        &self,
+        at: &Moment,
+        request: &Request,
+        order: &str,
+        status: &str,
+    ) -> Result<(), RuleViolation> {
+        let purchase = &self.purchases[order];
+        // A reply may say "open" if the order was open when its request arrived.
+        let contradicts = |other: &str, since_ns| {
+            other != status && (status != "open" || request.follows(since_ns))
         };
-        if let Some((closed, ns)) = purchase.closed.filter(contradicts) {
+        if let Some((closed, seen)) =
+            purchase.closed.filter(|(it, seen)| contradicts(it, Some(seen.ns)))
+        {
+            let is_lost = status == "open" && self.restart.follows(seen.ns);
             let violation = violation!(
                 at,
-                if self.restart.follows(ns) { DURABLE_ORDER } else { BANK_DECIDES },
+                if is_lost { DURABLE_ORDER } else { STATUS_CHANGED },
                 "But you had already reported {order} as \"{closed}\".",
                 "Or vous aviez déjà annoncé \"{closed}\" pour {order}."
             );
-            return Err(self.restart.explain(at, ns, violation));
+            return Err(if is_lost {
+                self.restart.explain(at, seen.ns, violation)
+            } else {
+                violation
+            });
         }
         match purchase.decision.map(|(decided, _)| decided) {
-            Some(decided)
-                if status != decided
-                    && (status != "open" || request.follows(purchase.settled_ns)) =>
-            {
+            Some(decided) if contradicts(decided, purchase.settled_ns) => Err(violation!(
+                at,
+                BANK_DECIDES,
+                "But by the reply of the bank, {order} was \"{decided}\".",
+                "Or, d'après la réponse de la banque, {order} était \"{decided}\"."
+            )),
+            None if status == "paid" || (status == "unpaid" && purchase.accepted.is_some()) => {
                 Err(violation!(
                     at,
                     BANK_DECIDES,
-                    "But by the reply of the bank, {order} was \"{decided}\".",
-                    "Or, d'après la réponse de la banque, {order} était \"{decided}\"."
-                ))
-            }
-            None if status == "paid" || (status == "unpaid" && purchase.accepted_ns.is_some()) => {
-                Err(violation!(
-                    at,
-                    BANK_DECIDES,
-                    "But the bank had reported no decision about {order}.",
-                    "Or la banque n'avait annoncé aucune décision pour {order}."
+                    "But no decision of the bank about {order} had reached you, so it cannot be \"{status}\" yet.",
+                    "Or aucune décision de la banque sur {order} ne vous était parvenue : son statut ne peut pas \
+                     encore être \"{status}\"."
                 ))
             }
             None if status == "unpaid" && purchase.closed.is_none() => {
@@ -176,16 +211,17 @@ impl Shop {
     }
 
     fn judge_refusal(&self, at: &Moment, order: &str) -> Result<(), RuleViolation> {
-        let arrived_ns = self.purchases[order].arrived_ns;
+        let arrived_ns = self.purchases[order].arrived.ns;
         if self.rivals(order).any(|(_, rival)| !rival.was_released_before(arrived_ns)) {
             return Ok(());
         }
-        Err(violation!(
+        let violation = violation!(
             at,
             ONE_OWNER,
             "But all animals of {order} were free, and the bank had reported no decision.",
             "Or tous les animaux de {order} étaient libres, et la banque n'avait annoncé aucune décision."
-        ))
+        );
+        Err(violation.citing(self.rivals(order).flat_map(|(_, rival)| rival.events())))
     }
 
     fn judge_reply(
@@ -215,87 +251,76 @@ impl Shop {
         }
         let status = request.field(at, (reply, "status"), REPLY, parse)?;
         self.judge_status(at, request, &order, Some(status))?;
-        let purchase = self.purchases.entry(order).or_default();
-        purchase.known_ns.get_or_insert(at.now_ns);
+        let (purchase, now) = (self.purchases.entry(order).or_default(), Seen::now(at));
+        purchase.known.get_or_insert(now);
         if status != "unpaid" {
-            purchase.accepted_ns.get_or_insert(at.now_ns);
+            purchase.accepted.get_or_insert(now);
         }
         if status != "open" {
-            purchase.closed.get_or_insert((status, at.now_ns));
-            purchase.waits_since_ns = None;
+            purchase.closed.get_or_insert((status, now));
+            purchase.waits_since = None;
             return Ok(());
         }
         if purchase.closed.is_none()
-            && purchase.decision.is_none_or(|(_, ns)| request.follows(Some(ns + SETTLE_NS)))
+            && purchase.decision.is_none_or(|(_, seen)| request.follows(Some(seen.ns + SETTLE_NS)))
         {
-            purchase.waits_since_ns.get_or_insert(at.now_ns);
+            purchase.waits_since.get_or_insert(now);
         }
-        if request.kind() == "cancel" && purchase.cancelled_ns.is_none() {
-            purchase.cancelled_ns = Some(at.now_ns);
-            purchase.waits_since_ns = purchase.waits_since_ns.map(|_| at.now_ns);
+        if request.kind() == "cancel" && purchase.cancelled.is_none() {
+            purchase.cancelled = Some((now, request.id));
+            purchase.waits_since = purchase.waits_since.map(|_| now);
         }
         Ok(())
     }
 
-    fn judge_call(&mut self, at: &Moment, message: &Message) -> Result<(), RuleViolation> {
-        let (body, is_payment) = (&message.body, message.kind() == "pay");
-        let order = text(&body["order"]);
-        let is_right = |purchase: &&Purchase| {
-            let amount = integer(&body["amount"]).and_then(|amount| usize::try_from(amount).ok());
-            let is_priced =
-                body["card"] == purchase.card && amount == Some(PRICE * purchase.animals.len());
-            if is_payment { is_priced } else { message.kind() == "cancel" }
-        };
-        let Some(purchase) = self.purchases.get(&order).filter(is_right) else {
-            return Err(violation!(
-                at,
-                BANK_REQUEST,
-                "That is not the `pay` or `cancel` of any customer's order.",
-                "Ce n'est le `pay` ou le `cancel` d'aucune commande."
-            ));
-        };
+    fn judge_payment(&self, at: &Moment, order: &str) -> Result<(), RuleViolation> {
+        let purchase = &self.purchases[order];
         let is_late =
-            |ns: &u64| self.restart.follows(*ns) || (at.is_scene() && at.now_ns > ns + SECOND_NS);
-        if let Some(ns) = purchase.cancelled_ns.filter(|ns| is_payment && is_late(ns)) {
+            |ns: u64| self.restart.follows(ns) || (at.is_scene() && at.now_ns > ns + SECOND_NS);
+        if let Some((reply, request)) = purchase.cancelled.filter(|(seen, _)| is_late(seen.ns)) {
             let violation = violation!(
                 at,
                 CANCEL_REQUEST,
                 "But you had confirmed that the customer cancels this order.",
                 "Or vous aviez confirmé que le client annule cette commande."
             );
-            return Err(self.restart.explain(at, ns, violation));
+            return Err(self
+                .restart
+                .explain(at, reply.ns, violation)
+                .citing([request, reply.event]));
         }
+        match (purchase.decision, purchase.closed) {
+            (Some(_), _) => Ok(()),
+            (None, None) => self.judge_holding(at, order, at.now_ns),
+            (None, Some(_)) => Err(violation!(
+                at,
+                ONE_OWNER,
+                "But you had refused this order, so it must not be charged.",
+                "Or vous aviez refusé cette commande : elle ne doit pas être débitée."
+            )),
+        }
+    }
+
+    fn note_call(&mut self, at: &Moment, order: String, message: &Message) {
+        self.calls.insert(text(&message.body["msg_id"]), (order.clone(), at.now_ns));
+        let (purchase, now) = (self.purchases.entry(order).or_default(), Seen::now(at));
+        let is_payment = message.kind() == "pay";
+        purchase.known.get_or_insert(now);
+        purchase.may_cancel |= is_payment;
         if is_payment && purchase.decision.is_none() {
-            if purchase.closed.is_some() {
-                return Err(violation!(
-                    at,
-                    ONE_OWNER,
-                    "But you had refused this order, so it must not be charged.",
-                    "Or vous aviez refusé cette commande : elle ne doit pas être débitée."
-                ));
-            }
-            self.judge_holding(at, &order, at.now_ns)?;
+            purchase.accepted.get_or_insert(now);
+            purchase.waits_since.get_or_insert(now);
         }
-        self.calls.insert(text(&body["msg_id"]), (order.clone(), at.now_ns));
-        let purchase = self.purchases.entry(order).or_default();
-        purchase.known_ns.get_or_insert(at.now_ns);
-        if is_payment && purchase.decision.is_none() {
-            purchase.accepted_ns.get_or_insert(at.now_ns);
-            purchase.waits_since_ns.get_or_insert(at.now_ns);
+        if if is_payment { purchase.cancelled.is_none() } else { purchase.may_cancel } {
+            purchase.waits_since = purchase.waits_since.map(|_| now);
         }
-        if !is_payment || purchase.cancelled_ns.is_none() {
-            purchase.waits_since_ns = purchase.waits_since_ns.map(|_| at.now_ns);
-        }
-        Ok(())
     }
 
     fn receive_decision(&mut self, at: &Moment, body: &Value) {
         let Some((order, sent_ns)) = self.calls.get(&text(&body["in_reply_to"])) else { return };
         let Some(purchase) = self.purchases.get_mut(order) else { return };
         let status = if body["status"] == "paid" { "paid" } else { "unpaid" };
-        self.has_faulty_bank |= purchase.decision.is_some_and(|(earlier, _)| earlier != status);
-        purchase.decision = Some((status, at.now_ns));
-        purchase.waits_since_ns = None;
+        (purchase.decision, purchase.waits_since) = (Some((status, Seen::now(at))), None);
         if at.is_scene() && at.now_ns <= sent_ns + PROMPT_NS && !self.restart.follows(*sent_ns + 1)
         {
             purchase.settled_ns.get_or_insert(at.now_ns + SETTLE_NS);
@@ -306,70 +331,69 @@ impl Shop {
 impl Model for Shop {
     fn receive(&mut self, at: &Moment, message: &Message) {
         let body = &message.body;
+        let purchase = self.purchases.entry(text(&body["order"]));
         match message.kind() {
             "pay_ok" | "cancel_ok" => return self.receive_decision(at, body),
             "order" => {
-                self.purchases.entry(text(&body["order"])).or_insert_with(|| Purchase {
-                    card: body["card"].clone(),
-                    animals: items(&body["animals"]).to_vec(),
-                    arrived_ns: at.now_ns,
-                    ..Purchase::default()
-                });
+                let (animals, arrived) = (items(&body["animals"]).to_vec(), Seen::now(at));
+                purchase.or_insert_with(|| Purchase { animals, arrived, ..Purchase::default() });
             }
-            "status" | "cancel" | "audit" => {}
+            "cancel" => _ = purchase.and_modify(|purchase| purchase.may_cancel = true),
+            "status" | "audit" => {}
             _ => return,
         }
         self.requests.receive(at, message);
     }
 
     fn send(&mut self, at: &Moment, message: &Message) -> Result<(), RuleViolation> {
-        if self.has_faulty_bank {
-            return Ok(());
-        }
         self.end_turn(at)?;
-        let body = &message.body;
+        let (body, order) = (&message.body, text(&message.body["order"]));
         if let Some(request) = self.requests.close(message) {
-            return self
-                .judge_reply(at, &request, body)
-                .map_err(|violation| request.blame(at, body, violation));
+            return self.judge_reply(at, &request, body).map_err(|it| request.blame(at, body, it));
         }
-        if message.dest != PEER || message.kind() == "audit" {
+        let Some(purchase) = self.purchases.get(&order).filter(|_| message.dest == PEER) else {
             return Ok(());
-        }
-        self.judge_call(at, message).map_err(|violation| {
+        };
+        if message.kind() == "pay"
+            && let Err(violation) = self.judge_payment(at, &order)
+        {
             let (sent, sentence) = (format_body(body), &violation.sentence);
-            let sentence = tester::translate!(
+            let sentence = translate!(
                 at.language,
                 "You sent {sent} to the bank. {sentence}",
                 "Vous avez envoyé {sent} à la banque. {sentence}"
             );
-            RuleViolation { sentence, ..violation }
-        })
+            return Err(RuleViolation { sentence, ..violation }.citing(purchase.events()));
+        }
+        self.note_call(at, order, message);
+        Ok(())
     }
 
     fn end_turn(&mut self, at: &Moment) -> Result<(), RuleViolation> {
         self.requests.check_delays(at, REPLY, |_| true)?;
+        let mut purchases = self.purchases.iter().take_while(|_| at.is_scene());
         let is_late =
-            |it: &Purchase| it.waits_since_ns.is_some_and(|ns| at.now_ns > ns + RETRY_NS_MAX);
-        let Some((order, purchase)) =
-            self.purchases.iter().find(|(_, it)| at.is_scene() && is_late(it))
-        else {
-            return Ok(());
-        };
-        let kind = if purchase.cancelled_ns.is_some() { "cancel" } else { "pay" };
-        Err(violation!(
+            |it: &Purchase| it.waits_since.is_some_and(|seen| at.now_ns > seen.ns + RETRY_NS_MAX);
+        let Some((order, purchase)) = purchases.find(|(_, it)| is_late(it)) else { return Ok(()) };
+        let kind = if purchase.cancelled.is_some() { "cancel" } else { "pay" };
+        let violation = violation!(
             at,
             KEEP_ASKING,
-            "For more than 5 seconds you sent no `{kind}` for {order} to the bank, although the order was open.",
-            "Pendant plus de 5 secondes, vous n'avez envoyé à la banque aucun `{kind}` pour {order}, alors que la \
-             commande était ouverte."
-        ))
+            "For more than 5 seconds you sent no `{kind}` for {order} to the bank, although you had not reported the \
+             order as paid or unpaid.",
+            "Pendant plus de 5 secondes, vous n'avez envoyé à la banque aucun `{kind}` pour {order}, alors que vous \
+             n'aviez annoncé la commande ni payée ni impayée."
+        );
+        let cancellation = purchase.cancelled.map(|(_, request)| request);
+        let last = purchase.waits_since.map(|seen| seen.event);
+        Err(violation.citing(purchase.events()).citing(cancellation).citing(last))
     }
 
     fn restart(&mut self, at: &Moment, lost_records: usize) {
+        let ns = at.now_ns + if at.is_real_time { START_NS } else { 0 };
         for purchase in self.purchases.values_mut() {
-            purchase.settled_ns = None;
-            purchase.waits_since_ns = purchase.waits_since_ns.map(|_| at.now_ns);
+            (purchase.settled_ns, purchase.may_cancel) = (None, true);
+            purchase.waits_since = purchase.waits_since.map(|seen| Seen { ns, ..seen });
         }
         self.requests.open.clear();
         self.restart = Restart::new(at, lost_records);

@@ -12,8 +12,9 @@ use crate::shared::workshop;
 
 pub(crate) const RULEBOOK: Rulebook = Rulebook {
     lab: "shop",
-    rules: &[workshop::RULES, scenes::RULES, model::RULES],
-    model: |at| (at.name != workshop::PEER).then(|| Box::new(model::Shop::default()) as _),
+    rules: &[workshop::RULES],
+    // In a run, the invariants include the models of both services.
+    model: |at| at.is_scene().then(|| Box::new(model::Shop::default()) as _),
     workload: Some(workload::KIND),
     mixes_programs: true,
     scenes: scenes::SCENES,

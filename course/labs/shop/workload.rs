@@ -1,10 +1,10 @@
 //! `shop`: customers order from the shop `n0`, which charges their cards at the bank `n1`.
 //!
-//! The clients of the bank are other merchants, who charge the same cards. In the end both nodes answer `audit`, and
-//! their records must agree with each other and with every reply. The number of an order determines its contents, so
-//! a repeated order is an exact copy.
+//! The clients of the bank are other merchants, who charge the same cards. The invariants judge every message. In the
+//! end both nodes answer `audit`, and their records must agree. The number of an order determines its contents, so a
+//! repeated order is an exact copy.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use kernel::Rng;
 use serde_json::{Value, json};
@@ -17,22 +17,24 @@ use tester::{
     verdict::{Verdict, Violation},
     workloads::{
         CustomWorkload, Workload, WorkloadKind,
-        replies::{ReplyFields, integer, items, reply, show},
+        replies::{ReplyFields, reply, show},
+        shared_rules::violation,
     },
 };
+
+use super::invariants::{PRICE, Payments};
+use crate::shared::workshop::{CARDS, FINAL_AUDIT, ORDER_STAYS_OPEN, RECORDS_DISAGREE};
 
 pub(crate) const KIND: WorkloadKind = WorkloadKind::Custom(&CustomWorkload {
     name: "shop",
     create: |options| Ok(Box::new(Shop::new(options)?)),
-    invariants: Some(|_| Some(Box::new(super::invariants::Payments::default()))),
+    invariants: Some(|at| Some(Box::new(Payments::new(at)))),
     reply_fields: ReplyFields::Any,
     has_refusals: false,
 });
 
 const SHOP: usize = 0;
 const BANK: usize = 1;
-const CARDS: [(&str, i64); 3] = [("ada", 500), ("bob", 200), ("eve", 20)];
-const PRICE: i64 = 10;
 
 struct Shop {
     language: Language,
@@ -52,6 +54,51 @@ impl Shop {
             cancelling: BTreeSet::new(),
             audited: BTreeSet::new(),
         })
+    }
+
+    /// The statuses of the orders in the final audit of a node.
+    fn final_statuses<'a>(
+        &self,
+        history: &'a [Operation],
+        (node, name): (usize, &str),
+    ) -> Result<&'a Value, Box<Violation>> {
+        let index = history.iter().position(|it| it.is_final && it.node == node);
+        let body = index.and_then(|index| reply(KIND, &history[index]));
+        body.map(|body| &body[name]).ok_or_else(|| {
+            let summary = translate!(
+                self.language,
+                "n{node} sent no `audit_ok`.",
+                "n{node} n'a pas envoyé de `audit_ok`."
+            );
+            violation(FINAL_AUDIT, self.language, summary, index.as_slice())
+        })
+    }
+
+    fn compare_audits(&self, history: &[Operation]) -> Result<(), Box<Violation>> {
+        let at_shop = self.final_statuses(history, (SHOP, "orders"))?;
+        let at_bank = self.final_statuses(history, (BANK, "payments"))?;
+        for (index, operation) in history.iter().enumerate().filter(|(_, it)| it.kind() == "order")
+        {
+            let order = operation.request["order"].as_str().unwrap_or_default();
+            if at_shop[order] == "open" {
+                let summary = translate!(
+                    self.language,
+                    "The order {order} is still open: the shop has stopped asking, or the bank does not answer.",
+                    "La commande {order} est encore ouverte : la boutique ne demande plus, ou la banque ne répond pas."
+                );
+                return Err(violation(ORDER_STAYS_OPEN, self.language, summary, &[index]));
+            }
+            if (at_shop[order] == "paid") != (at_bank[order] == "paid") {
+                let (shop, bank) = (show(&at_shop[order]), show(&at_bank[order]));
+                let summary = translate!(
+                    self.language,
+                    "The order {order} is {shop} at the shop, and {bank} at the bank.",
+                    "La commande {order} est {shop} à la boutique, et {bank} à la banque."
+                );
+                return Err(violation(RECORDS_DISAGREE, self.language, summary, &[index]));
+            }
+        }
+        Ok(())
     }
 }
 
@@ -95,184 +142,60 @@ impl Workload for Shop {
     }
 
     fn check(&self, history: &[Operation], _server_messages: u64) -> Verdict {
-        if history.is_empty() {
-            return Verdict::default();
+        let violation = (!history.is_empty()).then(|| self.compare_audits(history).err()).flatten();
+        Verdict { violation: violation.map(|violation| *violation), ..Verdict::default() }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::{Value, json};
+    use tester::history::{Moment, Operation, Outcome};
+
+    use super::{BANK, KIND, Options, SHOP, Shop, Workload};
+
+    fn operation(node: usize, request: Value, reply: Value) -> Operation {
+        let (start, is_final) = (Moment { order: 0, ns: 0 }, request["type"] == "audit");
+        let outcome = Outcome::Reply(reply);
+        Operation {
+            client: node,
+            node,
+            request,
+            outcome,
+            start,
+            end: start,
+            is_final,
+            is_interrupted: false,
         }
-        let violation = match Audits::new(self.language, history) {
-            Err(violation) => Some(*violation),
-            Ok(audits) => audits
-                .find_changed_status()
-                .or_else(|| audits.find_wrong_balance())
-                .or_else(|| audits.find_open_order())
-                .or_else(|| audits.find_disagreement())
-                .or_else(|| audits.find_second_owner()),
-        };
-        Verdict { violation, ..Verdict::default() }
-    }
-}
-
-/// The final records of both nodes.
-struct Audits<'a> {
-    language: Language,
-    history: &'a [Operation],
-    /// The status of each order, at the shop and at the bank.
-    statuses: [&'a Value; 2],
-    balances: &'a Value,
-    /// For each order, the index of the first `order` or `pay` that a client sent.
-    placed: BTreeMap<&'a str, usize>,
-}
-
-impl<'a> Audits<'a> {
-    fn new(language: Language, history: &'a [Operation]) -> Result<Self, Box<Violation>> {
-        let field = |node: usize, name: &str| {
-            let index = history.iter().position(|it| it.is_final && it.node == node);
-            let body = index.and_then(|index| reply(KIND, &history[index]));
-            body.map(|body| &body[name]).filter(|value| value.is_object()).ok_or_else(|| {
-                let guarantee = [
-                    "Ten seconds after the last fault, the shop n0 and the bank n1 must answer `audit`.",
-                    "Dix secondes après la dernière panne, la boutique n0 et la banque n1 doivent répondre à `audit`.",
-                ];
-                let summary = translate!(
-                    language,
-                    "n{node} sent no `audit_ok` with the object `{name}`.",
-                    "n{node} n'a pas envoyé de `audit_ok` avec l'objet `{name}`."
-                );
-                Box::new(violation("no-final-answer", language.choose(guarantee), summary, index))
-            })
-        };
-        let placed =
-            history.iter().enumerate().rev().filter(|(_, it)| it.request["card"].is_string());
-        Ok(Self {
-            language,
-            history,
-            statuses: [field(SHOP, "orders")?, field(BANK, "payments")?],
-            balances: field(BANK, "balances")?,
-            placed: placed.map(|(index, operation)| (order_of(operation), index)).collect(),
-        })
     }
 
-    /// The orders that customers have sent to the shop, each with the index of its first request.
-    fn orders(&self) -> impl Iterator<Item = (&'a str, usize)> {
-        let placed = self.placed.iter().map(|(order, index)| (*order, *index));
-        placed.filter(|(_, index)| self.history[*index].node == SHOP)
-    }
-
-    fn find_changed_status(&self) -> Option<Violation> {
-        self.history.iter().enumerate().filter(|(_, it)| !it.is_final).find_map(|(index, operation)| {
-            let (node, order) = (operation.node, order_of(operation));
-            let told = &reply(KIND, operation)?["status"];
-            let last = &self.statuses[node][order];
-            if !last.is_null() && (told == last || (node == SHOP && told == "open")) {
-                return None;
-            }
-            let (told, last) = (show(told), show(last));
-            let name = self.language.choose([["The shop", "La boutique"], ["The bank", "La banque"]][node]);
-            let guarantee = [
-                "A node must keep every order that it has reported, and only the status \"open\" may change.",
-                "Un nœud doit garder toute commande qu'il a annoncée, et seul le statut \"open\" peut changer.",
-            ];
-            let summary = translate!(
-                self.language,
-                "{name} n{node} reported {order} as {told}, but its audit has {last} for it.",
-                "{name} n{node} a annoncé {told} pour {order}, mais son audit indique {last}."
+    /// A shop that uses a `msg_id` again can take the reply for another order, which no single message shows.
+    #[test]
+    fn an_order_is_paid_in_both_final_audits_or_in_neither() {
+        let rule = |at_shop: &str, at_bank: &str| {
+            let audit = |node, field: &str, status| {
+                operation(
+                    node,
+                    json!({ "type": "audit" }),
+                    json!({ "type": "audit_ok", field: { "o1": status } }),
+                )
+            };
+            let order = operation(
+                SHOP,
+                json!({ "type": "order", "order": "o1" }),
+                json!({ "type": "order_ok" }),
             );
-            Some(violation("status-changed", self.language.choose(guarantee), summary, [index]))
-        })
-    }
-
-    fn find_wrong_balance(&self) -> Option<Violation> {
-        CARDS.into_iter().find_map(|(card, initial)| {
-            let paid = self.placed.iter().filter(|(order, index)| {
-                self.statuses[BANK][**order] == "paid" && self.history[**index].request["card"] == card
-            });
-            let paid: Vec<usize> = paid.map(|(_, index)| *index).collect();
-            let total: i64 = paid.iter().map(|index| amount(&self.history[*index].request)).sum();
-            if total <= initial && integer(&self.balances[card]) == Some(initial - total) {
-                return None;
-            }
-            let balance = show(&self.balances[card]);
-            let guarantee = [
-                "A card is debited once for each paid order and for nothing else, and is never overdrawn.",
-                "Une carte est débitée une fois par commande payée et pour rien d'autre, sans jamais de découvert.",
-            ];
-            let summary = translate!(
-                self.language,
-                "The card \"{card}\" began with {initial}, and its paid orders cost {total}. Its balance is {balance}.",
-                "La carte \"{card}\" avait {initial}, et ses commandes payées coûtent {total}. Il lui reste {balance}."
-            );
-            Some(violation("wrong-balance", self.language.choose(guarantee), summary, paid.into_iter().take(5)))
-        })
-    }
-
-    fn find_open_order(&self) -> Option<Violation> {
-        let (order, index) =
-            self.orders().find(|(order, _)| self.statuses[SHOP][*order] == "open")?;
-        let guarantee = [
-            "Ten seconds after the last fault, no order may be open.",
-            "Dix secondes après la dernière panne, aucune commande ne doit rester ouverte.",
-        ];
-        let summary = translate!(
-            self.language,
-            "The order {order} is still open: the shop has stopped asking, or the bank does not answer.",
-            "La commande {order} est encore ouverte : la boutique ne demande plus, ou la banque ne répond pas."
+            let history = [order, audit(SHOP, "orders", at_shop), audit(BANK, "payments", at_bank)];
+            Shop::new(&Options::new(KIND, 2))
+                .unwrap()
+                .check(&history, 0)
+                .violation
+                .map(|it| it.rule)
+        };
+        assert_eq!([rule("paid", "paid"), rule("unpaid", "cancelled")], [None; 2]);
+        assert_eq!(
+            [rule("paid", "declined"), rule("unpaid", "paid")],
+            [Some("records-disagree"); 2]
         );
-        Some(violation("order-stays-open", self.language.choose(guarantee), summary, [index]))
     }
-
-    fn find_disagreement(&self) -> Option<Violation> {
-        let is_paid = |node: usize, order: &str| self.statuses[node][order] == "paid";
-        let (order, index) =
-            self.orders().find(|(order, _)| is_paid(SHOP, order) != is_paid(BANK, order))?;
-        let [shop, bank] = self.statuses.map(|statuses| show(&statuses[order]));
-        let guarantee = [
-            "An order is paid at the shop if and only if it is paid at the bank.",
-            "Une commande est payée à la boutique si et seulement si elle l'est à la banque.",
-        ];
-        let summary = translate!(
-            self.language,
-            "The order {order} is {shop} at the shop, and {bank} at the bank.",
-            "La commande {order} est {shop} à la boutique, et {bank} à la banque."
-        );
-        Some(violation("records-disagree", self.language.choose(guarantee), summary, [index]))
-    }
-
-    fn find_second_owner(&self) -> Option<Violation> {
-        let mut owners = BTreeMap::new();
-        let paid = self.orders().filter(|(order, _)| self.statuses[SHOP][*order] == "paid");
-        let mut sales = paid.flat_map(|(_, index)| {
-            items(&self.history[index].request["animals"]).iter().map(move |it| (show(it), index))
-        });
-        let (animal, indexes) = sales.find_map(|(animal, index)| {
-            Some((animal.clone(), [owners.insert(animal, index)?, index]))
-        })?;
-        let guarantee =
-            ["An animal is sold at most once.", "Un animal est vendu au plus une fois."];
-        let summary = translate!(
-            self.language,
-            "Two paid orders contain {animal}.",
-            "Deux commandes payées contiennent {animal}."
-        );
-        Some(violation("one-owner", self.language.choose(guarantee), summary, indexes))
-    }
-}
-
-fn order_of(operation: &Operation) -> &str {
-    operation.request["order"].as_str().unwrap_or_default()
-}
-
-/// What a `pay` or an `order` costs.
-fn amount(request: &Value) -> i64 {
-    request["amount"]
-        .as_i64()
-        .unwrap_or_else(|| items(&request["animals"]).iter().map(|_| PRICE).sum())
-}
-
-fn violation(
-    rule: &'static str,
-    guarantee: &str,
-    summary: String,
-    cited: impl IntoIterator<Item = usize>,
-) -> Violation {
-    let evidence = cited.into_iter().map(|index| (index, String::new())).collect();
-    Violation { rule, guarantee: guarantee.to_owned(), summary, evidence, ..Violation::default() }
 }

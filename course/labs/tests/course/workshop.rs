@@ -11,15 +11,25 @@ use crate::judge::{edited, grade, mistake, only_runs, program};
 fn random_runs_find_mistakes_of_either_service() {
     let (shop, bank) = (&edited("shop", &[]), &edited("bank", &[]));
     let sells_twice = &edited("shop", &[(r#"if are_available(body["animals"])"#, "if True")]);
+    let debits_again = &edited(
+        "bank",
+        &[(
+            "    if order not in payments:\n        is_covered",
+            "    if payments.get(order) == 'paid':
+        decide({'order': order, 'status': 'paid', 'card': card, 'amount': amount})
+    if order not in payments:
+        is_covered",
+        )],
+    );
     let cases = [
-        (shop, &mistake("bank", "charging a copy"), "wrong-balance"),
+        (shop, debits_again, "charge-once"),
         (
             shop,
             &mistake("bank", "forgetting a cancellation that overtook its payment"),
-            "status-changed",
+            "decision-stands",
         ),
         (&mistake("shop", "asking only once"), bank, "order-stays-open"),
-        (&mistake("shop", "taking a timeout for a refusal"), bank, "records-disagree"),
+        (&mistake("shop", "taking a timeout for a refusal"), bank, "bank-decides"),
         (sells_twice, bank, "one-owner"),
     ];
     let folder = Folder::new("workshop");
