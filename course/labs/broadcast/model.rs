@@ -5,23 +5,22 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde_json::Value;
 use tester::{
     MILLISECOND_NS, SECOND_NS,
+    explain::format_body,
     message::Message,
     rulebook::{Model, Moment, RuleViolation},
-    rules, violation,
+    translate, violation,
     workloads::replies::items,
 };
 
-use super::scenes::{CONFIRM, GOSSIP_ENDS, LOST_VALUE};
+use super::{CONFIRM, GOSSIP_ENDS, INVENTED_VALUE, LOST_VALUE};
 use crate::shared::{
-    chat::cluster::{FORMAT, SERVE},
+    chat::{
+        close_request,
+        cluster::{FORMAT, SERVE},
+        list_in,
+    },
     requests::{PROMPT_NS, Request, Requests, SLACK_NS, text},
 };
-
-rules! {
-    INVENTED_VALUE = "invented-value":
-        "A node reports and passes on only values that it has received.",
-        "Un nœud n'annonce et ne transmet que des valeurs qu'il a reçues.";
-}
 
 const RETRY_NS_MAX: u64 = 5 * SECOND_NS + SLACK_NS;
 /// So long after the last confirmation of a value, a retry may still be under way.
@@ -30,13 +29,22 @@ const STOP_NS_MAX: u64 = 2 * SECOND_NS;
 /// A value that the node has received.
 #[derive(Default)]
 struct Known {
-    /// When the node first confirmed it to a sender.
-    confirmed_ns: Option<u64>,
-    /// The peers that it was sent to without a prompt confirmation, with the time and `msg_id` of the last attempt.
-    attempts: BTreeMap<String, (u64, Value)>,
-    /// The peers that have confirmed it promptly, and when the last of them did.
-    holders: BTreeSet<String>,
+    /// The events in which it has arrived first and last.
+    arrivals: [usize; 2],
+    arrived_ns: u64,
+    /// The event in which the node first confirmed it to a sender.
+    confirmation: Option<usize>,
+    /// The last attempt for each peer that has not confirmed it promptly.
+    attempts: BTreeMap<String, Attempt>,
+    /// The peers that have, each with the event of its confirmation, and when the last of them did.
+    holders: BTreeMap<String, usize>,
     settled_ns: u64,
+}
+
+struct Attempt {
+    event: usize,
+    sent_ns: u64,
+    msg_id: Value,
 }
 
 #[derive(Default)]
@@ -49,8 +57,10 @@ pub(super) struct Node {
     owed: BTreeMap<(String, String), u64>,
     /// Nothing in `owed` is overdue before this time.
     next_check_ns: u64,
-    /// The peers' `gossip`s that are not confirmed: the sender, the values, and the time of arrival.
-    unconfirmed: Vec<(String, BTreeSet<String>, u64)>,
+    /// The peers' `gossip`s, each with the values that are not confirmed.
+    unconfirmed: Vec<(Request, BTreeSet<String>)>,
+    /// What was overdue when the turn began. The messages of that turn come too late to make up for it.
+    overdue: Option<RuleViolation>,
     /// This lab does not ask a node to survive a crash.
     has_crashed: bool,
 }
@@ -61,66 +71,89 @@ fn values_of(body: &Value) -> BTreeSet<String> {
 
 impl Node {
     fn learn(&mut self, at: &Moment, value: String, sender: &str) {
-        self.values.entry(value.clone()).or_insert_with(|| {
+        let known = self.values.entry(value.clone()).or_insert_with(|| {
             let owed =
                 self.neighbours.iter().map(|name| ((value.clone(), name.clone()), at.now_ns));
             self.owed.extend(owed);
-            Known::default()
+            Known { arrivals: [at.event; 2], arrived_ns: at.now_ns, ..Known::default() }
         });
+        known.arrivals[1] = at.event;
         self.owed.remove(&(value, sender.to_owned()));
     }
 
-    fn confirm<'a>(&mut self, at: &Moment, values: impl IntoIterator<Item = &'a String>) {
-        for value in values {
-            if let Some(known) = self.values.get_mut(value) {
-                known.confirmed_ns.get_or_insert(at.now_ns);
-            }
+    /// A value may have waited in the node's queue until now, so the time for the first attempt begins again.
+    fn confirm(&mut self, at: &Moment, value: &str) {
+        let Some(known) = self.values.get_mut(value).filter(|it| it.confirmation.is_none()) else {
+            return;
+        };
+        known.confirmation = Some(at.event);
+        for peer in self.neighbours.iter().filter(|peer| !known.attempts.contains_key(*peer)) {
+            self.owed.entry((value.to_owned(), peer.clone())).and_modify(|ns| *ns = at.now_ns);
         }
     }
 
-    fn expect_known(
-        &self,
-        at: &Moment,
-        kind: &str,
-        values: &BTreeSet<String>,
-    ) -> Result<(), RuleViolation> {
+    /// The values of a message of the node, which it must have received.
+    fn known_values(&self, at: &Moment, body: &Value) -> Result<BTreeSet<String>, RuleViolation> {
+        let (kind, values) = (body["type"].as_str().unwrap_or_default(), values_of(body));
         let Some(value) = values.iter().find(|it| !self.values.contains_key(*it)) else {
-            return Ok(());
+            return Ok(values);
         };
-        let value: String = value.chars().take(60).collect();
         Err(violation!(
             at,
             INVENTED_VALUE,
-            "Your `{kind}` had the value {value}, which you had never received.",
-            "Votre `{kind}` contenait la valeur {value}, que vous n'aviez jamais reçue."
+            "Your `{kind}` had the value {value:.60}, which you had never received.",
+            "Votre `{kind}` contenait la valeur {value:.60}, que vous n'aviez jamais reçue."
         ))
     }
 
     fn judge_gossip(&mut self, at: &Moment, message: &Message) -> Result<(), RuleViolation> {
-        let (dest, values) = (&message.dest, values_of(&message.body));
-        self.expect_known(at, "gossip", &values)?;
-        for value in values.into_iter().filter(|_| at.is_scene()) {
-            if let Some(since_ns) = self.owed.get_mut(&(value.clone(), dest.clone())) {
-                *since_ns = at.now_ns;
-            }
-            let is_owed = self
-                .neighbours
-                .iter()
-                .any(|it| self.owed.contains_key(&(value.clone(), it.clone())));
+        let Message { dest, body, .. } = message;
+        let values = self.known_values(at, body)?;
+        if !at.is_scene() {
+            return Ok(());
+        }
+        // A `gossip` without values may leave out the list.
+        let has_list = |list: &Value| list.is_array() || list.is_null();
+        if !body.get("messages").map_or_else(|| format_body(body) == "gossip", has_list) {
+            let sent = format_body(body);
+            return Err(violation!(
+                at,
+                FORMAT,
+                "You sent {sent} to {dest}, but a `gossip` needs a list in the field `messages`.",
+                "Vous avez envoyé {sent} à {dest}, mais un `gossip` doit avoir une liste dans le champ `messages`."
+            ));
+        }
+        let is_alone = values.len() == 1;
+        for value in values {
+            self.owed.entry((value.clone(), dest.clone())).and_modify(|ns| *ns = at.now_ns);
+            let owes = |peer: &String| self.owed.contains_key(&(value.clone(), peer.clone()));
+            let is_owed = self.neighbours.iter().any(owes);
             let known = self.values.entry(value.clone()).or_default();
-            if !known.holders.contains(dest) {
-                known.attempts.insert(dest.clone(), (at.now_ns, message.body["msg_id"].clone()));
-            } else if !is_owed
-                && known.attempts.is_empty()
-                && at.now_ns > known.settled_ns + STOP_NS_MAX
+            let Some(&confirmation) = known.holders.get(dest) else {
+                let (event, sent_ns, msg_id) = (at.event, at.now_ns, body["msg_id"].clone());
+                known.attempts.insert(dest.clone(), Attempt { event, sent_ns, msg_id });
+                continue;
+            };
+            if is_owed || !known.attempts.is_empty() || at.now_ns <= known.settled_ns + STOP_NS_MAX
             {
-                return Err(violation!(
-                    at,
-                    GOSSIP_ENDS,
-                    "You sent {value} to {dest} again, although all your neighbours had long had it.",
-                    "Vous avez renvoyé {value} à {dest}, alors que tous vos voisins l'avaient depuis longtemps."
-                ));
+                continue;
             }
+            let sent = format_body(body);
+            let mut violation = violation!(
+                at,
+                GOSSIP_ENDS,
+                "You sent {sent} to {dest}, which had confirmed {value} more than two seconds earlier.",
+                "Vous avez envoyé {sent} à {dest}, qui avait confirmé {value} plus de deux secondes auparavant."
+            );
+            // Beside other values, it may as well be part of a list that is too long.
+            if is_alone && known.arrivals[1] > confirmation {
+                violation.sentence += &translate!(
+                    at.language,
+                    " {value} had reached you again since then, but was not new to you.",
+                    " Vous aviez de nouveau reçu {value} entre-temps, mais vous connaissiez déjà cette valeur."
+                );
+            }
+            return Err(violation.citing(known.arrivals).citing([confirmation]));
         }
         Ok(())
     }
@@ -129,12 +162,12 @@ impl Node {
         let peer = &message.src;
         for value in values_of(&message.body) {
             let Some(known) = self.values.get_mut(&value) else { continue };
-            let is_prompt = |(sent_ns, msg_id): &(u64, Value)| {
-                at.now_ns <= sent_ns + PROMPT_NS && message.body["in_reply_to"] == *msg_id
+            let is_prompt = |it: &Attempt| {
+                at.now_ns <= it.sent_ns + PROMPT_NS && message.body["in_reply_to"] == it.msg_id
             };
             if known.attempts.get(peer).is_some_and(is_prompt) {
                 known.attempts.remove(peer);
-                known.holders.insert(peer.clone());
+                known.holders.insert(peer.clone(), at.event);
                 known.settled_ns = at.now_ns;
             }
             self.owed.remove(&(value, peer.clone()));
@@ -149,53 +182,90 @@ impl Node {
     ) -> Result<(), RuleViolation> {
         request.expect_ok(at, reply, FORMAT)?;
         if request.kind() == "broadcast" {
-            self.confirm(at, [&request.text("message")]);
+            self.confirm(at, &request.text("message"));
         }
         if request.kind() != "read" {
             return Ok(());
         }
-        let values = values_of(reply);
-        self.expect_known(at, "read_ok", &values)?;
+        list_in(at, request, (reply, "messages"))?;
+        let values = self.known_values(at, reply)?;
         let is_lost = |(value, known): &(&String, &Known)| {
-            request.follows(known.confirmed_ns) && !values.contains(*value)
+            known.confirmation.is_some_and(|event| event < request.id) && !values.contains(*value)
         };
-        let Some((value, _)) = self.values.iter().find(is_lost) else { return Ok(()) };
-        Err(violation!(
+        let Some((value, known)) = self.values.iter().find(is_lost) else { return Ok(()) };
+        let violation = violation!(
             at,
             LOST_VALUE,
             "That lacks {value}, which you had received and confirmed.",
             "Il y manque {value}, que vous aviez reçu et confirmé."
-        ))
+        );
+        Err(violation.citing([known.arrivals[0]]).citing(known.confirmation))
     }
 
-    fn check_retries(&mut self, at: &Moment) -> Result<(), RuleViolation> {
+    fn check_deadlines(&mut self, at: &Moment) -> Result<(), RuleViolation> {
+        if !at.is_scene() || self.has_crashed {
+            return Ok(());
+        }
+        if let Some((Request { id, src, arrived_ns, .. }, values)) = self.unconfirmed.first()
+            && let Some(value) = values.first().filter(|_| at.now_ns > arrived_ns + SECOND_NS)
+        {
+            let violation = violation!(
+                at,
+                CONFIRM,
+                "Within a second, you sent {src} no `gossip_ok` with {value} in `messages`, so {src} would repeat the \
+                 value forever.",
+                "En une seconde, vous n'avez envoyé à {src} aucun `gossip_ok` avec {value} dans `messages` : {src} \
+                 répéterait la valeur sans fin."
+            );
+            return Err(violation.citing([self.values[value].arrivals[0], *id]));
+        }
+        self.requests.check_delays(at, SERVE, |_| true)?;
         if at.now_ns <= self.next_check_ns {
             return Ok(());
         }
         let oldest = self.owed.iter().min_by_key(|(_, since_ns)| **since_ns);
         self.next_check_ns = oldest.map_or(at.now_ns, |(_, since_ns)| *since_ns) + RETRY_NS_MAX;
-        let Some(((value, peer), since_ns)) = oldest.filter(|_| at.now_ns > self.next_check_ns)
-        else {
+        let Some(((value, peer), _)) = oldest.filter(|_| at.now_ns > self.next_check_ns) else {
             return Ok(());
         };
-        let ms = (at.now_ns - since_ns) / MILLISECOND_NS;
-        Err(violation!(
+        let known = &self.values[value];
+        let Some(attempt) = known.attempts.get(peer) else {
+            let violation = violation!(
+                at,
+                LOST_VALUE,
+                "For more than five seconds, you sent {peer} no `gossip` with {value}, which it had never confirmed.",
+                "Pendant plus de cinq secondes, vous n'avez envoyé à {peer} aucun `gossip` avec {value}, qu'il n'avait \
+                 jamais confirmé."
+            );
+            return Err(violation.citing([known.arrivals[0]]));
+        };
+        let ms = (attempt.sent_ns - known.arrived_ns) / MILLISECOND_NS;
+        let violation = violation!(
             at,
             LOST_VALUE,
-            "For {ms} ms, you sent {peer} no `gossip` with {value}, which it had never confirmed.",
-            "Pendant {ms} ms, vous n'avez envoyé à {peer} aucun `gossip` avec {value}, qu'il n'avait jamais confirmé."
-        ))
+            "You last sent {value} to {peer} {ms} ms after you had received it, and got no confirmation. Then you did \
+             not try again for more than five seconds.",
+            "Vous avez envoyé {value} à {peer} pour la dernière fois {ms} ms après l'avoir reçu, sans obtenir de \
+             confirmation. Ensuite, vous n'avez pas réessayé pendant plus de cinq secondes."
+        );
+        Err(violation.citing([known.arrivals[0], attempt.event]))
     }
 }
 
 impl Model for Node {
+    fn begin_turn(&mut self, at: &Moment) {
+        self.overdue = self.check_deadlines(at).err();
+    }
+
     fn receive(&mut self, at: &Moment, message: &Message) {
         let Message { src, body, .. } = message;
         match message.kind() {
             "gossip" => {
                 values_of(body).into_iter().for_each(|value| self.learn(at, value, src));
+                let (id, src, arrived_ns) = (at.event, src.clone(), at.now_ns);
+                let request = Request { id, src, body: Value::Null, arrived_ns };
                 let values = Some(values_of(body)).filter(|values| !values.is_empty());
-                self.unconfirmed.extend(values.map(|values| (src.clone(), values, at.now_ns)));
+                self.unconfirmed.extend(values.map(|values| (request, values)));
                 return;
             }
             "gossip_ok" => return self.receive_confirmation(at, message),
@@ -211,44 +281,30 @@ impl Model for Node {
     }
 
     fn send(&mut self, at: &Moment, message: &Message) -> Result<(), RuleViolation> {
-        self.end_turn(at)?;
         let body = &message.body;
         match message.kind() {
             _ if self.has_crashed => Ok(()),
             "gossip" => self.judge_gossip(at, message),
             "gossip_ok" => {
-                let values = values_of(body);
-                self.expect_known(at, "gossip_ok", &values)?;
-                self.confirm(at, &values);
-                self.unconfirmed.retain_mut(|(src, waiting, _)| {
-                    waiting.retain(|value| *src != message.dest || !values.contains(value));
+                let values = self.known_values(at, body)?;
+                values.iter().for_each(|value| self.confirm(at, value));
+                self.unconfirmed.retain_mut(|(request, waiting)| {
+                    waiting.retain(|value| request.src != message.dest || !values.contains(value));
                     !waiting.is_empty()
                 });
                 Ok(())
             }
             _ => {
-                let Some(request) = self.requests.close(message) else { return Ok(()) };
-                self.judge_reply(at, &request, body)
-                    .map_err(|violation| request.blame(at, body, violation))
+                let Some(request) = close_request(&mut self.requests, at, message)? else {
+                    return Ok(());
+                };
+                self.judge_reply(at, &request, body).map_err(|it| request.blame(at, body, it))
             }
         }
     }
 
     fn end_turn(&mut self, at: &Moment) -> Result<(), RuleViolation> {
-        if !at.is_scene() || self.has_crashed {
-            return Ok(());
-        }
-        let late = self.unconfirmed.first().filter(|(.., ns)| at.now_ns > ns + SECOND_NS);
-        if let Some((src, Some(value))) = late.map(|(src, values, _)| (src, values.first())) {
-            return Err(violation!(
-                at,
-                CONFIRM,
-                "{src} had sent you {value}, and got no `gossip_ok` with that value within a second.",
-                "{src} vous avait envoyé {value}, et n'a reçu aucun `gossip_ok` avec cette valeur en une seconde."
-            ));
-        }
-        self.requests.check_delays(at, SERVE, |_| true)?;
-        self.check_retries(at)
+        self.overdue.take().map_or_else(|| self.check_deadlines(at), Err)
     }
 
     fn restart(&mut self, _at: &Moment, _lost_records: usize) {

@@ -4,13 +4,28 @@ pub(crate) mod model;
 pub(crate) mod peers;
 pub(crate) mod scenes;
 
-use tester::{rulebook::Rulebook, scenes::Generator};
+use tester::{rulebook::Rulebook, rules, scenes::Generator};
 
 use crate::shared::chat;
 
+rules! {
+    LOST_VALUE = "lost-value":
+        "A node keeps each new value, and sends it to its neighbours until they have confirmed it.",
+        "Un nœud garde chaque nouvelle valeur, et l'envoie à ses voisins jusqu'à leur confirmation.";
+    CONFIRM = "confirm-gossip":
+        "A node confirms every `gossip`, also a repeated one: its first confirmation may have been lost.",
+        "Un nœud confirme chaque `gossip`, même répété : sa première confirmation a pu se perdre.";
+    GOSSIP_ENDS = "gossip-ends":
+        "A node stops sending a value to a neighbour that has confirmed it. Otherwise values circulate forever.",
+        "Un nœud cesse d'envoyer une valeur au voisin qui l'a confirmée. Sinon, les valeurs circulent sans fin.";
+    INVENTED_VALUE = "invented-value":
+        "A node reports and passes on only values that it has received.",
+        "Un nœud n'annonce et ne transmet que des valeurs qu'il a reçues.";
+}
+
 pub(crate) const RULEBOOK: Rulebook = Rulebook {
     lab: "broadcast",
-    rules: &[chat::cluster::RULES, scenes::RULES, model::RULES],
+    rules: &[chat::cluster::RULES, RULES],
     model: |_| Some(Box::new(model::Node::default())),
     workload: None,
     mixes_programs: false,

@@ -1,5 +1,5 @@
-//! The rules of the room, as a judge of each message of one node: the numbers that n0 gives, the pushes to users, and
-//! the names in `who_ok` and `present`.
+//! The rules for one node of the lab `room`: n0 announces only durable numbers, and each node answers in time and
+//! reports its users. The invariants judge the numbers of posts and the pushes.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -9,336 +9,339 @@ use tester::{
     message::Message,
     rulebook::{Model, Moment, RuleViolation},
     violation,
-    workloads::replies::{items, show},
+    workloads::replies::items,
 };
 
-use super::scenes::{IN_ORDER, ONE_NUMBER, PRESENCE, REPORT};
+use super::{ONE_NUMBER, PRESENCE, REPORT, invariants::SEQUENCER};
+use crate::shared::{
+    chat::{
+        close_request,
+        cluster::{FORMAT, SERVE},
+        list_in,
+    },
+    requests::{PROMPT_NS, Request, Requests, SLACK_NS},
+};
 
-pub(super) const SEQUENCER: &str = "n0";
 /// A report counts for two to five seconds. The margins are for a node that looks at its clock now and then.
 const REPORT_NS_MIN: u64 = 1_900 * MILLISECOND_NS;
 const REPORT_NS_MAX: u64 = 5_500 * MILLISECOND_NS;
+/// A little more than the second between two reports.
+const PERIOD_NS_MAX: u64 = 1_100 * MILLISECOND_NS;
+/// The first report may take so much longer, because the node may still be loading its disk.
+const LOADING_NS: u64 = 500 * MILLISECOND_NS;
+/// So long after a lost reply of n0, requests may fail.
+const RECOVERY_NS: u64 = 10 * SECOND_NS;
 
-/// The sender and the `msg_id` of a request.
-type RequestId = (String, Option<u64>);
-/// Names as JSON texts.
+/// Names as JSON.
 type Names = BTreeSet<String>;
 
 #[derive(Default)]
-pub(super) struct Room {
-    /// The text of each number that the node has announced or received.
-    pub(super) texts: BTreeMap<u64, Value>,
+pub(super) struct Node {
     /// On n0: the posts that it has received and cannot have lost, by their ids.
     posts: BTreeMap<String, Post>,
-    /// On n0: the ids that each request may stand for. A peer that restarts may use a `msg_id` again.
-    requested_ids: BTreeMap<RequestId, BTreeSet<String>>,
-    /// The requests of clients that wait for a reply.
-    open: BTreeMap<RequestId, Request>,
-    /// For each client that has joined: its user, and the number of the next message.
-    pub(super) readers: BTreeMap<String, (String, u64)>,
+    /// On n0: the highest number that it has announced.
+    announced: u64,
+    /// The rest is kept only in scenes. In a run, a node may be paused, and reports can overtake each other.
+    requests: Requests,
+    /// The `msg_id` and the time of each `fetch` that awaits its reply.
+    fetches: Vec<(Value, u64)>,
+    /// The requests that have arrived before this time may fail, because n0 was not reachable.
+    recovered_ns: u64,
     users: BTreeMap<String, Stay>,
-    /// The last report of each peer, with its time.
-    reports: BTreeMap<String, (u64, Names)>,
+    /// The peers' reports, the oldest first.
+    reports: Vec<Report>,
+    /// When each peer must have got the next report. That begins with the first `who` or `present` that arrives, so
+    /// that a learner can pass the scenes about messages before those about presence.
+    report_due_ns: BTreeMap<String, u64>,
+    /// What was overdue when the turn began. The messages of that turn come too late to make up for it.
+    overdue: Option<RuleViolation>,
 }
 
 struct Post {
-    text: Value,
+    /// The events in which it has arrived first and last.
+    arrivals: [usize; 2],
     /// The records on the disk when it first arrived. Only a later one can contain it.
     records_before: usize,
-    number: Option<u64>,
-}
-
-enum Request {
-    Join(String),
-    Leave(String),
-    /// The names that belong in the reply at every moment since the request, and at some moment.
-    Who(Names, Names),
 }
 
 /// What is known about one of the node's own users.
 #[derive(Clone, Copy, Default)]
 struct Stay {
+    /// The event of the last `join` or `leave`.
+    event: usize,
     /// When the `join` was confirmed, unless a `leave` has arrived since.
     since_ns: Option<u64>,
     /// When the `leave` was confirmed, unless a `join` has arrived since.
     left_ns: Option<u64>,
 }
 
-fn names(list: &Value) -> Names {
-    items(list).iter().map(Value::to_string).collect()
+struct Report {
+    peer: String,
+    users: Names,
+    event: usize,
+    arrived_ns: u64,
+    /// When the next report of that peer arrived.
+    replaced_ns: Option<u64>,
 }
 
-impl Model for Room {
-    fn receive(&mut self, at: &Moment, message: &Message) {
-        let (body, user) = (&message.body, message.body["user"].to_string());
-        let id = (message.src.clone(), body["msg_id"].as_u64());
-        match message.kind() {
-            "post" if at.name == SEQUENCER => {
-                let post =
-                    Post { text: body["text"].clone(), records_before: at.appended, number: None };
-                self.posts.entry(body["id"].to_string()).or_insert(post);
-                self.requested_ids.entry(id).or_default().insert(body["id"].to_string());
-            }
-            "publish" | "fetch_ok" if at.name != SEQUENCER && message.src == SEQUENCER => {
-                let numbered = |it: &Value| Some((it["number"].as_u64()?, it["text"].clone()));
-                self.texts.extend(items(&body["messages"]).iter().filter_map(numbered));
-            }
-            "join" => {
-                let next = body["after"].as_u64().unwrap_or_default().saturating_add(1);
-                self.readers.insert(message.src.clone(), (user.clone(), next));
-                self.users.entry(user.clone()).or_default().left_ns = None;
-                self.open.insert(id, Request::Join(user));
-            }
-            "leave" => {
-                self.users.entry(user.clone()).and_modify(|stay| stay.since_ns = None);
-                self.open.insert(id, Request::Leave(user));
-            }
-            "present" if message.src != at.name => {
-                self.reports.insert(message.src.clone(), (at.now_ns, names(&body["users"])));
-            }
-            "who" => {
-                let (required, allowed) = self.listed(at);
-                self.open.insert(id, Request::Who(required, allowed));
-            }
-            _ => {}
-        }
-        self.widen_open_whos(at);
-    }
-
-    fn send(&mut self, at: &Moment, message: &Message) -> Result<(), RuleViolation> {
-        let (body, id) = (&message.body, (message.dest.clone(), message.in_reply_to()));
-        let is_sequencer = at.name == SEQUENCER;
-        match message.kind() {
-            _ if message.dest == at.name => Ok(()),
-            "message" => self.push(at, message),
-            "post_ok" if is_sequencer => self.confirm_post(at, &id, body),
-            "publish" | "fetch_ok" if is_sequencer => items(&body["messages"])
-                .iter()
-                .try_for_each(|it| self.announce(at, &it["number"], &it["text"])),
-            "present" if at.is_scene() => self.report(at, &names(&body["users"])),
-            _ => self.reply(at, &id, message),
-        }
-    }
-
-    fn restart(&mut self, at: &Moment, _lost_records: usize) {
-        self.posts.retain(|_, post| post.records_before < at.durable);
-        (self.open, self.readers, self.users, self.reports) = Default::default();
-    }
+fn names(list: &[Value]) -> Names {
+    list.iter().map(Value::to_string).collect()
 }
 
-impl Room {
-    /// The node's own users that it must name, and those that it may name. It may be `late_ns` behind.
-    fn own(&self, at: &Moment, late_ns: u64) -> (Names, Names) {
-        let is_past = |ns: Option<u64>| ns.is_some_and(|ns| ns + late_ns <= at.now_ns);
-        let select = |is_wanted: &dyn Fn(&Stay) -> bool| {
-            self.users
-                .iter()
-                .filter(|(_, stay)| is_wanted(stay))
-                .map(|(user, _)| user.clone())
-                .collect()
-        };
-        (select(&|stay| is_past(stay.since_ns)), select(&|stay| !is_past(stay.left_ns)))
-    }
-
-    /// The same for `who`.
-    fn listed(&self, at: &Moment) -> (Names, Names) {
-        let (mut required, mut allowed) = self.own(at, 0);
-        for (at_ns, users) in self.reports.values() {
-            let age_ns = at.now_ns - at_ns;
-            required.extend(users.iter().filter(|_| age_ns < REPORT_NS_MIN).cloned());
-            allowed.extend(users.iter().filter(|_| age_ns < REPORT_NS_MAX).cloned());
-        }
-        (required, allowed)
-    }
-
-    fn widen_open_whos(&mut self, at: &Moment) {
-        if self.open.is_empty() {
-            return;
-        }
-        let (required_now, allowed_now) = self.listed(at);
-        for request in self.open.values_mut() {
-            if let Request::Who(required, allowed) = request {
-                required.retain(|user| required_now.contains(user));
-                allowed.extend(allowed_now.iter().cloned());
-            }
-        }
-    }
-
-    fn reply(
-        &mut self,
-        at: &Moment,
-        id: &RequestId,
-        message: &Message,
-    ) -> Result<(), RuleViolation> {
-        self.widen_open_whos(at);
-        match (self.open.remove(id), message.kind()) {
-            (Some(Request::Join(user)), "join_ok") => {
-                self.readers.retain(|client, (other, _)| *other != user || *client == message.dest);
-                self.users.entry(user).or_default().since_ns.get_or_insert(at.now_ns);
-            }
-            (Some(Request::Leave(user)), "leave_ok") => {
-                self.readers.retain(|_, (other, _)| *other != user);
-                self.users.entry(user).and_modify(|stay| _ = stay.left_ns.get_or_insert(at.now_ns));
-            }
-            // In a run, reports can overtake each other, and a node may tell which one is the last.
-            (Some(Request::Who(required, allowed)), "who_ok") if at.is_scene() => {
-                let listed = names(&message.body["users"]);
-                if let Some(user) = required.difference(&listed).next() {
-                    return Err(violation!(
-                        at,
-                        PRESENCE,
-                        "Your reply to `who` lacked {user}, who is your own user, or in the last report of a peer that \
-                         is less than two seconds old.",
-                        "Il manquait {user} dans votre réponse à `who` : c'est l'un de vos utilisateurs, ou il figure \
-                         dans la dernière annonce d'un pair, vieille de moins de deux secondes."
-                    ));
-                }
-                if let Some(user) = listed.difference(&allowed).next() {
-                    return Err(violation!(
-                        at,
-                        PRESENCE,
-                        "Your reply to `who` still listed {user:.60}, who is neither your own user, nor in the last \
-                         report of a peer that is at most five seconds old.",
-                        "Votre réponse à `who` citait encore {user:.60} : ce n'est pas l'un de vos \
-                         utilisateurs, et il ne figure dans la dernière annonce d'aucun pair qui date de cinq secondes \
-                         au plus."
-                    ));
-                }
-            }
-            _ => {}
-        }
-        Ok(())
-    }
-
-    fn report(&self, at: &Moment, listed: &Names) -> Result<(), RuleViolation> {
-        let (required, allowed) = self.own(at, SECOND_NS);
-        if let Some(user) = required.difference(listed).next() {
-            return Err(violation!(
-                at,
-                REPORT,
-                "You sent a `present` without {user}, who had joined at your node.",
-                "Vous avez envoyé un `present` sans {user}, qui avait rejoint le salon par votre nœud."
-            ));
-        }
-        let Some(user) = listed.difference(&allowed).next() else { return Ok(()) };
-        Err(violation!(
-            at,
-            REPORT,
-            "You sent a `present` with {user:.60}, who is not one of your own users.",
-            "Vous avez envoyé un `present` avec {user:.60}, qui n'est pas l'un de vos propres utilisateurs."
-        ))
-    }
-
-    fn push(&mut self, at: &Moment, message: &Message) -> Result<(), RuleViolation> {
-        let (client, body, number) = (&message.dest, &message.body, show(&message.body["number"]));
-        if at.name == SEQUENCER {
-            self.announce(at, &body["number"], &body["text"])?;
-        }
-        // The clients of a run join again after a timeout, so its own checker follows their visits.
-        if !at.is_scene() {
-            return Ok(());
-        }
-        let Some((user, next)) = self.readers.get_mut(client) else {
-            return Err(violation!(
-                at,
-                IN_ORDER,
-                "You sent message {number} to {client:.40}, whose user has left, has joined again as another client, \
-                 or has not joined since you started.",
-                "Vous avez envoyé le message {number} à {client:.40}, dont l'utilisateur est sorti, est revenu par \
-                 un autre client, ou n'est pas entré depuis votre démarrage."
-            ));
-        };
-        if body["number"] != *next {
-            return Err(violation!(
-                at,
-                IN_ORDER,
-                "You sent {user} message {number} when message {next} was due.",
-                "Vous avez envoyé à {user} le message {number} à la place du message {next}."
-            ));
-        }
-        let other_text = self.texts.get(next).filter(|text| **text != body["text"]).map(show);
-        *next += 1;
-        let (Some(text), found) = (other_text, show(&body["text"])) else { return Ok(()) };
-        Err(violation!(
-            at,
-            IN_ORDER,
-            "You sent {user} message {number} with the text {found}, but its text is {text}.",
-            "Vous avez envoyé à {user} le message {number} avec le texte {found}, alors que son texte est {text}."
-        ))
-    }
-
-    fn confirm_post(
-        &mut self,
-        at: &Moment,
-        request: &RequestId,
-        body: &Value,
-    ) -> Result<(), RuleViolation> {
-        let ids = self.requested_ids.get(request).filter(|ids| ids.len() == 1);
-        let Some(id) = ids.and_then(BTreeSet::first).cloned() else { return Ok(()) };
-        let (Some(post), Some(number)) = (self.posts.get(&id), body["number"].as_u64()) else {
+impl Node {
+    /// n0 tells somebody a number.
+    fn judge_number(&mut self, at: &Moment, number: &Value) -> Result<(), RuleViolation> {
+        let Some(number) = number.as_u64().filter(|it| !(1..=self.announced).contains(it)) else {
             return Ok(());
         };
-        if let Some(first) = post.number.filter(|first| *first != number) {
-            return Err(violation!(
-                at,
-                ONE_NUMBER,
-                "You gave the post {id} the number {number}. It had got the number {first} before.",
-                "Vous avez donné au message {id} le numéro {number}. Il avait déjà reçu le numéro {first}."
-            ));
-        }
-        let is_rival =
-            |(other, post): &(&String, &Post)| **other != id && post.number == Some(number);
-        if let Some((other, _)) = self.posts.iter().find(is_rival) {
-            return Err(violation!(
-                at,
-                ONE_NUMBER,
-                "You gave the post {id} the number {number}, which the post {other} has.",
-                "Vous avez donné au message {id} le numéro {number}, qui est celui du message {other}."
-            ));
-        }
-        self.announce(at, &body["number"], &post.text.clone())?;
-        self.posts.entry(id).and_modify(|post| post.number = Some(number));
-        Ok(())
-    }
-
-    /// n0 tells somebody that a number stands for a text.
-    fn announce(&mut self, at: &Moment, number: &Value, text: &Value) -> Result<(), RuleViolation> {
-        let Some(number) = number.as_u64() else { return Ok(()) };
-        match self.texts.get(&number) {
-            Some(known) if known == text => return Ok(()),
-            Some(known) => {
-                let (known, text) = (show(known), show(text));
-                return Err(violation!(
-                    at,
-                    ONE_NUMBER,
-                    "You used the number {number} for the text {text}. Earlier it stood for {known}.",
-                    "Vous avez utilisé le numéro {number} pour le texte {text}. Il désignait auparavant {known}."
-                ));
-            }
-            None => {}
-        }
         let count = self.posts.len();
         if !(1..=count as u64).contains(&number) {
-            return Err(violation!(
+            let violation = violation!(
                 at,
                 ONE_NUMBER,
-                "You announced the number {number}, but the posts so far need only the numbers up to {count}.",
-                "Vous avez annoncé le numéro {number}, alors que les messages reçus ne vont que jusqu'au numéro \
-                 {count}."
-            ));
+                "You announced the number {number}, but the posts so far need only the numbers 1 to {count}: the id \
+                 alone says whether a post is new.",
+                "Vous avez annoncé le numéro {number}, alors que les messages reçus ne demandent que les numéros 1 à \
+                 {count} : seul l'id indique si un message est nouveau."
+            );
+            let last = self.posts.values().max_by_key(|post| post.arrivals[1]);
+            return Err(violation.citing(last.into_iter().flat_map(|post| post.arrivals)));
         }
-        let durable = self.posts.values().filter(|post| post.records_before < at.durable).count();
-        if number > durable as u64 {
-            return Err(violation!(
+        let unflushed: Vec<_> =
+            self.posts.values().filter(|it| it.records_before >= at.durable).collect();
+        if number > (count - unflushed.len()) as u64 {
+            let violation = violation!(
                 at,
                 ONE_NUMBER,
                 "You announced message {number} before it was flushed. After a power cut, another post would get \
                  that number.",
                 "Vous avez annoncé le message {number} avant son `flush`. Après une coupure de courant, un autre \
                  message recevrait ce numéro."
-            ));
+            );
+            return Err(violation.citing(unflushed.iter().flat_map(|post| post.arrivals)));
         }
-        self.texts.insert(number, text.clone());
+        self.announced = number;
         Ok(())
+    }
+
+    /// An own user who has been there since this time, and is not listed.
+    fn missing_user(&self, listed: &Names, ns: u64) -> Option<(&String, &Stay)> {
+        let mut unlisted = self.users.iter().filter(|(user, _)| !listed.contains(*user));
+        unlisted.find(|(_, stay)| stay.since_ns.is_some_and(|since_ns| since_ns <= ns))
+    }
+
+    /// True if this has been an own user at some moment since that time.
+    fn was_user(&self, user: &str, ns: u64) -> bool {
+        self.users.get(user).is_some_and(|stay| stay.left_ns.is_none_or(|left_ns| left_ns > ns))
+    }
+
+    /// No reply shows that a node has handled a report, so it has a little time for that.
+    fn judge_who(&self, at: &Moment, asked_ns: u64, listed: &Names) -> Result<(), RuleViolation> {
+        if let Some((user, stay)) = self.missing_user(listed, asked_ns) {
+            let violation = violation!(
+                at,
+                PRESENCE,
+                "That lacks {user}, who had joined at your node.",
+                "Il y manque {user}, qui avait rejoint le salon par votre nœud."
+            );
+            return Err(violation.citing([stay.event]));
+        }
+        for Report { peer, users, event, arrived_ns, replaced_ns } in &self.reports {
+            let counts =
+                arrived_ns + SLACK_NS <= asked_ns && at.now_ns < arrived_ns + REPORT_NS_MIN;
+            if let Some(user) =
+                users.difference(listed).next().filter(|_| counts && replaced_ns.is_none())
+            {
+                let violation = violation!(
+                    at,
+                    PRESENCE,
+                    "That lacks {user}, who is in the last report of {peer}. It was less than two seconds old.",
+                    "Il y manque {user}, qui figure dans la dernière annonce de {peer}, vieille de moins de deux \
+                     secondes."
+                );
+                return Err(violation.citing([*event]));
+            }
+        }
+        let may_count = |it: &Report| {
+            asked_ns < it.arrived_ns + REPORT_NS_MAX
+                && it.replaced_ns.is_none_or(|ns| asked_ns < ns + SLACK_NS)
+        };
+        let reports_of = |user: &String| {
+            Vec::from_iter(self.reports.iter().filter(|it| it.users.contains(user)))
+        };
+        let is_gone = |user: &&String| {
+            !self.was_user(user, asked_ns) && !reports_of(user).into_iter().any(may_count)
+        };
+        let Some(user) = listed.iter().find(is_gone) else { return Ok(()) };
+        let violation = violation!(
+            at,
+            PRESENCE,
+            "That still lists {user:.60}, who is neither your own user, nor in the last report of a peer that is at \
+             most five seconds old.",
+            "On y trouve encore {user:.60} : ce n'est pas l'un de vos utilisateurs, et il ne figure dans la dernière \
+             annonce d'aucun pair qui date de cinq secondes au plus."
+        );
+        let last = reports_of(user).pop();
+        let newest = last.and_then(|last| self.reports.iter().rfind(|it| it.peer == last.peer));
+        let reports = last.into_iter().chain(newest).map(|report| report.event);
+        Err(violation.citing(reports).citing(self.users.get(user).map(|stay| stay.event)))
+    }
+
+    fn judge_reply(
+        &mut self,
+        at: &Moment,
+        request: &Request,
+        reply: &Value,
+    ) -> Result<(), RuleViolation> {
+        if reply["type"] == "error" && request.arrived_ns < self.recovered_ns {
+            return Ok(());
+        }
+        request.expect_ok(at, reply, FORMAT)?;
+        let stay = self.users.get_mut(&request.body["user"].to_string());
+        match (request.kind(), stay) {
+            ("post", _) => _ = request.field(at, (reply, "number"), FORMAT, Value::as_u64)?,
+            ("who", _) => {
+                let listed = names(list_in(at, request, (reply, "users"))?);
+                self.judge_who(at, request.arrived_ns, &listed)?;
+            }
+            ("join", Some(stay)) => _ = stay.since_ns.get_or_insert(at.now_ns),
+            ("leave", Some(stay)) => _ = stay.left_ns.get_or_insert(at.now_ns),
+            _ => {}
+        }
+        Ok(())
+    }
+
+    /// A report may be a second behind.
+    fn judge_report(&mut self, at: &Moment, message: &Message) -> Result<(), RuleViolation> {
+        self.report_due_ns.entry(message.dest.clone()).and_modify(|ns| *ns = next_report_ns(at));
+        let (listed, since_ns) =
+            (names(items(&message.body["users"])), at.now_ns.saturating_sub(SECOND_NS));
+        if let Some((user, stay)) = self.missing_user(&listed, since_ns) {
+            let violation = violation!(
+                at,
+                REPORT,
+                "You sent a `present` without {user}, who had joined at your node.",
+                "Vous avez envoyé un `present` sans {user}, qui avait rejoint le salon par votre nœud."
+            );
+            return Err(violation.citing([stay.event]));
+        }
+        let Some(user) = listed.iter().find(|user| !self.was_user(user, since_ns)) else {
+            return Ok(());
+        };
+        let violation = violation!(
+            at,
+            REPORT,
+            "You sent a `present` with {user:.60}, who is not one of your own users.",
+            "Vous avez envoyé un `present` avec {user:.60}, qui n'est pas l'un de vos propres utilisateurs."
+        );
+        let report = self.reports.iter().rfind(|it| it.users.contains(user)).map(|it| it.event);
+        Err(violation.citing(report).citing(self.users.get(user).map(|stay| stay.event)))
+    }
+
+    fn check_deadlines(&mut self, at: &Moment) -> Result<(), RuleViolation> {
+        if self.fetches.extract_if(.., |(_, sent_ns)| at.now_ns > *sent_ns + PROMPT_NS).count() > 0
+        {
+            self.recovered_ns = at.now_ns + RECOVERY_NS;
+        }
+        self.requests.check_delays(at, SERVE, |request| request.arrived_ns >= self.recovered_ns)?;
+        let Some((peer, _)) = self.report_due_ns.iter().find(|(_, due_ns)| at.now_ns > **due_ns)
+        else {
+            return Ok(());
+        };
+        let own = self.users.iter().filter(|(_, stay)| stay.since_ns.is_some());
+        let users = Vec::from_iter(own.map(|(user, _)| user.as_str())).join(",");
+        Err(violation!(
+            at,
+            REPORT,
+            "More than a second passed in which you sent {peer} no `present` with `users` [{users}].",
+            "Plus d'une seconde a passé sans que vous envoyiez à {peer} un `present` avec `users` à [{users}]."
+        ))
+    }
+}
+
+/// The latest time for the report after one that is sent now.
+const fn next_report_ns(at: &Moment) -> u64 {
+    at.now_ns + PERIOD_NS_MAX + if at.is_real_time { SLACK_NS } else { 0 }
+}
+
+impl Model for Node {
+    fn begin_turn(&mut self, at: &Moment) {
+        self.overdue = self.check_deadlines(at).err();
+    }
+
+    fn receive(&mut self, at: &Moment, message: &Message) {
+        let (Message { src, body, .. }, kind) = (message, message.kind());
+        if kind == "post" && at.name == SEQUENCER {
+            let post = Post { arrivals: [at.event; 2], records_before: at.appended };
+            self.posts.entry(body["id"].to_string()).or_insert(post).arrivals[1] = at.event;
+        }
+        if !at.is_scene() || *src == at.name {
+            return;
+        }
+        if matches!(kind, "who" | "present") && self.report_due_ns.is_empty() {
+            let peers = at.names.iter().filter(|name| **name != at.name);
+            self.report_due_ns =
+                peers.map(|peer| (peer.clone(), next_report_ns(at) + LOADING_NS)).collect();
+        }
+        let (user, event) = (body["user"].to_string(), at.event);
+        match kind {
+            "join" => {
+                let stay = self.users.entry(user).or_default();
+                (stay.event, stay.left_ns) = (event, None);
+            }
+            "leave" => {
+                _ = self.users.entry(user).and_modify(|it| (it.event, it.since_ns) = (event, None));
+            }
+            "present" => {
+                if let Some(last) = self.reports.iter_mut().rfind(|it| it.peer == *src) {
+                    last.replaced_ns = Some(at.now_ns);
+                }
+                let (peer, users) = (src.clone(), names(items(&body["users"])));
+                self.reports.push(Report {
+                    peer,
+                    users,
+                    event,
+                    arrived_ns: at.now_ns,
+                    replaced_ns: None,
+                });
+            }
+            "fetch_ok" => self.fetches.retain(|(msg_id, _)| *msg_id != body["in_reply_to"]),
+            _ => {}
+        }
+        if matches!(kind, "post" | "fetch" | "join" | "leave" | "who") {
+            self.requests.receive(at, message);
+        }
+    }
+
+    fn send(&mut self, at: &Moment, message: &Message) -> Result<(), RuleViolation> {
+        let body = &message.body;
+        match message.kind() {
+            _ if message.dest == at.name => return Ok(()),
+            "message" | "post_ok" if at.name == SEQUENCER => {
+                self.judge_number(at, &body["number"])?;
+            }
+            "publish" | "fetch_ok" if at.name == SEQUENCER => {
+                items(&body["messages"])
+                    .iter()
+                    .try_for_each(|it| self.judge_number(at, &it["number"]))?;
+            }
+            "fetch" if at.is_scene() && message.dest == SEQUENCER => {
+                self.fetches.push((body["msg_id"].clone(), at.now_ns));
+            }
+            "present" if at.is_scene() => self.judge_report(at, message)?,
+            _ => {}
+        }
+        let Some(request) = close_request(&mut self.requests, at, message)? else { return Ok(()) };
+        self.judge_reply(at, &request, body).map_err(|violation| request.blame(at, body, violation))
+    }
+
+    fn end_turn(&mut self, at: &Moment) -> Result<(), RuleViolation> {
+        self.overdue.take().map_or_else(|| self.check_deadlines(at), Err)
+    }
+
+    fn restart(&mut self, at: &Moment, _lost_records: usize) {
+        let Self { mut posts, announced, recovered_ns, .. } = std::mem::take(self);
+        posts.retain(|_, post| post.records_before < at.durable);
+        *self = Self { posts, announced, recovered_ns, ..Self::default() };
     }
 }

@@ -5,25 +5,22 @@ use std::collections::BTreeMap;
 
 use serde_json::{Value, json};
 use tester::{
-    MILLISECOND_NS, SECOND_NS,
+    SECOND_NS,
     explain::format_body,
     fail,
-    message::{Message, abbreviate},
-    scenes::{Move, Peers, Play, Stop},
-    tell,
-    workloads::replies::items,
+    message::Message,
+    scenes::{Move, Peers, Play, Stage, Stop},
+    tell, translate,
 };
 
 use super::{
-    model::{Room, SEQUENCER},
-    scenes::{ONE_NUMBER, REPORT, WITHHELD},
+    WITHHELD,
+    invariants::{Room, SEQUENCER},
 };
-use crate::shared::chat::cluster::{FORMAT, SERVE};
+use crate::shared::{chat::cluster::REPLY_MS, clients::other_nodes};
 
 const USERS: [&str; 5] = ["Ada", "Ben", "ada", "Zoé B.", "0"];
 const TEXTS: [&str; 6] = ["hello", "hello", "", "0", "où ? \"ici\"", "bye"];
-/// A little more than the second between two reports.
-const REPORT_NS: u64 = 1_100 * MILLISECOND_NS;
 /// More posts than a program is likely to remember or to put into one message, if it has a limit.
 const CROWD: usize = 130;
 /// After them, so much time passes, unless the node has so many turns before.
@@ -42,22 +39,10 @@ pub(super) struct Visitors {
     /// Replies to `fetch` that may still arrive, perhaps for the second time.
     late_replies: Vec<Value>,
     /// The requests without a reply, by their senders and `msg_id`s.
-    open: BTreeMap<(String, u64), Request>,
+    open: BTreeMap<(String, u64), Value>,
     request_count: u64,
-    /// The client of each user whose `join` was confirmed.
-    clients: BTreeMap<String, String>,
-    /// When each peer last got a report.
-    reported_ns: BTreeMap<String, u64>,
     /// The last report of each peer.
     reports: BTreeMap<String, Value>,
-}
-
-struct Request {
-    body: Value,
-    /// The highest number when it was sent.
-    last_number: u64,
-    /// True if a fault excuses an error, or silence.
-    may_fail: bool,
 }
 
 impl Peers for Visitors {
@@ -81,7 +66,6 @@ impl Peers for Visitors {
 
     fn new(play: &mut Play<'_, '_>) -> Self {
         let mut visitors = Self::default();
-        visitors.expect_reports(play);
         let count = play.pick(&[0, 0, 8, 150]);
         if count > 0 && !is_sequencer(play) {
             (0..count).for_each(|_| visitors.add_message(play));
@@ -95,16 +79,12 @@ impl Peers for Visitors {
     }
 
     fn hear(&mut self, play: &mut Play<'_, '_>, message: &Message) -> Result<(), Stop> {
-        self.check_reports(play)?;
-        match message.kind() {
-            "present" => _ = self.reported_ns.insert(message.dest.clone(), play.stage.now_ns()),
-            "fetch" if message.dest == SEQUENCER => self.answer_fetch(play, message),
-            _ => {
-                let id = (message.dest.clone(), message.in_reply_to().unwrap_or_default());
-                if let Some(request) = self.open.remove(&id) {
-                    return self.hear_reply(play, message, &request);
-                }
-            }
+        let request =
+            self.open.remove(&(message.dest.clone(), message.in_reply_to().unwrap_or_default()));
+        if request.is_some_and(|request| request["type"] == "post") {
+            play.tell_sent(message);
+        } else if message.kind() == "fetch" && message.dest == SEQUENCER {
+            self.answer_fetch(play, message);
         }
         Ok(())
     }
@@ -113,11 +93,10 @@ impl Peers for Visitors {
         matches!(message.kind(), "post_ok" | "join_ok")
     }
 
-    fn recover(&mut self, play: &mut Play<'_, '_>) -> Result<(), Stop> {
-        (self.open, self.clients) = Default::default();
+    fn recover(&mut self, _play: &mut Play<'_, '_>) -> Result<(), Stop> {
+        self.open.clear();
         // A program without the library may use its `msg_id`s again.
         self.late_replies.clear();
-        self.expect_reports(play);
         Ok(())
     }
 
@@ -137,15 +116,30 @@ fn is_sequencer(play: &Play<'_, '_>) -> bool {
 }
 
 fn pick_peer(play: &mut Play<'_, '_>) -> String {
-    let mut peers = play.stage.names().to_vec();
-    peers.retain(|peer| peer != play.stage.name());
-    play.pick(&peers)
+    play.pick(&other_nodes(play))
+}
+
+/// Ends the scene if a user lacks a message up to `last`, although n0 has been reachable for so many seconds. No model
+/// can tell that, because the `publish` may have been lost.
+pub(super) fn expect_delivery(stage: &mut Stage<'_>, last: u64, seconds: u64) -> Result<(), Stop> {
+    let lagging = stage.model::<Room>().and_then(|room| room.lagging_reader(stage.name(), last));
+    let Some((user, next)) = lagging.map(|it| (it.user.clone(), it.next)) else { return Ok(()) };
+    let source = stage.language().choose(match stage.name() {
+        SEQUENCER => ["which you had announced", "que vous aviez annoncé"],
+        _ => ["which n0 returns to any `fetch`", "que n0 fournit sur un `fetch`"],
+    });
+    Err(fail!(
+        stage,
+        WITHHELD,
+        "{seconds} seconds later, {user} still lacked message {next}, {source}.",
+        "{seconds} secondes plus tard, il manquait encore à {user} le message {next}, {source}."
+    ))
 }
 
 impl Visitors {
     /// The highest number that n0 has given.
     fn last_number(&self, play: &Play<'_, '_>) -> u64 {
-        let announced = play.model::<Room>().texts.keys().next_back().copied();
+        let announced = play.model::<Room>().messages.keys().next_back().copied();
         announced.unwrap_or_default().max(self.room.len() as u64)
     }
 
@@ -156,9 +150,7 @@ impl Visitors {
     fn request(&mut self, play: &mut Play<'_, '_>, sender: &str, mut body: Value) {
         self.request_count += 1;
         body["msg_id"] = self.request_count.into();
-        let may_fail = self.is_cut_off || play.stage.now_ns() < self.recovered_ns;
-        let request = Request { body: body.clone(), last_number: self.last_number(play), may_fail };
-        self.open.insert((sender.to_owned(), self.request_count), request);
+        self.open.insert((sender.to_owned(), self.request_count), body.clone());
         play.send_and_tell(sender, body);
     }
 
@@ -237,12 +229,12 @@ impl Visitors {
         }
         let Some(reply) = play.rng.pick(&self.late_replies).cloned() else { return play.skip() };
         let text = format_body(&reply);
-        tell!(
-            play,
+        let sentence = translate!(
+            play.language(),
             "An earlier reply of n0 arrived late, or again: {text}.",
             "Une ancienne réponse de n0 est arrivée en retard, ou de nouveau : {text}."
         );
-        play.stage.send(SEQUENCER, reply);
+        play.stage.send_told(SEQUENCER, reply, sentence);
         Ok(())
     }
 
@@ -278,7 +270,6 @@ impl Visitors {
         self.is_cut_off = !self.is_cut_off;
         self.recovered_ns = play.stage.after_ms(10_000);
         if self.is_cut_off {
-            self.open.values_mut().for_each(|request| request.may_fail = true);
             tell!(
                 play,
                 "From then on, the replies of n0 were late or lost.",
@@ -293,21 +284,19 @@ impl Visitors {
     /// A user who waits for no reply.
     fn pick_user(&self, play: &mut Play<'_, '_>) -> Option<&'static str> {
         let user = play.pick(&USERS);
-        self.open.values().all(|request| request.body["user"] != user).then_some(user)
+        self.open.values().all(|request| request["user"] != user).then_some(user)
     }
 
     /// A user who is there already has lost the connection, and comes back as another client.
     fn join(&mut self, play: &mut Play<'_, '_>) -> Result<(), Stop> {
         let Some(user) = self.pick_user(play) else { return play.skip() };
         let after = self.pick_after(play);
-        self.clients.remove(user);
         self.request_as_client(play, json!({ "type": "join", "user": user, "after": after }));
         Ok(())
     }
 
     fn leave(&mut self, play: &mut Play<'_, '_>) -> Result<(), Stop> {
         let Some(user) = self.pick_user(play) else { return play.skip() };
-        self.clients.remove(user);
         self.request_as_client(play, json!({ "type": "leave", "user": user }));
         Ok(())
     }
@@ -331,79 +320,9 @@ impl Visitors {
 
     fn pause(&mut self, play: &mut Play<'_, '_>) -> Result<(), Stop> {
         let ms = play.pick(&[300, 800, 1_800, 1_800, 5_600]);
-        tell!(play, "{ms} ms passed.", "{ms} ms se sont écoulées.");
         self.wait(play, ms)?;
-        self.check_reports(play)?;
+        tell!(play, "{ms} ms passed.", "{ms} ms se sont écoulées.");
         self.who(play)
-    }
-
-    fn hear_reply(
-        &mut self,
-        play: &mut Play<'_, '_>,
-        reply: &Message,
-        request: &Request,
-    ) -> Result<(), Stop> {
-        let Request { body: request, last_number: last, may_fail } = request;
-        let (kind, body) = (request["type"].as_str().unwrap_or_default(), &reply.body);
-        if reply.kind() == "error" && *may_fail {
-            return Ok(());
-        }
-        if reply.kind() != format!("{kind}_ok") || (kind == "post" && !body["number"].is_u64()) {
-            let found = abbreviate(body, 120);
-            return Err(fail!(
-                play,
-                FORMAT,
-                "You answered `{kind}` with {found}. Expected was `{kind}_ok`, with its fields.",
-                "Vous avez répondu à `{kind}` par {found}. Il fallait `{kind}_ok`, avec ses champs."
-            ));
-        }
-        if kind == "post" {
-            play.tell_sent(reply);
-        } else if let ("join", Some(user)) = (kind, request["user"].as_str()) {
-            self.clients.insert(user.to_owned(), reply.dest.clone());
-        } else if let ("fetch", Some(after)) = (kind, request["after"].as_u64()) {
-            let messages = items(&body["messages"]);
-            let is_gapless = messages.iter().zip(after + 1..).all(|(it, due)| it["number"] == due);
-            if !is_gapless || after + (messages.len() as u64) < *last {
-                let found = format_body(body);
-                return Err(fail!(
-                    play,
-                    ONE_NUMBER,
-                    "You answered with {found}. Expected were all messages that follow {after}, at least up to {last}.",
-                    "Vous avez répondu par {found}. Il fallait tous les messages qui suivent {after}, au moins \
-                     jusqu'à {last}."
-                ));
-            }
-        }
-        Ok(())
-    }
-
-    fn expect_reports(&mut self, play: &Play<'_, '_>) {
-        let peers = play.stage.names().iter().filter(|peer| *peer != play.stage.name());
-        // The node may load its disk first.
-        let start_ns = play.stage.after_ms(500);
-        self.reported_ns = peers.map(|peer| (peer.clone(), start_ns)).collect();
-    }
-
-    fn check_reports(&self, play: &mut Play<'_, '_>) -> Result<(), Stop> {
-        let is_overdue = |(_, at_ns): &(&String, &u64)| **at_ns + REPORT_NS < play.stage.now_ns();
-        let Some((peer, _)) = self.reported_ns.iter().find(is_overdue) else { return Ok(()) };
-        Err(fail!(
-            play,
-            REPORT,
-            "More than a second passed in which you sent {peer} no `present`.",
-            "Plus d'une seconde a passé sans que vous envoyiez de `present` à {peer}."
-        ))
-    }
-
-    /// A user who lacks a message, with its number.
-    fn lagging(&self, play: &Play<'_, '_>, last: u64) -> Option<(String, u64)> {
-        let readers = &play.model::<Room>().readers;
-        self.clients
-            .values()
-            .filter_map(|it| readers.get(it))
-            .find(|(_, next)| *next <= last)
-            .cloned()
     }
 
     /// With n0 reachable, all requests are answered and all users get all messages.
@@ -411,27 +330,12 @@ impl Visitors {
         if self.is_cut_off {
             self.change_link(play)?;
         }
-        self.wait_until(play, 1_000, |visitors, _| visitors.open.values().all(|it| it.may_fail))?;
-        if let Some(request) = self.open.values().find(|request| !request.may_fail) {
-            let text = format_body(&request.body);
-            return Err(fail!(
-                play,
-                SERVE,
-                "You did not answer {text} within a second.",
-                "Vous n'avez pas répondu à {text} en une seconde."
-            ));
-        }
+        self.wait_until(play, REPLY_MS, |visitors, _| visitors.open.is_empty())?;
         let last = self.last_number(play);
         let seconds = if play.stage.now_ns() < self.recovered_ns { 10 } else { 3 };
-        self.wait_until(play, seconds * 1_000, |visitors, play| {
-            visitors.lagging(play, last).is_none()
+        self.wait_until(play, seconds * 1_000, |_, play| {
+            play.model::<Room>().lagging_reader(play.stage.name(), last).is_none()
         })?;
-        let Some((user, next)) = self.lagging(play, last) else { return Ok(()) };
-        Err(fail!(
-            play,
-            WITHHELD,
-            "{seconds} seconds later, {user} still lacked message {next}, although n0 was reachable.",
-            "{seconds} secondes plus tard, il manquait encore à {user} le message {next}, alors que n0 était joignable."
-        ))
+        expect_delivery(play.stage, last, seconds)
     }
 }

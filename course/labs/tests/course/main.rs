@@ -5,6 +5,7 @@
 #![expect(clippy::unwrap_used, reason = "a failed unwrap fails the test")]
 
 mod carry_over;
+mod chat;
 mod correct;
 mod each_lab;
 mod folders;

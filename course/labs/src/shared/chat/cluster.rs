@@ -4,8 +4,7 @@ use std::ops::{Deref, DerefMut};
 
 use serde_json::{Value, json};
 use tester::{
-    fail,
-    message::{Message, abbreviate},
+    message::Message,
     rules,
     scenes::{Stage, Stop},
     tell,
@@ -19,6 +18,9 @@ rules! {
         "A node answers within a second. It waits for no other node, unless the lab's page says so.",
         "Un nœud répond en moins d'une seconde. Il n'attend aucun autre nœud, sauf si la page du TP le prévoit.";
 }
+
+/// A script waits a little longer for a reply than the models do.
+pub(crate) const REPLY_MS: u64 = 1_100;
 
 /// The stage, with all that the node has sent.
 pub(crate) struct Cluster<'s, 'a> {
@@ -87,47 +89,25 @@ impl<'s, 'a> Cluster<'s, 'a> {
         self.wait_for(milliseconds, |_| false).map(drop)
     }
 
-    /// Sends the request of a new client, which must succeed, and returns the reply.
-    pub(crate) fn ask(&mut self, body: Value) -> Result<Message, Stop> {
-        let kind = body["type"].as_str().unwrap_or_default().to_owned();
+    /// Sends the request of a new client, and returns the body of the reply.
+    pub(crate) fn ask(&mut self, body: Value) -> Result<Value, Stop> {
         let client = self.request(body);
-        let is_reply = |message: &Message| message.dest == client && message.kind() != "message";
-        let Some(reply) = self.wait_for(1000, is_reply)? else {
-            return Err(fail!(
-                self,
-                SERVE,
-                "A client sent `{kind}`, and you did not answer within a second.",
-                "Un client a envoyé `{kind}`, et vous n'avez pas répondu en une seconde."
-            ));
-        };
-        if reply.kind() == format!("{kind}_ok") && reply.in_reply_to() == Some(1) {
-            return Ok(reply);
-        }
-        let found = abbreviate(&reply.body, 120);
-        Err(fail!(
-            self,
-            FORMAT,
-            "You answered `{kind}` with {found}. Expected was `{kind}_ok` with `in_reply_to` 1.",
-            "Vous avez répondu à `{kind}` par {found}. Il fallait `{kind}_ok`, avec `in_reply_to` à 1."
-        ))
+        self.wait_for_reply(&client)
     }
 
-    /// Sends a request without fields, whose reply has a list in this field.
-    pub(crate) fn ask_for_list(&mut self, kind: &str, field: &str) -> Result<Vec<Value>, Stop> {
-        let body = self.ask(json!({ "type": kind }))?.body;
-        match body.get(field) {
-            Some(Value::Array(items)) => Ok(items.clone()),
-            Some(Value::Null) => Ok(Vec::new()),
-            _ => {
-                let found = abbreviate(&body, 120);
-                Err(fail!(
-                    self,
-                    FORMAT,
-                    "You answered `{kind}` with {found}. Expected was a list in the field `{field}`.",
-                    "Vous avez répondu à `{kind}` par {found}. Il fallait une liste dans le champ `{field}`."
-                ))
-            }
-        }
+    /// Sends the request of a new client, which the story tells when it arrives. Returns the name of that client.
+    pub(crate) fn request_told(&mut self, mut body: Value, sentence: String) -> String {
+        let client = self.new_client();
+        body["msg_id"] = json!(1);
+        self.send_told(&client, body, sentence);
+        client
+    }
+
+    /// The body of the reply to a client; `null` if there is none, and the model excuses that.
+    pub(crate) fn wait_for_reply(&mut self, client: &str) -> Result<Value, Stop> {
+        let reply =
+            self.wait_for(REPLY_MS, |it| it.dest == client && it.in_reply_to() == Some(1))?;
+        Ok(reply.map_or(Value::Null, |reply| reply.body))
     }
 
     /// Starts the program as another node.
@@ -141,9 +121,4 @@ impl<'s, 'a> Cluster<'s, 'a> {
         );
         Ok(())
     }
-}
-
-/// True if this is a list with that item.
-pub(crate) fn contains(list: &Value, item: impl Into<Value>) -> bool {
-    list.as_array().is_some_and(|items| items.contains(&item.into()))
 }

@@ -1,16 +1,52 @@
-//! What the labs of the chat share.
+//! What the labs of the chat share: [`cluster`] for their scenes, and the form of replies for their models.
 
 pub(crate) mod cluster;
 
-use tester::verdict::Violation;
+use serde_json::Value;
+use tester::{
+    message::Message,
+    rulebook::{Moment, RuleViolation},
+    violation,
+    workloads::replies::items,
+};
 
-/// A violation whose evidence is these operations.
-pub(crate) fn violation(
-    rule: &'static str,
-    guarantee: &str,
-    summary: String,
-    operations: impl IntoIterator<Item = usize>,
-) -> Violation {
-    let evidence = operations.into_iter().map(|index| (index, String::new())).collect();
-    Violation { rule, guarantee: guarantee.to_owned(), summary, evidence, ..Violation::default() }
+use self::cluster::FORMAT;
+use super::requests::{Request, Requests};
+
+/// Removes the request that this message answers, if there is one. In a scene, a reply must name its request.
+pub(crate) fn close_request(
+    requests: &mut Requests,
+    at: &Moment,
+    reply: &Message,
+) -> Result<Option<Request>, RuleViolation> {
+    let kind = reply.kind().strip_suffix("_ok");
+    let mut open = requests.open.iter().filter(|_| at.is_scene() && reply.in_reply_to().is_none());
+    let Some(request) = open.find(|it| it.src == reply.dest && Some(it.kind()) == kind) else {
+        return Ok(requests.close(reply));
+    };
+    let msg_id = &request.body["msg_id"];
+    let violation = violation!(
+        at,
+        FORMAT,
+        "The reply needs `in_reply_to` with {msg_id}, the `msg_id` of the request.",
+        "La réponse doit avoir `in_reply_to` à {msg_id}, le `msg_id` de la requête."
+    );
+    Err(request.blame(at, &reply.body, violation))
+}
+
+/// The list in a field of a successful reply. Programs in Go send `null` for an empty one.
+pub(crate) fn list_in<'a>(
+    at: &Moment,
+    request: &Request,
+    (reply, name): (&'a Value, &str),
+) -> Result<&'a [Value], RuleViolation> {
+    request.expect_ok(at, reply, FORMAT)?;
+    reply.get(name).filter(|list| list.is_array() || list.is_null()).map(items).ok_or_else(|| {
+        violation!(
+            at,
+            FORMAT,
+            "The reply needs a list in the field `{name}`.",
+            "La réponse doit avoir une liste dans le champ `{name}`."
+        )
+    })
 }

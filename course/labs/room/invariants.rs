@@ -1,0 +1,347 @@
+//! The invariants of the lab `room`: each post has one number on all nodes, and each user gets the messages in order.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use serde_json::Value;
+use tester::{
+    SECOND_NS,
+    explain::format_body,
+    message::Message,
+    rulebook::{Model, Moment, RuleViolation, Setting},
+    violation,
+    workloads::replies::{items, show},
+};
+
+use super::{IN_ORDER, INVENTED_VALUE, ONE_NUMBER, PRESENCE, WITHHELD};
+use crate::shared::requests::{Request, Requests};
+
+pub(super) const SEQUENCER: &str = "n0";
+/// The time between the last fault of a run and its final requests.
+const SETTLING_NS: u64 = 10 * SECOND_NS;
+
+#[derive(Default)]
+pub(super) struct Room {
+    /// Those of clients, and in a scene those of the peers that the lab plays.
+    requests: Requests,
+    /// The messages that a node has announced, or the lab in the name of n0, by their numbers.
+    pub(super) messages: BTreeMap<u64, Numbered>,
+    /// By the text as JSON.
+    texts: BTreeMap<String, Text>,
+    /// By the id as JSON: the number in the first reply, with the events of the request and of that reply.
+    confirmed: BTreeMap<String, (u64, [usize; 2])>,
+    /// By their clients.
+    readers: BTreeMap<String, Reader>,
+    /// By the name as JSON: the event of a user's last `join` or `leave`.
+    last_requests: BTreeMap<String, usize>,
+}
+
+/// The posts that have one text.
+#[derive(Default)]
+struct Text {
+    /// The ids that clients have given them.
+    ids: BTreeSet<String>,
+    /// The events in which one of them has reached a node.
+    arrivals: Vec<usize>,
+    numbers: Vec<u64>,
+}
+
+pub(super) struct Numbered {
+    text: Value,
+    /// The message that has first announced it, and when.
+    event: usize,
+    announced_ns: u64,
+}
+
+/// A client from its `join` until the node confirms that its user has left, or has joined as another client.
+pub(super) struct Reader {
+    node: String,
+    /// The name as JSON.
+    pub(super) user: String,
+    /// The number of the message that is due.
+    pub(super) next: u64,
+    /// True from `join_ok` until another request for this user arrives.
+    is_staying: bool,
+    /// The `join`, and the last push.
+    events: [usize; 2],
+}
+
+impl Room {
+    /// A user of this node who lacks a message up to `last`.
+    pub(super) fn lagging_reader(&self, node: &str, last: u64) -> Option<&Reader> {
+        self.readers.values().find(|it| it.node == node && it.is_staying && it.next <= last)
+    }
+
+    /// A node tells somebody that a number stands for a text.
+    fn announce(&mut self, at: &Moment, number: &Value, text: &Value) -> Result<(), RuleViolation> {
+        let Some(number) = number.as_u64() else { return Ok(()) };
+        let found = show(text);
+        if let Some(first) = self.messages.get(&number) {
+            if first.text == *text {
+                return Ok(());
+            }
+            let known = show(&first.text);
+            let violation = violation!(
+                at,
+                ONE_NUMBER,
+                "You used the number {number} for the text {found}. Earlier it stood for {known}.",
+                "Vous avez utilisé le numéro {number} pour le texte {found}. Il désignait auparavant {known}."
+            );
+            return Err(violation.citing([first.event]));
+        }
+        let posted = self.texts.get_mut(&text.to_string()).filter(|it| !it.ids.is_empty());
+        let Some(Text { ids, arrivals, numbers }) = posted else {
+            return Err(violation!(
+                at,
+                INVENTED_VALUE,
+                "You sent message {number} with the text {found}, which nobody had posted.",
+                "Vous avez envoyé le message {number} avec le texte {found}, que personne n'avait publié."
+            ));
+        };
+        if let Some(other) = numbers.last().filter(|_| numbers.len() >= ids.len()) {
+            let violation = violation!(
+                at,
+                ONE_NUMBER,
+                "The text {found} now has both the numbers {other} and {number}, so it has more numbers than clients \
+                 have sent posts with it.",
+                "Le texte {found} porte maintenant les numéros {other} et {number} : il a plus de numéros que les \
+                 clients n'ont publié de messages avec ce texte."
+            );
+            return Err(violation
+                .citing(arrivals.iter().copied())
+                .citing([self.messages[other].event]));
+        }
+        numbers.push(number);
+        self.add_message(at, number, text);
+        Ok(())
+    }
+
+    fn add_message(&mut self, at: &Moment, number: u64, text: &Value) {
+        let (event, announced_ns) = (at.event, at.now_ns);
+        self.messages.entry(number).or_insert_with(|| Numbered {
+            text: text.clone(),
+            event,
+            announced_ns,
+        });
+    }
+
+    fn confirm_post(
+        &mut self,
+        at: &Moment,
+        post: &Request,
+        reply: &Value,
+    ) -> Result<(), RuleViolation> {
+        let (id, Some(number)) = (post.text("id"), reply["number"].as_u64()) else { return Ok(()) };
+        let mut confirmed = self.confirmed.iter();
+        let violation = match confirmed.find(|(other, it)| (**other == id) != (it.0 == number)) {
+            Some((other, (first, events))) if *other == id => violation!(
+                at,
+                ONE_NUMBER,
+                "You gave the post {id} the number {number}. It had got the number {first} before.",
+                "Vous avez donné au message {id} le numéro {number}. Il avait déjà reçu le numéro {first}."
+            )
+            .citing(*events),
+            Some((other, (_, events))) => violation!(
+                at,
+                ONE_NUMBER,
+                "You gave the post {id} the number {number}, which the post {other} has.",
+                "Vous avez donné au message {id} le numéro {number}, qui est celui du message {other}."
+            )
+            .citing(*events),
+            None => {
+                self.confirmed.entry(id).or_insert((number, [post.id, at.event]));
+                return self.announce(at, &reply["number"], &post.body["text"]);
+            }
+        };
+        Err(violation)
+    }
+
+    fn judge_push(&mut self, at: &Moment, message: &Message) -> Result<(), RuleViolation> {
+        let (client, body, number) = (&message.dest, &message.body, show(&message.body["number"]));
+        let Some(reader) = self.readers.get_mut(client) else {
+            // The client of a run may have given up its request, so nothing says in which order they were handled.
+            if !at.is_scene() {
+                return Ok(());
+            }
+            return Err(violation!(
+                at,
+                IN_ORDER,
+                "You sent message {number} to {client:.40}, whose user has left, has joined again as another client, \
+                 or has not joined since you started.",
+                "Vous avez envoyé le message {number} à {client:.40}, dont l'utilisateur est sorti, est revenu par \
+                 un autre client, ou n'est pas entré depuis votre démarrage."
+            ));
+        };
+        let (user, next, known) = (&reader.user, reader.next, self.messages.get(&reader.next));
+        let is_other_text = known.map_or_else(|| at.is_scene(), |it| it.text != body["text"]);
+        let violation = match body["number"].as_u64() {
+            Some(found) if found < next => violation!(
+                at,
+                IN_ORDER,
+                "You sent {user} message {number}, which {user} already had.",
+                "Vous avez envoyé à {user} le message {number}, déjà en sa possession."
+            ),
+            Some(found) if found > next => violation!(
+                at,
+                IN_ORDER,
+                "You sent {user} message {number}, and skipped message {next}.",
+                "Vous avez envoyé à {user} le message {number}, en sautant le message {next}."
+            ),
+            Some(_) if at.name == SEQUENCER || !is_other_text => {
+                (reader.next, reader.events[1]) = (next + 1, at.event);
+                return self.announce(at, &body["number"], &body["text"]);
+            }
+            _ => {
+                let found = format_body(body);
+                violation!(
+                    at,
+                    IN_ORDER,
+                    "You sent {user} {found}. Expected were the `number` {next} and the `text` that n0 has for it.",
+                    "Vous avez envoyé {found} à {user}. Il fallait le `number` {next}, et le `text` qu'il a chez n0."
+                )
+            }
+        };
+        Err(violation.citing(reader.events).citing(known.map(|it| it.event)))
+    }
+
+    /// The reply has all messages that were announced before the `fetch` arrived.
+    fn judge_fetch(
+        &self,
+        at: &Moment,
+        fetch: &Request,
+        reply: &Value,
+    ) -> Result<(), RuleViolation> {
+        let (after, sent) =
+            (fetch.body["after"].as_u64().unwrap_or_default(), items(&reply["messages"]));
+        let earlier = self.messages.iter().rfind(|(_, it)| it.event < fetch.id);
+        let last = earlier.map_or(0, |(number, _)| *number);
+        let is_gapless = sent.iter().zip(after + 1..).all(|(it, due)| it["number"] == due);
+        if is_gapless && after + sent.len() as u64 >= last {
+            return Ok(());
+        }
+        let violation = violation!(
+            at,
+            ONE_NUMBER,
+            "Expected were exactly the messages that follow {after}, in order. You had announced those up to {last}.",
+            "Il fallait exactement les messages qui suivent {after}, dans l'ordre. Vous en aviez annoncé jusqu'à \
+             {last}."
+        );
+        Err(fetch.blame(at, reply, violation).citing(earlier.map(|(_, it)| it.event)))
+    }
+
+    /// At the end of a run, every node lists the users of all nodes.
+    fn judge_final_who(&self, at: &Moment, reply: &Value) -> Result<(), RuleViolation> {
+        let listed: Vec<String> = items(&reply["users"]).iter().map(Value::to_string).collect();
+        let mut staying = self.readers.values().filter(|it| it.is_staying);
+        if let Some(Reader { user, node, events, .. }) =
+            staying.find(|it| !listed.contains(&it.user))
+        {
+            let violation = violation!(
+                at,
+                PRESENCE,
+                "After ten seconds without faults, you did not list {user}, who had joined at {node} and stayed.",
+                "Après dix secondes sans panne, vous ne citiez pas {user}, toujours dans le salon par {node}."
+            );
+            return Err(violation.citing([events[0]]));
+        }
+        let is_gone = |user: &&String| self.readers.values().all(|it| it.user != **user);
+        let Some(user) = listed.iter().find(is_gone) else { return Ok(()) };
+        let violation = violation!(
+            at,
+            PRESENCE,
+            "After ten seconds without faults, you still listed {user:.60}, who had left or whose node had crashed.",
+            "Après dix secondes sans panne, vous citiez encore {user:.60}, qui avait quitté le salon ou dont le nœud \
+             était tombé en panne."
+        );
+        Err(violation.citing(self.last_requests.get(user).copied()))
+    }
+}
+
+impl Model for Room {
+    fn receive(&mut self, at: &Moment, message: &Message) {
+        let Message { src, body, .. } = message;
+        let is_from_lab = *src != at.name && (at.is_scene() || !at.names.contains(src));
+        if message.kind() == "post" {
+            let text = self.texts.entry(body["text"].to_string()).or_default();
+            text.ids.extend(is_from_lab.then(|| body["id"].to_string()));
+            text.arrivals.push(at.event);
+        }
+        if !is_from_lab {
+            return;
+        }
+        let user = body["user"].to_string();
+        self.readers.values_mut().filter(|it| it.user == user).for_each(|it| it.is_staying = false);
+        self.last_requests.insert(user.clone(), at.event);
+        match message.kind() {
+            "join" => {
+                let next = body["after"].as_u64().unwrap_or_default().saturating_add(1);
+                let (node, events) = (at.name.clone(), [at.event; 2]);
+                self.readers
+                    .insert(src.clone(), Reader { node, user, next, is_staying: false, events });
+            }
+            "post" | "leave" | "who" | "fetch" => {}
+            _ => {
+                let numbered = items(&body["messages"])
+                    .iter()
+                    .filter_map(|it| Some((it["number"].as_u64()?, it)));
+                return numbered.for_each(|(number, it)| self.add_message(at, number, &it["text"]));
+            }
+        }
+        self.requests.receive(at, message);
+    }
+
+    fn send(&mut self, at: &Moment, message: &Message) -> Result<(), RuleViolation> {
+        let (client, body) = (&message.dest, &message.body);
+        match message.kind() {
+            _ if *client == at.name => return Ok(()),
+            "message" if !at.names.contains(client) => return self.judge_push(at, message),
+            "publish" | "fetch_ok" if at.name == SEQUENCER => {
+                let mut messages = items(&body["messages"]).iter();
+                messages.try_for_each(|it| self.announce(at, &it["number"], &it["text"]))?;
+            }
+            _ => {}
+        }
+        let Some(request) = self.requests.close(message) else { return Ok(()) };
+        let user = request.body["user"].to_string();
+        match (request.kind(), message.kind()) {
+            ("post", "post_ok") => {
+                self.confirm_post(at, &request, body).map_err(|it| it.citing([request.id]))?;
+            }
+            ("fetch", "fetch_ok") => self.judge_fetch(at, &request, body)?,
+            ("who", "who_ok") if at.setting == Setting::FinalPhase => {
+                self.judge_final_who(at, body)?;
+            }
+            ("join", "join_ok") | ("leave", "leave_ok") => {
+                self.readers.retain(|_, it| it.user != user || it.events[0] >= request.id);
+                let is_last = self
+                    .requests
+                    .open
+                    .iter()
+                    .all(|it| it.id < request.id || it.text("user") != user);
+                self.readers
+                    .entry(client.clone())
+                    .and_modify(|it| it.is_staying = is_last && it.events[0] == request.id);
+            }
+            _ => {}
+        }
+        Ok(())
+    }
+
+    fn end_turn(&mut self, at: &Moment) -> Result<(), RuleViolation> {
+        let mut messages =
+            self.messages.iter().rev().take_while(|_| at.setting == Setting::FinalPhase);
+        let settled = messages.find(|(_, it)| it.announced_ns + SETTLING_NS <= at.now_ns);
+        let lagging = settled.and_then(|(last, _)| self.lagging_reader(&at.name, *last));
+        let Some(Reader { user, next, events, .. }) = lagging else { return Ok(()) };
+        let violation = violation!(
+            at,
+            WITHHELD,
+            "After ten seconds without faults, your user {user} still lacked message {next}.",
+            "Après dix secondes sans panne, il manquait encore le message {next} à votre utilisateur {user}."
+        );
+        Err(violation.citing(*events).citing(self.messages.get(next).map(|it| it.event)))
+    }
+
+    fn restart(&mut self, at: &Moment, _lost_records: usize) {
+        self.readers.retain(|_, reader| reader.node != at.name);
+    }
+}
