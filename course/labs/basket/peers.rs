@@ -1,69 +1,38 @@
-//! The generated scenes of the basket: random changes, and gossip in any order. Each read is compared with what the
-//! additions and removals that have reached the node allow.
-//!
-//! Gossip certainly carries the changes of its sender, and perhaps those that the sender has received.
+//! The generated scenes of the basket: random changes, and gossip in any order. As in the written scenes, the program
+//! plays the nodes one after the other.
 
-use std::collections::BTreeSet;
-
-use serde_json::json;
 use tester::{
-    fail,
-    message::{Message, abbreviate},
+    message::Message,
     scenes::{Move, Peers, Play, Stop},
     tell,
-    workloads::replies::items,
 };
 
-use super::scenes::{GOSSIP, LOST, RETURNED};
-use crate::shared::{
-    chat::cluster::FORMAT,
-    tour::{Tour, Touring},
+use super::{
+    model::Baskets,
+    scenes::{Cluster, Recording, change, deliver, read, record},
 };
 
 const ITEMS: [&str; 9] =
     ["book", "Book", "book-1", "books", "lamp", "", "0", "n1:2, \"x\" | y", "thé vert"];
-
-/// Additions, by their positions in [`Shoppers::additions`].
-#[derive(Clone, Default)]
-struct Changes {
-    added: BTreeSet<usize>,
-    cancelled: BTreeSet<usize>,
-}
-
-impl Changes {
-    fn merge(&mut self, other: &Self) {
-        self.added.extend(&other.added);
-        self.cancelled.extend(&other.cancelled);
-    }
-}
-
-/// What a node has sent in one second.
-#[derive(Clone)]
-struct Gossip {
-    sender: String,
-    messages: Vec<Message>,
-    certain: Changes,
-    possible: Changes,
-}
+/// A long wait ends after so many seconds, or when the node has sent so many bytes in it.
+const SLEEP_SECONDS: u64 = 65;
+const SLEEP_BYTES_MAX: usize = 500_000;
 
 #[derive(Default)]
 pub(super) struct Shoppers {
-    tour: Tour,
     /// The few items of this scene.
     items: Vec<&'static str>,
-    /// The item of each addition, and its node.
-    additions: Vec<(&'static str, String)>,
-    recordings: Vec<Gossip>,
-    /// What the node has changed itself, what it has certainly seen, and what it may have seen.
-    own: Changes,
-    certain: Changes,
-    possible: Changes,
+    recordings: Vec<Recording>,
+    /// The number of nodes that the program has played before this one.
+    earlier_count: usize,
+    has_added: bool,
+    has_slept: bool,
 }
 
 impl Peers for Shoppers {
     const MOVES: &'static [Move<Self>] = &[
-        (8, Self::add),
-        (6, Self::remove),
+        (8, |shoppers, play| shoppers.change(play, "add")),
+        (6, |shoppers, play| shoppers.change(play, "remove")),
         (5, Self::gossip),
         (10, Self::receive),
         (1, Self::change_node),
@@ -78,159 +47,65 @@ impl Peers for Shoppers {
         Self { items: (0..5).map(|_| play.pick(&ITEMS)).collect(), ..Self::default() }
     }
 
-    fn hear(&mut self, play: &mut Play<'_, '_>, message: &Message) -> Result<(), Stop> {
-        self.tour.hear(play, message);
+    /// Gossip between two steps is lost.
+    fn hear(&mut self, _play: &mut Play<'_, '_>, _message: &Message) -> Result<(), Stop> {
         Ok(())
-    }
-}
-
-impl Touring for Shoppers {
-    fn tour(&self) -> &Tour {
-        &self.tour
-    }
-
-    fn tour_mut(&mut self) -> &mut Tour {
-        &mut self.tour
     }
 }
 
 impl Shoppers {
-    fn add(&mut self, play: &mut Play<'_, '_>) -> Result<(), Stop> {
-        let (item, name) = (play.pick(&self.items), play.stage.name().to_owned());
-        self.ask(play, json!({ "type": "add", "item": item }))?;
-        let quoted = json!(item);
-        tell!(
-            play,
-            "As {name}, you added {quoted}.",
-            "En tant que {name}, vous avez ajouté {quoted}."
-        );
-        for changes in [&mut self.own, &mut self.certain, &mut self.possible] {
-            changes.added.insert(self.additions.len());
-        }
-        self.additions.push((item, name));
-        self.read(play)
-    }
-
-    fn remove(&mut self, play: &mut Play<'_, '_>) -> Result<(), Stop> {
-        let (item, name) = (play.pick(&self.items), play.stage.name().to_owned());
-        self.ask(play, json!({ "type": "remove", "item": item }))?;
-        let quoted = json!(item);
-        tell!(
-            play,
-            "As {name}, you removed {quoted}.",
-            "En tant que {name}, vous avez retiré {quoted}."
-        );
-        let is_of_item = |addition: &&usize| self.additions[**addition].0 == item;
-        // A node need not report the removal of what somebody else had removed already.
-        let present = self.certain.added.difference(&self.possible.cancelled);
-        self.own.cancelled.extend(present.filter(is_of_item));
-        for changes in [&mut self.certain, &mut self.possible] {
-            changes.cancelled.extend(changes.added.iter().filter(is_of_item));
-        }
-        self.read(play)
+    fn change(&mut self, play: &mut Play<'_, '_>, kind: &str) -> Result<(), Stop> {
+        let item = play.pick(&self.items);
+        self.has_added |= kind == "add";
+        change(&mut Cluster::new(play.stage), kind, item)
     }
 
     fn gossip(&mut self, play: &mut Play<'_, '_>) -> Result<(), Stop> {
-        self.tour.take_sent();
-        let (messages, sender) = (self.record(play)?, play.stage.name().to_owned());
-        let is_left_out =
-            |peer: &&String| **peer != sender && !messages.iter().any(|sent| sent.dest == **peer);
-        let left_out = play.stage.names().iter().find(is_left_out).cloned();
-        if let Some(peer) = left_out.filter(|_| !self.own.added.is_empty()) {
-            return Err(fail!(
-                play,
-                GOSSIP,
-                "A second passed in which you sent nothing to {peer}. Your earlier gossip may have been lost.",
-                "Une seconde a passé sans que vous envoyiez rien à {peer}. Vos envois précédents ont pu se perdre."
-            ));
-        }
-        let (certain, possible) = (self.own.clone(), self.possible.clone());
-        self.recordings.push(Gossip { sender, messages, certain, possible });
-        let number = self.recordings.len();
-        tell!(
-            play,
-            "For a second, you sent your state. The network held that back as gossip {number}.",
-            "Pendant une seconde, vous avez envoyé votre état. Le réseau a retenu cet envoi, le numéro {number}."
-        );
+        self.recordings.push(record(&mut Cluster::new(play.stage))?);
         Ok(())
     }
 
     fn receive(&mut self, play: &mut Play<'_, '_>) -> Result<(), Stop> {
-        let count = self.recordings.iter().filter(|it| it.sender != play.stage.name()).count();
-        if count == 0 {
-            return play.skip();
-        }
-        let number = play.pick(&Vec::from_iter(1..=count));
-        let Gossip { sender, messages, certain, possible } = self.recordings[number - 1].clone();
-        tell!(
-            play,
-            "You received gossip {number}, from {sender}.",
-            "Vous avez reçu l'envoi numéro {number}, de {sender}."
-        );
-        self.deliver(play, &messages)?;
-        self.certain.merge(&certain);
-        self.possible.merge(&possible);
-        self.wait(play, 50)?;
-        self.read(play)
+        let earlier = self.recordings.iter().filter(|it| it.sender != play.stage.name());
+        let earlier: Vec<&Recording> = earlier.collect();
+        let Some(recording) = play.rng.pick(&earlier) else { return play.skip() };
+        deliver(&mut Cluster::new(play.stage), recording)
+    }
+
+    fn has_cancelled_for_peer(play: &Play<'_, '_>) -> bool {
+        play.model::<Baskets>().has_cancelled_for_peer(play.stage.name())
     }
 
     fn change_node(&mut self, play: &mut Play<'_, '_>) -> Result<(), Stop> {
-        if self.tour.is_at_last_node(play) || self.own.added.len() + self.own.cancelled.len() == 0 {
+        let names = play.stage.names();
+        if self.earlier_count + 1 == names.len()
+            || !(self.has_added || Self::has_cancelled_for_peer(play))
+        {
             return play.skip();
         }
+        let position = names.iter().position(|name| name == play.stage.name()).unwrap_or_default();
+        let next = (position + 1) % names.len();
         self.gossip(play)?;
-        (self.own, self.certain, self.possible) = Default::default();
-        self.move_on(play)
+        (self.earlier_count, self.has_added) = (self.earlier_count + 1, false);
+        Cluster::new(play.stage).become_node(next).map(drop)
     }
 
     /// A node that forgets its removals after a while lets old gossip bring the item back.
     fn pause(&mut self, play: &mut Play<'_, '_>) -> Result<(), Stop> {
-        let is_of_peer = |addition: &usize| !self.own.added.contains(addition);
-        if self.own.cancelled.iter().any(is_of_peer) && self.sleep(play)? {
-            self.read(play)
-        } else {
-            play.skip()
+        if !Self::has_cancelled_for_peer(play) || std::mem::replace(&mut self.has_slept, true) {
+            return play.skip();
         }
-    }
-
-    fn read(&mut self, play: &mut Play<'_, '_>) -> Result<(), Stop> {
-        let body = self.ask(play, json!({ "type": "read" }))?;
-        let (listed, found) = (items(&body["items"]), abbreviate(&body["items"], 80));
-        let mut kept = self.certain.added.difference(&self.possible.cancelled);
-        if let Some(lost) = kept.find(|kept| !listed.contains(&json!(self.additions[**kept].0))) {
-            let (item, node) = (json!(self.additions[*lost].0), &self.additions[*lost].1);
-            return Err(fail!(
-                play,
-                LOST,
-                "A client read {found}, without {item}. But you have seen an addition of it at {node}, which none of \
-                 the removals that have reached you had seen.",
-                "Un client a lu {found}, sans {item}. Vous en avez pourtant vu un ajout sur {node}, que n'avait vu \
-                 aucun des retraits qui vous sont parvenus."
-            ));
+        let (mut cluster, mut seconds, mut bytes) = (Cluster::new(play.stage), 0, 0);
+        while seconds < SLEEP_SECONDS && bytes < SLEEP_BYTES_MAX {
+            cluster.run_for(5000)?;
+            bytes += cluster.peers.drain(..).map(|sent| sent.body.to_string().len()).sum::<usize>();
+            seconds += 5;
         }
-        for item in listed {
-            let is_of_item = |addition: &&usize| item == self.additions[**addition].0;
-            let mut additions = self.possible.added.iter().filter(is_of_item).peekable();
-            let item = abbreviate(item, 60);
-            if additions.peek().is_none() {
-                return Err(fail!(
-                    play,
-                    FORMAT,
-                    "A client read {found}, but no client had added {item}.",
-                    "Un client a lu {found}, mais aucun client n'avait ajouté {item}."
-                ));
-            }
-            if additions.all(|addition| self.certain.cancelled.contains(addition)) {
-                return Err(fail!(
-                    play,
-                    RETURNED,
-                    "A client read {found}, although the removals that have reached you cancel each addition of \
-                     {item}.",
-                    "Un client a lu {found}, alors que les retraits qui vous sont parvenus annulent chaque ajout de \
-                     {item}."
-                ));
-            }
-        }
-        Ok(())
+        tell!(
+            cluster,
+            "For {seconds} seconds, nothing arrived.",
+            "Pendant {seconds} secondes, rien n'est arrivé."
+        );
+        read(&mut cluster)
     }
 }

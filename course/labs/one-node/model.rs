@@ -10,11 +10,11 @@ use tester::{
     violation,
 };
 
-use super::scenes::{CAS, DURABLE_READ, DURABLE_WRITE, LATEST};
+use super::{ATOMIC, CAS, DURABLE_READ, DURABLE_WRITE, LATEST};
 use crate::shared::{
     interleavings::{Interleavings, Sequential},
-    requests::{Request, Requests, Restart, error_code, text},
-    store::cluster::{FORMAT, SERVE},
+    requests::{Request, Requests, error_code, text},
+    store::{FORMAT, SERVE, promise::Promise},
 };
 
 /// The value of a key as JSON, if it exists.
@@ -80,13 +80,89 @@ impl Sequential for Register {
     }
 }
 
+/// A story tells so many of the last requests and replies that concern a change of the key.
+const CITED_CHANGES_MAX: usize = 6;
+
 #[derive(Default)]
 struct Key {
     register: Interleavings<Register>,
-    /// The time of the last reply, and whether it confirmed a change.
-    last_reply: Option<(u64, bool)>,
-    /// True if a change of it was under way at the last power cut.
-    was_changing: bool,
+    /// The reply that has confirmed or first shown the present value, and that value.
+    promise: Option<Promise>,
+    value: Register,
+    /// True if that reply has shown a change that was not confirmed yet.
+    is_unconfirmed: bool,
+    /// The number of records when the oldest of the overlapping changes arrived.
+    records_before: usize,
+    /// The events of its changes and of their replies.
+    changes: Vec<usize>,
+}
+
+impl Key {
+    /// Takes a correct reply. `is_changing` says whether another change of the key is under way.
+    fn accept(&mut self, at: &Moment, request: &Request, reply: &Value, is_changing: bool) {
+        let field = if request.kind() == "cas" { "to" } else { "value" };
+        let is_confirmation = request.kind() != "read" && error_code(reply).is_none();
+        let written = is_confirmation.then(|| Register(Some(request.text(field))));
+        let find = |value: &Register| self.register.states().find(|state| *state == value);
+        // A confirmed change may have been overwritten already, by one that a read has shown.
+        let confirmed = written.as_ref().and_then(find);
+        let shown = self.register.states().next().filter(|_| find(&self.value).is_none());
+        if let Some(value) = confirmed.or(shown) {
+            (self.value, self.is_unconfirmed) = (value.clone(), confirmed.is_none() && is_changing);
+            self.promise = Some(Promise::new(at, request, reply, self.records_before));
+        } else if let Some(promise) = self.promise.as_mut().filter(|_| request.kind() == "read") {
+            promise.renew();
+        }
+    }
+
+    /// Says why a reply is wrong. `right` lists the replies that were possible.
+    fn reject(
+        &self,
+        at: &Moment,
+        request: &Request,
+        answer: &Answer,
+        right: &str,
+    ) -> RuleViolation {
+        let rule = match &self.promise {
+            _ if !answer.is_result() => SERVE,
+            Some(promise) if promise.precedes_power_cut() && self.is_unconfirmed => DURABLE_READ,
+            Some(promise) if promise.precedes_power_cut() => DURABLE_WRITE,
+            _ if request.kind() == "cas" => CAS,
+            _ => LATEST,
+        };
+        let Some(promise) = self.promise.as_ref().filter(|_| rule != SERVE) else {
+            return violation!(
+                at,
+                rule,
+                "The reply had to be {right}.",
+                "Il fallait répondre {right}."
+            );
+        };
+        let from = request.text("from");
+        // A loose comparison may take the new value for the old one, which is no race.
+        let loosely = |text: &str| text.trim_matches(['"', '0']).to_lowercase();
+        let is_race = promise.overlaps(request)
+            && promise.request.text("from") == from
+            && loosely(&promise.request.text("to")) != loosely(&from);
+        if rule == CAS && *answer == Answer::Done && is_race {
+            let violation = violation!(
+                at,
+                ATOMIC,
+                "So both found the value {from}, like a last ticket that is sold twice. Did you compare for the \
+                 second before you had set the value for the first?",
+                "Les deux ont donc trouvé la valeur {from}, comme un dernier billet vendu deux fois. Avez-vous \
+                 comparé pour le second avant d'avoir modifié la valeur pour le premier ?"
+            );
+            return promise.explain(at, violation);
+        }
+        let violation = violation!(
+            at,
+            rule,
+            "After that, the reply had to be {right}.",
+            "Après cela, il fallait répondre {right}."
+        );
+        promise.explain(at, violation)
+    }
 }
 
 /// The keys of one node. The lab `shards` uses it for those that the node owns.
@@ -94,7 +170,6 @@ struct Key {
 pub(crate) struct Store {
     pub(crate) requests: Requests,
     keys: BTreeMap<String, Key>,
-    restart: Restart,
 }
 
 impl Store {
@@ -107,66 +182,71 @@ impl Store {
         self.keys.remove(key);
     }
 
+    fn is_changing(&self, key: &str) -> bool {
+        self.requests.open.iter().any(|it| it.kind() != "read" && it.text("key") == key)
+    }
+
+    /// Judges the reply to a request that is no longer open.
     pub(crate) fn judge(
         &mut self,
         at: &Moment,
         request: &Request,
-        answer: &Answer,
+        reply: &Value,
     ) -> Result<(), RuleViolation> {
-        // The request stays open, because it may still take effect.
+        let (answer, name) = (Answer::parse(at, request, reply)?, request.text("key"));
+        // The operation stays open, because it may still take effect.
         if !answer.is_result() && !at.is_scene() {
             return Ok(());
         }
-        let key = self.keys.entry(request.text("key")).or_default();
-        let last_reply = key.last_reply.replace((at.now_ns, *answer == Answer::Done));
-        let Err(possible) = key.register.end(request.id, answer) else { return Ok(()) };
-        let rule = match last_reply.filter(|(ns, _)| self.restart.follows(*ns)) {
-            _ if !answer.is_result() => SERVE,
-            Some((_, false)) if key.was_changing => DURABLE_READ,
-            Some(_) => DURABLE_WRITE,
-            None if request.kind() == "cas" => CAS,
-            None => LATEST,
+        let is_changing = self.is_changing(&name);
+        let key = self.keys.entry(name).or_default();
+        let Err(possible) = key.register.end(request.id, &answer) else {
+            key.changes.extend((request.kind() != "read").then_some(at.event));
+            key.accept(at, request, reply, is_changing);
+            return Ok(());
         };
-        let replies = possible.iter().map(|answer| format_body(&answer.to_body(request.kind())));
-        let replies = replies.collect::<Vec<_>>().join(at.language.choose([" or ", " ou "]));
-        let violation = violation!(
-            at,
-            rule,
-            "After your earlier replies about this key, it had to be {replies}.",
-            "Après vos réponses précédentes sur cette clé, il fallait {replies}."
-        );
-        Err(self.restart.explain(at, last_reply.map_or(u64::MAX, |(ns, _)| ns), violation))
+        let right = possible.iter().map(|answer| format_body(&answer.to_body(request.kind())));
+        let right = right.collect::<Vec<_>>().join(at.language.choose([" or ", " ou "]));
+        let changes = key.changes.iter().rev().take(CITED_CHANGES_MAX).copied();
+        Err(key.reject(at, request, &answer, &right).citing(changes))
     }
 }
 
 impl Model for Store {
     fn receive(&mut self, at: &Moment, message: &Message) {
-        if Self::is_request(message) {
-            let request = self.requests.receive(at, message);
-            let key = self.keys.entry(request.text("key")).or_default();
-            key.register.begin(request.id, request.body.clone());
+        if !Self::is_request(message) {
+            return;
+        }
+        let name = text(&message.body["key"]);
+        let was_changing = self.is_changing(&name);
+        let (request, key) =
+            (self.requests.receive(at, message), self.keys.entry(name).or_default());
+        key.register.begin(request.id, request.body.clone());
+        if request.kind() != "read" {
+            key.changes.push(request.id);
+            if !was_changing {
+                key.records_before = at.appended;
+            }
         }
     }
 
     fn send(&mut self, at: &Moment, message: &Message) -> Result<(), RuleViolation> {
         self.end_turn(at)?;
         let Some(request) = self.requests.close(message) else { return Ok(()) };
-        Answer::parse(at, &request, &message.body)
-            .and_then(|answer| self.judge(at, &request, &answer))
-            .map_err(|violation| request.blame(at, &message.body, violation))
+        let reply = &message.body;
+        self.judge(at, &request, reply).map_err(|violation| request.blame(at, reply, violation))
     }
 
     fn end_turn(&mut self, at: &Moment) -> Result<(), RuleViolation> {
         self.requests.check_delays(at, SERVE, |_| true)
     }
 
-    fn restart(&mut self, at: &Moment, lost_records: usize) {
-        for (name, key) in &mut self.keys {
+    fn restart(&mut self, at: &Moment, _lost_records: usize) {
+        for key in self.keys.values_mut() {
             key.register.crash();
-            key.was_changing =
-                self.requests.open.iter().any(|it| it.kind() != "read" && it.text("key") == *name);
+            key.promise.iter_mut().for_each(|promise| promise.restart(at));
+            key.records_before = 0;
         }
         self.requests.open.clear();
-        self.restart = Restart::new(at, lost_records);
     }
 }

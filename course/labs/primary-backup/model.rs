@@ -14,21 +14,23 @@ use tester::{
     violation,
 };
 
-use super::scenes::{ACKNOWLEDGE, APPLIED, CONFIRM, COPY, ORDER, RESEND};
+use super::{ACKNOWLEDGE, APPLIED, CONFIRM, COPY, LOST_WRITE, ORDER, RESEND};
 use crate::shared::{
-    requests::{Request, Requests, SLACK_NS, error_code, text},
-    store::cluster::{FORMAT, SERVE},
+    requests::{PROMPT_NS, Request, Requests, SLACK_NS, error_code, text},
+    store::{FORMAT, SERVE},
 };
 
 /// The model numbers the writes of a promoted backup from here on.
 const PROMOTED_FIRST: u64 = 1 << 62;
 /// A primary's reads show a write so long after it has confirmed it, at the latest.
 const STALE_NS_MAX: u64 = SECOND_NS;
+/// After a lost copy, or behind another write, a primary may need a timer to send, and another one to confirm.
+const CATCH_UP_NS: u64 = 3 * SECOND_NS;
 
 /// A key and a value, both as JSON.
-type Write = (String, String);
+pub(super) type Write = (String, String);
 
-fn write_of(body: &Value) -> Write {
+pub(super) fn write_of(body: &Value) -> Write {
     (text(&body["key"]), text(&body["value"]))
 }
 
@@ -46,8 +48,13 @@ enum Role {
 #[derive(Default)]
 struct Backup {
     acknowledged: u64,
+    acknowledgement: Option<usize>,
     /// Since when it has been owed a copy.
     waits_since_ns: Option<u64>,
+    /// The last event in which each copy was sent to it.
+    sent: BTreeMap<u64, usize>,
+    /// In a scene: the numbers that were sent to it a moment ago and await their acknowledgements, with the times.
+    in_flight: Vec<(u64, u64)>,
 }
 
 #[derive(Default)]
@@ -56,12 +63,17 @@ pub(super) struct Replica {
     pub(super) requests: Requests,
     /// The writes that the node has numbered or received.
     copies: BTreeMap<u64, Write>,
-    /// For each key: numbers, with the times after which no read may return an older write.
-    floors: BTreeMap<String, Vec<(u64, u64)>>,
+    /// The first and the last event in which each of them has arrived.
+    arrivals: BTreeMap<u64, [usize; 2]>,
+    /// For each key: numbers, the times after which no read may return an older write, and the replies that say so.
+    floors: BTreeMap<String, Vec<(u64, u64, usize)>>,
     /// The numbers that it has confirmed as the primary, or acknowledged as a backup.
     answered: BTreeSet<u64>,
-    unnumbered: Vec<Write>,
+    /// The writes that the primary has not sent yet, with the events of their arrival.
+    unnumbered: Vec<(Write, usize)>,
     backups: BTreeMap<String, Backup>,
+    /// When a copy was last lost, or a write last had to wait for another one.
+    delayed_ns: Option<u64>,
     /// As a backup it has all copies up to this one, even if it ignores those that are early.
     complete: u64,
     /// The copies that it must acknowledge, with their times of arrival.
@@ -79,40 +91,79 @@ impl Replica {
         Self { role, backups: backups.collect(), ..Self::default() }
     }
 
-    fn raise_floor(&mut self, number: u64, from_ns: u64) {
+    fn raise_floor(&mut self, at: &Moment, number: u64, delay_ns: u64) {
         if let Some((key, _)) = self.copies.get(&number) {
-            self.floors.entry(key.clone()).or_default().push((number, from_ns));
+            self.floors.entry(key.clone()).or_default().push((
+                number,
+                at.now_ns + delay_ns,
+                at.event,
+            ));
         }
     }
 
     fn judge_copy(&mut self, at: &Moment, message: &Message) -> Result<(), RuleViolation> {
-        let (write, number) =
-            (write_of(&message.body), message.body["number"].as_u64().unwrap_or(0));
+        let (Message { dest, body, .. }, write) = (message, write_of(&message.body));
+        let (number, sent) = (body["number"].as_u64().unwrap_or(0), format_body(body));
         let count = (self.copies.len() + self.unnumbered.len()) as u64;
-        let position = self.unnumbered.iter().position(|other| *other == write);
-        if let Some(position) = position.filter(|_| (1..=count).contains(&number)) {
-            self.copies.entry(number).or_insert_with(|| self.unnumbered.remove(position));
+        let position = self.unnumbered.iter().position(|(other, _)| *other == write);
+        if let Some(position) = position.filter(|_| (1..=count).contains(&number))
+            && !self.copies.contains_key(&number)
+        {
+            let (write, event) = self.unnumbered.remove(position);
+            self.copies.insert(number, write);
+            self.arrivals.insert(number, [event, at.event]);
         }
-        if self.copies.get(&number) != Some(&write) {
-            let (sent, dest) = (format_body(&message.body), &message.dest);
-            return Err(violation!(
+        let violation = match self.copies.get(&number) {
+            Some(copy) if *copy == write => {
+                let Some(backup) = self.backups.get_mut(dest) else { return Ok(()) };
+                backup.sent.insert(number, at.event);
+                backup.in_flight.extend(at.is_scene().then_some((number, at.now_ns)));
+                if number == backup.acknowledged + 1 {
+                    backup.waits_since_ns = Some(at.now_ns);
+                }
+                return Ok(());
+            }
+            _ if ["number", "key", "value"].iter().any(|field| body.get(field).is_none()) => {
+                violation!(
+                    at,
+                    FORMAT,
+                    "You sent {sent} to {dest}. `copy` needs `number`, `key` and `value`.",
+                    "Vous avez envoyé {sent} à {dest}. `copy` demande `number`, `key` et `value`."
+                )
+            }
+            Some((key, value)) => violation!(
                 at,
                 COPY,
-                "You sent {sent} to {dest}. You had received {count} writes, each of which has one number of its own \
-                 from 1 to {count}, and this does not fit them.",
-                "Vous avez envoyé {sent} à {dest}. Vous aviez reçu {count} écritures, qui ont chacune leur propre \
-                 numéro de 1 à {count}, et cela ne leur correspond pas."
-            ));
-        }
-        if let Some(backup) =
-            self.backups.get_mut(&message.dest).filter(|it| number == it.acknowledged + 1)
-        {
-            backup.waits_since_ns = Some(at.now_ns);
-        }
-        Ok(())
+                "You sent {sent} to {dest}, but you had given this number to the write of {value} to {key}.",
+                "Vous avez envoyé {sent} à {dest}, mais vous aviez donné ce numéro à l'écriture de {value} dans {key}."
+            ),
+            None => violation!(
+                at,
+                COPY,
+                "You sent {sent} to {dest}. Each write that you had received has one number of its own, from 1 to \
+                 {count}, and this does not fit them.",
+                "Vous avez envoyé {sent} à {dest}. Chaque écriture reçue a son propre numéro, de 1 à {count}, et cela \
+                 ne leur correspond pas."
+            ),
+        };
+        let unnumbered = self.unnumbered.iter().map(|(_, event)| *event);
+        Err(violation.citing(unnumbered).citing(self.arrivals_of(number)))
     }
 
-    fn judge_acknowledgement(&mut self, at: &Moment, number: u64) -> Result<(), RuleViolation> {
+    fn arrivals_of(&self, number: u64) -> impl Iterator<Item = usize> + use<> {
+        self.arrivals.get(&number).copied().into_iter().flatten()
+    }
+
+    fn judge_acknowledgement(&mut self, at: &Moment, reply: &Value) -> Result<(), RuleViolation> {
+        let Some(number) = reply["number"].as_u64() else {
+            let sent = format_body(reply);
+            return Err(violation!(
+                at,
+                FORMAT,
+                "You sent {sent}. `copy_ok` needs the `number` of the copy.",
+                "Vous avez envoyé {sent}. `copy_ok` demande le `number` de la copie."
+            ));
+        };
         if number > 0 && !self.copies.contains_key(&number) {
             return Err(violation!(
                 at,
@@ -123,12 +174,26 @@ impl Replica {
         }
         self.owed.remove(&number);
         if self.answered.insert(number) {
-            self.raise_floor(number, at.now_ns);
+            self.raise_floor(at, number, 0);
         }
         while self.answered.contains(&(self.complete + 1)) {
             self.complete += 1;
         }
         Ok(())
+    }
+
+    /// The number of a write that the primary has not confirmed, and a backup that has not acknowledged it.
+    fn find_missing(&self, request: &Request) -> (u64, Option<&String>) {
+        let write = write_of(&request.body);
+        let is_its =
+            |(number, copy): &(&u64, &Write)| **copy == write && !self.answered.contains(number);
+        let number = self.copies.iter().find(is_its).map_or(u64::MAX, |(number, _)| *number);
+        (number, self.backups.iter().find(|(_, it)| it.acknowledged < number).map(|(name, _)| name))
+    }
+
+    /// The last acknowledgement of each backup.
+    fn acknowledgements(&self) -> impl Iterator<Item = usize> {
+        self.backups.values().filter_map(|backup| backup.acknowledgement)
     }
 
     fn judge_write(
@@ -137,32 +202,37 @@ impl Replica {
         request: &Request,
         reply: &Value,
     ) -> Result<(), RuleViolation> {
-        if self.role == Role::Primary && error_code(reply).is_some_and(|it| !code::is_definite(it))
-        {
+        let may_give_up =
+            self.role == Role::Primary && (!at.is_scene() || self.delayed_ns.is_some());
+        if self.requests.of_kind("write").next().is_some() {
+            self.delayed_ns = Some(at.now_ns);
+        }
+        if may_give_up && error_code(reply).is_some_and(|it| !code::is_definite(it)) {
             return Ok(());
         }
         request.expect_ok(at, reply, SERVE)?;
         if self.role == Role::Promoted {
-            self.raise_floor(PROMOTED_FIRST + request.id as u64, at.now_ns);
+            self.raise_floor(at, PROMOTED_FIRST + request.id as u64, 0);
             return Ok(());
         }
-        let write = write_of(&request.body);
-        let is_its =
-            |(number, copy): &(&u64, &Write)| **copy == write && !self.answered.contains(number);
-        let number = self.copies.iter().find(is_its).map_or(u64::MAX, |(number, _)| *number);
-        if let Some((name, _)) = self.backups.iter().find(|(_, it)| it.acknowledged < number) {
-            return Err(violation!(
+        let (number, missing) = self.find_missing(request);
+        if let Some(name) = missing {
+            let violation = violation!(
                 at,
                 CONFIRM,
-                "But you had no acknowledgement of this write from {name}.",
-                "Or vous n'aviez aucun acquittement de {name} pour cette écriture."
-            ));
+                "But you had no acknowledgement of this write from {name}. If you fail now and {name} is promoted, \
+                 the write can be lost.",
+                "Or vous n'aviez aucun acquittement de {name} pour cette écriture. Si vous tombez en panne et que \
+                 {name} est promu, elle peut être perdue."
+            );
+            return Err(violation.citing(self.acknowledgements()).citing(self.arrivals_of(number)));
         }
         self.answered.insert(number);
-        self.raise_floor(number, at.now_ns + STALE_NS_MAX);
+        self.raise_floor(at, number, STALE_NS_MAX);
         Ok(())
     }
 
+    /// That a value was written at all is for the invariants to judge.
     fn judge_read(
         &mut self,
         at: &Moment,
@@ -171,37 +241,51 @@ impl Replica {
     ) -> Result<(), RuleViolation> {
         let key = request.text("key");
         let floors = self.floors.get(&key).into_iter().flatten();
-        let floor = floors.filter(|(_, ns)| request.follows(Some(*ns))).map(|(it, _)| *it).max();
+        let floor = floors.filter(|(_, ns, _)| request.follows(Some(*ns))).max().copied();
         let found = match error_code(reply) {
-            Some(code::KEY_DOES_NOT_EXIST) if floor.is_none() => return Ok(()),
             Some(code::KEY_DOES_NOT_EXIST) => None,
             _ => Some((key, request.field(at, (reply, "value"), FORMAT, |it| Some(text(it)))?)),
         };
         let is_found = |(_, copy): &(&u64, &Write)| Some(*copy) == found.as_ref();
-        if let Some((&number, _)) = self.copies.range(floor.unwrap_or(0)..).find(is_found) {
-            if self.role == Role::Backup && Some(number) > floor {
-                self.raise_floor(number, at.now_ns);
+        let lowest = floor.map_or(0, |(number, ..)| number);
+        if let Some((&number, _)) = self.copies.range(lowest..).find(is_found) {
+            if self.role == Role::Backup && number > lowest {
+                self.raise_floor(at, number, 0);
             }
             return Ok(());
         }
-        if found.as_ref().is_some_and(|found| self.unnumbered.contains(found)) {
-            return Ok(());
-        }
-        let is_older = self.copies.iter().any(|copy| is_found(&copy));
-        Err(match floor.and_then(|number| self.copies.get(&number)) {
-            Some((_, value)) => violation!(
+        let is_unnumbered = self.unnumbered.iter().any(|(write, _)| Some(write) == found.as_ref());
+        let Some((newer, _, event)) = floor.filter(|_| !is_unnumbered) else { return Ok(()) };
+        let older = self.copies.iter().filter(is_found).map(|(number, _)| *number);
+        let older = older.max_by_key(|number| self.arrivals_of(*number).last());
+        let is_late = |older| self.arrivals_of(older).last() > self.arrivals_of(newer).next();
+        let (_, value) = &self.copies[&newer];
+        let violation = match older {
+            _ if self.role == Role::Primary || newer >= PROMOTED_FIRST => violation!(
                 at,
-                if is_older { ORDER } else { APPLIED },
-                "But you had already acknowledged or shown {value}, and have not received this result since.",
-                "Or vous aviez déjà acquitté ou montré {value}, et ce résultat ne vient d'aucune écriture plus récente."
+                LOST_WRITE,
+                "But you had confirmed the write of {value}, and this result comes from no later write.",
+                "Or vous aviez confirmé l'écriture de {value}, et ce résultat ne vient d'aucune écriture plus récente."
             ),
-            None => violation!(
+            Some(older) if is_late(older) => violation!(
+                at,
+                ORDER,
+                "That is the value of copy {older}, the copy that arrived late. But you had acknowledged or shown copy \
+                 {newer}, which sets this key to {value} and has a higher number.",
+                "C'est la valeur de la copie {older}, arrivée en retard. Or vous aviez acquitté ou montré la copie \
+                 {newer}, qui donne à cette clé la valeur {value} et porte un plus grand numéro."
+            ),
+            _ => violation!(
                 at,
                 APPLIED,
-                "But you had received no write of this value to this key.",
-                "Or vous n'aviez reçu aucune écriture de cette valeur dans cette clé."
+                "But you had acknowledged or shown copy {newer}, which sets this key to {value}, and this result \
+                 comes from no later write. Did you apply that copy?",
+                "Or vous aviez acquitté ou montré la copie {newer}, qui donne à cette clé la valeur {value}, et ce \
+                 résultat ne vient d'aucune écriture plus récente. Avez-vous appliqué cette copie ?"
             ),
-        })
+        };
+        let arrivals = older.into_iter().chain([newer]).flat_map(|number| self.arrivals_of(number));
+        Err(violation.citing(arrivals).citing([event]))
     }
 
     fn check_resending(&mut self, at: &Moment) -> Result<(), RuleViolation> {
@@ -214,21 +298,53 @@ impl Replica {
             let waited_ns = at.now_ns - backup.waits_since_ns.unwrap_or(at.now_ns);
             if waited_ns > SECOND_NS + SLACK_NS {
                 let (number, ms) = (backup.acknowledged + 1, waited_ns / MILLISECOND_NS);
-                return Err(violation!(
+                let sent = backup.sent.get(&number).copied();
+                let violation = violation!(
                     at,
-                    RESEND,
+                    if sent.is_some() { RESEND } else { COPY },
                     "For {ms} ms you did not send copy {number} to {name}, which had not acknowledged it.",
                     "Pendant {ms} ms, vous n'avez pas envoyé la copie {number} à {name}, qui ne l'avait pas acquittée."
-                ));
+                );
+                // Later writes matter too, because they may have displaced it.
+                let writes = self.requests.of_kind("write").map(|request| request.id);
+                return Err(violation.citing(sent).citing(backup.acknowledgement).citing(writes));
             }
         }
         Ok(())
+    }
+
+    /// A late acknowledgement obliges the primary to nothing, because it may have stopped waiting for that one.
+    fn check_confirmation(&mut self, at: &Moment) -> Result<(), RuleViolation> {
+        for backup in self.backups.values_mut() {
+            let lost = backup.in_flight.extract_if(.., |(_, ns)| at.now_ns > *ns + PROMPT_NS);
+            self.delayed_ns = self.delayed_ns.max(lost.map(|(_, ns)| ns).max());
+        }
+        let is_delayed = self.delayed_ns.is_some_and(|ns| at.now_ns <= ns + CATCH_UP_NS);
+        let is_due = |request: &&Request| {
+            !is_delayed
+                && at.now_ns > request.arrived_ns + SECOND_NS
+                && self.find_missing(request).1.is_none()
+        };
+        let Some(request) = self.requests.of_kind("write").next().filter(is_due) else {
+            return Ok(());
+        };
+        let (src, text) = (&request.src, format_body(&request.body));
+        let violation = violation!(
+            at,
+            SERVE,
+            "{src} had sent {text}, and got no reply in time, although every backup had acknowledged this write or a \
+             later one.",
+            "{src} avait envoyé {text}, et n'a pas eu de réponse à temps, alors que chaque secondaire avait acquitté \
+             cette écriture ou une suivante."
+        );
+        Err(violation.citing([request.id]).citing(self.acknowledgements()))
     }
 }
 
 impl Model for Replica {
     fn receive(&mut self, at: &Moment, message: &Message) {
-        let number = message.body["number"].as_u64().unwrap_or(0);
+        let (number, write) =
+            (message.body["number"].as_u64().unwrap_or(0), write_of(&message.body));
         match (message.kind(), self.role) {
             ("read", _) => _ = self.requests.receive(at, message),
             ("promote", Role::Backup) => {
@@ -237,24 +353,27 @@ impl Model for Replica {
                 self.requests.receive(at, message);
             }
             ("write", Role::Primary) => {
-                self.unnumbered.push(write_of(&self.requests.receive(at, message).body));
+                self.unnumbered.push((write, self.requests.receive(at, message).id));
             }
             ("write", Role::Promoted) => {
-                let request = self.requests.receive(at, message);
-                self.copies.insert(PROMOTED_FIRST + request.id as u64, write_of(&request.body));
+                let id = self.requests.receive(at, message).id;
+                self.copies.insert(PROMOTED_FIRST + id as u64, write);
+                self.arrivals.insert(PROMOTED_FIRST + id as u64, [id; 2]);
             }
             ("copy", Role::Backup | Role::Promoted) => {
-                self.copies.insert(number, write_of(&message.body));
+                self.copies.insert(number, write);
+                self.arrivals.entry(number).or_insert([at.event; 2])[1] = at.event;
                 if number <= self.complete + 1 && self.role == Role::Backup {
                     self.complete = self.complete.max(number);
                     self.owed.entry(number).or_insert(at.now_ns);
                 }
             }
             ("copy_ok", Role::Primary) => {
-                if let Some(backup) =
-                    self.backups.get_mut(&message.src).filter(|it| number > it.acknowledged)
-                {
-                    *backup = Backup { acknowledged: number, waits_since_ns: None };
+                let Some(backup) = self.backups.get_mut(&message.src) else { return };
+                backup.in_flight.retain(|(sent, ns)| *sent > number || at.now_ns > ns + PROMPT_NS);
+                if number > backup.acknowledged {
+                    (backup.acknowledged, backup.acknowledgement) = (number, Some(at.event));
+                    backup.waits_since_ns = None;
                 }
             }
             _ => {}
@@ -267,9 +386,7 @@ impl Model for Replica {
         match (message.kind(), self.role) {
             (_, Role::Gone) => return Ok(()),
             ("copy", Role::Primary) => return self.judge_copy(at, message),
-            ("copy_ok", Role::Backup) => {
-                return self.judge_acknowledgement(at, reply["number"].as_u64().unwrap_or(0));
-            }
+            ("copy_ok", Role::Backup) => return self.judge_acknowledgement(at, reply),
             _ => {}
         }
         let Some(request) = self.requests.close(message) else { return Ok(()) };
@@ -286,16 +403,20 @@ impl Model for Replica {
             return Ok(());
         }
         if let Some((number, _)) = self.owed.iter().find(|(_, ns)| at.now_ns > *ns + SECOND_NS) {
-            return Err(violation!(
+            let violation = violation!(
                 at,
                 ACKNOWLEDGE,
-                "You had all copies before copy {number}, but did not acknowledge it within a second.",
-                "Vous aviez toutes les copies avant la copie {number}, mais ne l'avez pas acquittée en une seconde."
-            ));
+                "Copy {number} arrived after all earlier ones, but you did not answer it with `copy_ok` and this \
+                 number within a second. The primary would repeat it forever.",
+                "La copie {number} est arrivée après toutes les précédentes, mais vous n'y avez pas répondu en une \
+                 seconde par `copy_ok` avec ce numéro. Le primaire la renverrait sans fin."
+            );
+            return Err(violation.citing(self.arrivals_of(*number)));
         }
         self.requests
             .check_delays(at, SERVE, |it| it.kind() != "write" || self.role == Role::Promoted)?;
-        self.check_resending(at)
+        self.check_resending(at)?;
+        self.check_confirmation(at)
     }
 
     fn restart(&mut self, _at: &Moment, _lost_records: usize) {

@@ -4,8 +4,6 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::{Value, json};
 use tester::{
-    explain::format_body,
-    fail,
     message::Message,
     scenes::{Move, Peers, Play, Stop},
     tell,
@@ -16,7 +14,6 @@ use super::model::Replica;
 use crate::shared::{
     clients::{Clients, WithClients, other_nodes, pick_recent},
     links::{Link, Links},
-    store::cluster::SERVE,
 };
 
 const PRIMARY: &str = "n0";
@@ -146,35 +143,24 @@ impl Cluster {
         keys.into_iter().try_for_each(|key| self.ask(play, json!({ "type": "read", "key": key })))
     }
 
-    /// Ends all faults. A primary may need a second for each write, and must then have answered all of them.
-    fn expect_confirmations(&mut self, play: &mut Play<'_, '_>) -> Result<(), Stop> {
+    /// Ends all faults, and waits for each open write in turn, for longer than the model allows.
+    fn wait_for_confirmations(&mut self, play: &mut Play<'_, '_>) -> Result<(), Stop> {
         self.links.repair(play);
         self.wait(play, 2)?;
-        let oldest = |play: &Play<'_, '_>| play.model::<Replica>().requests.open.first().cloned();
-        while let Some(request) = oldest(play) {
-            if !self.wait_until(play, 3000, |_, play| {
-                oldest(play).is_none_or(|it| it.id != request.id)
-            })? {
-                let (src, text) = (&request.src, format_body(&request.body));
-                return Err(fail!(
-                    play,
-                    SERVE,
-                    "For three seconds, all backups acknowledged every copy. But {src} got no reply to {text}.",
-                    "Pendant trois secondes, tous les secondaires ont tout acquitté. Mais {src} n'a pas eu de réponse \
-                     à {text}."
-                ));
-            }
+        let count_open = |play: &Play<'_, '_>| play.model::<Replica>().requests.open.len();
+        for count in (0..count_open(play)).rev() {
+            self.wait_until(play, 5000, |_, play| count_open(play) <= count)?;
         }
         Ok(())
     }
 
     fn finish_as_primary(&mut self, play: &mut Play<'_, '_>) -> Result<(), Stop> {
-        self.expect_confirmations(play)?;
+        self.wait_for_confirmations(play)?;
         let backup = play.pick(&other_nodes(play));
         self.links.set(play, &backup, Link::Cut);
         self.write(play)?;
         self.sleep_through_outage(play)?;
-        self.expect_confirmations(play)?;
+        self.wait_for_confirmations(play)?;
         self.sleep(play, 1100)?;
         self.read_all(play)
     }

@@ -7,14 +7,12 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::{Value, json};
 use tester::{
-    fail,
-    message::{Message, abbreviate},
-    rules,
+    message::Message,
     scenes::{Stage, Stop},
-    tell,
+    tell, translate,
 };
 
-use crate::shared::store::cluster::{Answer, FORMAT, Peers, SERVE, TIMEOUT_MS, read, write};
+use crate::shared::store::cluster::{Peers, TIMEOUT_MS, read, tell_reply, write};
 
 type Cluster<'s, 'a> = crate::shared::store::cluster::Cluster<'s, 'a, Others>;
 
@@ -36,35 +34,15 @@ scenes! {
         "Un secondaire qui a manqué une copie devient le primaire.";
 }
 
-rules! {
-    COPY = "copy":
-        "The primary numbers its writes from 1, and sends a `copy` of each to every backup.",
-        "Le primaire numérote ses écritures à partir de 1, et envoie une `copy` de chacune à chaque secondaire.";
-    ORDER = "copy-order":
-        "The numbers decide which write of a key is the last, whatever the order in which the copies arrive.",
-        "Les numéros décident quelle écriture d'une clé est la dernière, quel que soit l'ordre d'arrivée des copies.";
-    ACKNOWLEDGE = "acknowledge-copy":
-        "A backup that has all earlier copies answers `copy` with `copy_ok`, also if it has seen that copy before.",
-        "Un secondaire qui a toutes les copies précédentes répond à `copy` par `copy_ok`, même s'il l'a déjà reçue.";
-    RESEND = "resend-copy":
-        "The primary repeats a copy at least once a second, until the backup has acknowledged it.",
-        "Le primaire renvoie une copie au moins une fois par seconde, jusqu'à ce que le secondaire l'acquitte.";
-    CONFIRM = "confirm-after-copies":
-        "A write is confirmed only when every backup has acknowledged it, because any of them may be promoted.",
-        "Une écriture n'est confirmée qu'une fois acquittée par tous les secondaires, car chacun peut être promu.";
-    APPLIED = "acknowledged-is-applied":
-        "A backup acknowledges only what it has applied. The primary confirms writes on that basis.",
-        "Un secondaire n'acquitte que ce qu'il a appliqué. Le primaire s'y fie pour confirmer les écritures.";
-}
-
 /// The backups of a primary under test, or the primary of a backup under test.
 #[derive(Default)]
 struct Others {
-    /// The copies that each backup has applied, in order.
-    applied: BTreeMap<String, Vec<Value>>,
-    /// The nodes that no copy reaches.
-    unreachable: &'static [&'static str],
-    lost_count: usize,
+    /// The number of the last copy that each backup has applied.
+    applied: BTreeMap<String, u64>,
+    /// True while no copy reaches n2.
+    is_n2_cut_off: bool,
+    /// The copies that the story has as lost.
+    lost: BTreeSet<u64>,
     /// The last acknowledgement of each backup.
     last_replies: BTreeMap<String, Value>,
     /// The numbers that the node under test has acknowledged.
@@ -72,254 +50,142 @@ struct Others {
     sent_count: u64,
 }
 
-impl Others {
-    fn applied_count(&self, backup: &str) -> usize {
-        self.applied.get(backup).map_or(0, Vec::len)
-    }
-}
-
 impl Peers for Others {
-    fn receive(&mut self, stage: &mut Stage<'_>, message: Message) -> Result<(), Stop> {
-        let (kind, body) = (message.kind(), &message.body);
-        let has_fields = match kind {
-            "copy" => body.get("key").is_some() && body.get("value").is_some(),
-            "copy_ok" => true,
-            _ => return Ok(()),
-        };
-        let Some(number) = body["number"].as_u64().filter(|number| *number > 0 && has_fields)
-        else {
-            let found = abbreviate(body, 120);
-            return Err(fail!(
-                stage,
-                FORMAT,
-                "You sent {found}. `copy` needs `number`, `key` and `value`, and `copy_ok` needs `number`. Numbers \
-                 begin at 1.",
-                "Vous avez envoyé {found}. `copy` demande `number`, `key` et `value`, et `copy_ok` demande \
-                 `number`. Les numéros commencent à 1."
-            ));
-        };
-        if kind == "copy_ok" {
-            self.acknowledged.insert(number);
-        } else if self.unreachable.contains(&message.dest.as_str()) {
-            self.lost_count += 1;
-        } else {
-            let applied = self.applied.entry(message.dest.clone()).or_default();
-            if number == applied.len() as u64 + 1 {
-                applied.push(json!({ "key": body["key"], "value": body["value"] }));
+    fn receive(&mut self, stage: &mut Stage<'_>, message: Message) {
+        let (backup, number) = (&message.dest, message.body["number"].as_u64().unwrap_or(0));
+        let applied = self.applied.entry(backup.clone()).or_default();
+        let is_lost = self.is_n2_cut_off && backup == "n2";
+        match message.kind() {
+            "copy_ok" => {
+                self.acknowledged.insert(number);
+                tell_reply(stage, "copy", backup, &message.body);
             }
-            if number <= applied.len() as u64 {
+            "copy" if stage.name() != "n0" => {}
+            "copy" if is_lost && self.lost.insert(number) => tell!(
+                stage,
+                "You sent copy {number} to n2, and the network lost it.",
+                "Vous avez envoyé la copie {number} à n2, et le réseau l'a perdue."
+            ),
+            "copy" if !is_lost && number <= *applied + 1 => {
+                *applied = number.max(*applied);
                 let reply = message.reply(json!({ "type": "copy_ok", "number": number })).body;
-                stage.send(&message.dest, reply.clone());
+                let sentence = translate!(
+                    stage.language(),
+                    "{backup} sent you `copy_ok` for your copy {number}.",
+                    "{backup} vous a envoyé `copy_ok` pour votre copie {number}."
+                );
+                stage.send_told(backup, reply.clone(), sentence);
                 self.last_replies.insert(message.dest, reply);
             }
+            _ => {}
         }
-        Ok(())
     }
 }
 
 const KEY: &str = "table";
 
-/// Writes a value, which both backups must get as the copy with this number.
-fn write_everywhere(cluster: &mut Cluster<'_, '_>, number: usize, value: &str) -> Result<(), Stop> {
-    cluster.write(KEY, value)?;
-    for backup in ["n1", "n2"] {
-        cluster.run_until(TIMEOUT_MS, |cluster| cluster.peers.applied_count(backup) >= number)?;
-        let copy = cluster.peers.applied.get(backup).and_then(|applied| applied.get(number - 1));
-        if copy != Some(&json!({ "key": KEY, "value": value })) {
-            return Err(fail!(
-                cluster,
-                COPY,
-                "{backup} did not get this write as copy {number}.",
-                "{backup} n'a pas reçu cette écriture comme copie {number}."
-            ));
-        }
-    }
-    Ok(())
-}
-
 fn two_writes(cluster: &mut Cluster<'_, '_>) -> Result<(), Stop> {
-    write_everywhere(cluster, 1, "free")?;
-    write_everywhere(cluster, 2, "Ada")?;
-    cluster.run_for(50)?;
-    cluster.expect(read(KEY), &Answer::of("Ada"), SERVE)
+    cluster.ask(write(KEY, "free"))?;
+    cluster.ask(write(KEY, "Ada"))?;
+    cluster.run_for(TIMEOUT_MS)?;
+    cluster.ask(read(KEY))
 }
 
-/// Sends a copy to the backup under test. True if it is acknowledged within so many milliseconds.
-fn offer(
+/// Sends a copy to the backup under test, and waits for its acknowledgement for at most so many milliseconds.
+fn send_copy(
     cluster: &mut Cluster<'_, '_>,
     (number, key, value): (u64, &str, &str),
     milliseconds: u64,
-) -> Result<bool, Stop> {
+) -> Result<(), Stop> {
     cluster.peers.acknowledged.remove(&number);
     cluster.peers.sent_count += 1;
     let msg_id = cluster.peers.sent_count;
     let copy =
         json!({ "type": "copy", "msg_id": msg_id, "number": number, "key": key, "value": value });
-    cluster.send("n0", copy);
-    tell!(
-        cluster,
-        "The primary sent you copy {number}, which sets `{key}` to \"{value}\".",
-        "Le primaire vous a envoyé la copie {number}, qui donne à `{key}` la valeur \"{value}\"."
-    );
-    let is_acknowledged = |cluster: &Cluster<'_, '_>| cluster.peers.acknowledged.contains(&number);
-    cluster.run_until(milliseconds, is_acknowledged)
-}
-
-/// Sends a copy that the backup must acknowledge.
-fn deliver(cluster: &mut Cluster<'_, '_>, copy: (u64, &str, &str)) -> Result<(), Stop> {
-    if offer(cluster, copy, TIMEOUT_MS)? {
-        return Ok(());
-    }
-    let number = copy.0;
-    Err(fail!(
-        cluster,
-        ACKNOWLEDGE,
-        "You did not answer with `copy_ok` and the number {number}, so the primary would repeat it forever.",
-        "Vous n'avez pas répondu par `copy_ok` avec le numéro {number} : le primaire la renverrait sans fin."
-    ))
-}
-
-/// Reads the key, whose last write has the value `last`. `stale` is the write that arrived after it.
-fn expect_last(cluster: &mut Cluster<'_, '_>, last: &str, stale: &str) -> Result<(), Stop> {
-    let answer = cluster.ask(read(KEY))?;
-    if answer == Answer::of(last) {
-        return Ok(());
-    }
-    let clause = cluster.describe(&answer);
-    tell!(
-        cluster,
-        "A client read `{KEY}`, and {clause}. The primary has \"{last}\".",
-        "Un client a lu `{KEY}`, et {clause}. Le primaire a \"{last}\"."
-    );
-    Err(if answer == Answer::of(stale) {
-        fail!(
-            cluster,
-            ORDER,
-            "You kept the copy that arrived late, instead of the one with the highest number.",
-            "Vous avez gardé la copie arrivée en retard, au lieu de celle qui a le plus grand numéro."
-        )
-    } else {
-        fail!(
-            cluster,
-            APPLIED,
-            "You acknowledged that write, but did not apply it.",
-            "Vous avez acquitté cette écriture sans l'appliquer."
-        )
-    })
+    cluster.send_and_tell("n0", copy);
+    cluster.run_until(milliseconds, |cluster| cluster.peers.acknowledged.contains(&number))?;
+    // The story has the other messages of that turn before it goes on.
+    cluster.run_for(0)
 }
 
 fn overtaken_copy(cluster: &mut Cluster<'_, '_>) -> Result<(), Stop> {
     cluster.become_node(1)?;
-    deliver(cluster, (1, KEY, "free"))?;
-    offer(cluster, (3, KEY, "Bob"), 50)?;
-    deliver(cluster, (2, KEY, "Ada"))?;
+    send_copy(cluster, (1, KEY, "free"), TIMEOUT_MS)?;
+    send_copy(cluster, (3, KEY, "Bob"), 50)?;
+    send_copy(cluster, (2, KEY, "Ada"), TIMEOUT_MS)?;
     cluster.run_for(50)?;
     if !cluster.peers.acknowledged.contains(&3) {
-        deliver(cluster, (3, KEY, "Bob"))?;
+        send_copy(cluster, (3, KEY, "Bob"), TIMEOUT_MS)?;
     }
-    expect_last(cluster, "Bob", "Ada")?;
+    cluster.ask(read(KEY))?;
     // A backup that skips every copy below its highest number loses the writes of other keys.
-    offer(cluster, (5, KEY, "Cleo"), 50)?;
-    deliver(cluster, (4, "terrace", "Dan"))?;
-    cluster.expect(read("terrace"), &Answer::of("Dan"), APPLIED)
+    send_copy(cluster, (5, KEY, "Cleo"), 50)?;
+    send_copy(cluster, (4, "terrace", "Dan"), TIMEOUT_MS)?;
+    cluster.ask(read("terrace"))
 }
 
 fn repeated_copy(cluster: &mut Cluster<'_, '_>) -> Result<(), Stop> {
     cluster.become_node(1)?;
-    deliver(cluster, (1, KEY, "free"))?;
-    deliver(cluster, (2, KEY, "Ada"))?;
+    send_copy(cluster, (1, KEY, "free"), TIMEOUT_MS)?;
+    send_copy(cluster, (2, KEY, "Ada"), TIMEOUT_MS)?;
     tell!(
         cluster,
-        "The network had lost both of your acknowledgements.",
-        "Le réseau avait perdu vos deux acquittements."
+        "The network lost both of your acknowledgements.",
+        "Le réseau a perdu vos deux acquittements."
     );
-    deliver(cluster, (2, KEY, "Ada"))?;
-    deliver(cluster, (1, KEY, "free"))?;
-    expect_last(cluster, "Ada", "free")
+    send_copy(cluster, (2, KEY, "Ada"), TIMEOUT_MS)?;
+    send_copy(cluster, (1, KEY, "free"), TIMEOUT_MS)?;
+    cluster.ask(read(KEY))
 }
 
 fn lost_copy(cluster: &mut Cluster<'_, '_>) -> Result<(), Stop> {
-    cluster.peers.unreachable = &["n2"];
-    cluster.begin(write(KEY, "Ada"));
-    cluster.run_for(3 * TIMEOUT_MS)?;
-    cluster.peers.unreachable = &[];
-    let lost = cluster.peers.lost_count;
+    cluster.peers.is_n2_cut_off = true;
+    let client = cluster.begin(write(KEY, "Ada"));
+    cluster.run_for(3000)?;
+    cluster.peers.is_n2_cut_off = false;
     tell!(
         cluster,
-        "A client wrote \"Ada\". For three seconds, the network lost the copies that you sent to n2: {lost} in all.",
-        "Un client a écrit \"Ada\". Pendant trois secondes, le réseau a perdu vos copies pour n2 : {lost} en tout."
+        "For three seconds, the network lost all copies for n2. Then it worked again.",
+        "Pendant trois secondes, le réseau a perdu toutes les copies pour n2. Puis il a été rétabli."
     );
-    if cluster.run_until(2 * TIMEOUT_MS, |cluster| cluster.peers.applied_count("n2") > 0)? {
-        return Ok(());
-    }
-    Err(fail!(
-        cluster,
-        RESEND,
-        "Then the network worked again, but you did not send the copy again. n2 will never have this write.",
-        "Puis le réseau a été rétabli, mais vous n'avez pas renvoyé la copie. n2 n'aura jamais cette écriture."
-    ))
+    cluster.run_for(2000)?;
+    cluster.wait(&client).map(drop)
 }
 
 fn slow_backup(cluster: &mut Cluster<'_, '_>) -> Result<(), Stop> {
-    write_everywhere(cluster, 1, "free")?;
-    cluster.peers.unreachable = &["n2"];
-    let request = cluster.begin(write(KEY, "Ada"));
+    cluster.ask(write(KEY, "free"))?;
+    cluster.peers.is_n2_cut_off = true;
+    let client = cluster.begin(write(KEY, "Ada"));
+    cluster.run_for(300)?;
     tell!(
         cluster,
-        "Then Ada wrote \"Ada\". The network let copies through to n1, but not to n2.",
-        "Puis Ada a écrit \"Ada\". Le réseau a laissé passer les copies vers n1, mais pas vers n2."
+        "The network duplicated the last acknowledgement of each backup.",
+        "Le réseau a dupliqué le dernier acquittement de chaque secondaire."
     );
-    if !cluster.run_until(300, |cluster| cluster.is_answered(&request))? {
-        for (backup, reply) in cluster.peers.last_replies.clone() {
-            cluster.send(&backup, reply);
-        }
-        tell!(
-            cluster,
-            "The network delivered the last acknowledgement of each backup a second time.",
-            "Le réseau a livré une seconde fois le dernier acquittement de chaque secondaire."
-        );
+    for (backup, reply) in cluster.peers.last_replies.clone() {
+        cluster.send_and_tell(&backup, reply);
     }
-    if cluster.wait(&request)? != Answer::Done {
-        return Ok(());
-    }
-    Err(fail!(
-        cluster,
-        CONFIRM,
-        "You confirmed the write, although n2 had not acknowledged it. If you fail now and n2 is promoted, the \
-         write is lost.",
-        "Vous avez confirmé l'écriture, alors que n2 ne l'avait pas acquittée. Si vous tombez en panne et que n2 \
-         est promu, elle est perdue."
-    ))
+    cluster.wait(&client).map(drop)
 }
 
 fn promotion(cluster: &mut Cluster<'_, '_>) -> Result<(), Stop> {
     cluster.become_node(1)?;
-    deliver(cluster, (1, KEY, "free"))?;
+    send_copy(cluster, (1, KEY, "free"), TIMEOUT_MS)?;
     tell!(cluster, "The network lost copy 2.", "Le réseau a perdu la copie 2.");
-    let is_acknowledged = offer(cluster, (3, "terrace", "Bob"), 300)?;
-    if is_acknowledged {
-        tell!(
-            cluster,
-            "You acknowledged copy 3, so the primary may have confirmed that write.",
-            "Vous avez acquitté la copie 3 : le primaire a donc pu confirmer cette écriture."
-        );
-    }
+    send_copy(cluster, (3, "terrace", "Bob"), 300)?;
     tell!(
         cluster,
         "Then the primary failed for good.",
         "Puis le primaire est tombé définitivement en panne."
     );
-    cluster.expect(json!({ "type": "promote" }), &Answer::Done, SERVE)?;
-    if is_acknowledged {
-        cluster.expect(read("terrace"), &Answer::of("Bob"), APPLIED)?;
-    }
-    cluster.expect(read(KEY), &Answer::of("free"), APPLIED)?;
-    cluster.peers.unreachable = &["n0", "n2"];
+    cluster.ask(json!({ "type": "promote" }))?;
+    cluster.ask(read("terrace"))?;
+    cluster.ask(read(KEY))?;
     tell!(
         cluster,
         "You were now the primary, without any backup to wait for.",
         "Vous étiez désormais le primaire, sans aucun secondaire à attendre."
     );
-    cluster.write(KEY, "Cleo")?;
-    cluster.expect(read(KEY), &Answer::of("Cleo"), SERVE)
+    cluster.ask(write(KEY, "Cleo"))?;
+    cluster.ask(read(KEY))
 }

@@ -22,12 +22,13 @@ use tester::{
     },
 };
 
-use crate::shared::store::{check_final_requests, is_answered, timeout_ns};
+use super::{DISAGREE, LOST_WRITE, invariants::Writes};
+use crate::shared::store::{broken, check_final_requests, is_answered, timeout_ns};
 
 pub(crate) const KIND: WorkloadKind = WorkloadKind::Custom(&CustomWorkload {
     name: "primary-backup",
     create: |options| Ok(Box::new(PrimaryBackup::new(options))),
-    invariants: None,
+    invariants: Some(|_| Some(Box::new(Writes::default()))),
     reply_fields: ReplyFields::Only(&[]),
     has_refusals: true,
 });
@@ -69,8 +70,9 @@ impl PrimaryBackup {
         promote.into_iter().chain(reads).chain(write).collect()
     }
 
-    fn reads<'a>(&self, history: &'a [Operation]) -> Vec<Read<'a>> {
-        let is_read = |it: &Operation| it.kind() == "read" && is_answered(&self.options, it);
+    fn final_reads<'a>(&self, history: &'a [Operation]) -> Vec<Read<'a>> {
+        let is_read =
+            |it: &Operation| it.is_final && it.kind() == "read" && is_answered(&self.options, it);
         let reads = history.iter().enumerate().filter(|(_, operation)| is_read(operation));
         let found = |read| reply(self.options.workload, read).map(|body| &body["value"]);
         reads.map(|(index, read)| (index, found(read))).collect()
@@ -95,29 +97,6 @@ impl PrimaryBackup {
         })
     }
 
-    fn find_invented(&self, history: &[Operation], (index, value): Read<'_>) -> Option<Violation> {
-        let (read, value, language) = (&history[index], value?, self.options.language);
-        if self.writes_before(history, read).any(|(_, write)| write.request["value"] == *value) {
-            return None;
-        }
-        let (node, value) = (read.node, show(value));
-        Some(Violation {
-            rule: "invented-value",
-            guarantee: translate!(
-                language,
-                "A read may return only a value that was written to its key.",
-                "Une lecture ne peut renvoyer qu'une valeur écrite dans sa clé."
-            ),
-            summary: translate!(
-                language,
-                "n{node} returned {value}, which no client had written there, or whose write was refused.",
-                "n{node} a renvoyé {value}, qu'aucun client n'y avait écrit, ou dont l'écriture a été refusée."
-            ),
-            evidence: vec![(index, String::new())],
-            ..Violation::default()
-        })
-    }
-
     fn find_disagreement(&self, history: &[Operation], reads: &[Read<'_>]) -> Option<Violation> {
         let mut first_reads = BTreeMap::new();
         reads.iter().find_map(|(index, value)| {
@@ -131,23 +110,12 @@ impl PrimaryBackup {
                 (self.options.language, self.describe(*value), self.describe(other));
             let writes = self.writes_before(history, &history[*index]).rev().take(2);
             let cited = writes.map(|(index, _)| index).chain([first, *index]);
-            Some(Violation {
-                rule: "nodes-disagree",
-                guarantee: translate!(
-                    language,
-                    "When writes and faults have ended, all nodes must reach the same values (eventual consistency).",
-                    "Quand les écritures et les pannes ont cessé, tous les nœuds doivent finir par avoir les mêmes \
-                     valeurs (cohérence à terme)."
-                ),
-                summary: translate!(
-                    language,
-                    "After ten quiet seconds, a read of {key} finds {other} at n{one}, and {found} at n{two}.",
-                    "Après dix secondes de calme, une lecture de {key} trouve {other} sur n{one}, et {found} sur \
-                     n{two}."
-                ),
-                evidence: cited.map(|index| (index, String::new())).collect(),
-                ..Violation::default()
-            })
+            let summary = translate!(
+                language,
+                "After ten quiet seconds, a read of {key} finds {other} at n{one}, and {found} at n{two}.",
+                "Après dix secondes de calme, une lecture de {key} trouve {other} sur n{one}, et {found} sur n{two}."
+            );
+            Some(broken(&self.options, DISAGREE, summary, cited))
         })
     }
 
@@ -165,21 +133,14 @@ impl PrimaryBackup {
         let (key, written) = (&write.request["key"], &write.request["value"]);
         let promotion = history.iter().position(|operation| operation.kind() == "promote");
         let cited = [lost].into_iter().chain(promotion).chain([index]);
+        let summary = translate!(
+            language,
+            "The primary confirmed that {key} was set to {written}, but the final read of n{node} finds {found}.",
+            "Le primaire a confirmé que {key} valait {written}, mais la lecture finale de n{node} trouve {found}."
+        );
         Some(Violation {
-            rule: "lost-write",
-            guarantee: translate!(
-                language,
-                "A confirmed write must never be lost, even if a backup replaces the primary.",
-                "Une écriture confirmée ne doit jamais être perdue, même si un secondaire remplace le primaire."
-            ),
-            summary: translate!(
-                language,
-                "The primary confirmed that {key} was set to {written}, but the final read of n{node} finds {found}.",
-                "Le primaire a confirmé que {key} valait {written}, mais la lecture finale de n{node} trouve {found}."
-            ),
-            evidence: cited.map(|index| (index, String::new())).collect(),
             traced: Some(written.clone()),
-            ..Violation::default()
+            ..broken(&self.options, LOST_WRITE, summary, cited)
         })
     }
 
@@ -263,11 +224,9 @@ impl Workload for PrimaryBackup {
     }
 
     fn check(&self, history: &[Operation], _server_messages: u64) -> Verdict {
-        let mut reads = self.reads(history);
-        let invented = reads.iter().find_map(|read| self.find_invented(history, *read));
-        reads.retain(|(index, _)| history[*index].is_final);
-        let violation = invented
-            .or_else(|| self.find_disagreement(history, &reads))
+        let reads = self.final_reads(history);
+        let violation = self
+            .find_disagreement(history, &reads)
             .or_else(|| reads.iter().find_map(|read| self.find_lost(history, *read)))
             .or_else(|| check_final_requests(&self.options, history));
         let notes = self.note_strongest_models(history).into_iter().collect();

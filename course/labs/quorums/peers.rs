@@ -4,19 +4,16 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::{Value, json};
 use tester::{
-    fail,
-    message::{Message, code},
+    message::Message,
     scenes::{Move, Peers, Play, Stop},
     tell,
     workloads::replies::items,
 };
 
-use super::replicas::Item;
+use super::replicas::{Item, require_result};
 use crate::shared::{
     clients::{Clients, WithClients, other_nodes, pick_recent},
     links::{Link, Links},
-    requests::error_code,
-    store::cluster::SERVE,
 };
 
 #[derive(Default)]
@@ -36,10 +33,6 @@ pub(crate) struct Cluster {
     /// The keys and versions that the node has acknowledged.
     acknowledged: BTreeSet<String>,
     last_reply: Value,
-}
-
-fn set(key: &Value, item: &Item) -> Value {
-    json!({ "type": "set", "key": key, "version": item.version, "value": item.value })
 }
 
 impl Cluster {
@@ -77,10 +70,7 @@ impl Cluster {
     }
 
     fn store(&mut self, peer: &str, key: &Value, item: &Item) {
-        let stored = self.replicas.entry((peer.to_owned(), key.to_string())).or_default();
-        if item.rank() > stored.rank() {
-            *stored = item.clone();
-        }
+        self.replicas.entry((peer.to_owned(), key.to_string())).or_default().merge(item);
         if !self.history.iter().any(|(known, it)| known == key && it == item) {
             self.history.push((key.clone(), item.clone()));
         }
@@ -119,20 +109,10 @@ impl Cluster {
         self.clients.open.clear();
         self.clients.tell_repetitions_once();
         let request = self.draw_request(play);
-        let is_read = request["type"] == "read";
-        self.clients.send_from(play, "c4", request);
-        let is_answered =
-            self.wait_until(play, 1001, |cluster, _| cluster.clients.open.is_empty())?;
-        let error = error_code(&self.last_reply);
-        if is_answered && error.is_none_or(|it| is_read && it == code::KEY_DOES_NOT_EXIST) {
-            return Ok(());
-        }
-        Err(fail!(
-            play,
-            SERVE,
-            "You reached a majority, but the request of c4 did not succeed within a second.",
-            "Vous pouviez joindre une majorité, mais la requête de c4 n'a pas réussi en une seconde."
-        ))
+        self.last_reply = Value::Null;
+        self.clients.send_from(play, "c4", request.clone());
+        self.wait_until(play, 1001, |cluster, _| cluster.clients.open.is_empty())?;
+        require_result(play.stage, &request, &self.last_reply)
     }
 
     /// The number of a version that lies so far above the newest one of this key.
@@ -165,7 +145,7 @@ impl Cluster {
             "Another write stored {item} for the key {key} on {reached}.",
             "Une autre écriture a stocké {item} pour la clé {key} sur {reached}."
         );
-        set(&key, &item)
+        item.to_set(&key)
     }
 
     /// Another coordinator writes, and reaches some of the nodes.
@@ -208,7 +188,7 @@ impl Cluster {
     fn set_late(&mut self, play: &mut Play<'_, '_>) -> Result<(), Stop> {
         let Some((key, item)) = pick_recent(play, &self.history) else { return play.skip() };
         let peer = play.pick(&other_nodes(play));
-        self.clients.send_from(play, &peer, set(&key, &item));
+        self.clients.send_from(play, &peer, item.to_set(&key));
         self.make_room(play)
     }
 
@@ -266,21 +246,11 @@ impl Peers for Cluster {
             (_, Some(_)) => self.last_reply = body.clone(),
             _ if self.links.get(dest) == Link::Cut => {}
             ("get", _) => {
-                let item = self
-                    .replicas
-                    .get(&(dest.clone(), key.to_string()))
-                    .cloned()
-                    .unwrap_or_default();
-                let reply =
-                    json!({ "type": "get_ok", "version": item.version, "value": item.value });
-                self.links.reply(play, message, reply);
+                let item = self.replicas.entry((dest.clone(), key.to_string())).or_default();
+                self.links.reply(play, message, item.to_get_ok());
             }
             ("set", _) => {
-                self.store(
-                    dest,
-                    key,
-                    &Item { version: body["version"].clone(), value: body["value"].clone() },
-                );
+                self.store(dest, key, &Item::of(body));
                 self.links.reply(play, message, json!({ "type": "set_ok" }));
             }
             _ => {}

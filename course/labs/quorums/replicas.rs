@@ -7,12 +7,19 @@ use std::{
 
 use serde_json::{Value, json};
 use tester::{
+    explain::format_body,
     fail,
-    message::{Message, abbreviate},
+    message::{Message, abbreviate, code},
     scenes::{Stage, Stop},
 };
 
-use crate::shared::store::cluster::{FORMAT, Peers};
+use crate::shared::{
+    requests::error_code,
+    store::{
+        SERVE,
+        cluster::{Peers, tell_reply},
+    },
+};
 
 /// How long a `set` travels. A node that does not wait for it has answered its client before it arrives.
 const SET_LATENCY_MS: u64 = 20;
@@ -37,18 +44,23 @@ impl Item {
         Self { version: json!([number, text]), value: json!(value) }
     }
 
-    fn parse(stage: &mut Stage<'_>, body: &Value) -> Result<Self, Stop> {
-        let item = Self { version: body["version"].clone(), value: body["value"].clone() };
-        if item.rank().is_some() {
-            return Ok(item);
+    pub(crate) fn of(body: &Value) -> Self {
+        Self { version: body["version"].clone(), value: body["value"].clone() }
+    }
+
+    /// Takes the other item if its version is higher.
+    pub(crate) fn merge(&mut self, other: &Self) {
+        if other.rank() > self.rank() {
+            self.clone_from(other);
         }
-        let found = abbreviate(body, 120);
-        Err(fail!(
-            stage,
-            FORMAT,
-            "You sent {found}. Its `version` must be a list of a number and a text, such as [3, \"a\"].",
-            "Vous avez envoyé {found}. Sa `version` doit être une liste d'un nombre et d'un texte, comme [3, \"a\"]."
-        ))
+    }
+
+    pub(crate) fn to_set(&self, key: &Value) -> Value {
+        json!({ "type": "set", "key": key, "version": self.version, "value": self.value })
+    }
+
+    pub(crate) fn to_get_ok(&self) -> Value {
+        json!({ "type": "get_ok", "version": self.version, "value": self.value })
     }
 
     /// What orders versions; `None` if the version is malformed.
@@ -89,14 +101,10 @@ pub(crate) struct Replicas {
     pub(crate) links: BTreeMap<&'static str, Link>,
     /// Every item that the node has sent in a `set`.
     pub(crate) offered: Vec<Item>,
-    /// The number of `get` messages that it has sent.
-    pub(crate) get_count: usize,
     /// The `set` messages on their way, with their times of arrival.
-    travelling: VecDeque<(u64, Message, Item)>,
-    /// The node's own last `get_ok`.
-    pub(crate) reported: Option<Item>,
-    /// True once it has sent `set_ok`.
-    pub(crate) has_acknowledged: bool,
+    travelling: VecDeque<(u64, Message)>,
+    /// The number of `get` and `set` messages that the node has answered.
+    pub(crate) reply_count: usize,
 }
 
 impl Replicas {
@@ -110,43 +118,51 @@ impl Replicas {
 }
 
 impl Peers for Replicas {
-    fn receive(&mut self, stage: &mut Stage<'_>, message: Message) -> Result<(), Stop> {
-        let is_cut = self.link(&message.dest) == Link::Cut;
+    fn receive(&mut self, stage: &mut Stage<'_>, message: Message) {
+        let (peer, is_cut) = (&message.dest, self.link(&message.dest) == Link::Cut);
         match message.kind() {
-            "get_ok" => self.reported = Some(Item::parse(stage, &message.body)?),
-            "set_ok" => self.has_acknowledged = true,
-            "get" => {
-                self.get_count += 1;
-                if !is_cut {
-                    let Item { version, value } = self.item(&message.dest);
-                    let body = json!({ "type": "get_ok", "version": version, "value": value });
-                    stage.send(&message.dest, message.reply(body).body);
-                }
+            kind @ ("get_ok" | "set_ok") => {
+                self.reply_count += 1;
+                tell_reply(stage, kind.trim_end_matches("_ok"), peer, &message.body);
             }
+            "get" if !is_cut => stage.send(peer, message.reply(self.item(peer).to_get_ok()).body),
             "set" => {
-                let item = Item::parse(stage, &message.body)?;
-                self.offered.push(item.clone());
-                if !is_cut {
-                    self.travelling.push_back((stage.after_ms(SET_LATENCY_MS), message, item));
-                }
+                self.offered.push(Item::of(&message.body));
+                self.travelling
+                    .extend((!is_cut).then(|| (stage.after_ms(SET_LATENCY_MS), message)));
             }
             _ => {}
         }
-        Ok(())
     }
 
     fn wake_ns(&self) -> Option<u64> {
-        self.travelling.front().map(|(arrival_ns, ..)| *arrival_ns)
+        self.travelling.front().map(|(arrival_ns, _)| *arrival_ns)
     }
 
     fn wake(&mut self, stage: &mut Stage<'_>) {
-        let Some((_, message, item)) = self.travelling.pop_front() else { return };
-        let stored = self.items.entry(message.dest.clone()).or_default();
-        if item.rank() > stored.rank() {
-            *stored = item;
-        }
+        let Some((_, message)) = self.travelling.pop_front() else { return };
+        self.items.entry(message.dest.clone()).or_default().merge(&Item::of(&message.body));
         if self.link(&message.dest) == Link::Works {
             stage.send(&message.dest, message.reply(json!({ "type": "set_ok" })).body);
         }
     }
+}
+
+/// Ends a scene in which a request has failed although the links to a majority work. A model cannot judge that: it does
+/// not see whether a peer would have answered if it had been asked. `reply` is `null` if none has come.
+pub(crate) fn require_result(
+    stage: &mut Stage<'_>,
+    request: &Value,
+    reply: &Value,
+) -> Result<(), Stop> {
+    if !reply.is_null() && error_code(reply).is_none_or(|it| it == code::KEY_DOES_NOT_EXIST) {
+        return Ok(());
+    }
+    let request = format_body(request);
+    Err(fail!(
+        stage,
+        SERVE,
+        "You reached a majority, but the request {request} did not succeed within a second.",
+        "Vous pouviez joindre une majorité, mais la requête {request} n'a pas réussi en une seconde."
+    ))
 }

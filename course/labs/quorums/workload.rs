@@ -14,7 +14,8 @@ use tester::{
     workloads::{CustomWorkload, Workload, WorkloadKind, lin_kv, replies::ReplyFields},
 };
 
-use crate::shared::store::{check_final_requests, is_answered, stopped_nodes, timeout_ns};
+use super::MAJORITY_ANSWERS;
+use crate::shared::store::{broken, check_final_requests, is_answered, stopped_nodes, timeout_ns};
 
 pub(crate) const KIND: WorkloadKind = WorkloadKind::Custom(&CustomWorkload {
     name: "quorums",
@@ -44,21 +45,12 @@ impl Quorums {
             !stopped.contains(&operation.node) && !is_answered(&self.options, operation)
         })?;
         let (language, node) = (self.options.language, history[index].node);
-        Some(Violation {
-            rule: "majority-answers",
-            guarantee: translate!(
-                language,
-                "A node that reaches a majority must answer, whatever happens to the others.",
-                "Un nœud qui peut joindre une majorité doit répondre, quoi qu'il arrive aux autres."
-            ),
-            summary: translate!(
-                language,
-                "A request failed at n{node}, although a majority was running and no message was lost.",
-                "Une requête a échoué sur n{node}, alors qu'une majorité tournait et qu'aucun message n'était perdu."
-            ),
-            evidence: vec![(index, String::new())],
-            ..Violation::default()
-        })
+        let summary = translate!(
+            language,
+            "A request failed at n{node}, although a majority was running and no message was lost.",
+            "Une requête a échoué sur n{node}, alors qu'une majorité tournait et qu'aucun message n'était perdu."
+        );
+        Some(broken(&self.options, MAJORITY_ANSWERS, summary, [index]))
     }
 }
 

@@ -1,6 +1,6 @@
 //! The rules of the lab `shards`: a node is the store of `one-node` for its own keys, and a relay for all others.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use serde_json::{Value, json};
 use tester::{
@@ -8,23 +8,25 @@ use tester::{
     message::{Message, code},
     rulebook::{Model, Moment, RuleViolation},
     violation,
+    workloads::replies::items,
 };
 
-use super::scenes::{FORWARD, SAME_OWNER};
+use super::FORWARD;
 use crate::{
     registry::one_node::model::{Answer, Store},
     shared::{
-        requests::{PROMPT_NS, Request, Requests, answers, text},
-        store::cluster::{FORMAT, SERVE},
+        requests::{PROMPT_NS, Request, Requests, answers, error_code, text},
+        store::{FORMAT, SERVE},
     },
 };
 
 /// A request that the node has passed on.
 struct Forward {
     message: Message,
+    event: usize,
     sent_ns: u64,
-    /// The owner's reply, and when it came.
-    reply: Option<(Value, u64)>,
+    /// The owner's reply, with the time and the event of its arrival.
+    reply: Option<(Value, u64, usize)>,
 }
 
 #[derive(Default)]
@@ -32,10 +34,10 @@ pub(super) struct Shard {
     store: Store,
     /// The requests of the type `owner`.
     questions: Requests,
-    /// The owner of each key and list of nodes, both as JSON.
-    owners: BTreeMap<(String, String), String>,
-    /// By their content: the requests that were received, and the `msg_id`s with which they were passed on.
-    counts: BTreeMap<String, (usize, BTreeSet<String>)>,
+    /// The owner of each key and list of nodes, both as JSON, with the event that has shown it.
+    owners: BTreeMap<(String, String), (String, usize)>,
+    /// By their content: the events of the requests, and for each `msg_id` that in which one was passed on.
+    counts: BTreeMap<String, (Vec<usize>, BTreeMap<String, usize>)>,
     /// Those that may belong to an open request.
     forwards: Vec<Forward>,
 }
@@ -47,15 +49,13 @@ fn content(body: &Value) -> String {
 
 impl Shard {
     pub(super) fn owner(&self, key: &Value, nodes: &Value) -> Option<&str> {
-        self.owners.get(&(text(key), nodes.to_string())).map(String::as_str)
+        self.owners.get(&(text(key), nodes.to_string())).map(|(owner, _)| owner.as_str())
     }
 
-    /// Records the owner of a key, unless it has one. Returns the one that it has.
-    fn place(&mut self, key: &Value, nodes: &Value, owner: &str) -> String {
-        self.owners
-            .entry((text(key), nodes.to_string()))
-            .or_insert_with(|| owner.to_owned())
-            .clone()
+    /// The owner of a key in the running cluster. It is `owner` if the node has not named or used another one.
+    fn place(&mut self, at: &Moment, key: &Value, owner: &str) -> (String, usize) {
+        let entry = self.owners.entry((text(key), json!(at.names).to_string()));
+        entry.or_insert_with(|| (owner.to_owned(), at.event)).clone()
     }
 
     fn judge_owner(
@@ -65,55 +65,61 @@ impl Shard {
         reply: &Value,
     ) -> Result<(), RuleViolation> {
         let nodes = &request.body["nodes"];
-        let owner = request.field(at, (reply, "node"), FORMAT, |node| {
-            node.as_str().filter(|_| nodes.as_array().is_some_and(|nodes| nodes.contains(node)))
-        })?;
-        let earlier = self.place(&request.body["key"], nodes, owner);
-        if earlier == owner {
-            return Ok(());
-        }
-        Err(violation!(
-            at,
-            SAME_OWNER,
-            "Earlier, you had placed this key on {earlier}, with the same list of nodes.",
-            "Auparavant, vous aviez placé cette clé sur {earlier}, avec la même liste de nœuds."
-        ))
+        let node = request.field(at, (reply, "node"), FORMAT, Some)?;
+        let Some(owner) = node.as_str().filter(|_| items(nodes).contains(node)) else {
+            return Err(violation!(
+                at,
+                FORMAT,
+                "`node` must be one of the names in `nodes`.",
+                "`node` doit être l'un des noms de `nodes`."
+            ));
+        };
+        self.owners.insert((request.text("key"), nodes.to_string()), (owner.to_owned(), at.event));
+        Ok(())
     }
 
     fn judge_forward(&mut self, at: &Moment, message: &Message) -> Result<(), RuleViolation> {
         let Message { src, dest, body } = message;
-        let (owner, sent) = (self.place(&body["key"], &json!(at.names), dest), format_body(body));
-        let Some((received, ids)) = self.counts.get_mut(&content(body)).filter(|_| owner == *dest)
-        else {
+        let ((owner, placed), sent) = (self.place(at, &body["key"], dest), format_body(body));
+        let Some((received, ids)) = self.counts.get_mut(&content(body)) else {
             return Err(violation!(
                 at,
                 FORWARD,
-                "You sent {sent} to {dest}. That is no request that you had received for a key of {dest}.",
-                "Vous avez envoyé {sent} à {dest}. Ce n'est pas une requête que vous aviez reçue pour une clé de \
-                 {dest}."
+                "You sent {sent} to {dest}. You had received no request with this type and these fields.",
+                "Vous avez envoyé {sent} à {dest}. Vous n'aviez reçu aucune requête de ce type avec ces champs."
             ));
         };
+        if owner != *dest {
+            let violation = violation!(
+                at,
+                FORWARD,
+                "You passed {sent} on to {dest}, but you had placed this key on {owner}.",
+                "Vous avez transmis {sent} à {dest}, alors que vous aviez placé cette clé sur {owner}."
+            );
+            return Err(violation.citing([placed]).citing(received.last().copied()));
+        }
         // With a field of its own, or the same `msg_id`, a program can let the owner recognise a repetition.
         let is_plain =
             |name: &String| ["type", "msg_id", "key", "value", "from", "to"].contains(&&**name);
         if message.kind() != "read" && body.as_object().is_some_and(|it| it.keys().all(is_plain)) {
-            ids.insert(format!("{src} {}", body["msg_id"]));
+            ids.insert(format!("{src} {}", body["msg_id"]), at.event);
         }
-        if ids.len() > *received {
+        if ids.len() > received.len() {
             return Err(violation!(
                 at,
                 FORWARD,
                 "You passed {sent} on a second time. {dest} may carry out both, and so undo a change in between.",
                 "Vous avez transmis {sent} une seconde fois. {dest} peut exécuter les deux, et annuler ainsi une \
                  modification faite entre-temps."
-            ));
+            ).citing(received.iter().chain(ids.values()).copied()));
         }
         self.store.disown(&text(&body["key"]));
         let open = &mut self.store.requests.open;
         // With the client's name as `src`, the owner answers the client itself.
         open.retain(|request| request.src != *src || request.body["msg_id"] != body["msg_id"]);
         self.forwards.retain(|it| open.iter().any(|request| it.serves(request)));
-        self.forwards.push(Forward { message: message.clone(), sent_ns: at.now_ns, reply: None });
+        let (message, event) = (message.clone(), at.event);
+        self.forwards.push(Forward { message, event, sent_ns: at.now_ns, reply: None });
         Ok(())
     }
 
@@ -123,50 +129,65 @@ impl Shard {
         request: &Request,
         reply: &Value,
     ) -> Result<(), RuleViolation> {
-        let (answer, names) = (Answer::parse(at, request, reply)?, json!(at.names));
-        let key = &request.body["key"];
-        let owner = match self.owner(key, &names) {
-            None if !answer.is_result() => return Ok(()),
-            _ => self.place(key, &names, &at.name),
-        };
-        if owner == at.name {
-            return self.store.judge(at, request, &answer);
-        }
-        self.store.disown(&text(key));
-        let forwards = || self.forwards.iter().filter(|forward| forward.serves(request));
-        let mut replies = forwards().filter_map(|forward| forward.reply.as_ref());
-        if replies.any(|(reply, _)| Answer::parse(at, request, reply).is_ok_and(|it| it == answer))
-        {
+        let (answer, key) = (Answer::parse(at, request, reply)?, &request.body["key"]);
+        if !answer.is_result() && self.owner(key, &json!(at.names)).is_none() {
             return Ok(());
         }
-        if answer.is_result() || (at.is_scene() && forwards().all(Forward::is_answered_promptly)) {
-            return Err(violation!(
+        let (owner, placed) = self.place(at, key, &at.name);
+        if owner == at.name {
+            return self.store.judge(at, request, reply);
+        }
+        self.store.disown(&text(key));
+        let forwards: Vec<&Forward> =
+            self.forwards.iter().filter(|it| it.serves(request)).collect();
+        let replies = || forwards.iter().filter_map(|forward| forward.reply.as_ref());
+        // A node may give up on a silent owner, but not before a reply can have come.
+        let is_impatient =
+            |it: &&Forward| it.is_answered_promptly() || at.now_ns < it.sent_ns + PROMPT_NS;
+        let (kind, is_definite) =
+            (request.kind(), error_code(reply).is_some_and(code::is_definite));
+        let violation = if replies()
+            .any(|(it, ..)| Answer::parse(at, request, it).is_ok_and(|it| it == answer))
+            || !(answer.is_result() || at.is_scene())
+        {
+            return Ok(());
+        } else if forwards.is_empty() {
+            violation!(
                 at,
                 FORWARD,
-                "But the key belongs to {owner}, which had not given you this reply to this request.",
-                "Or la clé appartient à {owner}, qui ne vous avait pas donné cette réponse à cette requête."
-            ));
-        }
-        let is_definite = matches!(answer, Answer::Error(code) if code::is_definite(code));
-        if is_definite && at.is_scene() && request.kind() != "read" {
-            return Err(violation!(
+                "But you had placed this key on {owner}, and did not pass the `{kind}` on.",
+                "Or vous aviez placé cette clé sur {owner}, et vous n'avez pas transmis le `{kind}`."
+            )
+        } else if answer.is_result() || forwards.iter().all(is_impatient) {
+            violation!(
+                at,
+                FORWARD,
+                "But you had passed it on to the owner {owner}, which had not given you this reply.",
+                "Or vous aviez transmis la requête au propriétaire {owner}, qui ne vous avait pas donné cette réponse."
+            )
+        } else if is_definite && kind != "read" {
+            violation!(
                 at,
                 FORWARD,
                 "That error promises that nothing has changed, but {owner} may have carried out the request.",
                 "Cette erreur promet que rien n'a changé, alors que {owner} a pu exécuter la requête."
-            ));
-        }
-        Ok(())
+            )
+        } else {
+            return Ok(());
+        };
+        let exchanges =
+            forwards.iter().map(|it| it.event).chain(replies().map(|(.., event)| *event));
+        Err(violation.citing(exchanges.chain([placed])))
     }
 }
 
 impl Forward {
     fn serves(&self, request: &Request) -> bool {
-        self.sent_ns >= request.arrived_ns && content(&self.message.body) == content(&request.body)
+        self.event > request.id && content(&self.message.body) == content(&request.body)
     }
 
     fn is_answered_promptly(&self) -> bool {
-        self.reply.as_ref().is_some_and(|(_, ns)| *ns <= self.sent_ns + PROMPT_NS)
+        self.reply.as_ref().is_some_and(|(_, ns, _)| *ns <= self.sent_ns + PROMPT_NS)
     }
 }
 
@@ -177,7 +198,7 @@ impl Model for Shard {
         } else if message.kind() == "owner" {
             self.questions.receive(at, message);
         } else if Store::is_request(message) {
-            self.counts.entry(content(&message.body)).or_default().0 += 1;
+            self.counts.entry(content(&message.body)).or_default().0.push(at.event);
             self.store.receive(at, message);
         } else {
             let mut unanswered = self.forwards.iter_mut().filter(|it| it.reply.is_none());
@@ -185,7 +206,7 @@ impl Model for Shard {
                 it.message.dest == message.src && answers(message, &at.name, &it.message.body)
             };
             if let Some(forward) = unanswered.find(is_answered) {
-                forward.reply = Some((message.body.clone(), at.now_ns));
+                forward.reply = Some((message.body.clone(), at.now_ns, at.event));
             }
         }
     }

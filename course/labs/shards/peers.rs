@@ -5,14 +5,13 @@ use std::collections::BTreeMap;
 use serde_json::{Value, json};
 use tester::{
     explain::format_body,
-    fail,
     message::Message,
     scenes::{Move, Peers, Play, Stop},
-    tell,
+    tell, translate,
     workloads::replies::items,
 };
 
-use super::{model::Shard, scenes::BALANCE};
+use super::{model::Shard, placement::SAMPLE_COUNT};
 use crate::{
     registry::one_node::{
         model::{Register, Store},
@@ -25,8 +24,7 @@ use crate::{
 };
 
 const KEYS: [&str; 10] = ["", "0", "a", "b", "A", "é☃", "n0", "n1 0", "key", "a b:c=d"];
-const PLACED_COUNT: usize = 240;
-/// How often a scene places that many keys.
+/// How often a scene places a sample of keys.
 const PLACEMENTS_MAX: usize = 3;
 
 #[derive(Default)]
@@ -95,7 +93,7 @@ impl Cluster {
         self.begin(play, question)
     }
 
-    /// Places keys that differ only in one part. Chance cannot leave a node so far below the half of its share.
+    /// Places keys that differ only in one part.
     fn place_many(&mut self, play: &mut Play<'_, '_>) -> Result<(), Stop> {
         if self.placements == PLACEMENTS_MAX {
             return play.skip();
@@ -112,27 +110,11 @@ impl Cluster {
         let first = key(0);
         tell!(
             play,
-            "c4 asked which of {nodes} owns each of {PLACED_COUNT} keys such as {first}.",
-            "c4 a demandé qui, parmi {nodes}, possède chacune de {PLACED_COUNT} clés comme {first}."
+            "c4 asked which of {nodes} owns each of {SAMPLE_COUNT} keys such as {first}.",
+            "c4 a demandé qui, parmi {nodes}, possède chacune de {SAMPLE_COUNT} clés comme {first}."
         );
         let question = |number| json!({ "type": "owner", "key": key(number), "nodes": nodes });
-        self.ask_quietly(play, "c4", (0..PLACED_COUNT).map(question))?;
-        let fair = PLACED_COUNT / items(&nodes).len();
-        for node in items(&nodes).iter().filter(|_| items(&nodes).len() >= 3) {
-            let is_its = |number: &usize| {
-                play.model::<Shard>().owner(&key(*number), &nodes) == node.as_str()
-            };
-            let share = (0..PLACED_COUNT).filter(is_its).count();
-            if share < fair / 6 {
-                return Err(fail!(
-                    play,
-                    BALANCE,
-                    "A fair share is {fair} keys, but {node} got only {share}.",
-                    "La juste part est de {fair} clés, mais {node} n'en a reçu que {share}."
-                ));
-            }
-        }
-        Ok(())
+        self.ask_quietly(play, "c4", (0..SAMPLE_COUNT).map(question))
     }
 
     fn change_network(&mut self, play: &mut Play<'_, '_>) -> Result<(), Stop> {
@@ -153,8 +135,12 @@ impl Cluster {
         let Some(reply) = play.rng.pick(&self.held).cloned() else { return play.skip() };
         self.held.retain(|other| *other != reply);
         let (src, text) = (&reply.src, format_body(&reply.body));
-        tell!(play, "Now {text} arrived from {src}.", "{text} est alors arrivé de {src}.");
-        play.stage.send(src, reply.body);
+        let sentence = translate!(
+            play.language(),
+            "Now {text} arrived from {src}.",
+            "{text} est alors arrivé de {src}."
+        );
+        play.stage.send_told(src, reply.body, sentence);
         Ok(())
     }
 

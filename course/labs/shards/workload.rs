@@ -15,16 +15,17 @@ use tester::{
     workloads::{
         CustomWorkload, Workload, WorkloadKind,
         lin_kv::{self, LinKv},
-        replies::{FieldType, ReplyFields, reply, show},
+        replies::{FieldType, ReplyFields, reply},
     },
 };
 
-use crate::shared::store::{check_final_requests, is_answered, stopped_nodes, timeout_ns};
+use super::{UNAVAILABLE, placement::Placement};
+use crate::shared::store::{broken, check_final_requests, is_answered, stopped_nodes, timeout_ns};
 
 pub(crate) const KIND: WorkloadKind = WorkloadKind::Custom(&CustomWorkload {
     name: "shards",
     create: |options| Ok(Box::new(Shards::new(options))),
-    invariants: None,
+    invariants: Some(|_| Some(Box::new(Placement::default()))),
     reply_fields: ReplyFields::Only(&[("owner", "node", FieldType::Any)]),
     has_refusals: true,
 });
@@ -53,69 +54,26 @@ impl Shards {
         }
     }
 
-    /// For each key, the first operation that names its owner, and that name.
-    fn owners<'a>(
-        &self,
-        history: &'a [Operation],
-    ) -> Result<BTreeMap<String, (usize, &'a Value)>, Box<Violation>> {
-        let mut owners = BTreeMap::new();
-        for (index, operation) in history.iter().enumerate().filter(|(_, it)| it.kind() == "owner")
-        {
-            let Some(body) = reply(self.options.workload, operation) else { continue };
-            let (key, owner) = (operation.request["key"].to_string(), &body["node"]);
-            let (first, other) = *owners.entry(key.clone()).or_insert((index, owner));
-            if owner == other {
-                continue;
-            }
-            let (language, owner, other) = (self.options.language, show(owner), show(other));
-            return Err(Box::new(Violation {
-                rule: "same-owner",
-                guarantee: translate!(
-                    language,
-                    "All nodes must always name the same owner for a key.",
-                    "Tous les nœuds doivent toujours désigner le même propriétaire pour une clé."
-                ),
-                summary: translate!(
-                    language,
-                    "The key {key} was placed on {other}, and then on {owner}.",
-                    "La clé {key} a été placée sur {other}, puis sur {owner}."
-                ),
-                evidence: vec![(first, String::new()), (index, String::new())],
-                ..Violation::default()
-            }));
-        }
-        Ok(owners)
-    }
-
-    fn check_independence(
-        &self,
-        history: &[Operation],
-        owners: &BTreeMap<String, (usize, &Value)>,
-    ) -> Option<Violation> {
+    fn check_independence(&self, history: &[Operation]) -> Option<Violation> {
         let stopped = stopped_nodes(&self.options)?;
-        history.iter().enumerate().find_map(|(index, operation)| {
-            let key = operation.request["key"].to_string();
-            let (named, owner) = owners.get(&key)?;
-            let owner = self.names.iter().position(|name| *owner == name)?;
-            let (language, node) = (self.options.language, operation.node);
+        let mut failures =
+            history.iter().enumerate().filter(|(_, it)| !is_answered(&self.options, it));
+        failures.find_map(|(index, operation)| {
+            let (key, node) = (&operation.request["key"], operation.node);
+            let (named, owner) = history.iter().enumerate().find_map(|(index, it)| {
+                let is_question = it.kind() == "owner" && it.request["key"] == *key;
+                let body = is_question.then(|| reply(self.options.workload, it))??;
+                Some((index, self.names.iter().position(|name| body["node"] == *name)?))
+            })?;
+            let summary = translate!(
+                self.options.language,
+                "A request for the key {key} failed at n{node}, although this node and the owner n{owner} were \
+                 running.",
+                "Une requête sur la clé {key} a échoué sur n{node}, alors que ce nœud et le propriétaire n{owner} \
+                 tournaient."
+            );
             let is_excused = stopped.contains(&node) || stopped.contains(&owner);
-            (!is_excused && !is_answered(&self.options, operation)).then(|| Violation {
-                rule: "shard-unavailable",
-                guarantee: translate!(
-                    language,
-                    "A node that stops must affect only its own keys and its own clients.",
-                    "L'arrêt d'un nœud ne doit toucher que ses propres clés et ses propres clients."
-                ),
-                summary: translate!(
-                    language,
-                    "A request for the key {key} failed at n{node}, although this node and the owner n{owner} were \
-                     running.",
-                    "Une requête sur la clé {key} a échoué sur n{node}, alors que ce nœud et le propriétaire \
-                     n{owner} tournaient."
-                ),
-                evidence: vec![(*named, String::new()), (index, String::new())],
-                ..Violation::default()
-            })
+            (!is_excused).then(|| broken(&self.options, UNAVAILABLE, summary, [named, index]))
         })
     }
 }
@@ -150,14 +108,10 @@ impl Workload for Shards {
     }
 
     fn check(&self, history: &[Operation], _server_messages: u64) -> Verdict {
-        let owners = match self.owners(history) {
-            Ok(owners) => owners,
-            Err(violation) => return Verdict { violation: Some(*violation), ..Verdict::default() },
-        };
         let mut verdict = lin_kv::check(&self.options, history);
         verdict.violation = verdict
             .violation
-            .or_else(|| self.check_independence(history, &owners))
+            .or_else(|| self.check_independence(history))
             .or_else(|| check_final_requests(&self.options, history));
         verdict
     }

@@ -7,7 +7,7 @@ use tester::{
     explain::format_body,
     message::Message,
     scenes::{Play, Stop},
-    tell,
+    tell, translate,
 };
 
 use crate::shared::clients::other_nodes;
@@ -101,12 +101,12 @@ impl Links {
             self.held.retain(|other| *other != reply);
         }
         let (src, text) = (&reply.src, format_body(&reply.body));
-        tell!(
-            play,
+        let sentence = translate!(
+            play.language(),
             "The network delivered an earlier reply of {src}: {text}.",
             "Le réseau a livré une réponse antérieure de {src} : {text}."
         );
-        play.stage.send(src, reply.body);
+        play.stage.send_told(src, reply.body, sentence);
         Ok(())
     }
 

@@ -68,6 +68,11 @@ impl Referee {
         self.common.setting = Setting::FinalPhase;
     }
 
+    /// Drops the models of a node, so that its next start is a first one.
+    pub(crate) fn forget(&mut self, node: usize) {
+        self.nodes.remove(&node);
+    }
+
     /// A node starts, for the first time or after a power cut.
     pub(crate) fn start(&mut self, turn: Turn<'_>) {
         if let Some(node) = self.nodes.get_mut(&turn.node) {

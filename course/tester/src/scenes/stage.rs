@@ -360,6 +360,17 @@ impl<'a> Stage<'a> {
         self.restart()
     }
 
+    /// Like [`Self::replace_node`], but both nodes belong to one history, so the invariants remember the earlier one.
+    ///
+    /// # Errors
+    /// If the program does not start.
+    pub fn continue_as(&mut self, position: usize) -> Result<(), Stop> {
+        assert!(position < self.names.len(), "the node belongs to the cluster");
+        (self.position, self.disk) = (position, Disk::default());
+        self.referee.forget(position);
+        self.restart()
+    }
+
     fn restart(&mut self) -> Result<(), Stop> {
         self.nodes.kill(0);
         self.deliveries.clear();

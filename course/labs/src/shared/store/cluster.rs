@@ -1,4 +1,4 @@
-//! [`Cluster`]: the clients of a store's node, and its peers, whose behaviour depends on the lab.
+//! [`Cluster`]: the clients of a store's node in written scenes, and its peers, whose behaviour depends on the lab.
 
 use std::{
     collections::BTreeMap,
@@ -7,33 +7,19 @@ use std::{
 
 use serde_json::{Value, json};
 use tester::{
-    fail,
-    message::{Message, abbreviate, code},
-    rulebook::Rule,
-    rules,
+    explain::format_body,
+    message::{Message, abbreviate},
     scenes::{Stage, Stop},
     tell, translate,
 };
 
-/// How long a client waits for a reply.
-pub(crate) const TIMEOUT_MS: u64 = 1000;
-
-rules! {
-    FORMAT = "format":
-        "Messages have the types and fields that the lab's page lists.",
-        "Les messages ont les types et les champs indiqués sur la page du TP.";
-    SERVE = "serve":
-        "A node answers within a second, if the nodes that it needs are reachable.",
-        "Un nœud répond en moins d'une seconde, si les nœuds dont il a besoin sont joignables.";
-}
+/// A client waits a little longer than the second in which a reply is due, so that a model can say what is missing.
+pub(crate) const TIMEOUT_MS: u64 = 1010;
 
 /// The other nodes of a scene.
 pub(crate) trait Peers: Default {
-    /// The field of `read_ok` that has the result.
-    const READ_FIELD: &'static str = "value";
-
     /// Takes a message that the node has sent to a peer.
-    fn receive(&mut self, stage: &mut Stage<'_>, message: Message) -> Result<(), Stop>;
+    fn receive(&mut self, stage: &mut Stage<'_>, message: Message);
 
     /// When [`Self::wake`] has something to do.
     fn wake_ns(&self) -> Option<u64> {
@@ -46,42 +32,17 @@ pub(crate) trait Peers: Default {
 
 /// Peers that never answer. They keep what they were sent.
 impl Peers for Vec<Message> {
-    fn receive(&mut self, _stage: &mut Stage<'_>, message: Message) -> Result<(), Stop> {
+    fn receive(&mut self, _stage: &mut Stage<'_>, message: Message) {
         self.push(message);
-        Ok(())
     }
 }
 
-/// How a request has ended.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) enum Answer {
-    /// With a reply that has no result.
-    Done,
-    Value(Value),
-    Error(i64),
-    Silence,
-}
-
-impl Answer {
-    pub(crate) const NO_KEY: Self = Self::Error(code::KEY_DOES_NOT_EXIST);
-    pub(crate) const OTHER_VALUE: Self = Self::Error(code::PRECONDITION_FAILED);
-
-    pub(crate) fn of(value: impl Into<Value>) -> Self {
-        Self::Value(value.into())
-    }
-}
-
-/// A request that a client has sent.
-pub(crate) struct Request {
-    pub(crate) client: String,
-    kind: String,
-}
-
-/// The stage, with clients that collect their replies while time passes.
+/// The stage, with clients that collect their replies while time passes. Each client sends one request.
 pub(crate) struct Cluster<'s, 'a, P> {
-    pub(crate) stage: &'s mut Stage<'a>,
+    stage: &'s mut Stage<'a>,
     pub(crate) peers: P,
-    /// The first reply to each client.
+    /// The clients whose replies the story tells, each with the type of its request.
+    told: BTreeMap<String, String>,
     replies: BTreeMap<String, Value>,
 }
 
@@ -101,152 +62,107 @@ impl<P> DerefMut for Cluster<'_, '_, P> {
 
 impl<'s, 'a, P: Peers> Cluster<'s, 'a, P> {
     pub(crate) fn new(stage: &'s mut Stage<'a>) -> Self {
-        Self { stage, peers: P::default(), replies: BTreeMap::new() }
+        Self { stage, peers: P::default(), told: BTreeMap::new(), replies: BTreeMap::new() }
     }
 
-    /// Lets time pass until a condition holds, for at most so many milliseconds. False if it never held.
+    /// Lets time pass until a condition holds, for at most so many milliseconds.
     pub(crate) fn run_until(
         &mut self,
         milliseconds: u64,
         is_reached: impl Fn(&Self) -> bool,
-    ) -> Result<bool, Stop> {
+    ) -> Result<(), Stop> {
         let deadline_ns = self.after_ms(milliseconds);
         while !is_reached(self) {
             let until_ns = self.peers.wake_ns().map_or(deadline_ns, |ns| ns.min(deadline_ns));
             match self.stage.receive(until_ns)? {
                 Some(message) if self.names().contains(&message.dest) => {
-                    self.peers.receive(self.stage, message)?;
+                    self.peers.receive(self.stage, message);
                 }
-                Some(message) => {
-                    self.replies.entry(message.dest).or_insert(message.body);
-                }
-                None if until_ns == deadline_ns => return Ok(false),
+                Some(message) => self.take_reply(message),
+                None if until_ns == deadline_ns => break,
                 None => self.peers.wake(self.stage),
             }
         }
-        Ok(true)
+        Ok(())
+    }
+
+    fn take_reply(&mut self, Message { dest, body, .. }: Message) {
+        if body["in_reply_to"] != 1 {
+            let text = abbreviate(&body, 120);
+            return tell!(
+                self,
+                "You sent {text}. {dest} ignored that, because its reply needs \"in_reply_to\": 1.",
+                "Vous avez envoyé {text}. {dest} l'a ignoré, car sa réponse doit contenir \"in_reply_to\": 1."
+            );
+        }
+        if let Some(kind) = self.told.remove(&dest) {
+            tell_reply(self, &kind, &dest, &body);
+        }
+        self.replies.entry(dest).or_insert(body);
     }
 
     pub(crate) fn run_for(&mut self, milliseconds: u64) -> Result<(), Stop> {
-        self.run_until(milliseconds, |_| false).map(drop)
+        self.run_until(milliseconds, |_| false)
     }
 
-    /// Sends a request of a new client.
-    pub(crate) fn begin(&mut self, body: Value) -> Request {
-        let kind = body["type"].as_str().unwrap_or_default().to_owned();
-        Request { client: self.request(body), kind }
+    /// Sends a message to the node, and quotes it in the story when it arrives.
+    pub(crate) fn send_and_tell(&mut self, src: &str, body: Value) {
+        let (language, text) = (self.language(), format_body(&body));
+        let sentence =
+            translate!(language, "{src} sent you {text}.", "{src} vous a envoyé {text}.");
+        self.send_told(src, body, sentence);
     }
 
-    pub(crate) fn is_answered(&self, request: &Request) -> bool {
-        self.replies.contains_key(&request.client)
+    /// Sends the request of a new client, and returns that client. The story tells the request and its reply.
+    pub(crate) fn begin(&mut self, mut body: Value) -> String {
+        let client = self.new_client();
+        self.told.insert(client.clone(), body["type"].as_str().unwrap_or_default().to_owned());
+        body["msg_id"] = json!(1);
+        self.send_and_tell(&client, body);
+        client
     }
 
-    /// Waits for the reply to a request, and stops time at the moment when it is sent.
-    pub(crate) fn wait(&mut self, request: &Request) -> Result<Answer, Stop> {
-        self.run_until(TIMEOUT_MS, |cluster| cluster.is_answered(request))?;
-        let Some(body) = self.replies.get(&request.client) else { return Ok(Answer::Silence) };
-        let kind = &request.kind;
-        let field = match kind.as_str() {
-            "read" => Some(P::READ_FIELD),
-            "owner" => Some("node"),
-            _ => None,
-        };
-        let answer = if body["type"] == "error" {
-            body["code"].as_i64().map(Answer::Error)
-        } else if body["type"] == format!("{kind}_ok") {
-            field.map_or(Some(Answer::Done), |field| body.get(field).cloned().map(Answer::Value))
-        } else {
-            None
-        };
-        if let Some(answer) = answer.filter(|_| body["in_reply_to"] == 1) {
-            return Ok(answer);
-        }
-        let found = abbreviate(body, 120);
-        let result = field.map(|field| format!(r#","{field}":…"#)).unwrap_or_default();
-        let expected = format!(r#"{{"type":"{kind}_ok","in_reply_to":1{result}}}"#);
-        Err(fail!(
-            self,
-            FORMAT,
-            "You answered `{kind}` with {found}. Expected was {expected}, or an `error` with a `code`.",
-            "Vous avez répondu à `{kind}` par {found}. Il fallait {expected}, ou un `error` avec un `code`."
-        ))
+    pub(crate) fn is_answered(&self, client: &str) -> bool {
+        self.replies.contains_key(client)
     }
 
-    pub(crate) fn ask(&mut self, body: Value) -> Result<Answer, Stop> {
-        let request = self.begin(body);
-        self.wait(&request)
+    /// Waits for the reply to a client, and stops time at the moment when it is sent. It is `null` if none comes.
+    pub(crate) fn wait(&mut self, client: &str) -> Result<Value, Stop> {
+        self.run_until(TIMEOUT_MS, |cluster| cluster.is_answered(client))?;
+        Ok(self.replies.get(client).cloned().unwrap_or_default())
     }
 
-    /// Sends a request that has only one right answer.
-    pub(crate) fn expect(&mut self, body: Value, right: &Answer, rule: Rule) -> Result<(), Stop> {
-        let request = tester::explain::format_body(&body);
-        let answer = self.ask(body)?;
-        let clause = self.describe(&answer);
-        if answer == *right {
-            tell!(
-                self,
-                "A client sent {request}, and {clause}.",
-                "Un client a envoyé {request}, et {clause}."
-            );
-            return Ok(());
-        }
-        let right = self.name_answer(right);
-        Err(fail!(
-            self,
-            if answer == Answer::Silence { SERVE } else { rule },
-            "A client sent {request}, and {clause}. It should have got {right}.",
-            "Un client a envoyé {request}, et {clause}. Il aurait dû recevoir {right}."
-        ))
+    /// Sends a request, and waits for its reply.
+    pub(crate) fn ask(&mut self, body: Value) -> Result<(), Stop> {
+        let client = self.begin(body);
+        self.wait(&client).map(drop)
     }
 
-    /// Writes a value, which the node must confirm.
-    pub(crate) fn write(&mut self, key: &str, value: impl Into<Value>) -> Result<(), Stop> {
-        self.expect(write(key, value), &Answer::Done, SERVE)
-    }
-
-    /// What the node did, as a clause: "you answered with a confirmation".
-    pub(crate) fn describe(&self, answer: &Answer) -> String {
-        let (language, noun) = (self.language(), self.name_answer(answer));
-        match answer {
-            Answer::Silence => translate!(
-                language,
-                "you did not answer within a second",
-                "vous n'avez pas répondu en une seconde"
-            ),
-            _ => translate!(language, "you answered with {noun}", "vous avez répondu par {noun}"),
-        }
-    }
-
-    fn name_answer(&self, answer: &Answer) -> String {
-        let language = self.language();
-        match answer {
-            Answer::Done => translate!(language, "a confirmation", "une confirmation"),
-            Answer::Value(value) => {
-                let value = abbreviate(value, 60);
-                translate!(language, "the value {value}", "la valeur {value}")
-            }
-            Answer::Error(code::KEY_DOES_NOT_EXIST) => {
-                translate!(language, "error 20 (no such key)", "l'erreur 20 (clé inexistante)")
-            }
-            Answer::Error(code::PRECONDITION_FAILED) => {
-                translate!(language, "error 22 (another value)", "l'erreur 22 (autre valeur)")
-            }
-            Answer::Error(code) => translate!(language, "error {code}", "l'erreur {code}"),
-            Answer::Silence => translate!(language, "nothing", "rien"),
-        }
+    /// The same without a word in the story. It returns the reply.
+    pub(crate) fn ask_quietly(&mut self, body: Value) -> Result<Value, Stop> {
+        let client = self.request(body);
+        self.wait(&client)
     }
 
     /// Starts the program as another node, with new peers, and returns the old ones.
     pub(crate) fn become_node(&mut self, position: usize) -> Result<P, Stop> {
-        self.replace_node(position)?;
-        let name = self.name().to_owned();
+        self.continue_as(position)?;
         tell!(
             self,
-            "From here on, you were {name}, in a new process.",
-            "À partir de là, vous étiez {name}, dans un nouveau processus."
+            "From here on, you were n{position}, in a new process.",
+            "À partir de là, vous étiez n{position}, dans un nouveau processus."
         );
         Ok(std::mem::take(&mut self.peers))
     }
+}
+
+pub(crate) fn tell_reply(stage: &mut Stage<'_>, kind: &str, dest: &str, reply: &Value) {
+    let text = format_body(reply);
+    tell!(
+        stage,
+        "You answered the `{kind}` of {dest} with {text}.",
+        "Vous avez répondu au `{kind}` de {dest} par {text}."
+    );
 }
 
 pub(crate) fn read(key: &str) -> Value {

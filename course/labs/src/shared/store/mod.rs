@@ -1,6 +1,7 @@
-//! What the labs of the store share: the cluster of their scenes, final requests, and which nodes a run stops.
+//! What the labs of the store share: two rules, the cluster of their scenes, and parts of their history checkers.
 
 pub(crate) mod cluster;
+pub(crate) mod promise;
 
 use std::collections::BTreeSet;
 
@@ -9,10 +10,35 @@ use tester::{
     action::ActionKind,
     history::Operation,
     options::{Nemesis, Options},
-    translate,
+    rulebook::Rule,
+    rules, translate,
     verdict::Violation,
     workloads::{lin_kv, replies::reply},
 };
+
+rules! {
+    FORMAT = "format":
+        "Messages have the types and fields that the lab's page lists.",
+        "Les messages ont les types et les champs indiqués sur la page du TP.";
+    SERVE = "serve":
+        "A node answers within a second, if the nodes that it needs are reachable.",
+        "Un nœud répond en moins d'une seconde, si les nœuds dont il a besoin sont joignables.";
+    FINAL_ANSWER = "no-final-answer":
+        "Ten seconds after the last fault, every request must succeed.",
+        "Dix secondes après la dernière panne, toute requête doit réussir.";
+}
+
+/// A rule that a history breaks, with the indexes of the operations that show it.
+pub(crate) fn broken(
+    options: &Options,
+    rule: Rule,
+    summary: String,
+    operations: impl IntoIterator<Item = usize>,
+) -> Violation {
+    let guarantee = options.language.choose(rule.text).to_owned();
+    let evidence = operations.into_iter().map(|index| (index, String::new())).collect();
+    Violation { rule: rule.name, guarantee, summary, evidence, ..Violation::default() }
+}
 
 /// How long a client waits for a reply.
 pub(crate) const fn timeout_ns(options: &Options) -> u64 {
@@ -42,19 +68,10 @@ pub(crate) fn check_final_requests(options: &Options, history: &[Operation]) -> 
     let has_failed = |operation: &Operation| operation.is_final && !is_answered(options, operation);
     let index = history.iter().position(has_failed)?;
     let (language, node, kind) = (options.language, history[index].node, history[index].kind());
-    Some(Violation {
-        rule: "no-final-answer",
-        guarantee: translate!(
-            language,
-            "Ten seconds after the last fault, every request must succeed.",
-            "Dix secondes après la dernière panne, toute requête doit réussir."
-        ),
-        summary: translate!(
-            language,
-            "A final `{kind}` at n{node} did not succeed.",
-            "Un `{kind}` final sur n{node} n'a pas réussi."
-        ),
-        evidence: vec![(index, String::new())],
-        ..Violation::default()
-    })
+    let summary = translate!(
+        language,
+        "A final `{kind}` at n{node} did not succeed.",
+        "Un `{kind}` final sur n{node} n'a pas réussi."
+    );
+    Some(broken(options, FINAL_ANSWER, summary, [index]))
 }

@@ -1,0 +1,457 @@
+//! [`Key`]: what a node has heard and promised about one key, and what it may therefore say.
+//!
+//! A coordinator may use its own replica without a message, so the model always counts that one. If a majority needs
+//! it, the reply to the client is also a promise of that replica.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use serde_json::Value;
+use tester::{
+    message::code,
+    rulebook::{Moment, RuleViolation},
+    translate, violation,
+};
+
+use super::{
+    DURABLE_SET, HIGHER_VERSION, KEEP_NEWEST, READ_QUORUM, SAME_VERSION, UNIQUE_VERSION,
+    UNKNOWN_OUTCOME, WRITE_BACK, WRITE_QUORUM, replicas::Item,
+};
+use crate::shared::{
+    requests::{Request, error_code, text},
+    store::{FORMAT, promise::Promise},
+};
+
+/// What orders versions. The default is that of a key that was never written.
+pub(super) type Rank = (i128, String);
+
+pub(super) fn rank_of(body: &Value) -> Option<Rank> {
+    Item::of(body).rank().map(|(number, text)| (number, text.to_owned()))
+}
+
+struct Version {
+    item: Item,
+    /// The event in which the node has first sent or received it.
+    event: usize,
+    /// True if the node has chosen it.
+    is_own: bool,
+    /// The last event in which a `set` has brought it.
+    last_set: Option<usize>,
+}
+
+/// A peer's `get_ok`.
+pub(super) struct Report {
+    pub(super) peer: String,
+    pub(super) rank: Rank,
+    /// The events of the `get` and of this reply.
+    pub(super) asked: usize,
+    pub(super) event: usize,
+}
+
+/// What the node's own replica must have.
+#[derive(Clone, Default)]
+pub(super) struct Replica {
+    /// The highest version that it must have after a power cut, and the reply that says so.
+    promised: Rank,
+    promise: Option<Promise>,
+    /// The peers that had that version then, with the events that show it.
+    holders: Vec<(String, usize)>,
+    /// The highest version that it has reported since its start, and in which event.
+    shown: (Rank, Option<usize>),
+    /// The number of its records.
+    records: usize,
+}
+
+#[derive(Default)]
+pub(super) struct Key {
+    versions: BTreeMap<Rank, Version>,
+    replica: Replica,
+    /// The highest version that each peer has reported or acknowledged, and in which event.
+    pub(super) stored: BTreeMap<String, (Rank, usize)>,
+    pub(super) reports: Vec<Report>,
+    /// The values of the writes that may still get a version, as JSON.
+    pub(super) unfinished: Vec<String>,
+    /// The values whose write the node has refused, with the events of the request and the reply.
+    refused: BTreeMap<String, [usize; 2]>,
+}
+
+impl Key {
+    /// The replica as a request finds it that arrives now.
+    pub(super) fn replica(&self, at: &Moment) -> Replica {
+        Replica { records: at.appended, ..self.replica.clone() }
+    }
+
+    pub(super) fn restart(&mut self, at: &Moment) {
+        self.replica.shown = Default::default();
+        self.replica.promise.iter_mut().for_each(|promise| promise.restart(at));
+    }
+
+    /// Takes a reply after which the replica must keep a version. A `set_ok` says so more directly than others.
+    pub(super) fn promise(
+        &mut self,
+        at: &Moment,
+        rank: Rank,
+        (request, own): (&Request, &Replica),
+        reply: &Value,
+    ) {
+        let is_implied = self.replica.promise.as_ref().is_some_and(|it| it.request.kind() != "set");
+        if rank > self.replica.promised
+            || rank == self.replica.promised && is_implied && request.kind() == "set"
+        {
+            self.replica.holders = self.holders(&rank);
+            self.replica.promised = rank;
+            self.replica.promise = Some(Promise::new(at, request, reply, own.records));
+        }
+    }
+
+    fn describe(&self, rank: &Rank) -> String {
+        self.versions.get(rank).map_or_else(Item::default, |it| it.item.clone()).to_string()
+    }
+
+    /// Takes the version and the value of a message that the node receives.
+    ///
+    /// # Errors
+    /// If the node has given this version to another value.
+    pub(super) fn learn(&mut self, at: &Moment, body: &Value) -> Result<(), RuleViolation> {
+        let Some(rank) = rank_of(body).filter(|it| *it != Rank::default()) else { return Ok(()) };
+        let version =
+            Version { item: Item::of(body), event: at.event, is_own: false, last_set: None };
+        let known = self.versions.entry(rank).or_insert(version);
+        known.last_set = (body["type"] == "set").then_some(at.event).or(known.last_set);
+        if known.is_own && text(&known.item.value) != text(&body["value"]) {
+            return Err(describe_collision(at, known, body).citing([at.event]));
+        }
+        Ok(())
+    }
+
+    /// Takes the version and the value of a message that the node sends.
+    pub(super) fn judge_item(&mut self, at: &Moment, body: &Value) -> Result<Rank, RuleViolation> {
+        let Some(rank) = rank_of(body) else {
+            return Err(violation!(
+                at,
+                FORMAT,
+                "Its `version` must be a list of a number and a text, such as [3, \"a\"].",
+                "Sa `version` doit être une liste d'un nombre et d'un texte, comme [3, \"a\"]."
+            ));
+        };
+        let (item, value, is_set) = (Item::of(body), text(&body["value"]), body["type"] == "set");
+        let is_written = self.unfinished.contains(&value);
+        match self.versions.get(&rank) {
+            _ if rank == Rank::default() && item.value.is_null() => Ok(rank),
+            Some(known) if text(&known.item.value) == value => Ok(rank),
+            Some(known) if is_written && is_set => Err(describe_collision(at, known, body)),
+            Some(Version { item, event, .. }) => Err(violation!(
+                at,
+                if is_set { SAME_VERSION } else { KEEP_NEWEST },
+                "But that version belongs to another value: {item}.",
+                "Or cette version appartient à une autre valeur : {item}."
+            )
+            .citing([*event])),
+            None if is_written => {
+                self.versions.insert(rank.clone(), Version { item, event: at.event, is_own: true, last_set: None });
+                Ok(rank)
+            }
+            None if self.refused.contains_key(&value) => Err(violation!(
+                at,
+                UNKNOWN_OUTCOME,
+                "But you had refused the write of this value, with an error that promises that nothing is written.",
+                "Or vous aviez refusé l'écriture de cette valeur, par une erreur qui promet que rien n'est écrit."
+            )
+            .citing(self.refused[&value])),
+            None => Err(violation!(
+                at,
+                if is_set { SAME_VERSION } else { KEEP_NEWEST },
+                "But you had not received this value with this version, and no client was writing it.",
+                "Or vous n'aviez pas reçu cette valeur avec cette version, et aucun client ne l'écrivait."
+            )
+            .citing(self.versions_of(&value).last().map(|(_, it)| it.event))),
+        }
+    }
+
+    fn versions_of<'a>(&'a self, value: &'a str) -> impl Iterator<Item = (&'a Rank, &'a Version)> {
+        self.versions.iter().filter(move |(_, it)| text(&it.item.value) == value)
+    }
+
+    /// Judges a `get_ok`. `own` is the replica as the `get` has found it.
+    pub(super) fn judge_report(
+        &mut self,
+        at: &Moment,
+        own: &Replica,
+        reply: &Value,
+    ) -> Result<(), RuleViolation> {
+        let rank = self.judge_item(at, reply)?;
+        if let Some(promise) = own.promise.as_ref().filter(|_| rank < own.promised) {
+            return Err(self.describe_broken_promise(at, promise, own, self.versions.get(&rank)));
+        }
+        if rank < own.shown.0 {
+            let newer = self.describe(&own.shown.0);
+            let violation = violation!(
+                at,
+                KEEP_NEWEST,
+                "But your replica had already reported {newer}, which is newer.",
+                "Or votre réplique avait déjà annoncé {newer}, qui est plus récente."
+            );
+            return Err(violation.citing(own.shown.1));
+        }
+        self.replica.promise.iter_mut().for_each(Promise::renew);
+        self.replica.shown = self.replica.shown.clone().max((rank, Some(at.event)));
+        Ok(())
+    }
+
+    /// The node has used an `older` version than the one that its replica had promised.
+    fn describe_broken_promise(
+        &self,
+        at: &Moment,
+        promise: &Promise,
+        own: &Replica,
+        older: Option<&Version>,
+    ) -> RuleViolation {
+        let (newer, kind) = (self.describe(&own.promised), promise.request.kind());
+        if kind != "set" {
+            let (majority, total) = (at.names.len() / 2 + 1, at.names.len());
+            let names =
+                Vec::from_iter(own.holders.iter().map(|(peer, _)| peer.as_str())).join(", ");
+            let violation = violation!(
+                at,
+                if kind == "read" { WRITE_BACK } else { WRITE_QUORUM },
+                "A majority of {total} is {majority}, and of the other nodes only {names} had reported or acknowledged \
+                 {newer} by then. So that `{kind}` had to store it on one more node, and wait for that. Your own \
+                 replica does not count if it lacks the value, as this reply suggests.",
+                "La majorité de {total} est de {majority}, et les seuls autres nœuds à avoir alors annoncé ou acquitté \
+                 {newer} étaient : {names}. Ce `{kind}` devait donc la stocker sur un nœud de plus, et l'attendre. \
+                 Votre réplique ne compte pas si la valeur lui manque, comme cette réponse le suggère."
+            );
+            return promise
+                .explain(at, violation)
+                .citing(own.holders.iter().map(|(_, event)| *event));
+        }
+        let late_set = older.and_then(|it| it.last_set).filter(|event| *event > promise.request.id);
+        let is_lost = promise.may_be_erased() || promise.precedes_power_cut() && late_set.is_none();
+        let violation = violation!(
+            at,
+            if is_lost { DURABLE_SET } else { KEEP_NEWEST },
+            "After that, your replica had to keep {newer}, which is newer.",
+            "Après cela, votre réplique devait garder {newer}, qui est plus récente."
+        );
+        promise.explain(at, violation).citing(late_set)
+    }
+
+    /// The peers that have this version or a higher one, with the events that show it.
+    fn holders(&self, rank: &Rank) -> Vec<(String, usize)> {
+        let holders = self.stored.iter().filter(|(_, (stored, _))| stored >= rank);
+        holders.map(|(peer, (_, event))| (peer.clone(), *event)).collect()
+    }
+
+    /// The replies to the `get` messages that were sent after a request had arrived, the latest first.
+    fn reports_for(&self, request: &Request) -> impl Iterator<Item = &Report> {
+        let recent = self.reports.iter().rev().take_while(|it| it.event > request.id);
+        recent.filter(|it| it.asked > request.id)
+    }
+
+    fn finish_write(&mut self, value: &str) {
+        if let Some(index) = self.unfinished.iter().position(|other| other == value) {
+            self.unfinished.remove(index);
+        }
+    }
+
+    fn judge_error(
+        &mut self,
+        at: &Moment,
+        request: &Request,
+        error: i64,
+    ) -> Result<(), RuleViolation> {
+        let value = request.text("value");
+        if request.kind() == "write" && code::is_definite(error) {
+            if let Some((_, sent)) = self.versions_of(&value).find(|(_, it)| it.is_own) {
+                let violation = violation!(
+                    at,
+                    UNKNOWN_OUTCOME,
+                    "That error promises that nothing was written. But you had already sent the value in a `set`, so \
+                     a later read may return it.",
+                    "Cette erreur promet que rien n'a été écrit. Or la valeur était déjà partie dans un `set` : une \
+                     lecture ultérieure peut la renvoyer."
+                );
+                return Err(violation.citing([sent.event]));
+            }
+            self.finish_write(&value);
+            self.refused.insert(value, [request.id, at.event]);
+        }
+        if matches!(error, code::TIMEOUT | code::TEMPORARILY_UNAVAILABLE) {
+            return Ok(());
+        }
+        Err(violation!(
+            at,
+            FORMAT,
+            "A request that fails gets error 0 or 11, or no reply.",
+            "Une requête qui échoue reçoit l'erreur 0 ou 11, ou aucune réponse."
+        ))
+    }
+
+    /// Judges the reply to a `read` or a `write`. `own` is the replica as that request has found it.
+    pub(super) fn judge_client(
+        &mut self,
+        at: &Moment,
+        (request, own): (&Request, &Replica),
+        reply: &Value,
+    ) -> Result<(), RuleViolation> {
+        let (is_write, majority) = (request.kind() == "write", at.names.len() / 2 + 1);
+        let value = match error_code(reply) {
+            Some(code::KEY_DOES_NOT_EXIST) if !is_write => None,
+            Some(error) => return self.judge_error(at, request, error),
+            None if is_write => {
+                request.expect_ok(at, reply, FORMAT)?;
+                self.finish_write(&request.text("value"));
+                Some(request.text("value"))
+            }
+            None => Some(text(request.field(at, (reply, "value"), FORMAT, Some)?)),
+        };
+        // A value can have several versions. The lowest has the most holders.
+        let ranks: Vec<Rank> = value.map_or_else(
+            || vec![Rank::default()],
+            |value| self.versions_of(&value).map(|(rank, _)| rank.clone()).collect(),
+        );
+        let find = |own: &Rank| {
+            ranks.iter().find(|rank| {
+                let fits = |other: &Rank| if is_write { other < rank } else { other <= rank };
+                let peers =
+                    self.reports_for(request).filter(|it| fits(&it.rank)).map(|it| &it.peer);
+                peers.collect::<BTreeSet<_>>().len() + usize::from(fits(own)) >= majority
+            })
+        };
+        let Some(rank) = find(&own.promised) else {
+            let implied = own.promise.as_ref().filter(|it| it.request.kind() != "set");
+            let mut chosen = ranks.iter().filter_map(|rank| self.versions.get(rank));
+            let chosen = chosen.rfind(|it| is_write && it.event > request.id);
+            return Err(match implied.filter(|_| find(&Rank::default()).is_some()) {
+                Some(promise) => self.describe_broken_promise(at, promise, own, None),
+                None if is_write && chosen.is_none() => violation!(
+                    at,
+                    WRITE_QUORUM,
+                    "But you had sent no `set` with a new version for this write.",
+                    "Or vous n'aviez envoyé aucun `set` avec une nouvelle version pour cette écriture."
+                ),
+                None => self.describe_first_round(at, request, own, chosen),
+            });
+        };
+        let holders = self.holders(rank);
+        if *rank == Rank::default() || holders.len() >= majority {
+            return Ok(());
+        }
+        if holders.len() + 1 < majority {
+            return Err(
+                describe_minority(at, request, &holders).citing([self.versions[rank].event])
+            );
+        }
+        self.promise(at, rank.clone(), (request, own), reply);
+        Ok(())
+    }
+
+    /// The replies to `get` do not justify the version that a write has `chosen`, or the result of a read.
+    fn describe_first_round(
+        &self,
+        at: &Moment,
+        request: &Request,
+        own: &Replica,
+        chosen: Option<&Version>,
+    ) -> RuleViolation {
+        let (majority, total) = (at.names.len() / 2 + 1, at.names.len());
+        let reports =
+            self.reports_for(request).filter(|it| chosen.is_none_or(|sent| it.event < sent.event));
+        let reports: BTreeMap<_, _> = reports.map(|it| (&it.peer, it)).collect();
+        let mut heard: Vec<String> = reports
+            .iter()
+            .map(|(peer, it)| format!("{peer} {}", self.describe(&it.rank)))
+            .collect();
+        let promised = self.describe(&own.promised);
+        heard.push(translate!(
+            at.language,
+            "your own replica at least {promised}",
+            "votre réplique au moins {promised}"
+        ));
+        let (count, heard) = (heard.len(), heard.join(", "));
+        let violation = match chosen.map(|sent| &sent.item) {
+            Some(item) if count < majority => violation!(
+                at,
+                HIGHER_VERSION,
+                "But when you sent {item}, you had the versions of only {count} of the {total} nodes for this write: \
+                 {heard}. A majority is {majority}, and the others may have confirmed a higher version.",
+                "Or, en envoyant {item}, vous n'aviez pour cette écriture que les versions de {count} nœuds sur \
+                 {total} : {heard}. La majorité est de {majority}, et les autres ont pu en confirmer une plus haute."
+            ),
+            Some(item) => violation!(
+                at,
+                HIGHER_VERSION,
+                "But you sent {item}, which is not above all that the nodes had: {heard}. A replica keeps the higher \
+                 version, so the confirmed write is lost there.",
+                "Or vous avez envoyé {item}, qui ne dépasse pas tout ce qu'avaient les nœuds : {heard}. Une réplique \
+                 garde la plus haute version, et l'écriture confirmée y est donc perdue."
+            ),
+            None if count < majority => violation!(
+                at,
+                READ_QUORUM,
+                "But you had the values of only {count} of the {total} nodes for this read: {heard}. A majority is \
+                 {majority}, and the others may have confirmed a newer value.",
+                "Or vous n'aviez pour cette lecture que les valeurs de {count} nœuds sur {total} : {heard}. La \
+                 majorité est de {majority}, et les autres ont pu en confirmer une plus récente."
+            ),
+            None => violation!(
+                at,
+                READ_QUORUM,
+                "But that is not the newest value of any {majority} of the nodes that had answered for this read: \
+                 {heard}.",
+                "Or ce n'est la valeur la plus récente d'aucun groupe de {majority} nœuds, parmi ceux qui avaient \
+                 répondu pour cette lecture : {heard}."
+            ),
+        };
+        let violation = violation.citing(own.promise.as_ref().map(|it| it.request.id));
+        violation.citing(reports.values().map(|it| it.event)).citing(chosen.map(|it| it.event))
+    }
+}
+
+fn describe_collision(
+    at: &Moment,
+    Version { item, event, .. }: &Version,
+    body: &Value,
+) -> RuleViolation {
+    let other = Item::of(body);
+    let violation = violation!(
+        at,
+        UNIQUE_VERSION,
+        "The two writes {item} and {other} have the same version, and each replica keeps whichever arrives first. \
+         The text of a version must tell these writes apart.",
+        "Les deux écritures {item} et {other} ont la même version, et chaque réplique garde la première arrivée. \
+         Le texte de la version doit distinguer ces écritures."
+    );
+    violation.citing([*event])
+}
+
+/// The node has answered a client although only these peers had the value.
+fn describe_minority(at: &Moment, request: &Request, holders: &[(String, usize)]) -> RuleViolation {
+    let (majority, total) = (at.names.len() / 2 + 1, at.names.len());
+    let names: Vec<&str> = holders.iter().map(|(peer, _)| peer.as_str()).collect();
+    let names = match names.join(", ") {
+        names if names.is_empty() => translate!(at.language, "none", "aucun"),
+        names => translate!(at.language, "only {names}", "{names}"),
+    };
+    let violation = if request.kind() == "write" {
+        violation!(
+            at,
+            WRITE_QUORUM,
+            "But of the other nodes, {names} had acknowledged this value, and a majority of {total} is {majority}. A \
+             read that asks the rest can miss it.",
+            "Or, parmi les autres nœuds, ceux qui avaient acquitté cette valeur étaient : {names}. La majorité de \
+             {total} est de {majority}, et une lecture qui interroge le reste peut la manquer."
+        )
+    } else {
+        violation!(
+            at,
+            WRITE_BACK,
+            "But of the other nodes, {names} had reported or acknowledged this value. You answered before you had \
+             written the value back to {majority} of the {total} nodes, so a read that asks the rest goes back in \
+             time.",
+            "Or, parmi les autres nœuds, ceux qui avaient annoncé ou acquitté cette valeur étaient : {names}. Vous \
+             avez répondu avant de l'avoir réécrite sur {majority} nœuds sur {total} : une lecture qui interroge le \
+             reste revient en arrière."
+        )
+    };
+    violation.citing(holders.iter().map(|(_, event)| *event))
+}
