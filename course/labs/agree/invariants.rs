@@ -263,7 +263,7 @@ impl Model for Decisions {
         ))
     }
 
-    fn restart(&mut self, at: &Moment, _lost_records: usize) {
+    fn restart(&mut self, at: &Moment) {
         self.requests.open.retain(|request| request.node != at.name);
         self.calls.retain(|(sender, _), _| *sender != at.name);
         self.last_calls.remove(&at.name);

@@ -261,7 +261,7 @@ impl Model for Bank {
         self.requests.check_delays(at, REPLY, |_| true)
     }
 
-    fn restart(&mut self, _at: &Moment, _lost_records: usize) {
+    fn restart(&mut self, _at: &Moment) {
         self.books.crash();
         self.requests.open.clear();
     }

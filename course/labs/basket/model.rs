@@ -389,7 +389,7 @@ impl Model for Baskets {
         self.gossip.check_period(at)
     }
 
-    fn restart(&mut self, _at: &Moment, _lost_records: usize) {
+    fn restart(&mut self, _at: &Moment) {
         self.has_crashed = true;
     }
 }

@@ -263,7 +263,8 @@ impl Model for Node {
             "gossip" => {
                 values_of(body).into_iter().for_each(|value| self.learn(at, value, src));
                 let (id, src, arrived_ns) = (at.event, src.clone(), at.now_ns);
-                let request = Request { id, src, body: Value::Null, arrived_ns };
+                let request =
+                    Request { node: at.name.clone(), id, src, body: Value::Null, arrived_ns };
                 let values = Some(values_of(body)).filter(|values| !values.is_empty());
                 self.unconfirmed.extend(values.map(|values| (request, values)));
                 return;
@@ -307,7 +308,7 @@ impl Model for Node {
         self.overdue.take().map_or_else(|| self.check_deadlines(at), Err)
     }
 
-    fn restart(&mut self, _at: &Moment, _lost_records: usize) {
+    fn restart(&mut self, _at: &Moment) {
         self.has_crashed = true;
     }
 }

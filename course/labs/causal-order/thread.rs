@@ -16,7 +16,7 @@ use tester::{
 };
 
 use super::MISSING;
-use crate::shared::{chat::cluster::REPLY_MS, tour::content_of};
+use crate::shared::chat::cluster::REPLY_MS;
 
 /// A little more than the second within which a node must send.
 const SENDING_MS: u64 = 1_100;
@@ -196,4 +196,13 @@ impl Thread {
             "Un client a lu, et vous n'avez pas affiché `{id}`, qui n'avait pourtant plus rien à attendre."
         ))
     }
+}
+
+/// What a message has in common with its retries: the receiver, and the body without its `msg_id`.
+fn content_of(message: &Message) -> (String, String) {
+    let mut body = message.body.clone();
+    if let Some(fields) = body.as_object_mut() {
+        fields.remove("msg_id");
+    }
+    (message.dest.clone(), body.to_string())
 }

@@ -75,7 +75,7 @@ impl Model for Echo {
         self.requests.check_delays(at, REPLY, |_| true)
     }
 
-    fn restart(&mut self, _at: &Moment, _lost_records: usize) {
+    fn restart(&mut self, _at: &Moment) {
         self.requests.open.clear();
     }
 }

@@ -241,7 +241,7 @@ impl Model for Store {
         self.requests.check_delays(at, SERVE, |_| true)
     }
 
-    fn restart(&mut self, at: &Moment, _lost_records: usize) {
+    fn restart(&mut self, at: &Moment) {
         for key in self.keys.values_mut() {
             key.register.crash();
             key.promise.iter_mut().for_each(|promise| promise.restart(at));

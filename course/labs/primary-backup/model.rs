@@ -419,7 +419,7 @@ impl Model for Replica {
         self.check_confirmation(at)
     }
 
-    fn restart(&mut self, _at: &Moment, _lost_records: usize) {
+    fn restart(&mut self, _at: &Moment) {
         self.role = Role::Gone;
     }
 }

@@ -143,7 +143,7 @@ impl Model for Node {
         })
     }
 
-    fn restart(&mut self, at: &Moment, _lost_records: usize) {
+    fn restart(&mut self, at: &Moment) {
         self.keys.values_mut().for_each(|key| key.restart(at));
         self.requests.open.clear();
         self.arrivals.clear();

@@ -341,7 +341,7 @@ impl Model for Room {
         Err(violation.citing(*events).citing(self.messages.get(next).map(|it| it.event)))
     }
 
-    fn restart(&mut self, at: &Moment, _lost_records: usize) {
+    fn restart(&mut self, at: &Moment) {
         self.readers.retain(|_, reader| reader.node != at.name);
     }
 }

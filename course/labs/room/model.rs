@@ -339,7 +339,7 @@ impl Model for Node {
         self.overdue.take().map_or_else(|| self.check_deadlines(at), Err)
     }
 
-    fn restart(&mut self, at: &Moment, _lost_records: usize) {
+    fn restart(&mut self, at: &Moment) {
         let Self { mut posts, announced, recovered_ns, .. } = std::mem::take(self);
         posts.retain(|_, post| post.records_before < at.durable);
         *self = Self { posts, announced, recovered_ns, ..Self::default() };

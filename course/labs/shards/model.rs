@@ -237,8 +237,8 @@ impl Model for Shard {
         })
     }
 
-    fn restart(&mut self, at: &Moment, lost_records: usize) {
-        self.store.restart(at, lost_records);
+    fn restart(&mut self, at: &Moment) {
+        self.store.restart(at);
         self.questions.open.clear();
         self.forwards.clear();
     }

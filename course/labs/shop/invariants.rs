@@ -20,7 +20,7 @@ use crate::{
     registry::bank::model::Bank,
     shared::{
         facts::Facts,
-        requests::Restart,
+        requests::explain_loss,
         workshop::{BANK_REQUEST, DECISION_STANDS, DURABLE_DECISION, PEER},
     },
 };
@@ -51,7 +51,6 @@ pub(super) struct Payments {
     decisions: Facts<String, Decision>,
     /// The event in which each `audit` has reached the bank, by its sender and its `msg_id`.
     audits: BTreeMap<(String, Option<u64>), usize>,
-    bank_restart: Restart,
 }
 
 #[derive(Clone, Copy)]
@@ -191,10 +190,10 @@ impl Payments {
     ) -> RuleViolation {
         let (Decision { request, reported_ns, has_lost_record, .. }, reply) =
             self.decisions.0[order];
-        let has_restarted = self.bank_restart.follows(reported_ns);
+        let has_restarted = at.power_cut_since(reported_ns).is_some();
         if has_restarted && (is_missing || has_lost_record) {
             let violation = RuleViolation::new(DURABLE_DECISION, sentence).citing([request, reply]);
-            return self.bank_restart.explain(at, reported_ns, violation);
+            return explain_loss(at, reported_ns, violation);
         }
         if has_restarted {
             sentence += at.language.choose([
@@ -242,12 +241,11 @@ impl Model for Payments {
         }
     }
 
-    fn restart(&mut self, at: &Moment, lost_records: usize) {
+    fn restart(&mut self, at: &Moment) {
         if let Some(service) = self.services.get_mut(&*at.name) {
-            service.restart(at, lost_records);
+            service.restart(at);
         }
         if self.is_bank(at) {
-            self.bank_restart = Restart::new(at, lost_records);
             for (decision, _) in self.decisions.0.values_mut() {
                 decision.has_lost_record |= decision.records > at.appended;
             }

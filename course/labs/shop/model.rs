@@ -14,7 +14,7 @@ use tester::{
 };
 
 use crate::shared::{
-    requests::{PROMPT_NS, Request, Requests, Restart, SLACK_NS, error_code, text},
+    requests::{PROMPT_NS, Request, Requests, SLACK_NS, error_code, explain_loss, text},
     workshop::{
         BANK_DECIDES, CANCEL_REQUEST, DURABLE_ORDER, KEEP_ASKING, ONE_OWNER, PEER, STATUS_CHANGED,
     },
@@ -93,7 +93,6 @@ pub(super) struct Shop {
     purchases: BTreeMap<String, Purchase>,
     /// By the `msg_id` of a request to the bank: its purchase, and when it was sent.
     calls: BTreeMap<String, (String, u64)>,
-    restart: Restart,
 }
 
 impl Shop {
@@ -152,7 +151,7 @@ impl Shop {
                     "Vous n'aviez donc plus la commande {order}, alors que vous aviez déjà envoyé un message à son \
                      sujet."
                 );
-                Err(self.restart.explain(at, known.ns, violation))
+                Err(explain_loss(at, known.ns, violation))
             }
         };
         judged.map_err(|violation| violation.citing(purchase.events()))
@@ -173,18 +172,14 @@ impl Shop {
         if let Some((closed, seen)) =
             purchase.closed.filter(|(it, seen)| contradicts(it, Some(seen.ns)))
         {
-            let is_lost = status == "open" && self.restart.follows(seen.ns);
+            let is_lost = status == "open" && at.power_cut_since(seen.ns).is_some();
             let violation = violation!(
                 at,
                 if is_lost { DURABLE_ORDER } else { STATUS_CHANGED },
                 "But you had already reported {order} as \"{closed}\".",
                 "Or vous aviez déjà annoncé \"{closed}\" pour {order}."
             );
-            return Err(if is_lost {
-                self.restart.explain(at, seen.ns, violation)
-            } else {
-                violation
-            });
+            return Err(if is_lost { explain_loss(at, seen.ns, violation) } else { violation });
         }
         match purchase.decision.map(|(decided, _)| decided) {
             Some(decided) if contradicts(decided, purchase.settled_ns) => Err(violation!(
@@ -275,8 +270,9 @@ impl Shop {
 
     fn judge_payment(&self, at: &Moment, order: &str) -> Result<(), RuleViolation> {
         let purchase = &self.purchases[order];
-        let is_late =
-            |ns: u64| self.restart.follows(ns) || (at.is_scene() && at.now_ns > ns + SECOND_NS);
+        let is_late = |ns: u64| {
+            at.power_cut_since(ns).is_some() || (at.is_scene() && at.now_ns > ns + SECOND_NS)
+        };
         if let Some((reply, request)) = purchase.cancelled.filter(|(seen, _)| is_late(seen.ns)) {
             let violation = violation!(
                 at,
@@ -284,10 +280,7 @@ impl Shop {
                 "But you had confirmed that the customer cancels this order.",
                 "Or vous aviez confirmé que le client annule cette commande."
             );
-            return Err(self
-                .restart
-                .explain(at, reply.ns, violation)
-                .citing([request, reply.event]));
+            return Err(explain_loss(at, reply.ns, violation).citing([request, reply.event]));
         }
         match (purchase.decision, purchase.closed) {
             (Some(_), _) => Ok(()),
@@ -321,7 +314,9 @@ impl Shop {
         let Some(purchase) = self.purchases.get_mut(order) else { return };
         let status = if body["status"] == "paid" { "paid" } else { "unpaid" };
         (purchase.decision, purchase.waits_since) = (Some((status, Seen::now(at))), None);
-        if at.is_scene() && at.now_ns <= sent_ns + PROMPT_NS && !self.restart.follows(*sent_ns + 1)
+        if at.is_scene()
+            && at.now_ns <= sent_ns + PROMPT_NS
+            && at.power_cut_since(*sent_ns + 1).is_none()
         {
             purchase.settled_ns.get_or_insert(at.now_ns + SETTLE_NS);
         }
@@ -389,13 +384,12 @@ impl Model for Shop {
         Err(violation.citing(purchase.events()).citing(cancellation).citing(last))
     }
 
-    fn restart(&mut self, at: &Moment, lost_records: usize) {
+    fn restart(&mut self, at: &Moment) {
         let ns = at.now_ns + if at.is_real_time { START_NS } else { 0 };
         for purchase in self.purchases.values_mut() {
             (purchase.settled_ns, purchase.may_cancel) = (None, true);
             purchase.waits_since = purchase.waits_since.map(|seen| Seen { ns, ..seen });
         }
         self.requests.open.clear();
-        self.restart = Restart::new(at, lost_records);
     }
 }

@@ -404,7 +404,7 @@ impl Model for Queue {
         self.requests.check_delays(at, REPLY, |_| true)
     }
 
-    fn restart(&mut self, at: &Moment, _lost_records: usize) {
+    fn restart(&mut self, at: &Moment) {
         let takes = self.requests.of_kind("take").count();
         for (name, task) in &mut self.tasks {
             let is_open = task.done_ns.is_none() && task.deliveries.len() < ATTEMPTS_MAX;

@@ -5,7 +5,6 @@ use std::collections::BTreeSet;
 use serde_json::{Value, json};
 use tester::{
     MILLISECOND_NS,
-    message::Message,
     scenes::{
         Stage, Stop,
         request::{Request, show, wait_until},
@@ -37,7 +36,6 @@ impl<'s, 'n> Workers<'s, 'n> {
     /// Sends a request, and tells and returns its reply.
     fn ask(&mut self, client: &str, msg_id: u64, body: Value) -> Result<Value, Stop> {
         let reply = Request::send(self.stage, client, msg_id, body).reply(self.stage)?;
-        let reply = Message::new(self.stage.name(), client, reply.body);
         self.stage.tell(describe_reply(self.stage.language(), &reply));
         Ok(reply.body)
     }

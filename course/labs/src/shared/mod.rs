@@ -8,5 +8,4 @@ pub(crate) mod links;
 pub(crate) mod raft;
 pub(crate) mod requests;
 pub(crate) mod store;
-pub(crate) mod tour;
 pub(crate) mod workshop;

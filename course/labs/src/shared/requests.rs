@@ -179,35 +179,6 @@ impl Requests {
     }
 }
 
-/// The last power cut of a node.
-#[derive(Clone, Copy, Debug, Default)]
-pub(crate) struct Restart {
-    /// When the node started again.
-    pub(crate) ns: Option<u64>,
-}
-
-impl Restart {
-    pub(crate) const fn new(at: &Moment, _lost_records: usize) -> Self {
-        Self { ns: Some(at.now_ns) }
-    }
-
-    /// True if the power has failed since this time.
-    pub(crate) fn follows(self, earlier_ns: u64) -> bool {
-        self.ns.is_some_and(|ns| ns >= earlier_ns)
-    }
-
-    /// TEMPORARY
-    pub(crate) fn explain(
-        self,
-        at: &Moment,
-        promised_ns: u64,
-        violation: RuleViolation,
-    ) -> RuleViolation {
-        let _ = self;
-        explain_loss(at, promised_ns, violation)
-    }
-}
-
 /// Adds what the disk shows to a violation, if the power has failed since the promise that it breaks. A missing flush
 /// is suggested only if a record from the time of that promise was erased.
 pub(crate) fn explain_loss(
@@ -215,7 +186,7 @@ pub(crate) fn explain_loss(
     promised_ns: u64,
     mut violation: RuleViolation,
 ) -> RuleViolation {
-    let Some(cut) = at.power_cuts.iter().find(|cut| cut.restarted_ns >= promised_ns) else {
+    let Some(cut) = at.power_cut_since(promised_ns) else {
         return violation;
     };
     let was_unflushed = cut.erased_since_ns.is_some_and(|ns| ns <= promised_ns);

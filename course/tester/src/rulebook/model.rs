@@ -41,8 +41,8 @@ pub trait Model: Any + Send {
         Ok(())
     }
 
-    /// The node starts again after a power cut, which has erased this many records.
-    fn restart(&mut self, _at: &Moment, _lost_records: usize) {}
+    /// The node starts again after the last of its [`Moment::power_cuts`].
+    fn restart(&mut self, _at: &Moment) {}
 }
 
 /// The kind of test in which a node is judged.
@@ -119,6 +119,12 @@ impl Moment {
     #[must_use]
     pub fn is_scene(&self) -> bool {
         self.setting == Setting::Scene
+    }
+
+    /// The first power cut of the node since this time.
+    #[must_use]
+    pub fn power_cut_since(&self, earlier_ns: u64) -> Option<&PowerCut> {
+        self.power_cuts.iter().find(|cut| cut.restarted_ns >= earlier_ns)
     }
 
     /// True if the invariants are shown all that every node has ever sent.

@@ -80,12 +80,11 @@ impl Referee {
     /// A node starts, for the first time or after a power cut.
     pub(crate) fn start(&mut self, turn: Turn<'_>) {
         if let Some(node) = self.nodes.get_mut(&turn.node) {
-            let lost_records = node.at.appended.saturating_sub(turn.disk.record_count());
             let erased_since_ns = node.appended_ns.get(turn.disk.record_count()).copied();
             node.at.power_cuts.push(PowerCut { restarted_ns: turn.now_ns, erased_since_ns });
             node.wake_ns = None;
             return self.consult(turn, |model, at| {
-                model.restart(at, lost_records);
+                model.restart(at);
                 Ok(())
             });
         }

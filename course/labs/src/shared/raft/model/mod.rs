@@ -548,9 +548,9 @@ impl Model for Raft {
         self.late.take().map_or_else(|| self.check_time(at), Err)
     }
 
-    fn restart(&mut self, at: &Moment, lost_records: usize) {
+    fn restart(&mut self, at: &Moment) {
         self.set_clock(at);
-        (self.lost_records, self.haste) = (Some(lost_records), Haste::default());
+        (self.lost_records, self.haste) = (Some(0), Haste::default());
         (self.facts.started_ns, self.facts.followed) = (self.facts.now_ns, (0, 0, 0));
         (self.turns_since_start, self.timer_ns) = (0, at.now_ns);
         self.facts
