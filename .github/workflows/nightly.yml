@@ -33,5 +33,5 @@ jobs:
           node-version: 24
       - run: rustup default 1.95
       - run: cargo install --locked --path cli
-      - run: archipel lab check course/labs/echo
+      - run: archipel lab verify course/labs/echo
       - run: ${{ matrix.tests }}

@@ -11,7 +11,7 @@ use labs::{Lab, labs};
 use serde_json::json;
 use tester::translate;
 
-use crate::{course_progress::CourseProgress, learn};
+use crate::{lab::progress_file, learn};
 
 /// Do the exercises of the course: predict what a cluster does, break one that has a bug, or build one.
 ///
@@ -87,7 +87,7 @@ pub(crate) fn run(options: &ExerciseOptions) -> CommandResult {
         }
     };
     if attempt.is_solved {
-        CourseProgress::update(|progress| progress.set_solved(&exercise.id));
+        progress_file().update(|progress| progress.set_solved(&exercise.id));
     }
     if options.json {
         print_json(
@@ -107,7 +107,7 @@ const fn kind(task: &Task, language: Language) -> &'static str {
 }
 
 fn list(language: Language, wants_json: bool) {
-    let progress = CourseProgress::load();
+    let progress = progress_file().load();
     let of_exercises = exercises().iter().map(|exercise| {
         let kind = Language::ALL.map(|language| kind(&exercise.task, language));
         (&*exercise.id, &*exercise.chapter, kind, exercise.title.get(language))

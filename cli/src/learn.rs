@@ -13,10 +13,11 @@ use command::{
     invocation::{self, Invocation},
     table::escape_line,
 };
+use editor_server::Machine;
 use tester::translate;
 
 use crate::{
-    lab::{self, Machine},
+    lab::{self, progress_file},
     play::{self, EDITOR_FILES, Runs, ServedFile, Site},
 };
 
@@ -79,7 +80,8 @@ pub(crate) struct LearnOptions {
 /// Runs the command.
 pub(crate) fn run(options: &LearnOptions) -> CommandResult {
     if options.session {
-        return lab::run_page_session();
+        editor_server::session::run(&progress_file());
+        return Ok(Exit::Success);
     }
     if let Some(folder) = &options.compose {
         return lab::write_course_container(folder);
@@ -116,8 +118,10 @@ pub(crate) fn run(options: &LearnOptions) -> CommandResult {
 
 fn serve(options: &LearnOptions, page: &str) -> CommandResult {
     let folder = dunce::canonicalize(&options.dir).or_else(|_| path::absolute(&options.dir));
-    let machine =
-        Machine::new(folder.map_err(|error| CommandError::usage(format!("--dir: {error}.")))?);
+    let folder = folder.map_err(|error| CommandError::usage(format!("--dir: {error}.")))?;
+    let half = || format!("{:032x}", u128::from_le_bytes(host_io::random_secret()));
+    let secret = format!("{}{}", half(), half());
+    let machine = Machine::new(folder, invocation::adapt, progress_file(), secret.clone());
     // A failed lab names a page, and the course is often open already.
     let is_taken =
         options.page.is_some() && TcpListener::bind((options.listen, options.port)).is_err();
@@ -132,7 +136,7 @@ fn serve(options: &LearnOptions, page: &str) -> CommandResult {
     let address =
         SocketAddr::new(host, listener.local_addr().map_or(options.port, |address| address.port()));
     // A browser sends the fragment to no server.
-    let page = format!("http://{address}/{page}#token={}", machine.secret());
+    let page = format!("http://{address}/{page}#token={secret}");
     let folder = escape_line(&machine.folder().to_string_lossy());
     let text = translate!(
         language(options.lang.as_deref()),

@@ -3,7 +3,6 @@
 mod arguments;
 mod check;
 mod completions;
-mod course_progress;
 mod docs;
 mod exercise;
 mod lab;

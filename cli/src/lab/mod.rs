@@ -1,25 +1,24 @@
 //! `archipel lab`: runs anybody's program under faults, and judges it. `docs/lab.md` is the manual.
 //!
 //! ```text
-//!   course                           the labs of the course: `list`, `new`, `check`, `debug`, `hint` and `solution`
+//!   course                           the labs of the course: `new`, `check`, `grade`, `verify` and others
 //!   program_options  run_options     which programs run; Maelstrom's options and ours
-//!   test ─▶ search ─▶ summary        many seeds, and a failure repeated and shrunk; the result for people or as JSON
+//!   test ─▶ summary                  many seeds, and a failure repeated and shrunk; the result for people or as JSON
 //!   play                             one run in the player
 //!   serve  compose                   the program as a real service, also in containers
 //!   scenes                           scripted scenes against one node
+//!   terminal                         errors and status lines of the crates in `course/`
 //! ```
 
 mod compose;
 mod course;
-mod lab_file;
-mod machine_failure;
 mod play;
 mod program_options;
 mod run_options;
 mod scenes;
-mod search;
 mod serve;
 mod summary;
+mod terminal;
 mod test;
 
 use std::ffi::OsString;
@@ -27,7 +26,7 @@ use std::ffi::OsString;
 use clap::Subcommand;
 use command::exit::CommandResult;
 pub(crate) use compose::write_course_container;
-pub(crate) use course::page::{Machine, session::run as run_page_session};
+pub(crate) use terminal::progress_file;
 
 /// Build the systems of the course yourself, or test any program under faults, as Jepsen's Maelstrom does.
 #[derive(Debug, Subcommand)]
@@ -38,6 +37,8 @@ pub(crate) enum LabCommand {
     Debug(course::debug::DebugOptions),
     Hint(course::hint::HintOptions),
     Solution(course::starter::SolutionOptions),
+    Grade(Box<course::grade::GradeOptions>),
+    Verify(course::verify::VerifyOptions),
     Doctor(course::doctor::DoctorOptions),
     Test(Box<test::TestOptions>),
     Play(Box<play::PlayOptions>),
@@ -55,6 +56,8 @@ pub(crate) fn run(command: &LabCommand) -> CommandResult {
         LabCommand::Debug(options) => course::debug::run(options),
         LabCommand::Hint(options) => course::hint::run(options),
         LabCommand::Solution(options) => course::starter::solution(options),
+        LabCommand::Grade(options) => course::grade::run(options),
+        LabCommand::Verify(options) => course::verify::run(options),
         LabCommand::Doctor(options) => course::doctor::run(options),
         LabCommand::Test(options) => test::run(options),
         LabCommand::Play(options) => play::run(options),

@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use checking::{Runner, Setup};
 use clap::Args;
 use command::{exit::CommandResult, invocation::adapt, progress::Progress};
 use player::address_hash;
@@ -10,10 +11,7 @@ use tester::{
     language::Language, options::Options, playback::LabSession, report::Report, translate,
 };
 
-use super::{
-    run_options::{RunOptions, Setup},
-    search::Runner,
-};
+use super::{run_options::RunOptions, terminal::command_error};
 use crate::play::{Runs, Site, file_without_modules, serve_and_open};
 
 /// Watch a run of your program in the browser, forwards and backwards, and add faults.
@@ -80,7 +78,7 @@ pub(super) fn run(options: &PlayOptions) -> CommandResult {
         progress.show("Running by the wall clock …");
         let report = Runner::new(setup.programs.clone()).run(&setup.options, setup.seed);
         progress.clear();
-        Some(Watched::of(report?))
+        Some(Watched::of(report.map_err(command_error)?))
     } else {
         None
     };

@@ -3,10 +3,10 @@
 use std::ffi::OsString;
 
 use clap::Args;
-pub(super) use command::shell::quote;
 use command::{
     exit::{CommandError, CommandResult},
     invocation::adapt,
+    shell::quote,
     table::escape_line,
 };
 use runner::{Program, TimeWish};

@@ -3,6 +3,7 @@
 
 use std::collections::BTreeSet;
 
+use checking::Setup;
 use clap::Args;
 use command::{
     duration::{MILLISECOND, SECOND, parse_ns},
@@ -108,14 +109,6 @@ pub(crate) struct RunOptions {
     /// Faults at chosen milliseconds, as `archipel lab play` adds them: 500:kill:n1,900:start:n1,1000:cut:n0-n2.
     #[arg(long, value_name = "LIST", value_delimiter = ',', help_heading = REPEAT)]
     actions: Vec<Action>,
-}
-
-/// The checked options, with a program for each node.
-#[derive(Debug)]
-pub(super) struct Setup {
-    pub(super) options: Options,
-    pub(super) programs: Vec<Program>,
-    pub(super) seed: u64,
 }
 
 impl RunOptions {

@@ -15,7 +15,10 @@ use tester::{
     turn::Nodes,
 };
 
-use super::program_options::{ProgramOptions, choose_time};
+use super::{
+    program_options::{ProgramOptions, choose_time},
+    terminal::command_error,
+};
 
 const DEFAULT_SEED: u64 = 1;
 
@@ -82,7 +85,8 @@ pub(super) fn run(options: &ScenesOptions) -> CommandResult {
     let mut played = Vec::new();
     for scene in &scenes {
         let outcome = scene.play(nodes.as_mut(), options.seed, Language::English);
-        let mut outcome = super::machine_failure::check_scene(outcome, Language::English)?;
+        let mut outcome =
+            checking::check_scene(outcome, Language::English).map_err(command_error)?;
         if !options.json {
             print_scene(scene, &outcome, options.verbose);
         }

@@ -2,7 +2,6 @@
 
 use std::{
     ffi::OsString,
-    fs,
     net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr},
     path::{Path, PathBuf},
     time::Duration,
@@ -18,12 +17,12 @@ use command::{
     peer::{PEER_PORT_OFFSET, Peer},
     stop_signals::StopSignals,
 };
+use folder::LearnerFolder;
 use framework::origin::Origins;
 use labs::{Lab, Witness};
 use runner::Program;
 use serve::{Config, Page, Secret, ServeError};
 
-use super::lab_file;
 use crate::play::CLUSTER_PAGE;
 
 /// The port for clients, unless an option names another one.
@@ -157,7 +156,7 @@ fn judged_lab(name: &str) -> Result<&'static Lab, String> {
 /// The lab in the `lab.toml` beside the program.
 fn lab_beside(command: &[OsString]) -> Option<String> {
     let program = command.iter().map(Path::new).rfind(|word| word.is_file())?;
-    lab_file::parse(fs::read(program.with_file_name(lab_file::NAME)).ok()?)
+    LearnerFolder::at(program).lab_name()
 }
 
 /// Serves the program until a signal arrives.

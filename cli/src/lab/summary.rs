@@ -1,5 +1,6 @@
 //! [`Summary`]: the result of `archipel lab test`, for people and as JSON. Its caller escapes the text.
 
+use checking::{Outcome, Repetition};
 use serde_json::{Map, Value, json};
 use tester::{
     MILLISECOND_NS,
@@ -9,10 +10,7 @@ use tester::{
     verdict::Figure,
 };
 
-use super::{
-    run_options::RunOptions,
-    search::{Outcome, Repetition},
-};
+use super::run_options::RunOptions;
 
 pub(super) struct Summary<'a> {
     pub(super) outcome: &'a Outcome,

@@ -2,15 +2,19 @@
 
 use std::{num::NonZero, thread};
 
+use checking::Search;
 use clap::Args;
 use command::{
     exit::{CommandResult, Exit},
-    progress::Progress,
     table::{escape_line, escape_lines, print_json},
 };
 use tester::{explain::format_time, report::Report, trace::Event};
 
-use super::{run_options::RunOptions, search::Search, summary::Summary};
+use super::{
+    run_options::RunOptions,
+    summary::Summary,
+    terminal::{command_error, status_line},
+};
 
 const OUTPUT: &str = "Output";
 /// The attempts with which a failure is shrunk. Runs here are longer than those of a lab.
@@ -72,7 +76,7 @@ pub(super) fn run(options: &TestOptions) -> CommandResult {
         options.jobs.map_or(if setup.options.is_real_time { 1 } else { processors }, NonZero::get);
     let attempts = (!options.no_shrink).then_some(ATTEMPTS);
     let search = Search { count: options.seeds.get(), step: 1, jobs, attempts };
-    let outcome = search.run(&setup, &Progress::new(options.json))?;
+    let outcome = search.run(&setup, &status_line(options.json)).map_err(command_error)?;
     let summary = Summary { outcome: &outcome, first_seed: setup.seed, run_options: &options.run };
     let logged = Logged {
         stderr: options.log_stderr,

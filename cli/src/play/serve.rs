@@ -10,6 +10,7 @@ use std::{
 
 use bytes::Bytes;
 use command::exit::{CommandError, CommandResult, Exit};
+use editor_server::Machine;
 use framework::PageFile;
 use http_body_util::{BodyExt, Full, Limited};
 use hyper::{
@@ -22,7 +23,6 @@ use hyper::{
 use hyper_util::rt::{TokioIo, TokioTimer};
 
 use super::runs::Runs;
-use crate::lab::Machine;
 
 /// The most bytes of a request.
 const REQUEST_BYTES_MAX: usize = 64 << 10;

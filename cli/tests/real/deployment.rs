@@ -181,8 +181,8 @@ fn commands_that_read_the_folder_of_the_unit_have_the_permission() {
 #[test]
 fn ports_are_published_on_loopback_unless_the_variable_says_otherwise() {
     let mut texts = files("deploy", "compose-");
-    texts.extend(files("cli/src/lab", "course-compose"));
-    texts.extend(files("cli/src/lab", "compose.rs"));
+    texts.extend(files("course/folder/src", "course-compose"));
+    texts.extend(files("course/folder/src", "compose.rs"));
     for (name, text) in texts {
         let is_shipped = name.starts_with("compose-");
         let host = if is_shipped { "${ARCHIPEL_PUBLISH:-127.0.0.1}:" } else { "127.0.0.1:" };

@@ -1,4 +1,4 @@
-//! `archipel lab new`, `check`, `hint` and `solution`. The labs themselves are tested in `course/labs`.
+//! `archipel lab new`, `check`, `verify`, `hint` and `solution`. The labs themselves are tested in `course/labs`.
 
 use std::{env, fs, time::Duration};
 
@@ -227,8 +227,9 @@ fn the_check_of_a_labs_own_folder_tries_its_solution_its_starter_and_its_mistake
                 .expect(2, "manifest.toml: This file is missing");
         }
     }
-    let checked = learner.run(".", "lab check unique-ids --seeds 1").success();
+    let checked = learner.run(".", "lab verify unique-ids --seeds 1").success();
     assert_eq!(checked.matches("\n  ok ").count(), 3, "{checked}");
+    learner.run(".", "lab verify ecko").expect(2, "There is no folder ./ecko.");
     learner.run(".", "lab new ./unique-ids --typescript").expect(2, "no solution.ts");
 
     fs::remove_file(path("mistakes.toml")).unwrap();

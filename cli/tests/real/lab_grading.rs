@@ -1,4 +1,4 @@
-//! `archipel lab check` for a class: exports of learning platforms, the gradebook, and seeds that students do not know.
+//! `archipel lab grade`: exports of learning platforms, the gradebook, and seeds that students do not know.
 
 use std::{fs, process::Command, time::Duration};
 
@@ -51,7 +51,7 @@ fn grade_export(which: &str, options: &str) {
     let teacher = Teacher::new();
     let expected = teacher.script(&["export", which]);
     let output = teacher.run(&format!(
-        "lab check --lab echo --csv grades.csv --junit report.xml{options} export.zip"
+        "lab grade --lab echo --csv grades.csv --junit report.xml{options} export.zip"
     ));
     assert_eq!(output.code, Some(1), "{}", output.stderr);
     let (rows, suites) =

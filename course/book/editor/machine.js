@@ -1,5 +1,5 @@
 // The reader's machine, if this page was opened with the secret of a running `archipel learn`.
-// `cli/src/lab/course/page/mod.rs` lists the requests.
+// `course/editor-server/src/lib.rs` lists the requests.
 
 import { readStored } from "./stored.js";
 import { texts } from "./texts.js";

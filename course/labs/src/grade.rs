@@ -80,6 +80,14 @@ impl Plan {
         Self { seeds: Some(1..=count), ..self }
     }
 
+    /// The same check with as many seeds, of which this is the first.
+    #[must_use]
+    pub fn starting_at(self, first: u64) -> Self {
+        let shift = |seed: &u64| seed + first - 1;
+        let seeds = self.seeds.as_ref().map(|seeds| shift(seeds.start())..=shift(seeds.end()));
+        Self { seeds, ..self }
+    }
+
     /// Only one scene or one run of this check.
     #[must_use]
     pub fn only(self, place: Place) -> Self {

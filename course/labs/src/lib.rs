@@ -46,5 +46,6 @@ pub use patch::{Mistake, Patch};
 pub use registry::{Group, SUITES, Suite, workload_named, workloads};
 pub use runs::{parse_availability, parse_concurrency, parse_nemeses};
 pub use session::{CheckSession, PageLab};
-pub use source::{CodeLanguage, Version};
+pub use source::Version;
+pub use tester::language::CodeLanguage;
 pub use witness::{Breach, Witness};

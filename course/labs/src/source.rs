@@ -1,68 +1,19 @@
 //! Derives starters and solutions from the files `solution.py` and `solution.ts` of a lab. `marks` explains how.
 
 use tester::{
-    language::{Language, Translated},
+    language::{CodeLanguage, Language, Translated},
     translate,
 };
 
 use crate::{
-    FolderError, Lab, LabFolder, StarterFailure, catalog, fill_numbers,
+    FolderError, Lab, LabFolder, StarterFailure, catalog,
+    document::Document,
+    fill_numbers,
     marks::{self, Region, SHORT},
 };
 
 /// Where a solution in TypeScript finds the library in this repository. A learner has it beside the program.
 const LIBRARY_IN_REPOSITORY: &str = "../../library/node.";
-
-/// A programming language in which the labs are offered.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum CodeLanguage {
-    /// Python.
-    Python,
-    /// TypeScript.
-    TypeScript,
-}
-
-impl CodeLanguage {
-    /// Both of them.
-    pub const ALL: [Self; 2] = [Self::Python, Self::TypeScript];
-
-    /// Its name for people.
-    #[must_use]
-    pub const fn name(self) -> &'static str {
-        match self {
-            Self::Python => "Python",
-            Self::TypeScript => "TypeScript",
-        }
-    }
-
-    /// The ending of its files.
-    #[must_use]
-    pub const fn extension(self) -> &'static str {
-        match self {
-            Self::Python => "py",
-            Self::TypeScript => "ts",
-        }
-    }
-
-    /// The files that a program needs beside it, with their names.
-    #[must_use]
-    pub const fn companions(self) -> &'static [(&'static str, &'static str)] {
-        match self {
-            Self::Python => &[("node.py", include_str!("../../library/node.py"))],
-            Self::TypeScript => &[
-                ("node.ts", include_str!("../../library/node.ts")),
-                ("package.json", "{ \"type\": \"module\" }\n"),
-            ],
-        }
-    }
-
-    pub(crate) const fn comment(self) -> &'static str {
-        match self {
-            Self::Python => "#",
-            Self::TypeScript => "//",
-        }
-    }
-}
 
 /// Whether the code of a lab is still to be written.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -85,10 +36,7 @@ const SHORT_NOTE: [&str; 2] = [
 
 /// The solutions of a lab with their marks. It has at least one.
 #[derive(Clone, Debug)]
-pub(crate) struct Source {
-    python: Option<String>,
-    typescript: Option<String>,
-}
+pub(crate) struct Source(Vec<(CodeLanguage, String)>);
 
 impl Source {
     /// Reads the solutions in a folder, if it has any. The lab continues the `related` ones, or is a variant of one.
@@ -107,25 +55,19 @@ impl Source {
             )),
             false => Err(format!("The mark <{lab}> names no lab. Write <{own}>, like the folder.")),
         };
-        let read = |name: &str, code_language: CodeLanguage| {
-            let Some(document) = folder.document(name)? else { return Ok(None) };
-            match marks::check(&document.text, code_language.comment(), check_lab) {
-                Ok(()) => Ok(Some(document.text)),
-                Err((line, message)) => {
-                    Err(FolderError { file: document.path, line: Some(line), message })
-                }
-            }
-        };
-        let python = read("solution.py", CodeLanguage::Python)?;
-        let typescript = read("solution.ts", CodeLanguage::TypeScript)?;
-        Ok((python.is_some() || typescript.is_some()).then_some(Self { python, typescript }))
+        let mut solutions = Vec::new();
+        for code_language in CodeLanguage::ALL {
+            let name = format!("solution.{}", code_language.extension());
+            let Some(Document { path, text }) = folder.document(&name)? else { continue };
+            marks::check(&text, code_language.comment(), check_lab)
+                .map_err(|(line, message)| FolderError { file: path, line: Some(line), message })?;
+            solutions.push((code_language, text));
+        }
+        Ok((!solutions.is_empty()).then_some(Self(solutions)))
     }
 
     pub(crate) fn get(&self, code_language: CodeLanguage) -> Option<&str> {
-        match code_language {
-            CodeLanguage::Python => self.python.as_deref(),
-            CodeLanguage::TypeScript => self.typescript.as_deref(),
-        }
+        self.0.iter().find(|(known, _)| *known == code_language).map(|(_, text)| text.as_str())
     }
 }
 

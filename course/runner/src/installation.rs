@@ -8,28 +8,25 @@ use std::{
 
 use tester::{language::Language, translate};
 
-use crate::program::find_on_path;
+use crate::{
+    program::find_on_path,
+    toolchain::{Installation, Toolchain},
+};
 
-/// Says which version of Python or Node.js was found, and how to get one that runs the labs.
+/// Says which version of an interpreter was found, and how to get one that runs the labs.
 #[must_use]
-pub fn installation_advice(is_python: bool, language: Language) -> String {
-    let (command, needed, site) = if is_python {
-        (if cfg!(windows) { "python" } else { "python3" }, "Python 3.9", "https://www.python.org")
-    } else {
-        ("node", "Node.js 22.6", "https://nodejs.org")
-    };
-    let (manager, install) = match (env::consts::OS, is_python) {
-        ("windows", true) => ("winget", "winget install Python.Python.3.13"),
-        ("windows", false) => ("winget", "winget install OpenJS.NodeJS.LTS"),
-        ("macos", true) => ("Homebrew (https://brew.sh)", "brew install python"),
-        ("macos", false) => ("Homebrew (https://brew.sh)", "brew install node"),
-        (_, true) => ("uv (https://docs.astral.sh/uv)", "uv python install --default"),
-        (_, false) => ("nvm (https://github.com/nvm-sh/nvm)", "nvm install 24"),
+pub fn installation_advice(toolchain: &Toolchain, language: Language) -> String {
+    let Installation { site, windows_command, managers, variables } = toolchain.installation;
+    let command = if cfg!(windows) { windows_command } else { toolchain.command };
+    let ((major, minor), needed) = (toolchain.version_min, toolchain.requirement());
+    let (manager, install) = match env::consts::OS {
+        "windows" => managers[0],
+        "macos" => managers[1],
+        _ => managers[2],
     };
     let found = find_on_path(Path::new(command)).and_then(|path| Some((version_of(&path)?, path)));
     let problem = match found.as_ref().map(|(version, path)| (version, path.display())) {
-        Some((version, path)) if numbers(version) >= numbers(needed) => {
-            let variables = if is_python { "PYTHON" } else { "NODE_" };
+        Some((version, path)) if numbers(version) >= vec![major, minor] => {
             return translate!(
                 language,
                 "{path} has version {version}, which is recent enough, but the lab cannot run the program with it. \
@@ -58,9 +55,9 @@ pub fn installation_advice(is_python: bool, language: Language) -> String {
     )
 }
 
-/// The numbers in a text such as "Node.js 22.6".
+/// The numbers in a version such as "22.6.0".
 fn numbers(text: &str) -> Vec<u32> {
-    text.split([' ', '.']).filter_map(|word| word.parse().ok()).collect()
+    text.split('.').filter_map(|word| word.parse().ok()).collect()
 }
 
 /// "20.11.1" from "v20.11.1", and "3.8.2" from "Python 3.8.2".

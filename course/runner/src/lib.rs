@@ -6,7 +6,7 @@
 //!                         limits        end with the lab
 //! ```
 //! The shims in `shims/` give unchanged Python and Node programs, and WebAssembly modules, virtual time. They are part
-//! of this library, and are written to a temporary folder.
+//! of this library, and are written to a temporary folder. What differs between languages is in a [`Toolchain`].
 
 mod connection;
 mod environment;
@@ -22,6 +22,7 @@ mod program;
 mod real_time;
 mod replay;
 mod scratch;
+mod toolchain;
 mod traceback;
 mod usage;
 mod wasi;
@@ -35,6 +36,7 @@ pub use paced::Paced;
 pub use process::{Pipes, Process, describe_exit};
 pub use program::{Program, Time, TimeWish, choose_time, let_take_turns};
 pub use real_time::run_in_real_time;
-pub use replay::Replay;
+pub use replay::{OWN_FOLDER, Replay};
 pub use scratch::ScratchFolder;
+pub use toolchain::Toolchain;
 pub use traceback::RecentLog;

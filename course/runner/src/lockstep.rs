@@ -24,10 +24,11 @@ use tester::{
 
 use crate::{
     connection::{Connection, quote},
-    interpreter::{Language, turn_line},
+    interpreter::turn_line,
     limits::CHECK_INTERVAL,
     os::Signal,
     program::{Program, let_take_turns},
+    toolchain::Toolchain,
     usage::{Stall, Usage},
 };
 
@@ -46,7 +47,7 @@ pub struct Lockstep {
 #[derive(Debug)]
 struct Node {
     connection: Connection,
-    shim: Option<Language>,
+    shim: Option<&'static Toolchain>,
     turn_count: u64,
     message_count: u64,
     /// The lines of the messages that wait for its next turn, each followed by [`SHIM_MARK`].
@@ -85,7 +86,7 @@ impl Nodes for Lockstep {
         self.kill(node);
         let program = &self.programs[node];
         let with_shim = program.command_with_shim(seed, clock);
-        let shim = program.language().filter(|_| with_shim.is_some());
+        let shim = program.toolchain().filter(|_| with_shim.is_some());
         let command = with_shim.unwrap_or_else(|| {
             let mut command = program.command_in_real_time();
             command.env("ARCHIPEL_LAB_TURNS", "1").env("ARCHIPEL_LAB_SEED", seed.to_string());
@@ -190,11 +191,8 @@ impl Node {
     /// Kills a node that has misbehaved, so that it does not go on filling the memory. Finds an endless loop first.
     fn end(&mut self, misbehaviour: Misbehaviour) -> Misbehaviour {
         let misbehaviour = match (misbehaviour.kind, self.shim) {
-            ("hang" | "flood" | "memory", Some(Language::Python)) => {
-                self.connection.locate(misbehaviour, Signal::WriteStack)
-            }
-            ("hang" | "flood" | "memory", Some(Language::Node)) => {
-                self.connection.locate(misbehaviour, Signal::Interrupt)
+            ("hang" | "flood" | "memory", Some(toolchain)) => {
+                self.connection.locate(misbehaviour, toolchain.runtime.stack_signal())
             }
             _ => misbehaviour,
         };

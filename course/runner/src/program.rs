@@ -13,9 +13,10 @@ use std::{
 use tester::turn::Clock;
 
 use crate::{
-    interpreter::{Interpreter, Language, START_VARIABLE, append_python_path, start_line},
+    interpreter::{Interpreter, START_VARIABLE, start_line},
     limits::Limits,
     os::executables::{candidates, is_executable},
+    toolchain::{Toolchain, count_options},
     wasi,
     workspace::Workspace,
 };
@@ -82,8 +83,8 @@ impl Program {
             workspace,
         };
         program.arguments.iter_mut().for_each(make_absolute_if_path);
-        if let Some(language) = Language::of_executable(&program.executable) {
-            program.inspect_interpreter(language)?;
+        if let Some(toolchain) = Toolchain::of_executable(&program.executable) {
+            program.inspect_interpreter(toolchain)?;
         }
         if is_module {
             // The script is ours, so no traceback and no debugger should show it.
@@ -100,7 +101,7 @@ impl Program {
     ///
     /// # Errors
     /// A sentence that says why they cannot be written, or what is missing.
-    pub fn from_files(files: &[(&str, &[u8])]) -> Result<Self, String> {
+    pub fn from_files(files: &[(impl AsRef<Path>, impl AsRef<[u8]>)]) -> Result<Self, String> {
         let cannot_write =
             |error| format!("The lab cannot write to {}: {error}.", env::temp_dir().display());
         let workspace = Workspace::shared().map_err(cannot_write)?;
@@ -113,20 +114,28 @@ impl Program {
         Self::new(files.iter().take(1).map(|(name, _)| folder.join(name).into()).collect())
     }
 
+    /// The same program, whose misbehaviour is described in this language.
+    #[must_use]
+    pub const fn explained_in(mut self, language: tester::language::Language) -> Self {
+        self.explains_in = language;
+        self
+    }
+
     /// The major and minor version of its interpreter, if that is Python or Node.
     #[must_use]
     pub fn interpreter_version(&self) -> Option<(u32, u32)> {
         self.interpreter.as_ref().map(|interpreter| interpreter.version)
     }
 
-    fn inspect_interpreter(&mut self, language: Language) -> Result<(), String> {
-        let (options, rest) = self.arguments.split_at(language.count_options(&self.arguments));
+    fn inspect_interpreter(&mut self, toolchain: &'static Toolchain) -> Result<(), String> {
+        let position = count_options(toolchain.runtime, &self.arguments);
+        let (options, rest) = self.arguments.split_at(position);
         // A compiled program may be called `node` too.
         let Some(script) = rest.first().map(PathBuf::from) else { return Ok(()) };
         let is_code = script.as_os_str().as_encoded_bytes().starts_with(b"-");
-        let probed = Interpreter::probe(language, &self.executable, options, &self.workspace);
+        let probed = Interpreter::probe(toolchain, &self.executable, options, &self.workspace);
         let is_script =
-            language_of_script(&script).is_some() || read_head(&script).starts_with(b"#!");
+            Toolchain::of_file(&script).is_some() || read_head(&script).starts_with(b"#!");
         self.interpreter = match probed {
             Err(reason) if is_script => {
                 return Err(format!(
@@ -138,7 +147,6 @@ impl Program {
         };
         let Some(interpreter) = &self.interpreter else { return Ok(()) };
         self.executable.clone_from(&interpreter.executable);
-        let position = options.len();
         if !is_code {
             if !script.exists() && !script.with_extension("js").exists() {
                 return Err(format!("The file {} does not exist.", script.display()));
@@ -146,16 +154,9 @@ impl Program {
             let script = path::absolute(&script).unwrap_or_else(|_| script.clone());
             self.arguments[position] = self.script.insert(script).clone().into();
         }
-        if language == Language::Node {
-            let mut options: Vec<OsString> =
-                interpreter.node_options(&script)?.into_iter().map(OsString::from).collect();
-            let own = self.arguments.drain(..position);
-            options.extend(own.filter(|option| !waits_for_debugger(&option.to_string_lossy())));
-            self.arguments.splice(..0, options);
-        } else if self.arguments[0].to_str().is_some_and(chooses_python_version) {
-            // The launcher has made its choice, and the interpreter itself is started from now on.
-            self.arguments.remove(0);
-        }
+        let given = &self.arguments[..position];
+        let options = toolchain.runtime.options(interpreter.version, &script, given)?;
+        self.arguments.splice(..position, options);
         Ok(())
     }
 
@@ -168,8 +169,10 @@ impl Program {
         }
     }
 
-    pub(crate) fn language(&self) -> Option<Language> {
-        self.interpreter.as_ref().map(|interpreter| interpreter.language)
+    /// The toolchain of its interpreter.
+    #[must_use]
+    pub fn toolchain(&self) -> Option<&'static Toolchain> {
+        self.interpreter.as_ref().map(|interpreter| interpreter.toolchain)
     }
 
     pub(crate) const fn workspace(&self) -> &Arc<Workspace> {
@@ -201,36 +204,25 @@ impl Program {
     pub(crate) fn command_with_shim(&self, seed: u64, clock: Clock) -> Option<Command> {
         let interpreter =
             self.interpreter.as_ref().filter(|_| !self.takes_turns && self.obstacle().is_none())?;
-        if self.is_module {
-            let mut command = self.command_in_real_time();
-            command.env(START_VARIABLE, start_line(seed, clock));
-            return Some(command);
-        }
-        Some(self.with_arguments(interpreter.command_with_shim(&self.workspace, seed, clock)))
+        let mut command = if self.is_module {
+            self.command_in_real_time()
+        } else {
+            let (runtime, shims) = (interpreter.toolchain.runtime, self.workspace.shims());
+            self.with_arguments(runtime.command_with_shim(interpreter, &shims, seed))
+        };
+        command.env(START_VARIABLE, start_line(seed, clock));
+        Some(command)
     }
 
     fn with_arguments(&self, mut command: Command) -> Command {
         command.args(&self.arguments);
         // A node that stops for a debugger would hang. `archipel lab debug` is the place for that.
         command.env("PYTHONBREAKPOINT", "0");
-        // `python -m` looks in the current folder, which is another one for the node.
-        let position = Language::Python.count_options(&self.arguments);
-        let runs_module = self.arguments.get(position).is_some_and(|argument| argument == "-m");
-        if self.language() == Some(Language::Python) && runs_module {
-            append_python_path(&mut command, &env::current_dir().unwrap_or_default());
+        if let Some(toolchain) = self.toolchain() {
+            toolchain.runtime.prepare(&mut command, &self.arguments);
         }
         command
     }
-}
-
-/// True for `-3.12` and `-V:3.12`, which are options of the launcher `py`.
-fn chooses_python_version(option: &str) -> bool {
-    option.starts_with("-3") || option.starts_with("-V:")
-}
-
-/// True for an option with which Node does not start before a debugger has connected.
-fn waits_for_debugger(option: &str) -> bool {
-    matches!(option.split('=').next(), Some("--inspect-brk" | "--inspect-wait"))
 }
 
 /// Finds a file as Maelstrom does, in the current folder, or else as a shell does.
@@ -269,14 +261,6 @@ fn extension(path: &Path) -> &str {
     path.extension().and_then(OsStr::to_str).unwrap_or_default()
 }
 
-fn language_of_script(path: &Path) -> Option<Language> {
-    match extension(path) {
-        "py" => Some(Language::Python),
-        "js" | "mjs" | "cjs" | "ts" | "mts" | "cts" => Some(Language::Node),
-        _ => None,
-    }
-}
-
 /// The first bytes of a file, or none if it cannot be read.
 fn read_head(file: &Path) -> Vec<u8> {
     let mut head = Vec::new();
@@ -302,8 +286,8 @@ fn interpreter_of(file: &Path, head: &[u8]) -> Result<Option<(PathBuf, Vec<OsStr
             words.drain(..skipped);
         }
     }
-    if let Some(language) = language_of_script(file).filter(|_| words.is_empty()) {
-        words.push(language.command());
+    if let Some(toolchain) = Toolchain::of_file(file).filter(|_| words.is_empty()) {
+        words.push(toolchain.command);
     } else if words.is_empty() {
         words.push(match extension(file) {
             "go" | "rs" if is_text && !is_executable(file) => {
@@ -324,15 +308,15 @@ fn interpreter_of(file: &Path, head: &[u8]) -> Result<Option<(PathBuf, Vec<OsStr
                 ));
             }
         });
-    } else if Language::of_executable(file).is_some()
-        && Language::of_executable(Path::new(words[0])).is_none()
+    } else if Toolchain::of_executable(file).is_some()
+        && Toolchain::of_executable(Path::new(words[0])).is_none()
     {
         // It is a version manager's wrapper around the interpreter.
         return Ok(None);
     }
     let named = Path::new(words[0]);
     // A script from another machine may name a path that this one does not have.
-    let substitute = Language::of_executable(named).map(|language| Path::new(language.command()));
+    let substitute = Toolchain::of_executable(named).map(|toolchain| Path::new(toolchain.command));
     let interpreter = find_on_path(named).or_else(|| find_on_path(substitute?));
     let interpreter = interpreter.ok_or_else(|| {
         format!("{} needs the interpreter {}, which is not installed.", file.display(), words[0])

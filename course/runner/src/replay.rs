@@ -25,25 +25,26 @@ use tester::{
 
 use crate::{
     environment,
-    interpreter::{self, hash_seed, start_line, turn_line},
+    interpreter::{hash_seed, start_line, turn_line},
     program::Program,
+    toolchain::Toolchain,
     workspace::write_shims,
 };
 
-const FOLDER: &str = ".archipel";
-const PYTHON_ENTRY: &str = "shims/python/replay.py";
-const NODE_ENTRY: &str = "shims/node/replay.cjs";
+/// The folder beside a program in which archipel keeps its own files.
+pub const OWN_FOLDER: &str = ".archipel";
 /// The turns before the stop that the replay announces.
 const SHOWN_TURNS: usize = 5;
 
 /// The replay of a program in Python or for Node.
 #[derive(Debug)]
 pub struct Replay {
-    script: PathBuf,
-    folder: PathBuf,
+    /// The toolchain of the program.
+    pub toolchain: &'static Toolchain,
+    pub(crate) script: PathBuf,
+    pub(crate) folder: PathBuf,
     executable: PathBuf,
-    options: Vec<String>,
-    is_python: bool,
+    pub(crate) options: Vec<String>,
 }
 
 impl Replay {
@@ -56,7 +57,8 @@ impl Replay {
     /// A sentence that says why the program cannot be replayed.
     pub fn new(program: &Program) -> Result<Self, String> {
         let language = program.explains_in;
-        let Some(script) = program.script().filter(|_| program.obstacle().is_none()) else {
+        let script = program.script().filter(|_| program.obstacle().is_none());
+        let Some((script, toolchain)) = script.zip(program.toolchain()) else {
             return Err(translate!(
                 language,
                 "Only a program in Python or TypeScript that runs in virtual time can be replayed.",
@@ -75,18 +77,12 @@ impl Replay {
             .map_err(|error| format!("{}: {error}.", script.display()))?;
         let (executable, options) = program.interpreter_command();
         Ok(Self {
-            folder: script.with_file_name(FOLDER),
+            folder: script.with_file_name(OWN_FOLDER),
             script,
             executable: executable.to_owned(),
             options: options.iter().map(|option| option.to_string_lossy().into_owned()).collect(),
-            is_python: program.language() == Some(interpreter::Language::Python),
+            toolchain,
         })
-    }
-
-    /// True for Python, false for Node.
-    #[must_use]
-    pub const fn is_python(&self) -> bool {
-        self.is_python
     }
 
     /// True if a recording has been saved.
@@ -128,13 +124,7 @@ impl Replay {
         });
         write_shims(&self.folder.join("shims"))?;
         fs::write(self.folder.join(".gitignore"), "*\n")?;
-        fs::write(
-            self.folder.join("python.env"),
-            format!(
-                "PYTHONHASHSEED={}\nPYTHONUTF8=1\nPYTHONSAFEPATH=\n",
-                hash_seed(recording.seed)
-            ),
-        )?;
+        self.toolchain.runtime.save_replay(self, recording.seed)?;
         fs::write(self.folder.join("recording.json"), file.to_string())
     }
 
@@ -143,23 +133,7 @@ impl Replay {
     /// # Errors
     /// If a file cannot be written.
     pub fn configure_editor(&self) -> io::Result<bool> {
-        let inside = |path: &str| format!("${{workspaceFolder}}/{FOLDER}/{path}");
-        let mut configuration = if self.is_python {
-            let skipped = ["**/.archipel/**", "**/node.py"]
-                .map(|path| json!({ "path": path, "include": false }));
-            json!({
-                "type": "debugpy", "program": inside(PYTHON_ENTRY), "envFile": inside("python.env"), "rules": skipped,
-            })
-        } else {
-            let options =
-                [&self.options[..], &["--require".to_owned(), inside(NODE_ENTRY)]].concat();
-            json!({
-                "type": "node",
-                "program": format!("${{workspaceFolder}}/{}", self.script_name()),
-                "runtimeArgs": options,
-                "skipFiles": ["<node_internals>/**", inside("**"), "${workspaceFolder}/node.ts"],
-            })
-        };
+        let mut configuration = self.toolchain.runtime.launch_configuration(self);
         configuration["name"] = Self::CONFIGURATION.into();
         configuration["request"] = "launch".into();
         configuration["console"] = "integratedTerminal".into();
@@ -174,31 +148,23 @@ impl Replay {
         fs::write(editor.join("launch.json"), text).map(|()| true)
     }
 
-    /// The command that replays the recording. `debugger` are the first arguments of Node; Python runs pdb.
+    /// The command that replays the recording. With `attaches`, it waits for a debugger to attach.
     #[must_use]
-    pub fn command(&self, debugger: &[String]) -> Command {
+    pub fn command(&self, attaches: bool) -> Command {
         let mut command = Command::new(&self.executable);
         environment::prepare(&mut command);
-        if self.is_python {
-            command
-                .args(&self.options)
-                .arg(self.folder.join(PYTHON_ENTRY))
-                .env_remove("PYTHONUNBUFFERED");
-        } else {
-            command
-                .args(debugger)
-                .args(&self.options)
-                .arg("--require")
-                .arg(self.folder.join(NODE_ENTRY));
-            // Otherwise `node inspect` stops at the first line of the shim.
-            command.arg(&self.script).env("NODE_INSPECT_RESUME_ON_START", "1");
-        }
+        self.toolchain.runtime.debug(&mut command, self, attaches);
         command
     }
 
-    fn script_name(&self) -> String {
+    pub(crate) fn script_name(&self) -> String {
         Path::new(self.script.file_name().unwrap_or_default()).display().to_string()
     }
+}
+
+/// How VS Code names a file of the replay.
+pub(crate) fn in_editor(path: &str) -> String {
+    format!("${{workspaceFolder}}/{OWN_FOLDER}/{path}")
 }
 
 /// The sentences of a replay.

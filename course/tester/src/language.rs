@@ -1,4 +1,4 @@
-//! The languages of the course: of its book, and of the explanations in its labs.
+//! The languages of the course: those of its book and its explanations, and those of its programs.
 
 /// Formats a text in English or in French: `translate!(language, "{n} votes", "{n} voix")`.
 #[macro_export]
@@ -75,6 +75,65 @@ impl Translated {
         match language {
             Language::English => &self.english,
             Language::French => &self.french,
+        }
+    }
+}
+
+/// A programming language in which the labs are offered. How its programs run is in `course/runner/src/toolchain/`.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum CodeLanguage {
+    /// Python.
+    Python,
+    /// TypeScript.
+    TypeScript,
+}
+
+impl CodeLanguage {
+    /// All of them.
+    pub const ALL: [Self; 2] = [Self::Python, Self::TypeScript];
+
+    /// Its name for people.
+    #[must_use]
+    pub const fn name(self) -> &'static str {
+        match self {
+            Self::Python => "Python",
+            Self::TypeScript => "TypeScript",
+        }
+    }
+
+    /// Its name in options and in the names of folders.
+    #[must_use]
+    pub fn tag(self) -> String {
+        self.name().to_lowercase()
+    }
+
+    /// The ending of its files.
+    #[must_use]
+    pub const fn extension(self) -> &'static str {
+        match self {
+            Self::Python => "py",
+            Self::TypeScript => "ts",
+        }
+    }
+
+    /// The files that a program needs beside it, with their names. The first one is the library.
+    #[must_use]
+    pub const fn companions(self) -> &'static [(&'static str, &'static str)] {
+        match self {
+            Self::Python => &[("node.py", include_str!("../../library/node.py"))],
+            Self::TypeScript => &[
+                ("node.ts", include_str!("../../library/node.ts")),
+                ("package.json", "{ \"type\": \"module\" }\n"),
+            ],
+        }
+    }
+
+    /// What begins a comment.
+    #[must_use]
+    pub const fn comment(self) -> &'static str {
+        match self {
+            Self::Python => "#",
+            Self::TypeScript => "//",
         }
     }
 }

@@ -1,26 +1,23 @@
 //! `archipel lab debug`: records the node that has failed, and replays it in a debugger. `docs/lab-debug.md` is the
 //! manual.
 
-use std::{
-    io,
-    net::{Ipv4Addr, TcpListener},
-    num::NonZero,
-    path::PathBuf,
-};
+use std::{io, num::NonZero, path::PathBuf};
 
+use checking::Check;
 use clap::Args;
 use command::{
     exit::{CommandError, CommandResult, Exit},
     invocation::adapt,
-    progress::Progress,
     shell,
     table::{escape_line, escape_lines},
 };
-use labs::{Grade, Plan, SCENE_SEED};
-use runner::{Lockstep, Replay, TimeWish};
+use folder::{CourseResult, LearnerFolder};
+use labs::Plan;
+use runner::{Replay, TimeWish};
 use tester::{language::Language, recording::Recording, shrink::Part, translate};
 
-use super::{LanguageOption, check, folder, grade::Check};
+use super::{LanguageOption, part::node_index};
+use crate::lab::terminal::{command_error, status_line, warn};
 
 /// Replay the failure of a lab in a debugger, which stops before the turn that broke the rule.
 ///
@@ -75,23 +72,21 @@ pub(crate) struct DebugOptions {
     language: LanguageOption,
 }
 
-pub(super) fn node_index(name: &str) -> Result<usize, &'static str> {
-    name.strip_prefix('n')
-        .and_then(|index| index.parse().ok())
-        .ok_or("a node has a name such as n1")
-}
-
 pub(in crate::lab) fn run(options: &DebugOptions) -> CommandResult {
     let language = options.language.get();
-    let check = options.prepare(language)?;
+    let check = options.prepare(language).map_err(command_error)?;
+    check.notice.iter().for_each(|notice| warn(notice));
     let replay = Replay::new(&check.own).map_err(CommandError::usage)?;
-    if options.inspect && replay.is_python() {
+    let toolchain = replay.toolchain;
+    let Some(advice) =
+        (if options.inspect { toolchain.attach_advice } else { Some(toolchain.debugger_advice) })
+    else {
         return Err(CommandError::usage(translate!(
             language,
             "--inspect is for TypeScript. Python runs in pdb, or with --editor in an editor.",
             "--inspect est réservé à TypeScript. Python tourne dans pdb, ou dans un éditeur avec --editor."
         )));
-    }
+    };
     if options.again && !replay.is_saved() {
         return Err(CommandError::usage(translate!(
             language,
@@ -100,7 +95,7 @@ pub(in crate::lab) fn run(options: &DebugOptions) -> CommandResult {
         )));
     }
     if !options.again {
-        let grade = check.run(&Progress::new(false), |_, _| {})?;
+        let grade = check.run(&status_line(false), |_| {}).map_err(command_error)?;
         let failure = grade.first_failure();
         if failure.is_none() && options.scene.is_none() && options.seed.is_none() {
             let nothing = [
@@ -110,7 +105,8 @@ pub(in crate::lab) fn run(options: &DebugOptions) -> CommandResult {
             println!("{}", language.choose(nothing));
             return Ok(Exit::Success);
         }
-        let recording = options.choose_turn(options.record(&check, &grade)?, language)?;
+        let recording = check.record(&grade, options.of).map_err(command_error)?;
+        let recording = options.choose_turn(recording, language)?;
         let is_configured = (replay.save(&recording, language, |text| escape_line(&adapt(text))))
             .and_then(|()| replay.configure_editor())
             .map_err(|error| cannot_save(&error, language))?;
@@ -121,8 +117,8 @@ pub(in crate::lab) fn run(options: &DebugOptions) -> CommandResult {
             return Ok(Exit::Success);
         }
     }
-    println!("{}\n", options.debugger_advice(&replay, language));
-    let mut command = replay.command(&options.node_debugger());
+    println!("{}\n", language.choose(advice));
+    let mut command = replay.command(options.inspect);
     drop(check);
     let error = shell::hand_over(&mut command);
     let interpreter = command.get_program().display();
@@ -131,42 +127,12 @@ pub(in crate::lab) fn run(options: &DebugOptions) -> CommandResult {
 
 impl DebugOptions {
     /// The check that finds the failure.
-    fn prepare(&self, language: Language) -> CommandResult<Check> {
-        let lab = folder::choose_lab(self.lab.as_deref(), &self.path, language)?;
-        let prepare = || {
-            let plan = check::plan(lab, self.scene.as_deref(), self.seed, language)?;
-            let own = folder::load(&self.path, language)?;
-            let others = folder::load_supplied(lab, check::code_language(&self.path), language)?;
-            let plan = Plan { stops_at_first_failure: true, part: self.part.clone(), ..plan };
-            Ok::<_, String>(Check::new(plan, own, others, TimeWish::Automatic))
-        };
-        prepare().map_err(CommandError::usage)
-    }
-
-    /// Repeats the run or the scene with which the check has ended.
-    fn record(&self, check: &Check, grade: &Grade) -> CommandResult<Recording> {
-        let lockstep = |programs| Lockstep::new(programs).map_err(CommandError::usage);
-        let is_wanted = |node| {
-            self.of.is_none_or(|of| of == node)
-                && check.others.iter().all(|(other, _)| *other != node)
-        };
-        let recording = match (&grade.report, grade.shown_scene()) {
-            (Some(report), _) => {
-                let programs = check.setup(report.options.clone(), report.seed).programs;
-                Recording::of_run(report, &mut lockstep(programs)?, is_wanted)
-            }
-            (None, Some((scene, _))) => {
-                Recording::of_scene(scene, &mut lockstep(vec![check.own.clone()])?, SCENE_SEED)
-            }
-            (None, None) => None,
-        };
-        recording.ok_or_else(|| {
-            CommandError::usage(translate!(
-                check.plan.language,
-                "There is nothing to replay: your program has had no turn as this node. Name another one with --of.",
-                "Il n'y a rien à rejouer : votre programme n'a eu aucun tour sur ce nœud. Nommez-en un autre avec --of."
-            ))
-        })
+    fn prepare(&self, language: Language) -> CourseResult<Check> {
+        let folder = LearnerFolder::at(&self.path);
+        let lab = folder.lab(self.lab.as_deref(), language)?;
+        let plan = checking::choose_part(lab, self.scene.as_deref(), self.seed, language)?;
+        let plan = Plan { stops_at_first_failure: true, part: self.part.clone(), ..plan };
+        Check::of_folder(plan, &folder, &[], TimeWish::Automatic)
     }
 
     fn choose_turn(&self, recording: Recording, language: Language) -> CommandResult<Recording> {
@@ -180,41 +146,6 @@ impl DebugOptions {
             )));
         }
         Ok(Recording { stop, ..recording })
-    }
-
-    /// The arguments that start Node's debugger.
-    fn node_debugger(&self) -> Vec<String> {
-        if self.inspect {
-            return vec!["--inspect-wait".to_owned()];
-        }
-        // Another debugger may have Node's usual port.
-        let free =
-            TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).and_then(|listener| listener.local_addr());
-        ["inspect".to_owned()]
-            .into_iter()
-            .chain(free.map(|free| format!("--port={}", free.port())))
-            .collect()
-    }
-
-    fn debugger_advice(&self, replay: &Replay, language: Language) -> &'static str {
-        language.choose(if replay.is_python() {
-            [
-                "In pdb: `n` runs a line, `s` steps into a call, `p NAME` prints, `c` continues, and `q` quits.",
-                "Dans pdb : `n` exécute une ligne, `s` entre dans un appel, `p NOM` affiche, `c` continue, `q` quitte.",
-            ]
-        } else if self.inspect {
-            [
-                "Open chrome://inspect in Chrome, or attach another debugger. Ctrl-C quits.",
-                "Ouvrez chrome://inspect dans Chrome, ou attachez un autre débogueur. Ctrl-C quitte.",
-            ]
-        } else {
-            [
-                "In `node inspect`: `n` runs a line, `s` steps into a call, `exec NAME` prints, `c` continues, and \
-                 `.exit` quits.",
-                "Dans `node inspect` : `n` exécute une ligne, `s` entre dans un appel, `exec NOM` affiche, \
-                 `c` continue et `.exit` quitte.",
-            ]
-        })
     }
 }
 

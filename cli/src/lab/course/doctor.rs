@@ -8,12 +8,13 @@ use command::{
     invocation::adapt,
     table::{escape_line, print_json},
 };
+use folder::{Sources, compose::linux_program};
 use labs::CodeLanguage;
+use runner::Toolchain;
 use serde_json::{Value, json};
 use tester::{language::Language, translate};
 
-use super::{LanguageOption, folder::load_text};
-use crate::lab::compose::linux_program;
+use super::LanguageOption;
 
 /// While Docker Desktop starts, its commands do not return.
 const TIMEOUT: Duration = Duration::from_secs(20);
@@ -94,12 +95,11 @@ fn next_step(labs: &[Finding], language: Language) -> String {
 
 /// Loads an empty program, so that the result is that of `archipel lab check`.
 fn interpreter(code_language: CodeLanguage, language: Language) -> Finding {
-    let name = if code_language == CodeLanguage::Python { "Python" } else { "Node.js" };
-    let found = load_text("", code_language, language).and_then(|program| {
-        let (major, minor) = program.interpreter_version().ok_or_else(|| {
-            runner::installation_advice(code_language == CodeLanguage::Python, language)
-        })?;
-        Ok(format!("{name} {major}.{minor}"))
+    let toolchain = Toolchain::of(code_language);
+    let program = Sources::new(code_language, String::new()).load(language).map_err(String::from);
+    let found = program.and_then(|program| match program.interpreter_version() {
+        Some((major, minor)) => Ok(format!("{} {major}.{minor}", toolchain.interpreter_name)),
+        None => Err(runner::installation_advice(toolchain, language)),
     });
     (code_language.name(), found)
 }

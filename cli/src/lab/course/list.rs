@@ -11,7 +11,7 @@ use serde_json::json;
 use tester::translate;
 
 use super::LanguageOption;
-use crate::course_progress::CourseProgress;
+use crate::lab::progress_file;
 
 /// List the labs of the course, with your progress.
 #[derive(Args, Debug)]
@@ -28,7 +28,7 @@ pub(crate) struct ListOptions {
 }
 
 pub(in crate::lab) fn run(options: &ListOptions) -> CommandResult {
-    let (language, progress) = (options.language.get(), CourseProgress::load());
+    let (language, progress) = (options.language.get(), progress_file().load());
     if options.json {
         let to_json = |lab: &Lab| {
             json!({

@@ -1,34 +1,27 @@
-//! The labs of the course. `docs/course-labs.md` is the manual.
+//! The commands for the labs of the course. They parse and print; the crates in `course/` do the work.
+//! `docs/course-labs.md` is the manual.
 //!
 //! ```text
-//!   list, hint                    the labs with the learner's progress; the next hint
-//!   starter ─▶ carry_over, extras `new` and `solution`; the learner's earlier program; README and editor settings
-//!   check ─▶ lab_folder, folder   finds the lab; finds the learner's programs, and their `modules`
-//!         ─▶ grade ─▶ text        plays the scenes and runs the seeds; the result for people, and as JSON
-//!         ─▶ grading, review      the same for a class's programs, and for those in a lab's own folder
-//!         ─▶ show, watch          the trace and the player; again after each save, with keys
-//!   page                          the same folders and checks for the book's page, through `archipel learn`
-//!   debug                         replays the node that has failed in a debugger
-//!   doctor                        what is installed for the labs and for Compose
+//!   check ─┬─▶ watch ─▶ once ─▶ show      again after each save; one check; its trace and its player
+//!          ├─▶ grade                      the submissions of a class
+//!          └─▶ verify                     the folder that defines a lab
+//!   debug                                 replays the node that has failed in a debugger
+//!   starter, hint, list, doctor           `new` and `solution`; the next hint; the progress; what is installed
+//!   part, text                            what they share: the options that choose a part, and sentences
 //! ```
 
-mod carry_over;
 pub(super) mod check;
 pub(super) mod debug;
 pub(super) mod doctor;
-mod extras;
-mod folder;
-mod grade;
-mod grading;
+pub(super) mod grade;
 pub(super) mod hint;
-mod lab_folder;
 pub(super) mod list;
-mod modules;
-pub(super) mod page;
-mod review;
+mod once;
+mod part;
 mod show;
 pub(super) mod starter;
 mod text;
+pub(super) mod verify;
 mod watch;
 
 use clap::Args;

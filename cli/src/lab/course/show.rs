@@ -2,27 +2,27 @@
 
 use std::sync::Arc;
 
+use checking::{Check, Setup};
 use clap::Args;
 use command::{
     exit::CommandResult,
-    progress::Progress,
     table::{escape_line, terminal_width},
 };
-use labs::{Grade, Place, Plan, SCENE_SEED};
-use tester::{language::Language, listing::Listing, options::Options};
+use labs::{Grade, Lab, Place, Plan, SCENE_SEED};
+use tester::{language::Language, listing::Listing, options::Options, translate};
 
-use super::{debug::node_index, grade::Check, text};
-use crate::lab::{
-    play::{PageOptions, Watched, serve_run},
-    run_options::Setup,
-};
+use super::part::{node_index, place_options};
+use crate::lab::play::{PageOptions, Watched, serve_run};
 
 /// The columns of a trace that does not go to a terminal.
 const FILE_COLUMNS: usize = 120;
 
-/// What `--verbose` prints.
+/// Whether and how the trace is printed.
 #[derive(Args, Clone, Debug)]
 pub(super) struct TraceOptions {
+    /// Print the trace up to the failure: messages, faults, logs and shown states.
+    #[arg(long, short, conflicts_with = "json")]
+    pub(super) verbose: bool,
     /// With --verbose: only the turns of this node, such as n1.
     #[arg(long, value_name = "NODE", value_parser = node_index, requires = "verbose")]
     of: Option<usize>,
@@ -33,7 +33,7 @@ pub(super) struct TraceOptions {
 
 impl TraceOptions {
     pub(super) fn print(&self, grade: &Grade) {
-        let Some(report) = grade.shown_report() else { return };
+        let Some(report) = self.verbose.then(|| grade.shown_report()).flatten() else { return };
         let columns = Some(terminal_width()).filter(|columns| *columns < usize::MAX);
         let width = (!self.full).then_some(columns.unwrap_or(FILE_COLUMNS));
         println!();
@@ -42,9 +42,17 @@ impl TraceOptions {
         }
     }
 
-    /// The node to which the trace is limited.
-    pub(super) const fn node(&self) -> Option<usize> {
-        self.of
+    /// Fails if the trace is limited to a node that the lab does not have.
+    pub(super) fn check_node(&self, lab: &Lab, language: Language) -> Result<(), String> {
+        let counts = lab.runs().iter().map(|options| options.node_count);
+        let count = counts.chain(lab.scenes.iter().map(|scene| scene.node_count)).max();
+        self.of.filter(|node| Some(*node) >= count).map_or(Ok(()), |node| {
+            Err(translate!(
+                language,
+                "This lab has no node n{node}.",
+                "Ce TP n'a pas de nœud n{node}."
+            ))
+        })
     }
 }
 
@@ -57,7 +65,7 @@ pub(super) fn play(
 ) -> CommandResult {
     if let Some(report) = &grade.report {
         let setup = check.setup(report.options.clone(), report.seed);
-        let watched = check.is_real_time.then(|| Watched::of(report.clone()));
+        let watched = check.plan.is_real_time.then(|| Watched::of(report.clone()));
         let part = grade.part().map(|part| format!(" --part {part}")).unwrap_or_default();
         let command = move |_: &Options, seed| format!("{command} --seed {seed}{part}");
         return serve_run(setup, watched, command, page);
@@ -68,13 +76,13 @@ pub(super) fn play(
     let (check, report) = (check.clone(), Arc::new(report));
     // A story is told while the scene is played, so another language needs another play.
     let watched = Watched(Arc::new(move |language: Language| {
-        let plan = Plan { language, ..check.plan.clone() }.only(Place::Scene(scene));
-        let is_told = language == check.plan.language || check.is_real_time;
-        let play = || Check { plan, ..check.clone() }.run(&Progress::new(true), |_, _| {}).ok();
+        let mut again = check.clone();
+        again.plan = Plan { language, ..again.plan }.only(Place::Scene(scene));
+        let is_told = language == check.plan.language || check.plan.is_real_time;
+        let play = || again.run(&|_| {}, |_| {}).ok();
         let other = (!is_told).then(play).flatten().and_then(|grade| grade.shown_report());
         other.map_or_else(|| Arc::clone(&report), Arc::new)
     }));
-    let command =
-        format!("{command} {}", text::place_options(grade, Place::Scene(scene)).join(" "));
+    let command = format!("{command} {}", place_options(grade, Place::Scene(scene)).join(" "));
     serve_run(setup, Some(watched), move |_: &Options, _| command.clone(), page)
 }

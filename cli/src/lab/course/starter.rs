@@ -1,42 +1,51 @@
 //! `archipel lab new` and `solution`.
 
-use std::path::{Path, PathBuf};
-
-use clap::Args;
-use command::{
-    exit::{CommandError, CommandResult, Exit},
-    invocation::adapt,
-    table::{escape_line, escape_lines},
+use std::{
+    io::{self, IsTerminal, Write},
+    path::{Path, PathBuf},
 };
-use labs::{CodeLanguage, Lab, Version};
+
+use clap::{Arg, ArgAction, ArgGroup, ArgMatches, Args, Command, FromArgMatches};
+use command::{
+    exit::{CommandResult, Exit},
+    invocation::adapt,
+    shell::quote,
+    table::{escape_line, terminal_width, truncate},
+};
+use folder::{CourseResult, Earlier, LearnerFolder, Reader, Sources, definition, folder_names};
+use labs::{Addition, CarriedOver, CodeLanguage, Lab, Version};
+use runner::Toolchain;
 use tester::{language::Language, translate};
 
-use super::{
-    LanguageOption,
-    carry_over::Earlier,
-    folder,
-    lab_folder::{self, find_lab},
-};
-use crate::lab::program_options::quote;
+use super::LanguageOption;
+use crate::lab::terminal::{command_error, say, warn};
 
-#[derive(Args, Debug)]
-#[group(multiple = false)]
-struct CodeLanguageOption {
-    /// In Python 3.9 or later.
-    #[arg(long)]
-    python: bool,
-    /// In TypeScript, for Node.js 22.6 or later.
-    #[arg(long)]
-    typescript: bool,
+/// A flag for each programming language, such as `--python`.
+#[derive(Debug)]
+struct CodeLanguageOption(Option<CodeLanguage>);
+
+impl Args for CodeLanguageOption {
+    fn augment_args(command: Command) -> Command {
+        let flags = Toolchain::all().map(|toolchain| {
+            let (name, tag) = (toolchain.language.name(), toolchain.language.tag());
+            let help = format!("In {name}, with {} or later", toolchain.requirement());
+            Arg::new(&tag).long(tag).action(ArgAction::SetTrue).help(help).group("code-language")
+        });
+        command.group(ArgGroup::new("code-language")).args(flags)
+    }
+
+    fn augment_args_for_update(command: Command) -> Command {
+        Self::augment_args(command)
+    }
 }
 
-impl CodeLanguageOption {
-    const fn get(&self) -> Option<CodeLanguage> {
-        match (self.python, self.typescript) {
-            (true, _) => Some(CodeLanguage::Python),
-            (_, true) => Some(CodeLanguage::TypeScript),
-            _ => None,
-        }
+impl FromArgMatches for CodeLanguageOption {
+    fn from_arg_matches(matches: &ArgMatches) -> Result<Self, clap::Error> {
+        Ok(Self(CodeLanguage::ALL.into_iter().find(|it| matches.get_flag(&it.tag()))))
+    }
+
+    fn update_from_arg_matches(&mut self, matches: &ArgMatches) -> Result<(), clap::Error> {
+        Self::from_arg_matches(matches).map(|new| *self = new)
     }
 }
 
@@ -101,138 +110,178 @@ pub(crate) struct SolutionOptions {
 }
 
 pub(in crate::lab) fn new(options: &NewOptions) -> CommandResult {
-    let language = options.language.get();
-    let lab = find_lab(&options.name, Path::new("."), language)?;
-    if options.short && !lab.has_short_starter() {
-        return Err(CommandError::usage(translate!(
-            language,
-            "This lab has no short starter. Leave out --short.",
-            "Ce TP n'a pas de programme de départ court. Retirez --short."
-        )));
-    }
-    let version = if options.short { Version::ShortStarter } else { Version::Starter };
-    let named = options.from.as_ref().map(|path| Earlier::at(path, lab, language)).transpose()?;
-    let code_language = options.code_language(named.as_ref(), language)?;
-    let path = options.dir.clone().unwrap_or_else(|| default_folder(lab, code_language));
-    let looks_for_earlier = named.is_none() && !options.fresh && !options.short;
-    let mut offered = looks_for_earlier.then(|| Earlier::near(&path, lab, code_language)).flatten();
-    let earlier = named.or_else(|| offered.take_if(|earlier| earlier.is_accepted(language)));
-    let begun = begin(lab, code_language, version, earlier.as_ref(), &path, language)?;
-    let (path, page) = (quote(&path.to_string_lossy()), adapt(&lab.page(language).how_to_read()));
-    let text = translate!(
-        language,
-        "{begun}\n\nRead the task:    README.md, or {page}\n\
-         Check your work:  cd {path}; archipel lab check",
-        "{begun}\n\nLire l'énoncé :          README.md, ou {page}\n\
-         Vérifier votre travail : cd {path}; archipel lab check"
-    );
-    println!("{}", escape_lines(&adapt(&text)));
-    if let Some(Earlier { main, .. }) = offered {
-        let (name, main) = (quote(&lab.argument), quote(&main.to_string_lossy()));
-        let offer = translate!(
-            language,
-            "The starter has our solution of the lab before. To continue from yours instead:\n  \
-             archipel lab new {name} --from {main} --dir {path}",
-            "Le programme de départ contient notre solution du TP précédent. Pour partir plutôt de la vôtre :\n  \
-             archipel lab new {name} --from {main} --dir {path}"
-        );
-        println!("\n{}", escape_lines(&adapt(&offer)));
-    }
-    if let Err(problem) = folder::load_solution(lab, code_language, language) {
-        eprintln!("\n{}", escape_line(&problem));
-    }
-    Ok(Exit::Success)
+    options.run(options.language.get()).map_err(command_error)
 }
 
 impl NewOptions {
+    fn run(&self, language: Language) -> CourseResult<Exit> {
+        let lab = definition::find(&self.name, Path::new("."), language)?;
+        if self.short && !lab.has_short_starter() {
+            let text = [
+                "This lab has no short starter. Leave out --short.",
+                "Ce TP n'a pas de programme de départ court. Retirez --short.",
+            ];
+            return Err(language.choose(text).to_owned().into());
+        }
+        let version = if self.short { Version::ShortStarter } else { Version::Starter };
+        let named =
+            self.from.as_ref().map(|path| Earlier::of(&LearnerFolder::at(path), lab, language));
+        let named = named.transpose()?;
+        let code_language = self.code_language(named.as_ref(), language)?;
+        let [usual, other] = folder_names(lab, code_language).map(PathBuf::from);
+        let default = if definition::defines(&usual, lab) { other } else { usual };
+        let path = self.dir.as_ref().unwrap_or(&default);
+        let looks_for_earlier = named.is_none() && !self.fresh && !self.short;
+        let mut offered =
+            looks_for_earlier.then(|| Earlier::near(path, lab, code_language)).flatten();
+        let earlier = named.or_else(|| offered.take_if(|earlier| is_accepted(earlier, language)));
+        let folder = LearnerFolder::new(path);
+        let begun = begin(lab, (code_language, version), earlier.as_ref(), &folder, language)?;
+        let (path, page) =
+            (quote(&path.to_string_lossy()), adapt(&lab.page(language).how_to_read()));
+        say(&translate!(
+            language,
+            "{begun}\n\nRead the task:    README.md, or {page}\n\
+             Check your work:  cd {path}; archipel lab check",
+            "{begun}\n\nLire l'énoncé :          README.md, ou {page}\n\
+             Vérifier votre travail : cd {path}; archipel lab check"
+        ));
+        if let Some(Earlier { main, .. }) = offered {
+            let (name, main) = (quote(&lab.argument), quote(&main.to_string_lossy()));
+            say(&translate!(
+                language,
+                "\nThe starter has our solution of the lab before. To continue from yours instead:\n  \
+                 archipel lab new {name} --from {main} --dir {path}",
+                "\nLe programme de départ contient notre solution du TP précédent. Pour partir plutôt de la \
+                 vôtre :\n  archipel lab new {name} --from {main} --dir {path}"
+            ));
+        }
+        if let Err(problem) = Sources::new(code_language, String::new()).load(language) {
+            eprintln!();
+            warn(&problem.message);
+        }
+        Ok(Exit::Success)
+    }
+
     fn code_language(
         &self,
         earlier: Option<&Earlier>,
         language: Language,
-    ) -> CommandResult<CodeLanguage> {
-        let error = match (self.code_language.get(), earlier.map(|earlier| earlier.code_language)) {
-            (Some(chosen), Some(own)) if chosen != own => [
-                "The program of --from is in the other language. Leave out --python or --typescript.",
-                "Le programme de --from est dans l'autre langage. Retirez --python ou --typescript.",
-            ],
-            (Some(code_language), _) | (_, Some(code_language)) => return Ok(code_language),
-            (None, None) => {
-                ["Choose --python or --typescript.", "Choisissez --python ou --typescript."]
-            }
-        };
-        Err(CommandError::usage(language.choose(error)))
+    ) -> Result<CodeLanguage, String> {
+        let flags = CodeLanguage::ALL.map(|it| format!("--{}", it.tag()));
+        let flags = flags.join(language.choose([" or ", " ou "]));
+        match (self.code_language.0, earlier.map(|earlier| earlier.code_language)) {
+            (Some(chosen), Some(own)) if chosen != own => Err(translate!(
+                language,
+                "The program of --from is in the other language. Leave out {flags}.",
+                "Le programme de --from est dans l'autre langage. Retirez {flags}."
+            )),
+            (Some(code_language), _) | (_, Some(code_language)) => Ok(code_language),
+            (None, None) => Err(translate!(language, "Choose {flags}.", "Choisissez {flags}.")),
+        }
     }
 }
 
-/// Begins a lab at `path`, with the program at `own` if the lab continues it. Returns what was done, not escaped.
-pub(super) fn begin_after(
-    own: &Path,
-    lab: &Lab,
-    code_language: CodeLanguage,
-    path: &Path,
-    language: Language,
-) -> CommandResult<String> {
-    let earlier = Earlier::at(own, lab, language).ok();
-    begin(lab, code_language, Version::Starter, earlier.as_ref(), path, language)
+/// Asks whether to continue from this program. False if there is no terminal.
+fn is_accepted(earlier: &Earlier, language: Language) -> bool {
+    if !io::stdin().is_terminal() || !io::stdout().is_terminal() {
+        return false;
+    }
+    let (main, name) = (escape_line(&earlier.main.to_string_lossy()), &earlier.lab.name);
+    let question = translate!(
+        language,
+        "This lab continues {name}. Begin with a copy of your {main}, instead of our solution? [Y/n] ",
+        "Ce TP fait suite à {name}. Partir d'une copie de votre {main}, plutôt que de notre solution ? [O/n] "
+    );
+    print!("{question}");
+    let mut answer = String::new();
+    let has_answered = io::stdout().flush().and_then(|()| io::stdin().read_line(&mut answer));
+    has_answered.is_ok_and(|bytes| bytes > 0) && !answer.trim().starts_with(['n', 'N'])
 }
 
-fn begin(
+/// Begins a lab with an earlier program, or else with this starter. Returns what was done, not escaped.
+pub(super) fn begin(
     lab: &Lab,
-    code_language: CodeLanguage,
-    version: Version,
+    (code_language, version): (CodeLanguage, Version),
     earlier: Option<&Earlier>,
-    path: &Path,
+    folder: &LearnerFolder,
     language: Language,
-) -> CommandResult<String> {
-    let mut files =
-        folder::files(lab, code_language, version, language).map_err(CommandError::usage)?;
-    let additions =
-        earlier.map(|earlier| earlier.carry_over(lab, &mut files, language)).transpose()?;
-    // A learner may take up the offer to continue after the starter has been written.
-    let replaceable =
-        Language::ALL.map(|language| lab.program(code_language, Version::Starter, language));
-    let replaceable: Vec<String> =
-        replaceable.into_iter().flatten().filter(|_| earlier.is_some()).collect();
-    let main = folder::write(path, lab, &files, &replaceable, language)?;
-    let (heading, main) = (lab.heading(language), main.display());
+) -> CourseResult<String> {
+    let (heading, reader) = (lab.heading(language), Reader { language, adapt });
+    let announce = |main: PathBuf| {
+        let main = main.display();
+        translate!(
+            language,
+            "{heading}\nThe starter is {main}.",
+            "{heading}\nLe programme de départ est {main}."
+        )
+    };
+    let Some(earlier) = earlier else {
+        let starter = Sources::of_lab(lab, code_language, version, language)?;
+        return folder.create(lab, &starter, &[], reader).map(announce);
+    };
+    let (main, carried, outdated) = earlier.carry_over(lab, folder, reader)?;
+    let mut text = format!("{} {}", announce(main), describe(&earlier.main, &carried, language));
+    for name in outdated {
+        text += &translate!(
+            language,
+            "\n\nYour {name} differs from the current library, which the new folder has. If you have changed it, \
+             copy your changes.",
+            "\n\nVotre {name} diffère de la bibliothèque actuelle, que contient le nouveau dossier. Si vous l'avez \
+             modifié, reportez vos modifications."
+        );
+    }
+    Ok(text)
+}
+
+fn describe(main: &Path, carried: &CarriedOver, language: Language) -> String {
+    let main = main.display();
+    if carried.additions.is_empty() {
+        return translate!(
+            language,
+            "It is a copy of your {main}. This lab adds nothing to it.",
+            "C'est une copie de votre {main}. Ce TP n'y ajoute rien."
+        );
+    }
+    let numbered =
+        carried.additions.iter().flat_map(|Addition { line, lines }| (*line..).zip(lines));
+    let lines = numbered.map(|(number, text)| format!("{number:>5} + {text}"));
+    let lines: Vec<_> = lines.map(|line| truncate(line.trim_end(), terminal_width())).collect();
+    let additions = lines.join("\n");
     let text = translate!(
         language,
-        "{heading}\nThe starter is {main}.",
-        "{heading}\nLe programme de départ est {main}."
+        "It is a copy of your {main}, with what this lab adds:\n\n{additions}",
+        "C'est une copie de votre {main}, avec ce qu'ajoute ce TP :\n\n{additions}"
     );
-    Ok([text].into_iter().chain(additions).collect::<Vec<_>>().join(" "))
-}
-
-/// The name of the lab, unless the folder that defines it is here and has that name.
-fn default_folder(lab: &Lab, code_language: CodeLanguage) -> PathBuf {
-    if lab_folder::defines(Path::new(&lab.name), lab) {
-        format!("{}-{}", lab.name, code_language.name().to_lowercase()).into()
-    } else {
-        lab.name.clone().into()
+    if !carried.is_code_in_comments {
+        return text;
     }
-}
-
-fn lab_here(name: Option<&String>, language: Language) -> CommandResult<&'static Lab> {
-    folder::choose_lab(name.map(String::as_str), Path::new("."), language)
+    translate!(
+        language,
+        "{text}\n\nYour program differs from ours where the new code belongs, so that code is in comments.",
+        "{text}\n\nVotre programme diffère du nôtre là où va le nouveau code : celui-ci est donc en commentaire."
+    )
 }
 
 pub(in crate::lab) fn solution(options: &SolutionOptions) -> CommandResult {
-    let language = options.language.get();
-    let lab = lab_here(options.name.as_ref().or(options.named.as_ref()), language)?;
-    let of_folder = || folder::code_language(&folder::main_file(Path::new("."), language).ok()?);
-    let code_language =
-        options.code_language.get().or_else(of_folder).or_else(|| lab.code_languages().next());
+    let (here, language) = (LearnerFolder::new("."), options.language.get());
+    let name = options.name.as_deref().or(options.named.as_deref());
+    let lab = here.lab(name, language).map_err(command_error)?;
+    let code_language = options
+        .code_language
+        .0
+        .or_else(|| here.code_language())
+        .or_else(|| lab.code_languages().next());
     let code_language = code_language.expect("a lab has a solution");
-    let files = folder::files(lab, code_language, Version::Solution, language)
-        .map_err(CommandError::usage)?;
+    let solution =
+        Sources::of_lab(lab, code_language, Version::Solution, language).map_err(command_error)?;
     if let Some(path) = &options.write {
-        let main = escape_line(&folder::write(path, lab, &files, &[], language)?.to_string_lossy());
-        println!(
-            "{}",
-            translate!(language, "Our solution is {main}.", "Notre solution est {main}.")
-        );
+        let main = LearnerFolder::new(path).create(lab, &solution, &[], Reader { language, adapt });
+        let main = main.map_err(command_error)?;
+        let main = main.display();
+        say(&translate!(language, "Our solution is {main}.", "Notre solution est {main}."));
     } else {
-        print!("{}", files[0].1);
+        print!("{}", solution.program);
     }
     Ok(Exit::Success)
 }

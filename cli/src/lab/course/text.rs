@@ -1,15 +1,14 @@
-//! The result of a check, for people and as JSON. The caller escapes the text.
+//! The result of a check in sentences. The caller escapes the text.
 
-use command::invocation::adapt;
-use labs::{Grade, Lab, Page, Place, Verdict};
-use serde_json::{Value, json};
+use command::shell::quote;
+use labs::{CodeLanguage, Grade, Lab, Page};
 use tester::{
     language::Language,
     scenes::{Outcome, Scene},
     translate,
 };
 
-use crate::lab::program_options::quote;
+use super::part::place_options;
 
 pub(super) const fn verdict(has_passed: bool, language: Language) -> &'static str {
     language.choose(if has_passed { ["ok", "ok"] } else { ["FAILED", "ÉCHEC"] })
@@ -20,18 +19,9 @@ pub(super) fn scene_line(scene: &Scene, outcome: &Outcome, language: Language) -
     format!("  {verdict:<6}  {:<22}  {}", scene.name, language.choose(scene.summary))
 }
 
-/// The options of `check` and `debug` that choose this scene or run of a check, in its shrunk form.
-pub(super) fn place_options(grade: &Grade, place: Place) -> Vec<String> {
-    match place {
-        Place::Scene(scene) => vec!["--scene".to_owned(), scene.name.to_owned()],
-        Place::Seed(seed) => {
-            let part = grade.part().map(|part| ["--part".to_owned(), part.to_string()]);
-            ["--seed".to_owned(), seed.to_string()]
-                .into_iter()
-                .chain(part.into_iter().flatten())
-                .collect()
-        }
-    }
+/// `archipel lab check` with these arguments, for a shell.
+pub(super) fn check_command(arguments: &[String]) -> String {
+    arguments.iter().fold("archipel lab check".to_owned(), |line, word| line + " " + &quote(word))
 }
 
 /// The counts, and the story of the first failure with the commands that help. `command` repeats the check.
@@ -70,16 +60,22 @@ pub(super) fn conclusion(grade: &Grade, command: &str) -> String {
 }
 
 /// What to do after a lab is solved.
-pub(super) fn next_steps(lab: &Lab, flag: &str, language: Language) -> String {
-    let name = &lab.name;
+pub(super) fn next_steps(grade: &Grade, code_language: Option<CodeLanguage>) -> String {
+    let (lab, name, language) = (grade.plan.lab, &grade.plan.lab.name, grade.plan.language);
+    let flag = format!("--{}", code_language.unwrap_or(CodeLanguage::ALL[0]).tag());
+    let notice = [
+        "In real time, the check has no model of the rules and no generated scenes, so it finds fewer mistakes.\n",
+        "En temps réel, la vérification n'a ni modèle des règles ni scènes générées : elle trouve moins d'erreurs.\n",
+    ];
+    let notice = if grade.plan.is_real_time { language.choose(notice) } else { "" };
     let page = match lab.page(language) {
         page @ Page::Book(_) => page.how_to_read(),
         Page::File(_) => format!("archipel lab solution {} {flag}", quote(&lab.argument)),
     };
     let solved = translate!(
         language,
-        "You have solved the lab {name}.\nCompare with our code:  {page}",
-        "Vous avez réussi le TP {name}.\nComparer avec notre code :  {page}"
+        "{notice}You have solved the lab {name}.\nCompare with our code:  {page}",
+        "{notice}Vous avez réussi le TP {name}.\nComparer avec notre code :  {page}"
     );
     match lab.number().and_then(|number| Lab::numbered(number + 1)).map(|next| &next.name) {
         Some(next) => translate!(
@@ -89,28 +85,4 @@ pub(super) fn next_steps(lab: &Lab, flag: &str, language: Language) -> String {
         ),
         None => solved,
     }
-}
-
-pub(super) fn to_json(grade: &Grade) -> Value {
-    let plan = &grade.plan;
-    let failed: Vec<&str> = grade.failed_scenes().map(|(scene, _)| scene.name).collect();
-    let failure = grade.first_failure().map(|failure| {
-        let options = place_options(grade, failure.place).join(" ");
-        json!({
-            "rule": failure.rule,
-            "scene": failure.place.scene(),
-            "seed": failure.place.seed(),
-            "command": adapt(&format!("archipel lab check --lab {} {options}", quote(&plan.lab.argument))),
-            "story": grade.story(),
-            "page": plan.lab.page_about(failure.rule, plan.language).location(),
-        })
-    });
-    json!({
-        "lab": plan.lab.name,
-        "passed": grade.verdict() == Verdict::Passed,
-        "scenes": { "passed": grade.scenes_passed(), "total": plan.scenes.len(), "failed": failed },
-        "runs": { "passed": grade.seeds_passed, "total": plan.seed_count() },
-        "undecided": grade.undecided(),
-        "failure": failure,
-    })
 }

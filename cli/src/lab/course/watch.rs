@@ -1,9 +1,8 @@
 //! `archipel lab check --watch`: checks again after every save. In a terminal, single keys do the rest.
 
 use std::{
-    env, fs,
+    env,
     io::{IsTerminal, stdin, stdout},
-    path::{Path, PathBuf},
     process::{self, Command},
     sync::{
         Once,
@@ -11,27 +10,25 @@ use std::{
         mpsc::{self, Receiver, RecvTimeoutError, Sender},
     },
     thread,
-    time::{Duration, SystemTime},
+    time::Duration,
 };
 
+use checking::{Check, Hints};
 use command::{
-    exit::{CommandError, CommandResult, Exit},
-    invocation::adapt,
+    exit::{CommandResult, Exit},
+    shell::quote,
     stop_signals::StopSignal,
-    table::escape_lines,
 };
 use console::{Key, Term};
-use labs::{Grade, Lab};
+use folder::{CourseResult, Earlier, LearnerFolder, Stamp};
+use labs::{CodeLanguage, Grade, Lab, Version};
 use tester::{language::Language, translate};
 
-use super::{
-    check::{self, CheckOptions},
-    folder,
-    grade::Check,
-    hint::Hints,
-    show, starter, text,
+use super::{once::CheckOnce, part::place_options, show, starter};
+use crate::lab::{
+    play::PageOptions,
+    terminal::{progress_file, say},
 };
-use crate::lab::program_options::quote;
 
 const INTERVAL: Duration = Duration::from_millis(200);
 
@@ -39,7 +36,8 @@ const INTERVAL: Duration = Duration::from_millis(200);
 static IS_DEBUGGING: AtomicBool = AtomicBool::new(false);
 
 struct Watch {
-    options: CheckOptions,
+    options: CheckOnce,
+    page: PageOptions,
     lab: &'static Lab,
     language: Language,
     keyboard: Option<Keyboard>,
@@ -47,9 +45,10 @@ struct Watch {
     checked: Option<(Check, Grade)>,
 }
 
-pub(super) fn run(options: &CheckOptions, lab: &'static Lab, language: Language) -> CommandResult {
+pub(super) fn run(options: CheckOnce, page: &PageOptions, lab: &'static Lab) -> CommandResult {
+    let (page, language) = (page.on_a_free_port(), options.language.get());
     let keyboard = (stdin().is_terminal() && stdout().is_terminal()).then(Keyboard::new);
-    let mut watch = Watch { options: options.clone(), lab, language, keyboard, checked: None };
+    let mut watch = Watch { options, page, lab, language, keyboard, checked: None };
     let mut saved = watch.check(true);
     loop {
         match watch.next_key() {
@@ -57,12 +56,12 @@ pub(super) fn run(options: &CheckOptions, lab: &'static Lab, language: Language)
             Some('r') => saved = watch.check(true),
             Some('n') if watch.next_lab().is_some() => match watch.begin_next_lab() {
                 Ok(()) => saved = watch.check(false),
-                Err(error) => println!("\n{}", escape_lines(&adapt(&error.message))),
+                Err(error) => say(&format!("\n{}", error.message)),
             },
             Some(key) => {
-                watch.help(key).unwrap_or_else(|error| println!("\n{}", escape_lines(&error)));
+                watch.help(key).unwrap_or_else(|error| say(&format!("\n{error}")));
             }
-            None if modification_times(watch.options.folder()) == saved => {}
+            None if watch.options.folder().stamps() == saved => {}
             None => {
                 // An editor may save in several steps.
                 thread::sleep(INTERVAL);
@@ -75,13 +74,12 @@ pub(super) fn run(options: &CheckOptions, lab: &'static Lab, language: Language)
 impl Watch {
     /// Returns the state of the files before the check.
     fn check(&mut self, clears_screen: bool) -> Vec<Stamp> {
-        let saved = modification_times(self.options.folder());
+        let saved = self.options.folder().stamps();
         if clears_screen && stdout().is_terminal() {
             print!("\u{1b}[H\u{1b}[2J");
         }
-        let checked = self.options.check_once(self.lab, self.language);
-        self.checked =
-            checked.inspect_err(|error| println!("{}", escape_lines(&adapt(&error.message)))).ok();
+        let checked = self.options.plan(self.lab).and_then(|plan| self.options.run(plan));
+        self.checked = checked.inspect_err(|error| say(&error.message)).ok();
         self.print_keys();
         saved
     }
@@ -123,22 +121,19 @@ impl Watch {
     /// Handles the keys that help with a failure.
     fn help(&self, key: char) -> Result<(), String> {
         match (key, &self.checked) {
-            ('h', checked) => {
-                let failure = checked.as_ref().and_then(|(_, grade)| grade.first_failure());
-                let argument = format!(" {}", quote(&self.lab.argument));
-                let hints = Hints::new(self.lab, self.options.folder(), argument, self.language);
-                println!(
-                    "\n{}",
-                    escape_lines(&adapt(&hints.next(failure.map(|failure| failure.rule))?))
-                );
+            ('h', _) => {
+                let (folder, argument) =
+                    (self.options.folder(), format!(" {}", quote(&self.lab.argument)));
+                let hints = Hints::new(self.lab, &folder, argument, self.language, progress_file());
+                say(&format!("\n{}", hints.next()?));
             }
             ('p', Some(checked)) => {
                 let ((check, grade), command) = (checked.clone(), self.options.command());
-                let page = self.options.page.on_a_free_port();
+                let page = self.page.clone();
                 println!();
                 thread::spawn(move || {
                     if let Err(error) = show::play(&check, &grade, command, &page) {
-                        println!("{}", escape_lines(&adapt(&error.message)));
+                        say(&error.message);
                     }
                 });
             }
@@ -160,8 +155,9 @@ impl Watch {
         let mut arguments =
             ["lab", "debug", "--lang", self.language.tag()].map(str::to_owned).to_vec();
         arguments.extend(self.options.arguments());
-        arguments.extend(text::place_options(grade, grade.first_failure()?.place));
-        (!check.is_real_time && !arguments.iter().any(|word| word == "--node")).then_some(arguments)
+        arguments.extend(place_options(grade, grade.first_failure()?.place));
+        (!check.plan.is_real_time && !arguments.iter().any(|word| word == "--node"))
+            .then_some(arguments)
     }
 
     fn next_lab(&self) -> Option<&'static Lab> {
@@ -170,18 +166,20 @@ impl Watch {
     }
 
     /// Watches the folder of the next lab, beside this one. It is written first, unless it exists.
-    fn begin_next_lab(&mut self) -> Result<(), CommandError> {
-        let (lab, here) = (self.next_lab().expect("the key is offered"), self.options.folder());
+    fn begin_next_lab(&mut self) -> CourseResult<()> {
+        let (lab, own) = (self.next_lab().expect("the key is offered"), self.options.folder());
+        let (here, language) = (own.path(), self.language);
         let path = match here.file_name() {
             Some(_) => here.with_file_name(&lab.name),
             None => here.strip_prefix(".").unwrap_or(here).join("..").join(&lab.name),
         };
-        let (own, language) = (&self.options.path, self.language);
+        let next = LearnerFolder::new(&path);
         println!();
-        let found = path.is_dir().then(|| folder::choose_lab(None, &path, language));
-        if !matches!(found, Some(Ok(found)) if found.name == lab.name) {
-            let text = starter::begin_after(own, lab, check::code_language(own), &path, language)?;
-            println!("{}\n", escape_lines(&adapt(&text)));
+        if !next.lab(None, language).is_ok_and(|found| found.name == lab.name) {
+            let earlier = Earlier::of(&own, lab, language).ok();
+            let starter = (own.code_language().unwrap_or(CodeLanguage::ALL[0]), Version::Starter);
+            say(&starter::begin(lab, starter, earlier.as_ref(), &next, language)?);
+            println!();
         }
         let shown = path.display();
         let notice = translate!(
@@ -189,8 +187,10 @@ impl Watch {
             "From now on, the folder {shown} is checked. Open it in your editor.",
             "C'est désormais le dossier {shown} qui est vérifié. Ouvrez-le dans votre éditeur."
         );
-        println!("{}\n", escape_lines(&notice));
-        self.options.move_to(path);
+        say(&notice);
+        println!();
+        (self.options.path, self.options.lab) = (path, None);
+        self.options.part = self.options.part.for_another_lab();
         self.lab = lab;
         Ok(())
     }
@@ -246,23 +246,4 @@ impl Keyboard {
         }
         self.keys.recv_timeout(INTERVAL).inspect(|_| self.is_reading = false)
     }
-}
-
-/// A program with its size and the time of its last change.
-type Stamp = (PathBuf, Option<(SystemTime, u64)>);
-
-/// The programs in a folder.
-fn modification_times(folder: &Path) -> Vec<Stamp> {
-    let paths =
-        folder_listing::read_dir(folder).into_iter().flatten().flatten().map(|entry| entry.path());
-    let is_program = |path: &PathBuf| {
-        folder::code_language(path).is_some() || path.extension().is_none_or(|end| end == "wasm")
-    };
-    let stamp = |path: &Path| {
-        fs::metadata(path).ok().and_then(|file| Some((file.modified().ok()?, file.len())))
-    };
-    let programs = paths.filter(|path| path.is_file() && is_program(path));
-    let mut times: Vec<_> = programs.map(|path| (path.clone(), stamp(&path))).collect();
-    times.sort();
-    times
 }

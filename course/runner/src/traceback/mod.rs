@@ -2,8 +2,8 @@
 //!
 //! The text of the interpreters is parsed, so this also works in real time, where no shim is loaded.
 
-mod node;
-mod python;
+pub(crate) mod node;
+pub(crate) mod python;
 
 use std::{
     collections::VecDeque,
@@ -16,7 +16,7 @@ use tester::{
     traceback::{Activity, Frame, Traceback},
 };
 
-use crate::program::Program;
+use crate::{program::Program, toolchain::Toolchain};
 
 /// The lines that are kept. A traceback can have hundreds.
 const KEPT_LINES: usize = 1_000;
@@ -24,14 +24,13 @@ const END_LINES: usize = 10;
 const TURN_LINES_MAX: usize = 30;
 const ERROR_LINES_MAX: usize = 5;
 const FRAMES_MAX: usize = 4;
-const LIBRARY_FILES: [&str; 2] = ["node.py", "node.ts"];
 /// Parts of the paths of files that the program's author has not written.
 const FOREIGN_PATHS: [&str; 6] =
     ["/shims/python/", "/shims/node/", "/lib/python", "/lib64/python", "/Lib/", "/node_modules/"];
 
 /// A traceback as an interpreter has written it.
 #[derive(Debug, PartialEq, Eq)]
-struct Parsed {
+pub(crate) struct Parsed {
     /// The index of its first line in the log.
     start: usize,
     error: Vec<String>,
@@ -73,7 +72,7 @@ impl RecentLog {
         let earlier = self.lines.len().saturating_sub(self.turn_line_count);
         let lines: Vec<&str> = self.lines.iter().skip(earlier).map(String::as_str).collect();
         let Parsed { start, error, places } =
-            python::parse(&lines).or_else(|| node::parse(&lines))?;
+            Toolchain::all().find_map(|toolchain| toolchain.runtime.parse_traceback(&lines))?;
         let script = program
             .script()
             .and_then(|script| dunce::canonicalize(script).ok())
@@ -117,7 +116,7 @@ fn own_frame(file: &Path, line: usize, script: &Path, log: &[&str]) -> Option<Fr
     let file = Some(if is_named { file } else { script }).filter(|file| file.is_absolute())?;
     let file = dunce::canonicalize(file).ok()?;
     let with_slashes = file.to_string_lossy().replace(MAIN_SEPARATOR, "/");
-    let is_foreign = LIBRARY_FILES.iter().any(|name| file.ends_with(name))
+    let is_foreign = Toolchain::all().any(|it| file.ends_with(it.language.companions()[0].0))
         || FOREIGN_PATHS.iter().any(|part| with_slashes.contains(part));
     if is_foreign && file != script {
         return None;

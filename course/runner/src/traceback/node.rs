@@ -19,7 +19,7 @@ const INTERRUPTION: &str = "KEYBOARD_INTERRUPT: ";
 /// The lines that quote Node's own source, if that has passed the error on.
 const PREAMBLE_LINES: usize = 4;
 
-pub(super) fn parse(lines: &[&str]) -> Option<Parsed> {
+pub(crate) fn parse(lines: &[&str]) -> Option<Parsed> {
     if let Some(start) = lines.iter().rposition(|line| line.contains(INTERRUPTION)) {
         return Some(Parsed { start, error: Vec::new(), places: frames(&lines[start..]) });
     }

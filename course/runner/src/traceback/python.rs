@@ -18,7 +18,7 @@ const STACK_HEADER: &str = " (most recent call first):";
 const CHAIN_LINKS: [&str; 2] =
     ["During handling of the above exception", "The above exception was the direct cause"];
 
-pub(super) fn parse(lines: &[&str]) -> Option<Parsed> {
+pub(crate) fn parse(lines: &[&str]) -> Option<Parsed> {
     parse_stacks(lines).or_else(|| parse_exception(lines))
 }
 

@@ -75,9 +75,9 @@ fn layer(folder: &str) -> u8 {
         "core/log" | "host/io" | "servers/framework" | "course/runner" | "tests/harness" => 1,
         "servers/system-access" | "host/event-loop" | "simulator/engine" | "simulator/mutants" => 2,
         "course/labs" | "cli/session-thread" => 2,
-        "simulator/player" | "cli/supervisor" => 4,
-        "cli/shop-demo" => 5,
-        "cli" => 6,
+        "simulator/player" | "course/folder" | "cli/supervisor" => 4,
+        "course/checking" | "cli/shop-demo" => 5,
+        "course/grading" | "course/editor-server" | "cli" => 6,
         _ => 3,
     }
 }

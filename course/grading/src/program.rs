@@ -3,25 +3,28 @@
 use std::collections::BTreeSet;
 
 use bytes::Bytes;
-use labs::{CodeLanguage, Lab, Version};
+use folder::{
+    LAB_FILE, main_extensions,
+    text::{decode, decode_utf16},
+};
+use labs::{Lab, Version};
+use runner::Toolchain;
 use tester::{language::Language, translate};
 
-use super::files::{Files, extension};
-use crate::lab::{course::modules::imports_library, lab_file};
+use crate::files::{Files, extension};
 
-pub(super) const PROGRAM_ENDINGS: [&str; 4] = ["py", "ts", "js", "wasm"];
 /// The number of files that a message names.
 const NAMES_MAX: usize = 6;
 
 /// The program of a submission.
 #[derive(Debug, PartialEq, Eq)]
-pub(super) struct Choice {
+pub(crate) struct Choice {
     /// Its path in the submission.
-    pub(super) original: String,
+    pub(crate) original: String,
     /// Its path after [`choose`] has arranged the files.
-    pub(super) path: String,
+    pub(crate) path: String,
     /// Other files that could have been meant.
-    pub(super) others: Vec<String>,
+    pub(crate) others: Vec<String>,
 }
 
 /// A file of Python, TypeScript, JavaScript or WebAssembly.
@@ -40,12 +43,12 @@ impl<'a> Source<'a> {
         // Notepad and some browsers add this ending.
         let name = name.strip_suffix(".txt").unwrap_or(name);
         let (stem, ending) = (name.rsplit_once('.')?.0, extension(name));
-        let is_source = PROGRAM_ENDINGS.contains(&ending.as_str()) && !name.ends_with(".d.ts");
+        let is_source = main_extensions().any(|known| known == ending) && !name.ends_with(".d.ts");
         is_source.then(|| Self { path, folder, stem, ending, text: decode(bytes) })
     }
 
-    fn code_language(&self) -> CodeLanguage {
-        if self.ending == "py" { CodeLanguage::Python } else { CodeLanguage::TypeScript }
+    fn toolchain(&self) -> Option<&'static Toolchain> {
+        Toolchain::all().find(|toolchain| toolchain.main_extensions.contains(&self.ending.as_str()))
     }
 
     fn is_library(&self) -> bool {
@@ -58,34 +61,26 @@ impl<'a> Source<'a> {
     }
 
     fn is_starter(&self, lab: &Lab) -> bool {
-        let starter = |language| lab.program(self.code_language(), Version::Starter, language);
+        let starter =
+            |language| lab.program(self.toolchain()?.language, Version::Starter, language);
         Language::ALL.into_iter().filter_map(starter).any(|text| text.lines().eq(self.text.lines()))
     }
 
     /// The name of the lab in the `lab.toml` beside it.
     fn lab(&self, files: &Files) -> Option<String> {
-        let bytes = files.get(&format!("{}{}", self.folder, lab_file::NAME))?;
-        Some(lab_file::parse(bytes.to_vec())?.rsplit(['/', '\\']).next()?.to_owned())
+        let bytes = files.get(&format!("{}{}", self.folder, LAB_FILE))?;
+        Some(folder::parse_lab_file(bytes)?.rsplit(['/', '\\']).next()?.to_owned())
     }
 }
 
-/// Text in UTF-8, or in the UTF-16 that `>` writes in Windows PowerShell.
-fn decode(bytes: &[u8]) -> String {
-    let Some(rest) = bytes.strip_prefix(&[0xff, 0xfe]) else {
-        return String::from_utf8_lossy(bytes).trim_start_matches('\u{feff}').to_owned();
-    };
-    let units: Vec<u16> = rest.as_chunks().0.iter().map(|pair| u16::from_le_bytes(*pair)).collect();
-    String::from_utf16_lossy(&units)
-}
-
-pub(super) fn is_main_name(name: &str) -> bool {
+pub(crate) fn is_main_name(name: &str) -> bool {
     name.to_lowercase()
         .strip_prefix("main.")
-        .is_some_and(|ending| PROGRAM_ENDINGS.contains(&ending))
+        .is_some_and(|ending| main_extensions().any(|known| known == ending))
 }
 
 /// Chooses the program, renames it to `main`, and adds the library if that is missing.
-pub(super) fn choose(files: &mut Files, lab: &Lab, language: Language) -> Result<Choice, String> {
+pub(crate) fn choose(files: &mut Files, lab: &Lab, language: Language) -> Result<Choice, String> {
     let all = files.clone();
     let sources: Vec<Source<'_>> =
         all.iter().filter_map(|(path, bytes)| Source::new(path, bytes)).collect();
@@ -113,7 +108,10 @@ pub(super) fn choose(files: &mut Files, lab: &Lab, language: Language) -> Result
     let [chosen] = candidates[..] else { return Err(explain(&candidates, &all, language)) };
     others.retain(|path| path != chosen.path);
 
-    for source in sources.iter().filter(|it| all[it.path].starts_with(&[0xff, 0xfe])) {
+    for source in sources
+        .iter()
+        .filter(|it| it.toolchain().is_some() && decode_utf16(&all[it.path]).is_some())
+    {
         files.insert(source.path.to_owned(), source.text.clone().into());
     }
     // Under its own name, a `queue.py` would hide the module of that name, and a `node.py` the library.
@@ -121,8 +119,9 @@ pub(super) fn choose(files: &mut Files, lab: &Lab, language: Language) -> Result
     files.retain(|name, _| !name.eq_ignore_ascii_case(&path) || name == chosen.path);
     let program = files.remove(chosen.path).unwrap_or_default();
     files.insert(path.clone(), program);
-    if chosen.ending != "wasm" && sources.iter().any(|it| imports_library(&it.text)) {
-        for (name, text) in chosen.code_language().companions() {
+    let uses_library = |own: &&Toolchain| sources.iter().any(|it| own.imports_library(&it.text));
+    if let Some(toolchain) = chosen.toolchain().filter(uses_library) {
+        for (name, text) in toolchain.language.companions() {
             let companion = files.entry(format!("{}{name}", chosen.folder));
             companion.or_insert_with(|| Bytes::from_static(text.as_bytes()));
         }
@@ -171,7 +170,7 @@ fn explain(candidates: &[&Source<'_>], files: &Files, language: Language) -> Str
 }
 
 /// The first names, with commas.
-pub(super) fn list<'a>(mut names: impl Iterator<Item = &'a str>) -> String {
+pub(crate) fn list<'a>(mut names: impl Iterator<Item = &'a str>) -> String {
     let mut shown: Vec<&str> = names.by_ref().take(NAMES_MAX).collect();
     shown.extend(names.next().map(|_| "…"));
     shown.join(", ")
@@ -179,7 +178,9 @@ pub(super) fn list<'a>(mut names: impl Iterator<Item = &'a str>) -> String {
 
 #[cfg(test)]
 mod tests {
-    use super::{CodeLanguage, Files, Lab, Language, Version, choose};
+    use labs::CodeLanguage;
+
+    use super::{Files, Lab, Language, Version, choose};
 
     const PROGRAM: &str = "from node import Node\nNode().run()\n";
     const OTHER: &str = "from node import Node\nnode = Node()\nnode.run()\n";

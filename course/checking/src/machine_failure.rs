@@ -1,6 +1,6 @@
 //! Turns a scene or a run in which the machine has failed into an error, so that it gives no verdict and no score.
 
-use command::exit::{CommandError, CommandResult, Exit};
+use folder::{Cause, CourseError, CourseResult};
 use tester::{
     language::Language,
     report::{Failure, Report},
@@ -9,14 +9,18 @@ use tester::{
     turn::Misbehaviour,
 };
 
-pub(super) fn check_run(report: Report) -> CommandResult<Report> {
+pub(crate) fn check_run(report: Report) -> CourseResult<Report> {
     if let Some(Failure::Misbehaviour(misbehaviour)) = &report.failure {
         check(misbehaviour, report.options.language)?;
     }
     Ok(report)
 }
 
-pub(super) fn check_scene(outcome: Outcome, language: Language) -> CommandResult<Outcome> {
+/// Returns the outcome of a scene.
+///
+/// # Errors
+/// If the machine has failed in it.
+pub fn check_scene(outcome: Outcome, language: Language) -> CourseResult<Outcome> {
     if let Some(Stop::Misbehaviour(misbehaviour)) = &outcome.stop {
         check(misbehaviour, language)?;
     }
@@ -26,7 +30,7 @@ pub(super) fn check_scene(outcome: Outcome, language: Language) -> CommandResult
 fn check(
     Misbehaviour { kind, sentence, .. }: &Misbehaviour,
     language: Language,
-) -> CommandResult<()> {
+) -> CourseResult<()> {
     if *kind != Misbehaviour::MACHINE {
         return Ok(());
     }
@@ -37,5 +41,5 @@ fn check(
         "Le programme n'a pas été jugé, car cette machine n'a pas pu l'exécuter. {sentence} Vérifiez la mémoire \
          libre, le disque, et les limites de fichiers ouverts et de processus, puis réessayez."
     );
-    Err(CommandError::new(Exit::Unknown, message))
+    Err(CourseError { cause: Cause::Machine, message })
 }

@@ -15,7 +15,7 @@
 //! link or form can set. The server has checked `Host` and `Origin` before.
 
 mod folders;
-pub(crate) mod session;
+pub mod session;
 
 use std::{
     env,
@@ -26,6 +26,8 @@ use std::{
     sync::{Arc, Mutex, MutexGuard, PoisonError},
 };
 
+use checking::ProgressFile;
+use folder::definition::progress_key;
 use labs::{Lab, PageLab, labs};
 use serde_json::{Value, json};
 use tokio::{
@@ -34,17 +36,16 @@ use tokio::{
 };
 
 use self::folders::Folders;
-use super::lab_folder::progress_key;
-use crate::course_progress::CourseProgress;
 
 /// The most sessions. Another one ends the oldest.
 const SESSIONS_MAX: usize = 8;
 
 /// The folders and processes of one `archipel learn`.
 #[derive(Debug)]
-pub(crate) struct Machine {
+pub struct Machine {
     secret: String,
     folders: Folders,
+    progress: ProgressFile,
     /// This program. It is looked up early, because an upgrade may replace its file.
     program: OsString,
     sessions: Mutex<Vec<Session>>,
@@ -61,50 +62,50 @@ struct Session {
 type Pipes = Arc<tokio::sync::Mutex<(ChildStdin, BufReader<ChildStdout>)>>;
 
 impl Machine {
-    /// The labs' folders are in `folder`, or beside it if it is one itself.
-    pub(crate) fn new(folder: PathBuf) -> Self {
-        let secret =
-            [(); 2].map(|()| format!("{:032x}", u128::from_le_bytes(host_io::random_secret())));
+    /// The labs' folders are in `folder`, or beside it if it is one itself. `adapt` rewrites the commands in their
+    /// READMEs. Nobody must be able to guess the `secret`.
+    #[must_use]
+    pub fn new(
+        folder: PathBuf,
+        adapt: fn(&str) -> String,
+        progress: ProgressFile,
+        secret: String,
+    ) -> Self {
         let program =
             env::current_exe().map_or_else(|_| "archipel".into(), PathBuf::into_os_string);
-        Self {
-            secret: secret.concat(),
-            folders: Folders::new(folder),
-            program,
-            sessions: Mutex::default(),
-        }
-    }
-
-    pub(crate) fn secret(&self) -> &str {
-        &self.secret
+        let folders = Folders::new(folder, adapt);
+        Self { secret, folders, progress, program, sessions: Mutex::default() }
     }
 
     /// The folder that has the labs' folders.
-    pub(crate) fn folder(&self) -> &std::path::Path {
+    pub fn folder(&self) -> &std::path::Path {
         &self.folders.root
     }
 
     /// True if an `Authorization` header has the secret. The time does not depend on where they differ.
-    pub(crate) fn admits(&self, authorization: &[u8]) -> bool {
+    pub fn admits(&self, authorization: &[u8]) -> bool {
         let expected = format!("Bearer {}", self.secret);
         let difference =
             expected.bytes().zip(authorization).fold(0, |all, (one, other)| all | (one ^ other));
         expected.len() == authorization.len() && difference == 0
     }
 
-    /// Carries out an action, and returns its response in JSON or a sentence about what is wrong.
-    pub(crate) async fn respond(&self, action: &str, fields: &Value) -> Result<String, String> {
+    /// Carries out an action, and returns its response in JSON.
+    ///
+    /// # Errors
+    /// A sentence about what is wrong.
+    pub async fn respond(&self, action: &str, fields: &Value) -> Result<String, String> {
         let text =
             |name: &str| fields[name].as_str().ok_or_else(|| format!("`{name}` must be a string"));
         let response = match action {
             "progress" => {
-                let progress = CourseProgress::load();
+                let progress = self.progress.load();
                 let solved = labs().filter(|lab| progress.is_solved(&progress_key(lab)));
                 json!({ "solved": solved.map(|lab| lab.name.as_str()).collect::<Value>() })
             }
             "solved" => {
                 let lab = Lab::named(text("lab")?).ok_or("there is no such lab")?;
-                CourseProgress::update(|progress| progress.set_solved(&progress_key(lab)));
+                self.progress.update(|progress| progress.set_solved(&progress_key(lab)));
                 json!({})
             }
             "read" => self.folders.read(PageLab::of(fields)?)?,
@@ -116,9 +117,9 @@ impl Machine {
             "start" => {
                 let mut request = fields["request"].clone();
                 if request["ask"].as_str().ok_or("a session begins with a request")? == "check" {
-                    let file = self.folders.main_file(PageLab::of(&request)?)?;
+                    let folder = self.folders.find(PageLab::of(&request)?)?;
                     request["file"] =
-                        file.to_str().ok_or("the folder's name must be Unicode")?.into();
+                        folder.given().to_str().ok_or("the folder's name must be Unicode")?.into();
                 }
                 let pipes = self
                     .start(text("id")?)

@@ -1,54 +1,20 @@
-//! What a learner's folder has besides the program: a README with the task, and the settings of an editor.
+//! The README of a learner's folder, with the task.
 
 use std::fs;
 
-use command::invocation::adapt;
 use labs::{CodeLanguage, Lab, Page};
 use tester::{language::Language, translate};
 
-/// The last three options flag what Node cannot run, since it only removes types. The library `webworker` has
-/// `console` and the timers, so no package with Node's types is needed.
-const TSCONFIG: &str = r#"{
-  "compilerOptions": {
-    "noEmit": true,
-    "strict": true,
-    "target": "esnext",
-    "lib": ["esnext", "webworker"],
-    "module": "nodenext",
-    "allowImportingTsExtensions": true,
-    "verbatimModuleSyntax": true,
-    "erasableSyntaxOnly": true
-  }
-}
-"#;
-
-/// Without `pythonVersion`, Pyright flags what the installed Python cannot run.
-const PYRIGHT_CONFIG: &str = r#"{
-  "typeCheckingMode": "standard",
-  "reportUnnecessaryComparison": "warning"
-}
-"#;
-
-const BUILTINS: &str = r#"// Lets an editor accept imports such as "node:crypto". For their types, install @types/node.
-declare module "node:*";
-"#;
-
-/// The names and texts of these files.
-pub(super) fn files(
-    lab: &Lab,
-    code_language: CodeLanguage,
-    language: Language,
-) -> Vec<(String, String)> {
-    let settings: &[_] = match code_language {
-        CodeLanguage::Python => &[("pyrightconfig.json", PYRIGHT_CONFIG)],
-        CodeLanguage::TypeScript => &[("tsconfig.json", TSCONFIG), ("builtins.d.ts", BUILTINS)],
-    };
-    let readme = adapt(&readme(lab, code_language, language));
-    let files = [("README.md", readme.as_str())].into_iter().chain(settings.iter().copied());
-    files.map(|(name, text)| (name.to_owned(), text.to_owned())).collect()
+/// For whom a README is written.
+#[derive(Clone, Copy, Debug)]
+pub struct Reader {
+    /// The language of the text.
+    pub language: Language,
+    /// Rewrites the commands in a text as this user has to type them.
+    pub adapt: fn(&str) -> String,
 }
 
-fn readme(lab: &Lab, code_language: CodeLanguage, language: Language) -> String {
+pub(crate) fn text(lab: &Lab, code_language: CodeLanguage, language: Language) -> String {
     let task = match lab.page(language) {
         Page::Book(address) => {
             let page = book::file(&format!("{}/{address}.md", language.tag())).unwrap_or_default();
@@ -109,14 +75,14 @@ fn with_commands_for_links(mut page: &str, address: &str) -> String {
 
 #[cfg(test)]
 mod tests {
-    use super::{CodeLanguage, Language, readme};
+    use super::{CodeLanguage, Language};
 
     #[test]
     fn a_readme_has_no_insert_and_names_only_pages_that_exist() {
         for (lab, language) in
             labs::labs().flat_map(|lab| Language::ALL.map(|language| (lab, language)))
         {
-            let text = readme(lab, CodeLanguage::Python, language);
+            let text = super::text(lab, CodeLanguage::Python, language);
             assert!(
                 text.starts_with("# ") && !text.contains("{{") && !text.contains(".md"),
                 "{text}"

@@ -8,7 +8,7 @@
 
 use std::collections::BTreeMap;
 
-use super::{
+use crate::{
     files::{Item, extension},
     program::is_main_name,
 };
@@ -19,20 +19,20 @@ const TEACHERS_FILES: [&str; 11] =
 
 /// What one person or group has handed in.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Submission {
+pub(crate) struct Submission {
     /// The name of its file or folder; of the first one, if it has several.
-    pub(super) label: String,
+    pub(crate) label: String,
     /// The person or group.
-    pub(super) name: String,
+    pub(crate) name: String,
     /// Their number on the platform.
-    pub(super) id: Option<String>,
-    pub(super) is_late: bool,
+    pub(crate) id: Option<String>,
+    pub(crate) is_late: bool,
     /// Its files, with the names that their author gave them.
-    pub(super) items: Vec<Item>,
+    pub(crate) items: Vec<Item>,
 }
 
 /// The submissions, and the names of the files that belong to none.
-pub(super) fn divide(mut items: Vec<Item>) -> (Vec<Submission>, Vec<String>) {
+pub(crate) fn divide(mut items: Vec<Item>) -> (Vec<Submission>, Vec<String>) {
     items.retain(|item| !item.is_clutter());
     items.sort_by(|one, other| one.path.cmp(&other.path));
     let (mut submissions, mut left_out) = (BTreeMap::new(), Vec::new());
@@ -63,7 +63,7 @@ pub(super) fn divide(mut items: Vec<Item>) -> (Vec<Submission>, Vec<String>) {
 }
 
 /// Like [`divide`], for a zip file. It may have the submissions in one folder, or be a single submission.
-pub(super) fn divide_archive(mut items: Vec<Item>, label: &str) -> (Vec<Submission>, Vec<String>) {
+pub(crate) fn divide_archive(mut items: Vec<Item>, label: &str) -> (Vec<Submission>, Vec<String>) {
     while let Some(first) = items.first().map(|item| item.path[0].clone()) {
         let is_inside =
             |item: &Item| item.path[0] == first && (item.path.len() > 1 || item.is_folder());
@@ -125,7 +125,7 @@ fn from_canvas(label: &str) -> Option<(Submission, String)> {
 #[cfg(test)]
 mod tests {
     use super::{Item, divide_archive};
-    use crate::lab::course::grading::files::Content;
+    use crate::files::Content;
 
     fn rows(paths: &[&str]) -> Vec<String> {
         let item = |path: &&str| Item {

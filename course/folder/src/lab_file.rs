@@ -1,13 +1,20 @@
 //! `lab.toml`: the file in a learner's folder that names the lab.
 
-use framework::text_encoding::decode_lines;
+use crate::text::decode;
 
-pub(super) const NAME: &str = "lab.toml";
+/// The file in a learner's folder that names the lab.
+pub const LAB_FILE: &str = "lab.toml";
+
+/// The file for the lab with this name or path.
+pub(crate) fn text(name: &str) -> String {
+    format!("lab = {}\n", toml::Value::from(name))
+}
 
 /// The name or the path of the lab. The line may have been copied from a web page or typed in a word processor, so
 /// spaces and double quotes of all kinds are accepted.
-pub(super) fn parse(bytes: Vec<u8>) -> Option<String> {
-    let text = decode_lines(bytes).ok()?;
+#[must_use]
+pub fn parse(bytes: &[u8]) -> Option<String> {
+    let text = decode(bytes);
     let to_plain = |character| match character {
         '“' | '”' | '«' | '»' => '"',
         '\u{200b}' | '\u{feff}' => ' ',
@@ -34,12 +41,12 @@ mod tests {
             "lab = «\u{a0}echo\u{a0}»",
             "lab = “echo”\r",
         ] {
-            assert_eq!(parse(text.into()).as_deref(), Some("echo"), "{text:?}");
-            let utf16 =
+            assert_eq!(parse(text.as_bytes()).as_deref(), Some("echo"), "{text:?}");
+            let utf16: Vec<u8> =
                 format!("\u{feff}{text}").encode_utf16().flat_map(u16::to_le_bytes).collect();
-            assert_eq!(parse(utf16).as_deref(), Some("echo"), "{text:?}");
+            assert_eq!(parse(&utf16).as_deref(), Some("echo"), "{text:?}");
         }
-        assert_eq!(parse("lab = '../«\u{a0}TP'".into()).as_deref(), Some("../«\u{a0}TP"));
-        assert_eq!(parse("lab = echo".into()), None);
+        assert_eq!(parse("lab = '../«\u{a0}TP'".as_bytes()).as_deref(), Some("../«\u{a0}TP"));
+        assert_eq!(parse("lab = echo".as_bytes()), None);
     }
 }

@@ -13,8 +13,6 @@ use bytes::Bytes;
 use rawzip::{CompressionMethod, ZipArchive};
 use tester::{language::Language, translate};
 
-use super::program::PROGRAM_ENDINGS;
-
 /// The size of a zip file with the submissions of a class.
 const EXPORT_BYTES_MAX: u64 = 1 << 30;
 /// The number of entries in a zip file, including those that are left out.
@@ -36,18 +34,18 @@ const CLUTTER: [&str; 5] = ["__pycache__", "node_modules", "site-packages", "ven
 const CODE_PAGE: &str = "ÇüéâäàåçêëèïîìÄÅÉæÆôöòûùÿÖÜø£Ø×ƒáíóúñÑ";
 
 /// The files of a submission by their paths, with slashes.
-pub(super) type Files = BTreeMap<String, Bytes>;
+pub(crate) type Files = BTreeMap<String, Bytes>;
 
 /// A file or a folder that has not been read yet.
 #[derive(Clone, Debug)]
-pub(super) struct Item {
+pub(crate) struct Item {
     /// The parts of its path.
-    pub(super) path: Vec<String>,
-    pub(super) content: Content,
+    pub(crate) path: Vec<String>,
+    pub(crate) content: Content,
 }
 
 #[derive(Clone, Debug)]
-pub(super) enum Content {
+pub(crate) enum Content {
     File(PathBuf),
     Folder(PathBuf),
     Zipped(Zipped),
@@ -58,7 +56,7 @@ pub(super) enum Content {
 }
 
 #[derive(Clone, Debug)]
-pub(super) struct Zipped {
+pub(crate) struct Zipped {
     data: Bytes,
     method: CompressionMethod,
     is_encrypted: bool,
@@ -67,11 +65,11 @@ pub(super) struct Zipped {
 }
 
 impl Item {
-    pub(super) fn is_folder(&self) -> bool {
+    pub(crate) fn is_folder(&self) -> bool {
         matches!(self.content, Content::Folder(_) | Content::ZippedFolder)
     }
 
-    pub(super) fn is_clutter(&self) -> bool {
+    pub(crate) fn is_clutter(&self) -> bool {
         let is_hidden = |part: &str| part.starts_with('.') && part != "..";
         self.path.iter().any(|part| {
             is_hidden(part)
@@ -82,12 +80,12 @@ impl Item {
 }
 
 /// The ending of a name, in small letters.
-pub(super) fn extension(name: &str) -> String {
+pub(crate) fn extension(name: &str) -> String {
     name.rsplit_once('.').map(|(_, extension)| extension.to_lowercase()).unwrap_or_default()
 }
 
 /// The entries of a folder, below the path `above`. A link is followed only if it stays within `root`.
-pub(super) fn list_folder(
+pub(crate) fn list_folder(
     folder: &Path,
     above: &[String],
     root: Option<&Path>,
@@ -108,7 +106,7 @@ pub(super) fn list_folder(
 }
 
 /// The entries of a zip file on the disk.
-pub(super) fn list_export(file: &Path, language: Language) -> Result<Vec<Item>, String> {
+pub(crate) fn list_export(file: &Path, language: Language) -> Result<Vec<Item>, String> {
     let name = file.display();
     let size = fs::metadata(file).map_err(|error| format!("{name}: {error}."))?.len();
     if size > EXPORT_BYTES_MAX {
@@ -182,18 +180,18 @@ fn damaged(name: &str, language: Language) -> String {
 }
 
 /// Reads the files of one submission.
-pub(super) struct Reader {
+pub(crate) struct Reader {
     language: Language,
     bytes_left: u64,
     files_left: usize,
     /// The links that were not followed.
-    pub(super) links: Vec<String>,
-    pub(super) files: Files,
+    pub(crate) links: Vec<String>,
+    pub(crate) files: Files,
 }
 
 impl Reader {
     /// Reads these items and all that they contain.
-    pub(super) fn read(items: &[Item], language: Language) -> Result<Self, String> {
+    pub(crate) fn read(items: &[Item], language: Language) -> Result<Self, String> {
         let (bytes_left, files_left) = (SUBMISSION_BYTES_MAX, FILES_MAX);
         let mut reader =
             Self { language, bytes_left, files_left, links: Vec::new(), files: Files::new() };
@@ -223,7 +221,9 @@ impl Reader {
             }
         };
         let kind = extension(&name);
-        if size > OTHER_FILE_BYTES_MAX && kind != "zip" && !PROGRAM_ENDINGS.contains(&kind.as_str())
+        if size > OTHER_FILE_BYTES_MAX
+            && kind != "zip"
+            && !folder::main_extensions().any(|known| known == kind)
         {
             return Ok(());
         }

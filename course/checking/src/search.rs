@@ -9,10 +9,7 @@ use std::{
     time::{Duration, Instant},
 };
 
-use command::{
-    exit::{CommandError, CommandResult},
-    progress::Progress,
-};
+use folder::CourseResult;
 use runner::{Lockstep, Program};
 use tester::{
     SECOND_NS,
@@ -25,44 +22,63 @@ use tester::{
     turn::Nodes,
 };
 
-use super::{machine_failure, run_options::Setup};
+use crate::{OnStatus, Status, machine_failure};
 
 /// How often a long run shows its progress.
 const PROGRESS_INTERVAL: Duration = Duration::from_millis(200);
 
-/// The result of all seeds.
+/// The options of a run, with a program for each node.
 #[derive(Debug)]
-pub(super) struct Outcome {
-    /// The first invalid run, or else the first undecided one, or else the first.
-    pub(super) report: Report,
-    /// The number of runs up to the first invalid one.
-    pub(super) runs: u64,
-    /// Whether an invalid run was the same the second time; `None` if it was not run again.
-    pub(super) repetition: Option<Repetition>,
-    /// A smaller run with the same failure.
-    pub(super) shrunk: Option<Report>,
+pub struct Setup {
+    /// The options.
+    pub options: Options,
+    /// The programs, in the order of the nodes.
+    pub programs: Vec<Program>,
+    /// The seed, or the first of several.
+    pub seed: u64,
 }
 
+/// The result of all seeds.
 #[derive(Debug)]
-pub(super) enum Repetition {
+pub struct Outcome {
+    /// The first invalid run, or else the first undecided one, or else the first.
+    pub report: Report,
+    /// The number of runs up to the first invalid one.
+    pub runs: u64,
+    /// Whether an invalid run was the same the second time; `None` if it was not run again.
+    pub repetition: Option<Repetition>,
+    /// A smaller run with the same failure.
+    pub shrunk: Option<Report>,
+}
+
+/// How a second run of a seed compares with the first.
+#[derive(Debug)]
+pub enum Repetition {
+    /// It has the same messages.
     Same,
     /// The first message that differs, in each of the two runs.
     Differs([String; 2]),
 }
 
 /// Runs programs, in virtual or in real time as the options of each run say.
-pub(super) struct Runner {
+#[derive(Debug)]
+pub struct Runner {
     programs: Vec<Program>,
     lockstep: Option<Lockstep>,
 }
 
 impl Runner {
-    pub(super) const fn new(programs: Vec<Program>) -> Self {
+    /// Takes a program for each node.
+    #[must_use]
+    pub const fn new(programs: Vec<Program>) -> Self {
         Self { programs, lockstep: None }
     }
 
     /// Runs one seed to its end.
-    pub(super) fn run(&mut self, options: &Options, seed: u64) -> CommandResult<Report> {
+    ///
+    /// # Errors
+    /// If the options are wrong, or the machine cannot run the programs.
+    pub fn run(&mut self, options: &Options, seed: u64) -> CourseResult<Report> {
         Ok(self.run_while(options, seed, |_| true)?.expect("nothing has stopped it"))
     }
 
@@ -72,15 +88,15 @@ impl Runner {
         options: &Options,
         seed: u64,
         mut goes_on: impl FnMut(u64) -> bool,
-    ) -> CommandResult<Option<Report>> {
-        let mut run = Run::new(options, seed).map_err(CommandError::usage)?;
+    ) -> CourseResult<Option<Report>> {
+        let mut run = Run::new(options, seed)?;
         if options.is_real_time {
             return machine_failure::check_run(runner::run_in_real_time(run, &self.programs))
                 .map(Some);
         }
         let nodes = match &mut self.lockstep {
             Some(nodes) => nodes,
-            none => none.insert(Lockstep::new(self.programs.clone()).map_err(CommandError::usage)?),
+            none => none.insert(Lockstep::new(self.programs.clone())?),
         };
         while run.step_with(nodes) {
             if !goes_on(run.now_ns()) {
@@ -94,22 +110,22 @@ impl Runner {
 
 /// Which seeds run, and how.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Search {
+pub struct Search {
     /// The number of seeds.
-    pub(super) count: u64,
+    pub count: u64,
     /// The distance between them.
-    pub(super) step: u64,
+    pub step: u64,
     /// The number of threads.
-    pub(super) jobs: u64,
+    pub jobs: u64,
     /// The attempts with which a failure is shrunk, if it is.
-    pub(super) attempts: Option<usize>,
+    pub attempts: Option<usize>,
 }
 
 /// The seeds that several threads share.
 struct Seeds<'a> {
     step: u64,
     setup: &'a Setup,
-    progress: &'a Progress,
+    on_status: OnStatus<'a>,
     count: u64,
     /// The number of runs that were begun, and that have ended.
     begun: AtomicU64,
@@ -121,7 +137,7 @@ struct Seeds<'a> {
 }
 
 impl Seeds<'_> {
-    fn work(&self) -> CommandResult<()> {
+    fn work(&self) -> CourseResult<()> {
         let mut runner = Runner::new(self.setup.programs.clone());
         loop {
             let number = self.begun.fetch_add(1, Ordering::Relaxed);
@@ -133,10 +149,7 @@ impl Seeds<'_> {
                 (self.setup.seed.wrapping_add(number * self.step), Instant::now());
             self.show_progress(None);
             let goes_on = |now_ns| {
-                if self.count == 1
-                    && self.progress.is_shown()
-                    && shown_at.elapsed() > PROGRESS_INTERVAL
-                {
+                if self.count == 1 && shown_at.elapsed() > PROGRESS_INTERVAL {
                     shown_at = Instant::now();
                     self.show_progress(Some(now_ns));
                 }
@@ -164,40 +177,33 @@ impl Seeds<'_> {
 
     fn show_progress(&self, now_ns: Option<u64>) {
         let seconds = self.setup.options.time_limit_ns.div_ceil(SECOND_NS);
-        match now_ns {
-            _ if self.count > 1 => {
-                self.progress.show_count(
-                    self.ended.load(Ordering::Relaxed) as usize,
-                    self.count as usize,
-                    "seeds",
-                );
-            }
-            Some(now_ns) => {
-                self.progress.show_count(
-                    (now_ns / SECOND_NS).min(seconds) as usize,
-                    seconds as usize,
-                    "seconds",
-                );
-            }
-            None => self.progress.show(&format!("Sending requests for {seconds} seconds …")),
-        }
+        let text = format!("Sending requests for {seconds} seconds …");
+        let ended = self.ended.load(Ordering::Relaxed) as usize;
+        (self.on_status)(match now_ns.map(|now_ns| (now_ns / SECOND_NS).min(seconds)) {
+            _ if self.count > 1 => Status::Count(ended, self.count as usize, "seeds"),
+            Some(now) => Status::Count(now as usize, seconds as usize, "seconds"),
+            None => Status::Text(&text),
+        });
     }
 }
 
 impl Search {
     /// Runs the seeds, beginning with that of `setup`, and examines the first failure.
-    pub(super) fn run(self, setup: &Setup, progress: &Progress) -> CommandResult<Outcome> {
+    ///
+    /// # Errors
+    /// As [`Runner::run`].
+    pub fn run(self, setup: &Setup, on_status: OnStatus<'_>) -> CourseResult<Outcome> {
         let Self { count, step, jobs, attempts } = self;
         let jobs = jobs.min(runner::clusters_max(setup.options.node_count));
         let [begun, ended, needed] = [0, 0, count].map(AtomicU64::new);
         let search =
-            Seeds { step, setup, progress, count, begun, ended, needed, chosen: Mutex::new(None) };
+            Seeds { step, setup, on_status, count, begun, ended, needed, chosen: Mutex::new(None) };
         thread::scope(|scope| {
             let workers: Vec<_> =
                 (0..jobs.min(count)).map(|_| scope.spawn(|| search.work())).collect();
             workers.into_iter().try_for_each(|worker| worker.join().expect("a run does not panic"))
         })
-        .inspect_err(|_| progress.clear())?;
+        .inspect_err(|_| on_status(Status::Idle))?;
         let chosen = search.chosen.into_inner().unwrap_or_else(PoisonError::into_inner);
         let (_, report) = chosen.expect("at least one seed has run");
         let mut outcome =
@@ -208,9 +214,9 @@ impl Search {
         if !setup.options.is_real_time
             && outcome.report.failure.as_ref().is_some_and(|failure| !is_by_limit(failure))
         {
-            examine(setup, &mut outcome, attempts, progress)?;
+            examine(setup, &mut outcome, attempts, on_status)?;
         }
-        progress.clear();
+        on_status(Status::Idle);
         Ok(outcome)
     }
 }
@@ -219,10 +225,10 @@ fn examine(
     setup: &Setup,
     outcome: &mut Outcome,
     attempts: Option<usize>,
-    progress: &Progress,
-) -> CommandResult<()> {
+    on_status: OnStatus<'_>,
+) -> CourseResult<()> {
     let (first, mut runner) = (&outcome.report, Runner::new(setup.programs.clone()));
-    progress.show(&format!("Seed {} is invalid. Running it again …", first.seed));
+    on_status(Status::Text(&format!("Seed {} is invalid. Running it again …", first.seed)));
     let second = runner.run(&first.options, first.seed)?;
     if let Some(messages) = first.first_difference(&second) {
         let describe = |sent: &SentMessage| {
@@ -238,10 +244,10 @@ fn examine(
         let mut attempt = 0;
         let shrunk = shrink_within(attempts, second, |options| {
             attempt += 1;
-            progress.show(&format!(
+            on_status(Status::Text(&format!(
                 "Seed {} is invalid. Looking for a smaller run: attempt {attempt} of at most {attempts} …",
                 first.seed
-            ));
+            )));
             runner.run(options, first.seed).ok()
         });
         outcome.shrunk = (shrunk.options != first.options).then_some(shrunk);

@@ -3,29 +3,25 @@
 
 use std::{fs, io, path::Path};
 
-use command::{
-    exit::{CommandError, CommandResult},
-    table::escape_line,
-};
-use labs::{FolderError, Lab, LabFolder, MANIFEST};
+use labs::{Lab, LabFolder, MANIFEST};
 use tester::{language::Language, translate};
 
+use crate::{CourseError, CourseResult};
+
 /// The lab with this name, number or path. A relative path begins at `start`.
-pub(super) fn find_lab(
-    name: &str,
-    start: &Path,
-    language: Language,
-) -> CommandResult<&'static Lab> {
+///
+/// # Errors
+/// If there is no such lab, or its definition is wrong.
+pub fn find(name: &str, start: &Path, language: Language) -> CourseResult<&'static Lab> {
     if let Some(lab) = Lab::named(name).or_else(|| Lab::numbered(name.parse().ok()?)) {
         return Ok(lab);
     }
     let path = if start == Path::new(".") { name.into() } else { start.join(name) };
     if name.contains(['/', '\\']) || is_lab(&path) || name == "." {
-        return read_lab(&read_folder(&path, language)?);
+        return read(&read_files(&path, language)?);
     }
     let names = labs::labs().map(|lab| lab.name.as_str()).collect::<Vec<_>>().join(", ");
-    let name = escape_line(name);
-    Err(CommandError::usage(translate!(
+    Err(CourseError::from(translate!(
         language,
         "No lab is called `{name}`. The labs are {names}. A teacher's lab is named by the path of its folder, which \
          has a {MANIFEST}.",
@@ -35,42 +31,41 @@ pub(super) fn find_lab(
 }
 
 /// True if this is the manifest of a lab, or a folder that has one.
-pub(super) fn is_lab(path: &Path) -> bool {
+pub(crate) fn is_lab(path: &Path) -> bool {
     path.ends_with(MANIFEST) || path.join(MANIFEST).exists()
 }
 
 /// The lab that these files define. It is needed until the process ends, like those of the course.
-pub(super) fn read_lab(folder: &LabFolder) -> CommandResult<&'static Lab> {
-    Ok(Box::leak(Box::new(Lab::read(folder).map_err(folder_error)?)))
-}
-
-pub(super) fn folder_error(error: FolderError) -> CommandError {
-    CommandError::usage(escape_line(&error.to_string()))
+///
+/// # Errors
+/// If a file is wrong.
+pub fn read(files: &LabFolder) -> CourseResult<&'static Lab> {
+    Ok(Box::leak(Box::new(Lab::read(files)?)))
 }
 
 /// Reads the files of a lab, which is given by its folder or by its manifest.
-pub(super) fn read_folder(path: &Path, language: Language) -> CommandResult<LabFolder> {
+///
+/// # Errors
+/// If there is no such folder, or a file cannot be read.
+pub fn read_files(path: &Path, language: Language) -> CourseResult<LabFolder> {
     let path = path.parent().filter(|_| path.ends_with(MANIFEST)).unwrap_or(path);
     // With a slash, a command does not take the path for the name of a lab.
     let is_bare = path.components().count() < 2 && !path.has_root() && !path.starts_with(".");
     let path = if is_bare && path != Path::new("..") { &Path::new(".").join(path) } else { path };
     let shown = path.display();
     let canonical = path.canonicalize().ok().filter(|path| path.is_dir()).ok_or_else(|| {
-        CommandError::usage(escape_line(&translate!(
+        translate!(
             language,
             "There is no folder {shown}. Name the folder of the lab, which has a {MANIFEST}.",
             "Il n'y a pas de dossier {shown}. Nommez le dossier du TP, qui contient un {MANIFEST}."
-        )))
+        )
     })?;
     let mut files = Vec::new();
     for name in LabFolder::FILES {
         match fs::read(path.join(name)) {
             Ok(bytes) => files.push((name.to_owned(), bytes)),
             Err(error) if error.kind() == io::ErrorKind::NotFound => {}
-            Err(error) => {
-                let message = escape_line(&format!("{}: {error}.", path.join(name).display()));
-                return Err(CommandError::from_io_error(&error, message));
-            }
+            Err(error) => return Err(CourseError::of_file(&error, &path.join(name))),
         }
     }
     let name = canonical.file_name().unwrap_or_default().to_string_lossy().into_owned();
@@ -79,7 +74,7 @@ pub(super) fn read_folder(path: &Path, language: Language) -> CommandResult<LabF
 
 /// What names a lab in the `lab.toml` of a learner's folder, which exists. A relative path stays relative, so that
 /// both folders can be moved together.
-pub(super) fn name_from(learner: &Path, lab: &Lab) -> io::Result<String> {
+pub(crate) fn name_from(learner: &Path, lab: &Lab) -> io::Result<String> {
     if lab.listing.is_some() || Path::new(&lab.argument).is_absolute() {
         return Ok(lab.argument.clone());
     }
@@ -97,13 +92,15 @@ pub(super) fn name_from(learner: &Path, lab: &Lab) -> io::Result<String> {
 }
 
 /// True if this is the folder that defines the lab.
-pub(super) fn defines(folder: &Path, lab: &Lab) -> bool {
+#[must_use]
+pub fn defines(folder: &Path, lab: &Lab) -> bool {
     lab.listing.is_none()
         && folder.canonicalize().is_ok_and(|folder| folder.to_string_lossy() == progress_key(lab))
 }
 
 /// The name under which progress is stored. A teacher's lab may be named like one of the course.
-pub(super) fn progress_key(lab: &Lab) -> String {
+#[must_use]
+pub fn progress_key(lab: &Lab) -> String {
     match lab.listing {
         Some(_) => lab.name.clone(),
         None => fs::canonicalize(&lab.argument)

@@ -5,24 +5,40 @@
 
 use std::{fs, io, path::PathBuf, process};
 
-use command::{desktop, table::escape_line};
+use folder::definition::progress_key;
+use labs::Grade;
 use serde_json::{Map, Value, json};
 
 /// For the name of each lab and exercise: `solved`, the broken `rule`, and the number of `hints` and `hints:RULE`.
 #[derive(Debug, Default)]
-pub(crate) struct CourseProgress(Map<String, Value>);
+pub struct CourseProgress(Map<String, Value>);
 
-impl CourseProgress {
-    /// A missing or damaged file counts as empty.
-    pub(crate) fn load() -> Self {
-        let bytes = path().and_then(|path| fs::read(path).ok()).unwrap_or_default();
-        Self(serde_json::from_slice(&bytes).unwrap_or_default())
+/// Where a [`CourseProgress`] is stored.
+#[derive(Clone, Debug)]
+pub struct ProgressFile {
+    path: Option<PathBuf>,
+    warn: fn(&str),
+}
+
+impl ProgressFile {
+    /// The file below a user's folder for state, if there is one. A failure to store it is only passed to `warn`,
+    /// because the command has done its work.
+    #[must_use]
+    pub fn below(folder: Option<PathBuf>, warn: fn(&str)) -> Self {
+        Self { path: folder.map(|folder| folder.join("archipel").join("course.json")), warn }
     }
 
-    /// Changes the file. A failure is only mentioned, because the command has done its work.
-    pub(crate) fn update(change: impl FnOnce(&mut Self)) {
-        let Some(path) = path() else { return };
-        let mut progress = Self::load();
+    /// A missing or damaged file counts as empty.
+    #[must_use]
+    pub fn load(&self) -> CourseProgress {
+        let bytes = self.path.as_ref().and_then(|path| fs::read(path).ok()).unwrap_or_default();
+        CourseProgress(serde_json::from_slice(&bytes).unwrap_or_default())
+    }
+
+    /// Changes the file.
+    pub fn update(&self, change: impl FnOnce(&mut CourseProgress)) {
+        let Some(path) = &self.path else { return };
+        let mut progress = self.load();
         let before = progress.0.clone();
         change(&mut progress);
         if progress.0 == before {
@@ -32,25 +48,37 @@ impl CourseProgress {
             let new = path.with_extension(format!("{}.new", process::id()));
             fs::create_dir_all(path.with_file_name(""))?;
             fs::write(&new, Value::from(progress.0).to_string())?;
-            fs::rename(new, &path)
+            fs::rename(new, path)
         };
         if let Err(error) = store() {
-            eprintln!(
-                "{}",
-                escape_line(&format!(
-                    "Your progress was not stored in {}: {error}.",
-                    path.display()
-                ))
-            );
+            (self.warn)(&format!("Your progress was not stored in {}: {error}.", path.display()));
         }
     }
 
-    pub(crate) fn is_solved(&self, name: &str) -> bool {
+    /// Stores the rule that a check has found broken, and whether it has solved the lab.
+    pub fn record(&self, grade: &Grade) {
+        let (key, rule) = (progress_key(grade.plan.lab), grade.first_failure().map(|it| it.rule));
+        self.update(|progress| {
+            if progress.broken_rule(&key) != rule {
+                progress.set(&key, "rule", rule.into());
+            }
+            if grade.is_solved() {
+                progress.set_solved(&key);
+            }
+        });
+    }
+}
+
+impl CourseProgress {
+    /// True if the lab or the exercise with this name has been solved.
+    #[must_use]
+    pub fn is_solved(&self, name: &str) -> bool {
         self.0.get(name).is_some_and(|entry| entry["solved"] == true)
     }
 
     /// The rule that the last check of a lab has found broken.
-    pub(crate) fn broken_rule(&self, name: &str) -> Option<&str> {
+    #[must_use]
+    pub fn broken_rule(&self, name: &str) -> Option<&str> {
         self.0.get(name)?["rule"].as_str()
     }
 
@@ -60,14 +88,9 @@ impl CourseProgress {
         count.and_then(|count| u8::try_from(count).ok()).map_or(0, usize::from)
     }
 
-    pub(crate) fn set_solved(&mut self, name: &str) {
+    /// Marks it as solved.
+    pub fn set_solved(&mut self, name: &str) {
         self.set(name, "solved", true.into());
-    }
-
-    pub(crate) fn set_broken_rule(&mut self, name: &str, rule: Option<&str>) {
-        if self.broken_rule(name) != rule {
-            self.set(name, "rule", rule.into());
-        }
     }
 
     pub(crate) fn set_hints_seen(&mut self, name: &str, rule: Option<&str>, count: usize) {
@@ -85,8 +108,4 @@ impl CourseProgress {
 
 fn hints_field(rule: Option<&str>) -> String {
     rule.map_or_else(|| "hints".to_owned(), |rule| format!("hints:{rule}"))
-}
-
-fn path() -> Option<PathBuf> {
-    Some(desktop::state_folder()?.join("archipel").join("course.json"))
 }

@@ -11,28 +11,18 @@ use std::{
     thread,
 };
 
-use command::{
-    exit::{CommandResult, Exit},
-    progress::Progress,
-};
-use labs::{CodeLanguage, PageLab, Plan};
+use checking::{Check, ProgressFile, Runner};
+use folder::{LearnerFolder, Sources};
+use labs::{CodeLanguage, Grade, PageLab, Plan};
 use runner::{Pipes, Process, TimeWish};
 use serde_json::{Value, json};
 use tester::{language::Language, options::Options, playback::LabSession};
-
-use crate::{
-    course_progress::CourseProgress,
-    lab::{
-        course::{folder, grade::Check, lab_folder},
-        search::Runner,
-    },
-};
 
 /// What a lesson's program may write to each stream.
 const OUTPUT_BYTES_MAX: u64 = 64 << 10;
 
 /// Responds until standard input ends, also in the middle of a check.
-pub(crate) fn run() -> CommandResult {
+pub fn run(progress: &ProgressFile) {
     let (requests, received) = mpsc::channel::<String>();
     thread::spawn(move || {
         let _ = io::stdin().lines().map_while(Result::ok).try_for_each(|line| requests.send(line));
@@ -43,7 +33,7 @@ pub(crate) fn run() -> CommandResult {
         let request: Value = serde_json::from_str(&line).unwrap_or_default();
         // Only the first request comes with a file that the server has chosen.
         let response = match (request["ask"].as_str().filter(|_| index == 0), &mut player) {
-            (Some("check"), player) => check(&request, player),
+            (Some("check"), player) => check(&request, player, progress),
             (Some("run"), _) => run_program(&request),
             (Some("carry-over"), _) => PageLab::of(&request).map(|lab| lab.carry_over(&request)),
             (_, Some(player)) => {
@@ -53,32 +43,29 @@ pub(crate) fn run() -> CommandResult {
         };
         println!("{}", response.unwrap_or_else(|error| json!({ "error": error })));
     }
-    Ok(Exit::Success)
 }
 
-fn check(request: &Value, player: &mut Option<LabSession>) -> Result<Value, String> {
+fn check(
+    request: &Value,
+    player: &mut Option<LabSession>,
+    progress: &ProgressFile,
+) -> Result<Value, String> {
     let PageLab { lab, code_language, language } = PageLab::of(request)?;
-    let own = match folder::load(Path::new(request["file"].as_str().unwrap_or_default()), language)
-    {
-        Ok(own) => own,
-        Err(error) => {
-            let lacks_interpreter = folder::load_solution(lab, code_language, language).is_err();
-            return Ok(json!({ "error": error, "lacksInterpreter": lacks_interpreter }));
-        }
-    };
-    let others = folder::load_supplied(lab, code_language, language)?;
-    let check = Check::new(Plan::whole(lab, language), own, others, TimeWish::Automatic);
-    let report_progress =
-        |grade: &labs::Grade| println!("{}", json!({ "progress": grade.progress() }));
-    let grade =
-        check.run_steps(&Progress::new(true), report_progress).map_err(|error| error.message)?;
-    let key = lab_folder::progress_key(lab);
-    CourseProgress::update(|progress| {
-        progress.set_broken_rule(&key, grade.first_failure().map(|failure| failure.rule));
-        if grade.is_solved() {
-            progress.set_solved(&key);
-        }
-    });
+    let folder = LearnerFolder::at(Path::new(request["file"].as_str().unwrap_or_default()));
+    let check =
+        match Check::of_folder(Plan::whole(lab, language), &folder, &[], TimeWish::Automatic) {
+            Ok(check) => check,
+            Err(error) => {
+                let lacks_interpreter =
+                    Sources::new(code_language, String::new()).load(language).is_err();
+                return Ok(
+                    json!({ "error": error.message, "lacksInterpreter": lacks_interpreter }),
+                );
+            }
+        };
+    let report_progress = |grade: &Grade| println!("{}", json!({ "progress": grade.progress() }));
+    let grade = check.run(&|_| {}, report_progress)?;
+    progress.record(&grade);
     *player = grade.player(move |options: &Options, seed| {
         let mut runner = Runner::new(check.setup(options.clone(), seed).programs);
         runner.run(options, seed).map_err(|error| error.message)
@@ -91,8 +78,8 @@ fn run_program(request: &Value) -> Result<Value, String> {
     let code_language =
         CodeLanguage::ALL.into_iter().find(|known| known.name() == text("language"));
     let code_language = code_language.ok_or("there is no such programming language")?;
-    let program =
-        folder::load_text(text("program"), code_language, Language::from_tag(text("lang")))?;
+    let sources = Sources::new(code_language, text("program").to_owned());
+    let program = sources.load(Language::from_tag(text("lang")))?;
     let (process, Pipes { stdin, stdout, stderr }) =
         Process::start(&program).map_err(|error| error.to_string())?;
     drop(stdin);

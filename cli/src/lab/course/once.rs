@@ -1,0 +1,98 @@
+//! [`CheckOnce`]: checks a learner's program once, stores the progress, and prints the result.
+
+use std::path::{Path, PathBuf};
+
+use checking::{Check, CheckResult};
+use clap::Args;
+use command::{
+    exit::CommandResult,
+    invocation::adapt,
+    shell::quote,
+    table::{escape_line, print_json},
+};
+use folder::LearnerFolder;
+use labs::{Grade, Lab, Plan};
+
+use super::{
+    LanguageOption,
+    part::{PartOptions, place_options},
+    show::TraceOptions,
+    text,
+};
+use crate::lab::terminal::{command_error, progress_file, say, status_line, warn};
+
+#[derive(Args, Clone, Debug)]
+pub(super) struct CheckOnce {
+    /// Your folder of a lab, or a program.
+    #[arg(value_name = "PATH", default_value = ".")]
+    pub(super) path: PathBuf,
+    /// The name, number or folder of the lab. By default, it is the one in the folder's lab.toml.
+    #[arg(long, value_name = "LAB")]
+    pub(super) lab: Option<String>,
+    #[command(flatten)]
+    pub(super) trace: TraceOptions,
+    /// Print the result as JSON.
+    #[arg(long)]
+    pub(super) json: bool,
+    #[command(flatten)]
+    pub(super) language: LanguageOption,
+    #[command(flatten)]
+    pub(super) part: PartOptions,
+}
+
+impl CheckOnce {
+    pub(super) fn folder(&self) -> LearnerFolder {
+        LearnerFolder::at(&self.path)
+    }
+
+    /// This command, without the options that choose a part or an output.
+    pub(super) fn command(&self) -> String {
+        text::check_command(&self.arguments())
+    }
+
+    /// The arguments of that command.
+    pub(super) fn arguments(&self) -> Vec<String> {
+        let path = (self.path != Path::new(".")).then(|| self.path.to_string_lossy().into_owned());
+        let lab = self.lab.iter().flat_map(|lab| ["--lab".to_owned(), lab.clone()]);
+        path.into_iter().chain(lab).chain(self.part.cluster_arguments()).collect()
+    }
+
+    pub(super) fn plan(&self, lab: &'static Lab) -> CommandResult<Plan> {
+        self.part.plan(lab, self.language.get()).map_err(command_error)
+    }
+
+    pub(super) fn run(&self, plan: Plan) -> CommandResult<(Check, Grade)> {
+        let (lab, language, folder) = (plan.lab, plan.language, self.folder());
+        self.trace.check_node(lab, language).map_err(command_error)?;
+        let check = self.part.check(plan, &folder).map_err(command_error)?;
+        check.notice.iter().for_each(|notice| warn(notice));
+        if !self.json {
+            println!("{}\n", escape_line(&lab.heading(language)));
+        }
+        let mut told = 0;
+        let tell = |grade: &Grade| {
+            for (scene, outcome) in grade.scenes[told..].iter().filter(|_| !self.json) {
+                println!("{}", text::scene_line(scene, outcome, language));
+            }
+            told = grade.scenes.len();
+        };
+        let grade = check.run(&status_line(self.json), tell).map_err(command_error)?;
+        progress_file().record(&grade);
+        if self.json {
+            print_json(&self.result(&grade));
+            return Ok((check, grade));
+        }
+        self.trace.print(&grade);
+        say(&format!("\n{}", text::conclusion(&grade, &self.command())));
+        if grade.is_solved() {
+            say(&text::next_steps(&grade, folder.code_language()));
+        }
+        Ok((check, grade))
+    }
+
+    pub(super) fn result(&self, grade: &Grade) -> CheckResult {
+        let place = grade.first_failure().map(|failure| place_options(grade, failure.place));
+        let (lab, place) = (quote(&grade.plan.lab.argument), place.unwrap_or_default().join(" "));
+        CheckResult::new(grade, adapt(&format!("archipel lab check --lab {lab} {place}")))
+    }
+}

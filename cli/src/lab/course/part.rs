@@ -1,0 +1,131 @@
+//! [`PartOptions`]: the options of `check` and `grade` that choose scenes, seeds, other nodes and the kind of time.
+
+use std::{num::NonZero, path::Path};
+
+use checking::Check;
+use clap::Args;
+use folder::{CourseResult, LearnerFolder};
+use labs::{Grade, Lab, Place, Plan};
+use runner::TimeWish;
+use tester::{language::Language, shrink::Part, translate};
+
+const HEADING: &str = "Part of the check";
+/// It leaves room for the following seeds, each of which must fit `--seed`.
+const FIRST_SEED_MAX: u64 = 1_000_000_000;
+
+#[derive(Args, Clone, Debug, Default)]
+pub(super) struct PartOptions {
+    /// Run another program or lab folder as one node of the random runs, such as n1=../ann.
+    #[arg(long, value_name = "NODE=PATH")]
+    node: Vec<String>,
+    /// Run by the wall clock. This is slow, and a run cannot be repeated.
+    #[arg(long)]
+    pub(super) real_time: bool,
+    /// Play only this scene.
+    #[arg(long, value_name = "NAME", conflicts_with_all = ["seed", "seeds"], help_heading = HEADING)]
+    scene: Option<String>,
+    /// Run only this seed.
+    #[arg(long, value_name = "N", conflicts_with = "seeds", help_heading = HEADING)]
+    seed: Option<u32>,
+    /// Only this part of the seed's run, as a failed check prints it. It is not shrunk again.
+    #[arg(long, value_name = "PART", requires = "seed", help_heading = HEADING)]
+    part: Option<Part>,
+    /// The number of random runs. Each lab has its own default.
+    #[arg(long, value_name = "N", help_heading = HEADING)]
+    pub(super) seeds: Option<NonZero<u32>>,
+    /// Begin at this seed instead of 1, so that students cannot know the random tests. `random` draws one.
+    #[arg(long, value_name = "N|random", conflicts_with_all = ["scene", "seed"], value_parser = first_seed,
+        help_heading = HEADING)]
+    pub(super) first_seed: Option<u32>,
+}
+
+impl PartOptions {
+    /// The scenes and seeds that the options choose.
+    pub(super) fn plan(&self, lab: &'static Lab, language: Language) -> CourseResult<Plan> {
+        let mut plan = checking::choose_part(lab, self.scene.as_deref(), self.seed, language)?;
+        if let Some(count) = self.seeds {
+            plan = plan.with_seeds(count.get().into());
+        }
+        Ok(Plan {
+            part: self.part.clone(),
+            ..plan.starting_at(self.first_seed.unwrap_or(1).into())
+        })
+    }
+
+    /// The check of a folder by this plan.
+    pub(super) fn check(&self, plan: Plan, folder: &LearnerFolder) -> CourseResult<Check> {
+        let (lab, language) = (plan.lab, plan.language);
+        let nodes = self.node.iter().map(|text| parse_node(text, lab, language));
+        let nodes: Vec<_> = nodes.collect::<Result<_, _>>()?;
+        let wish = if self.real_time { TimeWish::RealTime } else { TimeWish::Automatic };
+        Check::of_folder(plan, folder, &nodes, wish)
+    }
+
+    /// True if no option but `--seeds` is given.
+    pub(super) fn has_only_seeds(&self) -> bool {
+        self.arguments().len() == usize::from(self.seeds.is_some())
+    }
+
+    /// The options that choose the programs of the other nodes and the kind of time.
+    pub(super) fn cluster_arguments(&self) -> Vec<String> {
+        let nodes = self.node.iter().flat_map(|node| ["--node".to_owned(), node.clone()]);
+        nodes.chain(self.real_time.then(|| "--real-time".to_owned())).collect()
+    }
+
+    /// All options, for another process.
+    pub(super) fn arguments(&self) -> Vec<String> {
+        let given = [
+            self.scene.as_ref().map(|scene| format!("--scene={scene}")),
+            self.seed.map(|seed| format!("--seed={seed}")),
+            self.part.as_ref().map(|part| format!("--part={part}")),
+            self.seeds.map(|count| format!("--seeds={count}")),
+            self.first_seed.map(|seed| format!("--first-seed={seed}")),
+        ];
+        self.cluster_arguments().into_iter().chain(given.into_iter().flatten()).collect()
+    }
+
+    /// The options that still apply in another lab.
+    pub(super) fn for_another_lab(&self) -> Self {
+        Self { real_time: self.real_time, first_seed: self.first_seed, ..Self::default() }
+    }
+}
+
+/// The options of `check` and `debug` that choose this scene or run of a check, in its shrunk form.
+pub(super) fn place_options(grade: &Grade, place: Place) -> Vec<String> {
+    match place {
+        Place::Scene(scene) => vec!["--scene".to_owned(), scene.name.to_owned()],
+        Place::Seed(seed) => {
+            let part =
+                grade.part().into_iter().flat_map(|part| ["--part".into(), part.to_string()]);
+            ["--seed".to_owned(), seed.to_string()].into_iter().chain(part).collect()
+        }
+    }
+}
+
+pub(super) fn node_index(name: &str) -> Result<usize, &'static str> {
+    let index = name.strip_prefix('n').and_then(|index| index.parse().ok());
+    index.ok_or("a node has a name such as n1")
+}
+
+/// Parses `n1=PATH`.
+fn parse_node(text: &str, lab: &Lab, language: Language) -> Result<(usize, LearnerFolder), String> {
+    let last = lab.runs().iter().map(|options| options.node_count - 1).max().unwrap_or_default();
+    let parsed = text.split_once('=').and_then(|(name, path)| {
+        Some((node_index(name).ok()?, LearnerFolder::at(Path::new(path))))
+    });
+    parsed.filter(|(node, _)| *node <= last).ok_or_else(|| {
+        translate!(
+            language,
+            "--node {text}: write a node from n0 to n{last}, `=`, and a file or folder.",
+            "--node {text} : écrivez un nœud de n0 à n{last}, `=`, puis un fichier ou un dossier."
+        )
+    })
+}
+
+fn first_seed(text: &str) -> Result<u32, String> {
+    let drawn = (text == "random").then(|| 1 + host_io::random_u64() % FIRST_SEED_MAX);
+    let seed =
+        drawn.or_else(|| text.parse().ok()).filter(|seed| (1..=FIRST_SEED_MAX).contains(seed));
+    seed.and_then(|seed| seed.try_into().ok())
+        .ok_or_else(|| format!("write a number from 1 to {FIRST_SEED_MAX}, or `random`"))
+}

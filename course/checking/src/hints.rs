@@ -1,0 +1,138 @@
+//! [`Hints`]: the next hint for the rule that the last check has found broken, or for the lab's task.
+
+use std::num::NonZero;
+
+use folder::{LearnerFolder, definition::progress_key};
+use labs::Lab;
+use tester::{
+    language::{Language, Translated},
+    translate,
+};
+
+use crate::ProgressFile;
+
+/// The hints of a lab. Each function notes that its hint was shown.
+#[derive(Debug)]
+pub struct Hints {
+    lab: &'static Lab,
+    of_task: &'static [Translated],
+    /// What names the lab in a command, after a space; nothing in its folder.
+    argument: String,
+    language: Language,
+    progress: ProgressFile,
+}
+
+impl Hints {
+    /// The hints for the learner who has this folder.
+    #[must_use]
+    pub fn new(
+        lab: &'static Lab,
+        folder: &LearnerFolder,
+        argument: String,
+        language: Language,
+        progress: ProgressFile,
+    ) -> Self {
+        Self { lab, of_task: lab.hints_for(&folder.text()), argument, language, progress }
+    }
+
+    /// The hints for the task follow those for the broken rule, unless that is the subject of an earlier lab.
+    ///
+    /// # Errors
+    /// If the lab has no hints.
+    pub fn next(&self) -> Result<String, String> {
+        let (progress, key) = (self.progress.load(), progress_key(self.lab));
+        let has_more = |rule: &&str| {
+            let (count, seen) =
+                (self.lab.hints_about(rule).len(), progress.hints_seen(&key, Some(rule)));
+            seen < count || (count > 0 && !self.goes_on_after(rule))
+        };
+        match progress.broken_rule(&key).filter(has_more) {
+            Some(rule) => self.about_rule(rule, None),
+            None => self.about_task(None),
+        }
+    }
+
+    fn goes_on_after(&self, rule: &str) -> bool {
+        !self.lab.inherits_rule(rule) && !self.of_task.is_empty()
+    }
+
+    /// The number of the hint to show, if there is such a hint.
+    fn choose(
+        &self,
+        rule: Option<&str>,
+        number: Option<NonZero<usize>>,
+        count: usize,
+    ) -> Option<usize> {
+        let key = progress_key(self.lab);
+        let seen = self.progress.load().hints_seen(&key, rule);
+        let number = number.or_else(|| NonZero::new((seen + 1).min(count)))?.get();
+        if number == seen + 1 && number <= count {
+            self.progress.update(|progress| progress.set_hints_seen(&key, rule, number));
+        }
+        (number <= count).then_some(number)
+    }
+
+    /// The hint for a rule with this number, or the next one.
+    ///
+    /// # Errors
+    /// If there is no such hint.
+    pub fn about_rule(&self, rule: &str, number: Option<NonZero<usize>>) -> Result<String, String> {
+        let (Self { argument, language, .. }, hints) = (self, self.lab.hints_about(rule));
+        let count = hints.len();
+        let number = self.choose(Some(rule), number, count).ok_or_else(|| {
+            translate!(
+                language,
+                "This lab has {count} hints for the rule `{rule}`.",
+                "Ce TP a {count} indices pour la règle `{rule}`."
+            )
+        })?;
+        let hint = hints[number - 1].get(*language);
+        let text = translate!(
+            language,
+            "Hint {number} of {count} for the rule `{rule}`: {hint}",
+            "Indice {number} sur {count} pour la règle `{rule}` : {hint}"
+        );
+        Ok(if number < count || self.of_task.is_empty() {
+            text
+        } else if self.goes_on_after(rule) {
+            translate!(
+                language,
+                "{text}\n\nThe next hints are about the task as a whole.",
+                "{text}\n\nLes indices suivants portent sur l'ensemble de la tâche."
+            )
+        } else {
+            translate!(
+                language,
+                "{text}\n\nThat was the last one for this rule. `archipel lab hint{argument} --number 1` is about \
+                 this lab's own task.",
+                "{text}\n\nC'était le dernier pour cette règle. `archipel lab hint{argument} --number 1` porte sur la \
+                 tâche propre à ce TP."
+            )
+        })
+    }
+
+    /// The same for the task.
+    ///
+    /// # Errors
+    /// If there is no such hint.
+    pub fn about_task(&self, number: Option<NonZero<usize>>) -> Result<String, String> {
+        let (Self { argument, language, .. }, count) = (self, self.of_task.len());
+        let number = self.choose(None, number, count).ok_or_else(|| {
+            translate!(language, "This lab has {count} hints.", "Ce TP a {count} indices.")
+        })?;
+        let hint = self.of_task[number - 1].get(*language);
+        let text = translate!(
+            language,
+            "Hint {number} of {count}: {hint}",
+            "Indice {number} sur {count} : {hint}"
+        );
+        if number < count {
+            return Ok(text);
+        }
+        Ok(translate!(
+            language,
+            "{text}\n\nThat was the last hint. `archipel lab solution{argument}` shows our solution.",
+            "{text}\n\nC'était le dernier indice. `archipel lab solution{argument}` montre notre solution."
+        ))
+    }
+}

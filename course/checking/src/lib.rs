@@ -1,0 +1,39 @@
+//! Checks a learner's program with processes. `labs` says what a check consists of, and `runner` runs the programs.
+//!
+//! ```text
+//!   LearnerFolder, Plan ─▶ Check ─▶ Grade ─▶ CheckResult      check, result
+//!                            └─▶ Search                       seeds side by side; a failure repeated and shrunk
+//!   Grade ─▶ ProgressFile ─▶ Hints                            progress, hints
+//!   a lab's own folder ─▶ verify                              its solutions, starters and wrong solutions
+//! ```
+//! Nothing is printed here. What takes long reports its [`Status`].
+
+mod check;
+mod hints;
+mod machine_failure;
+mod progress;
+mod result;
+mod search;
+mod verification;
+
+pub use check::{Check, choose_part};
+pub use hints::Hints;
+pub use machine_failure::check_scene;
+pub use progress::{CourseProgress, ProgressFile};
+pub use result::{CheckResult, FirstFailure, RunCounts, SceneCounts};
+pub use search::{Outcome, Repetition, Runner, Search, Setup};
+pub use verification::{Finding, Verification};
+
+/// What a check is doing, for a progress line.
+#[derive(Clone, Copy, Debug)]
+pub enum Status<'a> {
+    /// A sentence.
+    Text(&'a str),
+    /// So many items are done, of so many, and what they are called.
+    Count(usize, usize, &'a str),
+    /// Nothing, so that other output can follow.
+    Idle,
+}
+
+/// Is told each [`Status`], from any thread.
+pub type OnStatus<'a> = &'a (dyn Fn(Status<'_>) + Sync);

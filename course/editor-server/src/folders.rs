@@ -1,0 +1,129 @@
+//! [`Folders`]: the learner's folders that the page may read and write. A request names only a lab of the course and a
+//! language, never a path, and no symbolic link is followed.
+
+use std::{
+    fs,
+    hash::{DefaultHasher, Hash, Hasher},
+    io::ErrorKind,
+    path::{Path, PathBuf},
+};
+
+use folder::{LearnerFolder, Reader, Sources, folder_names};
+use labs::PageLab;
+use serde_json::{Value, json};
+use tester::{language::Language, translate};
+
+const PROGRAM_BYTES_MAX: usize = 256 << 10;
+
+/// Where the folders are.
+#[derive(Debug)]
+pub(crate) struct Folders {
+    pub(crate) root: PathBuf,
+    /// The lab's folder in which the command was started, whatever its name is.
+    current: Option<PathBuf>,
+    adapt: fn(&str) -> String,
+}
+
+impl Folders {
+    pub(crate) fn new(folder: PathBuf, adapt: fn(&str) -> String) -> Self {
+        match folder.parent().filter(|_| LearnerFolder::new(&folder).has_lab_file()) {
+            Some(parent) => Self { root: parent.to_owned(), current: Some(folder), adapt },
+            None => Self { root: folder, current: None, adapt },
+        }
+    }
+
+    /// The folder of a lab with its program, which may not exist yet. It is named like the lab. If that name is taken,
+    /// by the other language or by something else, the language is appended.
+    pub(crate) fn find(&self, named: PageLab) -> Result<LearnerFolder, String> {
+        let PageLab { lab, code_language, language } = named;
+        let main = format!("main.{}", code_language.extension());
+        let paths = folder_names(lab, code_language).map(|name| self.root.join(name));
+        let open = |path: &PathBuf| LearnerFolder::at(&path.join(&main));
+        let is_of_lab = |folder: &LearnerFolder| {
+            folder.path().symlink_metadata().is_ok_and(|found| found.is_dir())
+                && folder.given().symlink_metadata().is_ok_and(|found| found.is_file())
+                && folder.lab(None, language).is_ok_and(|found| found.argument == lab.argument)
+        };
+        let existing = self.current.iter().chain(&paths).map(open).find(is_of_lab);
+        existing.or_else(|| paths.iter().map(open).find(LearnerFolder::is_unused)).ok_or_else(|| {
+            let [one, other] = paths.each_ref().map(|path| path.display());
+            translate!(
+                language,
+                "Neither {one} nor {other} is a folder of this lab with a {main}. Rename one of them.",
+                "Ni {one} ni {other} n'est un dossier de ce TP avec un {main}. Renommez l'un des deux."
+            )
+        })
+    }
+
+    pub(crate) fn read(&self, named: PageLab) -> Result<Value, String> {
+        let folder = self.find(named)?;
+        let (file, stored) = (folder.given(), read_program(&folder, named.language)?);
+        let text =
+            stored.as_ref().map(|text| text.trim_start_matches('\u{feff}').replace("\r\n", "\n"));
+        let place = file.strip_prefix(self.root.parent().unwrap_or(&self.root)).unwrap_or(file);
+        Ok(
+            json!({ "text": text, "version": stored.as_deref().map(version), "place": place.to_string_lossy() }),
+        )
+    }
+
+    /// Writes the program, unless its file has another version than `replaced`.
+    pub(crate) fn write(
+        &self,
+        named: PageLab,
+        text: &str,
+        replaced: Option<&str>,
+    ) -> Result<Value, String> {
+        let PageLab { lab, code_language, language } = named;
+        let folder = self.find(named)?;
+        if text.len() > PROGRAM_BYTES_MAX {
+            return Err(too_large(folder.given(), language));
+        }
+        match read_program(&folder, language)? {
+            None => {
+                let sources = Sources::new(code_language, text.to_owned());
+                folder.create(lab, &sources, &[], Reader { language, adapt: self.adapt })?;
+            }
+            Some(stored) if replaced == Some(&version(&stored)) => {
+                let line_end = if stored.contains("\r\n") { "\r\n" } else { "\n" };
+                folder.save(&stored, &text.replace('\n', line_end), language)?;
+            }
+            Some(_) => {}
+        }
+        self.read(named)
+    }
+}
+
+fn read_program(folder: &LearnerFolder, language: Language) -> Result<Option<String>, String> {
+    let (file, shown) = (folder.given(), folder.given().display());
+    if folder.is_unused() {
+        return Ok(None);
+    }
+    if file.metadata().is_ok_and(|found| found.len() > 2 * PROGRAM_BYTES_MAX as u64) {
+        return Err(too_large(file, language));
+    }
+    match fs::read_to_string(file) {
+        Ok(text) => Ok(Some(text)),
+        Err(error) if error.kind() == ErrorKind::NotFound => Ok(None),
+        Err(error) if error.kind() == ErrorKind::InvalidData => Err(translate!(
+            language,
+            "{shown} is not text in UTF-8. Save it with that encoding.",
+            "{shown} n'est pas du texte en UTF-8. Enregistrez-le avec cet encodage."
+        )),
+        Err(error) => Err(format!("{shown}: {error}.")),
+    }
+}
+
+fn too_large(file: &Path, language: Language) -> String {
+    let shown = file.display();
+    translate!(
+        language,
+        "{shown} is too large: a program in the page has at most 256 KiB.",
+        "{shown} est trop gros : dans la page, un programme fait au plus 256 Kio."
+    )
+}
+
+fn version(text: &str) -> String {
+    let mut hasher = DefaultHasher::new();
+    text.hash(&mut hasher);
+    format!("{:016x}", hasher.finish())
+}

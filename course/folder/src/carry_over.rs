@@ -1,0 +1,108 @@
+//! Begins a lab with the learner's own program of the lab before. That program's folder is only read.
+
+use std::{
+    fs,
+    path::{Path, PathBuf},
+};
+
+use labs::{CarriedOver, CodeLanguage, Lab, Version};
+use tester::{language::Language, translate};
+
+use crate::{CourseError, CourseResult, LearnerFolder, Reader, Sources, text::decode};
+
+/// A learner's program for an earlier lab.
+#[derive(Debug)]
+pub struct Earlier {
+    /// Its file.
+    pub main: PathBuf,
+    /// Its language.
+    pub code_language: CodeLanguage,
+    /// The lab that it is for.
+    pub lab: &'static Lab,
+}
+
+impl Earlier {
+    /// The program of a folder, if `lab` continues its lab. Without `lab.toml`, that is the one before.
+    ///
+    /// # Errors
+    /// If there is no program, or `lab` cannot continue it.
+    pub fn of(folder: &LearnerFolder, lab: &Lab, language: Language) -> CourseResult<Self> {
+        let main = folder.main(language)?;
+        let named = folder.lab(None, language).ok();
+        let named = named.map(|named| named.variant_of.as_ref().unwrap_or(&named.name));
+        let earlier =
+            named.or_else(|| lab.continues.first()).filter(|name| lab.continues.contains(name));
+        let (name, shown) = (&lab.name, main.display());
+        let earlier = earlier.and_then(|name| Lab::named(name)).ok_or_else(|| {
+            translate!(
+                language,
+                "The lab {name} does not continue that of {shown}. Begin it without --from.",
+                "Le TP {name} ne fait pas suite à celui de {shown}. Commencez-le sans --from."
+            )
+        })?;
+        let has_file =
+            |code: &CodeLanguage| main.extension().is_some_and(|end| end == code.extension());
+        let code_language = lab.code_languages().find(has_file).ok_or_else(|| {
+            translate!(
+                language,
+                "The lab {name} is not offered in the language of {shown}.",
+                "Le TP {name} n'est pas proposé dans le langage de {shown}."
+            )
+        })?;
+        Ok(Self { main, code_language, lab: earlier })
+    }
+
+    /// The learner's program for the latest lab that `lab` continues: in the current folder, or beside `target`. Of
+    /// several, it is the one that was saved last.
+    #[must_use]
+    pub fn near(target: &Path, lab: &Lab, code_language: CodeLanguage) -> Option<Self> {
+        let parent = target.parent().filter(|parent| !parent.as_os_str().is_empty());
+        let entries = folder_listing::read_dir(parent.unwrap_or_else(|| Path::new(".")));
+        let beside = entries.into_iter().flatten().flatten();
+        let paths =
+            beside.map(|entry| target.with_file_name(entry.file_name())).chain([".".into()]);
+        let folders = paths.map(LearnerFolder::new).filter(LearnerFolder::has_lab_file);
+        let programs = folders.filter_map(|folder| Self::of(&folder, lab, Language::English).ok());
+        let saved_at = |file: &Path| fs::metadata(file).and_then(|file| file.modified()).ok();
+        programs
+            .filter(|earlier| earlier.code_language == code_language)
+            .max_by_key(|earlier| (earlier.lab.number(), saved_at(&earlier.main)))
+    }
+
+    /// Begins `lab` in a folder, with this program, its modules and what the lab adds. Returns the path of the new
+    /// program, what was added, and the learner's copies of the library that differ from the current one.
+    ///
+    /// # Errors
+    /// If a file cannot be read or written, or the folder has more than an unchanged starter.
+    pub fn carry_over(
+        &self,
+        lab: &Lab,
+        target: &LearnerFolder,
+        reader: Reader,
+    ) -> CourseResult<(PathBuf, CarriedOver, Vec<String>)> {
+        let (Self { main, code_language, .. }, language) = (self, reader.language);
+        let own = fs::read_to_string(main).map_err(|error| {
+            let main = main.display();
+            CourseError::from(translate!(
+                language,
+                "Nothing was written, because {main} cannot be read as UTF-8: {error}.",
+                "Rien n'a été écrit, car {main} ne peut pas être lu en UTF-8 : {error}."
+            ))
+        })?;
+        let carried = lab.carry_over(self.lab, &own, *code_language, language);
+        let carried = carried.expect("the lab continues the earlier one in this language");
+        let mut sources = Sources::new(*code_language, carried.program.clone());
+        let mut outdated = Vec::new();
+        for (name, content) in LearnerFolder::at(main).modules(language)? {
+            match code_language.companions().iter().find(|(known, _)| *known == name) {
+                None => sources.modules.push((name, content)),
+                Some((_, ours)) if decode(&content).lines().eq(ours.lines()) => {}
+                Some(_) => outdated.push(name),
+            }
+        }
+        // A learner may take up the offer to continue after the starter has been written.
+        let starter = |language| lab.program(*code_language, Version::Starter, language);
+        let replaceable: Vec<String> = Language::ALL.into_iter().filter_map(starter).collect();
+        Ok((target.create(lab, &sources, &replaceable, reader)?, carried, outdated))
+    }
+}

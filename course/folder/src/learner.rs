@@ -1,0 +1,371 @@
+//! [`LearnerFolder`]: finds, loads and saves the files of a learner.
+
+use std::{
+    fs, io,
+    path::{Path, PathBuf},
+    time::SystemTime,
+};
+
+use labs::{CodeLanguage, Lab};
+use runner::{Program, Toolchain};
+use tester::{language::Language, translate};
+
+use crate::{
+    CourseError, CourseResult, LAB_FILE, Reader, Sources, definition, lab_file, readme,
+    sources::{NamedFile, main_name, require_interpreter, with_library},
+    staging::Staging,
+};
+
+/// The ending of a module of WebAssembly, which a program in any language can be compiled to.
+const COMPILED: &str = "wasm";
+
+/// A folder in which a learner writes a lab. It need not exist yet, and its files are looked up when they are needed.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct LearnerFolder {
+    path: PathBuf,
+    /// The program, if the user has named it. Otherwise it is the folder's `main`.
+    named: Option<PathBuf>,
+}
+
+/// A file with the time of its last change and its size.
+pub type Stamp = (PathBuf, Option<(SystemTime, u64)>);
+
+/// The endings that a file `main` may have.
+pub fn main_extensions() -> impl Iterator<Item = &'static str> {
+    Toolchain::all().flat_map(|toolchain| toolchain.main_extensions).copied().chain([COMPILED])
+}
+
+/// The name of a learner's folder, and the one that it gets if that is taken.
+#[must_use]
+pub fn folder_names(lab: &Lab, code_language: CodeLanguage) -> [String; 2] {
+    [lab.name.clone(), format!("{}-{}", lab.name, code_language.tag())]
+}
+
+impl LearnerFolder {
+    /// The folder with this path.
+    pub fn new(path: impl Into<PathBuf>) -> Self {
+        Self { path: path.into(), named: None }
+    }
+
+    /// What a user has named: a folder that exists, or a program in one.
+    #[must_use]
+    pub fn at(given: &Path) -> Self {
+        let Some(parent) = given.parent().filter(|_| !given.is_dir()) else {
+            return Self::new(given);
+        };
+        let path = if parent.as_os_str().is_empty() { Path::new(".") } else { parent };
+        Self { path: path.to_owned(), named: Some(given.to_owned()) }
+    }
+
+    /// The path of the folder.
+    #[must_use]
+    pub fn path(&self) -> &Path {
+        &self.path
+    }
+
+    /// The path that the user has named.
+    #[must_use]
+    pub fn given(&self) -> &Path {
+        self.named.as_deref().unwrap_or(&self.path)
+    }
+
+    /// The path of one of its files, as messages show it.
+    pub fn file(&self, name: impl AsRef<Path>) -> PathBuf {
+        if self.path == Path::new(".") { name.as_ref().to_owned() } else { self.path.join(name) }
+    }
+
+    /// True if it has a `lab.toml`, and so nothing but one lab.
+    #[must_use]
+    pub fn has_lab_file(&self) -> bool {
+        self.file(LAB_FILE).is_file()
+    }
+
+    /// What its `lab.toml` calls the lab.
+    #[must_use]
+    pub fn lab_name(&self) -> Option<String> {
+        lab_file::parse(&fs::read(self.file(LAB_FILE)).ok()?)
+    }
+
+    /// True if the user has named a folder that defines a lab, or is meant to, or the manifest in one.
+    #[must_use]
+    pub fn defines_a_lab(&self) -> bool {
+        let given = self.given();
+        let has_page = ["en.md", "fr.md"].iter().any(|page| given.join(page).exists());
+        let lacks_manifest = has_page && self.main_files().is_empty();
+        (definition::is_lab(given) || lacks_manifest) && !given.join(LAB_FILE).exists()
+    }
+
+    /// True if the user has named a zip file, or a folder that has neither a program nor a `lab.toml`.
+    #[must_use]
+    pub fn holds_submissions(&self) -> bool {
+        match &self.named {
+            Some(file) => {
+                file.is_file()
+                    && file.extension().is_some_and(|end| end.eq_ignore_ascii_case("zip"))
+            }
+            None => self.main_files().is_empty() && !self.has_lab_file(),
+        }
+    }
+
+    /// The lab that the user has named, or else that of the folder.
+    ///
+    /// # Errors
+    /// If there is no such lab, or its definition is wrong.
+    pub fn lab(&self, name: Option<&str>, language: Language) -> CourseResult<&'static Lab> {
+        if let Some(name) = name {
+            return definition::find(name, Path::new("."), language);
+        }
+        if Self::new(&self.path).defines_a_lab() {
+            return definition::read(&definition::read_files(&self.path, language)?);
+        }
+        let file = self.path.join(LAB_FILE);
+        let file = file.display();
+        let message = match self.lab_name() {
+            Some(name) if !name.contains('/') || self.path.join(&name).exists() => {
+                return definition::find(&name, &self.path, language);
+            }
+            Some(name) => translate!(
+                language,
+                "{file} names the folder {name}, which does not exist. Correct that line, or name the lab with --lab.",
+                "{file} désigne le dossier {name}, qui n'existe pas. Corrigez cette ligne, ou nommez le TP avec --lab."
+            ),
+            None if self.has_lab_file() => translate!(
+                language,
+                "{file} must be UTF-8, with a line such as lab = \"echo\".",
+                "{file} doit être en UTF-8, avec une ligne comme lab = \"echo\"."
+            ),
+            None if !self.given().exists() => self.does_not_exist(language),
+            None => translate!(
+                language,
+                "There is no {file}. Go into the folder that `archipel lab new` has written, or name the lab with \
+                 --lab. A teacher's lab needs a manifest.toml.",
+                "Il n'y a pas de {file}. Allez dans le dossier créé par `archipel lab new`, ou nommez le TP avec \
+                 --lab. Le TP d'un enseignant doit avoir un manifest.toml."
+            ),
+        };
+        Err(message.into())
+    }
+
+    /// Its files called `main`. A compiled one counts only if there is no other.
+    fn main_files(&self) -> Vec<PathBuf> {
+        let paths = main_extensions().map(|extension| self.file(format!("main.{extension}")));
+        let mut files: Vec<PathBuf> = paths.filter(|path| path.is_file()).collect();
+        if files.len() > 1 {
+            files.retain(|file| Toolchain::of_file(file).is_some());
+        }
+        files
+    }
+
+    fn does_not_exist(&self, language: Language) -> String {
+        let path = self.given().display();
+        translate!(language, "{path} does not exist.", "{path} n'existe pas.")
+    }
+
+    /// The file of the program.
+    ///
+    /// # Errors
+    /// If there is none, or there are several.
+    pub fn main(&self, language: Language) -> CourseResult<PathBuf> {
+        let shown = self.path.display();
+        let message = match (&self.named, self.main_files().as_slice()) {
+            _ if !self.given().exists() => self.does_not_exist(language),
+            (Some(file), _) | (None, [file]) => return Ok(file.clone()),
+            (None, []) => translate!(
+                language,
+                "The folder {shown} has no main.py, main.ts or main.js.",
+                "Le dossier {shown} ne contient ni main.py, ni main.ts, ni main.js."
+            ),
+            (None, _) => translate!(
+                language,
+                "The folder {shown} has programs in several languages. Name the file.",
+                "Le dossier {shown} contient des programmes dans plusieurs langages. Nommez le fichier."
+            ),
+        };
+        Err(message.into())
+    }
+
+    /// The language of the library that the program can use.
+    #[must_use]
+    pub fn code_language(&self) -> Option<CodeLanguage> {
+        Some(Toolchain::of_file(&self.main(Language::English).ok()?)?.language)
+    }
+
+    /// The text of the program, or nothing if it cannot be read.
+    #[must_use]
+    pub fn text(&self) -> String {
+        let bytes = self.main(Language::English).ok().and_then(|file| fs::read(file).ok());
+        crate::text::decode(&bytes.unwrap_or_default())
+    }
+
+    /// The program, ready to run. If it needs the library and has none beside it, it runs as a copy with its modules
+    /// and ours.
+    ///
+    /// # Errors
+    /// If there is no program, or its interpreter is missing or too old.
+    pub fn load(&self, language: Language) -> CourseResult<Program> {
+        let file = self.main(language)?;
+        let Some(toolchain) = Toolchain::of_file(&file) else {
+            return Ok(Program::new(vec![file.into()])?.explained_in(language));
+        };
+        let program = fs::read(&file).map_err(|error| CourseError::of_file(&error, &file))?;
+        let mut copy = Vec::new();
+        if !self.file(toolchain.language.companions()[0].0).exists() {
+            let name = Path::new("main").with_extension(file.extension().unwrap_or_default());
+            copy.push((name.display().to_string(), program));
+            copy.extend(self.modules(language)?);
+        }
+        let uses_library =
+            |(_, text): &NamedFile| toolchain.imports_library(&String::from_utf8_lossy(text));
+        let program = if copy.iter().any(uses_library) {
+            Program::from_files(&with_library(copy, toolchain.language))
+        } else {
+            Program::new(vec![file.into()])
+        };
+        require_interpreter(program, toolchain, language)
+    }
+
+    /// The state of the files whose change calls for another check.
+    #[must_use]
+    pub fn stamps(&self) -> Vec<Stamp> {
+        let is_program = |path: &Path| {
+            Toolchain::of_file(path).is_some() || path.extension().is_none_or(|end| end == COMPILED)
+        };
+        let stamp = |name: String| {
+            let path = self.file(name);
+            let state = fs::metadata(&path).and_then(|file| Ok((file.modified()?, file.len())));
+            (path, state.ok())
+        };
+        self.file_names(&is_program).into_iter().map(stamp).collect()
+    }
+
+    /// True if nobody's work would be replaced by a folder with this path.
+    #[must_use]
+    pub fn is_unused(&self) -> bool {
+        let Ok(found) = self.path.symlink_metadata() else { return true };
+        let is_empty = |mut entries: folder_listing::Entries| {
+            entries.all(|entry| entry.is_ok_and(|entry| !is_taken(&entry.path())))
+        };
+        found.is_dir() && folder_listing::read_dir(&self.path).is_ok_and(is_empty)
+    }
+
+    /// Writes the sources and `lab.toml`, and those of the README and the editor's settings that are missing. A program
+    /// that exists is replaced only if its text is `replaceable`. Returns the path of the program.
+    ///
+    /// # Errors
+    /// If another file is in the way, or one cannot be written. The folder is then unchanged.
+    pub fn create(
+        &self,
+        lab: &Lab,
+        sources: &Sources,
+        replaceable: &[String],
+        Reader { language, adapt }: Reader,
+    ) -> CourseResult<PathBuf> {
+        let (shown, main) = (self.path.display(), self.file(main_name(sources.code_language)));
+        if definition::defines(&self.path, lab) {
+            return Err(translate!(
+                language,
+                "Nothing was written, because {shown} defines the lab. Name another folder.",
+                "Rien n'a été écrit, car {shown} définit le TP. Nommez un autre dossier."
+            )
+            .into());
+        }
+        let cannot_write = |error: io::Error| {
+            let message = translate!(
+                language,
+                "The folder {shown} cannot be written: {error}.",
+                "Impossible d'écrire dans le dossier {shown} : {error}."
+            );
+            CourseError::io(&error, message)
+        };
+        let mut staging = Staging::default();
+        staging.add_folder(&self.path).map_err(cannot_write)?;
+        let name = definition::name_from(&self.path, lab).map_err(cannot_write)?;
+        let mut files = sources.files();
+        files.push((LAB_FILE.to_owned(), lab_file::text(&name).into_bytes()));
+        let is_replaced = fs::read_to_string(&main).is_ok_and(|text| replaceable.contains(&text));
+        let is_in_the_way = |(name, content): &&NamedFile| match self.file(name) {
+            path if !is_taken(&path) => false,
+            path if path == main => !is_replaced,
+            _ if name == LAB_FILE && is_replaced => false,
+            path => !fs::read(path).is_ok_and(|old| old == *content),
+        };
+        if let Some((name, _)) = files.iter().find(is_in_the_way) {
+            let existing = self.file(name);
+            let existing = existing.display();
+            return Err(translate!(
+                language,
+                "Nothing was written, because {existing} exists. Name another folder.",
+                "Rien n'a été écrit, car {existing} existe. Nommez un autre dossier."
+            )
+            .into());
+        }
+        let settings = Toolchain::of(sources.code_language).editor_settings.iter();
+        let settings = settings.map(|(name, text)| (*name, (*text).to_owned()));
+        let readme = ("README.md", adapt(&readme::text(lab, sources.code_language, language)));
+        let extras: Vec<_> = settings
+            .chain([readme])
+            .filter(|(name, _)| files.iter().all(|(own, _)| own != name))
+            .collect();
+        files.extend(extras.into_iter().map(|(name, text)| (name.to_owned(), text.into_bytes())));
+        // The program comes last, so a folder that has it is complete.
+        for (name, content) in files.iter().rev() {
+            let path = self.file(name);
+            if path == main || !is_taken(&path) {
+                staging.add(&path, &content[..], &path).map_err(cannot_write)?;
+            }
+        }
+        staging.commit().map_err(cannot_write)?;
+        Ok(main)
+    }
+
+    /// Replaces the text of the program, unless that is no longer `old`. A full disk or a crash leaves the old text.
+    ///
+    /// # Errors
+    /// If there is no program, or it cannot be written.
+    pub fn save(&self, old: &str, new: &str, language: Language) -> CourseResult<()> {
+        let main = self.main(language)?;
+        let save = || {
+            let mut staging = Staging::default();
+            staging.add(&main, new.as_bytes(), &main)?;
+            if fs::read(&main)? == old.as_bytes() { staging.commit() } else { Ok(()) }
+        };
+        save().map_err(|error| CourseError::of_file(&error, &main))
+    }
+}
+
+/// True if something has this path, other than an empty file. A full disk leaves those, and they hold no work.
+pub(crate) fn is_taken(path: &Path) -> bool {
+    path.symlink_metadata().is_ok_and(|found| !found.is_file() || found.len() > 0)
+}
+
+#[cfg(test)]
+mod tests {
+    use harness::Folder;
+    use labs::Version;
+
+    use super::{CodeLanguage, Lab, Language, LearnerFolder, Reader, Sources, fs};
+
+    #[test]
+    fn empty_files_do_not_block_a_folder_and_work_is_never_replaced() {
+        let (folder, lab) = (Folder::new("learner"), Lab::named("echo").unwrap());
+        let (learner, language) = (LearnerFolder::new(folder.path()), Language::English);
+        let starter =
+            Sources::of_lab(lab, CodeLanguage::Python, Version::Starter, language).unwrap();
+        let reader = Reader { language, adapt: str::to_owned };
+        for name in ["main.py", "node.py", "lab.toml"] {
+            fs::write(folder.join(name), "").unwrap();
+        }
+        assert!(learner.is_unused());
+        learner.create(lab, &starter, &[], reader).unwrap();
+        assert_eq!(
+            (learner.text(), learner.lab_name()),
+            (starter.program.clone(), Some("echo".into()))
+        );
+
+        learner.save(&starter.program, "mine", language).unwrap();
+        learner.save(&starter.program, "from an older tab", language).unwrap();
+        let refused = learner.create(lab, &starter, &[], reader).unwrap_err();
+        assert!(refused.message.contains("main.py exists") && !learner.is_unused());
+        assert_eq!(learner.text(), "mine");
+    }
+}

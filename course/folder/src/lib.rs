@@ -1,0 +1,32 @@
+//! [`LearnerFolder`]: a learner's folder with all its files. Checking, grading, the book's editor, serving and Compose
+//! use it, and no other code decides what these files are.
+//!
+//! ```text
+//!   pay-once/lab.toml     lab = "pay-once"; or the path of a teacher's lab, from this folder    lab_file, definition
+//!            main.py      the program; or main.ts, main.js or main.wasm                         learner, sources
+//!            store.py     the learner's other files                                             modules, carry_over
+//!            node.py      the library
+//!            README.md    the task; the settings of an editor lie beside it                     readme
+//!            Dockerfile   and compose.yaml                                                      compose
+//!            .archipel/   a recording for the debugger, and archipel for containers
+//! ```
+//! Files are written through `staging`, so a full disk leaves a folder as it was.
+
+mod carry_over;
+pub mod compose;
+pub mod definition;
+mod error;
+mod lab_file;
+mod learner;
+mod modules;
+mod readme;
+mod sources;
+mod staging;
+pub mod text;
+
+pub use carry_over::Earlier;
+pub use error::{Cause, CourseError, CourseResult};
+pub use lab_file::{LAB_FILE, parse as parse_lab_file};
+pub use learner::{LearnerFolder, Stamp, folder_names, main_extensions};
+pub use readme::Reader;
+pub use sources::Sources;

@@ -1,0 +1,104 @@
+//! [`Sources`]: a program with its modules and the library, in memory.
+
+use labs::{CodeLanguage, Lab, Version};
+use runner::{Program, Toolchain, installation_advice};
+use tester::{language::Language, translate};
+
+use crate::CourseResult;
+
+/// The name of a file in a folder, with slashes, and its content.
+pub(crate) type NamedFile = (String, Vec<u8>);
+
+/// What a learner's folder gets, or what runs without one.
+#[derive(Clone, Debug)]
+pub struct Sources {
+    /// The language of the program.
+    pub code_language: CodeLanguage,
+    /// The text of `main`.
+    pub program: String,
+    /// The learner's other files.
+    pub(crate) modules: Vec<NamedFile>,
+}
+
+impl Sources {
+    /// A program without modules.
+    #[must_use]
+    pub const fn new(code_language: CodeLanguage, program: String) -> Self {
+        Self { code_language, program, modules: Vec::new() }
+    }
+
+    /// A starter or our solution.
+    ///
+    /// # Errors
+    /// If the lab is not offered in this language.
+    pub fn of_lab(
+        lab: &Lab,
+        code_language: CodeLanguage,
+        version: Version,
+        language: Language,
+    ) -> CourseResult<Self> {
+        let (name, extension) = (code_language.name(), code_language.extension());
+        let program = lab.program(code_language, version, language).ok_or_else(|| {
+            translate!(
+                language,
+                "This lab is not offered in {name}: its folder has no solution.{extension}.",
+                "Ce TP n'est pas proposé en {name} : son dossier ne contient pas de solution.{extension}."
+            )
+        })?;
+        Ok(Self::new(code_language, program))
+    }
+
+    /// All files, the program first.
+    pub(crate) fn files(&self) -> Vec<NamedFile> {
+        let main = (main_name(self.code_language), self.program.clone().into_bytes());
+        with_library([&[main], &self.modules[..]].concat(), self.code_language)
+    }
+
+    /// The program, in a temporary folder.
+    ///
+    /// # Errors
+    /// If its interpreter is missing or too old.
+    pub fn load(&self, language: Language) -> CourseResult<Program> {
+        let toolchain = Toolchain::of(self.code_language);
+        require_interpreter(Program::from_files(&self.files()), toolchain, language)
+    }
+}
+
+pub(crate) fn main_name(code_language: CodeLanguage) -> String {
+    format!("main.{}", code_language.extension())
+}
+
+/// Adds the library and its companions, unless there are files with their names.
+pub(crate) fn with_library(
+    mut files: Vec<NamedFile>,
+    code_language: CodeLanguage,
+) -> Vec<NamedFile> {
+    for (name, text) in code_language.companions() {
+        if files.iter().all(|(own, _)| own != name) {
+            files.push(((*name).to_owned(), text.as_bytes().to_vec()));
+        }
+    }
+    files
+}
+
+/// Replaces the error about a missing or old interpreter by a sentence that says what to install.
+pub(crate) fn require_interpreter(
+    program: Result<Program, String>,
+    toolchain: &Toolchain,
+    language: Language,
+) -> CourseResult<Program> {
+    let advice = || installation_advice(toolchain, language);
+    Err(match program {
+        Ok(program) if toolchain.runs_labs(&program) => {
+            return Ok(program.explained_in(language));
+        }
+        Ok(_) => advice(),
+        Err(error) if error.contains(" does not start: ") => format!("{error} {}", advice()),
+        Err(error) if error.contains("which is not installed") => advice(),
+        Err(error) if error.contains(&format!("cannot run {}", toolchain.language.name())) => {
+            advice()
+        }
+        Err(error) => error,
+    }
+    .into())
+}

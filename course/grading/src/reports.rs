@@ -1,0 +1,216 @@
+//! Writes the results of checks as a gradebook (`--csv`) and as a JUnit report (`--junit`).
+
+use labs::Plan;
+use tester::language::Language;
+
+use crate::{Row, row::Outcome};
+
+/// The title of a column of the gradebook, and its cell in a row.
+type Column = (&'static str, fn(&Row) -> Option<Cell>);
+
+const COLUMNS: [Column; 13] = [
+    ("name", |row| text(&row.name)),
+    ("id", |row| {
+        row.id.clone().map(|id| if is_plain_number(&id) { Cell::Plain(id) } else { Cell::Text(id) })
+    }),
+    ("score", |row| number(row.score?)),
+    ("passed", |row| flag(row.has_passed())),
+    ("scenes passed", |row| number(row.result()?.scenes.passed)),
+    ("scenes", |row| number(row.result()?.scenes.total)),
+    ("first failure", |row| text(&row.failure()?.rule)),
+    ("command", |row| text(&row.failure()?.command)),
+    ("note", |row| text(&row.remarks()?)),
+    ("late", |row| flag(row.late?)),
+    ("submission", |row| text(&row.submission)),
+    ("program", |row| text(row.program.as_ref()?)),
+    ("story", |row| text(&row.failure()?.story)),
+];
+/// A cell of Excel holds 32,767 characters.
+const CELL_CHARACTERS_MAX: usize = 8000;
+/// How the names of months begin, in English and in French.
+const MONTHS: [&str; 17] = [
+    "jan", "feb", "mar", "apr", "may", "jun", "jul", "aug", "sep", "oct", "nov", "dec", "fév",
+    "avr", "mai", "jui", "déc",
+];
+
+/// How texts are prepared for the teacher. The command line supplies these functions.
+#[derive(Clone, Copy, Debug)]
+pub struct TextRules {
+    /// Escapes control characters, except line ends.
+    pub escape: fn(&str) -> String,
+    /// Rewrites commands as this user has to type them.
+    pub adapt: fn(&str) -> String,
+}
+
+enum Cell {
+    Plain(String),
+    Text(String),
+}
+
+fn text(text: &str) -> Option<Cell> {
+    (!text.is_empty()).then(|| Cell::Text(text.to_owned()))
+}
+
+fn number(number: usize) -> Option<Cell> {
+    Some(Cell::Plain(number.to_string()))
+}
+
+fn flag(is_set: bool) -> Option<Cell> {
+    Some(Cell::Plain(if is_set { "yes" } else { "no" }.to_owned()))
+}
+
+/// The rows as CSV. Excel needs the byte order mark to recognize UTF-8, and expects semicolons where a comma is the
+/// decimal sign.
+#[must_use]
+pub fn gradebook(rows: &[Row], language: Language, rules: TextRules) -> String {
+    let separator = language.choose([",", ";"]);
+    let cells = |row: &Row| {
+        COLUMNS.map(|(_, cell)| match cell(row) {
+            Some(Cell::Text(text)) => text_cell(&(rules.escape)(&text)),
+            Some(Cell::Plain(text)) => text,
+            None => String::new(),
+        })
+    };
+    let lines =
+        [COLUMNS.map(|(title, _)| title.to_owned())].into_iter().chain(rows.iter().map(cells));
+    lines.fold("\u{feff}".to_owned(), |text, line| text + &line.join(separator) + "\r\n")
+}
+
+/// True for a number that a spreadsheet keeps as it is: it has no leading zero, and at most 15 digits.
+fn is_plain_number(text: &str) -> bool {
+    text.parse::<u64>().is_ok_and(|number| number.to_string() == text && text.len() <= 15)
+}
+
+/// A quoted cell. It begins with an apostrophe if a spreadsheet would take it for a formula, a number or a date.
+fn text_cell(text: &str) -> String {
+    let lowercase = text.to_lowercase();
+    let rest = lowercase.trim_start_matches(char::is_alphabetic);
+    let is_date = MONTHS.iter().any(|month| lowercase.starts_with(month))
+        && !rest.is_empty()
+        && !rest.contains(char::is_alphabetic);
+    let is_value = ["true", "false", "vrai", "faux"].contains(&lowercase.trim());
+    let mark = if is_date || is_value || !text.starts_with(char::is_alphabetic) { "'" } else { "" };
+    let text: String = text.chars().take(CELL_CHARACTERS_MAX).collect();
+    format!("\"{mark}{}\"", text.replace('"', "\"\""))
+}
+
+/// How a test case has ended: the name of its element, its message and its text. `None` if it has passed.
+type Ending<'a> = Option<(&'static str, &'a str, String)>;
+
+/// A test case for each written scene, and one for all that follows them.
+fn test_cases<'a>(row: &'a Row, plan: &Plan, rules: TextRules) -> Vec<(&'static str, Ending<'a>)> {
+    let result = match &row.outcome {
+        Outcome::Checked(result) => result,
+        Outcome::Unchecked { error, .. } => {
+            return vec![("submission", Some(("error", error, String::new())))];
+        }
+    };
+    let first =
+        row.failure().map(|it| ("failure", &*it.rule, format!("{}\n\n{}", it.story, it.command)));
+    let skipped = Some(("skipped", "an earlier scene has failed", String::new()));
+    let (mut passed, failed) = (result.scenes.passed, &result.scenes.failed);
+    let scene = |name: &'static str| match failed.iter().position(|failed| failed == name) {
+        Some(0) => first.clone(),
+        Some(_) => Some((
+            "failure",
+            "failed",
+            (rules.adapt)(&format!("archipel lab check --scene {name}")),
+        )),
+        None if passed == 0 => skipped.clone(),
+        None => {
+            passed -= 1;
+            None
+        }
+    };
+    let names = plan.scenes.iter().filter(|scene| !scene.is_generated()).map(|scene| scene.name);
+    let mut cases: Vec<_> = names.clone().zip(names.map(scene)).collect();
+    let rest = match result.undecided.as_deref() {
+        _ if result.passed => None,
+        Some(reason) => Some(("error", reason, String::new())),
+        None if cases.iter().any(|(_, ending)| ending.is_some()) => skipped,
+        None => first,
+    };
+    cases.push(("random tests", rest));
+    cases
+}
+
+/// The rows as a JUnit report, with a suite for each.
+#[must_use]
+pub fn junit(rows: &[Row], plan: &Plan, rules: TextRules) -> String {
+    let escape_xml = |text: &str| escape_xml(&(rules.escape)(text));
+    let mut lines = vec![r#"<?xml version="1.0" encoding="UTF-8"?>"#.to_owned()];
+    lines.push(format!(r#"<testsuites name="{}">"#, escape_xml(&plan.lab.name)));
+    for row in rows {
+        let name = if row.name.is_empty() { &plan.lab.name } else { &row.name };
+        let id = row.id.as_ref().map(|id| format!(" {id}")).unwrap_or_default();
+        let (suite, cases) = (escape_xml(&format!("{name}{id}")), test_cases(row, plan, rules));
+        let endings = || cases.iter().filter_map(|(_, ending)| ending.as_ref());
+        let [failures, errors, skipped] = ["failure", "error", "skipped"]
+            .map(|kind| endings().filter(|(element, ..)| *element == kind).count());
+        lines.push(format!(
+            r#"  <testsuite name="{suite}" tests="{}" failures="{failures}" errors="{errors}" skipped="{skipped}">"#,
+            cases.len()
+        ));
+        for (case, ending) in &cases {
+            let ending = ending.as_ref().map(|(element, message, text)| {
+                let (message, text) = (escape_xml(message), escape_xml(text));
+                format!(r#"<{element} message="{message}">{text}</{element}>"#)
+            });
+            let ending = ending.unwrap_or_default();
+            lines.push(format!(
+                r#"    <testcase classname="{suite}" name="{case}">{ending}</testcase>"#
+            ));
+        }
+        lines.push("  </testsuite>".to_owned());
+    }
+    lines.join("\n") + "\n</testsuites>\n"
+}
+
+/// XML has no way to write U+FFFE or U+FFFF.
+fn escape_xml(text: &str) -> String {
+    let text = text.replace(['\u{fffe}', '\u{ffff}'], "\u{fffd}");
+    text.replace('&', "&amp;").replace('<', "&lt;").replace('>', "&gt;").replace('"', "&quot;")
+}
+
+#[cfg(test)]
+mod tests {
+    use checking::{CheckResult, FirstFailure, SceneCounts};
+
+    use super::{Language, Plan, Row, TextRules, test_cases, text_cell};
+
+    fn failed(passed: usize, total: usize) -> CheckResult {
+        let scenes = SceneCounts { passed, total, failed: vec!["random-4:2".to_owned()] };
+        CheckResult { scenes, failure: Some(FirstFailure::default()), ..CheckResult::default() }
+    }
+
+    #[test]
+    fn a_failure_after_the_written_scenes_is_a_failed_test_case() {
+        let plan = Plan::whole(labs::Lab::named("pay-once").unwrap(), Language::English);
+        let row = Row::of(failed(plan.scenes.len() - 1, plan.scenes.len()));
+        let cases =
+            test_cases(&row, &plan, TextRules { escape: str::to_owned, adapt: str::to_owned });
+        let ended = cases.iter().filter_map(|(name, ending)| Some((*name, ending.as_ref()?.0)));
+        assert_eq!(ended.collect::<Vec<_>>(), [("random tests", "failure")]);
+    }
+
+    #[test]
+    fn a_name_stays_text() {
+        for name in
+            ["=1+1", "+33", "-x", "@ann", "007", "1e5", "3/4", "jan-5", "Dec1", "TRUE", " =1"]
+        {
+            assert_eq!(text_cell(name), format!("\"'{name}\""));
+        }
+        for name in ["Zoé", "Jan", "Mary Lee", "lee, ann; 2"] {
+            assert_eq!(text_cell(name), format!("\"{name}\""));
+        }
+        assert_eq!(text_cell("a \"b\""), "\"a \"\"b\"\"\"");
+    }
+
+    #[test]
+    fn only_a_whole_check_gives_all_points_and_only_a_verdict_gives_any() {
+        let score = |result| Row::of(result).score;
+        assert_eq!([failed(4, 4), failed(2, 4), failed(0, 0)].map(score), [70, 35, 0].map(Some));
+        assert_eq!(score(CheckResult { passed: true, ..CheckResult::default() }), Some(100));
+        assert_eq!(score(CheckResult { failure: None, ..failed(4, 4) }), None);
+    }
+}
