@@ -1,6 +1,10 @@
 //! What a learner sets up: `archipel lab doctor`, and the files for containers.
 
-use std::{fs, os::unix::fs::symlink, path::Path};
+use std::{
+    fs,
+    os::unix::fs::symlink,
+    path::{Path, PathBuf},
+};
 
 use harness::{CommandResult, Folder, archipel, command, program, run};
 use serde_json::Value;
@@ -49,16 +53,22 @@ fn the_doctor_tells_a_stopped_engine_from_a_forbidden_one() {
     }
 }
 
-#[test]
-fn containers_get_the_linux_program_that_a_package_has_installed() {
-    let folder = Folder::new("lab-package");
+/// Installs the program as a package does, and returns the link to it.
+fn package(folder: &Folder) -> PathBuf {
     fs::create_dir(folder.join("package")).unwrap();
     run(command("cp").arg(program()).arg(folder.join("package/archipel"))).success();
     fs::write(folder.join("package/archipel-linux"), "for Linux").unwrap();
     symlink("package/archipel", folder.join("archipel")).unwrap();
+    folder.join("archipel")
+}
+
+#[test]
+fn containers_get_the_linux_program_that_a_package_has_installed() {
+    let folder = Folder::new("lab-package");
+    let program = package(&folder);
     fs::write(folder.join("main.py"), "").unwrap();
     for (line, copy) in [("lab compose main.py", "."), ("learn --compose my/linux", "my/linux")] {
-        let mut installed = command(folder.join("archipel"));
+        let mut installed = command(&program);
         run(installed.args(line.split(' ')).current_dir(folder.path())).success();
         let copy = folder.join(copy).join(".archipel/archipel");
         assert_eq!(fs::read_to_string(copy).unwrap(), "for Linux");
@@ -78,5 +88,48 @@ fn the_courses_container_needs_no_sources_and_replaces_no_file() {
     for ports in compose.lines().filter(|line| line.contains("ports: [")) {
         assert_eq!(ports.matches("\"127.0.0.1:").count(), ports.split(',').count(), "{ports}");
     }
-    write().expect(2, "has Dockerfile, compose.yaml, .archipel already");
+    write().expect(2, "has Dockerfile, compose.yaml already");
+}
+
+#[test]
+fn the_commands_work_in_one_folder_in_any_order() {
+    let lines = [
+        ("lab debug --scene hello --editor", 0),
+        ("lab compose", 0),
+        ("lab check --scene hello", 1),
+        ("lab hint", 0),
+    ];
+    let folder = Folder::new("lab-orders");
+    let program = package(&folder);
+    for (name, order) in [("forwards", [0, 1, 2, 3]), ("backwards", [3, 2, 1, 0])] {
+        let run_in = |place: &str, line: &str| {
+            let mut command = command(&program);
+            command.env("XDG_STATE_HOME", folder.join("state")).current_dir(folder.join(place));
+            run(command.args(line.split(' ')))
+        };
+        run_in(".", &format!("lab new echo --python --dir {name}")).success();
+        for (line, code) in order.map(|index| lines[index]) {
+            let result = run_in(name, line);
+            assert_eq!(result.code, Some(code), "{line}: {result:?}");
+        }
+        for file in ["Dockerfile", "compose.yaml"] {
+            fs::remove_file(folder.join(name).join(file)).unwrap();
+        }
+        run_in(name, "lab compose main.py").success();
+        for file in ["archipel", "recording.json"] {
+            assert!(folder.join(name).join(".archipel").join(file).is_file());
+        }
+    }
+}
+
+#[test]
+fn a_folder_that_cannot_be_written_completely_is_not_begun() {
+    let folder = Folder::new("lab-full");
+    // With this limit, the small files can be written, and the library cannot.
+    let mut limited = command("sh");
+    limited
+        .args(["-c", "trap '' XFSZ; ulimit -f 8; exec \"$0\" lab new echo --python"])
+        .arg(program());
+    run(limited.current_dir(folder.path()).env("LC_ALL", "C.UTF-8")).expect(2, "cannot be written");
+    assert_eq!(fs::read_dir(folder.path()).unwrap().count(), 0);
 }

@@ -90,7 +90,7 @@ fn require_linux_program() -> CourseResult<PathBuf> {
     })
 }
 
-/// Writes a Dockerfile, a Compose file and a copy of the program.
+/// Writes a Dockerfile, a Compose file and a copy of the program. The debugger shares the folder of that copy.
 fn write_new(
     folder: &LearnerFolder,
     texts: [String; 2],
@@ -100,9 +100,7 @@ fn write_new(
     // Compose would take one of these and ignore the others.
     let taken =
         ["Dockerfile", "compose.yaml", "compose.yml", "docker-compose.yaml", "docker-compose.yml"];
-    let own_folder = program.map(|_| OWN_FOLDER);
-    let existing: Vec<_> =
-        taken.into_iter().chain(own_folder).filter(|name| exists(name)).collect();
+    let existing: Vec<_> = taken.into_iter().filter(|name| exists(name)).collect();
     if !existing.is_empty() {
         return Err(CourseError::from(format!(
             "Nothing was written, because the folder has {} already. Move or remove that first.",
@@ -118,7 +116,7 @@ fn write_new(
     Ok(files
         .iter()
         .map(|(name, _)| *name)
-        .chain(own_folder)
+        .chain(program.map(|_| OWN_FOLDER))
         .map(|name| folder.file(name))
         .collect())
 }
