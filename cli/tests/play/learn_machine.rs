@@ -272,3 +272,26 @@ pub(super) fn add_node(command: &mut Command) {
     command
         .env("PATH", env::join_paths(folders.into_iter().chain(env::split_paths(&path))).unwrap());
 }
+
+#[test]
+fn the_empty_files_that_a_full_disk_has_left_do_not_block_saving() {
+    let learn = Learn::start(|_| {});
+    fs::create_dir(learn.path("echo")).unwrap();
+    for name in ["main.py", "node.py", "lab.toml"] {
+        fs::write(learn.path("echo").join(name), "").unwrap();
+    }
+    let saved = learn.ask("write", &program("echo", "mine\n", &Value::Null));
+    assert_eq!([&saved["text"], &saved["place"]], ["mine\n", "labs/echo/main.py"]);
+    assert!(fs::read_to_string(learn.path("echo/node.py")).unwrap().contains("class Node"));
+}
+
+#[test]
+fn the_program_of_a_lesson_is_ended_at_the_limit_of_its_memory() {
+    let learn = Learn::start(|_| {});
+    let text =
+        "import time\nprint('begun', flush=True)\nkept = b'x' * (300 << 20)\ntime.sleep(3600)";
+    let request = json!({ "ask": "run", "language": "Python", "program": text });
+    let result = learn.ask("start", &json!({ "id": "a", "request": request }));
+    assert_eq!(result["output"], "begun\n");
+    assert!(result["end"]["error"][0].as_str().unwrap().contains("256 MiB of memory"), "{result}");
+}

@@ -9,6 +9,7 @@ use std::{
     process,
     sync::mpsc,
     thread,
+    time::Duration,
 };
 
 use checking::{Check, ProgressFile, Runner};
@@ -18,6 +19,10 @@ use runner::{Pipes, Process, TimeWish};
 use serde_json::{Value, json};
 use tester::{language::Language, options::Options, playback::LabSession};
 
+/// The memory that a lesson's program may use.
+const MEMORY_BYTES_MAX: u64 = 256 << 20;
+/// How often the memory is measured.
+const MEASURE_INTERVAL: Duration = Duration::from_millis(100);
 /// What a lesson's program may write to each stream.
 const OUTPUT_BYTES_MAX: u64 = 64 << 10;
 
@@ -79,10 +84,12 @@ fn run_program(request: &Value) -> Result<Value, String> {
         CodeLanguage::ALL.into_iter().find(|known| known.name() == text("language"));
     let code_language = code_language.ok_or("there is no such programming language")?;
     let sources = Sources::new(code_language, text("program").to_owned());
-    let program = sources.load(Language::from_tag(text("lang")))?;
+    let mut program = sources.load(Language::from_tag(text("lang")))?;
+    program.limits.memory_bytes = MEMORY_BYTES_MAX;
     let (process, Pipes { stdin, stdout, stderr }) =
         Process::start(&program).map_err(|error| error.to_string())?;
     drop(stdin);
+    let mut process = Some(process);
     let (outputs, received) = mpsc::channel();
     let streams: [Box<dyn Read + Send>; 2] = [Box::new(stdout), Box::new(stderr)];
     for (index, stream) in streams.into_iter().enumerate() {
@@ -94,7 +101,17 @@ fn run_program(request: &Value) -> Result<Value, String> {
         });
     }
     let (mut texts, mut end) = ([String::new(), String::new()], Value::Null);
-    for (index, bytes) in received.iter().take(2) {
+    let mut open_streams = 2;
+    while open_streams > 0 {
+        let Ok((index, bytes)) = received.recv_timeout(MEASURE_INTERVAL) else {
+            if let Some((_, excess)) = process.as_ref().and_then(|it| it.excess(&program.limits)) {
+                end = json!({ "kind": "crash", "error": [format!("The program {excess}")] });
+                // Its streams end with it.
+                process = None;
+            }
+            continue;
+        };
+        open_streams -= 1;
         texts[index] = String::from_utf8_lossy(&bytes).into_owned();
         if bytes.len() as u64 == OUTPUT_BYTES_MAX {
             end = json!({ "kind": "flood" });
