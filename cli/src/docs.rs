@@ -16,6 +16,7 @@ const PAGES: &[(&str, &str)] = &[
     ("lab-debug", include_str!("../../docs/lab-debug.md")),
     ("lab", include_str!("../../docs/lab.md")),
     ("lab-serve", include_str!("../../docs/lab-serve.md")),
+    ("grading", include_str!("../../docs/grading.md")),
     ("write-a-lab", include_str!("../../course/labs/README.md")),
     ("play", include_str!("../../docs/play.md")),
     ("faults", include_str!("../../docs/faults.md")),
@@ -138,7 +139,7 @@ mod tests {
                 }
             }
         };
-        for folder in ["src", "../simulator/clusters/src/scenario"] {
+        for folder in ["src", "../course/folder/src", "../simulator/clusters/src/scenario"] {
             for_each_source(&Path::new(env!("CARGO_MANIFEST_DIR")).join(folder), &mut check);
         }
         assert!(references > 5, "{references}");

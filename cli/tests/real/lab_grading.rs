@@ -2,7 +2,10 @@
 
 use std::{fs, process::Command, time::Duration};
 
-use harness::{CommandResult, Folder, archipel, command, run, run_within};
+use harness::{
+    CommandResult, Folder, Process, archipel, command, is_running, run, run_within, wait_for,
+    wait_until,
+};
 use serde_json::{Value, json};
 
 /// Writes the zip files of these tests with Python's library, and reads the reports with it.
@@ -37,6 +40,22 @@ impl Teacher {
 
     fn run(&self, line: &str) -> CommandResult {
         run_within(Duration::from_secs(900), &mut self.command(line))
+    }
+
+    fn write(&self, path: &str, text: &str) {
+        fs::create_dir_all(self.0.join(path).parent().unwrap()).unwrap();
+        fs::write(self.0.join(path), text).unwrap();
+    }
+
+    fn read(&self, path: &str) -> String {
+        fs::read_to_string(self.0.join(path)).unwrap()
+    }
+
+    /// The rows for the folder `class`, and what is said about it.
+    fn grade(&self, options: &str) -> (Vec<Value>, String) {
+        let output = self.run(&format!("lab grade {options} --json class"));
+        let rows = serde_json::from_str(&output.stdout).unwrap_or_else(|_| panic!("{output:?}"));
+        (rows, output.stderr)
     }
 
     fn script(&self, arguments: &[&str]) -> Value {
@@ -96,6 +115,7 @@ fn a_failure_under_secret_seeds_is_repeated_by_its_command() {
     .unwrap();
     let graded = teacher.run("lab check --lab ./runs-only --first-seed 987654321 --json begun");
     let graded: Value = serde_json::from_str(&graded.stdout).unwrap();
+    assert_eq!(graded["program"], "begun/main.py");
     let repeat = graded["failure"]["command"].as_str().unwrap();
     assert!(repeat.contains("987654321"), "{repeat}");
     let repeated =
@@ -118,4 +138,164 @@ fn a_submission_that_takes_too_long_is_ended_and_a_report_that_cannot_be_written
     let rows: Value = serde_json::from_str(&output.stdout).unwrap();
     assert!(rows[0]["error"].as_str().unwrap().contains("ended after 1s"), "{rows}");
     assert_eq!([&rows[0]["score"], &rows[1]["name"]], [&Value::Null, &json!("bob")]);
+}
+
+fn column(rows: &[Value], field: &str) -> Value {
+    rows.iter().map(|row| row[field].clone()).collect()
+}
+
+#[track_caller]
+fn assert_has(text: &Value, part: &str) {
+    assert!(text.as_str().is_some_and(|text| text.contains(part)), "{part}: {text}");
+}
+
+#[test]
+fn a_score_counts_what_the_starter_fails_also_after_a_crash() {
+    let teacher = Teacher::new();
+    teacher.run("lab new pay-once --python --dir class/idle").success();
+    let starter = teacher.read("class/idle/main.py");
+    teacher.write("class/busy.py", &format!("import sys\n{starter}"));
+    // It crashes in the third scene, and passes the three that follow.
+    let solution = teacher.run("lab solution pay-once --python").success();
+    teacher.write(
+        "class/typo.py",
+        &solution.replace("balance -= amount", "balance -= amuont if amount == 20 else amount"),
+    );
+    let (rows, _) = teacher.grade("--lab pay-once --seeds 1");
+    assert_eq!(column(&rows, "score"), json!([0, 0, 46]), "{rows:#?}");
+    assert!(rows[0]["scenes"]["passed"] != 0 && rows[2]["failure"]["rule"] == "exit", "{rows:#?}");
+    assert_has(&rows[1]["note"], "unchanged starter");
+    teacher.run("lab check --csv own.csv --lab pay-once class/typo.py");
+    let own = &teacher.script(&["csv", "own.csv"])[0];
+    assert_eq!([&own["score"], &own["program"]], ["46", "class/typo.py"]);
+}
+
+#[test]
+fn a_program_that_needs_what_this_machine_lacks_gets_a_note_and_no_score() {
+    let teacher = Teacher::new();
+    let solved = teacher.read("solved/main.py");
+    teacher.write("class/a.py", &format!("import no_such_package\n{solved}"));
+    teacher.write("class/b.py", &format!("name = user?.name\n{solved}"));
+    teacher
+        .write("class/c.py", &solved.replace("message = {", "import no_such_package; message = {"));
+    teacher.write("class/d.py", "import sys; sys.exit('This needs Python 4.')");
+    let (rows, _) = teacher.grade("--lab echo --scene hello");
+    assert_eq!(column(&rows, "score"), json!([null, null, null, null]));
+    for (row, cause) in
+        rows.iter().zip(["no_such_package", "SyntaxError", "no_such_package", "needs Python 4"])
+    {
+        assert_has(&row["note"], "this machine's Python 3.");
+        assert_has(&row["note"], cause);
+    }
+}
+
+#[test]
+fn a_program_that_writes_for_ever_is_ended_and_harms_no_other() {
+    let teacher = Teacher::new();
+    let solved = teacher.read("solved/main.py");
+    let outside = json!(teacher.0.join("debug.log"));
+    let endless = |file: &str| {
+        format!(
+            "import itertools, tempfile\nfor n in itertools.count():\n    open({file}, 'a').write('x' * 2**22)"
+        )
+    };
+    teacher.write("class/a.py", &endless("f'{tempfile.gettempdir()}/{n}.log'"));
+    teacher.write("class/b.py", &endless(&outside.to_string()));
+    // It finds the disk full once, as if another program had filled it.
+    let mark = json!(teacher.0.join("was-full"));
+    let full = format!(
+        "import os\nif not os.path.exists({mark}):\n    os.mkdir({mark})\n    raise OSError(28, os.strerror(28))"
+    );
+    teacher.write("class/c.py", &format!("{full}\n{solved}"));
+    let (rows, _) = teacher.grade("--lab echo --scene hello --jobs 2");
+    assert_eq!(column(&rows, "score"), json!([null, null, 100]), "{rows:#?}");
+    rows[..2].iter().for_each(|row| assert_has(&row["error"], "has written 64 MiB"));
+    assert!(teacher.0.join("debug.log").metadata().unwrap().len() <= 128 << 20);
+    assert_eq!(fs::read_dir(teacher.0.join("tmp")).unwrap().count(), 0);
+}
+
+#[test]
+fn a_grader_that_is_killed_leaves_nothing_running() {
+    let teacher = Teacher::new();
+    let ids = json!(teacher.0.join("ids"));
+    let note =
+        format!("import os\nprint(os.getpid(), os.getppid(), file=open({ids}, 'a'), flush=True)");
+    teacher.write("class/ann.py", &format!("{note}\nwhile True: pass"));
+    // Left alone, the check would wait for this program in each of its many scenes.
+    let mut grader = Process::watch(&mut teacher.command("lab grade --lab raft-clients class"));
+    let ids = wait_for("the program runs", || {
+        let text = fs::read_to_string(teacher.0.join("ids")).ok()?;
+        let (node, check) = text.split_once('\n')?.0.split_once(' ')?;
+        Some([node, check].map(|id| id.parse().unwrap()))
+    });
+    run(command("kill").args(["-KILL", &grader.id().to_string()])).success();
+    wait_until("the check and its node end", || !ids.into_iter().any(is_running));
+    wait_until("their files are gone", || {
+        fs::read_dir(teacher.0.join("tmp")).unwrap().count() == 0
+    });
+    grader.wait();
+}
+
+#[test]
+fn the_command_for_a_teachers_lab_works_in_the_students_folder_on_any_machine() {
+    let teacher = Teacher::new();
+    teacher.write("term/loud/manifest.toml", "variant-of = 'echo'");
+    teacher.run("lab new ./term/loud --python --dir term/class/ann").success();
+    let mine = format!("import sys\n{}", teacher.read("term/class/ann/main.py"));
+    teacher.write("term/class/ann/mine.py", &mine);
+    let graded = teacher.run("lab grade --lab term/loud --json term/class").stdout;
+    let failure = &serde_json::from_str::<Value>(&graded).unwrap()[0]["failure"];
+    let line = failure["command"].as_str().unwrap().strip_prefix("archipel ").unwrap();
+    let repeat = |place: &str| {
+        let output =
+            run(teacher.command(line).current_dir(teacher.0.join(place).join("class/ann")));
+        assert!(output.stdout.starts_with("Lab loud: Echo\nProgram: ./mine.py\n"), "{output:?}");
+        assert!(output.stdout.contains(failure["story"].as_str().unwrap()), "{output:?}");
+    };
+    repeat("term");
+    fs::rename(teacher.0.join("term"), teacher.0.join("laptop")).unwrap();
+    repeat("laptop");
+}
+
+#[test]
+fn an_unpacked_export_of_gradescope_fills_in_the_gradebook_of_canvas() {
+    let teacher = Teacher::new();
+    let export = "class/assignment_5_export";
+    teacher.write(&format!("{export}/submission_1/main.py"), &teacher.read("solved/main.py"));
+    teacher.write(&format!("{export}/submission_2/main.py"), &teacher.read("begun/main.py"));
+    let metadata = "---\nsubmission_1:\n  :submitters:\n  - :name: Ann Lee\n    :sid: '11'\n  - :name: Bob Roe\n    \
+                    :email: bo@example.edu\nsubmission_2:\n  :submitters:\n  - :name: Cy Poe\n";
+    teacher.write(&format!("{export}/submission_metadata.yml"), metadata);
+    let gradebook = |[ann, bo, cy]: [&str; 3]| {
+        format!(
+            "Student,ID,SIS User ID,SIS Login ID,Section,Echo (7)\r\n    Points Possible,,,,,5.00\r\n\
+             \"Lee, A.\",1,11,ann,A,{ann}\r\n\"Roe, Bo\",2,12,bo@example.edu,A,{bo}\r\n\"Poe, Cy\",3,13,cy,A,{cy}\r\n\
+             \"Doe, Di\",4,14,di,A,\r\n"
+        )
+    };
+    teacher.write("canvas.csv", &gradebook([""; 3]));
+    let (rows, notices) = teacher.grade("--lab echo --scene hello --worksheet canvas.csv");
+    assert_eq!(column(&rows, "name"), json!(["Ann Lee", "Bob Roe", "Cy Poe", "Doe, Di"]));
+    assert_has(&rows[3]["error"], "no submission");
+    assert_eq!(teacher.read("canvas-filled.csv"), gradebook(["5.00", "5.00", "0.00"]));
+    for part in ["gradescope (2)", "Not graded: assignment_5_export/submission_metadata.yml."] {
+        assert!(notices.contains(part), "{notices}");
+    }
+    let line = "lab grade --lab echo --worksheet canvas.csv class";
+    teacher
+        .run(&format!("{line} --layout plain"))
+        .expect(2, "None of its students has a submission");
+    teacher
+        .run(&format!("{line} --layout moodle"))
+        .expect(2, "no submission in the layout `moodle`");
+    teacher.run(&format!("{line} --csv ./canvas.csv")).expect(2, "would replace this file");
+}
+
+#[test]
+fn a_program_that_is_graded_by_its_path_has_its_modules() {
+    let teacher = Teacher::new();
+    teacher.write("begun/mine.py", &format!("import words\n{}", teacher.read("solved/main.py")));
+    teacher.write("begun/words.py", "");
+    let output = teacher.run("lab grade --lab echo --scene hello begun/mine.py").success();
+    assert!(output.starts_with("ok     100  mine\n"), "{output}");
 }

@@ -1,10 +1,19 @@
 //! [`CheckResult`]: what `archipel lab check --json` prints, and a grader reads.
 
 use labs::{Grade, Verdict};
+use runner::{FILE_TOO_LARGE, Program};
 use serde::{Deserialize, Serialize};
+use tester::{
+    report::Failure,
+    scenes::{Event, Outcome, Stop},
+    traceback::Activity,
+    translate,
+    turn::Misbehaviour,
+};
 
 /// The result of a check, without its traces.
 #[derive(Clone, Debug, Default, Deserialize, Serialize)]
+#[serde(rename_all = "camelCase")]
 pub struct CheckResult {
     /// The name of the lab.
     pub lab: String,
@@ -18,6 +27,8 @@ pub struct CheckResult {
     pub undecided: Option<String>,
     /// The first failure.
     pub failure: Option<FirstFailure>,
+    /// The error of a program that does not start or lacks a package. It may run on its author's machine.
+    pub environment_error: Option<String>,
 }
 
 /// The scenes of a check. Those that have neither passed nor failed were not played.
@@ -60,7 +71,7 @@ pub struct FirstFailure {
 impl CheckResult {
     /// The result of a check that has ended. `command` repeats its first failure.
     #[must_use]
-    pub fn new(grade: &Grade, command: String) -> Self {
+    pub fn new(program: &Program, grade: &Grade, command: String) -> Self {
         let plan = &grade.plan;
         let failed = grade.failed_scenes().map(|(scene, _)| scene.name.to_owned()).collect();
         Self {
@@ -77,6 +88,40 @@ impl CheckResult {
                 story: grade.story().unwrap_or_default(),
                 page: plan.lab.page_about(failure.rule, plan.language).location().to_owned(),
             }),
+            environment_error: environment_error(program, grade),
         }
     }
+}
+
+/// A crash before the first message has any cause, such as newer syntax. A later one must name a package or a file.
+fn environment_error(program: &Program, grade: &Grade) -> Option<String> {
+    let (toolchain, (major, minor)) = program.toolchain().zip(program.interpreter_version())?;
+    let of_scenes = grade.scenes.iter().filter_map(|(_, outcome)| match outcome.stop.as_ref()? {
+        Stop::Misbehaviour(misbehaviour) => Some(&**misbehaviour),
+        Stop::Broken(_) => None,
+    });
+    let of_run = grade.report.iter().filter_map(|report| match report.failure.as_ref()? {
+        Failure::Misbehaviour(misbehaviour) => Some(misbehaviour),
+        Failure::Violation(_) => None,
+    });
+    let has_sent = |outcome: &Outcome| {
+        outcome.transcript.iter().any(|(_, event)| matches!(event, Event::Sent(_)))
+    };
+    let error_of = |Misbehaviour { traceback, log_end, .. }: &Misbehaviour| {
+        let error =
+            traceback.as_ref().map(|it| it.summary()).or_else(|| log_end.last().cloned())?;
+        let has_started = match grade.scenes.is_empty() {
+            true => traceback.as_ref().is_none_or(|it| it.activity != Activity::Starting),
+            false => grade.scenes.iter().any(|(_, outcome)| has_sent(outcome)),
+        };
+        let mut signs = toolchain.environment_errors.iter().chain(&FILE_TOO_LARGE);
+        (!has_started || signs.any(|sign| error.contains(sign))).then_some(error)
+    };
+    let error = of_scenes.chain(of_run).filter(|it| it.kind == "exit").find_map(error_of)?;
+    let (name, error) = (toolchain.interpreter_name, error.trim().trim_end_matches('.'));
+    Some(translate!(
+        grade.plan.language,
+        "It does not run with this machine's {name} {major}.{minor}: {error}.",
+        "Il ne tourne pas avec le {name} {major}.{minor} de cette machine : {error}."
+    ))
 }

@@ -1,7 +1,10 @@
 //! Finds the lab that a command names: one of the course by its name or number, or a teacher's by the path of its
 //! folder. `course/labs/README.md` describes such a folder.
 
-use std::{fs, io, path::Path};
+use std::{
+    fs, io,
+    path::{MAIN_SEPARATOR, Path},
+};
 
 use labs::{Lab, LabFolder, MANIFEST};
 use tester::{language::Language, translate};
@@ -89,6 +92,27 @@ pub(crate) fn name_from(learner: &Path, lab: &Lab) -> io::Result<String> {
     let down = to.components().skip(shared).map(|part| part.as_os_str().to_string_lossy());
     let parts: Vec<_> = up.chain(down).collect();
     Ok(if parts.len() < 2 { format!("./{}", parts.concat()) } else { parts.join("/") })
+}
+
+/// What names a lab in a command that is run in any folder. On another machine, a learner's `lab.toml` stands in for
+/// a path that does not exist there.
+#[must_use]
+pub fn name_from_anywhere(lab: &Lab) -> String {
+    let path = dunce::canonicalize(&lab.argument).ok().filter(|_| lab.listing.is_none());
+    path.map_or_else(
+        || lab.argument.clone(),
+        |path| path.to_string_lossy().replace(MAIN_SEPARATOR, "/"),
+    )
+}
+
+/// True if the value in a `lab.toml` means this lab, wherever its folder is.
+#[must_use]
+pub fn is_named_by(lab: &Lab, name: &str) -> bool {
+    last_part(name) == lab.name || name.parse().is_ok_and(|number| lab.number() == Some(number))
+}
+
+pub(crate) fn last_part(name: &str) -> &str {
+    name.rsplit(['/', '\\']).find(|part| !part.is_empty()).unwrap_or(name)
 }
 
 /// True if this is the folder that defines the lab.

@@ -11,7 +11,9 @@ use runner::{Program, Toolchain};
 use tester::{language::Language, translate};
 
 use crate::{
-    CourseError, CourseResult, LAB_FILE, Reader, Sources, definition, lab_file, readme,
+    CourseError, CourseResult, LAB_FILE, Reader, Sources,
+    definition::{self, last_part},
+    lab_file, readme,
     sources::{NamedFile, main_name, require_interpreter, with_library},
     staging::Staging,
 };
@@ -112,7 +114,12 @@ impl LearnerFolder {
     /// # Errors
     /// If there is no such lab, or its definition is wrong.
     pub fn lab(&self, name: Option<&str>, language: Language) -> CourseResult<&'static Lab> {
-        if let Some(name) = name {
+        // A grader's command names a teacher's lab by its path on the teacher's machine.
+        let is_own = |name: &str| {
+            let is_same = |own: String| own.contains('/') && last_part(&own) == last_part(name);
+            name.contains('/') && !Path::new(name).exists() && self.lab_name().is_some_and(is_same)
+        };
+        if let Some(name) = name.filter(|name| !is_own(name)) {
             return definition::find(name, Path::new("."), language);
         }
         if Self::new(&self.path).defines_a_lab() {
@@ -188,6 +195,16 @@ impl LearnerFolder {
     #[must_use]
     pub fn code_language(&self) -> Option<CodeLanguage> {
         Some(Toolchain::of_file(&self.main(Language::English).ok()?)?.language)
+    }
+
+    /// True if the program has the library and installed packages beside it.
+    #[must_use]
+    pub fn has_packages(&self) -> bool {
+        self.code_language().is_some_and(|code_language| {
+            let packages = Toolchain::of(code_language).packages_folder;
+            packages.is_some_and(|name| self.file(name).is_dir())
+                && self.file(code_language.companions()[0].0).is_file()
+        })
     }
 
     /// The text of the program, or nothing if it cannot be read.

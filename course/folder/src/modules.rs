@@ -21,7 +21,7 @@ impl LearnerFolder {
     /// other folder may be that of all downloads.
     pub(crate) fn modules(&self, language: Language) -> CourseResult<Vec<NamedFile>> {
         let main = self.main(language)?;
-        let mut names = imported(self.path(), &self.text());
+        let mut names = self.imported_files();
         if let Some(code_language) = self.code_language().filter(|_| self.has_lab_file()) {
             let is_own = |path: &Path| {
                 Toolchain::of_file(path).is_some_and(|it| it.language == code_language)
@@ -35,6 +35,12 @@ impl LearnerFolder {
             Ok((name, fs::read(&path).map_err(|error| CourseError::of_file(&error, &path))?))
         };
         names.into_iter().map(read).collect()
+    }
+
+    /// The names of the modules and packages that the program imports, with slashes.
+    #[must_use]
+    pub fn imported_files(&self) -> BTreeSet<String> {
+        imported(self.path(), &self.text())
     }
 
     /// The names of these files, with slashes. Only a lab's own folder is searched below its top.

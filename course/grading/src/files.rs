@@ -13,8 +13,12 @@ use bytes::Bytes;
 use rawzip::{CompressionMethod, ZipArchive};
 use tester::{language::Language, translate};
 
+use crate::program::is_program_ending;
+
 /// The size of a zip file with the submissions of a class.
 const EXPORT_BYTES_MAX: u64 = 1 << 30;
+/// The size of an export or of its metadata inside a zip file, unpacked.
+const NESTED_BYTES_MAX: u64 = 256 << 20;
 /// The number of entries in a zip file, including those that are left out.
 const ENTRIES_MAX: usize = 200_000;
 /// The size of all files of one submission, unpacked.
@@ -68,14 +72,29 @@ impl Item {
     pub(crate) fn is_folder(&self) -> bool {
         matches!(self.content, Content::Folder(_) | Content::ZippedFolder)
     }
+}
 
-    pub(crate) fn is_clutter(&self) -> bool {
-        let is_hidden = |part: &str| part.starts_with('.') && part != "..";
-        self.path.iter().any(|part| {
-            is_hidden(part)
-                || folder_listing::is_clutter(part)
-                || CLUTTER.contains(&&*part.to_lowercase())
-        })
+/// True for the name of a file or folder that is no part of anybody's work.
+pub(crate) fn is_clutter(name: &str) -> bool {
+    (name.starts_with('.') && name != "..")
+        || folder_listing::is_clutter(name)
+        || CLUTTER.contains(&&*name.to_lowercase())
+}
+
+/// What the items of one entry contain, with paths from there; `None` unless it is a folder or a readable zip file.
+pub(crate) fn open(items: &[Item], language: Language) -> Option<Vec<Item>> {
+    match items {
+        [Item { content: Content::Folder(folder), .. }] => {
+            list_folder(folder, &[], Some(folder)).ok()
+        }
+        [item @ Item { path, .. }] if path.len() == 1 => {
+            let zip = (extension(&path[0]) == "zip").then(|| Reader::read_whole(item, language))?;
+            list_zip(&zip.ok()?, &[], &path[0], language).ok()
+        }
+        _ => {
+            let inner = items.iter().filter(|item| item.path.len() > 1);
+            Some(inner.map(|item| Item { path: item.path[1..].to_vec(), ..item.clone() }).collect())
+        }
     }
 }
 
@@ -157,7 +176,7 @@ fn list_zip(
         let parts = path.split(['/', '\\']).filter(|part| !["", "."].contains(part));
         let parts = parts.take(DEPTH_MAX + 1).map(str::to_owned);
         let item = Item { path: above.iter().cloned().chain(parts).collect(), content };
-        items.extend((item.path.len() > above.len() && !item.is_clutter()).then_some(item));
+        items.extend((item.path.len() > above.len()).then_some(item));
     }
     Ok(items)
 }
@@ -199,8 +218,26 @@ impl Reader {
         Ok(reader)
     }
 
+    /// Reads one file that may be as large as an export.
+    pub(crate) fn read_whole(item: &Item, language: Language) -> Result<Bytes, String> {
+        let name = item.path.join("/");
+        match &item.content {
+            Content::File(file) if file.metadata().is_ok_and(|it| it.len() <= EXPORT_BYTES_MAX) => {
+                fs::read(file).map(Bytes::from).map_err(|error| format!("{name}: {error}."))
+            }
+            Content::Zipped(zipped) if zipped.size <= NESTED_BYTES_MAX => {
+                zipped.unpack(&name, language)
+            }
+            _ => Err(translate!(
+                language,
+                "{name} is too large, or is no file.",
+                "{name} est trop gros, ou n'est pas un fichier."
+            )),
+        }
+    }
+
     fn add(&mut self, item: &Item, root: Option<&Path>) -> Result<(), String> {
-        if item.is_clutter() {
+        if item.path.iter().any(|part| is_clutter(part)) {
             return Ok(());
         }
         let name = item.path.join("/");
@@ -221,10 +258,7 @@ impl Reader {
             }
         };
         let kind = extension(&name);
-        if size > OTHER_FILE_BYTES_MAX
-            && kind != "zip"
-            && !folder::main_extensions().any(|known| known == kind)
-        {
+        if size > OTHER_FILE_BYTES_MAX && kind != "zip" && !is_program_ending(&kind) {
             return Ok(());
         }
         let bytes = self.load(&item.content, size, &name)?;

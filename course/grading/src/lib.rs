@@ -1,230 +1,183 @@
-//! Grades the submissions of a class.
+//! Grades the submissions of a class. `docs/grading.md` is the manual.
 //!
 //! ```text
-//!   folder or zip file ─▶ export ─▶ files ─▶ program ─▶ `archipel lab check --json` ─▶ reports
-//!                         who has   read     find and   one process for each           CSV, JUnit
-//!                         what      them     arrange    submission
+//!   folder or zip file ─▶ class ─▶ files ─▶ program ─▶ checker ─▶ score ─▶ Row ─▶ reports      CSV, JUnit
+//!                         who has  read     choose     a process  beyond the   └─▶ worksheet    Moodle, Canvas
+//!                         what     them     one        for each   starter
 //! ```
-//! Each check is a process of its own, so it can be ended at its time limit whatever the submission does.
+//! **Invariant:** every file of the input belongs to a row or to [`Class::left_out`], and a row whose score is in
+//! doubt has none, or says why.
 
-mod export;
+mod checker;
+mod class;
+mod csv;
 mod files;
+mod platforms;
 mod program;
 mod reports;
 mod row;
+mod score;
+mod worksheet;
 
 use std::{
-    fs::{self, File},
-    io,
-    path::{MAIN_SEPARATOR, Path, PathBuf},
-    process::{Command, Stdio},
     sync::{Mutex, PoisonError, mpsc},
     thread,
-    time::{Duration, Instant},
 };
 
+pub use checker::Checker;
 use checking::{CheckResult, OnStatus, Status};
+pub use class::{Class, Layout};
 use folder::LearnerFolder;
 use labs::Plan;
-pub use reports::{TextRules, gradebook, junit};
+pub use reports::{gradebook, junit};
 pub use row::Row;
-use runner::ScratchFolder;
-use tester::{language::Language, translate};
+use tester::translate;
+pub use worksheet::{Filled, Worksheet};
 
 use crate::{
-    export::Submission,
-    files::{Content, Files, Item, Reader},
+    checker::NoResult,
+    class::Submission,
+    files::Reader,
+    program::Choice,
+    score::{Origin, Scorer},
 };
 
-const POLL_INTERVAL: Duration = Duration::from_millis(20);
-
-/// How submissions are checked.
-#[derive(Debug)]
-pub struct Grader {
-    /// The scenes and seeds.
-    pub plan: Plan,
-    /// The program `archipel`.
-    pub checker: PathBuf,
-    /// With these arguments and a path, it checks a program by that plan and prints a [`CheckResult`].
-    pub arguments: Vec<String>,
-    /// The number of submissions that are checked at the same time.
-    pub jobs: usize,
-    /// The time after which a check is ended, and the same in words.
-    pub timeout: (Duration, String),
+/// How texts are prepared for the teacher. The command line supplies these functions.
+#[derive(Clone, Copy, Debug)]
+pub struct TextRules {
+    /// Escapes control characters, except line ends.
+    pub escape: fn(&str) -> String,
+    /// Rewrites commands as this user has to type them.
+    pub adapt: fn(&str) -> String,
+    /// Makes a text one word of a command.
+    pub quote: fn(&str) -> String,
 }
 
-/// What a teacher's folder or zip file holds.
+/// Checks programs by one plan, and gives them scores.
 #[derive(Debug)]
-pub struct Class {
-    submissions: Vec<Submission>,
-    /// The files that belong to no submission.
-    pub left_out: Vec<String>,
+pub struct Grader {
+    scorer: Scorer,
+    checker: Checker,
+    rules: TextRules,
 }
 
 impl Grader {
-    /// Checks the submissions side by side, and passes their rows to `on_row` in order.
+    /// The checker must follow the plan, and play every scene.
+    #[must_use]
+    pub fn new(plan: Plan, checker: Checker, rules: TextRules) -> Self {
+        Self { scorer: Scorer::new(plan), checker, rules }
+    }
+
+    /// The scenes and seeds.
+    #[must_use]
+    pub const fn plan(&self) -> &Plan {
+        &self.scorer.plan
+    }
+
+    /// The row for a program that has been checked in its own folder, with every scene.
+    #[must_use]
+    pub fn score(&self, result: CheckResult, folder: &LearnerFolder) -> Row {
+        let Plan { lab, language, .. } = *self.plan();
+        let origin = Origin::of(lab, folder.code_language(), &folder.text());
+        let row =
+            self.scorer.row(result, origin).unwrap_or_else(|error| Row::unchecked(lab, error));
+        Row { program: folder.main(language).ok().map(|main| main.display().to_string()), ..row }
+    }
+
+    /// Checks so many submissions at a time, and passes a row for each author to `on_row`, in order.
     pub fn grade(
         &self,
         class: &Class,
+        jobs: usize,
         on_status: OnStatus<'_>,
         mut on_row: impl FnMut(&Row),
     ) -> Vec<Row> {
-        let (total, waiting) =
-            (class.submissions.len(), Mutex::new(class.submissions.iter().enumerate()));
+        let (submissions, mut rows) = (&class.submissions, Vec::new());
+        let (mut results, mut told) = (vec![None; submissions.len()], 0);
+        let what = self.plan().language.choose(["submissions", "rendus"]);
+        let mut record = |index: usize, row: Row| {
+            results[index] = Some(row);
+            while let Some(Some(row)) = results.get(told) {
+                for row in submissions[told].rows(row) {
+                    on_row(&row);
+                    rows.push(row);
+                }
+                told += 1;
+            }
+            on_status(Status::Count(results.iter().flatten().count(), results.len(), what));
+        };
+        on_status(Status::Count(0, submissions.len(), what));
+        let (waiting, mut disturbed) = (Mutex::new(submissions.iter().enumerate()), Vec::new());
         let next = || waiting.lock().unwrap_or_else(PoisonError::into_inner).next();
-        let (sender, finished) = mpsc::channel();
-        let mut rows = vec![None; total];
+        let ((sender, finished), jobs) = (mpsc::channel(), jobs.min(submissions.len()));
         thread::scope(|scope| {
-            for sender in vec![sender; self.jobs.min(total)] {
+            for sender in vec![sender; jobs] {
                 scope.spawn(move || {
                     while let Some((index, submission)) = next() {
-                        let _ = sender.send((index, self.row(submission)));
+                        let _ = sender.send((index, self.check(submission)));
                     }
                 });
             }
-            let (what, mut told) = (self.plan.language.choose(["submissions", "rendus"]), 0);
-            on_status(Status::Count(0, total, what));
-            for (count, (index, row)) in finished.iter().enumerate() {
-                rows[index] = Some(row);
-                while let Some(Some(row)) = rows.get(told) {
-                    on_row(row);
-                    told += 1;
+            for (index, row) in finished {
+                match row {
+                    Err(_) if jobs > 1 => disturbed.push(index),
+                    Ok(row) | Err(row) => record(index, *row),
                 }
-                on_status(Status::Count(count + 1, total, what));
             }
         });
-        on_status(Status::Idle);
-        rows.into_iter().flatten().collect()
-    }
-
-    fn row(&self, submission: &Submission) -> Row {
-        let row = self.find_and_check(submission);
-        let Submission { label, name, id, is_late, .. } = submission.clone();
-        let row = row.unwrap_or_else(|error| Row::unchecked(&self.plan.lab.name, error));
-        Row { submission: label, name, id, late: Some(is_late), ..row }
-    }
-
-    fn find_and_check(&self, submission: &Submission) -> Result<Row, String> {
-        let language = self.plan.language;
-        let unusable = |error: io::Error| {
-            translate!(
-                language,
-                "Its check cannot start: {error}.",
-                "Sa vérification ne peut pas démarrer : {error}."
-            )
-        };
-        let scratch = ScratchFolder::new().map_err(unusable)?;
-        // Packages are too large to be copied.
-        if let [Item { content: Content::Folder(own), .. }] = &submission.items[..]
-            && own.join("node_modules").is_dir()
-            && let Ok(main) = LearnerFolder::new(own).main(language)
-            && own.join("node.ts").is_file()
-        {
-            return self.check(&main, scratch.path()).map_err(unusable)?.map(Row::of);
+        // Another submission may have used up the disk or the memory, so these get the machine for themselves.
+        for index in disturbed {
+            let (Ok(row) | Err(row)) = self.check(&submissions[index]);
+            record(index, *row);
         }
-        let Reader { mut files, links, .. } = Reader::read(&submission.items, language)?;
+        on_status(Status::Idle);
+        rows
+    }
+
+    /// The row is an error if the machine may be why it has no score.
+    fn check(&self, submission: &Submission) -> Result<Box<Row>, Box<Row>> {
+        let Plan { lab, language, .. } = *self.plan();
+        let Reader { mut files, links, .. } = match Reader::read(&submission.items, language) {
+            Ok(reader) => reader,
+            Err(error) => return Ok(Row::unchecked(lab, error).into()),
+        };
+        let names = program::list(links.iter().map(String::as_str));
         let links = (!links.is_empty()).then(|| {
-            let names = program::list(links.iter().map(String::as_str));
             translate!(
                 language,
                 "Links are not followed: {names}.",
                 "Les liens ne sont pas suivis : {names}."
             )
         });
-        let choice = program::choose(&mut files, self.plan.lab, language)
-            .map_err(|error| links.iter().fold(error, |error, links| format!("{error} {links}")))?;
-        let copy = scratch.path().join("submission");
-        write_files(&copy, &files).map_err(unusable)?;
-        let result = self
-            .check(&copy.join(portable_name(&choice.path)), scratch.path())
-            .map_err(unusable)??;
-        let others = (!choice.others.is_empty()).then(|| {
-            let names = program::list(choice.others.iter().map(String::as_str));
-            translate!(
-                language,
-                "Other programs were not checked: {names}.",
-                "D'autres programmes n'ont pas été vérifiés : {names}."
-            )
+        let choice = match program::choose(&mut files, lab, language) {
+            Ok(choice) => choice,
+            Err(error) => {
+                let error = links.iter().fold(error, |error, links| format!("{error} {links}"));
+                return Ok(Row::unchecked(lab, error).into());
+            }
+        };
+        let row = self.checker.check(submission, &files, &choice, language).and_then(|result| {
+            let result = self.with_file_in_command(result, &choice);
+            self.scorer.row(result, choice.origin).map_err(NoResult::Machine)
         });
-        Ok(Row { program: Some(choice.original), note: others.or(links), ..Row::of(result) })
-    }
-
-    /// Runs `archipel lab check`. The inner error says why that has given no result.
-    fn check(&self, program: &Path, scratch: &Path) -> io::Result<Result<CheckResult, String>> {
-        let (language, [output, errors]) =
-            (self.plan.language, ["output", "errors"].map(|name| scratch.join(name)));
-        let mut command = Command::new(&self.checker);
-        command.args(&self.arguments).arg(program);
-        // What a student has solved is not the teacher's progress.
-        command.env("XDG_STATE_HOME", scratch).stdin(Stdio::null());
-        let mut child =
-            command.stdout(File::create(&output)?).stderr(File::create(&errors)?).spawn()?;
-        let deadline = Instant::now() + self.timeout.0;
-        let status = loop {
-            if let Some(status) = child.try_wait()? {
-                break status;
-            }
-            if Instant::now() > deadline {
-                child.kill().and_then(|()| child.wait())?;
-                let limit = &self.timeout.1;
-                return Ok(Err(translate!(
-                    language,
-                    "Its check was ended after {limit}. --timeout allows more.",
-                    "Sa vérification a été arrêtée après {limit}. --timeout en accorde plus."
-                )));
-            }
-            thread::sleep(POLL_INTERVAL);
+        let complete = |mut row: Row| {
+            row.program = Some(choice.original.clone());
+            choice.notes.iter().chain(&links).for_each(|note| row.add_note(note));
+            Box::new(row)
         };
-        let result = serde_json::from_slice(&fs::read(output)?).ok();
-        let copy = format!("{}{MAIN_SEPARATOR}", scratch.join("submission").display());
-        let errors = String::from_utf8_lossy(&fs::read(errors)?).replace(&copy, "");
-        Ok(result.ok_or_else(|| match errors.trim() {
-            "" => translate!(
-                language,
-                "Its check has ended with {status}.",
-                "Sa vérification a fini par {status}."
-            ),
-            message => message.trim_start_matches("archipel: ").to_owned(),
-        }))
-    }
-}
-
-impl Class {
-    /// Finds the submissions in a folder or a zip file.
-    ///
-    /// # Errors
-    /// If it cannot be read, or has none.
-    pub fn read(path: &Path, language: Language) -> Result<Self, String> {
-        let shown = path.display();
-        let (submissions, left_out) = if path.is_dir() {
-            export::divide(
-                files::list_folder(path, &[], None)
-                    .map_err(|error| format!("{shown}: {error}."))?,
-            )
-        } else {
-            let label = path.file_name().unwrap_or_default().to_string_lossy();
-            export::divide_archive(files::list_export(path, language)?, &label)
-        };
-        if submissions.is_empty() {
-            return Err(translate!(
-                language,
-                "{shown} has no main.py, main.ts or main.js, and no submissions.",
-                "{shown} ne contient ni main.py, ni main.ts, ni main.js, ni rendus."
-            ));
+        match row {
+            Ok(row) => Ok(complete(row)),
+            Err(NoResult::Limit(error)) => Ok(complete(Row::unchecked(lab, error))),
+            Err(NoResult::Machine(error)) => Err(complete(Row::unchecked(lab, error))),
         }
-        Ok(Self { submissions, left_out })
     }
-}
 
-/// On Windows, a part with a colon would name a drive or a stream, and the other characters are not allowed.
-fn portable_name(name: &str) -> String {
-    name.replace([':', '*', '?', '"', '<', '>', '|'], "_")
-}
-
-fn write_files(folder: &Path, files: &Files) -> io::Result<()> {
-    files.iter().try_for_each(|(name, bytes)| {
-        let path = folder.join(portable_name(name));
-        fs::create_dir_all(path.parent().unwrap_or(folder))?;
-        fs::write(path, bytes)
-    })
+    /// Without the name of the file, the command would check the `main` beside it.
+    fn with_file_in_command(&self, mut result: CheckResult, choice: &Choice) -> CheckResult {
+        if let Some(failure) = result.failure.as_mut().filter(|_| choice.is_beside_main) {
+            let name = choice.original.rsplit('/').next().unwrap_or_default();
+            failure.command += &format!(" {}", (self.rules.quote)(&format!("./{name}")));
+        }
+        result
+    }
 }

@@ -1,33 +1,67 @@
-//! Finds the program among the files of a submission, and arranges them so that it can run.
+//! Chooses the program among the files of a submission, and arranges them so that it can run.
+//!
+//! The rule: the student's one changed program for this lab is graded, and if there are several, none is. All other
+//! programs are named in a note, each with its [`Reason`].
 
 use std::collections::BTreeSet;
 
 use bytes::Bytes;
 use folder::{
-    LAB_FILE, main_extensions,
-    text::{decode, decode_utf16},
+    LAB_FILE, definition, folder_names, main_extensions, parse_lab_file,
+    text::{decode, decode_utf16, imported_words},
 };
-use labs::{Lab, Version};
+use labs::{CodeLanguage, Lab, Version};
 use runner::Toolchain;
 use tester::{language::Language, translate};
 
-use crate::files::{Files, extension};
+use crate::{
+    files::{Files, extension},
+    score::Origin,
+};
 
-/// The number of files that a message names.
+/// The number of other files than programs that a message names.
 const NAMES_MAX: usize = 6;
 
 /// The program of a submission.
-#[derive(Debug, PartialEq, Eq)]
+#[derive(Debug)]
 pub(crate) struct Choice {
     /// Its path in the submission.
     pub(crate) original: String,
     /// Its path after [`choose`] has arranged the files.
     pub(crate) path: String,
-    /// Other files that could have been meant.
-    pub(crate) others: Vec<String>,
+    pub(crate) origin: Origin,
+    /// True if its folder has another file that is called `main`.
+    pub(crate) is_beside_main: bool,
+    /// Sentences about the choice.
+    pub(crate) notes: Vec<String>,
 }
 
-/// A file of Python, TypeScript, JavaScript or WebAssembly.
+/// Why a program is not the student's work for this lab. If each has a reason, an earlier one is preferred.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+enum Reason {
+    /// It has the code of our solution, and is not where the student's own program belongs.
+    Solution,
+    Starter,
+    OtherLab,
+    /// It is the same as another program, or is compiled from one.
+    Copy,
+    /// A changed `main` is in its folder or above it.
+    BesideMain,
+}
+
+impl Reason {
+    const fn text(self) -> [&'static str; 2] {
+        match self {
+            Self::Solution => ["our solution", "notre solution"],
+            Self::Starter => ["the unchanged starter", "le programme de départ inchangé"],
+            Self::OtherLab => ["for another lab", "pour un autre TP"],
+            Self::Copy => ["a copy", "une copie"],
+            Self::BesideMain => ["`main` comes first", "`main` passe avant"],
+        }
+    }
+}
+
+/// A file in one of the languages, or a module of WebAssembly.
 struct Source<'a> {
     path: &'a str,
     /// With a slash at the end, unless it is empty.
@@ -35,6 +69,7 @@ struct Source<'a> {
     stem: &'a str,
     ending: String,
     text: String,
+    toolchain: Option<&'static Toolchain>,
 }
 
 impl<'a> Source<'a> {
@@ -43,40 +78,153 @@ impl<'a> Source<'a> {
         // Notepad and some browsers add this ending.
         let name = name.strip_suffix(".txt").unwrap_or(name);
         let (stem, ending) = (name.rsplit_once('.')?.0, extension(name));
-        let is_source = main_extensions().any(|known| known == ending) && !name.ends_with(".d.ts");
-        is_source.then(|| Self { path, folder, stem, ending, text: decode(bytes) })
+        let toolchain = Toolchain::all().find(|it| it.main_extensions.contains(&ending.as_str()));
+        let is_source = is_program_ending(&ending) && !name.ends_with(".d.ts");
+        is_source.then(|| Self { path, folder, stem, ending, text: decode(bytes), toolchain })
     }
 
-    fn toolchain(&self) -> Option<&'static Toolchain> {
-        Toolchain::all().find(|toolchain| toolchain.main_extensions.contains(&self.ending.as_str()))
+    fn is_main(&self) -> bool {
+        self.stem.eq_ignore_ascii_case("main")
     }
 
     fn is_library(&self) -> bool {
         self.stem.starts_with("node") && self.text.contains("class Disk")
     }
 
-    /// True if it begins to read messages.
-    fn has_main_loop(&self) -> bool {
-        [".run()", "stdin", "input()"].iter().any(|call| self.text.contains(call))
+    fn uses_library(&self) -> bool {
+        self.toolchain.is_some_and(|toolchain| toolchain.imports_library(&self.text))
     }
 
-    fn is_starter(&self, lab: &Lab) -> bool {
-        let starter =
-            |language| lab.program(self.toolchain()?.language, Version::Starter, language);
-        Language::ALL.into_iter().filter_map(starter).any(|text| text.lines().eq(self.text.lines()))
+    /// True if it runs a node, or may be meant to.
+    fn is_program(&self, is_imported: bool) -> bool {
+        let has = |calls: &[&str]| calls.iter().any(|call| self.text.contains(call));
+        self.is_main()
+            || (self.uses_library() && has(&[".run()"]))
+            || (!is_imported
+                && (self.uses_library()
+                    || self.toolchain.is_none()
+                    || has(&[".run()", "stdin", "input()"])))
     }
 
-    /// The name of the lab in the `lab.toml` beside it.
-    fn lab(&self, files: &Files) -> Option<String> {
-        let bytes = files.get(&format!("{}{}", self.folder, LAB_FILE))?;
-        Some(folder::parse_lab_file(bytes)?.rsplit(['/', '\\']).next()?.to_owned())
+    fn origin(&self, lab: &Lab) -> Origin {
+        Origin::of(lab, self.toolchain.map(|toolchain| toolchain.language), &self.text)
+    }
+
+    /// True if the `lab.toml` beside it names another lab, or without one its path does.
+    fn is_for_another_lab(&self, lab: &Lab, files: &Files) -> bool {
+        let named =
+            files.get(&format!("{}{LAB_FILE}", self.folder)).and_then(|it| parse_lab_file(it));
+        let is_named =
+            |lab: &Lab| self.folder.split('/').chain([self.stem]).any(|it| is_folder_of(lab, it));
+        named.map_or_else(
+            || !is_named(lab) && labs::labs().any(is_named),
+            |name| !definition::is_named_by(lab, &name),
+        )
+    }
+
+    /// True for a `main` at the top or in the lab's folder, or a download of one such as `main (1).py`.
+    fn is_in_place(&self, lab: &Lab) -> bool {
+        let folder = self.folder.rsplit('/').nth(1);
+        self.stem.to_lowercase().starts_with("main")
+            && folder.is_none_or(|name| is_folder_of(lab, name) || extension(name) == "zip")
+    }
+
+    /// True if it is compiled from another file, or is WebAssembly beside one.
+    fn is_compiled_from(&self, other: &Self) -> bool {
+        let Some(endings) = other.toolchain.map(|it| it.main_extensions) else { return false };
+        let is_output = endings[0] == other.ending && endings[1..].contains(&self.ending.as_str());
+        self.stem == other.stem
+            && (is_output || (self.toolchain.is_none() && self.folder == other.folder))
     }
 }
 
+fn is_folder_of(lab: &Lab, name: &str) -> bool {
+    let mut names = CodeLanguage::ALL.into_iter().flat_map(|it| folder_names(lab, it));
+    names.any(|known| known.eq_ignore_ascii_case(name))
+}
+
+pub(crate) fn is_program_ending(ending: &str) -> bool {
+    main_extensions().any(|known| known == ending)
+}
+
 pub(crate) fn is_main_name(name: &str) -> bool {
-    name.to_lowercase()
-        .strip_prefix("main.")
-        .is_some_and(|ending| main_extensions().any(|known| known == ending))
+    name.to_lowercase().strip_prefix("main.").is_some_and(is_program_ending)
+}
+
+/// The programs among the sources, the most likely first, and why each is not the one to grade.
+fn judge<'a>(
+    sources: &'a [Source<'a>],
+    files: &Files,
+    lab: &Lab,
+) -> Vec<(&'a Source<'a>, Option<Reason>)> {
+    let own = || sources.iter().filter(|it| !it.is_library());
+    let imports =
+        own().flat_map(|it| imported_words(&it.text).into_iter().filter(|word| *word != it.stem));
+    let imports: BTreeSet<&str> = imports.collect();
+    let mut programs: Vec<_> =
+        own().filter(|it| it.is_program(imports.contains(it.stem))).collect();
+    if programs.is_empty() {
+        programs.extend(own());
+    }
+    programs.sort_by_key(|it| (!it.is_main(), it.path.len()));
+    let starters: Vec<_> = programs.iter().filter(|it| it.origin(lab).is_unchanged).collect();
+    let reason = |it: &Source<'_>| {
+        let replaces_starter =
+            it.stem.starts_with("main") && starters.iter().any(|other| other.folder == it.folder);
+        let is_ours = it
+            .toolchain
+            .is_some_and(|own| lab.has_code_of(&it.text, own.language, Version::Solution));
+        [
+            (it.is_for_another_lab(lab, files), Reason::OtherLab),
+            (starters.iter().any(|starter| starter.path == it.path), Reason::Starter),
+            (is_ours && !it.is_in_place(lab) && !replaces_starter, Reason::Solution),
+        ]
+        .into_iter()
+        .find_map(|(applies, reason)| applies.then_some(reason))
+    };
+    let mut judged: Vec<_> = programs.iter().map(|it| (*it, reason(it))).collect();
+    // Two programs with one text still differ if their modules do.
+    let with_modules = |it: &'a Source<'a>| {
+        let modules = own()
+            .filter(|other| other.folder.starts_with(it.folder) && imports.contains(other.stem));
+        [it].into_iter().chain(modules).map(|it| &it.text)
+    };
+    let before = judged.clone();
+    let is_changed = |reason| matches!(reason, None | Some(Reason::Solution));
+    for (index, (it, reason)) in judged.iter_mut().enumerate() {
+        let rivals =
+            || before.iter().enumerate().filter(|(at, (_, other))| *at != index && other == reason);
+        let is_copy = rivals().any(|(at, (other, _))| {
+            it.is_compiled_from(other) || (at < index && with_modules(it).eq(with_modules(other)))
+        });
+        let mut mains =
+            before.iter().filter(|(other, reason)| other.is_main() && is_changed(*reason));
+        let is_beside_main =
+            !it.is_main() && mains.any(|(main, _)| it.folder.starts_with(main.folder));
+        if is_changed(*reason) && (is_copy || is_beside_main) {
+            *reason = Some(if is_copy { Reason::Copy } else { Reason::BesideMain });
+        }
+    }
+    judged
+}
+
+/// The program to grade, unless a person has to choose.
+fn decide<'a>(
+    judged: &[(&'a Source<'a>, Option<Reason>)],
+    lab: &Lab,
+) -> Option<(&'a Source<'a>, Option<Reason>)> {
+    let least = judged.iter().map(|(_, reason)| *reason).min()?;
+    let mut best = judged.iter().filter(|(_, reason)| *reason == least);
+    let (first, is_alone) = (*best.next()?, best.next().is_none());
+    let has = |reason| judged.iter().any(|(_, other)| *other == Some(reason));
+    // A short solution may be the student's own although it has our code.
+    let is_certain = match least {
+        None => is_alone && (first.0.is_in_place(lab) || !has(Reason::Solution)),
+        Some(Reason::Solution) => is_alone && !has(Reason::Starter),
+        Some(Reason::Starter) => true,
+        Some(_) => is_alone,
+    };
+    is_certain.then_some(first)
 }
 
 /// Chooses the program, renames it to `main`, and adds the library if that is missing.
@@ -84,67 +232,68 @@ pub(crate) fn choose(files: &mut Files, lab: &Lab, language: Language) -> Result
     let all = files.clone();
     let sources: Vec<Source<'_>> =
         all.iter().filter_map(|(path, bytes)| Source::new(path, bytes)).collect();
-    let mut candidates: Vec<&Source<'_>> = sources.iter().filter(|it| !it.is_library()).collect();
-    let is_main = |source: &Source<'_>| source.stem.eq_ignore_ascii_case("main");
-    // A repository may have the folders of all labs so far.
-    prefer(&mut candidates, |it| it.lab(&all).is_some_and(|name| name == lab.name));
-    prefer(&mut candidates, |it| it.folder.split('/').any(|part| part == lab.name));
-    prefer(&mut candidates, |it| is_main(it) || it.has_main_loop());
-    prefer(&mut candidates, |it| !it.is_starter(lab));
-    // As in a learner's own folder, WebAssembly counts only if there is no `main` in another language.
-    if candidates.iter().any(|it| is_main(it) && it.ending != "wasm") {
-        candidates.retain(|it| it.ending != "wasm");
+    let judged = judge(&sources, &all, lab);
+    let have_one_reason = judged.iter().all(|(_, reason)| *reason == judged[0].1);
+    let names = |except: &str| {
+        let name = |(source, reason): &(&Source<'_>, Option<Reason>)| match reason
+            .filter(|_| !have_one_reason)
+        {
+            Some(reason) => format!("{} ({})", source.path, language.choose(reason.text())),
+            None => source.path.to_owned(),
+        };
+        judged.iter().filter(|(it, _)| it.path != except).map(name).collect::<Vec<_>>().join(", ")
+    };
+    let (chosen, reason) =
+        decide(&judged, lab).ok_or_else(|| explain(&names(""), &all, language))?;
+    let (original, others, mut notes) = (chosen.path, names(chosen.path), Vec::new());
+    if reason == Some(Reason::OtherLab) {
+        notes.push(translate!(
+            language,
+            "By its lab.toml or its path, {original} is for another lab.",
+            "D'après son lab.toml ou son chemin, {original} est pour un autre TP."
+        ));
     }
-    candidates.sort_by_key(|it| (!is_main(it), it.path.len()));
-    let mut texts = BTreeSet::new();
-    candidates.retain(|it| texts.insert(&it.text));
-    let typescript: Vec<_> = candidates.iter().copied().filter(|it| it.ending == "ts").collect();
-    let is_compiled =
-        |it: &Source<'_>| it.ending == "js" && typescript.iter().any(|ts| ts.stem == it.stem);
-    prefer(&mut candidates, |it| !is_compiled(it));
-    let mut others: Vec<String> = candidates.iter().map(|it| it.path.to_owned()).collect();
-    prefer(&mut candidates, is_main);
-    prefer(&mut candidates, |it| it.folder.is_empty() && is_main(it));
-    let [chosen] = candidates[..] else { return Err(explain(&candidates, &all, language)) };
-    others.retain(|path| path != chosen.path);
+    if !others.is_empty() {
+        notes.push(translate!(
+            language,
+            "{original} was checked. Passed over: {others}.",
+            "{original} a été vérifié. Écartés : {others}."
+        ));
+    }
+    let is_beside_main =
+        sources.iter().any(|it| it.is_main() && it.folder == chosen.folder && it.path != original);
+    let (path, origin) = (arrange(files, &sources, chosen), chosen.origin(lab));
+    Ok(Choice { original: original.to_owned(), path, origin, is_beside_main, notes })
+}
 
-    for source in sources
-        .iter()
-        .filter(|it| it.toolchain().is_some() && decode_utf16(&all[it.path]).is_some())
-    {
-        files.insert(source.path.to_owned(), source.text.clone().into());
+/// Returns the new path of the program.
+fn arrange(files: &mut Files, sources: &[Source<'_>], chosen: &Source<'_>) -> String {
+    for source in sources.iter().filter(|it| it.toolchain.is_some()) {
+        if decode_utf16(&files[source.path]).is_some() {
+            files.insert(source.path.to_owned(), source.text.clone().into());
+        }
     }
     // Under its own name, a `queue.py` would hide the module of that name, and a `node.py` the library.
     let path = format!("{}main.{}", chosen.folder, chosen.ending);
     files.retain(|name, _| !name.eq_ignore_ascii_case(&path) || name == chosen.path);
     let program = files.remove(chosen.path).unwrap_or_default();
     files.insert(path.clone(), program);
-    let uses_library = |own: &&Toolchain| sources.iter().any(|it| own.imports_library(&it.text));
-    if let Some(toolchain) = chosen.toolchain().filter(uses_library) {
+    if let Some(toolchain) = chosen.toolchain.filter(|_| sources.iter().any(Source::uses_library)) {
         for (name, text) in toolchain.language.companions() {
             let companion = files.entry(format!("{}{name}", chosen.folder));
             companion.or_insert_with(|| Bytes::from_static(text.as_bytes()));
         }
     }
-    Ok(Choice { original: chosen.path.to_owned(), path, others })
+    path
 }
 
-/// Keeps only the candidates with a property, unless none has it.
-fn prefer(candidates: &mut Vec<&Source<'_>>, has_property: impl Fn(&Source<'_>) -> bool) {
-    let preferred: Vec<_> = candidates.iter().copied().filter(|it| has_property(it)).collect();
-    if !preferred.is_empty() {
-        *candidates = preferred;
-    }
-}
-
-/// Why there is not exactly one program.
-fn explain(candidates: &[&Source<'_>], files: &Files, language: Language) -> String {
-    if !candidates.is_empty() {
-        let names = list(candidates.iter().map(|it| it.path));
+/// Why there is not exactly one program, if these are the candidates.
+fn explain(names: &str, files: &Files, language: Language) -> String {
+    if !names.is_empty() {
         return translate!(
             language,
-            "Several files could be the program: {names}. Check the right one by its path.",
-            "Plusieurs fichiers pourraient être le programme : {names}. Vérifiez le bon par son chemin."
+            "Several files could be the program: {names}. Grade the right one by its path.",
+            "Plusieurs fichiers pourraient être le programme : {names}. Corrigez le bon par son chemin."
         );
     }
     let is_archive =
@@ -178,60 +327,121 @@ pub(crate) fn list<'a>(mut names: impl Iterator<Item = &'a str>) -> String {
 
 #[cfg(test)]
 mod tests {
-    use labs::CodeLanguage;
-
-    use super::{Files, Lab, Language, Version, choose};
+    use super::{CodeLanguage, Files, Lab, Language, Version, choose};
 
     const PROGRAM: &str = "from node import Node\nNode().run()\n";
     const OTHER: &str = "from node import Node\nnode = Node()\nnode.run()\n";
 
-    /// The chosen file and all files afterwards, or the error.
-    fn chosen(files: &[(&str, &str)]) -> String {
+    fn ours(code_language: CodeLanguage, version: Version) -> String {
+        let lab = Lab::named("pay-once").unwrap();
+        lab.program(code_language, version, Language::French).unwrap().replace('\n', "\r\n")
+    }
+
+    /// The chosen file with its notes, or the error; and all files afterwards.
+    fn outcome(files: &[(&str, &str)]) -> (String, String) {
         let file = |(name, text): &(&str, &str)| ((*name).to_owned(), (*text).to_owned().into());
         let mut files: Files = files.iter().map(file).collect();
-        choose(&mut files, Lab::named("echo").unwrap(), Language::English).map_or_else(
-            |error| error,
-            |choice| {
-                format!("{}: {}", choice.original, Vec::from_iter(files.into_keys()).join(" "))
-            },
-        )
+        let choice = choose(&mut files, Lab::named("pay-once").unwrap(), Language::English);
+        let text =
+            choice.map(|it| if it.notes.is_empty() { it.original } else { it.notes.join(" ") });
+        (text.unwrap_or_else(|error| error), Vec::from_iter(files.into_keys()).join(" "))
+    }
+
+    fn chosen(files: &[(&str, &str)]) -> String {
+        outcome(files).0
     }
 
     #[test]
     fn the_program_is_found_under_any_name_and_gets_the_library() {
-        let module = ("a/store.py", "values = {}");
-        assert_eq!(
-            chosen(&[("a/queue.py", PROGRAM), module]),
-            "a/queue.py: a/main.py a/node.py a/store.py"
-        );
-        assert_eq!(chosen(&[("Main.PY.txt", PROGRAM)]), "Main.PY.txt: main.py node.py");
-        assert_eq!(chosen(&[("node.py", PROGRAM)]), "node.py: main.py node.py");
+        let module = ("a/store.py", "from node import Node");
+        let program = format!("import store\n{PROGRAM}");
+        for (files, name, arranged) in [
+            (
+                &[("a/queue.py", &*program), module][..],
+                "a/queue.py",
+                "a/main.py a/node.py a/store.py",
+            ),
+            (&[("Main.PY.txt", PROGRAM)], "Main.PY.txt", "main.py node.py"),
+            (&[("node.py", PROGRAM)], "node.py", "main.py node.py"),
+            (
+                &[("main.wasm", "\0asm import node"), ("main.go", "")],
+                "main.wasm",
+                "main.go main.wasm",
+            ),
+        ] {
+            assert_eq!(outcome(files), (name.to_owned(), arranged.to_owned()));
+        }
     }
 
     #[test]
-    fn a_module_of_webassembly_is_a_program() {
-        let module = ("main.wasm", "\0asm import node");
-        assert_eq!(chosen(&[module, ("main.go", "")]), "main.wasm: main.go main.wasm");
-        assert!(chosen(&[module, ("main.py", PROGRAM)]).starts_with("main.py:"));
+    fn the_one_changed_program_is_graded_and_the_others_are_named() {
+        let starter = ours(CodeLanguage::Python, Version::Starter);
+        let [python, typescript] = CodeLanguage::ALL.map(|it| ours(it, Version::Solution));
+        let own = |path| (path, PROGRAM);
+        for (graded, other, reason) in [
+            (
+                ("pay-once-typescript/main.ts", &*typescript),
+                ("pay-once/main.py", &*starter),
+                "the unchanged starter",
+            ),
+            (("x/main (1).py", &python), ("x/main.py", &starter), "the unchanged starter"),
+            (own("work/mine.py"), ("pay-once/main.py", &starter), "the unchanged starter"),
+            (
+                ("unfinished.py", "from node import Node"),
+                ("main.py", &starter),
+                "the unchanged starter",
+            ),
+            (own("pay-once/main.py"), ("our-solution/main.py", &python), "our solution"),
+            (("pay-once/main.py", &starter), own("echo/main.py"), "for another lab"),
+            (own("pay-once.py"), ("echo.py", OTHER), "for another lab"),
+            (own("a.py"), own("a (1).py"), "a copy"),
+            (("main.ts", ""), ("dist/main.js", "//"), "a copy"),
+            (own("main.py"), ("main.wasm", "\0asm"), "a copy"),
+            (own("main.py"), ("tests/drive.py", "input()"), "`main` comes first"),
+        ] {
+            let expected =
+                format!("{} was checked. Passed over: {} ({reason}).", graded.0, other.0);
+            assert_eq!(chosen(&[graded, other]), expected);
+        }
+        let labs = [
+            own("1/main.py"),
+            ("1/lab.toml", "lab = '1'"),
+            ("2/main.py", OTHER),
+            ("2/lab.toml", "lab = '2'"),
+        ];
+        assert!(chosen(&labs).starts_with("2/main.py was"));
+        assert!(chosen(&labs[..2]).ends_with("1/main.py is for another lab."));
     }
 
     #[test]
-    fn starters_copies_and_other_labs_are_no_candidates() {
-        let lab = Lab::named("echo").unwrap();
-        let starter =
-            lab.program(CodeLanguage::Python, Version::Starter, Language::French).unwrap();
-        let starter = starter.replace('\n', "\r\n");
-        assert!(chosen(&[("main.py", &starter), ("mine.py", PROGRAM)]).starts_with("mine.py:"));
-        assert!(chosen(&[("a (1).py", PROGRAM), ("a.py", PROGRAM)]).starts_with("a.py:"));
-        let labs = [("1/main.py", PROGRAM), ("2/main.py", OTHER), ("2/lab.toml", "lab = 'echo'")];
-        assert!(chosen(&labs).starts_with("2/main.py:"));
+    fn a_person_chooses_among_several_programs() {
+        let [starter, solution] =
+            [Version::Starter, Version::Solution].map(|it| ours(CodeLanguage::Python, it));
+        let with_store = format!("import store\n{PROGRAM}");
+        for files in [
+            &[("a.py", PROGRAM), ("b.py", OTHER)][..],
+            &[("pay-once/main.py", &starter), ("our-solution/main.py", &solution)],
+            &[("main.py", &starter), ("solution.py", &solution)],
+            &[("work/old/main.py", PROGRAM), ("work/main.py", &solution)],
+            &[("pay-once/main.py", PROGRAM), ("pay-once-typescript/main.ts", "")],
+            &[("old/main.py", PROGRAM), ("final.py", OTHER)],
+            &[
+                ("a/main.py", &with_store),
+                ("b/main.py", &with_store),
+                ("a/store.py", "1"),
+                ("b/store.py", "2"),
+            ],
+        ] {
+            let error = chosen(files);
+            assert!(
+                error.starts_with("Several") && files[..2].iter().all(|it| error.contains(it.0)),
+                "{error}"
+            );
+        }
     }
 
     #[test]
-    fn two_programs_or_none_are_explained() {
-        assert!(
-            chosen(&[("a.py", PROGRAM), ("b.py", OTHER)]).contains("be the program: a.py, b.py.")
-        );
+    fn a_submission_without_a_program_is_explained() {
         assert!(chosen(&[("report.pdf", "")]).ends_with("only report.pdf."));
         assert!(chosen(&[("lab.tar.gz", "")]).contains("Unpack lab.tar.gz"));
     }

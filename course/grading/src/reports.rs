@@ -3,15 +3,18 @@
 use labs::Plan;
 use tester::language::Language;
 
-use crate::{Row, row::Outcome};
+use crate::{Row, TextRules, csv, row::Outcome};
 
 /// The title of a column of the gradebook, and its cell in a row.
 type Column = (&'static str, fn(&Row) -> Option<Cell>);
 
 const COLUMNS: [Column; 13] = [
-    ("name", |row| text(&row.name)),
+    ("name", |row| text(&row.author.name)),
     ("id", |row| {
-        row.id.clone().map(|id| if is_plain_number(&id) { Cell::Plain(id) } else { Cell::Text(id) })
+        row.author
+            .id
+            .clone()
+            .map(|id| if is_plain_number(&id) { Cell::Plain(id) } else { Cell::Text(id) })
     }),
     ("score", |row| number(row.score?)),
     ("passed", |row| flag(row.has_passed())),
@@ -32,15 +35,6 @@ const MONTHS: [&str; 17] = [
     "jan", "feb", "mar", "apr", "may", "jun", "jul", "aug", "sep", "oct", "nov", "dec", "fév",
     "avr", "mai", "jui", "déc",
 ];
-
-/// How texts are prepared for the teacher. The command line supplies these functions.
-#[derive(Clone, Copy, Debug)]
-pub struct TextRules {
-    /// Escapes control characters, except line ends.
-    pub escape: fn(&str) -> String,
-    /// Rewrites commands as this user has to type them.
-    pub adapt: fn(&str) -> String,
-}
 
 enum Cell {
     Plain(String),
@@ -91,7 +85,7 @@ fn text_cell(text: &str) -> String {
     let is_value = ["true", "false", "vrai", "faux"].contains(&lowercase.trim());
     let mark = if is_date || is_value || !text.starts_with(char::is_alphabetic) { "'" } else { "" };
     let text: String = text.chars().take(CELL_CHARACTERS_MAX).collect();
-    format!("\"{mark}{}\"", text.replace('"', "\"\""))
+    csv::quote(&format!("{mark}{text}"))
 }
 
 /// How a test case has ended: the name of its element, its message and its text. `None` if it has passed.
@@ -141,8 +135,8 @@ pub fn junit(rows: &[Row], plan: &Plan, rules: TextRules) -> String {
     let mut lines = vec![r#"<?xml version="1.0" encoding="UTF-8"?>"#.to_owned()];
     lines.push(format!(r#"<testsuites name="{}">"#, escape_xml(&plan.lab.name)));
     for row in rows {
-        let name = if row.name.is_empty() { &plan.lab.name } else { &row.name };
-        let id = row.id.as_ref().map(|id| format!(" {id}")).unwrap_or_default();
+        let name = if row.author.name.is_empty() { &plan.lab.name } else { &row.author.name };
+        let id = row.author.id.as_ref().map(|id| format!(" {id}")).unwrap_or_default();
         let (suite, cases) = (escape_xml(&format!("{name}{id}")), test_cases(row, plan, rules));
         let endings = || cases.iter().filter_map(|(_, ending)| ending.as_ref());
         let [failures, errors, skipped] = ["failure", "error", "skipped"]
@@ -186,9 +180,12 @@ mod tests {
     #[test]
     fn a_failure_after_the_written_scenes_is_a_failed_test_case() {
         let plan = Plan::whole(labs::Lab::named("pay-once").unwrap(), Language::English);
-        let row = Row::of(failed(plan.scenes.len() - 1, plan.scenes.len()));
-        let cases =
-            test_cases(&row, &plan, TextRules { escape: str::to_owned, adapt: str::to_owned });
+        let row = Row::checked(failed(plan.scenes.len() - 1, plan.scenes.len()));
+        let cases = test_cases(
+            &row,
+            &plan,
+            TextRules { escape: str::to_owned, adapt: str::to_owned, quote: str::to_owned },
+        );
         let ended = cases.iter().filter_map(|(name, ending)| Some((*name, ending.as_ref()?.0)));
         assert_eq!(ended.collect::<Vec<_>>(), [("random tests", "failure")]);
     }
@@ -204,13 +201,5 @@ mod tests {
             assert_eq!(text_cell(name), format!("\"{name}\""));
         }
         assert_eq!(text_cell("a \"b\""), "\"a \"\"b\"\"\"");
-    }
-
-    #[test]
-    fn only_a_whole_check_gives_all_points_and_only_a_verdict_gives_any() {
-        let score = |result| Row::of(result).score;
-        assert_eq!([failed(4, 4), failed(2, 4), failed(0, 0)].map(score), [70, 35, 0].map(Some));
-        assert_eq!(score(CheckResult { passed: true, ..CheckResult::default() }), Some(100));
-        assert_eq!(score(CheckResult { failure: None, ..failed(4, 4) }), None);
     }
 }

@@ -1,10 +1,26 @@
 //! [`Row`]: the result for one submission. The JSON, the gradebook and the JUnit report are all made from it.
 
 use checking::{CheckResult, FirstFailure};
+use labs::Lab;
 use serde::Serialize;
 
-/// The points for the scenes, with all generated ones as one. The rest of 100 is given if the whole check passes.
-const SCENE_POINTS: usize = 70;
+use crate::Layout;
+
+/// Somebody who has handed in a submission, or should have.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
+pub(crate) struct Author {
+    pub(crate) name: String,
+    /// Their number on the platform.
+    pub(crate) id: Option<String>,
+    #[serde(skip)]
+    pub(crate) email: Option<String>,
+}
+
+impl Author {
+    pub(crate) fn new(name: &str, id: Option<&str>) -> Self {
+        Self { name: name.to_owned(), id: id.map(str::to_owned), email: None }
+    }
+}
 
 /// The result for one submission.
 #[derive(Clone, Debug, Serialize)]
@@ -18,11 +34,10 @@ pub struct Row {
     pub(crate) note: Option<String>,
     /// Its file or folder.
     pub(crate) submission: String,
-    /// Its author.
-    pub name: String,
-    /// The author's number on the platform.
-    pub(crate) id: Option<String>,
-    /// It is `None` for a program that was checked by itself.
+    /// It is `None`, like `late`, for a program that was checked by itself and for a student without a submission.
+    pub(crate) layout: Option<Layout>,
+    #[serde(flatten)]
+    pub(crate) author: Author,
     pub(crate) late: Option<bool>,
     /// From 0 to 100; `None` if a person must look at the submission.
     pub score: Option<usize>,
@@ -41,34 +56,38 @@ pub(crate) enum Outcome {
 }
 
 impl Row {
-    /// The row of a program that has no author yet.
-    #[must_use]
-    pub fn of(result: CheckResult) -> Self {
-        let share = (SCENE_POINTS * result.scenes.passed).checked_div(result.scenes.total);
-        let score = if result.passed {
-            Some(100)
-        } else {
-            result.failure.as_ref().map(|_| share.unwrap_or(0))
-        };
-        Self { score, ..Self::new(Outcome::Checked(Box::new(result))) }
+    pub(crate) fn checked(result: CheckResult) -> Self {
+        Self::new(Outcome::Checked(Box::new(result)))
     }
 
-    pub(crate) fn unchecked(lab: &str, error: String) -> Self {
-        Self::new(Outcome::Unchecked { lab: lab.to_owned(), passed: false, error })
+    pub(crate) fn unchecked(lab: &Lab, error: String) -> Self {
+        Self::new(Outcome::Unchecked { lab: lab.name.clone(), passed: false, error })
     }
 
-    pub(crate) fn new(outcome: Outcome) -> Self {
-        let (submission, name) = (String::new(), String::new());
+    fn new(outcome: Outcome) -> Self {
+        let (submission, author) = (String::new(), Author::default());
         Self {
             outcome,
             program: None,
             note: None,
             submission,
-            name,
-            id: None,
+            layout: None,
+            author,
             late: None,
             score: None,
         }
+    }
+
+    pub(crate) fn add_note(&mut self, sentence: &str) {
+        self.note = Some(
+            self.note.take().map_or_else(|| sentence.to_owned(), |note| note + " " + sentence),
+        );
+    }
+
+    /// The name of its author.
+    #[must_use]
+    pub fn name(&self) -> &str {
+        &self.author.name
     }
 
     /// The result of its check, if it has one.

@@ -42,6 +42,8 @@ pub struct Plan {
     pub part: Option<Part>,
     /// True if no scene is played after one that has failed.
     pub stops_at_first_failure: bool,
+    /// True if the written scenes go on after a crash or a hang. A score needs that; a learner would only wait.
+    pub plays_every_scene: bool,
     /// True if a generated scene that has failed is made smaller.
     pub shrinks: bool,
     /// True if the program runs by the wall clock. Then no model judges it, and it gets no generated scenes.
@@ -60,6 +62,7 @@ impl Plan {
             seeds,
             part: None,
             stops_at_first_failure: false,
+            plays_every_scene: false,
             shrinks: true,
             is_real_time: false,
         }
@@ -192,8 +195,10 @@ impl Grade {
     pub fn next_step(&self) -> Option<Step> {
         if let Some(scene) = self.plan.scenes.get(self.scenes.len()) {
             let stop = self.scenes.last().and_then(|(_, outcome)| outcome.stop.as_ref());
-            let has_ended = stop
-                .is_some_and(|stop| self.plan.stops_at_first_failure || stop.affects_all_scenes());
+            let Plan { stops_at_first_failure, plays_every_scene, .. } = self.plan;
+            let has_ended = stop.is_some_and(|stop| {
+                stops_at_first_failure || (stop.affects_all_scenes() && !plays_every_scene)
+            });
             return match self.search() {
                 Some(_) if self.verdict() != Verdict::Passed => None,
                 Some(search) => search.next_scene().map(Step::Scene),

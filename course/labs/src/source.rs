@@ -89,8 +89,38 @@ impl Lab {
     /// The hints for the task, for a learner who has this program.
     #[must_use]
     pub fn hints_for(&self, program: &str) -> &[Translated] {
-        let is_short = SHORT_NOTE.iter().any(|note| program.contains(note));
-        if is_short { &self.short_hints } else { &self.hints }
+        if is_short(program) { &self.short_hints } else { &self.hints }
+    }
+
+    /// The starter with which a learner's program has begun, by its header.
+    #[must_use]
+    pub fn starter_of(&self, program: &str) -> Version {
+        if is_short(program) && self.has_short_starter() {
+            Version::ShortStarter
+        } else {
+            Version::Starter
+        }
+    }
+
+    /// True if a program differs from this version only in comments and empty lines.
+    #[must_use]
+    pub fn has_code_of(
+        &self,
+        program: &str,
+        code_language: CodeLanguage,
+        version: Version,
+    ) -> bool {
+        let is_code = |line: &&str| {
+            !line.is_empty() && !line.trim_start().starts_with(code_language.comment())
+        };
+        let ours = self.code(code_language, version, Language::English);
+        ours.filter(|_| version != Version::ShortStarter || self.has_short_starter()).is_some_and(
+            |ours| {
+                let [own, ours] =
+                    [program, &ours].map(|text| text.lines().map(str::trim_end).filter(is_code));
+                own.eq(ours)
+            },
+        )
     }
 
     /// The whole text of its starter or its solution; `None` if the lab does not have this programming language.
@@ -189,6 +219,10 @@ impl Lab {
         let complete = |line: &str| fill_numbers(line).replace(LIBRARY_IN_REPOSITORY, "./node.");
         code.into_iter().map(|(index, line)| (index, complete(&line))).collect()
     }
+}
+
+fn is_short(program: &str) -> bool {
+    SHORT_NOTE.iter().any(|note| program.contains(note))
 }
 
 /// Leaves out the first paragraph if it is a comment or a docstring: it describes the solution, not the starter.

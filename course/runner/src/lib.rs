@@ -31,7 +31,7 @@ mod workspace;
 pub use installation::installation_advice;
 pub use limits::Limits;
 pub use lockstep::Lockstep;
-pub use machine::clusters_max;
+pub use machine::{FILE_TOO_LARGE, clusters_max};
 pub use paced::Paced;
 pub use process::{Pipes, Process, describe_exit};
 pub use program::{Program, Time, TimeWish, choose_time, let_take_turns};

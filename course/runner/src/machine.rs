@@ -29,6 +29,9 @@ const SYMPTOMS: [&str; 12] = [
     "error in sitecustomize",
 ];
 
+/// An error with one of these texts means that a file has reached the size that the process may write.
+pub const FILE_TOO_LARGE: [&str; 2] = ["File too large", "EFBIG"];
+
 /// How many clusters of this size can run side by side within the limit of open files. It is at least 1.
 #[must_use]
 pub fn clusters_max(node_count: usize) -> u64 {

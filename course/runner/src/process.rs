@@ -59,6 +59,14 @@ impl Process {
         Ok((process, pipes))
     }
 
+    /// Starts any command whose standard streams have been chosen, such as another lab.
+    ///
+    /// # Errors
+    /// As [`Self::start`].
+    pub fn start_command(command: Command) -> io::Result<Self> {
+        Self::spawn(command, &Workspace::shared()?)
+    }
+
     /// Starts a command whose standard streams have been chosen.
     pub(crate) fn spawn(mut command: Command, workspace: &Arc<Workspace>) -> io::Result<Self> {
         let folder = workspace.create_working_folder()?;

@@ -1,19 +1,26 @@
 //! `archipel lab check`: judges a learner's program. For submissions it is `grade`, and for a lab itself `verify`.
 
+use std::path::Path;
+
 use clap::Args;
 use command::{
     exit::{CommandResult, Exit},
+    invocation::adapt,
     shell::quote,
 };
+use grading::Class;
 use labs::Verdict;
-use tester::translate;
+use tester::{language::Language, translate};
 
 use super::{
     grade::{ClassOptions, Grading},
     once::CheckOnce,
     show, verify, watch,
 };
-use crate::lab::{play::PageOptions, terminal::command_error};
+use crate::lab::{
+    play::PageOptions,
+    terminal::{command_error, warn},
+};
 
 /// Check your solution of a lab: scripted scenes first, then random runs with faults.
 ///
@@ -84,10 +91,18 @@ pub(in crate::lab) fn run(options: &CheckOptions) -> CommandResult {
     }
     let grading = Grading::new(class, &once.part, once.plan(lab)?, once.json)?;
     if folder.holds_submissions() {
-        return grading.grade_class(&once.path);
+        return grading
+            .grade_class(&Class::read(&once.path, None, language).map_err(command_error)?, None);
     }
-    let (check, grade) = once.run(once.plan(lab)?)?;
-    grading.report_one(once.result(&grade))?;
+    if (class.has_reports() || once.json) && once.path.is_dir() && !folder.has_lab_file() {
+        warn_about_others(&once.path, language);
+    }
+    let mut plan = once.plan(lab)?;
+    plan.plays_every_scene |= class.has_reports();
+    let (check, grade) = once.run(plan)?;
+    if class.has_reports() {
+        grading.report_one(once.result(&check, &grade), &folder)?;
+    }
     if options.play {
         return show::play(&check, &grade, once.command(), page);
     }
@@ -96,4 +111,16 @@ pub(in crate::lab) fn run(options: &CheckOptions) -> CommandResult {
         Verdict::Failed => Exit::CHECK_FAILED,
         Verdict::Undecided => Exit::Unknown,
     })
+}
+
+/// A folder with a `main` is a learner's, but the submissions of a class may lie beside that file.
+fn warn_about_others(path: &Path, language: Language) {
+    let layouts =
+        Class::read(path, None, language).map(|class| class.layouts()).unwrap_or_default();
+    if layouts.iter().map(|(_, count)| count).sum::<usize>() > 1 {
+        warn(&adapt(language.choose([
+            "This folder also has other programs, which are not checked. `archipel lab grade` grades them all.",
+            "Ce dossier contient d'autres programmes, qui ne sont pas vérifiés. `archipel lab grade` les corrige tous.",
+        ])));
+    }
 }

@@ -11,44 +11,65 @@ use std::{
 };
 
 use checking::{CheckResult, Status};
-use clap::Args;
+use clap::{
+    Args,
+    builder::{PossibleValuesParser, TypedValueParser},
+};
 use command::{
     duration::{self, DAY, SECOND},
     exit::{CommandError, CommandResult, Exit},
     invocation::adapt,
+    shell::quote,
     table::{escape_line, escape_lines, print_json},
 };
-use folder::definition;
-use grading::{Class, Grader, Row, TextRules};
-use labs::Plan;
+use folder::{CourseError, LearnerFolder, definition};
+use grading::{Checker, Class, Filled, Grader, Layout, Row, TextRules, Worksheet};
+use labs::{Lab, Plan};
 use tester::{language::Language, translate};
 
 use super::{LanguageOption, part::PartOptions, text};
 use crate::lab::terminal::{command_error, status_line, warn};
 
 const HEADING: &str = "Grading";
-const TEXT_RULES: TextRules = TextRules { escape: escape_lines, adapt };
+const TEXT_RULES: TextRules = TextRules { escape: escape_lines, adapt, quote };
 
 /// Grade the submissions of a class.
 ///
-/// A submission runs with your rights. `archipel learn teachers` shows how to use a container, and `archipel docs
-/// course-labs` has the details.
+/// Each student's one changed program for the lab is checked. It gets points for the scenes that the starter fails, and
+/// 100 if it passes the whole check. A submission runs with your rights: `archipel learn teachers` shows how to use a
+/// container. `archipel docs grading` has the details.
 #[derive(Args, Debug)]
 #[command(after_help = "\
 Examples:
-  archipel lab grade --lab pay-once --first-seed random --csv grades.csv submissions.zip
+  archipel lab grade --lab pay-once --csv grades.csv submissions.zip
+  archipel lab grade --lab raft-log --first-seed random repositories
+
+Fill in the worksheet of Moodle or Canvas, as class-filled.csv:
+  archipel lab grade --lab pay-once --worksheet class.csv submissions.zip
 
 Exit codes:
   0  all submissions have passed
   1  one has failed, or has no score
   2  the command or a file is wrong")]
 pub(crate) struct GradeOptions {
-    /// A folder or a zip file with the submissions.
+    /// A folder or a zip file with the submissions, or one program.
     #[arg(value_name = "PATH")]
     path: PathBuf,
     /// The name, number or folder of the lab.
     #[arg(long, value_name = "LAB")]
     lab: String,
+    /// How the names of the files say who has handed them in. By default, it is recognized.
+    #[arg(long, value_name = "LAYOUT", value_parser = layout_parser())]
+    layout: Option<Layout>,
+    /// Fill in a copy of Moodle's grading worksheet, or of an export of Canvas' gradebook.
+    #[arg(long, value_name = "FILE", help_heading = HEADING)]
+    worksheet: Option<PathBuf>,
+    /// Write that copy to this file. Default: the worksheet's name with `-filled`.
+    #[arg(long, value_name = "FILE", requires = "worksheet", help_heading = HEADING)]
+    worksheet_out: Option<PathBuf>,
+    /// The title of the worksheet's column for the grades, if it is not found.
+    #[arg(long, value_name = "TITLE", requires = "worksheet", help_heading = HEADING)]
+    column: Option<String>,
     /// Print the results as JSON.
     #[arg(long)]
     json: bool,
@@ -89,7 +110,48 @@ pub(in crate::lab) fn run(options: &GradeOptions) -> CommandResult {
     let plan = definition::find(&options.lab, Path::new("."), language)
         .and_then(|lab| options.part.plan(lab, language))
         .map_err(command_error)?;
-    Grading::new(&options.class, &options.part, plan, options.json)?.grade_class(&options.path)
+    let lab = plan.lab;
+    let class = Class::read(&options.path, options.layout, language).map_err(command_error)?;
+    let worksheet = options.read_worksheet(&class, lab, language)?;
+    Grading::new(&options.class, &options.part, plan, options.json)?.grade_class(&class, worksheet)
+}
+
+fn layout_parser() -> impl TypedValueParser<Value = Layout> {
+    PossibleValuesParser::new(Layout::ALL.map(|(_, name)| name)).map(|name| {
+        Layout::ALL.iter().find(|(_, known)| *known == name).expect("clap has checked the name").0
+    })
+}
+
+impl GradeOptions {
+    /// The worksheet for this class, and the file for its copy.
+    fn read_worksheet(
+        &self,
+        class: &Class,
+        lab: &Lab,
+        language: Language,
+    ) -> CommandResult<Option<(Worksheet, PathBuf)>> {
+        let Some(path) = &self.worksheet else { return Ok(None) };
+        let bytes =
+            fs::read(path).map_err(|error| command_error(CourseError::of_file(&error, path)))?;
+        let refuse = |error: &str| command_error(format!("{}: {error}", path.display()));
+        let worksheet = Worksheet::read(&bytes, self.column.as_deref(), lab, language);
+        let worksheet = worksheet
+            .and_then(|it| it.check_class(class).map(|()| it))
+            .map_err(|it| refuse(&it))?;
+        let name = format!("{}-filled.csv", path.file_stem().unwrap_or_default().display());
+        let copy = self.worksheet_out.clone().unwrap_or_else(|| path.with_file_name(name));
+        let place =
+            |path: &PathBuf| path.canonicalize().or_else(|_| std::path::absolute(path)).ok();
+        let mut reports = self.class.csv.iter().chain(&self.class.junit);
+        if reports.any(|report| [place(path), place(&copy)].contains(&place(report))) {
+            return Err(refuse(language.choose([
+                "A report would replace this file or its copy. Give --csv and --junit other names.",
+                "Un rapport remplacerait ce fichier ou sa copie. Donnez d'autres noms à --csv et à --junit.",
+            ])));
+        }
+        check_writable(&copy)?;
+        Ok(Some((worksheet, copy)))
+    }
 }
 
 /// A grader, and where its results go.
@@ -111,21 +173,77 @@ impl<'a> Grading<'a> {
         options.csv.iter().chain(&options.junit).try_for_each(|path| check_writable(path))?;
         let start =
             ["lab", "check", "--json", "--lang", plan.language.tag(), "--lab", &plan.lab.argument];
-        let jobs = options.jobs.or_else(|| thread::available_parallelism().ok());
-        let grader = Grader {
-            checker: env::current_exe().unwrap_or_else(|_| "archipel".into()),
+        let mut part = part.clone();
+        part.every_scene = true;
+        let checker = Checker {
+            program: env::current_exe().unwrap_or_else(|_| "archipel".into()),
             arguments: start.map(str::to_owned).into_iter().chain(part.arguments()).collect(),
-            plan,
-            jobs: jobs.map_or(1, NonZero::get),
             timeout: (options.timeout, duration::format(options.timeout)),
         };
+        let grader = Grader::new(plan, checker, TEXT_RULES);
         Ok(Self { options, grader, first_seed: part.first_seed, wants_json })
     }
 
     /// Checks all submissions, prints the results and writes the reports.
-    pub(super) fn grade_class(&self, path: &Path) -> CommandResult {
-        let language = self.grader.plan.language;
-        let class = Class::read(path, language).map_err(command_error)?;
+    pub(super) fn grade_class(
+        &self,
+        class: &Class,
+        worksheet: Option<(Worksheet, PathBuf)>,
+    ) -> CommandResult {
+        let Plan { lab, language, .. } = *self.grader.plan();
+        self.describe(class, language);
+        let status = status_line(false);
+        let print = |row: &Row| {
+            if !self.wants_json {
+                status(Status::Idle);
+                println!("{}", escape_line(&line(row, language)));
+            }
+        };
+        let jobs = self.options.jobs.or_else(|| thread::available_parallelism().ok());
+        let mut rows = self.grader.grade(class, jobs.map_or(1, NonZero::get), &status, print);
+        let (passed, total) = (rows.iter().filter(|row| row.has_passed()).count(), rows.len());
+        let unscored = rows.iter().filter(|row| row.score.is_none()).count();
+        let mut summary = translate!(
+            language,
+            "{passed} of {total} submissions passed. Without a score: {unscored}.",
+            "Rendus réussis : {passed} sur {total}. Sans note : {unscored}."
+        );
+        let filled = worksheet.map(|(sheet, path)| (sheet.fill(&rows, lab), sheet, path));
+        if let Some((Filled { absent, .. }, ..)) = &filled {
+            let count = absent.len();
+            summary +=
+                &translate!(language, " Without a submission: {count}.", " Sans rendu : {count}.");
+            absent.iter().for_each(print);
+            rows.extend_from_slice(absent);
+        }
+        if self.wants_json {
+            print_json(&rows);
+        } else {
+            println!("\n{summary}");
+        }
+        self.write_reports(&rows)?;
+        if let Some((Filled { text, warnings, .. }, sheet, path)) = filled {
+            write(&path, &text)?;
+            warnings.iter().for_each(|warning| warn(warning));
+            let (path, column) = (path.display(), sheet.column());
+            warn(&translate!(
+                language,
+                "{path} has the grades in the column `{column}`.",
+                "{path} contient les notes dans la colonne `{column}`."
+            ));
+        }
+        Ok(if passed == total { Exit::Success } else { Exit::CHECK_FAILED })
+    }
+
+    /// Says what was found, and which seeds it gets.
+    fn describe(&self, class: &Class, language: Language) {
+        let layouts = class.layouts().into_iter().map(|(name, count)| format!("{name} ({count})"));
+        let layouts = layouts.collect::<Vec<_>>().join(", ");
+        warn(&adapt(&translate!(
+            language,
+            "Layout of the submissions: {layouts}. `archipel lab grade --layout` chooses another one.",
+            "Structure des rendus : {layouts}. `archipel lab grade --layout` en choisit une autre."
+        )));
         if !class.left_out.is_empty() {
             let names = class.left_out.join(", ");
             warn(&translate!(language, "Not graded: {names}.", "Fichiers ignorés : {names}."));
@@ -137,36 +255,19 @@ impl<'a> Grading<'a> {
                 "Tous les rendus reçoivent les mêmes graines : --first-seed {first}"
             ));
         }
-        let status = status_line(false);
-        let rows = self.grader.grade(&class, &status, |row| {
-            if !self.wants_json {
-                status(Status::Idle);
-                println!("{}", escape_line(&line(row, language)));
-            }
-        });
-        let (passed, total) = (rows.iter().filter(|row| row.has_passed()).count(), rows.len());
-        let unscored = rows.iter().filter(|row| row.score.is_none()).count();
-        if self.wants_json {
-            print_json(&rows);
-        } else {
-            let summary = translate!(
-                language,
-                "{passed} of {total} submissions passed. Without a score: {unscored}.",
-                "Rendus réussis : {passed} sur {total}. Sans note : {unscored}."
-            );
-            println!("\n{summary}");
-        }
-        self.write_reports(&rows)?;
-        Ok(if passed == total { Exit::Success } else { Exit::CHECK_FAILED })
     }
 
-    /// Writes the reports on a single program, if any are wanted.
-    pub(super) fn report_one(&self, result: CheckResult) -> CommandResult<()> {
-        self.write_reports(&[Row::of(result)])
+    /// Writes the reports on a single program, which has played every scene.
+    pub(super) fn report_one(
+        &self,
+        result: CheckResult,
+        folder: &LearnerFolder,
+    ) -> CommandResult<()> {
+        self.write_reports(&[self.grader.score(result, folder)])
     }
 
     fn write_reports(&self, rows: &[Row]) -> CommandResult<()> {
-        let plan = &self.grader.plan;
+        let plan = self.grader.plan();
         if let Some(path) = &self.options.csv {
             write(path, &grading::gradebook(rows, plan.language, TEXT_RULES))?;
         }
@@ -210,5 +311,5 @@ fn line(row: &Row, language: Language) -> String {
         ))
     });
     let details: Vec<String> = failure.into_iter().chain(row.remarks()).collect();
-    format!("{verdict}  {:<24}  {}", row.name, details.join(" ")).trim_end().to_owned()
+    format!("{verdict}  {:<24}  {}", row.name(), details.join(" ")).trim_end().to_owned()
 }

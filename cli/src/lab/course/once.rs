@@ -7,11 +7,12 @@ use clap::Args;
 use command::{
     exit::CommandResult,
     invocation::adapt,
-    shell::quote,
     table::{escape_line, print_json},
 };
-use folder::LearnerFolder;
+use folder::{LearnerFolder, definition};
 use labs::{Grade, Lab, Plan};
+use serde_json::json;
+use tester::translate;
 
 use super::{
     LanguageOption,
@@ -66,8 +67,10 @@ impl CheckOnce {
         self.trace.check_node(lab, language).map_err(command_error)?;
         let check = self.part.check(plan, &folder).map_err(command_error)?;
         check.notice.iter().for_each(|notice| warn(notice));
+        let main = folder.main(language).map_err(command_error)?.display().to_string();
         if !self.json {
-            println!("{}\n", escape_line(&lab.heading(language)));
+            let program = translate!(language, "Program: {main}", "Programme : {main}");
+            println!("{}\n{}\n", escape_line(&lab.heading(language)), escape_line(&program));
         }
         let mut told = 0;
         let tell = |grade: &Grade| {
@@ -79,7 +82,9 @@ impl CheckOnce {
         let grade = check.run(&status_line(self.json), tell).map_err(command_error)?;
         progress_file().record(&grade);
         if self.json {
-            print_json(&self.result(&grade));
+            let mut result = json!(self.result(&check, &grade));
+            result["program"] = main.into();
+            print_json(&result);
             return Ok((check, grade));
         }
         self.trace.print(&grade);
@@ -90,9 +95,14 @@ impl CheckOnce {
         Ok((check, grade))
     }
 
-    pub(super) fn result(&self, grade: &Grade) -> CheckResult {
-        let place = grade.first_failure().map(|failure| place_options(grade, failure.place));
-        let (lab, place) = (quote(&grade.plan.lab.argument), place.unwrap_or_default().join(" "));
-        CheckResult::new(grade, adapt(&format!("archipel lab check --lab {lab} {place}")))
+    /// Its command works in the learner's folder, also on another machine.
+    pub(super) fn result(&self, check: &Check, grade: &Grade) -> CheckResult {
+        let mut arguments =
+            vec!["--lab".to_owned(), definition::name_from_anywhere(grade.plan.lab)];
+        arguments.extend(
+            grade.first_failure().into_iter().flat_map(|it| place_options(grade, it.place)),
+        );
+        arguments.extend(self.part.real_time.then(|| "--real-time".to_owned()));
+        CheckResult::new(&check.own, grade, adapt(&text::check_command(&arguments)))
     }
 }

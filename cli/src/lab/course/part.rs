@@ -24,6 +24,9 @@ pub(super) struct PartOptions {
     /// Play only this scene.
     #[arg(long, value_name = "NAME", conflicts_with_all = ["seed", "seeds"], help_heading = HEADING)]
     scene: Option<String>,
+    /// Go on with the written scenes after a crash or a hang, as grading does.
+    #[arg(long, help_heading = HEADING)]
+    pub(super) every_scene: bool,
     /// Run only this seed.
     #[arg(long, value_name = "N", conflicts_with = "seeds", help_heading = HEADING)]
     seed: Option<u32>,
@@ -48,6 +51,7 @@ impl PartOptions {
         }
         Ok(Plan {
             part: self.part.clone(),
+            plays_every_scene: self.every_scene,
             ..plan.starting_at(self.first_seed.unwrap_or(1).into())
         })
     }
@@ -76,6 +80,7 @@ impl PartOptions {
     pub(super) fn arguments(&self) -> Vec<String> {
         let given = [
             self.scene.as_ref().map(|scene| format!("--scene={scene}")),
+            self.every_scene.then(|| "--every-scene".to_owned()),
             self.seed.map(|seed| format!("--seed={seed}")),
             self.part.as_ref().map(|part| format!("--part={part}")),
             self.seeds.map(|count| format!("--seeds={count}")),

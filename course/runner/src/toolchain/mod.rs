@@ -34,6 +34,8 @@ pub struct Toolchain {
     pub interpreter_name: &'static str,
     /// The usual command of its interpreter.
     pub command: &'static str,
+    /// A program that ends with an error that has one of these texts may need a package, or a newer interpreter.
+    pub environment_errors: &'static [&'static str],
     /// A container image that has the interpreter.
     pub image: &'static str,
     /// A file that lists packages, and the lines of a Dockerfile that install them.

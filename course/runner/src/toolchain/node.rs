@@ -29,6 +29,12 @@ pub(super) static TOOLCHAIN: Toolchain = Toolchain {
     interpreter_name: "Node.js",
     command: "node",
     version_min: STRIPS_TYPES,
+    environment_errors: &[
+        "Cannot find module",
+        "Cannot find package",
+        "ERR_UNKNOWN_BUILTIN_MODULE",
+        "ERR_UNSUPPORTED",
+    ],
     image: "node:24-trixie-slim",
     image_packages: None,
     debugger_advice: [

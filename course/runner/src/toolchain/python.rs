@@ -31,6 +31,12 @@ pub(super) static TOOLCHAIN: Toolchain = Toolchain {
     interpreter_name: "Python",
     command: "python3",
     version_min: (3, 9),
+    environment_errors: &[
+        "ModuleNotFoundError",
+        "ImportError",
+        "SyntaxError",
+        "AttributeError: module",
+    ],
     image: "python:3.13-slim-trixie",
     image_packages: Some((
         "requirements.txt",

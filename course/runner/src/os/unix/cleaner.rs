@@ -43,6 +43,8 @@ impl Cleaner {
         DirBuilder::new().mode(0o700).create(folder)?;
         let mut shell = Command::new("/bin/sh");
         shell.args(["-c", WATCHDOG, "archipel-lab-watchdog"]).arg(folder).arg(FOLDER_VARIABLE);
+        // A lab that has started this one kills all processes with the variable, and this one has work to do then.
+        shell.env_remove(FOLDER_VARIABLE);
         shell.stdin(Stdio::piped()).stdout(Stdio::null()).stderr(Stdio::null());
         let process = shell.current_dir("/").process_group(0).spawn().inspect_err(|_| {
             let _ = fs::remove_dir(folder);

@@ -1,0 +1,216 @@
+//! Reads who has handed in a file from the exports of learning platforms.
+//!
+//! ```text
+//!   Moodle        Ann Lee_4711_assignsubmission_file/main.py    Ann Lee_4711_assignsubmission_file_main.py
+//!   Canvas        leeann_4711_90210_main.py                     leeann_LATE_4711_90210_main-1.py
+//!   Gradescope    submission_90210/main.py                      and its authors in submission_metadata.yml
+//! ```
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use crate::{
+    files::extension,
+    program::{is_main_name, is_program_ending},
+    row::Author,
+};
+
+pub(crate) const GRADESCOPE_METADATA: &str = "submission_metadata.yml";
+/// The name of everybody in a Canvas export for anonymous grading.
+const ANONYMOUS: &str = "anon";
+
+/// What a platform has put into the name of a file or a folder.
+#[derive(Clone, Debug)]
+pub(crate) struct Upload {
+    pub(crate) author: Author,
+    pub(crate) is_late: bool,
+    /// The name that its author gave it. That is empty for a folder.
+    pub(crate) name: String,
+}
+
+fn is_number(text: &str) -> bool {
+    !text.is_empty() && text.bytes().all(|byte| byte.is_ascii_digit())
+}
+
+pub(crate) fn from_moodle(label: &str) -> Option<Upload> {
+    let (author, rest) = label.split_once("_assignsubmission_")?;
+    let author = match author.rsplit_once('_') {
+        Some((name, id)) if is_number(id) => Author::new(name, Some(id)),
+        _ => Author::new(author, None),
+    };
+    let name = rest.split_once('_').map_or("", |(_, name)| name).to_owned();
+    Some(Upload { author, is_late: false, name })
+}
+
+/// The name is without the number that Canvas adds if the file was handed in before.
+fn from_canvas(label: &str) -> Option<Upload> {
+    let parts: Vec<&str> = label.split('_').collect();
+    let has_id = |at: &usize| {
+        let is_file = is_number(parts[at + 1]) && parts.len() > at + 2;
+        (is_number(parts[*at]) || parts[at - 1] == ANONYMOUS)
+            && (is_file || matches!(parts[at + 1..], ["text.html" | "link.html"]))
+    };
+    let at = (1..parts.len() - 1).find(has_id)?;
+    let person: Vec<&str> = parts[..at].iter().copied().filter(|part| *part != "LATE").collect();
+    let name = parts[(at + 2).min(parts.len() - 1)..].join("_");
+    let unnumbered = name.rsplit_once('.').and_then(|(stem, ending)| {
+        let (stem, _) = stem.rsplit_once('-').filter(|(_, number)| is_number(number))?;
+        Some(format!("{stem}.{ending}"))
+    });
+    let author = Author::new(&person.join("_"), Some(parts[at]));
+    Some(Upload { author, is_late: person.len() < at, name: unnumbered.unwrap_or(name) })
+}
+
+/// True if most of these names have the form of Canvas, for several people with an id each.
+pub(crate) fn is_canvas_export(labels: &[&str]) -> bool {
+    let authors: Vec<Author> =
+        labels.iter().filter_map(|it| Some(from_canvas(it)?.author)).collect();
+    let people: BTreeSet<_> = authors.iter().map(|it| (&it.id, &it.name)).collect();
+    let ids: BTreeSet<_> = people.iter().map(|(id, _)| id).collect();
+    let has_several_names =
+        people.iter().any(|(_, name)| **name != authors[0].name || *name == ANONYMOUS);
+    2 * authors.len() > labels.len()
+        && ids.len() == people.len()
+        && ids.len() > 1
+        && has_several_names
+}
+
+/// Those of these names that Canvas has given. People also choose names of that form, as in `lab_2_10001_ann.py`. So
+/// unless the export `is_certain`, a name must have one id, and its files must be the parts of one program.
+pub(crate) fn canvas_uploads<'a>(
+    labels: &[&'a str],
+    is_certain: bool,
+) -> BTreeMap<&'a str, Upload> {
+    let all: Vec<_> =
+        labels.iter().filter_map(|label| Some((*label, from_canvas(label)?))).collect();
+    let accept = |(label, upload): &(&'a str, Upload)| {
+        let Author { name, id, .. } = &upload.author;
+        let namesakes = || all.iter().map(|(_, it)| it).filter(|it| it.author.name == *name);
+        let files = || namesakes().filter(|it| it.author.id == *id).map(|it| it.name.as_str());
+        let is_program =
+            |name: &&str| extension(name) == "zip" || is_program_ending(&extension(name));
+        let is_one_program = files().filter(is_program).count() < 2
+            || files().filter(|it| is_main_name(it)).count() == 1;
+        let has_one_id = name == ANONYMOUS || namesakes().all(|it| it.author.id == *id);
+        // Two files with one name would replace each other.
+        let is_unique = files().filter(|it| *it == upload.name).count() == 1;
+        let name = if is_unique { &upload.name } else { *label }.to_owned();
+        (is_certain || (has_one_id && is_one_program))
+            .then(|| (*label, Upload { name, ..upload.clone() }))
+    };
+    all.iter().filter_map(accept).collect()
+}
+
+/// The authors of each submission in Gradescope's metadata. Only this part of YAML is read:
+///
+/// ```text
+/// submission_90210:
+///   :submitters:
+///   - :name: Ann Lee
+///     :sid: '4711'
+///     :email: ann@example.edu
+/// ```
+pub(crate) fn gradescope_authors(metadata: &str) -> BTreeMap<String, Vec<Author>> {
+    /// The key and the value of each field of a submitter.
+    type Fields<'a> = Vec<(&'a str, String)>;
+    let mut submissions: Vec<(String, Vec<Fields<'_>>)> = Vec::new();
+    let (mut field_indent, mut is_in_submitters) = (None, false);
+    for line in metadata.lines().map(str::trim_end) {
+        let (text, indent) = (line.trim_start(), line.len() - line.trim_start().len());
+        let item = text.strip_prefix("- ");
+        let field = item.unwrap_or(text).trim_start();
+        let field = field.split_once(": ").or_else(|| Some((field.strip_suffix(':')?, "")));
+        let field =
+            field.map(|(key, value)| (key.trim_matches([':', '"', '\'', ' ']), value.trim()));
+        match (field, submissions.last_mut()) {
+            _ if text.is_empty() || text.starts_with('#') => {}
+            (Some((key, _)), _) if indent == 0 => {
+                submissions.push((key.to_owned(), Vec::new()));
+                (field_indent, is_in_submitters) = (None, false);
+            }
+            (Some((key, _)), _)
+                if *field_indent.get_or_insert(indent) == indent && item.is_none() =>
+            {
+                is_in_submitters = key == "submitters";
+            }
+            (_, Some((_, submitters))) if is_in_submitters => {
+                submitters.extend(item.map(|_| Vec::new()));
+                match (field, submitters.last_mut()) {
+                    (Some((key, value)), Some(fields)) => fields.push((key, value.to_owned())),
+                    // A long value continues in the next line.
+                    (None, Some(fields)) => fields
+                        .iter_mut()
+                        .rev()
+                        .take(1)
+                        .for_each(|(_, value)| value.extend([" ", text])),
+                    (_, None) => {}
+                }
+            }
+            _ => {}
+        }
+    }
+    let author = |fields: Fields<'_>| {
+        let value =
+            |name| fields.iter().find(|(key, _)| *key == name).map(|(_, value)| unquote(value));
+        let [name, id, email] =
+            ["name", "sid", "email"].map(|name| value(name).filter(|it| !it.is_empty()));
+        Some(Author { name: name.or_else(|| email.clone()).or_else(|| id.clone())?, id, email })
+    };
+    let authors = |submitters: Vec<_>| submitters.into_iter().filter_map(author).collect();
+    submissions.into_iter().map(|(label, submitters)| (label, authors(submitters))).collect()
+}
+
+/// The text of a scalar of YAML.
+fn unquote(value: &str) -> String {
+    let value = value.trim();
+    let inside = |quote| value.strip_prefix(quote)?.strip_suffix(quote);
+    if let Some(text) = inside('\'') {
+        return text.replace("''", "'");
+    }
+    let Some(quoted) = inside('"') else {
+        return if matches!(value, "~" | "null") { "" } else { value }.to_owned();
+    };
+    let (mut text, mut characters) = (String::new(), quoted.chars());
+    while let Some(character) = characters.next() {
+        let escaped = if character == '\\' { characters.next() } else { None };
+        let digits =
+            [('x', 2), ('u', 4), ('U', 8)].into_iter().find(|(it, _)| Some(*it) == escaped);
+        let code = digits.map(|(_, count)| characters.by_ref().take(count).collect::<String>());
+        let coded = code.and_then(|code| char::from_u32(u32::from_str_radix(&code, 16).ok()?));
+        text.push(coded.or(escaped).unwrap_or(character));
+    }
+    text
+}
+
+#[cfg(test)]
+mod tests {
+    use super::gradescope_authors;
+
+    #[test]
+    fn gradescope_names_the_authors_of_the_last_submission_only() {
+        let metadata = r#"---
+submission_1:
+  :submitters:
+  - :name: 'O''Neil: Ann'
+    :sid: '007'
+    :email: ann@example.edu
+  - :name: "Zo\xE9 \"Z\"
+      Aït"
+    :sid:
+  :results:
+    output: |-
+      - :name: A test
+  :history:
+  - :submitters:
+    - :name: Former Partner
+submission_2:
+  :submitters: []
+"#;
+        let authors = gradescope_authors(metadata);
+        let found = authors["submission_1"].iter().map(|it| (it.name.as_str(), it.id.as_deref()));
+        assert_eq!(
+            found.collect::<Vec<_>>(),
+            [("O'Neil: Ann", Some("007")), ("Zoé \"Z\" Aït", None)]
+        );
+        assert_eq!((authors.len(), authors["submission_2"].len()), (2, 0));
+    }
+}

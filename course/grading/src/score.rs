@@ -1,0 +1,198 @@
+//! [`Scorer`]: gives points for what a program does beyond the starter from which it has begun.
+
+use std::sync::{Mutex, PoisonError};
+
+use checking::{Check, CheckResult};
+use folder::Sources;
+use labs::{CodeLanguage, Lab, Plan, Version};
+use tester::{language::Language, scenes::Scene, translate};
+
+use crate::Row;
+
+/// The points for the scenes, with all generated ones as one. The rest of 100 is given if the whole check passes.
+const SCENE_POINTS: usize = 70;
+
+/// The starter from which a program has begun.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct Origin {
+    /// It is `None` for a compiled program.
+    pub(crate) code_language: Option<CodeLanguage>,
+    pub(crate) version: Version,
+    pub(crate) is_unchanged: bool,
+}
+
+impl Origin {
+    pub(crate) fn of(lab: &Lab, code_language: Option<CodeLanguage>, program: &str) -> Self {
+        let is = |version| code_language.is_some_and(|it| lab.has_code_of(program, it, version));
+        let unchanged = [Version::Starter, Version::ShortStarter].into_iter().find(|it| is(*it));
+        let version = unchanged.unwrap_or_else(|| lab.starter_of(program));
+        Self { code_language, version, is_unchanged: unchanged.is_some() }
+    }
+}
+
+/// A plan, and the scenes of it that each starter passes. A starter is checked when it is first needed.
+#[derive(Debug)]
+pub(crate) struct Scorer {
+    pub(crate) plan: Plan,
+    starters: Mutex<Vec<(Origin, Vec<&'static str>)>>,
+}
+
+impl Scorer {
+    pub(crate) fn new(plan: Plan) -> Self {
+        Self { plan, starters: Mutex::default() }
+    }
+
+    /// The row of a program that has played every scene. The error says why its starter cannot be checked.
+    pub(crate) fn row(&self, result: CheckResult, origin: Origin) -> Result<Row, String> {
+        let language = self.plan.language;
+        let note = |texts| Some(language.choose(texts).to_owned());
+        let (score, note) = if origin.is_unchanged {
+            (
+                Some(0),
+                note(["It is the unchanged starter.", "C'est le programme de départ, inchangé."]),
+            )
+        } else if result.passed {
+            (Some(100), None)
+        } else if result.failure.is_none() || result.environment_error.is_some() {
+            (None, result.environment_error.clone())
+        } else if let Some(points) = points(&result, &self.plan, &self.passed_by_starter(origin)?) {
+            (Some(points), None)
+        } else {
+            let only_whole = [
+                "The starter fails no scene, so only the whole check gives points.",
+                "Le programme de départ réussit chaque scène : seule toute la vérification rapporte des points.",
+            ];
+            (Some(0), note(only_whole))
+        };
+        let mut row = Row { score, note, ..Row::checked(result) };
+        if origin.version == Version::ShortStarter {
+            row.add_note(language.choose([
+                "It has begun with the short starter, in which most code is ready-made.",
+                "Il part du programme de départ court, dont presque tout le code est fourni.",
+            ]));
+        }
+        Ok(row)
+    }
+
+    fn passed_by_starter(&self, origin: Origin) -> Result<Vec<&'static str>, String> {
+        let mut starters = self.starters.lock().unwrap_or_else(PoisonError::into_inner);
+        if let Some((_, passed)) = starters.iter().find(|(known, _)| *known == origin) {
+            return Ok(passed.clone());
+        }
+        let language = self.plan.language;
+        let passed = check_starter(&self.plan, origin, language).map_err(|reason| {
+            translate!(
+                language,
+                "A score needs the result of the starter, which cannot be checked. {reason}",
+                "Une note exige le résultat du programme de départ, qui ne peut pas être vérifié. {reason}"
+            )
+        })?;
+        starters.push((origin, passed.clone()));
+        Ok(passed)
+    }
+}
+
+/// The scenes that a starter passes. If there is none in the program's language that runs, another one is taken.
+fn check_starter(
+    plan: &Plan,
+    origin: Origin,
+    language: Language,
+) -> Result<Vec<&'static str>, String> {
+    if plan.scenes.is_empty() {
+        return Ok(Vec::new());
+    }
+    let plan = Plan { seeds: None, shrinks: false, plays_every_scene: true, ..plan.clone() };
+    let prepare = |code_language| {
+        let starter = Sources::of_lab(plan.lab, code_language, origin.version, language)?;
+        Check::of_sources(plan.clone(), &starter)
+    };
+    let mut code_languages: Vec<CodeLanguage> = plan.lab.code_languages().collect();
+    code_languages.sort_by_key(|it| Some(*it) != origin.code_language);
+    let others = code_languages.split_off(1);
+    let check = prepare(code_languages[0])
+        .or_else(|error| others.into_iter().find_map(|it| prepare(it).ok()).ok_or(error))?;
+    let grade = check.run(&|_| {}, |_| {})?;
+    let passed = grade.scenes.iter().filter(|(_, outcome)| outcome.stop.is_none());
+    Ok(passed.map(|(scene, _)| scene.name).collect())
+}
+
+/// The points for those scenes that the starter fails; `None` if there are none.
+fn points(result: &CheckResult, plan: &Plan, passed_by_starter: &[&str]) -> Option<usize> {
+    let scenes = &result.scenes;
+    // A check in real time leaves the generated scenes out.
+    let is_planned = |scene: &Scene| !scene.is_generated() || scenes.total == plan.scenes.len();
+    let counted =
+        plan.scenes.iter().filter(|it| is_planned(it) && !passed_by_starter.contains(&it.name));
+    let has_passed = |scene: &&&Scene| match scene.is_generated() {
+        true => scenes.passed == scenes.total,
+        false => scenes.failed.iter().all(|name| name != scene.name),
+    };
+    (SCENE_POINTS * counted.clone().filter(has_passed).count()).checked_div(counted.count())
+}
+
+#[cfg(test)]
+mod tests {
+    use checking::{FirstFailure, SceneCounts};
+
+    use super::{CheckResult, CodeLanguage, Lab, Language, Origin, Plan, Scorer, Version, points};
+
+    fn plan() -> Plan {
+        Plan::whole(Lab::named("raft-clients").unwrap(), Language::English)
+    }
+
+    #[test]
+    fn only_the_scenes_that_the_starter_fails_give_points() {
+        let plan = plan();
+        let names: Vec<&str> = plan.scenes.iter().map(|scene| scene.name).collect();
+        // The starter fails three written scenes, and so does not reach the generated ones, which are last.
+        let (total, of_starter) = (names.len(), &names[3..names.len() - 1]);
+        let score = |failed: &[&str], passed| {
+            let failed = failed.iter().map(|name| (*name).to_owned()).collect();
+            let scenes = SceneCounts { passed, total, failed };
+            points(&CheckResult { scenes, ..CheckResult::default() }, &plan, of_starter)
+        };
+        assert_eq!(score(&names[..3], total - 4), Some(0));
+        assert_eq!(score(&names[..1], total - 2), Some(35));
+        assert_eq!(score(&["random-4:2"], total - 1), Some(52));
+        assert_eq!(score(&[], total), Some(70));
+        assert_eq!(points(&CheckResult::default(), &plan, &names), None);
+    }
+
+    #[test]
+    fn every_unchanged_starter_gets_nothing_and_a_note() {
+        for lab in labs::labs() {
+            let versions = [Version::Starter]
+                .into_iter()
+                .chain(lab.has_short_starter().then_some(Version::ShortStarter));
+            for (version, code_language) in
+                versions.flat_map(|it| CodeLanguage::ALL.map(|code| (it, code)))
+            {
+                let starter = lab.program(code_language, version, Language::French).unwrap();
+                let signed = format!("{} Ann Lee\n\n{starter}", code_language.comment());
+                let origin = Origin::of(lab, Some(code_language), &signed);
+                let passed = CheckResult { passed: true, ..CheckResult::default() };
+                let row = Scorer::new(plan()).row(passed, origin).unwrap();
+                assert_eq!(row.score, Some(0), "{}", lab.name);
+                assert!(row.note.unwrap().contains("unchanged starter"));
+            }
+            let solution = lab.program(CodeLanguage::Python, Version::Solution, Language::English);
+            let origin = Origin::of(lab, Some(CodeLanguage::Python), &solution.unwrap());
+            assert_eq!(origin.is_unchanged, lab.starter_failure.is_none(), "{}", lab.name);
+        }
+    }
+
+    #[test]
+    fn without_a_verdict_on_the_program_there_is_no_score() {
+        let origin = Origin { code_language: None, version: Version::Starter, is_unchanged: false };
+        let undecided =
+            CheckResult { undecided: Some("Too long.".into()), ..CheckResult::default() };
+        let (failure, environment_error) =
+            (Some(FirstFailure::default()), Some("No numpy.".into()));
+        for result in
+            [undecided, CheckResult { failure, environment_error, ..CheckResult::default() }]
+        {
+            let row = Scorer::new(plan()).row(result, origin).unwrap();
+            assert!(row.score.is_none() && row.remarks().is_some());
+        }
+    }
+}
