@@ -45,5 +45,6 @@ pub use patch::{Mistake, Patch};
 pub use registry::{SUITES, Suite, rulebook_of, workload_named, workloads};
 pub use runs::{parse_availability, parse_concurrency, parse_nemeses};
 pub use session::{CheckSession, PageLab};
-pub use source::{CodeLanguage, Version};
+pub use source::Version;
+pub use tester::language::CodeLanguage;
 pub use witness::Witness;

@@ -1,180 +1,315 @@
-//! [`Check`]: runs the steps of a [`Grade`] with processes, and scenes and seeds side by side.
+//! `archipel lab grade`: grades the submissions of a class.
 
-use std::{sync::mpsc, thread};
+use std::{
+    env,
+    fs::{self, File},
+    io,
+    num::NonZero,
+    path::{Path, PathBuf},
+    thread,
+    time::Duration,
+};
 
+use checking::{CheckResult, Status};
+use clap::{
+    Args,
+    builder::{PossibleValuesParser, TypedValueParser},
+};
 use command::{
+    duration::{self, DAY, SECOND},
     exit::{CommandError, CommandResult, Exit},
-    progress::Progress,
+    invocation::adapt,
+    shell::quote,
+    table::{escape_line, escape_lines, print_json},
 };
-use labs::{Grade, Plan, SCENE_SEED, Seeds, Step, Verdict};
-use runner::{Lockstep, Paced, Program, TimeWish};
-use tester::{
-    options::{Nemesis, Options},
-    scenes::{Outcome, Scene},
-    turn::Nodes,
-};
+use folder::{CourseError, LearnerFolder, definition};
+use grading::{Checker, Class, Filled, Grader, Layout, Row, TextRules, Worksheet};
+use labs::{Lab, Plan};
+use tester::{language::Language, translate};
 
-use crate::lab::{
-    machine_failure,
-    program_options::choose_time,
-    run_options::Setup,
-    search::{Repetition, Search},
-};
+use super::{LanguageOption, part::PartOptions, text};
+use crate::lab::terminal::{command_error, status_line, warn};
 
-/// Some runs of the course last minutes of virtual time. By the wall clock, nobody would wait for them.
-const REAL_TIME_LIMIT_NS: u64 = 25 * tester::SECOND_NS;
+const HEADING: &str = "Grading";
+const TEXT_RULES: TextRules = TextRules { escape: escape_lines, adapt, quote };
 
-/// What is checked, and with which programs.
-#[derive(Clone, Debug)]
-pub(super) struct Check {
-    pub(super) plan: Plan,
-    pub(super) own: Program,
-    /// The nodes that run another program.
-    pub(super) others: Vec<(usize, Program)>,
-    pub(super) is_real_time: bool,
+/// Grade the submissions of a class.
+///
+/// Each student's one changed program for the lab is checked. It gets points for the scenes that the starter fails, and
+/// 100 if it passes the whole check. A submission runs with your rights: `archipel learn teachers` shows how to use a
+/// container. `archipel docs grading` has the details.
+#[derive(Args, Debug)]
+#[command(after_help = "\
+Examples:
+  archipel lab grade --lab pay-once --csv grades.csv submissions.zip
+  archipel lab grade --lab raft-log --first-seed random repositories
+
+Fill in the worksheet of Moodle or Canvas, as class-filled.csv:
+  archipel lab grade --lab pay-once --worksheet class.csv submissions.zip
+
+Exit codes:
+  0  all submissions have passed
+  1  one has failed, or has no score
+  2  the command or a file is wrong")]
+pub(crate) struct GradeOptions {
+    /// A folder or a zip file with the submissions, or one program.
+    #[arg(value_name = "PATH")]
+    path: PathBuf,
+    /// The name, number or folder of the lab.
+    #[arg(long, value_name = "LAB")]
+    lab: String,
+    /// How the names of the files say who has handed them in. By default, it is recognized.
+    #[arg(long, value_name = "LAYOUT", value_parser = layout_parser())]
+    layout: Option<Layout>,
+    /// Fill in a copy of Moodle's grading worksheet, or of an export of Canvas' gradebook.
+    #[arg(long, value_name = "FILE", help_heading = HEADING)]
+    worksheet: Option<PathBuf>,
+    /// Write that copy to this file. Default: the worksheet's name with `-filled`.
+    #[arg(long, value_name = "FILE", requires = "worksheet", help_heading = HEADING)]
+    worksheet_out: Option<PathBuf>,
+    /// The title of the worksheet's column for the grades, if it is not found.
+    #[arg(long, value_name = "TITLE", requires = "worksheet", help_heading = HEADING)]
+    column: Option<String>,
+    /// Print the results as JSON.
+    #[arg(long)]
+    json: bool,
+    #[command(flatten)]
+    language: LanguageOption,
+    #[command(flatten)]
+    class: ClassOptions,
+    #[command(flatten)]
+    part: PartOptions,
 }
 
-/// The exit code of a check.
-pub(super) const fn exit(verdict: Verdict) -> Exit {
-    match verdict {
-        Verdict::Passed => Exit::Success,
-        Verdict::Failed => Exit::CHECK_FAILED,
-        Verdict::Undecided => Exit::Unknown,
+/// The options that `archipel lab check` has too.
+#[derive(Args, Clone, Debug)]
+pub(super) struct ClassOptions {
+    /// Write a gradebook for a spreadsheet to this file.
+    #[arg(long, value_name = "FILE", help_heading = HEADING)]
+    csv: Option<PathBuf>,
+    /// Write a JUnit report for CI and autograders to this file.
+    #[arg(long, value_name = "FILE", help_heading = HEADING)]
+    junit: Option<PathBuf>,
+    /// The number of submissions that are checked at the same time. Default: the number of processors.
+    #[arg(long, value_name = "N", help_heading = HEADING)]
+    jobs: Option<NonZero<usize>>,
+    /// End the check of a submission after this time, and give it no score.
+    #[arg(long, value_name = "DURATION", default_value = "30m", help_heading = HEADING,
+        value_parser = duration::parser(SECOND, SECOND..=DAY))]
+    timeout: Duration,
+}
+
+impl ClassOptions {
+    pub(super) const fn has_reports(&self) -> bool {
+        self.csv.is_some() || self.junit.is_some()
     }
 }
 
-impl Check {
-    /// It runs in virtual time if all programs can, and `wish` allows it.
-    pub(super) fn new(
-        plan: Plan,
-        own: Program,
-        others: Vec<(usize, Program)>,
-        wish: TimeWish,
-    ) -> Self {
-        let programs: Vec<Program> =
-            others.iter().map(|(_, program)| program).chain([&own]).cloned().collect();
-        let is_real_time = !choose_time(&programs, wish);
-        let plan = if is_real_time { plan.in_real_time() } else { plan };
-        Self { plan, own, others, is_real_time }
-    }
+pub(in crate::lab) fn run(options: &GradeOptions) -> CommandResult {
+    let language = options.language.get();
+    let plan = definition::find(&options.lab, Path::new("."), language)
+        .and_then(|lab| options.part.plan(lab, language))
+        .map_err(command_error)?;
+    let lab = plan.lab;
+    let class = Class::read(&options.path, options.layout, language).map_err(command_error)?;
+    let worksheet = options.read_worksheet(&class, lab, language)?;
+    Grading::new(&options.class, &options.part, plan, options.json)?.grade_class(&class, worksheet)
+}
 
-    /// Runs the check, and calls `on_scene` after each scene.
-    pub(super) fn run(
-        &self,
-        progress: &Progress,
-        mut on_scene: impl FnMut(&Scene, &Outcome),
-    ) -> CommandResult<Grade> {
-        let mut told = 0;
-        self.run_steps(progress, |grade| {
-            grade.scenes[told..].iter().for_each(|(scene, outcome)| on_scene(scene, outcome));
-            told = grade.scenes.len();
-        })
-    }
+fn layout_parser() -> impl TypedValueParser<Value = Layout> {
+    PossibleValuesParser::new(Layout::ALL.map(|(_, name)| name)).map(|name| {
+        Layout::ALL.iter().find(|(_, known)| *known == name).expect("clap has checked the name").0
+    })
+}
 
-    /// Runs the check, and calls `on_step` after each step.
-    pub(super) fn run_steps(
+impl GradeOptions {
+    /// The worksheet for this class, and the file for its copy.
+    fn read_worksheet(
         &self,
-        progress: &Progress,
-        mut on_step: impl FnMut(&Grade),
-    ) -> CommandResult<Grade> {
-        if self.plan.scenes.is_empty() && self.plan.seed_count() == 0 {
-            return Err(CommandError::usage(self.plan.language.choose([
-                "Generated scenes need virtual time.",
-                "Les scènes générées exigent le temps virtuel.",
+        class: &Class,
+        lab: &Lab,
+        language: Language,
+    ) -> CommandResult<Option<(Worksheet, PathBuf)>> {
+        let Some(path) = &self.worksheet else { return Ok(None) };
+        let bytes =
+            fs::read(path).map_err(|error| command_error(CourseError::of_file(&error, path)))?;
+        let refuse = |error: &str| command_error(format!("{}: {error}", path.display()));
+        let worksheet = Worksheet::read(&bytes, self.column.as_deref(), lab, language);
+        let worksheet = worksheet
+            .and_then(|it| it.check_class(class).map(|()| it))
+            .map_err(|it| refuse(&it))?;
+        let name = format!("{}-filled.csv", path.file_stem().unwrap_or_default().display());
+        let copy = self.worksheet_out.clone().unwrap_or_else(|| path.with_file_name(name));
+        let place =
+            |path: &PathBuf| path.canonicalize().or_else(|_| std::path::absolute(path)).ok();
+        let mut reports = self.class.csv.iter().chain(&self.class.junit);
+        if reports.any(|report| [place(path), place(&copy)].contains(&place(report))) {
+            return Err(refuse(language.choose([
+                "A report would replace this file or its copy. Give --csv and --junit other names.",
+                "Un rapport remplacerait ce fichier ou sa copie. Donnez d'autres noms à --csv et à --junit.",
             ])));
         }
-        let mut grade = Grade::new(self.plan.clone());
-        while let Some(step) = grade.next_step() {
-            match step {
-                Step::Scene(_) => self.play_scenes(&mut grade, progress, &mut on_step)?,
-                Step::Runs(seeds) => {
-                    self.run_seeds(*seeds, &mut grade, progress)?;
-                    on_step(&grade);
-                }
-            }
-        }
-        Ok(grade)
+        check_writable(&copy)?;
+        Ok(Some((worksheet, copy)))
     }
+}
 
-    /// By the wall clock, programs that share the processors would be late.
-    fn jobs(&self) -> usize {
-        if self.is_real_time { 1 } else { thread::available_parallelism().map_or(1, usize::from) }
-    }
+/// A grader, and where its results go.
+pub(super) struct Grading<'a> {
+    options: &'a ClassOptions,
+    grader: Grader,
+    first_seed: Option<u32>,
+    wants_json: bool,
+}
 
-    /// Plays the upcoming scenes side by side. They are recorded in order, so the result is that of a single job.
-    fn play_scenes(
-        &self,
-        grade: &mut Grade,
-        progress: &Progress,
-        on_step: &mut impl FnMut(&Grade),
-    ) -> CommandResult<()> {
-        let scenes = grade.upcoming_scenes();
-        let jobs = self.jobs().min(scenes.len()).min(runner::clusters_max(1) as usize);
-        thread::scope(|scope| {
-            let start_job = |job| {
-                let (sender, receiver) = mpsc::sync_channel(0);
-                let mut own_scenes = scenes.iter().skip(job).step_by(jobs);
-                scope.spawn(move || own_scenes.all(|scene| sender.send(self.play(scene)).is_ok()));
-                receiver
-            };
-            let outcomes: Vec<_> = (0..jobs).map(start_job).collect();
-            for (scene, outcomes) in scenes.iter().zip(outcomes.iter().cycle()) {
-                if !matches!(grade.next_step(), Some(Step::Scene(next)) if next.name == scene.name)
-                {
-                    break;
-                }
-                if let Some(line) = grade.search_progress() {
-                    progress.show(&line);
-                }
-                let outcome = outcomes.recv().expect("a scene does not panic");
-                progress.clear();
-                grade.record_scene(
-                    scene,
-                    machine_failure::check_scene(outcome, self.plan.language)?,
-                );
-                on_step(grade);
-            }
-            Ok(())
-        })
-    }
-
-    fn play(&self, scene: &Scene) -> Outcome {
-        let mut node: Box<dyn Nodes> = if self.is_real_time {
-            Box::new(Paced::new(self.own.clone()))
-        } else {
-            Box::new(Lockstep::new(vec![self.own.clone()]).expect("there is a program"))
+impl<'a> Grading<'a> {
+    /// Fails if a report could not be written afterwards.
+    pub(super) fn new(
+        options: &'a ClassOptions,
+        part: &PartOptions,
+        plan: Plan,
+        wants_json: bool,
+    ) -> CommandResult<Self> {
+        options.csv.iter().chain(&options.junit).try_for_each(|path| check_writable(path))?;
+        let start =
+            ["lab", "check", "--json", "--lang", plan.language.tag(), "--lab", &plan.lab.argument];
+        let mut part = part.clone();
+        part.every_scene = true;
+        let checker = Checker {
+            program: env::current_exe().unwrap_or_else(|_| "archipel".into()),
+            arguments: start.map(str::to_owned).into_iter().chain(part.arguments()).collect(),
+            timeout: (options.timeout, duration::format(options.timeout)),
         };
-        scene.play(node.as_mut(), SCENE_SEED, self.plan.language)
+        let grader = Grader::new(plan, checker, TEXT_RULES);
+        Ok(Self { options, grader, first_seed: part.first_seed, wants_json })
     }
 
-    /// Records the smallest form of a run that fails.
-    fn run_seeds(&self, seeds: Seeds, grade: &mut Grade, progress: &Progress) -> CommandResult<()> {
-        let Seeds { options, first, step, count } = seeds;
-        let jobs = self.jobs() as u64;
-        let search = Search { count, step, jobs, attempts: Some(tester::shrink::ATTEMPTS) };
-        let outcome = search.run(&self.setup(options, first), progress)?;
-        grade.record_runs(outcome.runs, outcome.shrunk.unwrap_or(outcome.report));
-        if let Some(Repetition::Differs(messages)) = outcome.repetition {
-            grade.difference = Some(messages);
+    /// Checks all submissions, prints the results and writes the reports.
+    pub(super) fn grade_class(
+        &self,
+        class: &Class,
+        worksheet: Option<(Worksheet, PathBuf)>,
+    ) -> CommandResult {
+        let Plan { lab, language, .. } = *self.grader.plan();
+        self.describe(class, language);
+        let status = status_line(false);
+        let print = |row: &Row| {
+            if !self.wants_json {
+                status(Status::Idle);
+                println!("{}", escape_line(&line(row, language)));
+            }
+        };
+        let jobs = self.options.jobs.or_else(|| thread::available_parallelism().ok());
+        let mut rows = self.grader.grade(class, jobs.map_or(1, NonZero::get), &status, print);
+        let (passed, total) = (rows.iter().filter(|row| row.has_passed()).count(), rows.len());
+        let unscored = rows.iter().filter(|row| row.score.is_none()).count();
+        let mut summary = translate!(
+            language,
+            "{passed} of {total} submissions passed. Without a score: {unscored}.",
+            "Rendus réussis : {passed} sur {total}. Sans note : {unscored}."
+        );
+        let filled = worksheet.map(|(sheet, path)| (sheet.fill(&rows, lab), sheet, path));
+        if let Some((Filled { absent, .. }, ..)) = &filled {
+            let count = absent.len();
+            summary +=
+                &translate!(language, " Without a submission: {count}.", " Sans rendu : {count}.");
+            absent.iter().for_each(print);
+            rows.extend_from_slice(absent);
+        }
+        if self.wants_json {
+            print_json(&rows);
+        } else {
+            println!("\n{summary}");
+        }
+        self.write_reports(&rows)?;
+        if let Some((Filled { text, warnings, .. }, sheet, path)) = filled {
+            write(&path, &text)?;
+            warnings.iter().for_each(|warning| warn(warning));
+            let (path, column) = (path.display(), sheet.column());
+            warn(&translate!(
+                language,
+                "{path} has the grades in the column `{column}`.",
+                "{path} contient les notes dans la colonne `{column}`."
+            ));
+        }
+        Ok(if passed == total { Exit::Success } else { Exit::CHECK_FAILED })
+    }
+
+    /// Says what was found, and which seeds it gets.
+    fn describe(&self, class: &Class, language: Language) {
+        let layouts = class.layouts().into_iter().map(|(name, count)| format!("{name} ({count})"));
+        let layouts = layouts.collect::<Vec<_>>().join(", ");
+        warn(&adapt(&translate!(
+            language,
+            "Layout of the submissions: {layouts}. `archipel lab grade --layout` chooses another one.",
+            "Structure des rendus : {layouts}. `archipel lab grade --layout` en choisit une autre."
+        )));
+        if !class.left_out.is_empty() {
+            let names = class.left_out.join(", ");
+            warn(&translate!(language, "Not graded: {names}.", "Fichiers ignorés : {names}."));
+        }
+        if let Some(first) = self.first_seed.filter(|first| *first > 1) {
+            warn(&translate!(
+                language,
+                "All submissions get the same seeds: --first-seed {first}",
+                "Tous les rendus reçoivent les mêmes graines : --first-seed {first}"
+            ));
+        }
+    }
+
+    /// Writes the reports on a single program, which has played every scene.
+    pub(super) fn report_one(
+        &self,
+        result: CheckResult,
+        folder: &LearnerFolder,
+    ) -> CommandResult<()> {
+        self.write_reports(&[self.grader.score(result, folder)])
+    }
+
+    fn write_reports(&self, rows: &[Row]) -> CommandResult<()> {
+        let plan = self.grader.plan();
+        if let Some(path) = &self.options.csv {
+            write(path, &grading::gradebook(rows, plan.language, TEXT_RULES))?;
+        }
+        if let Some(path) = &self.options.junit {
+            write(path, &grading::junit(rows, plan, TEXT_RULES))?;
         }
         Ok(())
     }
+}
 
-    /// The run with these options and this seed, and its programs.
-    pub(super) fn setup(&self, mut options: Options, seed: u64) -> Setup {
-        if self.is_real_time {
-            options.is_real_time = true;
-            if self.plan.lab.listing.is_some() {
-                options.time_limit_ns = options.time_limit_ns.min(REAL_TIME_LIMIT_NS);
-            }
-            options.nemeses.remove(&Nemesis::Clock);
-        }
-        let program = |node| {
-            self.others
-                .iter()
-                .rfind(|(other, _)| *other == node)
-                .map_or(&self.own, |(_, program)| program)
-        };
-        Setup { programs: (0..options.node_count).map(program).cloned().collect(), options, seed }
+/// Fails if a file cannot be written, as while Excel has it open. Nothing is changed.
+fn check_writable(path: &Path) -> CommandResult<()> {
+    let is_new = !path.exists();
+    File::options().append(true).create(true).open(path).map_err(cannot_write(path))?;
+    if is_new { fs::remove_file(path).map_err(cannot_write(path)) } else { Ok(()) }
+}
+
+fn write(path: &Path, text: &str) -> CommandResult<()> {
+    fs::write(path, text).map_err(cannot_write(path))
+}
+
+fn cannot_write(path: &Path) -> impl Fn(io::Error) -> CommandError {
+    move |error| {
+        let message = format!("{} cannot be written: {error}.", path.display());
+        CommandError::from_io_error(&error, escape_line(&message))
     }
+}
+
+/// The verdict, the score, the name, the first failure and the note.
+fn line(row: &Row, language: Language) -> String {
+    let verdict = match row.score {
+        Some(score) => format!("{:<6} {score:>3}", text::verdict(row.has_passed(), language)),
+        None => format!("{:<10}", "?"),
+    };
+    let failure = row.result().and_then(|CheckResult { scenes, failure, .. }| {
+        let (passed, total, rule) = (scenes.passed, scenes.total, &failure.as_ref()?.rule);
+        Some(translate!(
+            language,
+            "{passed} of {total} scenes passed; breaks `{rule}`.",
+            "Scènes réussies : {passed} sur {total} ; viole `{rule}`."
+        ))
+    });
+    let details: Vec<String> = failure.into_iter().chain(row.remarks()).collect();
+    format!("{verdict}  {:<24}  {}", row.name(), details.join(" ")).trim_end().to_owned()
 }

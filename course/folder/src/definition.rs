@@ -1,0 +1,133 @@
+//! Finds the lab that a command names: one of the course by its name or number, or a teacher's by the path of its
+//! folder. `course/labs/README.md` describes such a folder.
+
+use std::{
+    fs, io,
+    path::{MAIN_SEPARATOR, Path},
+};
+
+use labs::{Lab, LabFolder, MANIFEST};
+use tester::{language::Language, translate};
+
+use crate::{CourseError, CourseResult};
+
+/// The lab with this name, number or path. A relative path begins at `start`.
+///
+/// # Errors
+/// If there is no such lab, or its definition is wrong.
+pub fn find(name: &str, start: &Path, language: Language) -> CourseResult<&'static Lab> {
+    if let Some(lab) = Lab::named(name).or_else(|| Lab::numbered(name.parse().ok()?)) {
+        return Ok(lab);
+    }
+    let path = if start == Path::new(".") { name.into() } else { start.join(name) };
+    if name.contains(['/', '\\']) || is_lab(&path) || name == "." {
+        return read(&read_files(&path, language)?);
+    }
+    let names = labs::labs().map(|lab| lab.name.as_str()).collect::<Vec<_>>().join(", ");
+    Err(CourseError::from(translate!(
+        language,
+        "No lab is called `{name}`. The labs are {names}. A teacher's lab is named by the path of its folder, which \
+         has a {MANIFEST}.",
+        "Aucun TP ne s'appelle `{name}`. Les TP sont {names}. Le TP d'un enseignant se désigne par le chemin de son \
+         dossier, qui contient un {MANIFEST}."
+    )))
+}
+
+/// True if this is the manifest of a lab, or a folder that has one.
+pub(crate) fn is_lab(path: &Path) -> bool {
+    path.ends_with(MANIFEST) || path.join(MANIFEST).exists()
+}
+
+/// The lab that these files define. It is needed until the process ends, like those of the course.
+///
+/// # Errors
+/// If a file is wrong.
+pub fn read(files: &LabFolder) -> CourseResult<&'static Lab> {
+    Ok(Box::leak(Box::new(Lab::read(files)?)))
+}
+
+/// Reads the files of a lab, which is given by its folder or by its manifest.
+///
+/// # Errors
+/// If there is no such folder, or a file cannot be read.
+pub fn read_files(path: &Path, language: Language) -> CourseResult<LabFolder> {
+    let path = path.parent().filter(|_| path.ends_with(MANIFEST)).unwrap_or(path);
+    // With a slash, a command does not take the path for the name of a lab.
+    let is_bare = path.components().count() < 2 && !path.has_root() && !path.starts_with(".");
+    let path = if is_bare && path != Path::new("..") { &Path::new(".").join(path) } else { path };
+    let shown = path.display();
+    let canonical = path.canonicalize().ok().filter(|path| path.is_dir()).ok_or_else(|| {
+        translate!(
+            language,
+            "There is no folder {shown}. Name the folder of the lab, which has a {MANIFEST}.",
+            "Il n'y a pas de dossier {shown}. Nommez le dossier du TP, qui contient un {MANIFEST}."
+        )
+    })?;
+    let mut files = Vec::new();
+    for name in LabFolder::FILES {
+        match fs::read(path.join(name)) {
+            Ok(bytes) => files.push((name.to_owned(), bytes)),
+            Err(error) if error.kind() == io::ErrorKind::NotFound => {}
+            Err(error) => return Err(CourseError::of_file(&error, &path.join(name))),
+        }
+    }
+    let name = canonical.file_name().unwrap_or_default().to_string_lossy().into_owned();
+    Ok(LabFolder { name, path: shown.to_string(), files })
+}
+
+/// What names a lab in the `lab.toml` of a learner's folder, which exists. A relative path stays relative, so that
+/// both folders can be moved together.
+pub(crate) fn name_from(learner: &Path, lab: &Lab) -> io::Result<String> {
+    if lab.listing.is_some() || Path::new(&lab.argument).is_absolute() {
+        return Ok(lab.argument.clone());
+    }
+    let (from, to) = (learner.canonicalize()?, Path::new(&lab.argument).canonicalize()?);
+    let shared =
+        from.components().zip(to.components()).take_while(|(one, other)| one == other).count();
+    if shared == 0 {
+        // They are on different drives.
+        return Ok(dunce::simplified(&to).to_string_lossy().into_owned());
+    }
+    let up = from.components().skip(shared).map(|_| "..".into());
+    let down = to.components().skip(shared).map(|part| part.as_os_str().to_string_lossy());
+    let parts: Vec<_> = up.chain(down).collect();
+    Ok(if parts.len() < 2 { format!("./{}", parts.concat()) } else { parts.join("/") })
+}
+
+/// What names a lab in a command that is run in any folder. On another machine, a learner's `lab.toml` stands in for
+/// a path that does not exist there.
+#[must_use]
+pub fn name_from_anywhere(lab: &Lab) -> String {
+    let path = dunce::canonicalize(&lab.argument).ok().filter(|_| lab.listing.is_none());
+    path.map_or_else(
+        || lab.argument.clone(),
+        |path| path.to_string_lossy().replace(MAIN_SEPARATOR, "/"),
+    )
+}
+
+/// True if the value in a `lab.toml` means this lab, wherever its folder is.
+#[must_use]
+pub fn is_named_by(lab: &Lab, name: &str) -> bool {
+    last_part(name) == lab.name || name.parse().is_ok_and(|number| lab.number() == Some(number))
+}
+
+pub(crate) fn last_part(name: &str) -> &str {
+    name.rsplit(['/', '\\']).find(|part| !part.is_empty()).unwrap_or(name)
+}
+
+/// True if this is the folder that defines the lab.
+#[must_use]
+pub fn defines(folder: &Path, lab: &Lab) -> bool {
+    lab.listing.is_none()
+        && folder.canonicalize().is_ok_and(|folder| folder.to_string_lossy() == progress_key(lab))
+}
+
+/// The name under which progress is stored. A teacher's lab may be named like one of the course.
+#[must_use]
+pub fn progress_key(lab: &Lab) -> String {
+    match lab.listing {
+        Some(_) => lab.name.clone(),
+        None => fs::canonicalize(&lab.argument)
+            .map_or_else(|_| lab.argument.clone(), |path| path.to_string_lossy().into_owned()),
+    }
+}

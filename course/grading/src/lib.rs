@@ -1,0 +1,183 @@
+//! Grades the submissions of a class. `docs/grading.md` is the manual.
+//!
+//! ```text
+//!   folder or zip file ─▶ class ─▶ files ─▶ program ─▶ checker ─▶ score ─▶ Row ─▶ reports      CSV, JUnit
+//!                         who has  read     choose     a process  beyond the   └─▶ worksheet    Moodle, Canvas
+//!                         what     them     one        for each   starter
+//! ```
+//! **Invariant:** every file of the input belongs to a row or to [`Class::left_out`], and a row whose score is in
+//! doubt has none, or says why.
+
+mod checker;
+mod class;
+mod csv;
+mod files;
+mod platforms;
+mod program;
+mod reports;
+mod row;
+mod score;
+mod worksheet;
+
+use std::{
+    sync::{Mutex, PoisonError, mpsc},
+    thread,
+};
+
+pub use checker::Checker;
+use checking::{CheckResult, OnStatus, Status};
+pub use class::{Class, Layout};
+use folder::LearnerFolder;
+use labs::Plan;
+pub use reports::{gradebook, junit};
+pub use row::Row;
+use tester::translate;
+pub use worksheet::{Filled, Worksheet};
+
+use crate::{
+    checker::NoResult,
+    class::Submission,
+    files::Reader,
+    program::Choice,
+    score::{Origin, Scorer},
+};
+
+/// How texts are prepared for the teacher. The command line supplies these functions.
+#[derive(Clone, Copy, Debug)]
+pub struct TextRules {
+    /// Escapes control characters, except line ends.
+    pub escape: fn(&str) -> String,
+    /// Rewrites commands as this user has to type them.
+    pub adapt: fn(&str) -> String,
+    /// Makes a text one word of a command.
+    pub quote: fn(&str) -> String,
+}
+
+/// Checks programs by one plan, and gives them scores.
+#[derive(Debug)]
+pub struct Grader {
+    scorer: Scorer,
+    checker: Checker,
+    rules: TextRules,
+}
+
+impl Grader {
+    /// The checker must follow the plan, and play every scene.
+    #[must_use]
+    pub fn new(plan: Plan, checker: Checker, rules: TextRules) -> Self {
+        Self { scorer: Scorer::new(plan), checker, rules }
+    }
+
+    /// The scenes and seeds.
+    #[must_use]
+    pub const fn plan(&self) -> &Plan {
+        &self.scorer.plan
+    }
+
+    /// The row for a program that has been checked in its own folder, with every scene.
+    #[must_use]
+    pub fn score(&self, result: CheckResult, folder: &LearnerFolder) -> Row {
+        let Plan { lab, language, .. } = *self.plan();
+        let origin = Origin::of(lab, folder.code_language(), &folder.text());
+        let row =
+            self.scorer.row(result, origin).unwrap_or_else(|error| Row::unchecked(lab, error));
+        Row { program: folder.main(language).ok().map(|main| main.display().to_string()), ..row }
+    }
+
+    /// Checks so many submissions at a time, and passes a row for each author to `on_row`, in order.
+    pub fn grade(
+        &self,
+        class: &Class,
+        jobs: usize,
+        on_status: OnStatus<'_>,
+        mut on_row: impl FnMut(&Row),
+    ) -> Vec<Row> {
+        let (submissions, mut rows) = (&class.submissions, Vec::new());
+        let (mut results, mut told) = (vec![None; submissions.len()], 0);
+        let what = self.plan().language.choose(["submissions", "rendus"]);
+        let mut record = |index: usize, row: Row| {
+            results[index] = Some(row);
+            while let Some(Some(row)) = results.get(told) {
+                for row in submissions[told].rows(row) {
+                    on_row(&row);
+                    rows.push(row);
+                }
+                told += 1;
+            }
+            on_status(Status::Count(results.iter().flatten().count(), results.len(), what));
+        };
+        on_status(Status::Count(0, submissions.len(), what));
+        let (waiting, mut disturbed) = (Mutex::new(submissions.iter().enumerate()), Vec::new());
+        let next = || waiting.lock().unwrap_or_else(PoisonError::into_inner).next();
+        let ((sender, finished), jobs) = (mpsc::channel(), jobs.min(submissions.len()));
+        thread::scope(|scope| {
+            for sender in vec![sender; jobs] {
+                scope.spawn(move || {
+                    while let Some((index, submission)) = next() {
+                        let _ = sender.send((index, self.check(submission)));
+                    }
+                });
+            }
+            for (index, row) in finished {
+                match row {
+                    Err(_) if jobs > 1 => disturbed.push(index),
+                    Ok(row) | Err(row) => record(index, *row),
+                }
+            }
+        });
+        // Another submission may have used up the disk or the memory, so these get the machine for themselves.
+        for index in disturbed {
+            let (Ok(row) | Err(row)) = self.check(&submissions[index]);
+            record(index, *row);
+        }
+        on_status(Status::Idle);
+        rows
+    }
+
+    /// The row is an error if the machine may be why it has no score.
+    fn check(&self, submission: &Submission) -> Result<Box<Row>, Box<Row>> {
+        let Plan { lab, language, .. } = *self.plan();
+        let Reader { mut files, links, .. } = match Reader::read(&submission.items, language) {
+            Ok(reader) => reader,
+            Err(error) => return Ok(Row::unchecked(lab, error).into()),
+        };
+        let names = program::list(links.iter().map(String::as_str));
+        let links = (!links.is_empty()).then(|| {
+            translate!(
+                language,
+                "Links are not followed: {names}.",
+                "Les liens ne sont pas suivis : {names}."
+            )
+        });
+        let choice = match program::choose(&mut files, lab, language) {
+            Ok(choice) => choice,
+            Err(error) => {
+                let error = links.iter().fold(error, |error, links| format!("{error} {links}"));
+                return Ok(Row::unchecked(lab, error).into());
+            }
+        };
+        let row = self.checker.check(submission, &files, &choice, language).and_then(|result| {
+            let result = self.with_file_in_command(result, &choice);
+            self.scorer.row(result, choice.origin).map_err(NoResult::Machine)
+        });
+        let complete = |mut row: Row| {
+            row.program = Some(choice.original.clone());
+            choice.notes.iter().chain(&links).for_each(|note| row.add_note(note));
+            Box::new(row)
+        };
+        match row {
+            Ok(row) => Ok(complete(row)),
+            Err(NoResult::Limit(error)) => Ok(complete(Row::unchecked(lab, error))),
+            Err(NoResult::Machine(error)) => Err(complete(Row::unchecked(lab, error))),
+        }
+    }
+
+    /// Without the name of the file, the command would check the `main` beside it.
+    fn with_file_in_command(&self, mut result: CheckResult, choice: &Choice) -> CheckResult {
+        if let Some(failure) = result.failure.as_mut().filter(|_| choice.is_beside_main) {
+            let name = choice.original.rsplit('/').next().unwrap_or_default();
+            failure.command += &format!(" {}", (self.rules.quote)(&format!("./{name}")));
+        }
+        result
+    }
+}

@@ -1,0 +1,122 @@
+//! [`Row`]: the result for one submission. The JSON, the gradebook and the JUnit report are all made from it.
+
+use checking::{CheckResult, FirstFailure};
+use labs::Lab;
+use serde::Serialize;
+
+use crate::Layout;
+
+/// Somebody who has handed in a submission, or should have.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
+pub(crate) struct Author {
+    pub(crate) name: String,
+    /// Their number on the platform.
+    pub(crate) id: Option<String>,
+    #[serde(skip)]
+    pub(crate) email: Option<String>,
+}
+
+impl Author {
+    pub(crate) fn new(name: &str, id: Option<&str>) -> Self {
+        Self { name: name.to_owned(), id: id.map(str::to_owned), email: None }
+    }
+}
+
+/// The result for one submission.
+#[derive(Clone, Debug, Serialize)]
+pub struct Row {
+    /// What its check has found.
+    #[serde(flatten)]
+    pub(crate) outcome: Outcome,
+    /// The file that was checked.
+    pub(crate) program: Option<String>,
+    /// What a teacher should know about the choice of that file and about the score.
+    pub(crate) note: Option<String>,
+    /// Its file or folder.
+    pub(crate) submission: String,
+    /// It is `None`, like `late`, for a program that was checked by itself and for a student without a submission.
+    pub(crate) layout: Option<Layout>,
+    #[serde(flatten)]
+    pub(crate) author: Author,
+    pub(crate) late: Option<bool>,
+    /// From 0 to 100; `None` if a person must look at the submission.
+    pub score: Option<usize>,
+}
+
+#[derive(Clone, Debug, Serialize)]
+#[serde(untagged)]
+pub(crate) enum Outcome {
+    Checked(Box<CheckResult>),
+    /// `passed` is always false, and `error` says why there was no check.
+    Unchecked {
+        lab: String,
+        passed: bool,
+        error: String,
+    },
+}
+
+impl Row {
+    pub(crate) fn checked(result: CheckResult) -> Self {
+        Self::new(Outcome::Checked(Box::new(result)))
+    }
+
+    pub(crate) fn unchecked(lab: &Lab, error: String) -> Self {
+        Self::new(Outcome::Unchecked { lab: lab.name.clone(), passed: false, error })
+    }
+
+    fn new(outcome: Outcome) -> Self {
+        let (submission, author) = (String::new(), Author::default());
+        Self {
+            outcome,
+            program: None,
+            note: None,
+            submission,
+            layout: None,
+            author,
+            late: None,
+            score: None,
+        }
+    }
+
+    pub(crate) fn add_note(&mut self, sentence: &str) {
+        self.note = Some(
+            self.note.take().map_or_else(|| sentence.to_owned(), |note| note + " " + sentence),
+        );
+    }
+
+    /// The name of its author.
+    #[must_use]
+    pub fn name(&self) -> &str {
+        &self.author.name
+    }
+
+    /// The result of its check, if it has one.
+    #[must_use]
+    pub fn result(&self) -> Option<&CheckResult> {
+        match &self.outcome {
+            Outcome::Checked(result) => Some(result),
+            Outcome::Unchecked { .. } => None,
+        }
+    }
+
+    pub(crate) fn failure(&self) -> Option<&FirstFailure> {
+        self.result()?.failure.as_ref()
+    }
+
+    /// True if its whole check has passed.
+    #[must_use]
+    pub fn has_passed(&self) -> bool {
+        self.result().is_some_and(|result| result.passed)
+    }
+
+    /// What a teacher should read: why there is no score, and what was doubtful.
+    #[must_use]
+    pub fn remarks(&self) -> Option<String> {
+        let first = match &self.outcome {
+            Outcome::Checked(result) => result.undecided.as_deref(),
+            Outcome::Unchecked { error, .. } => Some(error.as_str()),
+        };
+        let all: Vec<&str> = first.into_iter().chain(self.note.as_deref()).collect();
+        (!all.is_empty()).then(|| all.join(" "))
+    }
+}
